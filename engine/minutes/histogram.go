@@ -1,0 +1,93 @@
+package minutes
+
+import (
+	"math"
+	"math/bits"
+	"slices"
+)
+
+// Histogram counts durations by powers of two, as the indexes of blocks do. Bucket e has those d with
+// 2^(e-1) < d <= 2^e nanoseconds, bucket 0 all up to 1 ns. The zero value is empty.
+type Histogram struct {
+	First  uint8    // the bucket of Counts[0]
+	Counts []uint64 // some may be 0
+	// The sum of the durations in nanoseconds has 128 bits: two weeks of a large fleet need more than
+	// 64. Durations below 0 count as 0.
+	SumHigh, SumLow uint64
+}
+
+// BucketOf returns the bucket of a duration in nanoseconds.
+func BucketOf(duration int64) uint8 {
+	if duration <= 1 {
+		return 0
+	}
+	return uint8(bits.Len64(uint64(duration - 1)))
+}
+
+// Observe counts a duration in nanoseconds.
+func (h *Histogram) Observe(duration int64) {
+	*h.bucket(BucketOf(duration))++
+	h.addSum(0, uint64(max(duration, 0)))
+}
+
+// bucket returns the count of a bucket, for which it makes room.
+func (h *Histogram) bucket(e uint8) *uint64 {
+	if i := int(e) - int(h.First); i >= 0 && i < len(h.Counts) {
+		return &h.Counts[i]
+	}
+	h.widen(e, e)
+	return &h.Counts[e-h.First]
+}
+
+// widen makes room for the buckets from first to last.
+func (h *Histogram) widen(first, last uint8) {
+	if len(h.Counts) == 0 {
+		h.First, h.Counts = first, make([]uint64, int(last-first)+1)
+		return
+	}
+	first, last = min(first, h.First), max(last, h.First+uint8(len(h.Counts)-1))
+	if n := int(last-first) + 1; n > len(h.Counts) {
+		counts := make([]uint64, n)
+		copy(counts[h.First-first:], h.Counts)
+		h.First, h.Counts = first, counts
+	}
+}
+
+func (h *Histogram) addSum(high, low uint64) {
+	var carry uint64
+	h.SumLow, carry = bits.Add64(h.SumLow, low, 0)
+	h.SumHigh += high + carry
+}
+
+// Add adds the durations of another histogram.
+func (h *Histogram) Add(o *Histogram) {
+	if len(o.Counts) == 0 {
+		return
+	}
+	h.widen(o.First, o.First+uint8(len(o.Counts)-1))
+	to := h.Counts[o.First-h.First:]
+	for i, n := range o.Counts {
+		to[i] += n
+	}
+	h.addSum(o.SumHigh, o.SumLow)
+}
+
+// Clone returns a copy that shares nothing.
+func (h Histogram) Clone() Histogram {
+	h.Counts = slices.Clone(h.Counts)
+	return h
+}
+
+// Count returns how many durations there are.
+func (h *Histogram) Count() uint64 { return h.UpTo(math.MaxUint8) }
+
+// UpTo returns how many durations are at most 2^e nanoseconds.
+func (h *Histogram) UpTo(e uint8) (n uint64) {
+	for _, c := range h.Counts[:min(len(h.Counts), max(0, int(e)-int(h.First)+1))] {
+		n += c
+	}
+	return n
+}
+
+// Seconds returns the sum of the durations.
+func (h *Histogram) Seconds() float64 { return (float64(h.SumHigh)*(1<<64) + float64(h.SumLow)) / 1e9 }
