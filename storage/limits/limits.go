@@ -19,6 +19,8 @@ type Limits struct {
 	Ingest Ingest `yaml:"ingest"`
 	// Query is about what is asked.
 	Query Query `yaml:"query"`
+	// Metrics is about the series that are made of spans.
+	Metrics Metrics `yaml:"metrics"`
 
 	rules *Rules // what Ingest says of single spans; nil: nothing
 }
@@ -97,6 +99,8 @@ type Config struct {
 	Ingest Ingest `yaml:"ingest"`
 	// Query is about what is asked.
 	Query Query `yaml:"query"`
+	// Metrics is about the series that are made of spans.
+	Metrics Metrics `yaml:"metrics"`
 }
 
 // DefaultConfig limits nothing, and looks for changes every 10 s.
@@ -107,6 +111,9 @@ func DefaultConfig() Config {
 // Check reports what struct tags cannot say: by key, what cannot work.
 func (c *Config) Check() (out []*setting.Violation) {
 	if _, err := newRules(&c.Ingest, c.HashKey); err != nil {
+		out = append(out, err)
+	}
+	if _, _, err := c.Metrics.dimensions(); err != nil {
 		out = append(out, err)
 	}
 	return out
@@ -135,6 +142,7 @@ func (l *Limits) strictest(o *Limits) {
 	q.MaxResults, q.Concurrency = least(q.MaxResults, r.MaxResults), least(q.Concurrency, r.Concurrency)
 	q.MaxReadBytes = least(q.MaxReadBytes, r.MaxReadBytes)
 	l.Ingest.MaxTraceBytes = least(l.Ingest.MaxTraceBytes, o.Ingest.MaxTraceBytes)
+	l.Metrics.shared(&o.Metrics)
 }
 
 // least is the smaller limit, where 0 is none.
