@@ -13,7 +13,7 @@ const module = "github.com/clewtrace/clew/"
 // folder and those below; folders on one floor do not know each other.
 var floors = [][]string{
 	{"cmd", "integration"},
-	{"gateway", "distributor", "ingester", "querier", "frontend", "compactor"},
+	{"gateway", "distributor", "ingester", "querier", "frontend", "compactor", "remotewrite", "ruler"},
 	{"cluster"},
 	{"engine"},
 	{"storage", "docs"},

@@ -19,6 +19,7 @@ import (
 	"github.com/clewtrace/clew/gateway"
 	"github.com/clewtrace/clew/ingester"
 	"github.com/clewtrace/clew/querier"
+	"github.com/clewtrace/clew/remotewrite"
 	"github.com/clewtrace/clew/storage/backend/stores"
 	"github.com/clewtrace/clew/storage/certs"
 	"github.com/clewtrace/clew/storage/limits"
@@ -83,6 +84,8 @@ type config struct {
 	Querier querier.Config `yaml:"querier"`
 	// Frontend is what answers queries.
 	Frontend frontend.Config `yaml:"frontend"`
+	// RemoteWrite sends metrics out of spans to Prometheus and its kin.
+	RemoteWrite remotewrite.Config `yaml:"remote_write"`
 	// UI is the web app on the Jaeger port.
 	UI uiConfig `yaml:"ui"`
 
@@ -170,6 +173,7 @@ func defaultConfig() config {
 		Storage:     stores.DefaultConfig(),
 		Compactor:   compactor.DefaultConfig(),
 		Frontend:    frontend.DefaultConfig(),
+		RemoteWrite: remotewrite.DefaultConfig(),
 		UI:          uiConfig{BasePath: "/"},
 		origins:     conf.Origins{},
 	}
@@ -255,7 +259,7 @@ func (c *config) validateFiles() error {
 		errs = append(errs, err)
 	}
 	_, err := limits.New(c.Limits, limits.Options{})
-	return errors.Join(append(errs, err, c.Gateway.CheckFiles())...)
+	return errors.Join(append(errs, err, c.Gateway.CheckFiles(), c.checkRemoteWriteFiles())...)
 }
 
 // named adds to an error where the value of its key comes from.

@@ -21,19 +21,18 @@ const limited = ring.Distributor | ring.Ingester | ring.Querier | ring.Frontend
 // openLimits finds out what each tenant may do. A process that keeps no blocks reads that
 // from the bucket too, if it knows one.
 func (p *process) openLimits(context.Context) error {
-	var store backend.Store
 	switch {
 	case p.stores != nil:
-		store = p.stores.Store
+		p.store = p.stores.Store
 	case p.c.Storage.Shared():
 		var err error
-		if store, err = stores.OpenBucket(&p.c.Storage, p.reg); err != nil {
+		if p.store, err = stores.OpenBucket(&p.c.Storage, p.reg); err != nil {
 			return err
 		}
-		p.atEnd(store.Close)
+		p.atEnd(p.store.Close)
 	}
 	var err error
-	p.limits, err = limits.New(p.c.Limits, limits.Options{Store: store, AllPeersNotify: p.allPeersNotify(ring.LimitsChanged), Notify: p.notifier(ring.LimitsChanged), Logger: p.component("limits"), Registerer: p.reg})
+	p.limits, err = limits.New(p.c.Limits, limits.Options{Store: p.store, AllPeersNotify: p.allPeersNotify(ring.LimitsChanged), Notify: p.notifier(ring.LimitsChanged), Logger: p.component("limits"), Registerer: p.reg})
 	if err != nil {
 		return err
 	}

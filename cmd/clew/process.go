@@ -23,6 +23,8 @@ import (
 	"github.com/clewtrace/clew/ingester"
 	"github.com/clewtrace/clew/ingester/upgrade"
 	"github.com/clewtrace/clew/querier"
+	"github.com/clewtrace/clew/remotewrite"
+	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/stores"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/blocklist"
@@ -46,6 +48,7 @@ type process struct {
 	certs  *certs.Reloader // of the components; nil: they speak without TLS
 	limits *limits.Source
 	stores *stores.Stores
+	store  backend.Store // that of stores, or the bucket where no blocks are kept; nil: none is known
 	cache  *block.Cache
 	lists  *manifest.Manifests
 	blocks *blocklist.List
@@ -60,7 +63,9 @@ type process struct {
 	zipkinSpans http.Handler
 	querier     *querier.Querier
 	queries     *frontend.Queries
-	local       gateway.Upstreams // what this process answers itself
+	duties      *duties
+	remoteWrite *remotewrite.Writer // nil also without targets
+	local       gateway.Upstreams   // what this process answers itself
 
 	tracing     oteltrace.TracerProvider // of Clew's own spans
 	stopTracing func(context.Context)

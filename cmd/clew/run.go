@@ -78,6 +78,8 @@ func run(ctx context.Context, c *config, out io.Writer, ready func([]*listener))
 		{everything, p.traceItself},
 		{ring.Distributor, p.buildDistributor},
 		{ring.Querier, p.buildQuerier},
+		{ring.Frontend, p.buildDuties},
+		{ring.Frontend, p.buildRemoteWrite},
 		{ring.Frontend, p.buildFrontend},
 		{ring.Gateway, p.buildGateway},
 		{everything, p.openOps},
