@@ -1,0 +1,147 @@
+package promeval
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+	promstorage "github.com/prometheus/prometheus/storage"
+
+	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// Listing asks about the series that have calls in some time.
+type Listing struct {
+	// Match has selectors of which a series must match one; none: all do.
+	Match [][]*labels.Matcher
+	// Without a Start it is all that the tenant may ask for at once, or an hour where spans have to
+	// be read for attributes. Without an End it is up to now.
+	Start, End time.Time
+}
+
+// Series returns the labels of series, sorted.
+func (e *Engine) Series(ctx context.Context, id tenant.ID, l Listing) ([]labels.Labels, Notes, error) {
+	q := e.newQuery(ctx, id)
+	var all []labels.Labels
+	err := q.list(ctx, l, everyLabel, func(r promstorage.Querier, hints *promstorage.SelectHints, matchers []*labels.Matcher) error {
+		set := r.Select(ctx, false, hints, matchers...)
+		for set.Next() {
+			all = append(all, set.At().Labels())
+		}
+		return set.Err()
+	})
+	for _, s := range q.selections {
+		for _, one := range s.series() {
+			all = append(all, one.Labels())
+		}
+	}
+	slices.SortFunc(all, labels.Compare)
+	return slices.CompactFunc(all, labels.Equal), q.notes, err
+}
+
+// LabelNames returns the names of labels that series of the metrics which match may have, sorted.
+func (e *Engine) LabelNames(ctx context.Context, id tenant.ID, l Listing) ([]string, Notes, error) {
+	q := e.newQuery(ctx, id)
+	var all []string
+	err := q.list(ctx, l, func(string) bool { return false }, func(r promstorage.Querier, _ *promstorage.SelectHints, matchers []*labels.Matcher) error {
+		some, _, err := r.LabelNames(ctx, &promstorage.LabelHints{}, matchers...)
+		all = append(all, some...)
+		return err
+	})
+	for _, s := range q.selections {
+		for _, p := range s.parts {
+			if len(p.tables) == 0 {
+				continue
+			}
+			all = append(all, nameLabel)
+			for _, label := range p.subject.Labels() {
+				all = append(all, label.Name)
+			}
+			if p.subject == minutes.Operations {
+				all = append(all, q.attributeNames...)
+			}
+			if p.buckets != nil {
+				all = append(all, boundLabel)
+			}
+		}
+	}
+	slices.Sort(all)
+	return slices.Compact(all), q.notes, err
+}
+
+// LabelValues returns the values of a label, sorted.
+func (e *Engine) LabelValues(ctx context.Context, id tenant.ID, name string, l Listing) ([]string, Notes, error) {
+	q := e.newQuery(ctx, id)
+	all := map[string]bool{}
+	if len(l.Match) == 0 {
+		l.Match = [][]*labels.Matcher{nil}
+	}
+	// Metrics without the label need not be read.
+	has := labels.MustNewMatcher(labels.MatchNotEqual, name, "")
+	l.Match = slices.Clone(l.Match)
+	for i, matchers := range l.Match {
+		l.Match[i] = append(slices.Clip(matchers), has)
+	}
+	err := q.list(ctx, l, func(label string) bool { return label == name }, func(r promstorage.Querier, _ *promstorage.SelectHints, matchers []*labels.Matcher) error {
+		some, _, err := r.LabelValues(ctx, name, &promstorage.LabelHints{}, matchers...)
+		for _, v := range some {
+			all[v] = true
+		}
+		return err
+	})
+	for _, s := range q.selections {
+		for _, one := range s.series() {
+			all[one.Labels().Get(name)] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(all)), q.notes, err
+}
+
+// list makes a selection of each selector, and calls extra for those that extra series may match.
+func (q *query) list(ctx context.Context, l Listing, keep func(string) bool, extra func(promstorage.Querier, *promstorage.SelectHints, []*labels.Matcher) error) error {
+	if len(l.Match) == 0 {
+		l.Match = [][]*labels.Matcher{{labels.MustNewMatcher(labels.MatchNotEqual, nameLabel, "")}}
+	}
+	if l.End.IsZero() {
+		l.End = q.now
+	}
+	if !l.Start.IsZero() {
+		if err := q.checkRange(l.End.Sub(l.Start)); err != nil {
+			return err
+		}
+	}
+	to := min(minutes.Of(l.End), math.MaxUint32-1) + 1
+	for _, matchers := range l.Match {
+		s, start := q.newSelection(matchers, keep), l.Start
+		switch {
+		case !start.IsZero():
+		case s.readsSpans() && (q.maxRange == 0 || q.maxRange > attributesBack):
+			start = to.Time().Add(-attributesBack)
+			note(&q.notes.Infos, fmt.Sprintf("spans are read for the labels of attributes: without a start these are the series of the last %.0f minutes", attributesBack.Minutes()))
+		case q.maxRange > 0:
+			start = to.Time().Add(-q.maxRange)
+		}
+		s.listed, s.times = true, grid{to.Time().UnixMilli(), 1, 1}
+		s.windows = newWindows(s.times, 0, minutes.Of(start), q.now)
+		q.selections = append(q.selections, s)
+		if !q.mayBeExtra(matchers) {
+			continue
+		}
+		hints := &promstorage.SelectHints{Start: max(0, start.UnixMilli()), End: l.End.UnixMilli(), Func: "series"}
+		r, err := q.extra().Querier(hints.Start, hints.End)
+		if err != nil {
+			return err
+		}
+		err = extra(r, hints, matchers)
+		_ = r.Close() // it was only read
+		if err != nil {
+			return err
+		}
+	}
+	return q.fill(ctx)
+}

@@ -1,0 +1,215 @@
+package promeval
+
+import (
+	"fmt"
+	"math"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql/parser"
+)
+
+// grid is times in milliseconds: n of them, one every step.
+type grid struct {
+	first, step int64
+	n           int
+}
+
+func (g grid) at(i int) int64 { return g.first + int64(i)*g.step }
+func (g grid) last() int64    { return g.at(g.n - 1) }
+
+// length is the time from the first to the last.
+func (g grid) length() time.Duration { return millis(g.last() - g.first) }
+
+func millis(ms int64) time.Duration {
+	return time.Duration(min(ms, math.MaxInt64/int64(time.Millisecond))) * time.Millisecond
+}
+
+// shifted returns the times that a selector or a subquery is about, with its @ and its offset.
+func (g grid) shifted(at *int64, offset time.Duration) grid {
+	if at != nil {
+		g.first, g.n = min(max(*at, -maxMillis), maxMillis), 1
+	}
+	g.first -= offset.Milliseconds()
+	return g
+}
+
+// maxMillis is far beyond every span, and leaves room to calculate.
+const maxMillis = 1 << 50
+
+// maxSteps bounds those of a query or a subquery, for each of which something is kept even without series.
+const maxSteps = 500_000
+
+// within returns the multiples of step that lie in a range before one of the times, or between these.
+func (g grid) within(before time.Duration, step int64) grid {
+	first := (floorDiv(g.first-before.Milliseconds(), step) + 1) * step
+	return grid{first, step, int(min(max(0, floorDiv(g.last()-first, step)+1), maxSteps+1))}
+}
+
+func floorDiv(a, b int64) int64 {
+	if a < 0 {
+		a -= b - 1
+	}
+	return a / b
+}
+
+func (q *query) checkSteps(g grid) error {
+	if g.n > maxSteps {
+		return errorf(http.StatusUnprocessableEntity, "a part of the query has more than %d steps: take a longer step or a shorter range", maxSteps)
+	}
+	return q.account.Charge(int64(g.n) * 64)
+}
+
+// plan makes a selection for each part of the statement that reads series of spans, and changes the
+// statement to take their values.
+func (q *query) plan(s *parser.EvalStmt) error {
+	g := grid{s.Start.UnixMilli(), max(1, s.Interval.Milliseconds()), 1}
+	g.n += int(min((s.End.UnixMilli()-g.first)/g.step, maxSteps))
+	if err := q.checkSteps(g); err != nil {
+		return err
+	}
+	return q.walk(&s.Expr, g)
+}
+
+// walk plans an expression that is evaluated at the times of g.
+func (q *query) walk(at *parser.Expr, g grid) error {
+	if g.n == 0 {
+		return nil
+	}
+	if done, err := q.planRate(at, g); done || err != nil {
+		return err
+	}
+	var children []*parser.Expr
+	switch e := (*at).(type) {
+	case *parser.VectorSelector:
+		return q.planCounter(e, g.shifted(e.Timestamp, e.OriginalOffset), everyLabel)
+	case *parser.MatrixSelector: // a sample at the end of each minute that is over
+		v := e.VectorSelector.(*parser.VectorSelector)
+		g = g.shifted(v.Timestamp, v.OriginalOffset).within(e.Range, minuteMillis)
+		g.n = int(max(0, min(int64(g.n), floorDiv(q.now.UnixMilli()-g.first, minuteMillis)+1)))
+		return q.planCounter(v, g, everyLabel)
+	case *parser.SubqueryExpr:
+		step := e.Step
+		if step < time.Millisecond {
+			step = subqueryStep
+		}
+		g = g.shifted(e.Timestamp, e.OriginalOffset).within(e.Range, step.Milliseconds())
+		if err := q.checkSteps(g); err != nil {
+			return err
+		}
+		children = append(children, &e.Expr)
+	case *parser.AggregateExpr:
+		if v, ok := bare(e.Expr).(*parser.VectorSelector); ok && addsUp(e) {
+			return q.planCounter(v, g.shifted(v.Timestamp, v.OriginalOffset), keptBy(e))
+		}
+		children = append(children, &e.Expr, &e.Param)
+	case *parser.Call:
+		for i := range e.Args {
+			children = append(children, &e.Args[i])
+		}
+	case *parser.BinaryExpr:
+		children = append(children, &e.LHS, &e.RHS)
+	case *parser.ParenExpr:
+		children = append(children, &e.Expr)
+	case *parser.UnaryExpr:
+		children = append(children, &e.Expr)
+	case *parser.StepInvariantExpr: // all below it has an @
+		children = append(children, &e.Expr)
+	}
+	for _, c := range children {
+		if err := q.walk(c, g); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// bare returns an expression without what is around it and changes nothing.
+func bare(e parser.Expr) parser.Expr {
+	for {
+		switch outer := e.(type) {
+		case *parser.ParenExpr:
+			e = outer.Expr
+		case *parser.StepInvariantExpr:
+			e = outer.Expr
+		default:
+			return e
+		}
+	}
+}
+
+// addsUp reports whether an aggregation gives the same if the series of each group were added up before.
+func addsUp(e *parser.AggregateExpr) bool { return e.Op == parser.SUM || e.Op == parser.GROUP }
+
+func everyLabel(string) bool { return true }
+
+// keptBy returns which labels the result of an aggregation has.
+func keptBy(e *parser.AggregateExpr) func(string) bool {
+	return func(name string) bool { return slices.Contains(e.Grouping, name) != e.Without }
+}
+
+func (q *query) planCounter(v *parser.VectorSelector, g grid, keep func(string) bool) error {
+	s := q.newSelection(v.LabelMatchers, keep)
+	if len(s.parts) == 0 || g.n == 0 {
+		return nil
+	}
+	s.times = g
+	q.add(s, v.LabelMatchers[0])
+	return q.checkRange(g.length())
+}
+
+func (q *query) add(s *selection, key *labels.Matcher) {
+	q.selections, q.byMatcher[key] = append(q.selections, s), s
+}
+
+// planRate puts a selector for their values in the place of rate, increase or irate, together with a sum
+// and a histogram_quantile around them. done is false for other expressions.
+func (q *query) planRate(at *parser.Expr, g grid) (done bool, err error) {
+	e := *at
+	var quantile *parser.NumberLiteral
+	if c, ok := e.(*parser.Call); ok && c.Func.Name == "histogram_quantile" {
+		if quantile, ok = bare(c.Args[0]).(*parser.NumberLiteral); !ok || !(quantile.Val >= 0 && quantile.Val <= 1) {
+			return false, nil
+		}
+		e = bare(c.Args[1])
+	}
+	keep := everyLabel
+	if a, ok := e.(*parser.AggregateExpr); ok && a.Op == parser.SUM {
+		e, keep = bare(a.Expr), keptBy(a)
+	}
+	c, ok := e.(*parser.Call)
+	if !ok || functions[c.Func.Name] == counter {
+		return false, nil
+	}
+	m, ok := c.Args[0].(*parser.MatrixSelector)
+	if !ok {
+		return false, nil
+	}
+	v := m.VectorSelector.(*parser.VectorSelector)
+	s := q.newSelection(v.LabelMatchers, func(name string) bool { return name != nameLabel && keep(name) })
+	if len(s.parts) == 0 {
+		return false, nil
+	}
+	extra := q.mayBeExtra(v.LabelMatchers)
+	if c != *at && (extra || len(s.parts) > 1) || quantile != nil && (len(s.parts[0].buckets) < numBuckets || !keep(boundLabel)) {
+		return false, nil // the engine does what is around the call
+	}
+	s.function, s.over, s.times = functions[c.Func.Name], m.Range, g.shifted(v.Timestamp, v.OriginalOffset)
+	if quantile != nil {
+		s.quantile = &quantile.Val
+	}
+	if s.function == increase && m.Range%time.Minute != 0 {
+		note(&q.notes.Infos, fmt.Sprintf("spans are counted by the minute: increase over %s is that over %dm, scaled", m.Range, s.minutes()))
+	}
+	key := labels.MustNewMatcher(labels.MatchEqual, nameLabel, c.Func.Name)
+	q.add(s, key)
+	// In parentheses, since timestamp and absent look into a selector that is their argument.
+	*at = &parser.ParenExpr{PosRange: (*at).PositionRange(), Expr: &parser.VectorSelector{
+		LabelMatchers: []*labels.Matcher{key}, Timestamp: v.Timestamp, OriginalOffset: v.OriginalOffset, PosRange: v.PosRange}}
+	if extra { // the call stays for these
+		*at = &parser.BinaryExpr{Op: parser.LOR, LHS: *at, RHS: c, VectorMatching: &parser.VectorMatching{Card: parser.CardManyToMany}}
+	}
+	return true, q.checkRange(max(s.times.length(), m.Range))
+}

@@ -1,0 +1,163 @@
+package promeval
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+	promstorage "github.com/prometheus/prometheus/storage"
+	"github.com/prometheus/prometheus/util/annotations"
+
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/memory"
+	"github.com/clewtrace/clew/storage/redact"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// query is one that is being answered, and the storage that the engine sees for it.
+type query struct {
+	*Engine
+	id       tenant.ID
+	now      time.Time
+	maxRange time.Duration // 0: any
+	// The tenant's attributes, and their labels.
+	attributes     []storage.Field
+	attributeNames []string
+	extra          func() promstorage.Queryable // nil if the reader has none; may return nil
+
+	selections []*selection
+	// byMatcher finds a selection by the first matcher of its selector, as the engine passes no more.
+	byMatcher map[*labels.Matcher]*selection
+
+	account         *memory.Account
+	series, samples int // that were selected
+	notes           Notes
+}
+
+func (e *Engine) newQuery(ctx context.Context, id tenant.ID) *query {
+	of := e.opts.Limits.Of(id)
+	q := &query{Engine: e, id: id, now: e.opts.Now(), maxRange: of.Query.MaxRange, account: memory.Of(ctx), byMatcher: map[*labels.Matcher]*selection{}}
+	q.attributes, q.attributeNames = of.Metrics.Dimensions()
+	if e.opts.Extra != nil && redact.FromContext(ctx) == nil { // they were made of all namespaces
+		q.extra = sync.OnceValue(func() promstorage.Queryable { return e.opts.Extra(ctx, id) })
+	}
+	return q
+}
+
+// mayBeExtra reports whether there may be extra series that match.
+func (q *query) mayBeExtra(matchers []*labels.Matcher) bool {
+	return q.extra != nil && !slices.ContainsFunc(matchers, func(m *labels.Matcher) bool {
+		return m.Name == nameLabel && m.Type == labels.MatchEqual && IsOwn(m.Value)
+	}) && q.extra() != nil
+}
+
+const (
+	// bytesPerSeries is about what labels, maps and iterators take.
+	bytesPerSeries = 512
+	// bytesPerSample is for a value in a table, and its copy with a time in the engine.
+	bytesPerSample = 24
+)
+
+// hold counts series and their values, before they are made.
+func (q *query) hold(series, samples int) error {
+	q.series, q.samples = q.series+series, q.samples+samples
+	switch {
+	case q.series > q.cfg.MaxSeries:
+		return errorf(http.StatusUnprocessableEntity, "the query selects more than %d series (frontend.promql.max_series): name a service, or put sum by (…) right around rate or increase", q.cfg.MaxSeries)
+	case q.samples > q.cfg.MaxSamples:
+		return q.tooManySamples()
+	}
+	return q.account.Charge(int64(series)*bytesPerSeries + int64(samples)*bytesPerSample)
+}
+
+func (q *query) tooManySamples() error {
+	return errorf(http.StatusUnprocessableEntity, "the query would hold more than %d samples (frontend.promql.max_samples): take a longer step, less time or fewer series", q.cfg.MaxSamples)
+}
+
+// checkRange refuses more time than the tenant may ask for.
+func (q *query) checkRange(asked time.Duration) error {
+	if q.maxRange == 0 || asked <= q.maxRange {
+		return nil
+	}
+	return errorf(http.StatusBadRequest, "the query is about %s, and tenant %s may ask for %s at once (limits.query.max_range): ask for less time", asked.Round(time.Second), q.id, q.maxRange)
+}
+
+// note adds a text to warnings or infos, once.
+func note(to *[]string, text string) {
+	if len(*to) < maxNotes && !slices.Contains(*to, text) {
+		*to = append(*to, text)
+	}
+}
+
+// restsOn adds an answer of the Source to what the query's rests on.
+func (q *query) restsOn(o *storage.Completeness) {
+	c := &q.notes.Completeness
+	c.SourcesPlanned, c.SourcesRead, c.SourcesPruned = c.SourcesPlanned+o.SourcesPlanned, c.SourcesRead+o.SourcesRead, c.SourcesPruned+o.SourcesPruned
+	c.BlockBytes, c.Gets, c.Bytes = c.BlockBytes+o.BlockBytes, c.Gets+o.Gets, c.Bytes+o.Bytes
+	c.Horizon, c.Ahead, c.Replaying = max(c.Horizon, o.Horizon), max(c.Ahead, o.Ahead), c.Replaying || o.Replaying
+	for _, f := range o.Failed {
+		if !slices.ContainsFunc(c.Failed, func(g storage.FailedSource) bool { return g.Name == f.Name }) {
+			c.Failed = append(c.Failed, f)
+		}
+	}
+}
+
+// Querier makes a query a promstorage.Queryable.
+func (q *query) Querier(mint, maxt int64) (promstorage.Querier, error) {
+	return &querier{Querier: promstorage.NoopQuerier(), query: q, mint: mint, maxt: maxt}, nil
+}
+
+// querier gives the engine the series of selections, and extra ones.
+type querier struct {
+	promstorage.Querier // of the extra series, once some were selected
+	query               *query
+	mint, maxt          int64
+	open                bool
+}
+
+func (r *querier) Select(ctx context.Context, _ bool, hints *promstorage.SelectHints, matchers ...*labels.Matcher) promstorage.SeriesSet {
+	set := &seriesSet{rest: promstorage.EmptySeriesSet()}
+	if s := r.query.byMatcher[matchers[0]]; s != nil {
+		if set.own = s.series(); s.function != counter {
+			return set
+		}
+	}
+	if !r.query.mayBeExtra(matchers) {
+		return set
+	}
+	if !r.open {
+		extra, err := r.query.extra().Querier(r.mint, r.maxt)
+		if err != nil {
+			return promstorage.ErrSeriesSet(err)
+		}
+		r.Querier, r.open = extra, true
+	}
+	set.rest = r.Querier.Select(ctx, false, hints, matchers...)
+	return set
+}
+
+// seriesSet has some series, and then those of another set.
+type seriesSet struct {
+	own  []promstorage.Series
+	rest promstorage.SeriesSet
+	at   promstorage.Series
+}
+
+func (s *seriesSet) Next() bool {
+	switch {
+	case len(s.own) > 0:
+		s.at, s.own = s.own[0], s.own[1:]
+	case s.rest.Next():
+		s.at = s.rest.At()
+	default:
+		return false
+	}
+	return true
+}
+
+func (s *seriesSet) At() promstorage.Series            { return s.at }
+func (s *seriesSet) Err() error                        { return s.rest.Err() }
+func (s *seriesSet) Warnings() annotations.Annotations { return s.rest.Warnings() }

@@ -1,0 +1,185 @@
+package promeval
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/clewtrace/clew/engine/minutes"
+)
+
+// function says what the values of a selection are.
+type function uint8
+
+const (
+	counter function = iota // all up to then
+	rate
+	increase
+	irate
+)
+
+var functions = map[string]function{"rate": rate, "increase": increase, "irate": irate}
+
+// selection is the series that a selector stands for, added up where their labels are not kept.
+type selection struct {
+	matchers []*labels.Matcher
+	keep     func(label string) bool
+	parts    []*part
+
+	function function
+	over     time.Duration // the range of the function
+	quantile *float64      // if not nil, that of the buckets is wanted, and not they
+	listed   bool          // only labels are wanted
+	times    grid
+	windows  *windows
+}
+
+// part is what a selection has of one metric.
+type part struct {
+	*selection
+	*metric
+	buckets []int // those that match, of a metric that has some
+	// What the Source has to keep apart, for labels that are kept or matched.
+	by         minutes.Fields
+	attributes []int // among the tenant's
+	services   []string
+
+	tables map[string]*table // by labels
+}
+
+func (q *query) newSelection(matchers []*labels.Matcher, keep func(string) bool) *selection {
+	s := &selection{matchers: matchers, keep: keep}
+	for _, m := range metrics {
+		if p := q.newPart(s, m); p != nil {
+			s.parts = append(s.parts, p)
+		}
+	}
+	return s
+}
+
+// newPart returns nil if no series of the metric can match.
+func (q *query) newPart(s *selection, m *metric) *part {
+	if !accepts(s.matchers, nameLabel, m.name) {
+		return nil
+	}
+	p := &part{selection: s, metric: m, tables: map[string]*table{}}
+	has := []string{nameLabel}
+	needs := func(label string) bool {
+		has = append(has, label)
+		return s.keep(label) || names(s.matchers, label)
+	}
+	for _, l := range m.subject.Labels() {
+		if needs(l.Name) {
+			p.by |= l.Field
+		}
+		if l.Field&(minutes.ByService|minutes.ByClient|minutes.ByServer) != 0 && p.services == nil {
+			p.services = onlyValues(s.matchers, l.Name)
+		}
+	}
+	for i, name := range q.attributeNames {
+		if m.subject == minutes.Operations && needs(name) {
+			p.attributes = append(p.attributes, i)
+		}
+	}
+	if m.histogram != nil {
+		has = append(has, boundLabel)
+		for i, text := range boundTexts {
+			if accepts(s.matchers, boundLabel, text) {
+				p.buckets = append(p.buckets, i)
+			}
+		}
+		if p.buckets == nil {
+			if onlyValues(s.matchers, boundLabel) != nil {
+				note(&q.notes.Warnings, fmt.Sprintf("no bucket has that le: there are %s", strings.Join(boundTexts[:], ", ")))
+			}
+			return nil
+		}
+	}
+	for _, matcher := range s.matchers {
+		if !slices.Contains(has, matcher.Name) && !matcher.Matches("") {
+			return nil
+		}
+	}
+	return p
+}
+
+// onlyValues returns texts of which a label must be one, or nil if the matchers do not say so.
+func onlyValues(matchers []*labels.Matcher, name string) []string {
+	for _, m := range matchers {
+		var values []string
+		switch {
+		case m.Name != name:
+		case m.Type == labels.MatchEqual:
+			values = []string{m.Value}
+		case m.Type == labels.MatchRegexp:
+			values = m.SetMatches()
+		}
+		// The rune stands for other bytes in spans, see labelValue.
+		if len(values) > 0 && !slices.ContainsFunc(values, func(v string) bool { return v == "" || strings.ContainsRune(v, utf8.RuneError) }) {
+			return values
+		}
+	}
+	return nil
+}
+
+// labelValue returns a text of a span as Prometheus's clients can read it.
+func labelValue(text string) string { return strings.ToValidUTF8(text, string(utf8.RuneError)) }
+
+// minutes returns how many count at a time; 0: all.
+func (s *selection) minutes() int64 {
+	switch s.function {
+	case counter:
+		return 0
+	case irate:
+		return 1
+	}
+	return max(1, int64(s.over.Round(time.Minute)/time.Minute))
+}
+
+// divisor returns what the sum of a window is divided by.
+func (s *selection) divisor() float64 {
+	switch s.function {
+	case counter:
+		return 1
+	case increase:
+		return float64(s.minutes()*60) / s.over.Seconds()
+	}
+	return float64(s.minutes() * 60)
+}
+
+// readsSpans reports whether the selection needs attributes.
+func (s *selection) readsSpans() bool {
+	return slices.ContainsFunc(s.parts, func(p *part) bool { return len(p.attributes) > 0 })
+}
+
+// labelsOf returns the labels that are kept of a key, but for name and bound; ok is false if it does not match.
+func (p *part) labelsOf(k *minutes.Key, attributeNames []string, b *labels.ScratchBuilder) (_ labels.Labels, ok bool) {
+	b.Reset()
+	add := func(name, value string) bool {
+		if value = labelValue(value); value != "" && p.keep(name) {
+			b.Add(name, value)
+		}
+		return accepts(p.matchers, name, value)
+	}
+	for _, l := range p.subject.Labels() {
+		if p.by&l.Field != 0 && !add(l.Name, l.Value(k)) {
+			return labels.EmptyLabels(), false
+		}
+	}
+	values := k.AttributeValues()
+	for n, i := range p.attributes {
+		value := ""
+		if n < len(values) {
+			value = values[n]
+		}
+		if !add(attributeNames[i], value) {
+			return labels.EmptyLabels(), false
+		}
+	}
+	b.Sort()
+	return b.Labels(), true
+}

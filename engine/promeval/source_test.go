@@ -1,0 +1,103 @@
+package promeval
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// call is a span, or a call over an edge.
+type call struct {
+	subject        minutes.Subject
+	key            minutes.Key
+	route          string // span.http.route
+	start          time.Time
+	failed         bool
+	server, client time.Duration // client is below 0 if the caller has no span for it
+}
+
+// source counts calls, and keeps what it was asked.
+type source struct {
+	calls    []call
+	asked    []minutes.Request
+	complete storage.Completeness
+	err      error
+}
+
+func (s *source) Minutes(_ context.Context, _ tenant.ID, r *minutes.Request) (*minutes.Answer, error) {
+	s.asked = append(s.asked, *r)
+	if r.To <= r.From || uint32(r.To-r.From)%r.Step != 0 {
+		return nil, fmt.Errorf("no whole steps: %+v", r)
+	}
+	points := map[minutes.Key]map[minutes.Minute]*minutes.Point{}
+	for _, c := range s.calls {
+		m := minutes.Of(c.start)
+		if c.subject != r.Subject || m < r.From || m >= r.To || len(r.Services) > 0 && !slices.ContainsFunc(r.Services, func(name string) bool {
+			return name == c.key.Service || name == c.key.Client.Name || name == c.key.Server.Name
+		}) {
+			continue
+		}
+		k := c.key.Only(r.By)
+		if len(r.Attributes) > 0 {
+			k.Attributes = minutes.JoinAttributes(c.route)
+		}
+		m -= (m - r.From) % minutes.Minute(r.Step)
+		if points[k] == nil {
+			points[k] = map[minutes.Minute]*minutes.Point{}
+		}
+		if points[k][m] == nil {
+			points[k][m] = &minutes.Point{Minute: m}
+		}
+		p := points[k][m]
+		p.Calls++
+		if c.failed {
+			p.Errors++
+		}
+		if r.Durations {
+			p.Durations.Observe(int64(c.server))
+			if c.client >= 0 {
+				p.ClientDurations.Observe(int64(c.client))
+			}
+		}
+	}
+	a := &minutes.Answer{Completeness: s.complete}
+	for k, byMinute := range points {
+		one := minutes.Series{Key: k}
+		for _, p := range byMinute {
+			one.Points = append(one.Points, *p)
+		}
+		slices.SortFunc(one.Points, func(a, b minutes.Point) int { return int(a.Minute) - int(b.Minute) })
+		a.Series = append(a.Series, one)
+	}
+	slices.SortFunc(a.Series, func(a, b minutes.Series) int { return a.Compare(&b.Key) })
+	return a, s.err
+}
+
+// noon is when the calls of tests begin.
+var noon = time.Date(2025, 3, 4, 12, 0, 0, 0, time.UTC)
+
+func pick[T any](r *rand.Rand, of ...T) T { return of[r.IntN(len(of))] }
+
+// randomCalls returns calls in the hour from noon on.
+func randomCalls(r *rand.Rand, n int) (calls []call) {
+	duration := func() time.Duration { return time.Duration(1)<<r.IntN(40) + time.Duration(r.IntN(3)-1) }
+	for range n {
+		c := call{start: noon.Add(time.Duration(r.IntN(3600)) * time.Second), server: duration(), client: -1}
+		if r.IntN(2) == 0 {
+			c.key = minutes.Key{Service: pick(r, "a", "b", "c\xff"), Name: pick(r, "get", "put", ""), Kind: pick[int32](r, 2, 3), Status: pick[int32](r, 0, 2)}
+			c.route, c.failed = pick(r, "", "/x"), c.key.Status == 2
+		} else {
+			c.subject, c.failed = minutes.Edges, r.IntN(4) == 0
+			c.key.Client.Name, c.key.Server = pick(r, "a", "b"), minutes.Node{Name: pick(r, "b", "db"), Kind: pick(r, minutes.Service, minutes.Database)}
+			c.key.Connection, c.client = pick(r, minutes.Direct, minutes.ToDatabase), pick(r, -1, duration(), duration())
+		}
+		calls = append(calls, c)
+	}
+	return calls
+}

@@ -1,0 +1,161 @@
+package promeval
+
+import (
+	"math"
+	"slices"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/model/value"
+	"github.com/prometheus/prometheus/promql"
+	promstorage "github.com/prometheus/prometheus/storage"
+	"github.com/prometheus/prometheus/tsdb/chunkenc"
+
+	"github.com/clewtrace/clew/engine/minutes"
+)
+
+// table has the numbers of one set of labels.
+type table struct {
+	*part
+	labels labels.Labels // without name and bound
+	// sums has a row for each cut, with all before it, and a last one for the minute before. A row has one
+	// column, or one for each bucket.
+	sums  []float64
+	width int
+	first int // the first cut with calls before it
+}
+
+// perBucket reports whether each bucket is a series.
+func (p *part) perBucket() bool { return p.buckets != nil && p.quantile == nil && p.keep(boundLabel) }
+
+func (p *part) columns() int {
+	if p.buckets != nil {
+		return numBuckets
+	}
+	return 1
+}
+
+// size returns how many series and samples a table stands for. A value of the table alone takes a third of a sample.
+func (p *part) size() (series, samples int) {
+	series = 1
+	if p.perBucket() {
+		series = len(p.buckets)
+	}
+	return series, max(series*p.times.n, p.columns()*(len(p.windows.cuts)+1)/3)
+}
+
+func (p *part) newTable(set labels.Labels) *table {
+	return &table{p, set, make([]float64, p.columns()*(len(p.windows.cuts)+1)), p.columns(), math.MaxInt}
+}
+
+func (t *table) row(i int) []float64 { return t.sums[i*t.width : (i+1)*t.width] }
+
+// add counts a point of a segment, or with -1 of the minute before.
+func (t *table) add(segment int, p *minutes.Point) {
+	i := len(t.windows.cuts)
+	if segment >= 0 {
+		i, t.first = segment+1, min(t.first, segment+1)
+	}
+	row := t.row(i)
+	if t.value != nil {
+		row[0] += t.value(p)
+		return
+	}
+	h := t.histogram(p)
+	for j, n := range h.Counts {
+		row[min(max(int(h.First)+j-int(minutes.FirstBound), 0), numBuckets-1)] += float64(n)
+	}
+}
+
+// accumulate makes running totals of what was added: over buckets, and over segments.
+func (t *table) accumulate() {
+	cuts := len(t.windows.cuts)
+	for i := 1; i <= cuts; i++ {
+		row, total := t.row(i), 0.0
+		for j, before := range t.row(i - 1) {
+			total += row[j]
+			if row[j] = total; i < cuts {
+				row[j] += before
+			}
+		}
+	}
+}
+
+// sum returns that of a column in the window of a time.
+func (t *table) sum(time, column int) float64 {
+	w := t.windows
+	v := t.sums[int(w.to[time])*t.width+column] - t.sums[int(w.from[time])*t.width+column]
+	if time >= w.openFrom && time < w.openTo {
+		v += w.share * t.sums[len(w.cuts)*t.width+column]
+	}
+	return v
+}
+
+// series returns those of a selection, sorted by their labels.
+func (s *selection) series() (all []promstorage.Series) {
+	for _, p := range s.parts {
+		for _, t := range p.tables {
+			all = t.appendSeries(all)
+		}
+	}
+	slices.SortFunc(all, func(a, b promstorage.Series) int { return labels.Compare(a.Labels(), b.Labels()) })
+	return all
+}
+
+var onlyColumn = []int{0}
+
+func (t *table) appendSeries(all []promstorage.Series) []promstorage.Series {
+	b := labels.NewBuilder(t.labels)
+	if t.function == counter {
+		b.Set(nameLabel, t.name)
+	}
+	switch {
+	case t.perBucket():
+		for i, column := range t.buckets {
+			all = append(all, &series{t, b.Set(boundLabel, boundTexts[column]).Labels(), t.buckets[i : i+1]})
+		}
+		return all
+	case t.buckets != nil:
+		return append(all, &series{t, b.Labels(), t.buckets})
+	}
+	return append(all, &series{t, b.Labels(), onlyColumn})
+}
+
+// series is the sum of some columns of a table.
+type series struct {
+	table   *table
+	labels  labels.Labels
+	columns []int
+}
+
+func (s *series) Labels() labels.Labels { return s.labels }
+
+// Iterator has a sample at each time of the selection.
+func (s *series) Iterator(reuse chunkenc.Iterator) chunkenc.Iterator {
+	t, first := s.table, 0
+	if t.function == counter { // it begins with its first span
+		first, _ = slices.BinarySearch(t.windows.to, int32(min(t.first, math.MaxInt32)))
+	}
+	points, divisor := make([]promql.FPoint, 0, t.times.n-first), t.divisor()
+	buckets := make(promql.Buckets, numBuckets)
+	for i := first; i < t.times.n; i++ {
+		v, empty := 0.0, t.sum(i, t.width-1) == 0
+		switch {
+		case empty && i >= t.windows.future && t.function != counter: // of the future that is not known
+			v = math.Float64frombits(value.StaleNaN)
+		case t.quantile == nil:
+			for _, column := range s.columns {
+				v += t.sum(i, column)
+			}
+			v /= divisor
+		case empty:
+			v = math.NaN()
+		default:
+			for column, bound := range &bounds {
+				buckets[column] = promql.Bucket{UpperBound: bound, Count: t.sum(i, column)}
+			}
+			v, _, _, _, _, _ = promql.BucketQuantile(*t.quantile, buckets)
+		}
+		points = append(points, promql.FPoint{T: t.times.at(i), F: v})
+	}
+	return promql.NewStorageSeries(promql.Series{Floats: points}).Iterator(reuse)
+}
