@@ -53,7 +53,7 @@ func TestCountsOfIndexes(t *testing.T) {
 			}
 			known := 0
 			for _, s := range got.Plan {
-				if s.Step == "count from the index" {
+				if s.Step == "count from the index" && s.Spans > 0 {
 					known++
 				}
 			}

@@ -9,6 +9,8 @@ type MinuteCounter interface {
 	// Minutes returns the spans of the source, counted; ok is false if it does not know. Do not
 	// write.
 	Minutes(ctx context.Context) (list []SpanMinutes, ok bool, err error)
+	// Calls is the same for who calls whom, as far as the spans of the source alone tell.
+	Calls(ctx context.Context) (calls *Calls, ok bool, err error)
 }
 
 // SpanMinutes counts spans that are alike, by the minute in which they start.
@@ -25,6 +27,8 @@ type SpanMinutes struct {
 type MinuteCount struct {
 	Minute    uint32
 	Spans     uint32
+	Errors    uint32
+	Sum       uint64          // of the durations in nanoseconds; those below 0 count as 0
 	Durations []DurationCount // by Exp
 }
 
@@ -33,4 +37,51 @@ type MinuteCount struct {
 type DurationCount struct {
 	Exp   uint8
 	Spans uint32
+}
+
+// Calls are the edges, callers and peers of FORMAT.md.
+type Calls struct {
+	Edges []EdgeMinutes
+	Peers []PeerMinutes
+}
+
+// EdgeMinutes counts spans whose parent has another service, or that are SERVER or CONSUMER under
+// CLIENT or PRODUCER.
+type EdgeMinutes struct {
+	Client, Server string
+	Kind           int32 // of the child
+	Minutes        []MinuteCount
+	// Callers has those of the calls whose parent is CLIENT or PRODUCER: in the minutes of the children,
+	// with the durations of the parents. Errors are calls that failed for the parent alone.
+	Callers []MinuteCount
+}
+
+// PeerMinutes counts spans that speak with somebody who has no span in their trace.
+type PeerMinutes struct {
+	Service string
+	Kind    int32
+	Names   PeerNames
+	Minutes []MinuteCount
+}
+
+// PeerNames are those by which a span calls whom it speaks with; "": none.
+type PeerNames [len(PeerAttributes)]string
+
+// Places in PeerNames.
+const (
+	PeerService = iota
+	PeerDatabase
+	PeerSystem
+	PeerDestination
+	PeerAddress
+)
+
+// PeerAttributes has, for each of PeerNames, the attributes that say it. The first counts that is a
+// text and not empty. They are part of the format of blocks.
+var PeerAttributes = [...][]string{
+	PeerService:     {"peer.service"},
+	PeerDatabase:    {"db.namespace", "db.name", "db.instance"},
+	PeerSystem:      {"db.system.name", "db.system", "db.type", "messaging.system", "rpc.system"},
+	PeerDestination: {"messaging.destination.name", "messaging.destination", "message_bus.destination"},
+	PeerAddress:     {"server.address", "net.peer.name", "peer.hostname"},
 }

@@ -11,15 +11,24 @@ import (
 
 var _ storage.MinuteCounter = (*Part)(nil)
 
-// formatOfStates is the first one whose blocks tell spans of an operation apart.
-const formatOfStates = 3
+// counts reports whether a section of the index counts the spans of the part. It counts all of a block,
+// so it does not know those of one with traces out of window beside others. Blocks before format 3 lack
+// the section, and the list of blocks does not say which these are.
+func (p *Part) counts(ctx context.Context, section index.Section) (bool, error) {
+	if m := p.b.meta; m.Normal.Traces > 0 && m.Normal.Traces < m.Traces {
+		return false, nil
+	}
+	h, err := p.b.Header(ctx)
+	if err != nil {
+		return false, p.b.IndexError(err)
+	}
+	return slices.ContainsFunc(h.Sections, func(s index.SectionPlace) bool { return s.ID == section }), nil
+}
 
-// Minutes implements storage.MinuteCounter. The index counts all spans of a block, so it does not
-// know those of one with traces out of window beside others.
+// Minutes implements storage.MinuteCounter.
 func (p *Part) Minutes(ctx context.Context) (list []storage.SpanMinutes, ok bool, err error) {
-	m := p.b.meta
-	if m.Format < formatOfStates || m.Normal.Traces > 0 && m.Normal.Traces < m.Traces {
-		return nil, false, nil
+	if ok, err := p.counts(ctx, index.SectionStates); !ok {
+		return nil, false, err
 	}
 	known, err := load(ctx, p.b.cache, p.b.key(partMinutes, 0, 0), func() (*spanMinutes, int64, error) {
 		const want = 1<<index.SectionOperations | 1<<index.SectionStates
@@ -54,7 +63,7 @@ func (s *spanMinutes) cost() int64 {
 	for i := range s.list {
 		n += 128
 		for k := range s.list[i].Minutes {
-			n += 32 + 8*int64(cap(s.list[i].Minutes[k].Durations))
+			n += 48 + 8*int64(cap(s.list[i].Minutes[k].Durations))
 		}
 	}
 	return n
@@ -65,6 +74,9 @@ func (s *spanMinutes) fill(x *index.Index) error {
 	states := x.States
 	for i := range x.Operations {
 		o := &x.Operations[i]
+		if !sumsFit(o.Minutes) {
+			return nil
+		}
 		rest := counted(o.Minutes)
 		for ; len(states) > 0 && int(states[0].Operation) == i; states = states[1:] {
 			state := states[0].State
@@ -96,12 +108,26 @@ func (s *spanMinutes) add(o *index.OperationStats, state index.SpanState, minute
 	})
 }
 
-// counted returns a copy without errors and sums.
+// sumsFit reports whether no sum of durations can have overflowed, as those of spans without a start do.
+func sumsFit(list []index.MinuteStats) bool {
+	for i := range list {
+		most := 0.0
+		for _, d := range list[i].Durations {
+			most += float64(d.Count) * float64(uint64(1)<<d.Exp)
+		}
+		if most >= 1<<63 {
+			return false
+		}
+	}
+	return true
+}
+
+// counted returns a copy.
 func counted(list []index.MinuteStats) []storage.MinuteCount {
 	out := make([]storage.MinuteCount, len(list))
 	for i := range list {
 		m := &list[i]
-		out[i] = storage.MinuteCount{Minute: m.Minute, Spans: m.Spans, Durations: make([]storage.DurationCount, len(m.Durations))}
+		out[i] = storage.MinuteCount{Minute: m.Minute, Spans: m.Spans, Errors: m.Errors, Sum: m.DurationSum, Durations: make([]storage.DurationCount, len(m.Durations))}
 		for k, d := range m.Durations {
 			out[i].Durations[k] = storage.DurationCount{Exp: d.Exp, Spans: d.Count}
 		}
@@ -120,6 +146,8 @@ func subtract(from, some []storage.MinuteCount) bool {
 			return false
 		}
 		from[at].Spans -= some[i].Spans
+		from[at].Errors -= some[i].Errors
+		from[at].Sum -= some[i].Sum
 		all, bucket := from[at].Durations, 0
 		for _, d := range some[i].Durations {
 			for bucket < len(all) && all[bucket].Exp < d.Exp {
