@@ -12,13 +12,15 @@ import (
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
+	"github.com/clewtrace/clew/storage/traceindex"
 )
 
 // blockOverlap says which traces lie in more than one part of some blocks, and in which.
 // It is immutable.
 type blockOverlap struct {
-	numbers map[partKey]int32 // of the parts that were compared with each other
-	traces  occurrences
+	numbers  map[partKey]int32 // of the parts that were compared with each other
+	traces   occurrences
+	meetings func() []traceindex.Meeting // the same, by parts
 }
 
 // partKey names the normal or the out-of-window traces of a block.
@@ -30,8 +32,8 @@ type partKey struct {
 // covers reports whether all blocks of a list were compared with each other.
 func (s *blockOverlap) covers(list []*manifest.Entry) bool {
 	for _, e := range list {
-		for outOfWindow, part := range map[bool]*manifest.Part{false: &e.Normal, true: &e.OutOfWindow} {
-			if _, ok := s.numbers[partKey{e.ID, outOfWindow}]; !ok && part.Traces > 0 {
+		for n, part := range []*manifest.Part{&e.Normal, &e.OutOfWindow} {
+			if _, ok := s.numbers[partKey{e.ID, n == 1}]; !ok && part.Traces > 0 {
 				return false
 			}
 		}
@@ -55,7 +57,7 @@ type overlapKey struct {
 // maxOverlapBytes bounds the memory. When it is full, it is emptied.
 const maxOverlapBytes = 64 << 20
 
-func (s *blockOverlap) bytes() int { return 24*len(s.traces.list) + 100*len(s.numbers) }
+func (s *blockOverlap) bytes() int { return 32*len(s.traces.list) + 100*len(s.numbers) }
 
 func (m *overlapCache) get(k overlapKey) *blockOverlap {
 	m.mu.Lock()
@@ -87,6 +89,8 @@ func (p *plan) useOverlap(s *blockOverlap) {
 		return int(n), ok
 	}, &splitTraces{
 		index:          s,
+		meetings:       s.meetings,
+		mask:           ^uint64(0),
 		inSeveralParts: func(hash uint64) bool { return len(s.traces.of(hash)) > 0 },
 		eachPart: func(hash uint64, yield func(int)) {
 			for _, o := range s.traces.of(hash) {
@@ -143,6 +147,7 @@ func (p *plan) compareBlocks(ctx context.Context) error {
 		return err
 	}
 	s.traces = newOccurrences(all)
+	s.meetings = sync.OnceValue(func() []traceindex.Meeting { return traceindex.MeetingsOf(s.traces.each) })
 	if !slices.ContainsFunc(jobs, func(i int32) bool { return p.sources[i].failed }) {
 		p.querier.overlaps.put(overlapKey{p.tenant, p.shard}, s)
 	}

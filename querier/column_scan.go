@@ -23,6 +23,7 @@ type columnScan struct {
 
 	// By source, see skipCopies and skipCopiedTraces.
 	spanSets map[int32][]spanSet
+	allSets  []*spanSet // the same, in the order of the sources
 	copied   map[int32][]copiedFrom
 	wholly   map[whollyCopied]firstCopy
 	noted    map[int32]int // of copied, how many are in wholly

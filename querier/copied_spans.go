@@ -85,7 +85,7 @@ func (scan *columnScan) compareSpans(ctx context.Context, wave, order []int32) e
 	}
 	for _, i := range wave {
 		for n := range scan.spanSets[i] {
-			if err := scan.compareSet(ctx, &scan.spanSets[i][n], order); err != nil {
+			if err := scan.compareSet(ctx, &scan.spanSets[i][n]); err != nil {
 				return err
 			}
 		}
@@ -131,6 +131,11 @@ func (scan *columnScan) findSpanSets(ctx context.Context, list []int32) error {
 	for k, i := range live {
 		scan.spanSets[i] = found[k]
 	}
+	for _, i := range list {
+		for n := range scan.spanSets[i] {
+			scan.allSets = append(scan.allSets, &scan.spanSets[i][n])
+		}
+	}
 	return err
 }
 
@@ -141,24 +146,21 @@ func blockKey(b *block.Part) copies.Key {
 
 // compareSet notes the copies that a set has of others, and others of it. What was compared before
 // is remembered. Both must be known before the set is counted, as it may fail then.
-func (scan *columnScan) compareSet(ctx context.Context, set *spanSet, order []int32) error {
+func (scan *columnScan) compareSet(ctx context.Context, set *spanSet) error {
+	if set.compared {
+		return nil
+	}
 	var unknown []*spanSet
 	set.compared = true
-	for _, i := range order {
-		if i == set.source || scan.plan.sources[i].failed {
+	for _, o := range scan.allSets {
+		if o.compared || !o.starts.overlaps(set.starts) || o.source == set.source || scan.plan.sources[o.source].failed {
 			continue
 		}
-		for n := range scan.spanSets[i] {
-			o := &scan.spanSets[i][n]
-			if o.compared || !o.starts.overlaps(set.starts) {
-				continue
-			}
-			earlier, later := inOrder(set, o)
-			if c, ok := scan.plan.querier.copies.Get(earlier.Key, later.Key); ok {
-				scan.noteCopies(earlier, later, c)
-			} else {
-				unknown = append(unknown, o)
-			}
+		earlier, later := inOrder(set, o)
+		if c, ok := scan.plan.querier.copies.Get(earlier.Key, later.Key); ok {
+			scan.noteCopies(earlier, later, c)
+		} else {
+			unknown = append(unknown, o)
 		}
 	}
 	if len(unknown) == 0 || scan.plan.sources[set.source].failed {

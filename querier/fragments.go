@@ -235,14 +235,20 @@ func (p *plan) addNearest(c *candidate, list []locatedFragment) {
 		c.addFragment(f.fragment, f.at)
 		taken++
 	}
-	p.completeness.Failed = append(p.completeness.Failed, storage.FailedSource{Name: "trace " + c.id.String(),
+	p.tooLargeTraces++
+	p.nameMissing(storage.FailedSource{Name: "trace " + c.id.String(),
 		Reason: fmt.Sprintf("it has more spans than fit into querier.max_memory_bytes: those in %d of %d other places count, the nearest in time", taken, len(list))})
 }
 
 // nameTooLarge names a trace that was not looked through for copies.
 func (p *plan) nameTooLarge(id trace.ID) {
-	f := storage.FailedSource{Name: "trace " + id.String(),
-		Reason: "it has more spans than fit into querier.max_memory_bytes: those that were pushed more than once may count as often"}
+	p.tooLargeTraces++
+	p.nameMissing(storage.FailedSource{Name: "trace " + id.String(),
+		Reason: "it has more spans than fit into querier.max_memory_bytes: those that were pushed more than once may count as often"})
+}
+
+// nameMissing has the answer say, once, what it lacks beside sources.
+func (p *plan) nameMissing(f storage.FailedSource) {
 	if !slices.Contains(p.completeness.Failed, f) {
 		p.completeness.Failed = append(p.completeness.Failed, f)
 	}

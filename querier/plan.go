@@ -22,22 +22,24 @@ import (
 // in no block of that yet. One goroutine works on it; what it reads at the same time goes
 // through readSources.
 type plan struct {
-	querier      *Querier
-	tenant       tenant.ID // or several
-	limits       *limits.Limits
-	began        time.Time
-	final        bool // no other plan will follow
-	pinned       []pinnedList
-	owner        map[*manifest.Entry]int // in pinned, where there are several
-	list         *manifest.State         // of all tenants
-	sources      []source
-	added        bits // of the list's blocks: two each, for normal and out-of-window traces
-	shard        storage.Shard
-	reader       *redact.Reader // nil: sees all spans whole
-	deleted      func() map[trace.ID]bool
-	completeness storage.Completeness
-	usage        *block.Usage
-	logged       int // how many of completeness.Failed the ingester named, which has logged them
+	querier        *Querier
+	tenant         tenant.ID // or several
+	limits         *limits.Limits
+	began          time.Time
+	final          bool // no other plan will follow
+	pinned         []pinnedList
+	owner          map[*manifest.Entry]int // in pinned, where there are several
+	list           *manifest.State         // of all tenants
+	sources        []source
+	added          bits // of the list's blocks: two each, for normal and out-of-window traces
+	shard          storage.Shard
+	reader         *redact.Reader // nil: sees all spans whole
+	deleted        func() map[trace.ID]bool
+	completeness   storage.Completeness
+	usage          *block.Usage
+	logged         int // how many of completeness.Failed the ingester named, which has logged them
+	failures       int // sources that have failed
+	tooLargeTraces int // how often one was not looked at as a whole
 
 	room       batchRoom
 	split      *splitTraces // traces that lie in several sources; nil: nothing is known

@@ -4,13 +4,14 @@
 //
 // Every query begins with a plan (plan.go): one version of the tenant's list of blocks, and
 // what is in no block of it yet. The list says which blocks may matter, without reading any
-// of them, and several are read at the same time (sources.go). Then there are three ways:
+// of them, and several are read at the same time (sources.go). Then there are four ways:
 //
 //	by ID      lookup.go       asks the blocks whose IDs and filters allow it
 //	search     search.go       reads the newest sources first, and stops when there are enough
 //	           search_traceql.go, search_ordered.go, search_jaeger.go call it
 //	full scan  aggregation.go  looks at every span once
 //	           metrics.go, tags.go call it; counted_sources.go remembers what blocks contribute
+//	minutes    minutes_query.go  adds up what indexes have counted, and corrects it
 //
 // Spans of one trace may lie in several sources, days apart. Such a trace is called split:
 // split_traces.go knows which ones are, fragments.go finds their other parts, and assemble.go
@@ -62,6 +63,7 @@ type Querier struct {
 	overlaps      overlapCache
 	copies        *copies.Index
 	counts        *countsCache
+	pieces        *pieceCache
 	lookUps       lookUpCache
 	progressEvery time.Duration // Options.ProgressEvery
 }
@@ -71,6 +73,7 @@ type Querier struct {
 func New(cfg Config, recent Recent, blocks Blocks, o Options) *Querier {
 	return &Querier{cfg: cfg, recent: recent, blocks: blocks, limits: o.Limits, memory: o.Memory, report: newReporter(o), summaries: summaryCache{seed: maphash.MakeSeed()}, copies: copies.NewIndex(maxCopiesBytes),
 		counts:        newCountsCache(int64(cfg.CountsCacheBytes), o.Registerer),
+		pieces:        newPieceCache(int64(cfg.CountsCacheBytes)),
 		progressEvery: cmp.Or(o.ProgressEvery, defaultProgressEvery)}
 }
 

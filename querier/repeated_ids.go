@@ -48,6 +48,15 @@ func (p *occurrences) of(hash uint64) []occurrence {
 	return p.list[from:to]
 }
 
+// each calls yield for every trace in every list.
+func (p *occurrences) each(yield func(hash uint64, list int) bool) {
+	for _, o := range p.list {
+		if !yield(o.hash, int(o.list)) {
+			return
+		}
+	}
+}
+
 // appendHashes adds those of the IDs that are wanted.
 func appendHashes(ctx context.Context, out []uint64, ids []trace.ID, wanted func(*trace.ID, uint64) bool) ([]uint64, error) {
 	for some := range slices.Chunk(ids, storage.StepsPerCheck) {

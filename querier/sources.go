@@ -126,6 +126,9 @@ type extent struct{ from, to uint64 }
 
 func (e extent) overlaps(o extent) bool { return e.from <= o.to && o.from <= e.to }
 
+// with returns the extent that has both.
+func (e extent) with(o extent) extent { return extent{min(e.from, o.from), max(e.to, o.to)} }
+
 // extentOf is when spans of a source were under way. Some end before they start.
 func extentOf(b *storage.Bounds) extent { return extent{b.MinStart, max(b.MaxStart, b.MaxEnd)} }
 
@@ -242,6 +245,7 @@ func (p *plan) forgetTraces(ctx context.Context, list ...int32) {
 func (p *plan) noteFailure(s *source, err error) {
 	if !s.failed {
 		s.failed = true
+		p.failures++
 		p.completeness.Failed = append(p.completeness.Failed, storage.FailedSource{Name: p.name(s), Reason: err.Error()})
 	}
 }

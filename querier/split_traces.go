@@ -22,8 +22,11 @@ type splitTraces struct {
 	// are several, which inSeveralParts reports.
 	eachPart       func(hash uint64, yield func(part int))
 	inSeveralParts func(hash uint64) bool
-	table          *traceindex.Table // says which indexed parts have a trace; nil: all must be asked
-	unindexed      *occurrences      // traces that other sources have and a second one too; nil: not looked for
+	// meetings returns all such traces, with those bits of their hashes that are in mask.
+	meetings  func() []traceindex.Meeting
+	mask      uint64
+	table     *traceindex.Table // says which indexed parts have a trace; nil: all must be asked
+	unindexed *occurrences      // traces that other sources have and a second one too; nil: not looked for
 }
 
 // eachSource calls yield for every source that is known to have a trace that lies in several.
@@ -83,7 +86,7 @@ func (p *plan) knownSplitTraces(ctx context.Context) *splitTraces {
 		ctx, cancel := withHalfTheTime(ctx)
 		defer cancel()
 		if t := from.TraceIndex(ctx, p.tenant); t != nil && p.mostlyIndexed(t) {
-			p.useIndex(t.Parts(), t.Part, &splitTraces{index: t, inSeveralParts: t.Several, eachPart: t.Shared, table: t})
+			p.useIndex(t.Parts(), t.Part, &splitTraces{index: t, inSeveralParts: t.Several, eachPart: t.Shared, meetings: t.Meetings, mask: traceindex.Mask, table: t})
 		}
 	}
 	return p.split

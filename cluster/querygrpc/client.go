@@ -7,9 +7,12 @@ import (
 	"io"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
 
 	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/redact"
@@ -155,6 +158,15 @@ func (c *Client) Rows(ctx context.Context, id tenant.ID, within storage.TimeRang
 		return 0, err
 	}
 	return *n, nil
+}
+
+// Minutes implements Querier.
+func (c *Client) Minutes(ctx context.Context, id tenant.ID, r *minutes.Request) (*minutes.Answer, error) {
+	a, err := call[minutes.Answer](ctx, c, "Minutes", id, r)
+	if gone := new(Unavailable); errors.As(err, &gone) && status.Code(gone.Err) == codes.Unimplemented {
+		return nil, &Unavailable{c.name, minutes.ErrOldQuerier}
+	}
+	return a, err
 }
 
 // SearchTraceQL implements Querier.

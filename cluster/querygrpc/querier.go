@@ -12,6 +12,7 @@ import (
 	"context"
 
 	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -29,6 +30,7 @@ type Querier interface {
 	CountMetrics(context.Context, tenant.ID, *traceql.MetricsRequest, func(*engine.MetricsCount)) (*engine.MetricsCount, error)
 	TagNames(context.Context, tenant.ID, *traceql.TagNamesRequest) (*traceql.TagNamesAnswer, error)
 	TagValues(context.Context, tenant.ID, *traceql.TagValuesRequest) (*traceql.TagValuesAnswer, error)
+	minutes.Source
 	// Rows estimates how many spans a query over a time looks at.
 	Rows(ctx context.Context, id tenant.ID, within storage.TimeRange) (int64, error)
 }

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/redact"
@@ -100,6 +101,13 @@ var methods = map[string]serve{
 			return nil, err
 		}
 		return q.Rows(ctx, id, r)
+	},
+	"Minutes": func(ctx context.Context, q Querier, id tenant.ID, b []byte, _ func(any)) (any, error) {
+		var r minutes.Request
+		if err := engine.Decoding.Unmarshal(b, &r); err != nil {
+			return nil, err
+		}
+		return q.Minutes(ctx, id, &r)
 	},
 	"SearchTraceQL": func(ctx context.Context, q Querier, id tenant.ID, b []byte, interim func(any)) (any, error) {
 		r, err := read[traceql.SearchRequest](b)

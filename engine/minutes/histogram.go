@@ -61,6 +61,7 @@ func (h *Histogram) addSum(high, low uint64) {
 
 // Add adds the durations of another histogram.
 func (h *Histogram) Add(o *Histogram) {
+	h.addSum(o.SumHigh, o.SumLow)
 	if len(o.Counts) == 0 {
 		return
 	}
@@ -69,8 +70,32 @@ func (h *Histogram) Add(o *Histogram) {
 	for i, n := range o.Counts {
 		to[i] += n
 	}
-	h.addSum(o.SumHigh, o.SumLow)
 }
+
+// subtract takes durations away. Numbers wrap around, so that what is below 0 can be added later.
+func (h *Histogram) subtract(o *Histogram) {
+	for i, n := range o.Counts {
+		*h.bucket(o.First + uint8(i)) -= n
+	}
+	var borrow uint64
+	h.SumLow, borrow = bits.Sub64(h.SumLow, o.SumLow, 0)
+	h.SumHigh -= o.SumHigh + borrow
+}
+
+// trim leaves out the empty buckets at both ends, so that equal histograms look the same.
+func (h *Histogram) trim() {
+	for n := len(h.Counts); n > 0 && h.Counts[n-1] == 0; n-- {
+		h.Counts = h.Counts[:n-1]
+	}
+	for len(h.Counts) > 0 && h.Counts[0] == 0 {
+		h.First, h.Counts = h.First+1, h.Counts[1:]
+	}
+	if len(h.Counts) == 0 {
+		h.First, h.Counts = 0, nil
+	}
+}
+
+func (h *Histogram) empty() bool { return len(h.Counts) == 0 && h.SumHigh == 0 && h.SumLow == 0 }
 
 // Clone returns a copy that shares nothing.
 func (h Histogram) Clone() Histogram {

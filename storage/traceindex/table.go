@@ -122,6 +122,8 @@ type Table struct {
 	shift   int
 	read    []atomic.Pointer[[]byte] // by page
 	kept    atomic.Int64
+
+	meetings func() []Meeting
 }
 
 func newTable(all *Tables, object string, r *root) *Table {
@@ -140,7 +142,8 @@ func newTable(all *Tables, object string, r *root) *Table {
 		at := uint64(k) >> t.shift
 		t.filter[at>>6] |= 1 << (at & 63)
 	}
-	t.reserve(int64(40*len(r.blocks) + 32*len(r.pages) + 8*len(r.shared) + 8*words))
+	t.meetings = sync.OnceValue(func() []Meeting { return MeetingsOf(t.eachShared) })
+	t.reserve(int64(40*len(r.blocks) + 32*len(r.pages) + 16*len(r.shared) + 8*words))
 	return t
 }
 

@@ -1,0 +1,47 @@
+package minutes
+
+import (
+	"errors"
+	"fmt"
+	"math"
+
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
+)
+
+// ErrOldQuerier reports a querier of a release that does not count minutes.
+var ErrOldQuerier = errors.New("it is of an earlier release, without metrics out of spans: update the queriers")
+
+// Check returns a *traceql.RequestError for a request that cannot be answered.
+func (r *Request) Check() error {
+	bad := func(field, format string, args ...any) error {
+		return &traceql.RequestError{Field: field, Reason: fmt.Sprintf(format, args...)}
+	}
+	switch {
+	case r.Subject > Edges:
+		return bad("subject", "%d is not known to this querier: update it", r.Subject)
+	case r.Step == 0:
+		return bad("step", "must be a minute or more")
+	case r.To < r.From || uint32(r.To-r.From)%r.Step != 0:
+		return bad("end", "must be a whole number of steps behind start")
+	case len(r.Attributes) > MaxAttributes:
+		return bad("attributes", "are %d, and at most %d tell spans apart", len(r.Attributes), MaxAttributes)
+	}
+	for _, f := range r.Attributes {
+		if r.Subject != Operations || f.Of != storage.OfSpan && f.Of != storage.OfResource {
+			return bad("attributes", "%.80q: only operations are told apart, by attributes of spans and resources", f.Key)
+		}
+	}
+	return nil
+}
+
+// Within returns when the spans start that count. To must be behind From.
+func (r *Request) Within() storage.TimeRange {
+	nanos := func(m Minute) uint64 {
+		if m > OfNanos(math.MaxUint64) {
+			return math.MaxUint64
+		}
+		return uint64(m) * nanosPerMinute
+	}
+	return storage.TimeRange{Start: nanos(r.From), End: nanos(r.To)}
+}

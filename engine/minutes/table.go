@@ -1,0 +1,206 @@
+package minutes
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"unsafe"
+)
+
+// View is how coarsely a Table counts.
+type View struct {
+	By       Fields
+	Services []string // as in Request
+	// Steps begin at Phase and every Step minutes after it. With a Step of 0 all time is one point,
+	// at minute 0.
+	Step, Phase uint32
+	Durations   bool
+}
+
+// Finest is the view from which every other can be made.
+var Finest = View{By: ByAll, Step: 1, Durations: true}
+
+// View returns that of the answer.
+func (r *Request) View() View {
+	return View{By: r.By, Services: r.Services, Step: r.Step, Phase: uint32(r.From) % r.Step, Durations: r.Durations}
+}
+
+// String is the same for views that count alike.
+func (v View) String() string {
+	return fmt.Sprintf("%d %d+%d %t %q", v.By, v.Step, v.Phase, v.Durations, v.Services)
+}
+
+// StepOf returns the first minute of the step that a minute is in; ok is false before the first one.
+func (v *View) StepOf(m Minute) (first Minute, ok bool) {
+	switch {
+	case v.Step == 0:
+		return 0, true
+	case uint32(m) < v.Phase:
+		return 0, false
+	}
+	return m - Minute((uint32(m)-v.Phase)%v.Step), true
+}
+
+// Table adds numbers up. What is subtracted may leave them below 0, where they wrap around: such a
+// table is a correction, to be added to another. One goroutine at a time may use it.
+type Table struct {
+	view     View
+	services map[string]bool
+	rows     map[Key]*row
+	bytes    int64
+}
+
+// row is a series while it is counted.
+type row struct {
+	table  *Table
+	points map[Minute]*Point
+}
+
+// NewTable returns an empty table.
+func NewTable(v View) *Table {
+	t := &Table{view: v, rows: map[Key]*row{}}
+	if len(v.Services) > 0 {
+		t.services = make(map[string]bool, len(v.Services))
+		for _, name := range v.Services {
+			t.services[name] = true
+		}
+	}
+	return t
+}
+
+// About what a table takes.
+const (
+	rowBytes     = 400
+	pointBytes   = int64(unsafe.Sizeof(Point{})) + 32
+	bucketsBytes = 128
+)
+
+// Bytes estimates the memory that the table takes.
+func (t *Table) Bytes() int64 { return t.bytes }
+
+// row returns where a key counts; nil if the view leaves it out.
+func (t *Table) row(k Key) *row {
+	if t.services != nil && !t.wanted(&k) {
+		return nil
+	}
+	k = k.Only(t.view.By)
+	r := t.rows[k]
+	if r == nil {
+		for _, s := range []*string{&k.Service, &k.Name, &k.Client.Name, &k.Server.Name} {
+			*s = strings.Clone(*s) // or a page of a block stays in memory
+			t.bytes += int64(len(*s))
+		}
+		r = &row{t, map[Minute]*Point{}}
+		t.rows[k] = r
+		t.bytes += rowBytes + int64(len(k.Attributes))
+	}
+	return r
+}
+
+func (t *Table) wanted(k *Key) bool {
+	if k.Service != "" {
+		return t.services[k.Service]
+	}
+	return t.services[k.Client.Name] || t.services[k.Server.Name]
+}
+
+// point returns where a minute counts; nil if nowhere, as of a nil row.
+func (r *row) point(m Minute) *Point {
+	if r == nil {
+		return nil
+	}
+	m, ok := r.table.view.StepOf(m)
+	if !ok {
+		return nil
+	}
+	p := r.points[m]
+	if p == nil {
+		p = &Point{Minute: m}
+		r.points[m] = p
+		if r.table.bytes += pointBytes; r.table.view.Durations {
+			r.table.bytes += bucketsBytes
+		}
+	}
+	return p
+}
+
+// Add adds series whose view is as fine as that of the table, or finer.
+func (t *Table) Add(list []Series) { t.AddMoved(list, nil) }
+
+// AddMoved is Add with each point in another minute, or left out.
+func (t *Table) AddMoved(list []Series, move func(Minute) (Minute, bool)) {
+	t.each(list, move, func(to, p *Point) {
+		to.Calls, to.Errors = to.Calls+p.Calls, to.Errors+p.Errors
+		if t.view.Durations {
+			to.Durations.Add(&p.Durations)
+			to.ClientDurations.Add(&p.ClientDurations)
+		}
+	})
+}
+
+// Subtract undoes Add.
+func (t *Table) Subtract(list []Series) {
+	t.each(list, nil, func(from, p *Point) {
+		from.Calls, from.Errors = from.Calls-p.Calls, from.Errors-p.Errors
+		if t.view.Durations {
+			from.Durations.subtract(&p.Durations)
+			from.ClientDurations.subtract(&p.ClientDurations)
+		}
+	})
+}
+
+// each calls yield with the points of series, and where these count.
+func (t *Table) each(list []Series, move func(Minute) (Minute, bool), yield func(own, p *Point)) {
+	for i := range list {
+		r := t.row(list[i].Key)
+		for k := 0; r != nil && k < len(list[i].Points); k++ {
+			p := &list[i].Points[k]
+			at, ok := p.Minute, true
+			if move != nil {
+				at, ok = move(at)
+			}
+			if !ok {
+				continue
+			}
+			if own := r.point(at); own != nil {
+				yield(own, p)
+			}
+		}
+	}
+}
+
+// Series returns what was counted, sorted, without points at which all is 0. The table is not used again.
+func (t *Table) Series() []Series {
+	out := make([]Series, 0, len(t.rows))
+	for k, r := range t.rows {
+		points := make([]Point, 0, len(r.points))
+		for _, p := range r.points {
+			p.Durations.trim()
+			p.ClientDurations.trim()
+			if p.Calls != 0 || p.Errors != 0 || !p.Durations.empty() || !p.ClientDurations.empty() {
+				points = append(points, *p)
+			}
+		}
+		if len(points) > 0 {
+			slices.SortFunc(points, func(a, b Point) int { return cmp.Compare(a.Minute, b.Minute) })
+			out = append(out, Series{k, points})
+		}
+	}
+	slices.SortFunc(out, func(a, b Series) int { return a.Compare(&b.Key) })
+	t.rows = nil
+	return out
+}
+
+// Bytes returns the memory that series take.
+func Bytes(list []Series) int64 {
+	n := cap(list) * int(unsafe.Sizeof(Series{}))
+	for i := range list {
+		s := &list[i]
+		n += len(s.Service) + len(s.Name) + len(s.Attributes) + len(s.Client.Name) + len(s.Server.Name) + cap(s.Points)*int(unsafe.Sizeof(Point{}))
+		for k := range s.Points {
+			n += 8 * (cap(s.Points[k].Durations.Counts) + cap(s.Points[k].ClientDurations.Counts))
+		}
+	}
+	return int64(n)
+}

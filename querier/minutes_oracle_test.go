@@ -1,0 +1,264 @@
+package querier_test
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/minutes/minutestest"
+	"github.com/clewtrace/clew/querier"
+	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/redact"
+	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+var minutesBegin = time.Unix(0, int64(base)).Truncate(time.Minute)
+
+// fleet is spans on their way through live columns and blocks, and a querier that has seen all of it.
+type fleet struct {
+	t       *testing.T
+	rng     *rand.Rand
+	live    *changingSets
+	blocks  *memoryBlocks
+	querier *querier.Querier
+	spans   [][]byte // not pushed yet
+
+	pushed  [][]byte
+	inLive  [2][][]byte
+	inBlock map[*manifest.Entry][][]byte // where it is known
+	deleted []trace.ID
+}
+
+func newFleet(t *testing.T, rng *rand.Rand) *fleet {
+	f := &fleet{t: t, rng: rng, live: new(changingSets), blocks: newMemoryBlocks(newCache(t, rng)), inBlock: map[*manifest.Entry][][]byte{},
+		spans: minutestest.RandomSpans(rng, minutesBegin, 3+rng.IntN(25))}
+	for i := range f.spans { // most come with their neighbours
+		if k := rng.IntN(len(f.spans)); rng.IntN(4) == 0 {
+			f.spans[i], f.spans[k] = f.spans[k], f.spans[i]
+		}
+	}
+	f.live.sets = sets{setOf(t, nil), setOf(t, nil)}
+	var recent querier.Recent = f.live
+	if rng.IntN(6) == 0 {
+		recent = overGRPC(t, recent, nil)
+	}
+	f.querier = newRemembering(recent, f.blocks, pick[setting.Bytes](rng, 0, 20<<10, 64<<20, 64<<20, 64<<20))
+	return f
+}
+
+// push gives an ingester new spans, and some that came before.
+func (f *fleet) push() {
+	n := min(len(f.spans), 1+f.rng.IntN(30))
+	some := slices.Clone(f.spans[:n])
+	f.pushed, f.spans = append(f.pushed, some...), f.spans[n:]
+	if at := f.rng.IntN(len(f.pushed)); f.rng.IntN(2) == 0 {
+		some = append(some, f.pushed[at:min(len(f.pushed), at+f.rng.IntN(12))]...)
+	}
+	to := f.rng.IntN(2)
+	if _, err := f.live.sets[to].Append(slices.Concat(some...), base); err != nil {
+		f.t.Fatal(err)
+	}
+	f.inLive[to] = append(f.inLive[to], some...)
+}
+
+// cut makes a block of what an ingester has, in any format.
+func (f *fleet) cut() {
+	from, all := f.rng.IntN(2), f.live.sets
+	if len(f.inLive[from]) == 0 {
+		return
+	}
+	set := all[from]
+	set.Seal()
+	id, o := f.blocks.create(f.rng)
+	m, err := block.Write(f.t.Context(), o, set, set.Order(), block.WriteOptions{ID: id, Tenant: tenant.Single, ClusterID: "c",
+		RowGroupRows: pick(f.rng, 3, 20, 0), Format: pick(f.rng, 0, 0, 0, 0, 1, 2)})
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	f.inBlock[f.blocks.replace(nil, m)[0]], f.inLive[from], all[from] = f.inLive[from], nil, setOf(f.t, nil)
+}
+
+// merge merges some blocks. What each has is not known from then on.
+func (f *fleet) merge() {
+	before := f.blocks.list()
+	f.blocks.merge(f.t, f.rng)
+	var together [][]byte
+	for _, e := range before {
+		if !slices.Contains(f.blocks.list(), e) {
+			together = append(together, f.inBlock[e]...)
+			delete(f.inBlock, e)
+		}
+	}
+	f.inBlock[nil] = append(f.inBlock[nil], together...)
+}
+
+// someBlock returns one of which it is known what it has; nil if there is none.
+func (f *fleet) someBlock() *manifest.Entry {
+	known := slices.DeleteFunc(slices.Clone(f.blocks.list()), func(e *manifest.Entry) bool { return f.inBlock[e] == nil })
+	if len(known) == 0 {
+		return nil
+	}
+	return pick(f.rng, known...)
+}
+
+func (f *fleet) change() {
+	switch n := f.rng.IntN(40); {
+	case n < 19:
+		f.push()
+	case n < 32:
+		f.cut()
+	case n < 34:
+		f.merge()
+	case n < 37 && len(f.blocks.list()) > 0:
+		f.blocks.buildTraceTable(f.t)
+	case n < 39:
+		if e := f.someBlock(); e != nil { // it expires
+			f.blocks.replace([]*manifest.Entry{e})
+			delete(f.inBlock, e)
+		}
+	case f.rng.IntN(3) == 0:
+		if all := f.traces(nil); len(all) > 0 {
+			f.deleted = append(f.deleted, pick(f.rng, all...).ID)
+			f.blocks.markDeleted(f.deleted[len(f.deleted)-1])
+		}
+	}
+}
+
+// traces returns all that there are, without the spans of a block.
+func (f *fleet) traces(without *manifest.Entry) minutestest.Traces {
+	spans := slices.Concat(f.inLive[:]...)
+	for e, list := range f.inBlock {
+		if e != without || e == nil {
+			spans = append(spans, list...)
+		}
+	}
+	all, err := trace.AssembleAll(spans...)
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	return slices.DeleteFunc(all, func(t *trace.Trace) bool { return slices.Contains(f.deleted, t.ID) })
+}
+
+// differs says how the answer of the querier differs from that of brute force; "": not at all.
+func (f *fleet) differs(ctx context.Context, req *minutes.Request, got *minutes.Answer, all minutestest.Traces) string {
+	want, err := all.Minutes(ctx, tenant.Single, req)
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	lines := func(list []minutes.Series) (out []string) {
+		for _, s := range list {
+			for _, p := range s.Points {
+				out = append(out, fmt.Sprintf("%q %v", fmt.Sprint(s.Key), p))
+			}
+		}
+		return out
+	}
+	a, b := lines(got.Series), lines(want.Series)
+	if slices.Equal(a, b) {
+		return ""
+	}
+	only := func(a, b []string) string {
+		return strings.Join(slices.DeleteFunc(slices.Clone(a), func(s string) bool { return slices.Contains(b, s) }), "\n")
+	}
+	return fmt.Sprintf("%+v, reader %v: has\n%s\nand lacks\n%s", req, redact.FromContext(ctx), only(a, b), only(b, a))
+}
+
+func minutesRounds() int {
+	if n, err := strconv.Atoi(os.Getenv("CLEW_ORACLE_ROUNDS")); err == nil {
+		return n
+	}
+	if testing.Short() {
+		return 6
+	}
+	return 20
+}
+
+// TestMinutesOracle asks one querier again and again while spans come late and twice, move into blocks of
+// every format, are merged, expire and are deleted. So what it remembers must be forgotten in time.
+func TestMinutesOracle(t *testing.T) {
+	seed, steps := testseed.New(t), map[string]int{}
+	for round := range minutesRounds() {
+		rng := rand.New(rand.NewPCG(seed, uint64(round)))
+		f := newFleet(t, rng)
+		var usual []*minutes.Request
+		for range 3 {
+			usual = append(usual, minutestest.RandomRequest(rng, minutesBegin))
+		}
+		for change := range 25 {
+			f.change()
+			all := f.traces(nil)
+			for _, req := range append(usual[:3:3], minutestest.RandomRequest(rng, minutesBegin)) {
+				ctx := t.Context()
+				if rng.IntN(5) == 0 {
+					ctx = redact.NewContext(ctx, redact.Parse(pick(rng, "n1", "n2")))
+				}
+				req.Explain = true
+				got, err := f.querier.Minutes(ctx, tenant.Single, req)
+				if err != nil || !got.Completeness.Complete() {
+					t.Fatalf("round %d, change %d: %v, %+v", round, change, err, got)
+				}
+				if how := f.differs(ctx, req, got, all); how != "" {
+					t.Fatalf("round %d, change %d: %s", round, change, how)
+				}
+				for _, s := range got.Plan {
+					steps[s.Step]++
+				}
+			}
+		}
+	}
+	for _, step := range []string{"count", "count from the index", "count from memory", "count consumers", "count copies", "count traces of several sources", "read links"} {
+		if steps[step] == 0 && !testing.Short() {
+			t.Errorf("no query has taken the step %q: %v", step, steps)
+		}
+	}
+}
+
+// TestMinutesOfFailingBlocks has a block fail after any number of reads. The answer names it and is exactly
+// that without it, and nothing of that is remembered once the block is back.
+func TestMinutesOfFailingBlocks(t *testing.T) {
+	seed, named := testseed.New(t), 0
+	for round := range minutesRounds() * 2 {
+		rng := rand.New(rand.NewPCG(seed, uint64(round)))
+		f := newFleet(t, rng)
+		for range 6 {
+			f.push()
+			f.cut()
+		}
+		e := f.someBlock()
+		if e == nil || e.OutOfWindow.Traces > 0 { // its parts fail one by one
+			continue
+		}
+		o, reads := f.blocks.objects(e.ID), int64(rng.IntN(1<<rng.IntN(7)))
+		o.read = func() { o.fail.Store(o.gets.Load() >= reads) }
+		req := minutestest.RandomRequest(rng, minutesBegin)
+		for _, back := range []bool{false, true} {
+			got, err := f.querier.Minutes(t.Context(), tenant.Single, req)
+			if err != nil || back && !got.Completeness.Complete() {
+				t.Fatalf("round %d: %v, %+v", round, err, got)
+			}
+			all := f.traces(nil)
+			if !got.Completeness.Complete() {
+				all, named = f.traces(e), named+1
+			}
+			if how := f.differs(t.Context(), req, got, all); how != "" {
+				t.Fatalf("round %d, %v failed: %s", round, got.Completeness.Failed, how)
+			}
+			o.read = nil
+			o.fail.Store(false)
+		}
+	}
+	if named == 0 && !testing.Short() {
+		t.Error("no block has failed")
+	}
+}

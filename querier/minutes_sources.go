@@ -1,0 +1,299 @@
+package querier
+
+import (
+	"context"
+	"slices"
+
+	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/memory"
+)
+
+// addSources adds what each source counts by itself: all of it, or nothing if the source fails.
+func (c *minuteCount) addSources(ctx context.Context) error {
+	var unknown []int32
+	for _, i := range c.order {
+		if c.plan.sources[i].failed {
+			continue
+		}
+		if sets := c.scan.spanSets[i]; len(sets) == 1 {
+			if v, ok := c.find(piece{set: sets[0].Key}, sets[0].starts); ok {
+				c.noteRecalled(ctx, i)
+				if err := c.add(ctx, v); err != nil {
+					return err
+				}
+				continue
+			}
+		}
+		unknown = append(unknown, i)
+	}
+	for wave := range slices.Chunk(unknown, c.plan.querier.cfg.Concurrency) {
+		found := make([][]viewed, len(wave))
+		err := c.plan.readSources(ctx, wave, func(ctx context.Context, k int, s storage.Source) (err error) {
+			found[k], err = c.countSource(ctx, wave[k], s)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		if err := c.add(ctx, slices.Concat(found...)...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// countSource returns the pieces of a source that have spans of the time of the request.
+func (c *minuteCount) countSource(ctx context.Context, i int32, s storage.Source) (out []viewed, err error) {
+	for _, set := range c.setsInRange(i) {
+		v, ok := c.find(piece{set: set.Key}, set.starts)
+		if !ok {
+			if v, ok, err = c.fromIndex(ctx, set, s); err != nil {
+				return nil, err
+			}
+		}
+		if !ok {
+			t, err := c.fromSpans(ctx, set, s, false)
+			if err != nil {
+				return nil, err
+			}
+			v = c.finish(piece{set: set.Key}, set.starts, t, true)
+		}
+		out = append(out, v)
+	}
+	return out, nil
+}
+
+// setsInRange returns those of a source that have spans of the time of the request.
+func (c *minuteCount) setsInRange(i int32) (out []*spanSet) {
+	for n := range c.scan.spanSets[i] {
+		if set := &c.scan.spanSets[i][n]; c.inRange(set) {
+			out = append(out, set)
+		}
+	}
+	return out
+}
+
+func (c *minuteCount) inRange(set *spanSet) bool {
+	return minutes.OfNanos(set.starts.from) < c.req.To && minutes.OfNanos(set.starts.to) >= c.req.From
+}
+
+// fromIndex returns what the index of a block has counted; ok is false if that is not what is asked. An
+// index counts deleted traces too, and knows the peers of all namespaces.
+func (c *minuteCount) fromIndex(ctx context.Context, set *spanSet, s storage.Source) (v viewed, ok bool, err error) {
+	index, has := s.(storage.MinuteCounter)
+	if !has || c.plan.excludesAny() || len(c.req.Attributes) > 0 || c.req.Subject == minutes.Edges && c.plan.reader != nil {
+		return v, false, nil
+	}
+	t, consumers := c.newTable(set.starts), false
+	err = c.scan.steps.run(ctx, "", s.Name(), func(ctx context.Context, step *traceql.PlanStep) (err error) {
+		defer func() {
+			if step.Step = "read index"; ok {
+				step.Step, step.Spans = "count from the index", int64(c.plan.sources[set.source].bounds.Spans)
+			}
+		}()
+		if c.req.Subject == minutes.Operations {
+			var list []storage.SpanMinutes
+			if list, ok, err = index.Minutes(ctx); ok {
+				t.AddOperations(list)
+			}
+			return err
+		}
+		var calls *storage.Calls
+		if calls, ok, err = index.Calls(ctx); ok {
+			consumers = t.AddCalls(calls)
+		}
+		return err
+	})
+	if err != nil || !ok {
+		return v, false, err
+	}
+	if rest := (piece{set: set.Key, kind: consumersPiece}); consumers {
+		list, known := c.counted(rest)
+		if !known {
+			counted, err := c.fromSpans(ctx, set, s, true)
+			if err != nil {
+				return v, false, err
+			}
+			list = counted.Series()
+			c.keepCounted(rest, list)
+		}
+		t.Add(list)
+	}
+	return c.keepViewed(piece{set: set.Key}, set.starts, t), true, nil
+}
+
+// fromSpans counts the spans of a set, or the calls of its consumers alone.
+func (c *minuteCount) fromSpans(ctx context.Context, set *spanSet, s storage.Source, consumers bool) (*minutes.Table, error) {
+	t := minutes.NewTable(c.fine)
+	step, fields, count := "count", minutes.EdgeFields, minutes.CountEdges
+	switch {
+	case c.req.Subject == minutes.Operations:
+		fields = minutes.OperationFields(c.req.Attributes)
+	case consumers:
+		step, fields, count = "count consumers", minutes.SpanFields, minutes.CountConsumers
+	}
+	return t, c.eachBatch(ctx, step, set, s, fields, t, func(ctx context.Context, _ int, b storage.Batch) error {
+		if c.req.Subject == minutes.Operations {
+			rows, err := c.keptRows(ctx, b)
+			if err != nil {
+				return err
+			}
+			return t.CountOperations(ctx, b, rows, c.req.Attributes)
+		}
+		traces, err := storage.TraceIDsOf(ctx, b)
+		if err != nil {
+			return err
+		}
+		return count(ctx, b, func(at int) *minutes.Table {
+			if c.plan.excludes(&traces.IDs[at]) {
+				return nil
+			}
+			return t
+		})
+	})
+}
+
+// eachBatch has the batches of a set read one after the other, as a step of the plan. fields are asked for
+// ahead. What grows meanwhile is charged to the context.
+func (c *minuteCount) eachBatch(ctx context.Context, name string, set *spanSet, s storage.Source, fields []storage.Field, grows interface{ Bytes() int64 }, read func(ctx context.Context, n int, b storage.Batch) error) error {
+	own, err := c.scan.openAsStep(ctx, set.source, s)
+	if err != nil {
+		return err
+	}
+	first, batches := 0, own.batches
+	if set.live() {
+		first, batches = set.batch, batches[set.batch:][:1]
+	} else if part, ok := s.(*block.Part); ok {
+		defer part.ForgetTraces(ctx, batches)
+	}
+	return c.scan.steps.run(ctx, name, s.Name(), func(ctx context.Context, step *traceql.PlanStep) error {
+		ahead, paid := newPrefetch(batches, func(context.Context, storage.Batch) []storage.Field { return fields }), grows.Bytes()
+		ahead.start(ctx)
+		for n, b := range batches {
+			if err := c.plan.afford(0, 0); err != nil {
+				return err
+			}
+			ahead.need(ctx, n)
+			one, leave := c.plan.room.enter(ctx, b)
+			err := read(one, first+n, b)
+			leave()
+			if err != nil {
+				return err
+			}
+			if err := c.checkSize(grows.Bytes()); err != nil {
+				return err
+			}
+			if err := memory.Of(ctx).Charge(grows.Bytes() - paid); err != nil {
+				return err
+			}
+			step.Spans, paid = step.Spans+int64(b.Rows()), grows.Bytes()
+		}
+		return nil
+	})
+}
+
+// keptRows returns the rows of a batch but for those of deleted traces.
+func (c *minuteCount) keptRows(ctx context.Context, b storage.Batch) (storage.Bitmap, error) {
+	rows := storage.NewBitmap(b.Rows())
+	if !c.plan.excludesAny() {
+		rows.SetRange(0, b.Rows())
+		return rows, nil
+	}
+	t, err := storage.TraceIDsOf(ctx, b)
+	if err != nil {
+		return nil, err
+	}
+	for at := range t.IDs {
+		if !c.plan.excludes(&t.IDs[at]) {
+			rows.SetRange(int(t.First[at]), int(t.First[at+1]))
+		}
+	}
+	return rows, nil
+}
+
+// copiesOf returns what a set has copies of, in sources that count, and a digest of that.
+func (c *minuteCount) copiesOf(set *spanSet) (list []copiedFrom, digest uint64) {
+	for _, from := range c.scan.copied[set.source] {
+		if from.set == set && from.copies.Len() > 0 && !c.plan.sources[from.earlier.source].failed {
+			list, digest = append(list, from), digest+from.earlier.digest()
+		}
+	}
+	return list, digest
+}
+
+// copiedRows returns by batch of a source which rows are copies; nil where none is.
+func (c *minuteCount) copiedRows(ctx context.Context, set *spanSet, s storage.Source, list []copiedFrom) ([]storage.Bitmap, error) {
+	if _, err := c.scan.openAsStep(ctx, set.source, s); err != nil {
+		return nil, err
+	}
+	return c.scan.copiedRows(ctx, set.source, list, func(*spanSet, uint32) bool { return false })
+}
+
+// subtractCopies takes away the spans that an earlier source has counted too.
+func (c *minuteCount) subtractCopies(ctx context.Context) error {
+	type job struct {
+		piece
+		of   *spanSet
+		from []copiedFrom
+	}
+	var unknown []job
+	for _, set := range c.scan.allSets {
+		if len(c.scan.copied[set.source]) == 0 || c.plan.sources[set.source].failed || !c.inRange(set) {
+			continue
+		}
+		from, digest := c.copiesOf(set)
+		if len(from) == 0 {
+			continue
+		}
+		p := piece{set.Key, copiesPiece, digest}
+		if v, ok := c.find(p, set.starts); !ok {
+			unknown = append(unknown, job{p, set, from})
+		} else if err := c.add(ctx, v); err != nil {
+			return err
+		}
+	}
+	return inWaves(ctx, c, "spans that were pushed twice", unknown, func(wave []job) error {
+		sources, found := make([]int32, len(wave)), make([]viewed, len(wave))
+		for k := range wave {
+			sources[k] = wave[k].of.source
+		}
+		err := c.plan.readSources(ctx, sources, func(ctx context.Context, k int, s storage.Source) error {
+			t, err := c.countCopies(ctx, wave[k].of, s, wave[k].from)
+			if err != nil {
+				return err
+			}
+			less := minutes.NewTable(c.fine)
+			less.Subtract(t.Series())
+			found[k] = c.finish(wave[k].piece, wave[k].of.starts, less, true)
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+		return c.add(ctx, found...)
+	})
+}
+
+func (c *minuteCount) countCopies(ctx context.Context, set *spanSet, s storage.Source, from []copiedFrom) (*minutes.Table, error) {
+	copied, err := c.copiedRows(ctx, set, s, from)
+	if err != nil {
+		return nil, err
+	}
+	t := minutes.NewTable(c.fine)
+	return t, c.eachBatch(ctx, "count copies", set, s, nil, t, func(ctx context.Context, n int, b storage.Batch) error {
+		if copied[n] == nil {
+			return nil
+		}
+		rows, err := c.keptRows(ctx, b)
+		if err != nil {
+			return err
+		}
+		for w := range rows {
+			rows[w] &= copied[n][w]
+		}
+		return t.CountOperations(ctx, b, rows, c.req.Attributes)
+	})
+}

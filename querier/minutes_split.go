@@ -1,0 +1,296 @@
+package querier
+
+import (
+	"bytes"
+	"context"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/ctxsort"
+	"github.com/clewtrace/clew/storage/trace"
+	"github.com/clewtrace/clew/storage/traceindex"
+)
+
+// A source counts the edges of what it has of a trace: a client whose server came later speaks with a
+// peer there. So traces that lie in several sources are counted as a whole, and what their fragments
+// have counted is taken away. Each such trace belongs to the latest set that has some of it, its home.
+
+// home is a set with the split traces that belong to it.
+type home struct {
+	set    *spanSet
+	digest uint64 // of these traces, and of the sets that have each
+	starts extent // of all these sets
+	// The hashes of the traces. Those of indexed blocks are somewhere else if a newer source has them too.
+	indexed  [][]uint64
+	others   []uint64
+	listedIn map[int32]bool // sources of which one or more have each
+}
+
+func (h *home) piece() piece { return piece{h.set.Key, splitPiece, h.digest} }
+
+// homes are those of all traces with a fragment in the time of a request.
+type homes struct {
+	count *minuteCount
+	of    map[*spanSet]*home
+	moved map[uint64]bool // hashes of traces that a source has which is not indexed
+}
+
+// note adds traces, given by the sum of their digests, that the same sets have. It returns their home; nil
+// if they do not matter.
+func (hs *homes) note(sets []*spanSet, digest uint64) *home {
+	if len(sets) < 2 || !slices.ContainsFunc(sets, hs.count.inRange) {
+		return nil
+	}
+	byAge := func(a, b *spanSet) int { return a.Compare(b.Key) }
+	first, last := slices.MinFunc(sets, byAge), slices.MaxFunc(sets, byAge)
+	h := hs.of[last]
+	if h == nil {
+		h = &home{set: last, starts: last.starts, listedIn: map[int32]bool{}}
+		hs.of[last] = h
+	}
+	where := uint64(0)
+	for _, s := range sets {
+		where += s.digest()
+		h.starts = h.starts.with(s.starts)
+		if s != first { // not the home alone: two traces may have one hash
+			h.listedIn[s.source] = true
+		}
+	}
+	h.digest += digest * (where | 1)
+	return h
+}
+
+// appendBlock adds the set of a source that is a block, unless it is there, has failed or is -1.
+func (c *minuteCount) appendBlock(sets []*spanSet, source int32) []*spanSet {
+	if source < 0 || c.plan.sources[source].failed {
+		return sets
+	}
+	if set := &c.scan.spanSets[source][0]; !slices.Contains(sets, set) {
+		return append(sets, set)
+	}
+	return sets
+}
+
+func (c *minuteCount) findHomes(ctx context.Context) (*homes, error) {
+	hs, split := &homes{c, map[*spanSet]*home{}, map[uint64]bool{}}, c.plan.split
+	var sets []*spanSet
+	for _, m := range split.meetings() {
+		sets = sets[:0]
+		for _, part := range m.Parts {
+			sets = c.appendBlock(sets, split.sourceOf[part])
+		}
+		if h := hs.note(sets, m.Digest); h != nil {
+			h.indexed = append(h.indexed, m.Hashes)
+		}
+	}
+	live, err := c.liveSplitTraces(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for rest := split.unindexed.list; len(rest) > 0; {
+		hash := rest[0].hash & split.mask
+		sets = sets[:0]
+		split.eachPart(hash, func(part int) { sets = c.appendBlock(sets, split.sourceOf[part]) })
+		hs.note(sets, -traceindex.Digest(hash))
+		for ; len(rest) > 0 && rest[0].hash&split.mask == hash; rest = rest[1:] {
+			if own := c.scan.spanSets[rest[0].list]; len(own) > 0 && !own[0].live() {
+				sets = c.appendBlock(sets, rest[0].list)
+			}
+		}
+		hs.moved[hash] = true
+		if h := hs.note(append(sets, live[hash]...), traceindex.Digest(hash)); h != nil {
+			h.others = append(h.others, hash)
+		}
+	}
+	return hs, nil
+}
+
+// liveSplitTraces returns, by hash, the batches of live sources that have a split trace.
+func (c *minuteCount) liveSplitTraces(ctx context.Context) (map[uint64][]*spanSet, error) {
+	split, out := c.plan.split, map[uint64][]*spanSet{}
+	for _, set := range c.scan.allSets {
+		if !set.live() || c.plan.sources[set.source].failed || len(split.unindexed.list) == 0 {
+			continue
+		}
+		t, err := c.scan.opened(set.source).all[set.batch].Traces(ctx) // which are in memory by now
+		if err != nil {
+			return nil, err
+		}
+		for at := range t.IDs {
+			if hash := traceindex.Hash(&t.IDs[at]); len(split.unindexed.of(hash)) > 0 {
+				out[hash&split.mask] = append(out[hash&split.mask], set)
+			}
+		}
+	}
+	return out, nil
+}
+
+// addSplitTraces corrects the edges of the traces that lie in several sources.
+func (c *minuteCount) addSplitTraces(ctx context.Context) error {
+	hs, err := c.findHomes(ctx)
+	if err != nil {
+		return err
+	}
+	var unknown []*home
+	for _, h := range hs.of {
+		if v, ok := c.find(h.piece(), h.starts); !ok {
+			unknown = append(unknown, h)
+		} else if err := c.add(ctx, v); err != nil {
+			return err
+		}
+	}
+	slices.SortFunc(unknown, func(a, b *home) int { return b.set.Compare(a.set.Key) }) // neighbours share their sources
+	return inWaves(ctx, c, "calls between blocks", unknown, func(wave []*home) error {
+		return c.scan.steps.run(ctx, "count traces of several sources", "", func(ctx context.Context, _ *traceql.PlanStep) error {
+			return hs.correct(ctx, wave)
+		})
+	})
+}
+
+// correct makes the pieces of some homes, and adds them.
+func (hs *homes) correct(ctx context.Context, wave []*home) error {
+	c := hs.count
+	failed, tooLarge := c.plan.failures, c.plan.tooLargeTraces
+	sum := &splitEdges{mask: c.plan.split.mask, homeOf: map[uint64]int{}, view: c.fine}
+	listedIn := map[int32]bool{}
+	for k, h := range wave {
+		for _, hash := range slices.Concat(h.indexed...) {
+			if !hs.moved[hash] {
+				sum.homeOf[hash] = k
+			}
+		}
+		for _, hash := range h.others {
+			sum.homeOf[hash] = k
+		}
+		maps.Copy(listedIn, h.listedIn)
+		sum.tables = append(sum.tables, minutes.NewTable(c.fine))
+	}
+	list, err := c.splitTraces(ctx, slices.Collect(maps.Keys(listedIn)), sum)
+	if err != nil {
+		return err
+	}
+	err = c.scan.assemble(ctx, list, func(ctx context.Context, b storage.Batch) error { return sum.count(ctx, b, nil, (*minutes.Table).Add) })
+	if err != nil {
+		return err
+	}
+	if err := c.subtractFragments(ctx, list, sum); err != nil {
+		return err
+	}
+	for k, h := range wave {
+		whole := failed == c.plan.failures && tooLarge == c.plan.tooLargeTraces
+		if err := c.add(ctx, c.finish(h.piece(), h.starts, sum.tables[k], whole)); err != nil {
+			return err
+		}
+	}
+	return c.plan.afford(0, 0)
+}
+
+// splitTraces returns those traces of some sources, sorted, that are wanted and have several fragments.
+func (c *minuteCount) splitTraces(ctx context.Context, sources []int32, wanted *splitEdges) ([]candidate, error) {
+	found := make([][]candidate, len(sources))
+	err := c.plan.readSources(ctx, sources, func(ctx context.Context, k int, s storage.Source) error {
+		own, err := c.scan.open(ctx, sources[k], s)
+		if err != nil {
+			return err
+		}
+		for _, b := range own.batches {
+			t, err := b.Traces(ctx)
+			if err != nil {
+				return err
+			}
+			for at := range t.IDs {
+				if _, ok := wanted.home(&t.IDs[at]); ok && !c.plan.excludes(&t.IDs[at]) {
+					found[k] = append(found[k], candidateAt(t, uint32(at), sources[k]))
+				}
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	list := slices.Concat(found...)
+	if err := ctxsort.Func(ctx, list, func(a, b candidate) int { return bytes.Compare(a.id[:], b.id[:]) }); err != nil {
+		return nil, err
+	}
+	list = slices.CompactFunc(list, func(a, b candidate) bool { return a.id == b.id })
+	err = c.plan.locateFragments(ctx, list)
+	return slices.DeleteFunc(list, func(t candidate) bool { return t.split == nil }), err
+}
+
+// subtractFragments takes away what each source has counted of traces.
+func (c *minuteCount) subtractFragments(ctx context.Context, list []candidate, sum *splitEdges) error {
+	var in sourceFragments
+	for k := range list {
+		for _, f := range list[k].fragments() {
+			in.add(f, k)
+		}
+	}
+	defer c.plan.forgetTraces(ctx, in.sources...)
+	return c.plan.readSources(ctx, in.sources, func(ctx context.Context, k int, s storage.Source) error {
+		return c.eachPlace(ctx, in.sources[k], s, in.ordinals[k], minutes.EdgeFields, func(ctx context.Context, b storage.Batch, places []uint32) error {
+			return sum.count(ctx, b, places, (*minutes.Table).Subtract)
+		})
+	})
+}
+
+// eachPlace is that of scannedSource, with what each batch takes given back before the next.
+func (c *minuteCount) eachPlace(ctx context.Context, i int32, s storage.Source, ordinals []uint32, fields []storage.Field, read func(context.Context, storage.Batch, []uint32) error) error {
+	own, err := c.scan.open(ctx, i, s)
+	if err != nil {
+		return err
+	}
+	return own.eachPlace(ctx, ordinals, fields, func(ctx context.Context, b storage.Batch, places []uint32) error {
+		ctx, leave := c.plan.room.enter(ctx, b)
+		defer leave()
+		return read(ctx, b, places)
+	})
+}
+
+// splitEdges are the pieces of some homes while they are counted. It is safe for concurrent use.
+type splitEdges struct {
+	mask   uint64
+	homeOf map[uint64]int // by hash of a trace
+	view   minutes.View
+
+	mu     sync.Mutex
+	tables []*minutes.Table // by home
+}
+
+func (s *splitEdges) home(id *trace.ID) (k int, ok bool) {
+	k, ok = s.homeOf[traceindex.Hash(id)&s.mask]
+	return k, ok
+}
+
+// count has the edges of the traces at some places of a batch added or subtracted; nil: of all. After an
+// error none are.
+func (s *splitEdges) count(ctx context.Context, b storage.Batch, places []uint32, apply func(*minutes.Table, []minutes.Series)) error {
+	traces, err := storage.TraceIDsOf(ctx, b)
+	if err != nil {
+		return err
+	}
+	own := map[int]*minutes.Table{}
+	err = minutes.CountEdges(ctx, b, func(at int) *minutes.Table {
+		if _, there := slices.BinarySearch(places, uint32(at)); places != nil && !there {
+			return nil
+		}
+		k, _ := s.home(&traces.IDs[at])
+		if own[k] == nil {
+			own[k] = minutes.NewTable(s.view)
+		}
+		return own[k]
+	})
+	if err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for k, t := range own {
+		apply(s.tables[k], t.Series())
+	}
+	return nil
+}
