@@ -1,73 +1,44 @@
 package frontend
 
 import (
-	"context"
-	"errors"
+	"cmp"
 	"math"
-	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
-	"go.opentelemetry.io/collector/pdata/ptrace"
-
-	"github.com/clewtrace/clew/querier/traceql"
-	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Dependency is a service that calls another.
+// Dependency is an edge as Jaeger and Zipkin have it: between two names.
 type Dependency struct {
 	Parent, Child string
-	// Calls are the spans of Child whose parent is one of Parent; Errors those of them
-	// with status error.
 	Calls, Errors uint64
 }
 
-// Dependencies are sorted by parent, then child.
-type Dependencies struct {
-	List []Dependency
-	// Lookback is the length of the time range that was counted. It is shorter than the requested one
-	// if a limit of the tenant is.
-	Lookback time.Duration
-	storage.Completeness
-}
-
-// Every reader sees names of services, status and parents, whatever its namespaces: see package redact.
-const (
-	parentServiceAttr = "parent.resource.service.name"
-	serviceAttr       = "resource.service.name"
-	statusAttr        = "status"
-	dependencyQuery   = "{ nestedSetParent > 0 } | count_over_time() by (" + parentServiceAttr + ", " + serviceAttr + ", " + statusAttr + ")"
-)
-
-// Dependencies counts which services call which, in spans that start up to end, nanoseconds
-// since the Unix epoch, within back before it. Their parents may be older. It is a metrics query with the
-// limits of one, but for the time: clients such as Jaeger's UI request a week whatever the limit is, and
-// get the newest part instead of an error.
-func (f *Frontend) Dependencies(ctx context.Context, ql TraceQL, id tenant.ID, end uint64, back time.Duration) (*Dependencies, error) {
-	query, err := traceql.Parse(dependencyQuery)
-	if err != nil {
-		return nil, err
+// Dependencies returns the edges by their names alone, sorted. Like Jaeger and Zipkin it has none from a
+// service to itself, or from callers without a name.
+func (g *Graph) Dependencies() (out []Dependency) {
+	var all []Dependency
+	for i := range g.Edges {
+		if e := &g.Edges[i]; e.Client.Kind != minutes.User && e.Client.Name != e.Server.Name {
+			all = append(all, Dependency{e.Client.Name, e.Server.Name, e.Calls, e.Errors})
+		}
 	}
-	if most := f.MaxMetricsRange(id); most > 0 {
-		back = min(back, most)
+	byNames := func(a, b Dependency) int {
+		return cmp.Or(cmp.Compare(a.Parent, b.Parent), cmp.Compare(a.Child, b.Child))
 	}
-	end = min(end, math.MaxInt64)
-	a, err := ql.QueryMetrics(ctx, id, &traceql.MetricsRequest{
-		Query: query, Start: end - min(end, uint64(back)), End: OpenEnd(end, time.Now()), Instant: true, MaxSeries: math.MaxInt32,
-	})
-	var refused *traceql.RequestError
-	if errors.As(err, &refused) {
-		return nil, &Error{http.StatusBadRequest, "dependencies: " + refused.Error()}
+	slices.SortFunc(all, byNames)
+	for _, d := range all {
+		if last := len(out) - 1; last >= 0 && byNames(out[last], d) == 0 {
+			out[last].Calls, out[last].Errors = out[last].Calls+d.Calls, out[last].Errors+d.Errors
+		} else {
+			out = append(out, d)
+		}
 	}
-	if err != nil {
-		return nil, err
-	}
-	return &Dependencies{dependenciesOf(a.Series), back, a.Completeness.Completeness}, nil
+	return out
 }
 
 // MaxMetricsRange is how much time a metrics query of a tenant may ask for; 0: any.
@@ -78,52 +49,7 @@ func (f *Frontend) MaxMetricsRange(id tenant.ID) time.Duration {
 	return f.opts.MaxMetricsRange
 }
 
-// dependenciesOf reads an answer to dependencyCounts.
-func dependenciesOf(series []traceql.Series) []Dependency {
-	type pair struct{ parent, child string }
-	counts := map[pair]*Dependency{}
-	for _, s := range series {
-		parent, child, failed := trace.UnknownService, trace.UnknownService, false
-		for _, l := range s.Labels { // those without a value are left out
-			switch v := l.Value; {
-			case l.Name == statusAttr:
-				failed = v.Type == traceql.Status && v.N == int64(ptrace.StatusCodeError)
-			case v.Type != traceql.String || v.S == "":
-			case l.Name == parentServiceAttr:
-				parent = v.S
-			case l.Name == serviceAttr:
-				child = v.S
-			}
-		}
-		if parent == child {
-			continue
-		}
-		d := counts[pair{parent, child}]
-		if d == nil {
-			d = &Dependency{Parent: parent, Child: child}
-			counts[pair{parent, child}] = d
-		}
-		for _, p := range s.Points {
-			d.Calls += uint64(p.Value)
-			if failed {
-				d.Errors += uint64(p.Value)
-			}
-		}
-	}
-	out := make([]Dependency, 0, len(counts))
-	for _, d := range counts {
-		out = append(out, *d)
-	}
-	slices.SortFunc(out, func(a, b Dependency) int {
-		if c := strings.Compare(a.Parent, b.Parent); c != 0 {
-			return c
-		}
-		return strings.Compare(a.Child, b.Child)
-	})
-	return out
-}
-
-// LookbackHeader has Dependencies.Lookback. A shorter one is not reported as an error in the answer, since
+// LookbackHeader has Graph.Lookback. A shorter one is not reported as an error in the answer, since
 // Grafana would show only that.
 const LookbackHeader = "Clew-Lookback"
 

@@ -3,6 +3,7 @@ package frontend
 import (
 	"context"
 
+	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/redact"
@@ -61,6 +62,30 @@ func spanCount(t *trace.Trace) int64 {
 		return 0
 	}
 	return int64(len(t.Spans))
+}
+
+// InstrumentCounter is InstrumentTraceQL and InstrumentMinutes.
+func InstrumentCounter(c Counter) Counter {
+	return struct {
+		TraceQL
+		minutes.Source
+	}{InstrumentTraceQL(c), InstrumentMinutes(c)}
+}
+
+// InstrumentMinutes is Instrument for minutes.
+func InstrumentMinutes(s minutes.Source) minutes.Source { return instrumentedMinutes{s} }
+
+type instrumentedMinutes struct{ minutes.Source }
+
+func (q instrumentedMinutes) Minutes(ctx context.Context, t tenant.ID, req *minutes.Request) (*minutes.Answer, error) {
+	a, err := q.Source.Minutes(ctx, t, req)
+	if err != nil {
+		return nil, err
+	}
+	if a.Completeness = recordAnswer(ctx, &a.Completeness, 0); redact.FromContext(ctx) != nil {
+		a.Plan = nil
+	}
+	return a, nil
 }
 
 // InstrumentTraceQL is Instrument for TraceQL queries. Spans are those that were scanned.

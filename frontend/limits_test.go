@@ -37,7 +37,7 @@ func limitsOf(t *testing.T, change func(*limits.Config)) *limits.Source {
 
 type both struct {
 	frontend.Querier
-	frontend.TraceQL
+	frontend.Counter
 }
 
 // TestLimited asks for more than a tenant may.

@@ -3,6 +3,7 @@ package frontend
 import (
 	"context"
 
+	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -41,8 +42,14 @@ type TraceQL interface {
 	TagValues(context.Context, tenant.ID, *traceql.TagValuesRequest) (*traceql.TagValuesAnswer, error)
 }
 
+// Counter answers what takes more than finding traces.
+type Counter interface {
+	TraceQL
+	minutes.Source
+}
+
 // FullQuerier answers all queries of the APIs.
 type FullQuerier interface {
 	Querier
-	TraceQL
+	Counter
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/querygrpc"
 	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/redact"
@@ -69,6 +70,14 @@ func (d *Dispatcher) Services(ctx context.Context, id tenant.ID) ([]string, stor
 func (d *Dispatcher) Operations(ctx context.Context, id tenant.ID, service string) ([]storage.Operation, storage.Completeness, error) {
 	return runUnsharded(ctx, d, id, affinityKey(id, storage.Shard{}), func(ctx context.Context, q querygrpc.Querier) ([]storage.Operation, storage.Completeness, error) {
 		return q.Operations(ctx, id, service)
+	})
+}
+
+// Minutes implements minutes.Source. It is not divided: the index of a block counts all of its traces,
+// and the querier that is asked remembers what each contributes.
+func (d *Dispatcher) Minutes(ctx context.Context, id tenant.ID, req *minutes.Request) (*minutes.Answer, error) {
+	return runJob(ctx, d, id, affinityKey(id, storage.Shard{}), func(ctx context.Context, q querygrpc.Querier, _ bool) (*minutes.Answer, error) {
+		return q.Minutes(ctx, id, req)
 	})
 }
 

@@ -3,6 +3,8 @@ package frontendtest
 import (
 	"context"
 
+	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/minutes/minutestest"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -24,6 +26,18 @@ type TraceQL struct {
 	Metrics *traceql.MetricsRequest
 	Names   *traceql.TagNamesRequest
 	Values  *traceql.TagValuesRequest
+	Counts  *minutes.Request
+	// Counted are the traces of which Minutes tells.
+	Counted minutestest.Traces
+}
+
+// Minutes implements minutes.Source.
+func (q *TraceQL) Minutes(ctx context.Context, t tenant.ID, r *minutes.Request) (*minutes.Answer, error) {
+	q.Counts = r
+	if err := q.begin(ctx, t); err != nil {
+		return nil, err
+	}
+	return q.Counted.Minutes(ctx, t, r)
 }
 
 func (q *TraceQL) begin(ctx context.Context, t tenant.ID) error {

@@ -3,39 +3,92 @@ package jaegerapi
 import (
 	"net/http"
 
+	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/frontend"
 )
 
+// dependencies answers with the service graph as Jaeger has it or, with details=true, with all of it.
 func (a *api) dependencies(w http.ResponseWriter, r *http.Request) {
 	v := r.URL.Query()
-	end, back, err := frontend.LookbackParams(v, a.now())
+	req, err := frontend.GraphParams(v, a.now())
+	if err == nil {
+		req.Durations, err = frontend.BoolParam(v, "details")
+	}
 	if err != nil {
 		a.fail(w, r, err)
 		return
 	}
-	got, err := a.fe.Dependencies(r.Context(), a.ql, tenantOf(r), end, back)
+	got, err := a.fe.Graph(r.Context(), a.ql, tenantOf(r), req)
 	if err != nil {
 		a.fail(w, r, err)
 		return
 	}
 	w.Header().Set(frontend.LookbackHeader, got.Lookback.String())
-	e := beginEnvelope(w, &got.Completeness)
+	e, n := beginEnvelope(w, &got.Completeness), 0
 	e.Array()
-	n, service := 0, v.Get("service")
-	for _, d := range got.List {
-		if service != "" && service != d.Parent && service != d.Child {
-			continue
+	if req.Durations {
+		for n = 0; n < len(got.Edges); n++ {
+			e.edge(&got.Edges[n], got.Counted.Seconds())
 		}
-		e.Object()
-		e.Key("parent")
-		e.Str(d.Parent)
-		e.Key("child")
-		e.Str(d.Child)
-		e.Key("callCount")
-		e.Uint(d.Calls)
-		e.EndObject()
-		n++
+	} else {
+		for _, d := range got.Dependencies() {
+			e.beginDependency(d.Parent, d.Child, d.Calls)
+			e.EndObject()
+			n++
+		}
 	}
 	e.EndArray()
 	e.endEnvelope(n, incompleteErrors(&got.Completeness))
+}
+
+func (e encoder) beginDependency(parent, child string, calls uint64) {
+	e.Object()
+	e.Key("parent")
+	e.Str(parent)
+	e.Key("child")
+	e.Str(child)
+	e.Key("callCount")
+	e.Uint(calls)
+}
+
+// edge writes one that was counted over so many seconds.
+func (e encoder) edge(d *frontend.Edge, seconds float64) {
+	e.beginDependency(d.Client.Name, d.Server.Name, d.Calls)
+	e.Key("errorCount")
+	e.Uint(d.Errors)
+	e.Key("callsPerSecond")
+	e.Float(float64(d.Calls) / seconds)
+	e.Key("parentKind")
+	e.Str(d.Client.Kind.String())
+	e.Key("childKind")
+	e.Str(d.Server.Kind.String())
+	e.Key("connectionType")
+	e.Str(string(d.Connection))
+	e.latency("clientSeconds", &d.ClientDurations)
+	e.latency("serverSeconds", &d.Durations)
+	e.EndObject()
+}
+
+// latency writes what one side of an edge has measured, if anything.
+func (e encoder) latency(key string, h *minutes.Histogram) {
+	n := h.Count()
+	if n == 0 {
+		return
+	}
+	e.Key(key)
+	e.Object()
+	e.Key("count")
+	e.Uint(n)
+	e.Key("mean")
+	e.Float(h.Seconds() / float64(n))
+	for _, q := range []struct {
+		key   string
+		share float64
+	}{{"p50", .5}, {"p95", .95}, {"p99", .99}} {
+		v, _ := engine.Quantile(q.share, len(h.Counts), func(i int) (float64, uint64) { return float64(uint64(1)<<(int(h.First)+i)) / 1e9, h.Counts[i] })
+		e.Key(q.key)
+		e.Float(v)
+	}
+	e.EndObject()
 }

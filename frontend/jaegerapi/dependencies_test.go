@@ -8,6 +8,7 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/frontend"
 	ft "github.com/clewtrace/clew/frontend/frontendtest"
 	"github.com/clewtrace/clew/querier/traceql"
@@ -20,6 +21,14 @@ import (
 type evaluated struct {
 	ft.TraceQL
 	data *traceqltest.Data
+	old  bool // it knows no minutes
+}
+
+func (e *evaluated) Minutes(ctx context.Context, id tenant.ID, r *minutes.Request) (*minutes.Answer, error) {
+	if e.old {
+		return nil, minutes.ErrOldQuerier
+	}
+	return e.TraceQL.Minutes(ctx, id, r)
 }
 
 func (e *evaluated) QueryMetrics(_ context.Context, _ tenant.ID, r *traceql.MetricsRequest) (*traceql.MetricsAnswer, error) {
@@ -45,7 +54,7 @@ func newEvaluated(t *testing.T) *evaluated {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &evaluated{data: data}
+	return &evaluated{TraceQL: ft.TraceQL{Counted: ft.Traces()}, data: data}
 }
 
 func TestDependencies(t *testing.T) {
@@ -60,19 +69,23 @@ func TestDependencies(t *testing.T) {
 	for _, c := range []struct {
 		query   string
 		options frontend.Options
+		old     bool   // the queriers are of a release without minutes
 		want    string // data
 		end     time.Time
 		back    time.Duration
 	}{
-		{"", frontend.Options{}, shop + "," + zipkin, now, 24 * time.Hour},
-		{"?endTs=1700000030000&lookback=60000", frontend.Options{}, shop, time.Unix(1700000030, 0), time.Minute},
-		{"?service=backend", frontend.Options{}, zipkin, now, 24 * time.Hour},
-		{"?service=nobody", frontend.Options{}, "", now, 24 * time.Hour},
-		// What Jaeger's UI asks for, and may not have.
-		{"?lookback=604800000", frontend.Options{MaxMetricsRange: 24 * time.Hour}, shop + "," + zipkin, now, 24 * time.Hour},
-		{"?lookback=604800000", frontend.Options{MaxMetricsRange: 24 * time.Hour, Limits: own}, shop + "," + zipkin, now, time.Hour},
+		{"", frontend.Options{}, false, shop + "," + zipkin, now, 24 * time.Hour},
+		{"?endTs=1700000030000&lookback=60000", frontend.Options{}, false, shop, time.Unix(1700000030, 0), time.Minute},
+		{"?service=backend", frontend.Options{}, false, zipkin, now, 24 * time.Hour},
+		{"?service=nobody", frontend.Options{}, false, "", now, 24 * time.Hour},
+		// What Jaeger's UI asks for.
+		{"?lookback=604800000", frontend.Options{MaxMetricsRange: 24 * time.Hour}, false, shop + "," + zipkin, now, 7 * 24 * time.Hour},
+		{"?lookback=604800000", frontend.Options{MaxMetricsRange: 24 * time.Hour, Limits: own}, false, shop + "," + zipkin, now, time.Hour},
+		{"?lookback=604800000", frontend.Options{MaxMetricsRange: 24 * time.Hour}, true, shop + "," + zipkin, now, 24 * time.Hour},
+		{"?service=backend", frontend.Options{}, true, zipkin, now, 24 * time.Hour},
 	} {
 		q := newEvaluated(t)
+		q.old = c.old
 		w := ft.Get(handlerOf(&ft.Querier{}, q, frontend.DefaultConfig(), c.options), "/api/dependencies"+c.query)
 		if w.Code != 200 || !strings.HasPrefix(w.Body.String(), `{"data":[`+c.want+`],"total":`) {
 			t.Errorf("%s: %d %s, want %s", c.query, w.Code, w.Body, c.want)
@@ -80,11 +93,15 @@ func TestDependencies(t *testing.T) {
 		if w.Header().Get(frontend.LookbackHeader) != c.back.String() {
 			t.Errorf("%s: %s of %s", c.query, frontend.LookbackHeader, w.Header().Get(frontend.LookbackHeader))
 		}
-		if m := q.Metrics; m.End != uint64(c.end.UnixNano()) || m.End-m.Start != uint64(c.back) {
+		if m := q.Metrics; c.old && (m.End != uint64(c.end.UnixNano()) || m.End-m.Start != uint64(c.back)) {
 			t.Errorf("%s: asked for %d to %d", c.query, m.Start, m.End)
+		}
+		if m := q.Counts; !c.old && (m.From != minutes.Of(c.end.Add(-c.back)) || m.To != minutes.Of(c.end)+1) {
+			t.Errorf("%s: asked for the minutes %d to %d", c.query, m.From, m.To)
 		}
 	}
 	for query, want := range map[string]string{
+		"?depth=2": "depth", "?service=a&depth=0": "depth", "?service=a&depth=101": "depth", "?details=some": "details",
 		"?endTs=x": "endTs", "?endTs=0": "endTs", "?endTs=9223372036854775807": "endTs",
 		"?lookback=1h": "lookback", "?lookback=-1": "lookback", "?lookback=9223372036854775807": "lookback",
 	} {

@@ -234,12 +234,12 @@ func (c *call) dependencies() error {
 	case end <= start:
 		return frontend.BadParam("end_time", "must be after start_time")
 	}
-	got, err := c.fe.Dependencies(c.ctx, c.ql, c.tenant, end, time.Duration(end-start))
+	got, err := c.fe.Graph(c.ctx, c.ql, c.tenant, frontend.GraphRequest{End: end, Back: time.Duration(end - start)})
 	if err != nil {
 		return err
 	}
 	out := &api_v2.GetDependenciesResponse{}
-	for _, d := range got.List {
+	for _, d := range got.Dependencies() {
 		out.Dependencies = append(out.Dependencies, model.DependencyLink{Parent: valid(d.Parent), Child: valid(d.Child), CallCount: d.Calls})
 	}
 	if err := c.stream.SetHeader(metadata.Pairs(strings.ToLower(frontend.LookbackHeader), got.Lookback.String())); err != nil {

@@ -34,7 +34,7 @@ import (
 // both is everything that the API asks.
 type both struct {
 	frontend.Querier
-	frontend.TraceQL
+	frontend.Counter
 }
 
 // serveGRPC returns a connection to the API over gRPC.

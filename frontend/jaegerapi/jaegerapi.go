@@ -23,7 +23,7 @@ type api struct {
 	fe  *frontend.Frontend
 	cfg frontend.Config
 	q   frontend.Querier
-	ql  frontend.TraceQL
+	ql  frontend.Counter
 	now func() time.Time
 }
 
@@ -35,7 +35,7 @@ type API struct {
 
 // New returns the API over q.
 func New(cfg frontend.Config, q frontend.FullQuerier, o frontend.Options) *API {
-	a := &API{api: api{frontend.New(cfg, o), cfg, frontend.Instrument(q), frontend.InstrumentTraceQL(q), time.Now}}
+	a := &API{api: api{frontend.New(cfg, o), cfg, frontend.Instrument(q), frontend.InstrumentCounter(q), time.Now}}
 	a.handler = a.fe.Wrap("jaeger", a.routes())
 	return a
 }

@@ -26,7 +26,7 @@ func handler(q frontend.Querier, cfg frontend.Config, o frontend.Options) http.H
 	return handlerOf(q, &ft.TraceQL{}, cfg, o)
 }
 
-func handlerOf(q frontend.Querier, ql frontend.TraceQL, cfg frontend.Config, o frontend.Options) http.Handler {
+func handlerOf(q frontend.Querier, ql frontend.Counter, cfg frontend.Config, o frontend.Options) http.Handler {
 	a := &api{frontend.New(cfg, o), cfg, q, ql, func() time.Time { return time.Unix(0, int64(ft.Epoch)).Add(3 * time.Minute) }}
 	return a.fe.Wrap("jaeger", a.routes())
 }

@@ -23,13 +23,13 @@ type api struct {
 	fe  *frontend.Frontend
 	cfg frontend.Config
 	q   frontend.Querier
-	ql  frontend.TraceQL
+	ql  frontend.Counter
 	now func() time.Time
 }
 
 // New returns the handler of the API.
 func New(cfg frontend.Config, q frontend.FullQuerier, o frontend.Options) http.Handler {
-	a := &api{frontend.New(cfg, o), cfg, frontend.Instrument(q), frontend.InstrumentTraceQL(q), time.Now}
+	a := &api{frontend.New(cfg, o), cfg, frontend.Instrument(q), frontend.InstrumentCounter(q), time.Now}
 	return a.handler()
 }
 
@@ -227,18 +227,18 @@ func (a *api) dependencies(w http.ResponseWriter, r *http.Request) error {
 	if v.Get("endTs") == "" {
 		return frontend.BadParam("endTs", "is required")
 	}
-	end, back, err := frontend.LookbackParams(v, a.now())
+	req, err := frontend.GraphParams(v, a.now())
 	if err != nil {
 		return err
 	}
-	got, err := a.fe.Dependencies(r.Context(), a.ql, tenantOf(r), end, back)
+	got, err := a.fe.Graph(r.Context(), a.ql, tenantOf(r), req)
 	if err != nil {
 		return err
 	}
 	w.Header().Set(frontend.LookbackHeader, got.Lookback.String())
 	e := begin(w, &got.Completeness)
 	e.Array()
-	for _, d := range got.List {
+	for _, d := range got.Dependencies() {
 		e.Object()
 		e.Key("parent")
 		e.Str(d.Parent)
