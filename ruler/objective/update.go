@@ -1,0 +1,162 @@
+package objective
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/querier/traceql"
+)
+
+const (
+	// recent is how many minutes are counted again each time, review how often all are.
+	recent, review = 60, 10
+	// urgent is how many of the last minutes have their spans read, however long that takes.
+	urgent = 5
+
+	statusError = 2 // of OTLP
+)
+
+// Source answers for one tenant. lacks says what is missing from an answer, and is empty if nothing is.
+type Source interface {
+	Minutes(context.Context, *minutes.Request) (series []minutes.Series, lacks string, err error)
+	TraceQL(context.Context, *traceql.MetricsRequest) (series []traceql.Series, lacks string, err error)
+}
+
+// Update counts the calls up to a minute, which is excluded, for windows up to a length. What cannot
+// be counted is noted, see Lacks.
+func (l *Ledger) Update(ctx context.Context, src Source, i *Indicator, window time.Duration, to minutes.Minute) {
+	oldest := to - minutes.Minute(History/time.Minute)
+	fine := start(oldest, FineWindow)
+	fine -= fine % hour
+	from := min(start(oldest, window), fine)
+	if fine < l.Fine { // the clock of the process before was ahead, and hours cannot be taken apart
+		l.Slots = l.Slots[:l.find(fine)]
+	}
+	l.age(from, fine)
+	all := l.To == 0 || from < l.From || to < l.To || to-l.Reviewed >= review
+	if all || l.HoursLack != "" {
+		l.HoursLack = l.count(ctx, src, i, from, fine, hour)
+	}
+	since := fine
+	if !all && l.MinutesLack == "" {
+		since = to - recent
+	}
+	l.MinutesLack = l.count(ctx, src, i, since, to, 1)
+	if l.From, l.To = from, to; all {
+		l.Reviewed = to
+	}
+}
+
+// count enters what minutes know, and returns what is missing.
+func (l *Ledger) count(ctx context.Context, src Source, i *Indicator, from, to minutes.Minute, step uint32) string {
+	if from == to {
+		return ""
+	}
+	req := &minutes.Request{From: from, To: to, Step: step, By: minutes.ByKind, Services: []string{i.Service}, Durations: i.FasterThan > 0}
+	if i.Operation != "" {
+		req.By |= minutes.ByName
+	}
+	if req.Durations && !i.IgnoreErrors {
+		req.By |= minutes.ByStatus // a slow error is one bad call
+	}
+	series, lacks, err := src.Minutes(ctx, req)
+	if err != nil {
+		return err.Error()
+	}
+	counted := map[minutes.Minute]*Slot{}
+	for _, s := range series {
+		if s.Name != i.Operation || !i.Kinds.has(s.Kind) {
+			continue
+		}
+		l.Kinds |= 1 << (s.Kind & 7)
+		for p := range s.Points {
+			point := &s.Points[p]
+			if counted[point.Minute] == nil {
+				counted[point.Minute] = &Slot{Start: point.Minute}
+			}
+			counted[point.Minute].add(i.slotOf(point, s.Status))
+		}
+	}
+	l.enter(counted, from, to, lacks == "")
+	return lacks
+}
+
+// nearBucket is that of the longest duration that is good.
+func (i *Indicator) nearBucket() uint8 { return minutes.BucketOf(int64(i.FasterThan) - 1) }
+
+func (i *Indicator) slotOf(p *minutes.Point, status int32) *Slot {
+	s := &Slot{Calls: p.Calls}
+	if !i.IgnoreErrors {
+		s.Errors = p.Errors
+	}
+	if i.FasterThan > 0 && status != statusError {
+		e := i.nearBucket()
+		s.Near = p.Durations.UpTo(e)
+		s.Slow = p.Durations.Count() - s.Near
+		if e > 0 {
+			s.Near -= p.Durations.UpTo(e - 1)
+		}
+	}
+	return s
+}
+
+// nearAndSlow returns the query for how many of Slot.Near are slow.
+func (i *Indicator) nearAndSlow() (*traceql.Query, error) {
+	text := func(s string) traceql.Value { return traceql.Value{Type: traceql.String, S: s} }
+	conditions := []string{
+		fmt.Sprintf("resource.service.name = %s", text(i.Service)),
+		fmt.Sprintf("duration >= %dns && duration <= %dns", int64(i.FasterThan), min(uint64(1)<<i.nearBucket(), 1<<63-1)),
+	}
+	if i.Operation != "" {
+		conditions = append(conditions, fmt.Sprintf("name = %s", text(i.Operation)))
+	}
+	if i.Kinds != 0 {
+		conditions = append(conditions, "(kind = "+strings.Join(i.Kinds.Names(), " || kind = ")+")")
+	}
+	if !i.IgnoreErrors {
+		conditions = append(conditions, "status != error")
+	}
+	return traceql.Parse("{ " + strings.Join(conditions, " && ") + " } | count_over_time()")
+}
+
+// Decide reads the spans of undecided calls, the newest first. Behind the last minutes it goes on while
+// more says so. A slot that cannot be read stays undecided; the error is that of the first.
+func (l *Ledger) Decide(ctx context.Context, src Source, i *Indicator, more func() bool) (first error) {
+	query, err := i.nearAndSlow()
+	if err != nil {
+		return err
+	}
+	for n := len(l.Slots) - 1; n >= 0 && ctx.Err() == nil; n-- {
+		s := &l.Slots[n]
+		if s.Read == s.Near || s.Expired {
+			continue
+		}
+		if s.Start+urgent < l.To && !more() {
+			break
+		}
+		end := s.Start + 1
+		if s.Start < l.Fine {
+			end = s.Start + hour
+		}
+		// One query for each slot: TraceQL counts (a, b], a slot is [a, b), and steps cannot be shifted.
+		series, lacks, err := src.TraceQL(ctx, &traceql.MetricsRequest{Query: query, Instant: true,
+			Start: uint64(s.Start.Time().UnixNano()) - 1, End: uint64(end.Time().UnixNano()) - 1})
+		if err == nil && lacks != "" {
+			err = fmt.Errorf("the answer is incomplete: %s", lacks)
+		}
+		if err != nil {
+			if first == nil {
+				first = fmt.Errorf("read the spans of %s: %w", s.Start.Time().UTC().Format(time.RFC3339), err)
+			}
+			continue
+		}
+		s.Read, s.NearSlow = s.Near, 0
+		if len(series) > 0 && len(series[0].Points) > 0 {
+			s.NearSlow = min(uint64(series[0].Points[0].Value), s.Near) // more have come since: Near will grow
+		}
+	}
+	return first
+}

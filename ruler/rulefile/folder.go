@@ -1,0 +1,102 @@
+package rulefile
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// Tenant is the files of one, or why they cannot be read.
+type Tenant struct {
+	Files []File
+	Err   error
+}
+
+// Read returns the files of each tenant. path is a file or a folder of files; with multitenancy a
+// folder that has a folder for each tenant. Links are followed, and names that begin with a dot are
+// passed over, as the volumes of Kubernetes need it. The error is about path as a whole.
+func Read(path string, multitenancy bool) (map[tenant.ID]Tenant, error) {
+	st, err := os.Stat(path)
+	switch {
+	case err != nil:
+		return nil, err
+	case !st.IsDir() && multitenancy:
+		return nil, fmt.Errorf("%s is a file: with multitenancy it has to be a folder, with a folder of files for each tenant", path)
+	case !st.IsDir():
+		return map[tenant.ID]Tenant{tenant.Single: readFiles([]string{path})}, nil
+	case !multitenancy:
+		return map[tenant.ID]Tenant{tenant.Single: readFolder(path)}, nil
+	}
+	files, folders, err := list(path)
+	if err != nil {
+		return nil, err
+	}
+	if len(files) > 0 {
+		return nil, fmt.Errorf("%s is of no tenant: with multitenancy, put it into a folder with the tenant's name", files[0])
+	}
+	out := map[tenant.ID]Tenant{}
+	for _, folder := range folders {
+		id, err := tenant.Parse(filepath.Base(folder))
+		if err != nil {
+			return nil, fmt.Errorf("%s has to have the name of a tenant: %w", folder, err)
+		}
+		out[id] = readFolder(folder)
+	}
+	return out, nil
+}
+
+func readFolder(path string) Tenant {
+	files, folders, err := list(path)
+	if err == nil && len(folders) > 0 {
+		err = fmt.Errorf("%s is a folder, and would not be read: put its files into %s; only with multitenancy is there a folder for each tenant", folders[0], path)
+	}
+	if err != nil {
+		return Tenant{Err: err}
+	}
+	return readFiles(files)
+}
+
+// list returns the files of rules and the folders in a folder, sorted.
+func list(path string) (files, folders []string, err error) {
+	entries, err := os.ReadDir(path)
+	for _, e := range entries {
+		if strings.HasPrefix(e.Name(), ".") || e.Name() == "lost+found" {
+			continue
+		}
+		name := filepath.Join(path, e.Name())
+		if st, err := os.Stat(name); err == nil && st.IsDir() {
+			folders = append(folders, name)
+			continue
+		}
+		switch strings.ToLower(filepath.Ext(name)) {
+		case ".yaml", ".yml", ".rules", ".json":
+			files = append(files, name)
+		}
+	}
+	return files, folders, err
+}
+
+func readFiles(names []string) (t Tenant) {
+	left := int64(MaxBytes)
+	for _, name := range names {
+		f, err := os.Open(name)
+		if err != nil {
+			return Tenant{Err: err}
+		}
+		text, err := io.ReadAll(io.LimitReader(f, left+1))
+		_ = f.Close() // nothing was written
+		if left -= int64(len(text)); err == nil && left < 0 {
+			err = fmt.Errorf("%s: the files of a tenant have at most %s together", name, setting.Bytes(MaxBytes))
+		}
+		if err != nil {
+			return Tenant{Err: err}
+		}
+		t.Files = append(t.Files, File{name, string(text)})
+	}
+	return t
+}

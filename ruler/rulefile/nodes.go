@@ -1,0 +1,201 @@
+package rulefile
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/labels"
+	"go.yaml.in/yaml/v3"
+
+	"github.com/clewtrace/clew/storage/setting"
+)
+
+const (
+	maxMistakes = 20
+	// maxVisited bounds what aliases unfold to: bytes of text, and some for each node.
+	maxVisited = 8 * MaxBytes
+	maxMerges  = 16 // one in the other
+)
+
+// reader turns nodes of YAML into a Set. It goes on after a mistake, to report the next.
+type reader struct {
+	defaults Defaults
+	set      *Set
+	file     string
+	errs     []error
+	keys     map[string]int // how many rules would have this Key
+	rules    int
+	visited  int
+}
+
+func (r *reader) failf(line int, format string, args ...any) {
+	r.failAt(Place{r.file, line}, format, args...)
+}
+
+func (r *reader) failAt(at Place, format string, args ...any) {
+	if len(r.errs) < maxMistakes {
+		r.errs = append(r.errs, fmt.Errorf("%s: %s", at, fmt.Sprintf(format, args...)))
+	}
+}
+
+var yamlLine = regexp.MustCompile(`^yaml: (?:line (\d+): )?`)
+
+// noYAML reports an error of the decoder, with what causes it most often.
+func (r *reader) noYAML(err error, text string) {
+	m := append(yamlLine.FindStringSubmatch(err.Error()), "", "")
+	line, _ := strconv.Atoi(m[1])
+	lines := strings.Split(text, "\n")
+	hint := `; a query that begins with { or has ": " in it, and a template, need quotes or | before them`
+	if tab := slices.IndexFunc(lines, func(l string) bool { return strings.HasPrefix(strings.TrimLeft(l, " "), "\t") }); tab >= 0 {
+		line, hint = tab+1, "; indent with spaces, not with tabs"
+	}
+	if strings.Contains(err.Error(), "UTF-8") || strings.Contains(err.Error(), "control characters") {
+		line, hint = 1+slices.IndexFunc(lines, func(l string) bool { return !utf8.ValidString(l) }), "; save the file as UTF-8"
+	}
+	r.failf(max(line, 1), "no YAML: %s%s", strings.TrimPrefix(err.Error(), m[0]), hint)
+}
+
+// resolve returns what an alias stands for. It is nil for null, and when there is too much.
+func (r *reader) resolve(n *yaml.Node) *yaml.Node {
+	if n.Kind == yaml.AliasNode {
+		n = n.Alias
+	}
+	if r.visited > maxVisited {
+		return nil
+	}
+	if r.visited += 16 + len(n.Value) + len(n.Content); r.visited > maxVisited {
+		r.failf(n.Line, "with its aliases written out, this is more than %s", setting.Bytes(maxVisited))
+		return nil
+	}
+	if n.Kind == yaml.ScalarNode && n.Tag == "!!null" {
+		return nil
+	}
+	return n
+}
+
+// entry is one of a mapping.
+type entry struct {
+	key   string
+	line  int
+	value *yaml.Node // nil: null
+}
+
+func (r *reader) entries(n *yaml.Node, what string) []entry { return r.merged(n, what, 0) }
+
+// merged returns the entries of a mapping, and behind them those that << brings in.
+func (r *reader) merged(n *yaml.Node, what string, depth int) (out []entry) {
+	if n == nil {
+		return nil
+	}
+	if n = r.resolve(n); n == nil {
+		return nil
+	}
+	if n.Kind != yaml.MappingNode || depth > maxMerges {
+		r.failf(n.Line, "%s: want keys with values", what)
+		return nil
+	}
+	var more []*yaml.Node
+	seen := map[string]bool{}
+	for pair := range slices.Chunk(n.Content, 2) {
+		key, value := pair[0], r.resolve(pair[1])
+		switch {
+		case key.Tag == "!!merge" && value != nil && value.Kind == yaml.SequenceNode:
+			more = append(more, value.Content...)
+		case key.Tag == "!!merge":
+			more = append(more, value)
+		case seen[key.Value]:
+			r.failf(key.Line, "%.80s is there twice; is a - missing before an item of a list?", key.Value)
+		default:
+			seen[key.Value] = true
+			out = append(out, entry{key.Value, key.Line, value})
+		}
+	}
+	for _, m := range more {
+		for _, e := range r.merged(m, what, depth+1) {
+			if !seen[e.key] {
+				seen[e.key] = true
+				out = append(out, e)
+			}
+		}
+	}
+	return out
+}
+
+func (r *reader) unknown(e entry, what, keys string) {
+	r.failf(e.line, "%s has no key %.80q; it has %s", what, e.key, keys)
+}
+
+func (r *reader) list(e entry) []*yaml.Node {
+	if e.value == nil {
+		return nil
+	}
+	if e.value.Kind != yaml.SequenceNode {
+		r.failf(e.line, "%s: want a list, with a - before each item", e.key)
+		return nil
+	}
+	return e.value.Content
+}
+
+func (r *reader) text(e entry) string {
+	if e.value == nil {
+		return ""
+	}
+	if e.value.Kind != yaml.ScalarNode {
+		r.failf(e.line, "%.80s: want a text; one that begins with { or [ needs quotes", e.key)
+	}
+	return e.value.Value
+}
+
+// duration reads one as Prometheus does, or as Clew's configuration does.
+func (r *reader) duration(e entry) time.Duration {
+	text := strings.TrimSpace(r.text(e))
+	if d, err := model.ParseDuration(text); err == nil || text == "" {
+		return time.Duration(d)
+	}
+	d, err := setting.ParseDuration(text)
+	if err != nil || d < 0 {
+		r.failf(e.line, "%s: %.80q: want a duration such as 300ms, 5m, 1h30m or 30d", e.key, text)
+		return 0
+	}
+	return d
+}
+
+func (r *reader) number(e entry) int {
+	text := r.text(e)
+	n, err := strconv.ParseUint(text, 10, 31)
+	if err != nil && text != "" {
+		r.failf(e.line, "%s: %.80q: want a whole number from 0", e.key, text)
+	}
+	return int(n)
+}
+
+func (r *reader) boolean(e entry) (b bool) {
+	if e.value == nil || e.value.Decode(&b) != nil {
+		r.failf(e.line, "%s: want true or false", e.key)
+	}
+	return b
+}
+
+// labels reads labels or annotations. check, if not nil, looks at each value.
+func (r *reader) labels(e entry, check func(string) error) labels.Labels {
+	m := map[string]string{}
+	for _, l := range r.entries(e.value, e.key) {
+		m[l.key] = r.text(l)
+		if l.key == "" || l.key == model.MetricNameLabel {
+			r.failf(l.line, "%s: %q cannot be a name", e.key, l.key)
+		}
+		if check == nil {
+			continue
+		}
+		if err := check(m[l.key]); err != nil {
+			r.failf(l.line, "%s: %.80s: %v", e.key, l.key, err)
+		}
+	}
+	return labels.FromMap(m)
+}

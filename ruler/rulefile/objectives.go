@@ -1,0 +1,117 @@
+package rulefile
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/prometheus/common/model"
+	"go.yaml.in/yaml/v3"
+
+	"github.com/clewtrace/clew/ruler/objective"
+)
+
+func (r *reader) readObjective(n *yaml.Node) {
+	if len(r.set.Objectives) == MaxObjectives {
+		r.failf(n.Line, "a tenant has at most %d objectives", MaxObjectives)
+		return
+	}
+	o := &Objective{Place: Place{r.file, n.Line}, Alerts: true}
+	o.Window = objective.DefaultWindow
+	before := len(r.errs)
+	for _, e := range r.entries(n, "an objective") {
+		r.readObjectiveKey(e, o)
+	}
+	if o.Kinds == 0 && o.Operation == "" {
+		o.Kinds = objective.Incoming
+	}
+	o.Name = cmp.Or(o.Name, strings.TrimSpace(o.Service+" "+o.Operation))
+	same := slices.IndexFunc(r.set.Objectives, func(other *Objective) bool { return other.Name == o.Name })
+	switch {
+	case len(r.errs) > before:
+	case o.Service == "":
+		r.failf(n.Line, "the objective has no service")
+	case o.Target == 0:
+		r.failf(n.Line, "objective %.80q has no target, such as 99.9%%", o.Name)
+	case o.IgnoreErrors && o.FasterThan == 0:
+		r.failf(n.Line, "objective %.80q ignores errors and has no faster_than: every call would be good", o.Name)
+	case same >= 0:
+		r.failf(n.Line, "there is an objective %.80q at %s already: give each a name of its own", o.Name, r.set.Objectives[same].Place)
+	}
+	r.set.Objectives = append(r.set.Objectives, o)
+}
+
+func (r *reader) readObjectiveKey(e entry, o *Objective) {
+	plain := func(text string) error {
+		if strings.Contains(text, "{{") {
+			return errors.New("those of objectives are no templates")
+		}
+		return nil
+	}
+	switch e.key {
+	case "name":
+		o.Name = r.text(e)
+	case "service":
+		o.Service = r.text(e)
+	case "operation":
+		o.Operation = r.text(e)
+	case "kind":
+		o.Kinds = r.kinds(e)
+	case "target":
+		o.Target = r.share(e)
+	case "faster_than":
+		o.FasterThan = r.duration(e)
+	case "ignore_errors":
+		o.IgnoreErrors = r.boolean(e)
+	case "window":
+		if o.Window = cmp.Or(r.duration(e), o.Window); o.Window%time.Hour != 0 || o.Window > objective.MaxWindow {
+			r.failf(e.line, "window: %s: want whole hours, from 1h to %s", model.Duration(o.Window), model.Duration(objective.MaxWindow))
+		}
+	case "min_calls":
+		o.MinCalls = uint64(r.number(e))
+	case "alerts":
+		o.Alerts = r.boolean(e)
+	case "labels":
+		o.Labels = r.labels(e, plain)
+	case "annotations":
+		o.Annotations = r.labels(e, plain)
+	default:
+		r.unknown(e, "an objective", "name, service, operation, kind, target, faster_than, ignore_errors, window, min_calls, alerts, labels, annotations")
+	}
+}
+
+// kinds reads one kind of spans, or a list of them.
+func (r *reader) kinds(e entry) (kinds objective.Kinds) {
+	items := []*yaml.Node{e.value}
+	if e.value == nil || e.value.Kind == yaml.SequenceNode {
+		items = r.list(e)
+	}
+	for _, item := range items {
+		text := r.text(entry{e.key, e.line, r.resolve(item)})
+		kind := slices.Index(objective.KindNames, strings.TrimPrefix(strings.ToLower(text), "span_kind_"))
+		if kind < 0 {
+			r.failf(e.line, "kind: %.80q: want one of %s, or a list of them", text, strings.Join(objective.KindNames, ", "))
+			continue
+		}
+		kinds |= 1 << kind
+	}
+	return kinds
+}
+
+// share reads 99.9%, 99.9 or 0.999.
+func (r *reader) share(e entry) float64 {
+	text := r.text(e)
+	number, percent := strings.CutSuffix(strings.TrimSpace(text), "%")
+	number = strings.TrimSpace(number)
+	v, err := strconv.ParseFloat(number, 64)
+	if err == nil && (percent || v > 1) {
+		v, err = strconv.ParseFloat(number+"e-2", 64) // 99.9/100 is not 0.999
+	}
+	if err != nil || !(v > 0 && v <= objective.MaxTarget) {
+		r.failf(e.line, "target: %.80q: want a share above 0 and below 100%%, such as 99.9%% or 0.999, with at most 6 digits behind the point of a percentage", text)
+	}
+	return v
+}

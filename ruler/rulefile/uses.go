@@ -1,0 +1,113 @@
+package rulefile
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql/parser"
+
+	"github.com/clewtrace/clew/engine/minutes"
+)
+
+// Names of the series that the ruler has by itself.
+const (
+	MetricAlerts     = "ALERTS"
+	MetricBudgetLeft = "traces_objective_budget_left_ratio"
+	MetricBurnRate   = "traces_objective_burn_rate"
+)
+
+// maxDepth bounds a chain of rules that use each other: a query evaluates all of it.
+const maxDepth = 8
+
+func builtin(name string) bool {
+	for _, histogram := range []string{minutes.MetricLatency, minutes.MetricServerSeconds, minutes.MetricClientSeconds} {
+		if rest, ok := strings.CutPrefix(name, histogram); ok && slices.Contains([]string{"_bucket", "_sum", "_count"}, rest) {
+			return true
+		}
+	}
+	return slices.Contains([]string{minutes.MetricCalls, minutes.MetricRequests, minutes.MetricFailed, MetricAlerts, MetricBudgetLeft, MetricBurnRate}, name)
+}
+
+// Recording returns the recording rules that may have series for a selector. One that says nothing of
+// the name has none.
+func (s *Set) Recording(matchers []*labels.Matcher) (out []*Rule) {
+	for _, g := range s.Groups {
+		for _, rule := range g.Rules {
+			if !rule.Alerting && Named(matchers, rule.Name) && !slices.ContainsFunc(matchers, func(m *labels.Matcher) bool {
+				return rule.Labels.Has(m.Name) && !m.Matches(rule.Labels.Get(m.Name))
+			}) {
+				out = append(out, rule)
+			}
+		}
+	}
+	return out
+}
+
+// Named reports whether a selector asks for names, and for this one.
+func Named(matchers []*labels.Matcher, name string) (named bool) {
+	for _, m := range matchers {
+		if m.Name == model.MetricNameLabel {
+			if named = m.Matches(name); !named {
+				break
+			}
+		}
+	}
+	return named
+}
+
+// Uses returns the recording rules whose series a rule may read.
+func (s *Set) Uses(rule *Rule) (out []*Rule) {
+	if rule.PromQL != nil {
+		for _, selector := range parser.ExtractSelectors(rule.PromQL) {
+			out = append(out, s.Recording(selector)...)
+		}
+	}
+	return out
+}
+
+// checkUses refuses rules that use themselves, and warns of series that there never are.
+func (r *reader) checkUses() {
+	const onPath = -1
+	depths := map[*Rule]int{}
+	var depth func(*Rule, []string) int
+	depth = func(rule *Rule, path []string) int {
+		path = append(path, rule.Name)
+		if d, seen := depths[rule]; seen {
+			if d == onPath {
+				r.failAt(rule.Place, "rule %.80q uses itself (%.400s): recorded series are worked out when they are read, so none can follow from its own past", rule.Name, strings.Join(path, " uses "))
+			}
+			return d
+		}
+		depths[rule] = onPath
+		d := 0
+		for _, used := range r.set.Uses(rule) {
+			d = max(d, depth(used, path)+1)
+		}
+		if depths[rule] = d; d == maxDepth+1 {
+			r.failAt(rule.Place, "rule %.80q ends a chain of more than %d rules that use each other", rule.Name, maxDepth)
+		}
+		return d
+	}
+	for _, g := range r.set.Groups {
+		for _, rule := range g.Rules {
+			depth(rule, nil)
+			r.warnOfUnknown(rule)
+		}
+	}
+}
+
+func (r *reader) warnOfUnknown(rule *Rule) {
+	if rule.PromQL == nil {
+		return
+	}
+	for _, selector := range parser.ExtractSelectors(rule.PromQL) {
+		for _, m := range selector {
+			if m.Name == model.MetricNameLabel && m.Type == labels.MatchEqual && !builtin(m.Value) && len(r.set.Warnings) < maxMistakes && len(r.set.Recording([]*labels.Matcher{m})) == 0 {
+				r.set.Warnings = append(r.set.Warnings, fmt.Sprintf("%s: rule %.80q reads %.80s, which has no series: Clew has those of spans, and what rules record", rule.Place, rule.Name, m.Value))
+			}
+		}
+	}
+}
