@@ -84,10 +84,13 @@ func (l *Ledger) Count(to minutes.Minute, window time.Duration) Count {
 
 // Lacks says what is missing from the Count of a window; it is empty if nothing is.
 func (l *Ledger) Lacks(window time.Duration) string {
-	if l.MinutesLack == "" && window > FineWindow {
-		return l.HoursLack
+	switch {
+	case l.MinutesLack != "" || window <= FineWindow:
+		return l.MinutesLack
+	case start(l.To, window) < l.From:
+		return "the window has become longer, and is not counted yet"
 	}
-	return l.MinutesLack
+	return l.HoursLack
 }
 
 // age forgets what is before from, and makes hours of the minutes before fine.

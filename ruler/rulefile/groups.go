@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/clewtrace/clew/engine/promeval"
 	"github.com/clewtrace/clew/querier/traceql"
 )
 
@@ -120,8 +121,6 @@ func (r *reader) readRule(n *yaml.Node, g *Group, common labels.Labels) *Rule {
 // maxExpr bounds the text of a query.
 const maxExpr = 64 << 10
 
-var promQL = parser.NewParser(parser.Options{})
-
 func (r *reader) readExpr(e entry, rule *Rule) {
 	before := len(r.errs)
 	text := r.text(e)
@@ -139,7 +138,7 @@ func (r *reader) readExpr(e entry, rule *Rule) {
 		}
 		return e.line
 	}
-	expr, err := promQL.ParseExpr(text)
+	expr, err := promeval.Parser.ParseExpr(text)
 	if err == nil {
 		if rule.PromQL = expr; expr.Type() != parser.ValueTypeVector && expr.Type() != parser.ValueTypeScalar {
 			r.failf(e.line, "expr: gives a %s, and a rule needs an instant vector or a number", parser.DocumentedType(expr.Type()))

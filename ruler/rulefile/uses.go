@@ -9,7 +9,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/promeval"
 )
 
 // Names of the series that the ruler has by itself.
@@ -23,12 +23,7 @@ const (
 const maxDepth = 8
 
 func builtin(name string) bool {
-	for _, histogram := range []string{minutes.MetricLatency, minutes.MetricServerSeconds, minutes.MetricClientSeconds} {
-		if rest, ok := strings.CutPrefix(name, histogram); ok && slices.Contains([]string{"_bucket", "_sum", "_count"}, rest) {
-			return true
-		}
-	}
-	return slices.Contains([]string{minutes.MetricCalls, minutes.MetricRequests, minutes.MetricFailed, MetricAlerts, MetricBudgetLeft, MetricBurnRate}, name)
+	return promeval.IsOwn(name) || name == MetricAlerts || name == MetricBudgetLeft || name == MetricBurnRate
 }
 
 // Recording returns the recording rules that may have series for a selector. One that says nothing of

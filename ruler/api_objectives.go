@@ -1,0 +1,82 @@
+package ruler
+
+import (
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/clewtrace/clew/ruler/objective"
+	"github.com/clewtrace/clew/ruler/rulefile"
+)
+
+type objectiveJSON struct {
+	Name              string        `json:"name"`
+	Service           string        `json:"service"`
+	Operation         string        `json:"operation,omitempty"`
+	Kinds             []string      `json:"kinds,omitempty"`
+	Target            float64       `json:"target"`
+	FasterThanSeconds float64       `json:"fasterThanSeconds,omitempty"`
+	IgnoreErrors      bool          `json:"ignoreErrors,omitempty"`
+	Window            string        `json:"window"`
+	Labels            labels.Labels `json:"labels"`
+	Alerts            []alertJSON   `json:"alerts"`
+	// What follows is missing until the objective has been evaluated.
+	Until      time.Time    `json:"until,omitzero"`
+	BudgetLeft *float64     `json:"budgetLeft,omitempty"`
+	Total      *windowJSON  `json:"total,omitempty"`
+	Windows    []windowJSON `json:"windows,omitempty"`
+}
+
+// windowJSON is the calls from a time up to objectiveJSON.Until.
+type windowJSON struct {
+	Window       string    `json:"window"`
+	From         time.Time `json:"from"`
+	Calls        uint64    `json:"calls"`
+	Failed       uint64    `json:"failed"`
+	Slow         uint64    `json:"slow"`
+	Undecided    uint64    `json:"undecided"`
+	BurnRate     float64   `json:"burnRate"`
+	Incomplete   string    `json:"incomplete,omitempty"`
+	FailedTraces string    `json:"failedTraces,omitempty"`
+	SlowTraces   string    `json:"slowTraces,omitempty"`
+}
+
+func (v *view) listObjectives(req *http.Request) (any, error) {
+	all := []objectiveJSON{}
+	for _, o := range v.rules.Objectives {
+		if among(req.Form["name"], o.Name) && among(req.Form["service"], o.Service) {
+			all = append(all, v.objective(o))
+		}
+	}
+	return map[string]any{"objectives": all}, nil
+}
+
+func (v *view) objective(o *rulefile.Objective) objectiveJSON {
+	var alerts []alert
+	for _, b := range burnRules(o) {
+		alerts = slices.Concat(alerts, v.state.rule(b.key()).Alerts)
+	}
+	out := objectiveJSON{Name: o.Name, Service: o.Service, Operation: o.Operation, Kinds: o.Kinds.Names(), Target: o.Target, FasterThanSeconds: o.FasterThan.Seconds(),
+		IgnoreErrors: o.IgnoreErrors, Window: model.Duration(o.Window).String(), Labels: o.Labels, Alerts: alertsJSON(alerts)}
+	l := v.state.Ledgers[o.Key()]
+	if l == nil {
+		return out
+	}
+	total := v.window(o, l, o.Window)
+	out.Until, out.Total, out.BudgetLeft = l.To.Time().UTC(), &total, new(1-total.BurnRate)
+	for _, w := range o.Windows() {
+		out.Windows = append(out.Windows, v.window(o, l, w))
+	}
+	return out
+}
+
+func (v *view) window(o *rulefile.Objective, l *objective.Ledger, length time.Duration) windowJSON {
+	c := l.Count(l.To, length)
+	w := windowJSON{Window: model.Duration(length).String(), From: c.From.UTC(), Calls: c.Calls, Failed: c.Errors, Slow: c.Slow, Undecided: c.Undecided,
+		BurnRate: o.BurnRate(c), Incomplete: v.reason(lacksOfCount(l, length))}
+	w.FailedTraces, w.SlowTraces = badCalls(o, l, c, v.cfg.uiOf(v.id))
+	return w
+}

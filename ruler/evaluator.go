@@ -1,0 +1,223 @@
+package ruler
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql"
+
+	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/promeval"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/ruler/rulefile"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// evaluator answers the queries of rules from one Querier.
+type evaluator struct {
+	ruler   *Ruler
+	querier Querier
+	engine  *promeval.Engine
+}
+
+func (r *Ruler) newEvaluator(q Querier) *evaluator {
+	e := &evaluator{ruler: r, querier: q}
+	e.engine = promeval.New(r.o.PromQL, promeval.Options{Source: q, Limits: r.o.Limits, Extra: e.series, Logger: r.o.Logger})
+	return e
+}
+
+// gaps collects what is missing from the answers that an evaluation rests on, however deep in rules
+// that use rules. The context carries it.
+type gaps struct {
+	mu    sync.Mutex
+	first string
+}
+
+type gapsKey struct{}
+
+func withGaps(ctx context.Context) (context.Context, *gaps) {
+	g := &gaps{}
+	return context.WithValue(ctx, gapsKey{}, g), g
+}
+
+// noteGap notes what is missing, if that is anything.
+func noteGap(ctx context.Context, lacks string) {
+	if g, ok := ctx.Value(gapsKey{}).(*gaps); ok {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		if g.first == "" {
+			g.first = lacks
+		}
+	}
+}
+
+func (g *gaps) String() string {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.first
+}
+
+// lacksOf says what is missing from an answer; it is empty if nothing is.
+func lacksOf(c *storage.Completeness) string {
+	switch {
+	case len(c.Failed) > 1:
+		return fmt.Sprintf("%s (%s) and %d more could not be read", c.Failed[0].Name, c.Failed[0].Reason, len(c.Failed)-1)
+	case len(c.Failed) == 1:
+		return fmt.Sprintf("%s (%s) could not be read", c.Failed[0].Name, c.Failed[0].Reason)
+	case !c.Complete():
+		return "the log is still being read after a start"
+	}
+	return ""
+}
+
+// spansOf is a Querier for one tenant, and an objective.Source.
+type spansOf struct {
+	querier Querier
+	id      tenant.ID
+}
+
+// Minutes implements objective.Source.
+func (s spansOf) Minutes(ctx context.Context, req *minutes.Request) ([]minutes.Series, string, error) {
+	a, err := s.querier.Minutes(ctx, s.id, req)
+	if err != nil {
+		return nil, "", reasonOf(ctx, err)
+	}
+	return a.Series, lacksOf(&a.Completeness), nil
+}
+
+// TraceQL implements objective.Source.
+func (s spansOf) TraceQL(ctx context.Context, req *traceql.MetricsRequest) ([]traceql.Series, string, error) {
+	a, err := s.querier.QueryMetrics(ctx, s.id, req)
+	switch {
+	case err != nil:
+		return nil, "", reasonOf(ctx, err)
+	case a.Truncated != "":
+		return a.Series, a.Truncated, nil
+	case a.Next != nil:
+		return a.Series, fmt.Sprintf("there are more than %d series", len(a.Series)), nil
+	}
+	return a.Series, lacksOf(&a.Completeness.Completeness), nil
+}
+
+// reasonOf returns why ctx has ended, if it has: errors say no more than that it did.
+func reasonOf(ctx context.Context, err error) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return err
+}
+
+// instant returns what PromQL gives at a time.
+func (e *evaluator) instant(ctx context.Context, id tenant.ID, text string, at time.Time) (promql.Vector, error) {
+	res, err := e.engine.Instant(ctx, id, text, at)
+	if err != nil {
+		return nil, reasonOf(ctx, err)
+	}
+	noteGap(ctx, lacksOf(&res.Completeness))
+	for _, w := range res.Warnings {
+		if e.ruler.logLimit.Allow(string(id) + w) {
+			e.ruler.o.Logger.Warn("the query of a rule has a warning", "tenant", id, "query", text, "warning", w)
+		}
+	}
+	switch v := res.Value.(type) {
+	case promql.Vector:
+		return v, nil
+	case promql.Scalar:
+		return promql.Vector{{T: v.T, F: v.V}}, nil
+	}
+	return nil, fmt.Errorf("%.80q gives a %s: want an instant vector or a number", text, res.Value.Type())
+}
+
+// at returns what the query of a rule gives at a time.
+func (e *evaluator) at(ctx context.Context, id tenant.ID, rule *rulefile.Rule, at time.Time) (promql.Vector, error) {
+	if rule.PromQL != nil {
+		return e.instant(ctx, id, rule.Expr, at)
+	}
+	m, err := e.traceQL(ctx, id, &traceql.MetricsRequest{Query: rule.TraceQL, Instant: true, Start: uint64(max(0, at.Add(-rule.Range).UnixNano())), End: uint64(at.UnixNano())})
+	var v promql.Vector
+	for _, s := range m {
+		v = append(v, promql.Sample{Metric: s.Metric, T: at.UnixMilli(), F: s.Floats[0].F})
+	}
+	return v, err
+}
+
+// over returns what the query of a recording rule gives at the multiples of its interval from one of
+// them to another.
+func (e *evaluator) over(ctx context.Context, id tenant.ID, rule *rulefile.Rule, first, last time.Time) (m promql.Matrix, err error) {
+	switch {
+	case first.Equal(last):
+		v, err := e.at(ctx, id, rule, last)
+		for _, s := range v {
+			m = append(m, promql.Series{Metric: s.Metric, Floats: []promql.FPoint{{T: s.T, F: s.F}}})
+		}
+		return m, err
+	case rule.TraceQL != nil:
+		return e.traceQL(ctx, id, &traceql.MetricsRequest{Query: rule.TraceQL, Start: uint64(first.UnixNano()), End: uint64(last.UnixNano()), Step: uint64(rule.Group.Interval)})
+	}
+	res, err := e.engine.Range(ctx, id, rule.Expr, first, last, rule.Group.Interval)
+	if err != nil {
+		return nil, err
+	}
+	noteGap(ctx, lacksOf(&res.Completeness))
+	m, _ = res.Value.(promql.Matrix)
+	return m, nil
+}
+
+// traceQL returns the series of an answer that have points, as Prometheus would have them.
+func (e *evaluator) traceQL(ctx context.Context, id tenant.ID, req *traceql.MetricsRequest) (m promql.Matrix, err error) {
+	req.MaxSeries = e.ruler.cfg.MaxSeries
+	series, lacks, err := spansOf{e.querier, id}.TraceQL(ctx, req)
+	noteGap(ctx, lacks)
+	for _, s := range series {
+		if len(s.Points) == 0 {
+			continue
+		}
+		b := labels.NewBuilder(labels.EmptyLabels())
+		for _, l := range s.Labels {
+			if l.Name != model.MetricNameLabel {
+				b.Set(labelName(l.Name), labelValue(l.Value))
+			}
+		}
+		out := promql.Series{Metric: b.Labels(), Floats: make([]promql.FPoint, len(s.Points))}
+		for i, p := range s.Points {
+			out.Floats[i] = promql.FPoint{T: p.Time, F: p.Value}
+		}
+		m = append(m, out)
+	}
+	slices.SortFunc(m, func(a, b promql.Series) int { return labels.Compare(a.Metric, b.Metric) })
+	return m, err
+}
+
+// labelName returns one for a field of TraceQL that every Alertmanager takes: span_http_route.
+func labelName(field string) string {
+	name := strings.Trim(strings.Map(func(r rune) rune {
+		if r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' {
+			return r
+		}
+		return '_'
+	}, strings.ReplaceAll(field, `"`, "")), "_")
+	if name == "" || name[0] <= '9' {
+		return "_" + name
+	}
+	return name
+}
+
+func labelValue(v traceql.Value) string {
+	switch v.Type {
+	case traceql.Nil:
+		return ""
+	case traceql.String:
+		return strings.ToValidUTF8(v.S, "\ufffd")
+	case traceql.Float:
+		return strconv.FormatFloat(v.F, 'f', -1, 64)
+	}
+	return v.String()
+}

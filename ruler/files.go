@@ -1,0 +1,180 @@
+package ruler
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/clewtrace/clew/ruler/alertmanager"
+	"github.com/clewtrace/clew/ruler/rulefile"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// settle is how long files have to stay the same before a change counts. An editor empties a file
+// before it writes it, and that must not resolve alerts.
+const settle = 250 * time.Millisecond
+
+// tenantRules is what the files of a tenant said at one time.
+type tenantRules struct {
+	*rulefile.Set
+	files    []rulefile.File
+	replaced chan struct{} // closed when they say something else
+	// goneAt is since when the tenant has no files. Its work goes on for a while, to resolve its alerts.
+	goneAt time.Time
+}
+
+var noRules = &tenantRules{Set: &rulefile.Set{}}
+
+// rulesOf returns those of a tenant that are in force, never nil.
+func (r *Ruler) rulesOf(id tenant.ID) *tenantRules {
+	if t := (*r.rules.Load())[id]; t != nil {
+		return t
+	}
+	return noRules
+}
+
+// CheckFiles reads the files that the configuration names, and changes nothing. It returns a line about
+// each tenant's rules, and warnings.
+func (c *Config) CheckFiles(multitenancy bool) (report []string, err error) {
+	if _, err := alertmanager.New(c.Alertmanager); err != nil {
+		return nil, fmt.Errorf("ruler.alertmanager.%w", err)
+	}
+	read, err := c.read(multitenancy)
+	if err != nil {
+		return nil, err
+	}
+	rules, err := c.parse(read, nil)
+	for _, id := range slices.Sorted(maps.Keys(rules)) {
+		t, of := rules[id], ""
+		if multitenancy {
+			of = " of " + string(id)
+		}
+		report = append(report, fmt.Sprintf("rules%s: files %d, rules %d, objectives %d", of, len(t.files), t.count(), len(t.Objectives)))
+		for _, w := range t.Warnings {
+			report = append(report, "warning: "+w)
+		}
+	}
+	return report, err
+}
+
+func (t *tenantRules) count() (rules int) {
+	for _, g := range t.Groups {
+		rules += len(g.Rules)
+	}
+	return rules
+}
+
+func (c *Config) read(multitenancy bool) (map[tenant.ID]rulefile.Tenant, error) {
+	if c.Path == "" {
+		return nil, nil
+	}
+	read, err := rulefile.Read(c.Path, multitenancy)
+	if err != nil {
+		return nil, fmt.Errorf("ruler.path: %w", err)
+	}
+	return read, nil
+}
+
+// parse returns the rules that follow old ones. A tenant whose files cannot be used keeps its own.
+func (c *Config) parse(read map[tenant.ID]rulefile.Tenant, old map[tenant.ID]*tenantRules) (map[tenant.ID]*tenantRules, error) {
+	out := map[tenant.ID]*tenantRules{}
+	for id, t := range old {
+		switch {
+		case len(read[id].Files) > 0 || read[id].Err != nil:
+			out[id] = t
+		case t.goneAt.IsZero():
+			out[id] = &tenantRules{Set: noRules.Set, replaced: make(chan struct{}), goneAt: time.Now()}
+		case time.Since(t.goneAt) < validity:
+			out[id] = t
+		}
+	}
+	var errs []error
+	for _, id := range slices.Sorted(maps.Keys(read)) {
+		files := read[id].Files
+		errs = append(errs, read[id].Err)
+		if len(files) == 0 || out[id] != nil && slices.Equal(out[id].files, files) {
+			continue
+		}
+		set, err := rulefile.Parse(files, rulefile.Defaults{Interval: c.EvaluationInterval, Offset: c.QueryOffset})
+		if errs = append(errs, err); err == nil {
+			out[id] = &tenantRules{Set: set, files: files, replaced: make(chan struct{})}
+		}
+	}
+	return out, errors.Join(errs...)
+}
+
+// use puts rules in force.
+func (r *Ruler) use(rules map[tenant.ID]*tenantRules) {
+	old := *r.rules.Swap(&rules)
+	for id, t := range old {
+		if rules[id] != t {
+			close(t.replaced)
+		}
+	}
+	for id, t := range rules {
+		if old[id] == t {
+			continue
+		}
+		r.o.Logger.Info("rules read", "tenant", id, "files", len(t.files), "rules", t.count(), "objectives", len(t.Objectives))
+		for _, w := range t.Warnings {
+			r.o.Logger.Warn(w, "tenant", id)
+		}
+	}
+}
+
+// follow reads the files again and again, until ctx ends.
+func (r *Ruler) follow(ctx context.Context) {
+	for last := ""; sleep(ctx, r.cfg.Reload); {
+		r.forgetStates()
+		said := ""
+		if err := r.reload(ctx); err != nil {
+			said = err.Error()
+		}
+		if said == last {
+			continue
+		}
+		if last = said; said == "" {
+			r.m.stale.Set(0)
+			r.o.Logger.Info("files of rules can be used again")
+			continue
+		}
+		r.m.stale.Set(1)
+		for line := range strings.Lines(said) {
+			r.o.Logger.Error("rules cannot be used; those of before stay", "err", strings.TrimSpace(line))
+		}
+	}
+}
+
+func (r *Ruler) reload(ctx context.Context) error {
+	old := *r.rules.Load()
+	read, err := r.cfg.read(r.o.Multitenancy)
+	if err != nil {
+		return err
+	}
+	rules, mistakes := r.cfg.parse(read, old)
+	if maps.Equal(rules, old) || !sleep(ctx, settle) {
+		return mistakes
+	}
+	again, err := r.cfg.read(r.o.Multitenancy)
+	if err != nil {
+		return err
+	}
+	if maps.EqualFunc(read, again, func(a, b rulefile.Tenant) bool { return slices.Equal(a.Files, b.Files) }) {
+		r.use(rules)
+	}
+	return mistakes
+}
+
+// sleep reports whether the time has passed before ctx ended.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return ctx.Err() == nil
+	}
+}

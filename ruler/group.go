@@ -1,0 +1,152 @@
+package ruler
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql"
+
+	"github.com/clewtrace/clew/ruler/rulefile"
+)
+
+// tracesAnnotation has the link of an alert once more: Prometheus's API has no generatorURL, and
+// many receivers show annotations alone.
+const tracesAnnotation = "traces"
+
+// runGroup evaluates the rules of a group, one after the other, until ctx ends.
+func (w *worker) runGroup(ctx context.Context, rules *tenantRules, g *rulefile.Group) {
+	done := make([]bool, len(g.Rules))
+	w.every(ctx, g.Interval, g.Offset, func(at time.Time, again bool) bool {
+		all := true
+		for i, rule := range g.Rules {
+			if !again || !done[i] {
+				done[i] = w.evaluate(ctx, rules, rule, at)
+			}
+			all = all && done[i]
+		}
+		return all
+	})
+}
+
+// evaluate evaluates a rule for a time, and reports whether that went well.
+func (w *worker) evaluate(ctx context.Context, rules *tenantRules, rule *rulefile.Rule, at time.Time) bool {
+	g := rule.Group
+	out := outcome{key: rule.Key, group: g.Name, name: rule.Name, timing: timing{g.Interval, rule.For, rule.KeepFiringFor}, at: at, offset: g.Offset}
+	var v promql.Vector
+	var ok bool
+	if out.took, ok = w.inTurn(ctx, func(ctx context.Context) {
+		ctx, missing := withGaps(ctx)
+		v, out.err = w.own.at(ctx, w.id, rule, at)
+		switch {
+		case out.err != nil:
+		case missing.String() != "":
+			out.err = fmt.Errorf("%w: %s", errIncomplete, missing)
+		case g.Limit > 0 && len(v) > g.Limit:
+			out.err = fmt.Errorf("it has %d series, and the limit of its group is %d", len(v), g.Limit)
+		case len(v) > w.cfg.MaxSeries:
+			out.err = fmt.Errorf("it has %d series, and at most %d are allowed (ruler.max_series): add them up with sum by (…)", len(v), w.cfg.MaxSeries)
+		case rule.Alerting:
+			out.found, out.err = w.alertsOf(ctx, rules, rule, v, at)
+		default:
+			out.err = rename(rule, len(v), func(i int) *labels.Labels { return &v[i].Metric })
+		}
+	}); !ok {
+		return true
+	}
+	w.stateMu.Lock()
+	before := w.state.rule(rule.Key).Good
+	w.stateMu.Unlock()
+	good := w.enter(out)
+	if good && !rule.Alerting && at.After(before) { // receivers refuse another value for the same time
+		w.record(v, at)
+	}
+	return good
+}
+
+func (w *worker) record(v promql.Vector, at time.Time) {
+	if w.o.Record == nil {
+		return
+	}
+	for _, s := range v {
+		w.o.Record(w.id, s.Metric.Map(), at, s.F)
+	}
+}
+
+var errSameLabels = errors.New("two of its series are the same once they have the rule's labels")
+
+// rename gives n series the name and the labels of a recording rule.
+func rename(rule *rulefile.Rule, n int, of func(int) *labels.Labels) error {
+	seen := make(map[string]bool, n)
+	b := labels.NewBuilder(labels.EmptyLabels())
+	for i := range n {
+		b.Reset(*of(i))
+		rule.Labels.Range(func(l labels.Label) { b.Set(l.Name, l.Value) })
+		*of(i) = b.Set(model.MetricNameLabel, rule.Name).Labels()
+		id := of(i).String()
+		if seen[id] {
+			return fmt.Errorf("%w: %.200s", errSameLabels, id)
+		}
+		seen[id] = true
+	}
+	return nil
+}
+
+// alertsOf returns an alert for each sample of a rule's query. A template that fails says so in the
+// place of its text, as in Prometheus: the alert matters more than its wording.
+func (w *worker) alertsOf(ctx context.Context, rules *tenantRules, rule *rulefile.Rule, v promql.Vector, at time.Time) ([]alert, error) {
+	if len(v) == 0 {
+		return nil, nil
+	}
+	ui := w.cfg.uiOf(w.id)
+	external, err := url.Parse(ui)
+	if err != nil {
+		return nil, err
+	}
+	templates := rulefile.Templates{Time: at, ExternalLabels: w.cfg.ExternalLabels, ExternalURL: external, Query: func(ctx context.Context, text string, at time.Time) (promql.Vector, error) {
+		ctx, missing := withGaps(ctx)
+		v, err := w.own.instant(ctx, w.id, text, at)
+		if err == nil && missing.String() != "" {
+			return nil, fmt.Errorf("%w: %s", errIncomplete, missing)
+		}
+		return v, err
+	}}
+	searchFor := searchOf(rules.Set, rule, &w.o.Limits.Of(w.id).Metrics)
+	found, seen, size := make([]alert, 0, len(v)), map[string]bool{}, int64(0)
+	for _, s := range v {
+		search := searchFor(s.Metric)
+		a := alert{Labels: s.Metric.Map(), Value: s.F, Link: search.link(ui, at)}
+		a.Annotations = map[string]string{tracesAnnotation: a.Link}
+		delete(a.Labels, model.MetricNameLabel)
+		expand := func(texts labels.Labels, to map[string]string) {
+			texts.Range(func(l labels.Label) {
+				text, err := templates.Expand(ctx, l.Value, s)
+				if err != nil {
+					text = fmt.Sprintf("<error expanding template: %v>", err)
+				}
+				if to[l.Name] = strings.ToValidUTF8(text, "\ufffd"); text == "" {
+					delete(to, l.Name)
+				}
+			})
+		}
+		expand(rule.Labels, a.Labels)
+		expand(rule.Annotations, a.Annotations)
+		a.Labels[model.AlertNameLabel] = rule.Name
+		id := a.id()
+		switch size += a.bytes(); {
+		case ctx.Err() != nil:
+			return nil, context.Cause(ctx)
+		case size > int64(w.cfg.MaxAlertBytes):
+			return nil, w.tooManyAlerts()
+		case seen[id]:
+			return nil, fmt.Errorf("%w: %.200s", errSameLabels, id)
+		}
+		found, seen[id] = append(found, a), true
+	}
+	return found, nil
+}

@@ -1,0 +1,186 @@
+package ruler
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"strings"
+	"time"
+
+	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/ruler/objective"
+	"github.com/clewtrace/clew/ruler/rulefile"
+)
+
+// backlogTime is how long all objectives of a tenant read older spans at a time.
+const backlogTime = 10 * time.Second
+
+// byIndicator returns the objectives that share a ledger, by its key.
+func byIndicator(list []*rulefile.Objective) map[string][]*rulefile.Objective {
+	out := map[string][]*rulefile.Objective{}
+	for _, o := range list {
+		out[o.Key()] = append(out[o.Key()], o)
+	}
+	return out
+}
+
+// runObjectives keeps the ledger of objectives that share one, and their alerts, until ctx ends.
+func (w *worker) runObjectives(ctx context.Context, list []*rulefile.Objective, backlog time.Duration) {
+	indicator, window := &list[0].Indicator, time.Duration(0)
+	for _, o := range list {
+		window = max(window, o.Window)
+	}
+	ledger := w.snapshot().Ledgers[indicator.Key()]
+	if ledger == nil {
+		ledger = &objective.Ledger{}
+	}
+	recorded := ledger.To.Time()
+	w.every(ctx, time.Minute, w.cfg.QueryOffset, func(at time.Time, _ bool) (good bool) {
+		next, src := ledger.Clone(), spansOf{w.own.querier, w.id}
+		var unread error
+		took, ok := w.inTurn(ctx, func(ctx context.Context) {
+			next.Update(ctx, src, indicator, window, minutes.Of(at))
+			began := time.Now()
+			unread = next.Decide(ctx, src, indicator, func() bool { return time.Since(began) < backlog })
+		})
+		if !ok {
+			return true
+		}
+		if unread != nil && w.logLimit.Allow(string(w.id)+indicator.Key()) {
+			w.log.Warn("calls near the threshold of an objective stay undecided", "objective", list[0].Name, "err", unread)
+		}
+		w.stateMu.Lock()
+		ledger, w.state.Ledgers[indicator.Key()] = next, next
+		w.stateMu.Unlock()
+		signal(w.changed)
+		good = ledger.Lacks(window) == ""
+		for _, o := range list {
+			for _, b := range burnRules(o) {
+				out := outcome{key: b.key(), group: b.group(), name: b.name(), timing: timing{interval: time.Minute}, at: at, offset: w.cfg.QueryOffset, took: took}
+				out.found, out.err = b.evaluate(ledger, w.cfg.uiOf(w.id))
+				good = w.enter(out) && good
+			}
+		}
+		if at.After(recorded) && ledger.MinutesLack == "" {
+			for _, o := range list {
+				w.record(objectiveSamples(o, ledger), at)
+			}
+			recorded = at
+		}
+		return good
+	})
+}
+
+// burnRule is an alerting rule that follows from an objective.
+type burnRule struct {
+	*rulefile.Objective
+	fast bool
+}
+
+func burnRules(o *rulefile.Objective) (out []burnRule) {
+	for _, fast := range []bool{true, false} {
+		if o.Alerts && len(o.Burns(fast)) > 0 {
+			out = append(out, burnRule{o, fast})
+		}
+	}
+	return out
+}
+
+func (b burnRule) key() string   { return fmt.Sprintf("objective %q %t", b.Name, b.fast) }
+func (b burnRule) group() string { return "objective " + b.Name }
+
+func (b burnRule) name() string {
+	if b.fast {
+		return "ErrorBudgetBurningFast"
+	}
+	return "ErrorBudgetBurningSlowly"
+}
+
+// labelsOf returns those of an objective's series.
+func labelsOf(o *rulefile.Objective) *labels.Builder {
+	b := labels.NewBuilder(labels.FromStrings("service", o.Service, "span_name", o.Operation))
+	o.Labels.Range(func(l labels.Label) { b.Set(l.Name, l.Value) })
+	return b.Set("objective", o.Name)
+}
+
+// labels returns those of the rule's alert, but for its name.
+func (b burnRule) labels() labels.Labels {
+	severity, out := "warning", labelsOf(b.Objective)
+	if b.fast {
+		severity = "critical"
+	}
+	if out.Get("severity") == "" {
+		out.Set("severity", severity)
+	}
+	return out.Labels()
+}
+
+// query returns the rule in PromQL, for people.
+func (b burnRule) query() string {
+	var reasons []string
+	for _, burn := range b.Burns(b.fast) {
+		above := func(window time.Duration) string {
+			return fmt.Sprintf("%s{objective=%q,window=%q} > %g", rulefile.MetricBurnRate, b.Name, model.Duration(window), burn.Rate)
+		}
+		reasons = append(reasons, "("+above(burn.Long)+" and on () "+above(burn.Short)+")")
+	}
+	return strings.Join(reasons, " or on () ")
+}
+
+// evaluate returns the alert if there is a reason for one. Calls that are undecided are an error only
+// where they could be the reason.
+func (b burnRule) evaluate(l *objective.Ledger, ui string) (found []alert, unsure error) {
+	for _, burn := range b.Burns(b.fast) {
+		if lacks := l.Lacks(burn.Long); lacks != "" {
+			return nil, fmt.Errorf("%w: %s", errIncomplete, lacks)
+		}
+		long, short := l.Count(l.To, burn.Long), l.Count(l.To, burn.Short)
+		burning, sure := b.Burning(burn, long, short)
+		if burning {
+			return []alert{b.alert(l, burn, long, short, ui)}, nil
+		}
+		if !sure {
+			unsure = fmt.Errorf("%w: the spans of %d calls of about %s have not been read", errIncomplete, long.Undecided, b.FasterThan)
+		}
+	}
+	return nil, unsure
+}
+
+func (b burnRule) alert(l *objective.Ledger, burn objective.Burn, long, short objective.Count, ui string) alert {
+	a := alert{Labels: b.labels().Map(), Value: b.BurnRate(long)}
+	a.Labels[model.AlertNameLabel] = b.name()
+	a.Annotations = map[string]string{
+		"summary": fmt.Sprintf("%s spends its error budget %.1f times as fast as it may.", b.Name, a.Value),
+		"description": fmt.Sprintf("%d of %d calls in the last %s were bad (%d failed, %d slow), and %d of %d in the last %s. The objective is %.10g%% good calls in %s; %.0f%% of its budget is left.",
+			long.Bad(), long.Calls, model.Duration(burn.Long), long.Errors, long.Slow, short.Bad(), short.Calls, model.Duration(burn.Short),
+			b.Target*100, model.Duration(b.Window), 100*max(0, b.BudgetLeft(l.Count(l.To, b.Window)))),
+	}
+	failed, slow := badCalls(b.Objective, l, long, ui)
+	if a.Link = failed; long.Slow > long.Errors {
+		a.Link = slow
+	}
+	if a.Annotations[tracesAnnotation] = a.Link; long.Slow > 0 && long.Errors > 0 {
+		a.Annotations["failed_"+tracesAnnotation], a.Annotations["slow_"+tracesAnnotation] = failed, slow
+	}
+	maps.Copy(a.Annotations, b.Annotations.Map())
+	return a
+}
+
+// badCalls returns links to the calls of a count that have failed, and to those that were slow. The
+// search page cannot ask for both at once.
+func badCalls(o *rulefile.Objective, l *objective.Ledger, c objective.Count, ui string) (failed, slow string) {
+	s := search{service: o.Service, operation: o.Operation, tags: map[string]string{}, window: l.To.Time().Sub(c.From)}
+	if kinds := l.Kinds.Names(); len(kinds) == 1 && kinds[0] != "unspecified" {
+		s.tags["span.kind"] = kinds[0]
+	}
+	if s.minDuration, s.slowest = o.FasterThan, true; o.FasterThan > 0 {
+		slow = s.link(ui, l.To.Time())
+	}
+	if s.minDuration, s.slowest, s.tags["error"] = 0, false, "true"; !o.IgnoreErrors {
+		failed = s.link(ui, l.To.Time())
+	}
+	return failed, slow
+}

@@ -1,0 +1,115 @@
+package ruler
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/prometheus/common/model"
+)
+
+const (
+	// notEvaluated is the alert about a rule that has failed for failingFor.
+	notEvaluated = "ClewRuleNotEvaluated"
+	failingFor   = 5 * time.Minute
+	maxErrorText = 1024
+)
+
+var (
+	errTimeout    = errors.New("it took longer than ruler.timeout: ask for less, or raise that")
+	errIncomplete = errors.New("the answer is incomplete")
+)
+
+// outcome is that of one evaluation of a rule.
+type outcome struct {
+	key, group, name string
+	timing
+	at     time.Time // for which it was evaluated
+	offset time.Duration
+	took   time.Duration
+	found  []alert
+	err    error
+}
+
+// enter changes the state by an outcome, and reports whether that is good. One with an error, an
+// incomplete answer too, neither fires nor resolves an alert; if that lasts, it is an alert itself.
+func (w *worker) enter(o outcome) (good bool) {
+	w.stateMu.Lock()
+	defer w.stateMu.Unlock()
+	old := w.state.rule(o.key)
+	rs, now := old, o.at.Add(o.offset)
+	rs.Evaluated, rs.Took, rs.Error = time.Now(), o.took, ""
+	if o.err == nil {
+		active, resolved := o.advance(old.Alerts, o.found, now, o.at.Sub(old.Good))
+		if grown := bytesOf(active) - bytesOf(old.Alerts); grown > 0 && w.alertBytes+grown > int64(w.cfg.MaxAlertBytes) {
+			o.err = w.tooManyAlerts()
+		} else {
+			rs.Alerts, rs.Good = active, o.at
+			w.alertBytes += grown
+			w.resolve(resolved)
+		}
+	}
+	result := "ok"
+	var failing, resolved []alert
+	if o.err != nil {
+		if result = "failed"; errors.Is(o.err, errIncomplete) {
+			result = "incomplete"
+		}
+		rs.Error = o.err.Error()
+		rs.Error = strings.ToValidUTF8(rs.Error[:min(len(rs.Error), maxErrorText)], "")
+		failing = []alert{{Value: 1, Labels: map[string]string{model.AlertNameLabel: notEvaluated, "rule": o.name, "rule_group": o.group, "severity": "warning"},
+			Annotations: map[string]string{"summary": fmt.Sprintf("Rule %s cannot be evaluated. Its alerts neither fire nor resolve.", o.name), "description": rs.Error}}}
+	}
+	rs.Failing, resolved = timing{interval: o.interval, hold: failingFor}.advance(old.Failing, failing, rs.Evaluated, rs.Evaluated.Sub(old.Evaluated))
+	w.resolve(resolved)
+	w.state.Rules[o.key] = &rs
+	w.m.evaluations.WithLabelValues(string(w.id), result).Inc()
+	w.tell(&o, &old, &rs)
+	return o.err == nil
+}
+
+func (r *Ruler) tooManyAlerts() error {
+	return fmt.Errorf("the alerts of the tenant would have more than %s (ruler.max_alert_bytes): add series up, or shorten annotations", r.cfg.MaxAlertBytes)
+}
+
+// tell logs what has changed of a rule, and has it saved.
+func (w *worker) tell(o *outcome, old, rs *ruleState) {
+	switch {
+	case rs.Error != "" && old.Error == "":
+		w.log.Warn("rule cannot be evaluated; its alerts stay as they are", "group", o.group, "rule", o.name, "err", rs.Error)
+	case rs.Error == "" && old.Error != "":
+		w.log.Info("rule is evaluated again", "group", o.group, "rule", o.name)
+	}
+	same := func(a, b alert) bool { return a.ActiveAt.Equal(b.ActiveAt) && a.firing() == b.firing() }
+	changed := !slices.EqualFunc(old.Alerts, rs.Alerts, same)
+	if changed {
+		firing := 0
+		for i := range rs.Alerts {
+			if rs.Alerts[i].firing() {
+				firing++
+			}
+		}
+		w.log.Info("alerts changed", "group", o.group, "rule", o.name, "firing", firing, "pending", len(rs.Alerts)-firing)
+	}
+	if signal(w.changed); changed || old.Evaluated.IsZero() || !slices.EqualFunc(old.Failing, rs.Failing, same) {
+		signal(w.urgent)
+	}
+}
+
+// resolve notes alerts for the senders. Those that are old, or too many, end in Alertmanager by
+// themselves. stateMu is held.
+func (w *worker) resolve(alerts []alert) {
+	list := append(w.state.Resolved, alerts...)
+	var size int64
+	if len(alerts) > 0 {
+		size = bytesOf(list)
+		signal(w.urgent)
+	}
+	for len(list) > 0 && (size > int64(w.cfg.MaxAlertBytes) || time.Since(list[0].ResolvedAt) > validity) {
+		size, list[0] = size-list[0].bytes(), alert{}
+		list = list[1:]
+	}
+	w.state.Resolved = list
+}

@@ -1,0 +1,108 @@
+// Package ruler evaluates the rules and objectives of tenants, and sends their alerts to Alertmanager.
+// Frontends run it.
+//
+//	files ─► rulefile.Set ─► worker of the tenant's frontend ─► state ─► store ─► API of any frontend
+//	              │                     │                          └───► sender ─► Alertmanager
+//	              └► recorded series, worked out when PromQL reads them
+//
+// docs/rules.md says what users see, docs/components/ruler.md why it is so.
+package ruler
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/clewtrace/clew/cluster/duty"
+	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/promeval"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/ruler/alertmanager"
+	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/fairqueue"
+	"github.com/clewtrace/clew/storage/limits"
+	"github.com/clewtrace/clew/storage/loglimit"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// Querier answers from the spans of a tenant.
+type Querier interface {
+	minutes.Source
+	QueryMetrics(context.Context, tenant.ID, *traceql.MetricsRequest) (*traceql.MetricsAnswer, error)
+}
+
+// Options are what a Ruler gets from the process.
+type Options struct {
+	Querier Querier
+	PromQL  promeval.Config
+	Limits  *limits.Source // may be nil
+	// Store is that of the duty.Runner which Run gets.
+	Store        backend.Store
+	Multitenancy bool
+	// Record, if not nil, gets the samples of recording rules and objectives. It must not wait.
+	Record     func(id tenant.ID, labels map[string]string, at time.Time, value float64)
+	Logger     *slog.Logger          // may be nil
+	Registerer prometheus.Registerer // may be nil
+}
+
+// Ruler is safe for concurrent use.
+type Ruler struct {
+	cfg      Config
+	o        Options
+	m        metrics
+	own      *evaluator // for rules; those of clients' queries have their own
+	client   *alertmanager.Client
+	turns    *fairqueue.Queue
+	logLimit loglimit.Limiter
+	rules    atomic.Pointer[map[tenant.ID]*tenantRules]
+
+	mu      sync.Mutex
+	workers map[tenant.ID]*worker
+	states  map[tenant.ID]*loaded
+}
+
+// New reads the files, and returns all that is wrong with them. cfg must be valid.
+func New(cfg Config, o Options) (*Ruler, error) {
+	if o.Logger == nil {
+		o.Logger = slog.New(slog.DiscardHandler)
+	}
+	r := &Ruler{cfg: cfg, o: o, m: newMetrics(o.Registerer), workers: map[tenant.ID]*worker{}, states: map[tenant.ID]*loaded{},
+		turns: fairqueue.New(func() int { return cfg.Concurrency }, func(tenant.ID) int { return 0 })}
+	r.own = r.newEvaluator(o.Querier)
+	var err error
+	if r.client, err = alertmanager.New(cfg.Alertmanager); err != nil {
+		return nil, fmt.Errorf("ruler.alertmanager.%w", err)
+	}
+	read, err := cfg.read(o.Multitenancy)
+	if err != nil {
+		return nil, err
+	}
+	rules, err := cfg.parse(read, nil)
+	if err != nil {
+		return nil, err
+	}
+	r.rules.Store(&map[tenant.ID]*tenantRules{})
+	r.use(rules)
+	return r, nil
+}
+
+// Run follows the files and evaluates the rules of this process's tenants, until ctx ends.
+func (r *Ruler) Run(ctx context.Context, duties *duty.Runner) {
+	defer r.client.Close()
+	if len(r.cfg.Alertmanager.URLs) == 0 {
+		r.o.Logger.Info("alerts are shown and not sent: ruler.alertmanager.urls is empty")
+	}
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() { r.follow(ctx) })
+	duties.Run(ctx, duty.Duty{Name: dutyName, Work: r.work, Tenants: func(context.Context) ([]tenant.ID, error) {
+		return slices.Collect(maps.Keys(*r.rules.Load())), nil
+	}})
+}

@@ -1,0 +1,123 @@
+package ruler
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/clewtrace/clew/ruler/alertmanager"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+const (
+	// resendDelay is how often Alertmanager is told again: it keeps no alerts over a restart.
+	resendDelay = time.Minute
+	// validity is how long it believes an alert to fire without hearing of it. That outlasts a restart
+	// of Clew, which must not look like good news.
+	validity = 15 * time.Minute
+	// tenantLabel keeps the alerts of tenants apart in an Alertmanager that knows none.
+	tenantLabel = "tenant"
+)
+
+// sender tells one Alertmanager of a tenant's alerts. It has no queue: each time it sends all that fire
+// or were resolved lately, so nothing piles up or gets lost while Alertmanager is away.
+type sender struct {
+	worker *worker
+	url    string
+	state  atomic.Pointer[state]
+	wake   chan struct{}
+}
+
+func (s *sender) run(ctx context.Context) {
+	w, id := s.worker, tenant.ID("")
+	if w.o.Multitenancy {
+		id = w.id
+	}
+	failing, retry, pause := false, firstRetry, resendDelay
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-s.wake:
+		case <-time.After(pause):
+		}
+		pause = resendDelay
+		alerts := w.toSend(s.state.Load(), time.Now())
+		if len(alerts) == 0 {
+			continue
+		}
+		err := w.client.Post(ctx, s.url, id, alerts)
+		if ctx.Err() != nil {
+			return
+		}
+		if err == nil {
+			w.m.posts.WithLabelValues(s.url, "ok").Inc()
+			if failing {
+				w.log.Info("Alertmanager takes alerts again", "url", s.url)
+			}
+			failing, retry = false, firstRetry
+			continue
+		}
+		w.m.posts.WithLabelValues(s.url, "failed").Inc()
+		if !failing {
+			w.log.Error("Alertmanager does not take alerts; it is tried again", "err", err)
+		}
+		if failing = true; !errors.Is(err, alertmanager.ErrInvalid) {
+			pause, retry = retry, min(2*retry, resendDelay/4)
+		}
+	}
+}
+
+// toSend returns the alerts of a state, which may be nil. Of those with the same labels, one that fires
+// wins.
+func (w *worker) toSend(s *state, now time.Time) (out []alertmanager.Alert) {
+	if s == nil {
+		return nil
+	}
+	places := map[string]int{}
+	add := func(a alert, ends time.Time, stale string) {
+		own := a.Labels
+		a.Labels = map[string]string{}
+		maps.Copy(a.Labels, w.cfg.ExternalLabels)
+		maps.Copy(a.Labels, own)
+		if w.o.Multitenancy {
+			a.Labels[tenantLabel] = string(w.id)
+		}
+		sent := alertmanager.Alert{Labels: a.Labels, Annotations: a.Annotations, StartsAt: a.FiredAt, EndsAt: ends, GeneratorURL: a.Link}
+		if sent.StartsAt.After(ends) { // by the clock of the process before; Alertmanager would refuse it
+			sent.StartsAt = ends
+		}
+		if stale != "" {
+			sent.Annotations = map[string]string{"not_evaluated": stale}
+			maps.Copy(sent.Annotations, a.Annotations)
+		}
+		id := a.id()
+		if i, ok := places[id]; ok {
+			out[i] = sent
+			return
+		}
+		places[id], out = len(out), append(out, sent)
+	}
+	for _, a := range s.Resolved {
+		if now.Sub(a.ResolvedAt) <= validity {
+			add(a, a.ResolvedAt, "")
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(s.Rules)) {
+		rs := s.Rules[key]
+		for _, a := range rs.Alerts {
+			if a.firing() {
+				add(a, now.Add(validity), rs.Error)
+			}
+		}
+		for _, a := range rs.Failing {
+			if a.firing() {
+				add(a, now.Add(validity), "")
+			}
+		}
+	}
+	return out
+}

@@ -1,0 +1,189 @@
+package ruler
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/model/value"
+	"github.com/prometheus/prometheus/promql"
+	promstorage "github.com/prometheus/prometheus/storage"
+	"github.com/prometheus/prometheus/util/annotations"
+
+	"github.com/clewtrace/clew/engine/promeval"
+	"github.com/clewtrace/clew/ruler/rulefile"
+	"github.com/clewtrace/clew/storage/redact"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// lookback is how far before a time PromQL looks for a sample.
+const lookback = 5 * time.Minute
+
+// Series returns promeval.Options.Extra: the series of recording rules, objectives and alerts. Those of
+// recording rules are worked out from q when they are read.
+func (r *Ruler) Series(q Querier) func(context.Context, tenant.ID) promstorage.Queryable {
+	return r.newEvaluator(q).series
+}
+
+func (e *evaluator) series(ctx context.Context, id tenant.ID) promstorage.Queryable {
+	if redact.FromContext(ctx) != nil || !slices.ContainsFunc(id.Each(), func(one tenant.ID) bool { return e.ruler.rulesOf(one) != noRules }) {
+		return nil
+	}
+	return promstorage.QueryableFunc(func(mint, maxt int64) (promstorage.Querier, error) {
+		return &seriesQuerier{evaluator: e, id: id, rules: e.ruler.rulesOf(id), maxt: maxt}, nil
+	})
+}
+
+// seriesQuerier has the series of a tenant's rules for one query.
+type seriesQuerier struct {
+	*evaluator
+	id      tenant.ID
+	rules   *tenantRules
+	maxt    int64
+	samples int // that it has handed out
+}
+
+// Select implements promstorage.Querier. A listing gets the series that there are at its end.
+func (q *seriesQuerier) Select(outer context.Context, _ bool, hints *promstorage.SelectHints, matchers ...*labels.Matcher) promstorage.SeriesSet {
+	set := &seriesSet{}
+	if q.id.Many() {
+		if slices.ContainsFunc(q.id.Each(), func(id tenant.ID) bool { return len(q.ruler.rulesOf(id).names(matchers)) > 0 }) {
+			set.warnings.Add(errors.New("the series of rules and objectives are left out: ask one tenant for them"))
+		}
+		return set
+	}
+	from, to := time.UnixMilli(max(hints.Start, 0)), time.UnixMilli(min(hints.End, time.Now().UnixMilli()))
+	onlyLast := hints.Func == "series" || hints.Range == 0 && hints.End-hints.Start < lookback.Milliseconds()
+	ctx, missing := withGaps(outer)
+	var all promql.Matrix
+	for _, rule := range q.rules.Recording(matchers) {
+		m, err := q.recorded(ctx, rule, from, to, onlyLast)
+		if err != nil {
+			return promstorage.ErrSeriesSet(fmt.Errorf("recording rule %s, with a value every %s: %w", rule.Name, model.Duration(rule.Group.Interval), err))
+		}
+		all = append(all, m...)
+	}
+	kept, err := q.fromState(ctx, matchers, from, to)
+	if err != nil {
+		return promstorage.ErrSeriesSet(err)
+	}
+	for _, s := range append(all, kept...) {
+		if matches(matchers, s.Metric) {
+			set.series = append(set.series, s)
+		}
+	}
+	if lacks := missing.String(); lacks != "" {
+		noteGap(outer, lacks)
+		set.warnings.Add(fmt.Errorf("incomplete answer: %s", lacks))
+	}
+	return set
+}
+
+func matches(matchers []*labels.Matcher, of labels.Labels) bool {
+	return !slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return !m.Matches(of.Get(m.Name)) })
+}
+
+// recorded returns the series of a rule, with the samples that Prometheus would have stored between two
+// times, or just the last of these.
+func (q *seriesQuerier) recorded(ctx context.Context, rule *rulefile.Rule, from, to time.Time, onlyLast bool) (promql.Matrix, error) {
+	step := rule.Group.Interval
+	first, last := floor(from.Add(step-time.Millisecond), step), floor(to, step)
+	if to.Before(from) || last.Before(first) {
+		return nil, nil
+	}
+	if onlyLast {
+		first = last
+	}
+	m, err := q.over(ctx, q.id, rule, first, last)
+	if err != nil {
+		return nil, err
+	}
+	for i := range m {
+		m[i].Floats = withEnds(m[i].Floats, step.Milliseconds(), last.UnixMilli())
+		q.samples += len(m[i].Floats)
+	}
+	if most := q.ruler.o.PromQL.MaxSamples; q.samples > most {
+		return nil, &promeval.Error{Status: http.StatusUnprocessableEntity, Err: fmt.Errorf("the query would hold more than %d samples (frontend.promql.max_samples): take less time", most)}
+	}
+	return m, rename(rule, len(m), func(i int) *labels.Labels { return &m[i].Metric })
+}
+
+var stale = math.Float64frombits(value.StaleNaN)
+
+// withEnds marks where a series has no value at the next step, up to the last. Else PromQL would go on
+// with the value before for five minutes.
+func withEnds(points []promql.FPoint, step, last int64) []promql.FPoint {
+	out := make([]promql.FPoint, 0, len(points)+1)
+	for i, p := range points {
+		out = append(out, p)
+		if next := p.T + step; next <= last && (i+1 == len(points) || points[i+1].T != next) {
+			out = append(out, promql.FPoint{T: next, F: stale})
+		}
+	}
+	return out
+}
+
+// names returns those of the tenant's series that a selector may ask for.
+func (t *tenantRules) names(matchers []*labels.Matcher) (names []string) {
+	for _, rule := range t.Recording(matchers) {
+		names = append(names, rule.Name)
+	}
+	own := []string{rulefile.MetricAlerts}
+	if len(t.Objectives) > 0 {
+		own = append(own, rulefile.MetricBudgetLeft, rulefile.MetricBurnRate)
+	}
+	return append(names, slices.DeleteFunc(own, func(name string) bool { return t == noRules || !rulefile.Named(matchers, name) })...)
+}
+
+// LabelValues implements promstorage.Querier.
+func (q *seriesQuerier) LabelValues(ctx context.Context, name string, _ *promstorage.LabelHints, matchers ...*labels.Matcher) ([]string, annotations.Annotations, error) {
+	if name == model.MetricNameLabel && !slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return m.Name != name }) {
+		return slices.Compact(slices.Sorted(slices.Values(q.rules.names(matchers)))), nil, nil
+	}
+	return q.list(ctx, matchers, func(l labels.Label) (string, bool) { return l.Value, l.Name == name })
+}
+
+// LabelNames implements promstorage.Querier.
+func (q *seriesQuerier) LabelNames(ctx context.Context, _ *promstorage.LabelHints, matchers ...*labels.Matcher) ([]string, annotations.Annotations, error) {
+	return q.list(ctx, matchers, func(l labels.Label) (string, bool) { return l.Name, true })
+}
+
+// list returns something of the labels of series. Editors ask for those of all metrics whenever they
+// open, and that is not worth evaluating every rule.
+func (q *seriesQuerier) list(ctx context.Context, matchers []*labels.Matcher, take func(labels.Label) (string, bool)) ([]string, annotations.Annotations, error) {
+	if !slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return m.Name == model.MetricNameLabel && m.Value != "" }) {
+		return nil, nil, nil
+	}
+	found := map[string]bool{}
+	set := q.Select(ctx, false, &promstorage.SelectHints{End: q.maxt, Func: "series"}, matchers...)
+	for set.Next() {
+		set.At().Labels().Range(func(l labels.Label) {
+			if text, ok := take(l); ok {
+				found[text] = true
+			}
+		})
+	}
+	return slices.Sorted(maps.Keys(found)), set.Warnings(), set.Err()
+}
+
+// Close implements promstorage.Querier.
+func (*seriesQuerier) Close() error { return nil }
+
+// seriesSet is a promstorage.SeriesSet of series at hand.
+type seriesSet struct {
+	series   []promql.Series
+	next     int
+	warnings annotations.Annotations
+}
+
+func (s *seriesSet) Next() bool                        { s.next++; return s.next <= len(s.series) }
+func (s *seriesSet) At() promstorage.Series            { return promql.NewStorageSeries(s.series[s.next-1]) }
+func (*seriesSet) Err() error                          { return nil }
+func (s *seriesSet) Warnings() annotations.Annotations { return s.warnings }

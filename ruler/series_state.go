@@ -1,0 +1,131 @@
+package ruler
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql"
+
+	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/ruler/objective"
+	"github.com/clewtrace/clew/ruler/rulefile"
+)
+
+// fromState returns the series of objectives and alerts that a selector names, for as much of a time as
+// the state knows: objective.History.
+func (q *seriesQuerier) fromState(ctx context.Context, matchers []*labels.Matcher, from, to time.Time) (m promql.Matrix, err error) {
+	alerts := rulefile.Named(matchers, rulefile.MetricAlerts)
+	objectives := rulefile.Named(matchers, rulefile.MetricBudgetLeft) || rulefile.Named(matchers, rulefile.MetricBurnRate)
+	if !alerts && !objectives {
+		return nil, nil
+	}
+	s, err := q.ruler.stateOf(ctx, q.id)
+	if err != nil {
+		return nil, err
+	}
+	if oldest := time.Now().Add(-objective.History); from.Before(oldest) {
+		from = oldest
+	}
+	if alerts {
+		m = alertSeries(s, from, to)
+	}
+	for _, o := range q.rules.Objectives {
+		if objectives && !slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return m.Name == "objective" && !m.Matches(o.Name) }) {
+			m = append(m, objectiveSeries(ctx, o, s.Ledgers[o.Key()], matchers, from, to)...)
+		}
+	}
+	return m, nil
+}
+
+// objectiveSeries returns those of an objective that match, with a sample for each minute.
+func objectiveSeries(ctx context.Context, o *rulefile.Objective, l *objective.Ledger, matchers []*labels.Matcher, from, to time.Time) (m promql.Matrix) {
+	if l == nil {
+		noteGap(ctx, fmt.Sprintf("objective %s has not been evaluated yet", o.Name))
+		return nil
+	}
+	first, last := max(minutes.Of(from.Add(time.Minute-time.Millisecond)), minutes.Of(l.To.Time().Add(-objective.History))), min(minutes.Of(to), l.To)
+	if to.Sub(l.To.Time()) >= lookback {
+		noteGap(ctx, fmt.Sprintf("objective %s is evaluated up to %s", o.Name, l.To.Time().UTC().Format(time.RFC3339)))
+	}
+	for _, g := range gaugesOf(o) {
+		if !matches(matchers, g.labels) || first > last {
+			continue
+		}
+		noteGap(ctx, lacksOfCount(l, g.window))
+		s := promql.Series{Metric: g.labels}
+		for at := first; at <= last; at++ {
+			s.Floats = append(s.Floats, promql.FPoint{T: at.Time().UnixMilli(), F: g.value(l.Count(at, g.window))})
+		}
+		m = append(m, s)
+	}
+	return m
+}
+
+// lacksOfCount says why the last count of a window is not exact; it is empty if it is.
+func lacksOfCount(l *objective.Ledger, window time.Duration) string {
+	if n := l.Count(l.To, window).Undecided; n > 0 && l.Lacks(window) == "" {
+		return fmt.Sprintf("the spans of %d calls near the threshold have not been read, and count as good", n)
+	}
+	return l.Lacks(window)
+}
+
+// gauge is a series of an objective.
+type gauge struct {
+	labels labels.Labels
+	window time.Duration
+	value  func(objective.Count) float64
+}
+
+func gaugesOf(o *rulefile.Objective) []gauge {
+	out := []gauge{{labelsOf(o).Set(model.MetricNameLabel, rulefile.MetricBudgetLeft).Labels(), o.Window, o.BudgetLeft}}
+	for _, w := range o.Windows() {
+		out = append(out, gauge{labelsOf(o).Set(model.MetricNameLabel, rulefile.MetricBurnRate).Set("window", model.Duration(w).String()).Labels(), w, o.BurnRate})
+	}
+	return out
+}
+
+// objectiveSamples returns the last values of an objective's series that are exact: a receiver would
+// keep others without a word of what is missing.
+func objectiveSamples(o *rulefile.Objective, l *objective.Ledger) (v promql.Vector) {
+	for _, g := range gaugesOf(o) {
+		if lacksOfCount(l, g.window) == "" {
+			v = append(v, promql.Sample{Metric: g.labels, F: g.value(l.Count(l.To, g.window))})
+		}
+	}
+	return v
+}
+
+// alertSeries returns ALERTS of those that are active: 1 while one was pending, and since it fires.
+func alertSeries(s *state, from, to time.Time) promql.Matrix {
+	all := map[string]promql.Series{}
+	add := func(a *alert, state string, since, until time.Time) {
+		series := promql.Series{Metric: labels.NewBuilder(labels.FromMap(a.Labels)).Set(model.MetricNameLabel, rulefile.MetricAlerts).Set("alertstate", state).Labels()}
+		at := since
+		if at.Before(from) {
+			at = floor(from.Add(time.Minute-time.Millisecond), time.Minute)
+		}
+		for ; !at.After(to) && (until.IsZero() || at.Before(until)); at = floor(at, time.Minute).Add(time.Minute) {
+			series.Floats = append(series.Floats, promql.FPoint{T: at.UnixMilli(), F: 1})
+		}
+		if len(series.Floats) == 0 {
+			return
+		}
+		if !until.IsZero() {
+			series.Floats = append(series.Floats, promql.FPoint{T: until.UnixMilli(), F: stale})
+		}
+		all[series.Metric.String()] = series
+	}
+	for _, rs := range s.Rules {
+		for _, a := range slices.Concat(rs.Alerts, rs.Failing) {
+			if add(&a, "pending", a.ActiveAt, a.FiredAt); a.firing() {
+				add(&a, "firing", a.FiredAt, time.Time{})
+			}
+		}
+	}
+	return slices.SortedFunc(maps.Values(all), func(a, b promql.Series) int { return labels.Compare(a.Metric, b.Metric) })
+}

@@ -1,0 +1,126 @@
+package ruler
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/fxamacker/cbor/v2"
+
+	"github.com/clewtrace/clew/cluster/duty"
+	"github.com/clewtrace/clew/ruler/objective"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+const (
+	dutyName     = "rules"
+	stateVersion = 1
+	// stateAge is how old what a frontend knows of another one's evaluations may be.
+	stateAge = 2 * time.Second
+)
+
+// state is what is known of a tenant's rules and objectives. It is stored in CBOR: fields keep their
+// names and types. What it points to is replaced, never changed.
+type state struct {
+	Rules   map[string]*ruleState        // by rulefile.Rule.Key, or burnRule.key
+	Ledgers map[string]*objective.Ledger // by Indicator.Key
+	// Resolved are alerts that Alertmanager may still believe to fire, the oldest first.
+	Resolved []alert
+}
+
+// ruleState is what the evaluations of a rule have found.
+type ruleState struct {
+	Evaluated time.Time // when it was tried last
+	Took      time.Duration
+	Error     string // of that time
+	// Good is the time for which it was last evaluated with a complete answer.
+	Good   time.Time
+	Alerts []alert // pending and firing, by their labels
+	// Failing is the alert about the rule itself, while it has an Error.
+	Failing []alert
+}
+
+func newState() *state {
+	return &state{Rules: map[string]*ruleState{}, Ledgers: map[string]*objective.Ledger{}}
+}
+
+func (s *state) clone() *state {
+	return &state{maps.Clone(s.Rules), maps.Clone(s.Ledgers), slices.Clone(s.Resolved)}
+}
+
+// rule returns the state of one, which is empty if it was never evaluated.
+func (s *state) rule(key string) ruleState {
+	if rs := s.Rules[key]; rs != nil {
+		return *rs
+	}
+	return ruleState{}
+}
+
+var (
+	encoding, _ = cbor.EncOptions{Time: cbor.TimeRFC3339Nano}.EncMode() // the options are valid
+	decoding, _ = cbor.DecOptions{UTF8: cbor.UTF8DecodeInvalid, MaxArrayElements: 1 << 22}.DecMode()
+)
+
+func loadState(ctx context.Context, from *duty.State) (*state, error) {
+	data, version, err := from.Load(ctx, stateVersion)
+	s := newState()
+	if err != nil || version == 0 {
+		return s, err
+	}
+	if err := decoding.Unmarshal(data, s); err != nil {
+		return newState(), fmt.Errorf("state of the rules: %w: %w", duty.ErrDamaged, err)
+	}
+	return s, nil
+}
+
+func (s *state) save(ctx context.Context, to *duty.State) error {
+	data, err := encoding.Marshal(s)
+	if err != nil {
+		return err
+	}
+	return to.Save(ctx, stateVersion, data)
+}
+
+// loaded is the state of a tenant that another process evaluates.
+type loaded struct {
+	mu    sync.Mutex // held while it is read
+	state *state
+	at    time.Time
+}
+
+// stateOf returns the state of a tenant, whichever process evaluates its rules. Do not write.
+func (r *Ruler) stateOf(ctx context.Context, id tenant.ID) (*state, error) {
+	if r.rulesOf(id) == noRules {
+		return newState(), nil
+	}
+	r.mu.Lock()
+	w, l := r.workers[id], r.states[id]
+	if w == nil && l == nil {
+		l = &loaded{}
+		r.states[id] = l
+	}
+	r.mu.Unlock()
+	if w != nil {
+		return w.snapshot(), nil
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if time.Since(l.at) >= stateAge {
+		s, err := loadState(ctx, duty.NewState(r.o.Store, id, dutyName))
+		if err != nil {
+			return nil, err
+		}
+		l.state, l.at = s, time.Now()
+	}
+	return l.state, nil
+}
+
+// forgetStates frees those that were loaded.
+func (r *Ruler) forgetStates() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	clear(r.states)
+}

@@ -1,0 +1,265 @@
+package ruler
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/clewtrace/clew/cluster/duty"
+	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+const (
+	// gather is how long a save waits for what other rules find at the same time, savePause how long
+	// one waits after the last if no alert has changed.
+	gather, savePause = 250 * time.Millisecond, 10 * time.Second
+	// firstRetry is when what has failed is tried again. It doubles up to the interval.
+	firstRetry = 2 * time.Second
+	// ledgerGrace is how long a ledger stays that no objective needs: it may be all that is left of
+	// some weeks, and the objective may be missing by mistake.
+	ledgerGrace = 24 * time.Hour
+)
+
+// worker evaluates the rules of one tenant, for as long as that falls to this process.
+type worker struct {
+	*Ruler
+	id  tenant.ID
+	log *slog.Logger
+	// changed tells that there is something to save, urgent that Alertmanager waits for it.
+	changed, urgent chan struct{}
+
+	stateMu    sync.Mutex
+	state      *state
+	alertBytes int64 // of state.Rules
+}
+
+// work is that of the duty.
+func (r *Ruler) work(ctx context.Context, id tenant.ID, stored *duty.State) error {
+	w := &worker{Ruler: r, id: id, log: r.o.Logger.With("tenant", id), changed: make(chan struct{}, 1), urgent: make(chan struct{}, 1)}
+	var err error
+	if w.state, err = loadState(ctx, stored); errors.Is(err, duty.ErrDamaged) {
+		w.log.Error("alerts and objectives begin anew", "err", err)
+	} else if err != nil {
+		return err
+	}
+	r.mu.Lock()
+	r.workers[id] = w
+	r.mu.Unlock()
+	var wg sync.WaitGroup
+	ctx, stop := context.WithCancel(ctx)
+	defer func() {
+		stop()
+		wg.Wait()
+		r.mu.Lock()
+		delete(r.workers, id)
+		r.mu.Unlock()
+		r.m.alerts.DeletePartialMatch(prometheus.Labels{"tenant": string(id)})
+		r.m.failing.DeleteLabelValues(string(id))
+	}()
+	var senders []*sender
+	for _, url := range r.cfg.Alertmanager.URLs {
+		s := &sender{worker: w, url: url, wake: make(chan struct{}, 1)}
+		senders = append(senders, s)
+		wg.Go(func() { s.run(ctx) })
+	}
+	wg.Go(func() {
+		for ctx.Err() == nil {
+			w.evaluateAll(ctx, r.rulesOf(id))
+		}
+	})
+	return w.keepSaved(ctx, stored, senders)
+}
+
+// evaluateAll evaluates rules until they are replaced or ctx ends.
+func (w *worker) evaluateAll(ctx context.Context, rules *tenantRules) {
+	w.keepOnly(rules)
+	ctx, stop := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	for _, g := range rules.Groups {
+		wg.Go(func() { w.runGroup(ctx, rules, g) })
+	}
+	shared := byIndicator(rules.Objectives)
+	for _, objectives := range shared {
+		wg.Go(func() { w.runObjectives(ctx, objectives, backlogTime/time.Duration(len(shared))) })
+	}
+	var look <-chan time.Time
+	if rules == noRules { // the work is about to end, unless the tenant comes back
+		look = time.After(time.Second)
+	}
+	select {
+	case <-ctx.Done():
+	case <-rules.replaced:
+	case <-look:
+	}
+	stop()
+	wg.Wait()
+}
+
+// every has something evaluated for each multiple of an interval, an offset later, beginning with the
+// last that is due. If that reports a failure, it may be called again for the same time.
+func (w *worker) every(ctx context.Context, interval, offset time.Duration, evaluate func(at time.Time, again bool) (ok bool)) {
+	var last time.Time
+	for retry := firstRetry; ; {
+		at := floor(time.Now().Add(-offset), interval)
+		if missed := at.Sub(last)/interval - 1; !last.IsZero() && missed > 0 {
+			w.m.missed.WithLabelValues(string(w.id)).Add(float64(missed))
+		}
+		ok := evaluate(at, at.Equal(last))
+		pause := min(time.Until(at.Add(interval+offset)), interval) // the clock may have been set back
+		if last = at; ok {
+			retry = firstRetry
+		} else {
+			pause, retry = min(pause, retry), min(2*retry, interval)
+		}
+		if !sleep(ctx, pause) {
+			return
+		}
+	}
+}
+
+// floor returns the last multiple of an interval since the Unix epoch that is not after t.
+func floor(t time.Time, interval time.Duration) time.Time {
+	return time.Unix(0, t.UnixNano()-t.UnixNano()%int64(interval))
+}
+
+// inTurn runs one evaluation when ruler.concurrency allows. It reports false if ctx has ended, and
+// what was found then means nothing.
+func (w *worker) inTurn(ctx context.Context, evaluate func(context.Context)) (took time.Duration, ok bool) {
+	leave, err := w.turns.Enter(ctx, w.id)
+	if err != nil {
+		return 0, false
+	}
+	defer leave()
+	began := time.Now()
+	limited, cancel := context.WithTimeoutCause(tenant.NewContext(ctx, w.id), w.cfg.Timeout, errTimeout)
+	defer cancel()
+	evaluate(limited)
+	took = time.Since(began)
+	w.m.seconds.Observe(took.Seconds())
+	return took, ctx.Err() == nil
+}
+
+// snapshot returns the state as it is now.
+func (w *worker) snapshot() *state {
+	w.stateMu.Lock()
+	defer w.stateMu.Unlock()
+	return w.state.clone()
+}
+
+// keepOnly resolves the alerts of rules that are no longer there, and forgets these.
+func (w *worker) keepOnly(rules *tenantRules) {
+	keys := map[string]bool{}
+	for _, g := range rules.Groups {
+		for _, rule := range g.Rules {
+			keys[rule.Key] = true
+		}
+	}
+	for _, o := range rules.Objectives {
+		for _, b := range burnRules(o) {
+			keys[b.key()] = true
+		}
+	}
+	w.stateMu.Lock()
+	defer w.stateMu.Unlock()
+	w.alertBytes = 0
+	for key, rs := range w.state.Rules {
+		if keys[key] {
+			w.alertBytes += bytesOf(rs.Alerts)
+			continue
+		}
+		_, resolved := timing{}.advance(slices.Concat(rs.Alerts, rs.Failing), nil, time.Now(), 0)
+		w.resolve(resolved)
+		delete(w.state.Rules, key)
+	}
+	needed := byIndicator(rules.Objectives)
+	for key, l := range w.state.Ledgers {
+		if needed[key] == nil && l.To < minutes.Of(time.Now().Add(-ledgerGrace)) {
+			delete(w.state.Ledgers, key)
+		}
+	}
+	signal(w.urgent)
+}
+
+func signal(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// keepSaved saves the state when it has changed, and then hands it to the senders. They get it also if
+// the store is away: an alert is worth more than the certainty that no other process sends it too.
+func (w *worker) keepSaved(ctx context.Context, stored *duty.State, senders []*sender) error {
+	for failing, pause := false, time.Duration(0); ; pause = savePause {
+		urgent := false
+		var changed chan struct{}
+		for rested, due := time.After(pause), false; !due; {
+			select {
+			case <-ctx.Done():
+				return nil
+			case <-rested:
+				changed, due = w.changed, failing
+			case <-changed:
+				due = true
+			case <-w.urgent:
+				urgent, due = true, true
+			}
+		}
+		if !sleep(ctx, gather) {
+			return nil
+		}
+		urgent = drain(w.urgent) || urgent
+		drain(w.changed)
+		s := w.snapshot()
+		switch err := s.save(ctx, stored); {
+		case errors.Is(err, duty.ErrTakenOver), ctx.Err() != nil:
+			return err
+		case err != nil:
+			w.m.unsaved.WithLabelValues(string(w.id)).Inc()
+			if !failing {
+				w.log.Error("state of the rules is not saved; they go on", "err", err)
+			}
+			failing = true
+		case failing:
+			w.log.Info("state of the rules is saved again")
+			failing = false
+		}
+		w.measure(s)
+		for _, to := range senders {
+			if to.state.Store(s); urgent {
+				signal(to.wake)
+			}
+		}
+	}
+}
+
+func drain(c chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
+func (w *worker) measure(s *state) {
+	alerts, failing := map[string]float64{"pending": 0, "firing": 0}, 0.0
+	for _, rs := range s.Rules {
+		for i := range rs.Alerts {
+			alerts[rs.Alerts[i].state()]++
+		}
+		if rs.Error != "" {
+			failing++
+		}
+	}
+	for state, n := range alerts {
+		w.m.alerts.WithLabelValues(string(w.id), state).Set(n)
+	}
+	w.m.failing.WithLabelValues(string(w.id)).Set(failing)
+}
