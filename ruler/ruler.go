@@ -52,13 +52,19 @@ type Options struct {
 	Registerer prometheus.Registerer // may be nil
 }
 
+// notifier is an *alertmanager.Client.
+type notifier interface {
+	Post(ctx context.Context, url string, id tenant.ID, alerts []alertmanager.Alert) error
+	Close()
+}
+
 // Ruler is safe for concurrent use.
 type Ruler struct {
 	cfg      Config
 	o        Options
 	m        metrics
 	own      *evaluator // for rules; those of clients' queries have their own
-	client   *alertmanager.Client
+	client   notifier
 	turns    *fairqueue.Queue
 	logLimit loglimit.Limiter
 	rules    atomic.Pointer[map[tenant.ID]*tenantRules]

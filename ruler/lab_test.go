@@ -1,0 +1,293 @@
+package ruler
+
+import (
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"go.opentelemetry.io/collector/pdata/pcommon"
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/cluster/duty"
+	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/promeval"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/ruler/alertmanager"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/backend/backendtest"
+	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+type span struct {
+	service, name, route string
+	kind                 ptrace.SpanKind
+	status               ptrace.StatusCode
+	start                time.Time
+	took                 time.Duration
+}
+
+// spans is a Querier that counts minutes by brute force, and has the engine answer TraceQL.
+type spans struct {
+	mu       sync.Mutex
+	of       map[tenant.ID][]span
+	lacking  bool // answers have no spans, and say so
+	noSpans  bool // TraceQL fails
+	traceQLs int
+}
+
+func (s *spans) do(fn func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	fn()
+}
+
+func (s *spans) read(id tenant.ID) (list []span, c storage.Completeness) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.lacking {
+		return nil, storage.Completeness{Failed: []storage.FailedSource{{Name: "block 7", Reason: "timeout"}}}
+	}
+	return s.of[id], c
+}
+
+func (s *spans) Minutes(_ context.Context, id tenant.ID, req *minutes.Request) (*minutes.Answer, error) {
+	if req.To <= req.From || uint32(req.To-req.From)%req.Step != 0 {
+		return nil, fmt.Errorf("no whole number of steps: %+v", req)
+	}
+	list, c := s.read(id)
+	points := map[minutes.Key]map[minutes.Minute]*minutes.Point{}
+	for _, sp := range list {
+		m := minutes.Of(sp.start)
+		if req.Subject != minutes.Operations || m < req.From || m >= req.To || len(req.Services) > 0 && !slices.Contains(req.Services, sp.service) {
+			continue
+		}
+		m -= (m - req.From) % minutes.Minute(req.Step)
+		key := minutes.Key{Service: sp.service, Name: sp.name, Kind: int32(sp.kind), Status: int32(sp.status)}.Only(req.By)
+		if points[key] == nil {
+			points[key] = map[minutes.Minute]*minutes.Point{}
+		}
+		if points[key][m] == nil {
+			points[key][m] = &minutes.Point{Minute: m}
+		}
+		p := points[key][m]
+		if p.Calls++; sp.status == ptrace.StatusCodeError {
+			p.Errors++
+		}
+		if req.Durations {
+			p.Durations.Observe(int64(sp.took))
+		}
+	}
+	a := &minutes.Answer{Completeness: c}
+	for _, key := range slices.SortedFunc(maps.Keys(points), func(a, b minutes.Key) int { return a.Compare(&b) }) {
+		series := minutes.Series{Key: key}
+		for _, m := range slices.Sorted(maps.Keys(points[key])) {
+			series.Points = append(series.Points, *points[key][m])
+		}
+		a.Series = append(a.Series, series)
+	}
+	return a, nil
+}
+
+func (s *spans) QueryMetrics(ctx context.Context, id tenant.ID, req *traceql.MetricsRequest) (*traceql.MetricsAnswer, error) {
+	m, err := engine.NewMetrics(req, engine.MetricsOptions{})
+	s.do(func() {
+		if s.traceQLs++; s.noSpans {
+			err = errors.New("too much to read")
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	list, c := s.read(id)
+	td := ptrace.NewTraces()
+	for i, sp := range list {
+		if at := uint64(sp.start.UnixNano()); at+uint64(time.Hour) < req.Start || at > req.End+uint64(time.Minute) {
+			continue
+		}
+		rs := td.ResourceSpans().AppendEmpty()
+		rs.Resource().Attributes().PutStr("service.name", sp.service)
+		out := rs.ScopeSpans().AppendEmpty().Spans().AppendEmpty()
+		var trace pcommon.TraceID
+		binary.BigEndian.PutUint64(trace[8:], uint64(i+1))
+		out.SetTraceID(trace)
+		out.SetSpanID(pcommon.SpanID{7: 1})
+		out.SetName(sp.name)
+		out.SetKind(sp.kind)
+		out.Status().SetCode(sp.status)
+		out.SetStartTimestamp(pcommon.NewTimestampFromTime(sp.start))
+		out.SetEndTimestamp(pcommon.NewTimestampFromTime(sp.start.Add(sp.took)))
+		if sp.route != "" {
+			out.Attributes().PutStr("http.route", sp.route)
+		}
+	}
+	wire, _ := new(ptrace.ProtoMarshaler).MarshalTraces(td)
+	set := columns.New("test", columns.DefaultOptions())
+	if _, err := set.Append(wire, 0); err != nil {
+		return nil, err
+	}
+	for _, part := range set.Parts() {
+		batches, err := storage.Source(part).(storage.Scanner).Batches(ctx)
+		for _, b := range batches {
+			err = errors.Join(err, m.Observe(ctx, b, nil))
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	a, err := m.Answer(ctx)
+	if err == nil {
+		a.Completeness.Completeness = c
+	}
+	return a, err
+}
+
+// receiver keeps alerts as Alertmanager does.
+type receiver struct {
+	mu     sync.Mutex
+	away   bool
+	alerts map[string]alertmanager.Alert
+}
+
+func (*receiver) Close() {}
+
+func (r *receiver) Post(_ context.Context, _ string, _ tenant.ID, alerts []alertmanager.Alert) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.away {
+		return errors.New("connection refused")
+	}
+	for _, a := range alerts {
+		r.alerts[labels.FromMap(a.Labels).String()] = a
+	}
+	return nil
+}
+
+func (r *receiver) setAway(away bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.away = away
+}
+
+func (r *receiver) firing() (out []alertmanager.Alert) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, id := range slices.Sorted(maps.Keys(r.alerts)) {
+		if r.alerts[id].EndsAt.After(time.Now()) {
+			out = append(out, r.alerts[id])
+		}
+	}
+	return out
+}
+
+// lab is processes that share spans, a store and an Alertmanager, in a bubble. Its clock begins at midnight.
+type lab struct {
+	*testing.T
+	cfg      Config
+	many     bool
+	began    time.Time
+	spans    *spans
+	store    *backendtest.Memory
+	receiver *receiver
+
+	mu       sync.Mutex
+	recorded []string
+}
+
+func newLab(t *testing.T) *lab {
+	l := &lab{T: t, cfg: DefaultConfig(), began: time.Now(), spans: &spans{of: map[tenant.ID][]span{}}, store: &backendtest.Memory{}, receiver: &receiver{alerts: map[string]alertmanager.Alert{}}}
+	l.cfg.Path, l.cfg.ExternalURL, l.cfg.Alertmanager.URLs = t.TempDir(), "http://ui/{tenant}", []string{"http://alertmanager"}
+	return l
+}
+
+func (l *lab) write(name, text string) {
+	name = filepath.Join(l.cfg.Path, name)
+	must(l, os.MkdirAll(filepath.Dir(name), 0o700))
+	must(l, os.WriteFile(name, []byte(text), 0o600))
+}
+
+// start runs a process until stop is called or the test ends. With owns nil it has all tenants.
+func (l *lab) start(owns func(tenant.ID) bool) (r *Ruler, stop func()) {
+	r, err := New(l.cfg, Options{Querier: l.spans, PromQL: promeval.DefaultConfig(), Store: l.store, Multitenancy: l.many,
+		Record: func(_ tenant.ID, of map[string]string, at time.Time, value float64) {
+			l.mu.Lock()
+			defer l.mu.Unlock()
+			l.recorded = append(l.recorded, fmt.Sprint(labels.FromMap(of), " ", at.Sub(l.began), " ", value))
+		}})
+	must(l, err)
+	r.client = l.receiver
+	ctx, cancel := context.WithCancel(l.Context())
+	var wg sync.WaitGroup
+	wg.Go(func() { r.Run(ctx, duty.New(duty.Options{Store: l.store, Owns: owns})) })
+	stop = func() { cancel(); wg.Wait() }
+	l.Cleanup(stop)
+	return r, stop
+}
+
+// calls adds n spans to each minute from one up to another, counted from the beginning.
+func (l *lab) calls(id tenant.ID, from, to, n int, s span) {
+	l.spans.do(func() {
+		for m := from; m < to; m++ {
+			s.start = l.began.Add(time.Duration(m)*time.Minute + time.Second)
+			l.spans.of[id] = append(l.spans.of[id], slices.Repeat([]span{s}, n)...)
+		}
+	})
+}
+
+// until lets time pass until what is due for a minute is evaluated, saved and sent.
+func (l *lab) until(minute int) {
+	time.Sleep(time.Until(l.began.Add(time.Duration(minute)*time.Minute + l.cfg.QueryOffset + 15*time.Second)))
+	synctest.Wait()
+}
+
+// wantFiring lets time pass, and checks the names of what fires in Alertmanager.
+func (l *lab) wantFiring(minute int, want string) []alertmanager.Alert {
+	l.Helper()
+	l.until(minute)
+	alerts := l.receiver.firing()
+	var names []string
+	for _, a := range alerts {
+		names = append(names, a.Labels["alertname"])
+	}
+	if got := strings.Join(names, " "); got != want {
+		l.Fatalf("in minute %d there fire %q, want %q: %+v", minute, got, want, alerts)
+	}
+	return alerts
+}
+
+// ask returns an answer of the API, and decodes its data.
+func ask(ctx context.Context, t *testing.T, r *Ruler, target string, data any) (int, string) {
+	t.Helper()
+	req, rec := httptest.NewRequestWithContext(ctx, "GET", target, nil), httptest.NewRecorder()
+	r.Handlers()[req.URL.Path](rec, req)
+	must(t, json.Unmarshal(rec.Body.Bytes(), &struct{ Data any }{data}))
+	return rec.Code, rec.Body.String()
+}
+
+func (l *lab) single() context.Context { return tenant.NewContext(l.Context(), tenant.Single) }
+
+var (
+	good   = span{service: "shop", name: "GET /", kind: ptrace.SpanKindServer, took: time.Millisecond}
+	failed = span{service: "shop", name: "GET /", route: "/cart", kind: ptrace.SpanKindServer, took: time.Millisecond, status: ptrace.StatusCodeError}
+)

@@ -1,0 +1,51 @@
+package ruler
+
+import (
+	"net/url"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/clewtrace/clew/ruler/rulefile"
+	"github.com/clewtrace/clew/storage/limits"
+)
+
+func TestLinks(t *testing.T) {
+	const calls = "traces_spanmetrics_calls_total"
+	for _, c := range []struct {
+		expr    string
+		series  []string
+		want    string
+		minutes int64
+	}{
+		{`sum by (service) (rate(` + calls + `{status_code="STATUS_CODE_ERROR",span_kind="SPAN_KIND_SERVER"}[10m])) / sum by (service) (rate(` + calls + `[10m])) > .1`,
+			[]string{"service", "a&b=c#d"}, `service=a&b=c#d&tags={"error":"true","span.kind":"server"}`, 10},
+		{`sum(rate(` + calls + `{service="a"}[1m])) > sum(rate(` + calls + `{service="b"}[1m]))`, nil, ``, 5},
+		{`histogram_quantile(.95, sum by (le, http_route) (rate(traces_spanmetrics_latency_bucket{service="a",span_name="GET /"}[5m]))) > 0.5`,
+			[]string{"http_route", "/cart"}, `minDuration=268ms&operation=GET /&service=a&sort=slowest&tags={"http.route":"/cart"}`, 5},
+		{`rate(traces_service_graph_request_failed_total[5m]) > 0`, []string{"client", "a", "server", "b"}, `service=b&tags={"error":"true"}`, 5},
+		{`rate(traces_service_graph_request_failed_total[5m]) > 0`, []string{"client", "a", "server", "db", "connection_type", "database"}, `service=a&tags={"error":"true"}`, 5},
+		{`errors:1h > 3`, []string{"service", "a"}, `service=a&tags={"error":"true"}`, 60},
+		{`{ resource.service.name = "a" && span.http.status_code = 503 && duration > 1.5ms && kind = client } | rate() by (name, span.db.system) > 1`,
+			[]string{"name", "SELECT", "span_db_system", "redis"}, `minDuration=1500us&operation=SELECT&service=a&tags={"db.system":"redis","http.status_code":"503","span.kind":"client"}`, 5},
+		{`({ status = error || name = "x" } | rate() by (resource.service.name)) / ({ } | rate() by (resource.service.name))`, []string{"resource_service_name", "a"}, `service=a`, 5},
+	} {
+		set, err := rulefile.Parse([]rulefile.File{{Text: `groups: [{name: g, rules: [{alert: A, expr: ` + strconv.Quote(c.expr) + `},
+  {record: "errors:1h", expr: 'increase(` + calls + `{status_code="STATUS_CODE_ERROR"}[1h])'}]}]`}}, rulefile.Defaults{Interval: time.Minute})
+		must(t, err)
+		s := searchOf(set, set.Groups[0].Rules[0], &limits.Metrics{Attributes: []string{"span.http.route"}})(labels.FromStrings(c.series...))
+		u, err := url.Parse(s.link("http://ui", time.Unix(1e6, 0)))
+		must(t, err)
+		v := u.Query()
+		if v.Get("end") != "1000000000000" || v.Get("start") != strconv.FormatInt(1e12-c.minutes*60e6, 10) {
+			t.Errorf("%s: the time of %s", c.expr, u)
+		}
+		v.Del("start")
+		v.Del("end")
+		if got, _ := url.QueryUnescape(v.Encode()); got != c.want {
+			t.Errorf("%s:\n got %s\nwant %s", c.expr, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,173 @@
+package ruler
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"net/url"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/ruler/objective"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/testseed"
+)
+
+// TestLedgerOracle compares every window with brute force, while spans come late and expire. Many start
+// exactly on a minute, and take exactly as long as the threshold or a bound of its bucket.
+func TestLedgerOracle(t *testing.T) {
+	g := rand.New(rand.NewPCG(testseed.New(t), 0))
+	const odd = "a \"b\" \\ } | ü\n"
+	for _, i := range []objective.Indicator{
+		{Service: "shop", Kinds: objective.Incoming},
+		{Service: "shop", Kinds: objective.Incoming, FasterThan: 300 * time.Millisecond},
+		{Service: odd, Operation: odd, FasterThan: 300 * time.Millisecond, IgnoreErrors: true},
+		{Service: "shop", FasterThan: 1 << 28},
+		{Service: "shop", FasterThan: 1<<28 + 1},
+	} {
+		const window = 30 * time.Hour
+		now := time.Date(2026, 3, 1, 0, g.IntN(60), 0, 0, time.UTC)
+		src, l := &spans{of: map[tenant.ID][]span{}}, &objective.Ledger{}
+		var all []span
+		add := func(n int, back time.Duration) {
+			for range n {
+				s := span{service: []string{"shop", odd}[g.IntN(2)], name: []string{"GET /", odd}[g.IntN(2)], kind: ptrace.SpanKind(g.IntN(6)), status: ptrace.StatusCode(g.IntN(3)),
+					start: now.Add(-time.Duration(g.Int64N(int64(back)))).Truncate([]time.Duration{1, 1, time.Minute, 5 * time.Minute}[g.IntN(4)]),
+					took:  []time.Duration{0, 1 << 28, 300 * time.Millisecond, 1 << 29, time.Duration(g.Int64N(1e9))}[g.IntN(5)] + time.Duration(g.IntN(3)-1)}
+				all, src.of["t"] = append(all, s), append(src.of["t"], s)
+			}
+		}
+		add(400, 40*time.Hour)
+		for round := range 12 {
+			passed := time.Duration(10+g.IntN(100)) * time.Minute
+			now = now.Add(passed)
+			add(30, passed)
+			add(5, 8*time.Hour)
+			l.Update(t.Context(), spansOf{src, "t"}, &i, window, minutes.Of(now))
+			must(t, l.Decide(t.Context(), spansOf{src, "t"}, &i, func() bool { return true }))
+			for _, w := range []time.Duration{5 * time.Minute, time.Hour, 6 * time.Hour, 24 * time.Hour, window} {
+				to := now.Add(-time.Duration(g.IntN(2)*g.IntN(61)) * time.Minute)
+				want := objective.Count{From: to.Add(-w).Local()}
+				if w > 6*time.Hour {
+					want.From = want.From.Truncate(time.Hour)
+				}
+				for _, s := range all {
+					incoming := s.kind == ptrace.SpanKindServer || s.kind == ptrace.SpanKindConsumer
+					if s.service != i.Service || i.Operation != "" && s.name != i.Operation || i.Kinds != 0 && !incoming || s.start.Before(want.From) || !s.start.Before(to) {
+						continue
+					}
+					if want.Calls++; s.status == ptrace.StatusCodeError && !i.IgnoreErrors {
+						want.Errors++
+					} else if i.FasterThan > 0 && s.took >= i.FasterThan {
+						want.Slow++
+					}
+				}
+				if got := l.Count(minutes.Of(to), w); got != want || l.Lacks(w) != "" {
+					t.Fatalf("%+v, round %d, %s before %s: got %+v, want %+v; %s", i, round, w, to, got, want, l.Lacks(w))
+				}
+			}
+			src.of["t"] = slices.DeleteFunc(src.of["t"], func(s span) bool { return now.Sub(s.start) > 12*time.Hour })
+		}
+	}
+}
+
+func objectiveOf(l *lab, r *Ruler) objectiveJSON {
+	l.Helper()
+	var all struct{ Objectives []objectiveJSON }
+	if _, body := ask(l.single(), l.T, r, "/api/v1/objectives?service=shop", &all); len(all.Objectives) != 1 || all.Objectives[0].Total == nil {
+		l.Fatal(body)
+	}
+	return all.Objectives[0]
+}
+
+func TestObjectiveBurns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t)
+		l.write("a.yaml", "objectives:\n- {service: shop, target: 99%, labels: {team: web}}\n- {service: bank, target: 99%}\n")
+		l.calls(tenant.Single, -3000, 40, 2, good)
+		client := failed
+		client.kind = ptrace.SpanKindClient
+		l.calls(tenant.Single, -10, 40, 2, client)
+		l.calls(tenant.Single, 0, 10, 8, failed)
+		r, _ := l.start(nil)
+		l.wantFiring(2, "") // 16 of 136 in an hour
+		a := l.wantFiring(3, "ErrorBudgetBurningFast")[0]
+		if got, want := fmt.Sprint(a.Labels), "map[alertname:ErrorBudgetBurningFast objective:shop service:shop severity:critical team:web]"; got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+		if got, want := a.Annotations["description"], "24 of 144 calls in the last 1h were bad (24 failed, 0 slow), and 24 of 34 in the last 5m. The objective is 99% good calls in 30d; 60% of its budget is left."; got != want {
+			t.Errorf("got %s", got)
+		}
+		if link, _ := url.QueryUnescape(a.GeneratorURL); link != `http://ui/single-tenant/search?end=946684980000000&service=shop&start=946681380000000&tags={"error":"true","span.kind":"server"}` {
+			t.Errorf("link is %s", link)
+		}
+		l.wantFiring(7, "ErrorBudgetBurningFast")
+		l.wantFiring(8, "ErrorBudgetBurningFast ErrorBudgetBurningSlowly") // 64 of 6,080
+		l.wantFiring(35, "ErrorBudgetBurningFast ErrorBudgetBurningSlowly")
+		l.wantFiring(40, "ErrorBudgetBurningSlowly") // no failure for 30 minutes
+		o := objectiveOf(l, r)
+		if want := 1 - 80/61.6; o.Total.Calls != 6160 || *o.BudgetLeft-want > 1e-12 || want-*o.BudgetLeft > 1e-12 || len(o.Windows) != 7 || o.Windows[2].BurnRate != 40 || len(o.Alerts) != 1 {
+			t.Errorf("got %+v, budget %v", o, *o.BudgetLeft)
+		}
+		if l.spans.traceQLs > 0 {
+			t.Error("spans are read without a threshold")
+		}
+		// The queries that the API shows say the same as the alerts.
+		for _, b := range burnRules(r.rulesOf(tenant.Single).Objectives[0]) {
+			v, err := r.own.instant(t.Context(), tenant.Single, b.query(), time.Now())
+			if must(t, err); (len(v) == 0) != b.fast {
+				t.Errorf("%s gives %v", b.query(), v)
+			}
+		}
+		if want := `{__name__="traces_objective_burn_rate", objective="shop", service="shop", team="web", window="1h"} 40m0s 40`; !slices.Contains(l.recorded, want) {
+			t.Errorf("not recorded: %s", want)
+		}
+	})
+}
+
+func TestLatencyObjective(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t)
+		l.write("a.yaml", "objectives:\n- {service: shop, target: 99%, faster_than: 300ms, window: 1h}\n")
+		near := good
+		near.took = 299 * time.Millisecond
+		l.calls(tenant.Single, -20, 10, 1, near)
+		near.took = 300 * time.Millisecond // in the same bucket
+		l.calls(tenant.Single, 10, 30, 3, near)
+		l.spans.noSpans = true
+		r, stop := l.start(nil)
+		l.wantFiring(1, "")
+		if o := objectiveOf(l, r); o.Total.Undecided != 21 || !strings.Contains(o.Total.Incomplete, "count as good") {
+			t.Errorf("without spans: %+v", o.Total)
+		}
+		l.wantFiring(6, notEvaluated)
+		l.spans.do(func() { l.spans.noSpans = false })
+		l.wantFiring(11, "")
+		if a := l.wantFiring(12, "ErrorBudgetBurningFast")[0]; !strings.Contains(a.GeneratorURL, "minDuration=300ms") {
+			t.Errorf("link is %s", a.GeneratorURL)
+		}
+		stop()
+		l.spans.traceQLs = 0
+		r, _ = l.start(nil)
+		l.until(15)
+		if o := objectiveOf(l, r); o.Total.Slow != 15 || o.Total.Calls != 45 || o.Total.Incomplete != "" || l.spans.traceQLs != 3 {
+			t.Errorf("after a restart: %+v, with %d queries of spans", o.Total, l.spans.traceQLs)
+		}
+	})
+}
+
+func TestFewCallsWakeNobody(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t)
+		l.write("a.yaml", "objectives:\n- {service: shop, target: 99%, window: 1h, min_calls: 3}\n- {name: quiet, service: shop, target: 99%, alerts: false}")
+		l.calls(tenant.Single, 0, 5, 1, failed)
+		l.start(nil)
+		l.wantFiring(2, "")
+		l.wantFiring(3, "ErrorBudgetBurningFast")
+	})
+}
