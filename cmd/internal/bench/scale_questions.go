@@ -54,6 +54,11 @@ func within(path string, params url.Values) func(interval) string {
 	}
 }
 
+// graphPath asks for the service graph.
+func graphPath(in interval) string {
+	return fmt.Sprintf("/api/dependencies?details=true&endTs=%d&lookback=%d", in.to.UnixMilli(), in.length.Milliseconds())
+}
+
 // later asks a question as a dashboard does that is refreshed: a minute has passed.
 func later(path func(interval) string) func(interval) string {
 	return func(in interval) string {
@@ -78,9 +83,8 @@ func questions() []question {
 			path: ranged(`{} | quantile_over_time(duration, .99) by (resource.service.name)`), check: checkSeries(sameServices), times: 1, heavy: true},
 		{what: "`{ kind = server } | compare({ status = error })`", port: portTempo,
 			path: within("/api/metrics/query", url.Values{"q": {`{ kind = server } | compare({ status = error })`}}), check: checkSeries(sameCompared), times: 1, heavy: true},
-		{what: "dependencies", port: portJaeger, path: func(in interval) string {
-			return fmt.Sprintf("/api/dependencies?endTs=%d&lookback=%d", in.to.UnixMilli(), in.length.Milliseconds())
-		}, check: checkCalls, times: 1, heavy: true},
+		{what: "dependencies", port: portJaeger, path: graphPath, check: checkCalls, times: 1, heavy: true},
+		{what: "… refreshed", port: portJaeger, path: later(graphPath), times: 3},
 		{what: "values of `span.user.id`", port: portTempo, path: within("/api/v2/search/tag/span.user.id/values", url.Values{"limit": {"10000000"}}), check: checkUsers, times: 1, heavy: true},
 	}
 }
@@ -142,7 +146,12 @@ func sameCompared(all []series, _ interval, want *minuteTruth) error {
 }
 
 func checkCalls(body []byte, in interval, truth *dayTruth) error {
-	var answer struct{ Data []struct{ CallCount float64 } }
+	var answer struct {
+		Data []struct {
+			Parent, Child, ConnectionType string
+			CallCount                     float64
+		}
+	}
 	err := json.Unmarshal(body, &answer)
 	want := truth.last(in.length)
 	if err != nil || want == nil {
@@ -150,7 +159,9 @@ func checkCalls(body []byte, in interval, truth *dayTruth) error {
 	}
 	sum := 0.0
 	for _, d := range answer.Data {
-		sum += d.CallCount
+		if d.Parent != d.Child && d.ConnectionType == "" {
+			sum += d.CallCount
+		}
 	}
 	return about("calls", sum, want.Calls)
 }

@@ -74,7 +74,7 @@ func checkAnswers(t *testing.T, d *dayTruth, in interval) {
 			return fmt.Sprintf(`{"series":[{"samples":[{"value":1},{"value":%v}]}]}`, perSecond(want.Errors+more)-1)
 		}},
 		"calls": {checkCalls, func(more int64) string {
-			return fmt.Sprintf(`{"data":[{"callCount":1},{"callCount":%d}]}`, want.Calls+more-1)
+			return fmt.Sprintf(`{"data":[{"parent":"a","callCount":1},{"child":"b","callCount":%d},{"parent":"a","connectionType":"database","callCount":5}]}`, want.Calls+more-1)
 		}},
 		"compare": {checkSeries(sameCompared), func(more int64) string {
 			return fmt.Sprintf(`{"series":[{"labels":[{"key":"__meta_type","value":{"stringValue":"baseline"}},{"key":"kind","value":{"stringValue":"server"}}],"value":%d}]}`, want.Servers+more)

@@ -27,7 +27,7 @@ type dayTruth struct {
 // metrics.
 type minuteTruth struct {
 	Spans, Errors, Servers int64
-	Calls                  int64 // spans whose parent is another service's
+	Calls                  int64 // spans whose parent is another service's, without a queue between
 	Services               map[string]int64
 }
 
@@ -63,7 +63,7 @@ func (d *dayTruth) watch(s *loadgen.Span) {
 	if s.Kind == kindServer {
 		m.Servers++
 	}
-	if s.Caller != s.Service {
+	if s.Caller != s.Service && s.Kind != kindConsumer {
 		m.Calls++
 	}
 	if s.User != "" {
@@ -71,8 +71,11 @@ func (d *dayTruth) watch(s *loadgen.Span) {
 	}
 }
 
-// kindServer is the kind of a span as OTLP numbers it.
-const kindServer = 2
+// Kinds of spans, as OTLP numbers them.
+const (
+	kindServer   = 2
+	kindConsumer = 5
+)
 
 // last adds up the newest minutes. It returns nil if d is nil, as when data were found whose
 // making nobody saw.
