@@ -76,10 +76,14 @@ const (
 	PeerAddress
 )
 
+// UnindexedPeer is the newer name of peer.service, which Zipkin's remote endpoints get. Indexes do not
+// know it, so they do not tell the calls of blocks that have it.
+const UnindexedPeer = "service.peer.name"
+
 // PeerAttributes has, for each of PeerNames, the attributes that say it. The first counts that is a
-// text and not empty. They are part of the format of blocks.
+// text and not empty. But for UnindexedPeer they are part of the format of blocks.
 var PeerAttributes = [...][]string{
-	PeerService:     {"peer.service"},
+	PeerService:     {"peer.service", UnindexedPeer},
 	PeerDatabase:    {"db.namespace", "db.name", "db.instance"},
 	PeerSystem:      {"db.system.name", "db.system", "db.type", "messaging.system", "rpc.system"},
 	PeerDestination: {"messaging.destination.name", "messaging.destination", "message_bus.destination"},

@@ -240,7 +240,7 @@ func TestLists(t *testing.T) {
 		"/api/v2/remoteServices?serviceName=shop":   `["mysql"]`,
 		"/api/v2/remoteServices?serviceName=nobody": `[]`,
 		"/api/v2/autocompleteValues?key=rows":       `["7"]`,
-		"/api/v2/dependencies?endTs=1700000060000":  `[{"parent":"web","child":"shop","callCount":1}]`,
+		"/api/v2/dependencies?endTs=1700000060000":  `[{"parent":"shop","child":"mysql","callCount":1},{"parent":"web","child":"shop","callCount":1,"errorCount":1}]`,
 	} {
 		if w := ft.Get(h, target); w.Code != 200 || w.Body.String() != want {
 			t.Errorf("%s: %d %s, want %s", target, w.Code, w.Body, want)

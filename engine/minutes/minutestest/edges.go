@@ -33,6 +33,8 @@ func (s *span) text(keys ...string) string {
 	return text(s.Attributes(), keys...)
 }
 
+func (s *span) peerService() string { return s.text("peer.service", "service.peer.name") }
+
 func (s *span) system() string {
 	return s.text("db.system.name", "db.system", "db.type", "messaging.system", "rpc.system")
 }
@@ -48,7 +50,7 @@ func (s *span) queue(kind ptrace.SpanKind) string {
 	if !s.is(kind) {
 		return ""
 	}
-	return cmp.Or(s.destination(), s.text("peer.service"), s.system(), s.address())
+	return cmp.Or(s.destination(), s.peerService(), s.system(), s.address())
 }
 
 func queue(name string) minutes.Node { return minutes.Node{Name: name, Kind: minutes.Queue} }
@@ -110,7 +112,7 @@ func (t *sum) edges(spans []*span) {
 
 // peer counts a span whose other end has no span.
 func (t *sum) peer(s *span, hasCalled bool) {
-	called, named := s.parent != nil && s.parent.calls(s), s.text("peer.service")
+	called, named := s.parent != nil && s.parent.calls(s), s.peerService()
 	switch {
 	case s.is(server) && !called && s.ParentSpanID().IsEmpty() && named == "":
 		t.alone(minutes.Node{Name: "user", Kind: minutes.User}, s.node(), minutes.VirtualNode, s)
@@ -128,7 +130,7 @@ func (t *sum) peer(s *span, hasCalled bool) {
 
 // callee returns whom a client calls. It knows the systems that tests use.
 func (s *span) callee() (minutes.Node, minutes.Connection) {
-	named, database, system := s.text("peer.service"), s.text("db.namespace", "db.name", "db.instance"), strings.ToLower(s.system())
+	named, database, system := s.peerService(), s.text("db.namespace", "db.name", "db.instance"), strings.ToLower(s.system())
 	switch {
 	case s.destination() != "" || system == "kafka" || system == "rabbitmq":
 		return queue(s.queue(client)), minutes.MessagingSystem

@@ -15,12 +15,12 @@ func (p *Part) Calls(ctx context.Context) (calls *storage.Calls, ok bool, err er
 	if ok, err := p.counts(ctx, index.SectionPeers); !ok {
 		return nil, false, err
 	}
-	want := index.Sections(index.SectionCallers, index.SectionPeers)
+	want := index.Sections(index.SectionCallers, index.SectionPeers, index.SectionNames)
 	raw, err := p.b.Sections(ctx, want)
 	if err == nil {
 		err = withSlot(ctx, func() error {
 			x, err := raw.Decode(want)
-			if err == nil {
+			if err == nil && !x.Named(index.ScopeSpan, storage.UnindexedPeer) {
 				calls, ok = callsOf(x)
 			}
 			return err
