@@ -112,6 +112,9 @@ func (e *Error) Unwrap() error { return e.Err }
 // HTTPStatus is Status.
 func (e *Error) HTTPStatus() int { return e.Status }
 
+// ErrRange is in the Error for more time than a tenant may ask for.
+var ErrRange = errors.New("ask for less time")
+
 func errorf(status int, format string, args ...any) error {
 	return &Error{status, fmt.Errorf(format, args...)}
 }

@@ -82,7 +82,7 @@ func (q *query) checkRange(asked time.Duration) error {
 	if q.maxRange == 0 || asked <= q.maxRange {
 		return nil
 	}
-	return errorf(http.StatusBadRequest, "the query is about %s, and tenant %s may ask for %s at once (limits.query.max_range): ask for less time", asked.Round(time.Second), q.id, q.maxRange)
+	return errorf(http.StatusBadRequest, "the query is about %s, and tenant %s may ask for %s at once (limits.query.max_range): %w", asked.Round(time.Second), q.id, q.maxRange, ErrRange)
 }
 
 // note adds a text to warnings or infos, once.

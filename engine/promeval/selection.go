@@ -137,7 +137,8 @@ func (s *selection) minutes() int64 {
 	case irate:
 		return 1
 	}
-	return max(1, int64(s.over.Round(time.Minute)/time.Minute))
+	// A half goes down: Grafana's ranges are a step and 15 or 30 seconds, and a range of one step is cheapest.
+	return max(1, int64((s.over-1).Round(time.Minute)/time.Minute))
 }
 
 // divisor returns what the sum of a window is divided by.
