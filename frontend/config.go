@@ -3,6 +3,7 @@ package frontend
 import (
 	"time"
 
+	"github.com/clewtrace/clew/engine/promeval"
 	"github.com/clewtrace/clew/frontend/dispatch"
 	"github.com/clewtrace/clew/storage/setting"
 )
@@ -44,6 +45,8 @@ type Config struct {
 	// MCP answers language models at /api/mcp of Tempo's API, by the Model Context Protocol.
 	// They see what that API shows to whoever asks.
 	MCP bool `yaml:"mcp"`
+	// PromQL bounds the queries of Prometheus's API.
+	PromQL promeval.Config `yaml:"promql"`
 	// Queriers says how queries are divided among queriers in other processes.
 	Queriers dispatch.Config `yaml:"queriers"`
 }
@@ -63,6 +66,7 @@ func DefaultConfig() Config {
 
 		ZipkinCORSAllowedOrigins: []string{"*"},
 
+		PromQL:   promeval.DefaultConfig(),
 		Queriers: dispatch.DefaultConfig(),
 	}
 }

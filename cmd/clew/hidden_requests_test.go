@@ -30,11 +30,15 @@ var (
 		"{} | compare({ status = error })", "{} | max_over_time(span.http.status_code) by (resource.host.name)", "{} | histogram_over_time(duration)", "{ .error } | count_over_time() by (event:name)",
 		"{} | rate() by (parent.resource.service.name, span.user.id) | topk(3)", "{ statusMessage != nil } | rate() by (name)",
 	}
+	promQueries = []string{ // with the attributes of TestHidden
+		"traces_spanmetrics_calls_total", "sum by (http_route, k8s_pod_name) (increase(traces_spanmetrics_calls_total[5m]))", "increase(traces_service_graph_request_total[5m])",
+		`histogram_quantile(.9, sum by (le, service) (rate(traces_spanmetrics_latency_bucket{http_route!=""}[5m])))`, "sum by (server) (traces_service_graph_request_client_seconds_sum)",
+	}
 	tags = []string{"http.route", "span.http.route", "resource.service.name", "service.name", "resource.k8s.pod.name", "name", "status", "statusMessage", "event:name", "instrumentation:name", "span.number", ".user.id", "rootName"}
 )
 
 // apis are the packages that answer queries, and where the gateway has them below a tenant.
-var apis = map[string]string{"frontend/jaegerapi": "", "frontend/tempoapi": "/tempo", "frontend/zipkinapi": "/zipkin"}
+var apis = map[string]string{"frontend/jaegerapi": "", "frontend/promapi": "", "frontend/tempoapi": "/tempo", "frontend/zipkinapi": "/zipkin"}
 
 // hiddenRequests are what is asked of each route, by package and route: paths below a tenant
 // of the gateway. spans start within a minute after at.
@@ -112,6 +116,25 @@ func hiddenRequests(at time.Time, spans *told) map[string][]string {
 	for i, tag := range tags {
 		tempo("GET /api/search/tag/{tag...}", "/api/search/tag/"+tag+"/values")
 		tempo("GET /api/v2/search/tag/{tag...}", fmt.Sprintf("/api/v2/search/tag/%s/values?limit=%d&%s", tag, 3+50*(i%2), seconds), "/api/v2/search/tag/"+tag+"/values?q="+q("{ resource.service.name = `service-1` }"))
+	}
+
+	prometheus := func(route string, parameters ...string) {
+		for _, p := range parameters {
+			to("frontend/promapi")("GET /prometheus/api/v1/"+route, "/prometheus/api/v1/"+route+"?"+p)
+		}
+	}
+	for _, text := range promQueries {
+		prometheus("query", fmt.Sprintf("time=%d&query=%s", end.Unix(), q(text)))
+		prometheus("query_range", "step=45&"+seconds+"&query="+q(text))
+		prometheus("query_exemplars", seconds+"&query="+q(text))
+	}
+	prometheus("series", seconds+"&match[]=traces_spanmetrics_calls_total", seconds+"&match[]=traces_service_graph_request_total")
+	prometheus("labels", seconds, seconds+"&match[]="+q(`{http_route="value-1"}`))
+	for _, label := range []string{"__name__", "http_route", "k8s_pod_name", "server", "client"} {
+		to("frontend/promapi")("GET /prometheus/api/v1/label/{name}/values", "/prometheus/api/v1/label/"+label+"/values?"+seconds)
+	}
+	for _, route := range []string{"metadata", "rules", "alerts", "status/buildinfo"} {
+		prometheus(route, "")
 	}
 
 	for _, id := range append(spans.ids[:5:5], "abc", "none") {

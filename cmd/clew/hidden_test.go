@@ -37,6 +37,7 @@ func TestHidden(t *testing.T) {
 		c := gatewayConfig(t)
 		c.SelfTracing.Enabled, c.Compactor.Interval = false, time.Second
 		c.Limits.Ingest.MaxTraceBytes = 400 // some are larger, and are marked
+		c.Limits.Metrics.Attributes = []string{"span.http.route", "resource.k8s.pod.name"}
 		configs[i] = c
 	}
 	both := func(fn func(p *pair)) {

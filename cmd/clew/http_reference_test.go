@@ -36,7 +36,7 @@ func TestHTTPReference(t *testing.T) {
 	for _, p := range o.pages(time.Now()) {
 		there[strings.TrimSuffix("GET /status/"+p.Name, "/")] = true
 	}
-	maps.Copy(there, registeredRoutes(t, "distributor", "distributor/sampling", "frontend/jaegerapi", "frontend/tempoapi", "frontend/zipkinapi"))
+	maps.Copy(there, registeredRoutes(t, "distributor", "distributor/sampling", "frontend/jaegerapi", "frontend/promapi", "frontend/tempoapi", "frontend/zipkinapi"))
 	for r := range there {
 		if !documented[r] {
 			t.Errorf("docs/http-api.md lacks %s", r)

@@ -43,6 +43,7 @@ func marked(marker string) ptraceotlp.ExportRequest {
 	rs.SetSchemaUrl("https://" + secret)
 	all := func(m pcommon.Map) {
 		m.PutStr(secret+".key", "v")
+		m.PutStr("peer.service", secret)
 		m.PutStr("text", "x "+secret+" y")
 		m.PutEmptyBytes("bytes").FromRaw([]byte(secret))
 		m.PutEmptySlice("list").AppendEmpty().SetStr(secret)
@@ -153,6 +154,7 @@ func TestMarker(t *testing.T) {
 		}
 	}
 	c := gatewayConfig(t)
+	c.Limits.Metrics.Attributes = []string{"span.text", "resource.list"}
 	out := runFor(t, c, func(addr map[string]string) {
 		push := func(tenant, text string) {
 			body, err := marked(text).MarshalProto()
@@ -274,6 +276,8 @@ func (g *oddRequests) request() (method, path string, header http.Header) {
 		"/tempo/api/status/buildinfo", "/tempo/status/services", "/tempo/status", "/tempo/status/config", "/tempo/status/tenants", "/tempo/status/queries", "/tempo/metrics", "/tempo/debug/pprof/", "/tempo/flush", "/tempo/log_level", "/metrics", "/status/tenants",
 		"/zipkin/api/v2/services", "/zipkin/api/v2/spans?serviceName=service-Okapi3a", "/zipkin/api/v2/remoteServices?serviceName=service-Okapi3a", "/zipkin/api/v2/traces", "/zipkin/api/v2/traces", "/zipkin/api/v2/trace/"+id,
 		"/zipkin/api/v2/dependencies?endTs="+fmt.Sprint(now.UnixMilli()), "/zipkin/api/v2/autocompleteKeys", "/zipkin/api/v2/autocompleteValues?key=text", "/zipkin/", "/zipkin/api/v2/spans",
+		"/prometheus/api/v1/query?query=traces_spanmetrics_calls_total", "/prometheus/api/v1/query?query=rate(traces_service_graph_request_total[1h])", "/prometheus/api/v1/query_exemplars?query=traces_spanmetrics_latency_bucket",
+		"/prometheus/api/v1/series?match[]=traces_spanmetrics_latency_count", "/prometheus/api/v1/label/"+g.of("text", "list", "service", "server")+"/values", "/prometheus/api/v1/rules", "/prometheus/../metrics",
 		"/search", "/trace/"+id, "/", "/v1/traces", "/tempo/api/../metrics", "/tempo/api/%2e%2e/status/queries", "/tempo/api/..%2f..%2fmetrics", "/api/traces/..%2F..%2Fb", "/tempo//metrics", "/./api/services", "/api/services/.")
 	if g.IntN(20) == 0 {
 		path = g.of("/", "/metrics", "/status", "/status/tenants", "/b", "/debug/pprof/goroutine?debug=2", "/ready", "/api/services", "/api/search", "/oidc/b/login", "/api/traces/v1", "/api/traces/v1/")

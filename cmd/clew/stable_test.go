@@ -155,7 +155,7 @@ func whatIsThere(t *testing.T) map[string]string {
 	for _, m := range regexp.MustCompile("(?m)^\\| `(clew_\\w+)` \\| (\\w+) \\| ([^|]*) \\|").FindAllStringSubmatch(read(t, "docs/metrics.md"), -1) {
 		out["metric "+m[1]] = m[2] + "; " + m[3]
 	}
-	for api, dirs := range map[string][]string{"jaeger": {"frontend/jaegerapi"}, "tempo": {"frontend/tempoapi"}, "zipkin": {"frontend/zipkinapi"}, "sampling": {"distributor/sampling"}, "operate": {"cmd/clew"}} {
+	for api, dirs := range map[string][]string{"jaeger": {"frontend/jaegerapi"}, "prometheus": {"frontend/promapi"}, "tempo": {"frontend/tempoapi"}, "zipkin": {"frontend/zipkinapi"}, "sampling": {"distributor/sampling"}, "operate": {"cmd/clew"}} {
 		for _, dir := range dirs {
 			parameters(t, out, "parameter "+api+" ", dir)
 		}

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"net/http"
+	"path"
 	"strings"
 
 	"github.com/rs/cors"
@@ -11,8 +12,10 @@ import (
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/dispatch"
 	"github.com/clewtrace/clew/frontend/jaegerapi"
+	"github.com/clewtrace/clew/frontend/promapi"
 	"github.com/clewtrace/clew/frontend/tempoapi"
 	"github.com/clewtrace/clew/frontend/zipkinapi"
+	"github.com/clewtrace/clew/storage/memory"
 )
 
 // answerer returns the querier of this process, or all of the cluster's.
@@ -25,7 +28,7 @@ func (p *process) answerer() frontend.FullQuerier {
 	return dispatch.New(p.c.Frontend.Queriers, pool.Workers, dispatch.Options{Metrics: p.c.Querier.MetricsOptions(), MaxMemoryBytes: p.c.Querier.MaxMemoryBytes, Logger: p.component("frontend"), Registerer: p.reg})
 }
 
-// buildFrontend answers queries: those of the UI, of Jaeger's API and of Tempo's.
+// buildFrontend answers queries: those of the UI, and of the APIs of Jaeger, Zipkin, Tempo and Prometheus.
 func (p *process) buildFrontend(context.Context) error {
 	p.queries = frontend.NewQueries(p.limits)
 	build := readBuildInfo()
@@ -39,7 +42,8 @@ func (p *process) buildFrontend(context.Context) error {
 	}
 	zipkin := traceQueries(p.tracing, "zipkin", zipkinapi.New(p.c.Frontend, q, o))
 	streams := jaeger.NewGRPCServer(traceStreams(p.tracing, "jaeger_grpc"))
-	app = besideUI(app, streams, zipkin)
+	prom := traceQueries(p.tracing, "prometheus", p.prometheusAPI(q, o))
+	app = besidePrometheus(besideUI(app, streams, zipkin), prom, p.c.UI.BasePath)
 	if err := p.openHTTP("UI, Jaeger query API", "ports.jaeger", p.c.Ports.Jaeger, app); err != nil {
 		return err
 	}
@@ -54,12 +58,35 @@ func (p *process) buildFrontend(context.Context) error {
 		}
 	}
 	tempo := tempoapi.New(p.c.Frontend, q, q, o)
-	h := newOpsHandler(&ops{p, traceQueries(p.tracing, "tempo", tempo), tempo.NewGRPCServer(traceStreams(p.tracing, "tempo_grpc"))})
+	h := newOpsHandler(&ops{p, besidePrometheus(traceQueries(p.tracing, "tempo", tempo), prom, p.c.Frontend.TempoPrefix), tempo.NewGRPCServer(traceStreams(p.tracing, "tempo_grpc"))})
 	p.local.Jaeger, p.local.JaegerGRPC, p.local.Tempo = app, streams, h
 	if err := p.openHTTP("Tempo API, /metrics, /status", "ports.tempo", p.c.Ports.Tempo, h); err != nil {
 		return err
 	}
 	return p.openGRPC("Tempo API, streaming gRPC", "ports.tempo_grpc", p.c.Ports.TempoGRPC, tempo.NewGRPCServer(traceStreams(p.tracing, "tempo_grpc")))
+}
+
+// prometheusAPI answers PromQL.
+func (p *process) prometheusAPI(q frontend.FullQuerier, o frontend.Options) http.Handler {
+	held := memory.New(p.c.Querier.MaxTotalMemoryBytes, "querier.max_total_memory_bytes", nil, nil)
+	return promapi.New(p.c.Frontend, q, o, promapi.Options{Memory: held})
+}
+
+// besidePrometheus has Prometheus's API answered on the port of another one, and below the base of that too.
+func besidePrometheus(other, prom http.Handler, base string) http.Handler {
+	base = strings.TrimRight(path.Clean("/"+base), "/")
+	prom = frontend.StripBasePath(base, prom)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		rest := r.URL.Path
+		if strings.HasPrefix(rest, base+"/") {
+			rest = rest[len(base):]
+		}
+		if strings.HasPrefix(rest, promapi.Prefix+"/") {
+			prom.ServeHTTP(w, r)
+		} else {
+			other.ServeHTTP(w, r)
+		}
+	})
 }
 
 // besideUI has the other APIs of its port answered that a gateway passes on: Jaeger's over

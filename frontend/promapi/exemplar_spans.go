@@ -1,0 +1,140 @@
+package promapi
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
+)
+
+const nameLabel = "__name__"
+
+// maxBy is the default of querier.max_by.
+const maxBy = 5
+
+// spans is the query in TraceQL that finds exemplars of a metric. It may select more than the matchers do.
+type spans struct {
+	metric, query string
+	labels        map[string]string // the field of each label
+
+	conditions, by []string
+}
+
+// calledByService is true of a span that is the server's end of an edge between two services. Consumers have a
+// queue between them and their parents.
+const calledByService = "nestedSetParent > 0 && kind != consumer && (resource.service.name != parent.resource.service.name || kind = server && parent.span:kind = client)"
+
+// spansOf returns the queries for the metrics with exemplars that a selector matches.
+func spansOf(matchers []*labels.Matcher, attributes []storage.Field, attributeLabels []string) (all []*spans) {
+	for _, m := range []struct{ name, condition, value string }{
+		{minutes.MetricCalls, "", "duration"},
+		{minutes.MetricLatency + "_bucket", "", "duration"},
+		{minutes.MetricRequests, calledByService, "duration"},
+		{minutes.MetricFailed, calledByService + " && (status = error || parent.span:status = error)", "duration"},
+		{minutes.MetricServerSeconds + "_bucket", calledByService, "duration"},
+		{minutes.MetricClientSeconds + "_bucket", calledByService + " && parent.span:kind = client", "parent.span:duration"},
+	} {
+		if !accepts(matchers, nameLabel, m.name) {
+			continue
+		}
+		s := &spans{metric: m.name, labels: map[string]string{}}
+		if m.condition != "" {
+			s.conditions = append(s.conditions, m.condition)
+			s.text(matchers, "client", "parent.resource.service.name")
+			s.text(matchers, "server", "resource.service.name")
+		} else {
+			s.text(matchers, "service", "resource.service.name")
+			s.text(matchers, "span_name", "name")
+			s.oneOf(matchers, "span_kind", "kind", traceql.Kind, 6)
+			s.oneOf(matchers, "status_code", "status", traceql.Status, 3)
+			for i, f := range attributes {
+				if slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return m.Name == attributeLabels[i] }) {
+					s.attribute(matchers, attributeLabels[i], f)
+				}
+			}
+		}
+		// Exemplars name their service and their span anyway. By these too, rare ones get some.
+		for _, field := range []string{"name", "resource.service.name"} {
+			if len(s.by) > maxBy {
+				s.by = slices.DeleteFunc(s.by, func(f string) bool { return f == field })
+			}
+		}
+		s.query = "{ " + strings.Join(s.conditions, " && ") + " } | max_over_time(" + m.value + ") by (" + strings.Join(s.by, ", ") + ")"
+		all = append(all, s)
+	}
+	return all
+}
+
+func accepts(matchers []*labels.Matcher, name, value string) bool {
+	return !slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return m.Name == name && !m.Matches(value) })
+}
+
+func (s *spans) group(label, field string) {
+	if s.labels[label] = field; !slices.Contains(s.by, field) {
+		s.by = append(s.by, field)
+	}
+}
+
+// text adds a label that is a field which every span has. Both languages have the same operators for it.
+func (s *spans) text(matchers []*labels.Matcher, label, field string) {
+	s.group(label, field)
+	for _, m := range matchers {
+		if m.Name == label {
+			s.conditions = append(s.conditions, field+" "+m.Type.String()+" "+strconv.Quote(m.Value))
+		}
+	}
+}
+
+// oneOf adds a label that has n values.
+func (s *spans) oneOf(matchers []*labels.Matcher, label, field string, of traceql.Type, n int64) {
+	s.group(label, field)
+	for i := range n {
+		if v := (traceql.Value{Type: of, N: i}); !accepts(matchers, label, labelValue(v)) {
+			s.conditions = append(s.conditions, field+" != "+v.String())
+		}
+	}
+}
+
+// attribute adds a label whose value may have any type in spans.
+func (s *spans) attribute(matchers []*labels.Matcher, label string, f storage.Field) {
+	field := &traceql.Field{Scope: traceql.ScopeSpan, Name: f.Key}
+	if f.Of == storage.OfResource {
+		field.Scope = traceql.ScopeResource
+	}
+	s.group(label, field.String())
+	for _, m := range matchers {
+		if m.Name != label || m.Type != labels.MatchEqual || m.Value == "" {
+			continue
+		}
+		condition := field.String() + " = " + strconv.Quote(m.Value)
+		if _, err := strconv.ParseUint(m.Value, 10, 63); err == nil || m.Value == "true" || m.Value == "false" {
+			condition += " || " + field.String() + " = " + m.Value
+		}
+		s.conditions = append(s.conditions, "("+condition+")")
+	}
+}
+
+// labelValue returns a value of by() as series have it.
+func labelValue(v traceql.Value) string {
+	k, by := minutes.Key{Kind: int32(v.N), Status: int32(v.N)}, minutes.ByKind
+	switch v.Type {
+	case traceql.Nil:
+		return ""
+	case traceql.String:
+		return strings.ToValidUTF8(v.S, "\uFFFD")
+	case traceql.Float:
+		return strconv.FormatFloat(v.F, 'g', -1, 64)
+	case traceql.Status:
+		by = minutes.ByStatus
+	case traceql.Kind:
+	default:
+		return v.String()
+	}
+	all := minutes.Operations.Labels()
+	return all[slices.IndexFunc(all, func(l minutes.Label) bool { return l.Field == by })].Value(&k)
+}

@@ -1,0 +1,160 @@
+package promapi
+
+import (
+	"cmp"
+	"context"
+	"encoding/hex"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql/parser"
+
+	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/promeval"
+	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/jsonenc"
+	"github.com/clewtrace/clew/querier/traceql"
+)
+
+const (
+	// maxExemplars is how many a selector has of each metric, and exemplarPoints over how many parts of the time
+	// they are spread.
+	maxExemplars, exemplarPoints = 100, 50
+	// maxExemplarQueries bounds how often spans are read for one request.
+	maxExemplarQueries = 10
+)
+
+// exemplarSeries is a series with its exemplars.
+type exemplarSeries struct {
+	labels    labels.Labels
+	exemplars []traceql.Exemplar
+}
+
+func (a *api) exemplars(ctx context.Context, r *request) (*answer, error) {
+	expr, err := promeval.Parser.ParseExpr(queryParam(r))
+	if err != nil {
+		return nil, frontend.BadParam("query", "%v", err)
+	}
+	var notes promeval.Notes
+	start, end, err := a.exemplarRange(r, &notes)
+	if err != nil {
+		return nil, err
+	}
+	found, answers := map[string]*exemplarSeries{}, map[string]*traceql.MetricsAnswer{}
+	fields, names := a.limits.Of(r.tenant).Metrics.Dimensions()
+	for _, matchers := range parser.ExtractSelectors(expr) {
+		for _, s := range spansOf(matchers, fields, names) {
+			got := answers[s.query]
+			if got == nil {
+				if len(answers) == maxExemplarQueries {
+					return nil, frontend.BadParam("query", "has more than %d selectors with exemplars: ask for fewer at once", maxExemplarQueries)
+				}
+				if got, err = a.askExemplars(ctx, r, s.query, start, end); err != nil {
+					return nil, err
+				}
+				answers[s.query] = got
+				notes.Completeness = frontend.MergeCompleteness(&notes.Completeness, &got.Completeness.Completeness)
+			}
+			s.collect(found, got.Series, matchers, start, end)
+		}
+	}
+	list := slices.SortedFunc(maps.Values(found), func(a, b *exemplarSeries) int { return labels.Compare(a.labels, b.labels) })
+	return listOf(list, 0, notes, writeExemplars), nil
+}
+
+// exemplarRange returns the time in which spans are read. A graph may be longer than that can be.
+func (a *api) exemplarRange(r *request, notes *promeval.Notes) (start, end time.Time, err error) {
+	if start, end, err = boundsParams(r.params); err != nil {
+		return start, end, err
+	}
+	if end.IsZero() {
+		end = r.now
+	}
+	if start.IsZero() {
+		start = end.Add(-time.Hour)
+	}
+	for _, most := range []time.Duration{a.fe.MaxMetricsRange(r.tenant), a.limits.Of(r.tenant).Query.MaxRange} {
+		if most > 0 && end.Sub(start) > most {
+			start, notes.Infos = end.Add(-most), []string{fmt.Sprintf("exemplars are those of the last %s of the time: spans are read for them", most)}
+		}
+	}
+	return start, end, nil
+}
+
+func (a *api) askExemplars(ctx context.Context, r *request, text string, start, end time.Time) (*traceql.MetricsAnswer, error) {
+	from, to := max(start.UnixNano(), 1), end.UnixNano()
+	if to <= from {
+		return &traceql.MetricsAnswer{}, nil
+	}
+	query, err := traceql.Parse(text)
+	if err != nil {
+		return nil, frontend.BadParam("query", "spans cannot be searched by this selector: %v", err)
+	}
+	step := max(time.Second, (time.Duration(to-from) / exemplarPoints).Truncate(time.Second))
+	return a.ql.QueryMetrics(ctx, r.tenant, &traceql.MetricsRequest{Query: query, Start: uint64(from), End: uint64(to), Step: uint64(step), Exemplars: maxExemplars, Partial: true})
+}
+
+// collect adds the exemplars of an answer to the series that they belong to, if these match.
+func (s *spans) collect(to map[string]*exemplarSeries, list []traceql.Series, matchers []*labels.Matcher, start, end time.Time) {
+	for _, one := range list {
+		for _, x := range one.Exemplars {
+			if x.Time < start.UnixMilli() || x.Time > end.UnixMilli() { // steps begin earlier
+				continue
+			}
+			b := labels.NewBuilder(labels.EmptyLabels()).Set(nameLabel, s.metric)
+			for label, field := range s.labels {
+				if i := slices.IndexFunc(x.Labels, func(a traceql.Attribute) bool { return a.Name == field }); i >= 0 {
+					b.Set(label, labelValue(x.Labels[i].Value))
+				}
+			}
+			if strings.HasSuffix(s.metric, "_bucket") {
+				b.Set("le", boundOf(x.Value))
+			} else {
+				x.Value = 1 // what the span adds to a counter
+			}
+			set := b.Labels()
+			if slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return !m.Matches(set.Get(m.Name)) }) {
+				continue
+			}
+			key := set.String()
+			if to[key] == nil {
+				to[key] = &exemplarSeries{labels: set}
+			}
+			if !slices.ContainsFunc(to[key].exemplars, func(o traceql.Exemplar) bool { return o.Trace == x.Trace && o.Span == x.Span }) {
+				to[key].exemplars = append(to[key].exemplars, x)
+			}
+		}
+	}
+}
+
+// boundOf returns the first bucket that has a duration.
+func boundOf(seconds float64) string {
+	if e := minutes.BucketOf(int64(math.Round(min(seconds, 1e6) * 1e9))); e <= minutes.LastBound {
+		return minutes.Bound(max(e, minutes.FirstBound))
+	}
+	return "+Inf"
+}
+
+func writeExemplars(e *jsonenc.Encoder, s *exemplarSeries) {
+	slices.SortStableFunc(s.exemplars, func(a, b traceql.Exemplar) int { return cmp.Compare(a.Time, b.Time) })
+	e.Object()
+	e.Key("seriesLabels")
+	writeLabels(e, s.labels)
+	e.Key("exemplars")
+	writeList(e, s.exemplars, func(e *jsonenc.Encoder, x traceql.Exemplar) {
+		e.Object()
+		e.Key("labels")
+		writeTexts(e, "span_id", hex.EncodeToString(x.Span[:]), "trace_id", hex.EncodeToString(x.Trace[:]))
+		e.Key("value")
+		e.Str(string(appendValue(nil, x.Value)))
+		e.Key("timestamp")
+		e.Raw(appendTime(nil, x.Time))
+		e.EndObject()
+	})
+	e.EndObject()
+}

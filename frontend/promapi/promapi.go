@@ -1,0 +1,154 @@
+// Package promapi serves Prometheus's query API below /prometheus/. Package promeval evaluates; this one reads
+// parameters (params.go), writes answers (answer.go), and finds exemplars with TraceQL (exemplars.go).
+//
+// Whoever has more to show, as rules do, adds series by Options.Extra and routes by Options.Routes.
+package promapi
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	promstorage "github.com/prometheus/prometheus/storage"
+
+	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/promeval"
+	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/storage/limits"
+	"github.com/clewtrace/clew/storage/memory"
+	"github.com/clewtrace/clew/storage/reasons"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// Prefix stands before all paths of the API.
+const Prefix = "/prometheus"
+
+// Querier is what the API asks.
+type Querier interface {
+	minutes.Source
+	frontend.TraceQL
+}
+
+// Options are what the API gets beside frontend.Options. All may be nil.
+type Options struct {
+	// Memory bounds what the queries hold together.
+	Memory *memory.Budget
+	// Extra is promeval.Options.Extra.
+	Extra func(context.Context, tenant.ID) promstorage.Queryable
+	// Routes are more handlers by pattern, such as "GET /prometheus/api/v1/rules", or others in place of
+	// those here. Their context has the tenant, and the reader's namespaces (package redact), to which
+	// they have to hold their answers. The gateway passes on every GET for whoever may read.
+	Routes map[string]http.HandlerFunc
+	// Now is the clock.
+	Now func() time.Time
+}
+
+type api struct {
+	fe     *frontend.Frontend
+	cfg    frontend.Config
+	opts   Options
+	engine *promeval.Engine
+	ql     frontend.TraceQL
+	limits *limits.Source
+}
+
+// New returns the handler of the API, for paths that begin with Prefix.
+func New(cfg frontend.Config, q Querier, shared frontend.Options, o Options) http.Handler {
+	if o.Now == nil {
+		o.Now = time.Now
+	}
+	engine := promeval.New(cfg.PromQL, promeval.Options{Source: frontend.InstrumentMinutes(q), Limits: shared.Limits, Extra: o.Extra, Logger: shared.Logger, Now: o.Now})
+	a := &api{frontend.New(cfg, shared), cfg, o, engine, frontend.InstrumentTraceQL(q), shared.Limits}
+	return a.handler()
+}
+
+// request is one of a tenant.
+type request struct {
+	tenant tenant.ID
+	params url.Values
+	now    time.Time
+	label  string // in the path
+}
+
+type endpoint func(context.Context, *request) (*answer, error)
+
+func (a *api) handler() http.Handler {
+	routes := map[string]http.HandlerFunc{}
+	for pattern, e := range map[string]endpoint{
+		"GET /prometheus/api/v1/query":               a.query,
+		"GET /prometheus/api/v1/query_range":         a.queryRange,
+		"GET /prometheus/api/v1/query_exemplars":     a.exemplars,
+		"GET /prometheus/api/v1/series":              a.series,
+		"GET /prometheus/api/v1/labels":              a.labelNames,
+		"GET /prometheus/api/v1/label/{name}/values": a.labelValues,
+	} {
+		routes[pattern] = a.serve(e)
+		routes["POST"+strings.TrimPrefix(pattern, "GET")] = a.serve(e)
+	}
+	for pattern, e := range map[string]endpoint{
+		"GET /prometheus/api/v1/metadata": metadata,
+		// Grafana asks every source for these.
+		"GET /prometheus/api/v1/rules":  noneOf("groups"),
+		"GET /prometheus/api/v1/alerts": noneOf("alerts"),
+	} {
+		routes[pattern] = a.serve(e)
+	}
+	maps.Copy(routes, a.opts.Routes)
+	mux := http.NewServeMux()
+	for pattern, h := range routes {
+		mux.HandleFunc(pattern, a.fe.Route(pattern, h))
+	}
+	for pattern, h := range map[string]http.HandlerFunc{
+		"GET /prometheus/api/v1/status/buildinfo": a.buildInfo,
+	} {
+		mux.HandleFunc(pattern, a.fe.PublicRoute(pattern, h))
+	}
+	return formInURL(a.fe.Wrap("prometheus", mux), int64(a.cfg.MaxURLBytes))
+}
+
+// serve answers with what an endpoint returns.
+func (a *api) serve(e endpoint) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		id, err := tenant.FromContext(r.Context())
+		if err != nil {
+			panic(err) // frontend.Route has put it there
+		}
+		ctx, leave := a.opts.Memory.Account(r.Context())
+		defer leave()
+		got, err := a.ask(ctx, e, r, id)
+		if err == nil {
+			got.write(w)
+			return
+		}
+		if errors.Is(err, promeval.ErrRange) {
+			a.fe.CountRefusal(id, reasons.QueryRange, "limits.query.max_range")
+		}
+		code, msg := a.fe.Status(r, err)
+		writeError(w, code, msg)
+	}
+}
+
+func (a *api) ask(ctx context.Context, e endpoint, r *http.Request, id tenant.ID) (*answer, error) {
+	params, err := paramsOf(r)
+	if err != nil {
+		return nil, err
+	}
+	timeout, err := durationParam(params, "timeout")
+	if err != nil {
+		return nil, err
+	}
+	if timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, timeout, &frontend.Error{Code: http.StatusGatewayTimeout, Msg: "no answer within the parameter timeout, " + timeout.String()})
+		defer cancel()
+	}
+	got, err := e(ctx, &request{id, params, a.opts.Now(), r.PathValue("name")})
+	if err != nil && ctx.Err() != nil {
+		err = context.Cause(ctx)
+	}
+	return got, err
+}
