@@ -24,10 +24,12 @@ const (
 )
 
 // queryText returns the parameters of a request over HTTP without escapes.
-func queryText(r *http.Request) string {
-	text, err := url.QueryUnescape(r.URL.RawQuery)
+func queryText(r *http.Request) string { return unescaped(r.URL.RawQuery) }
+
+func unescaped(parameters string) string {
+	text, err := url.QueryUnescape(parameters)
 	if err != nil {
-		text = r.URL.RawQuery
+		text = parameters
 	}
 	return truncate(text)
 }
@@ -69,6 +71,13 @@ func bodyText(r *http.Request) string {
 	text, _ := io.ReadAll(io.LimitReader(r.Body, maxQueryText+1)) // the component sees the same error
 	r.Body = &replayedBody{io.MultiReader(bytes.NewReader(text), r.Body), r.Body}
 	return truncate(string(text))
+}
+
+// formText returns the parameters of a form and of the URL without escapes. The component can still read the form.
+func formText(r *http.Request) string {
+	form, _ := io.ReadAll(io.LimitReader(r.Body, maxAuditedMessage)) // the component sees the same error
+	r.Body = &replayedBody{io.MultiReader(bytes.NewReader(form), r.Body), r.Body}
+	return unescaped(strings.Trim(string(form)+"&"+r.URL.RawQuery, "&"))
 }
 
 type replayedBody struct {

@@ -60,6 +60,12 @@ func TestAudit(t *testing.T) {
 		g.ServeHTTP(httptest.NewRecorder(), r)
 		return log.String()
 	}
+	const form = "query=1%2B1&time=4"
+	post := request("POST", "/api/traces/v1/a/prometheus/api/v1/query?limit=1", "ann")
+	post.Body = io.NopCloser(strings.NewReader(form))
+	if got := ask(post); !strings.Contains(got, `query="query=1+1&time=4&limit=1"`) || string(body) != form {
+		t.Errorf("a form: %s\nthe component gets %q", got, body)
+	}
 	for path, want := range map[string]string{
 		"/api/traces/v1/a/tempo/api/search?q=%7B+name+%3D+%22x%22+%7D": `outcome=allowed subject=ann by=token tenant=a permission=read path=/api/traces/v1/a/tempo/api/search query="q={ name = \"x\" }"`,
 		"/api/traces/v1/a/api/traces/7":                                `path=/api/traces/v1/a/api/traces/7 query=""`,

@@ -72,6 +72,8 @@ func (g *Gateway) serveTenant(w http.ResponseWriter, r *http.Request) {
 	if to.permission == authz.Read && to.name != "ui" {
 		if r.Method == http.MethodPost && to.name == "tempo" {
 			a.Query = bodyText(r)
+		} else if r.Method == http.MethodPost && to.name == "prometheus" {
+			a.Query = formText(r)
 		}
 		g.access.Audit("allowed", a, p.Caller)
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/clewtrace/clew/gateway/authz"
@@ -46,6 +47,8 @@ func routeOf(method, p string) (route, bool) {
 		return route{authz.Read, toJaeger, "", "jaeger"}, true
 	case get && below("/zipkin/api", "/zipkin/config.json"):
 		return route{authz.Read, toJaeger, "", "zipkin"}, true
+	case get && below("/prometheus"), method == http.MethodPost && isPromQuery(p):
+		return route{authz.Read, toJaeger, "", "prometheus"}, true
 	case method == http.MethodPost && p == "/api/transform":
 		return route{authz.Read, toJaeger, "", "jaeger"}, true
 	case method == http.MethodPost && below("/api/archive"):
@@ -54,6 +57,13 @@ func routeOf(method, p string) (route, bool) {
 		return route{authz.Read, toJaeger, "", "ui"}, true
 	}
 	return route{}, false
+}
+
+// isPromQuery reports whether a path of Prometheus's API only reads, also with POST.
+func isPromQuery(p string) bool {
+	name, ok := strings.CutPrefix(p, "/prometheus/api/v1/")
+	return ok && (slices.Contains([]string{"query", "query_range", "query_exemplars", "series", "labels"}, name) ||
+		strings.HasPrefix(name, "label/") && strings.HasSuffix(name, "/values"))
 }
 
 // isCleanPath reports whether a path has no ".", ".." or empty parts, which a component may resolve to

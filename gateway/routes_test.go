@@ -30,6 +30,8 @@ func TestRoutes(t *testing.T) {
 		{"GET", "/api/v3/services", jaeger, "", false}, {"GET", "/api/v3/operations", jaeger, "", false}, {"GET", "/api/v3/trace-summaries", jaeger, "", false}, {"GET", "/api/v3/traces/7", jaeger, "", false},
 		{"POST", "/api/transform", jaeger, "", false}, {"POST", "/api/archive/7", jaeger, "", true},
 		{"GET", "/zipkin/api/v2/traces", jaeger, "", false}, {"GET", "/zipkin/config.json", jaeger, "", false},
+		{"GET", "/prometheus/api/v1/query", jaeger, "", false}, {"GET", "/prometheus/api/v1/rules", jaeger, "", false},
+		{"POST", "/prometheus/api/v1/query_range", jaeger, "", false}, {"POST", "/prometheus/api/v1/label/server/values", jaeger, "", false},
 		{"GET", "/api/services/%2Fshop%2F%2Fa/operations", jaeger, "/api/services//shop//a/operations", false},
 		{"GET", "/tempo/api/search", tempo, "/api/search", false}, {"GET", "/tempo/api/v2/traces/7", tempo, "/api/v2/traces/7", false}, {"GET", "/tempo/api/echo", tempo, "/api/echo", false}, {"GET", "/tempo/status/services", tempo, "/status/services", false},
 	} {

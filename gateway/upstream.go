@@ -16,7 +16,7 @@ import (
 type Upstreams struct {
 	OTLPHTTP   http.Handler // POST /v1/traces
 	OTLPGRPC   http.Handler // the trace service of OTLP, over HTTP/2
-	Jaeger     http.Handler // the UI, Jaeger's API below /api/, and Zipkin's below /zipkin/api/
+	Jaeger     http.Handler // the UI, Jaeger's API below /api/, Zipkin's below /zipkin/api/, and Prometheus's
 	JaegerGRPC http.Handler // Jaeger's query services, over HTTP/2
 	Tempo      http.Handler // Tempo's API below /api/, and its streams over HTTP/2
 }
