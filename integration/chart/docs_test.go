@@ -108,9 +108,16 @@ func sources(text string) error {
 	if err := yaml.UnmarshalStrict([]byte(text), &file); err != nil {
 		return err
 	}
+	types := map[string]string{}
 	for _, s := range file.Datasources {
-		if s.Name == "" || s.URL == "" || !slices.Contains([]string{"tempo", "jaeger", "zipkin"}, s.Type) {
+		types[s.UID] = s.Type
+	}
+	for _, s := range file.Datasources {
+		if s.Name == "" || s.URL == "" || !slices.Contains([]string{"tempo", "jaeger", "zipkin", "prometheus"}, s.Type) {
 			return fmt.Errorf("data source %+v", s)
+		}
+		if graph, ok := s.JSONData["serviceMap"].(map[string]any); ok && types[fmt.Sprint(graph["datasourceUid"])] != "prometheus" {
+			return fmt.Errorf("the service graph of %s has no source of the type prometheus", s.Name)
 		}
 	}
 	if file.APIVersion != 1 || len(file.Datasources) == 0 {

@@ -148,6 +148,19 @@ data:
         jsonData:
           streamingEnabled: {search: true, metrics: true}
           nodeGraph: {enabled: true}
+          serviceMap: {datasourceUid: traces-clew-metrics}
+          httpHeaderName1: X-Scope-OrgID
+        secureJsonData:
+          httpHeaderValue1: "shop"
+      - name: Clew metrics (shop)
+        uid: traces-clew-metrics
+        type: prometheus
+        access: proxy
+        url: http://traces-clew-frontend.observability:3200/prometheus
+        jsonData:
+          prometheusType: Prometheus
+          prometheusVersion: 3.0.0
+          exemplarTraceIdDestinations: [{name: trace_id, datasourceUid: traces-clew}]
           httpHeaderName1: X-Scope-OrgID
         secureJsonData:
           httpHeaderValue1: "shop"

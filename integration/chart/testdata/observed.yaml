@@ -1105,6 +1105,16 @@ data:
         jsonData:
           streamingEnabled: {search: true, metrics: true}
           nodeGraph: {enabled: true}
+          serviceMap: {datasourceUid: traces-clew-metrics}
+      - name: Clew metrics
+        uid: traces-clew-metrics
+        type: prometheus
+        access: proxy
+        url: http://traces-clew-frontend.observability:3200/prometheus
+        jsonData:
+          prometheusType: Prometheus
+          prometheusVersion: 3.0.0
+          exemplarTraceIdDestinations: [{name: trace_id, datasourceUid: traces-clew}]
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

@@ -63,6 +63,8 @@ data:
   {{- end }}
 {{- end }}
 {{- if $m.datasource.enabled }}
+{{- /* Grafana takes no uid of more than 40 characters. */}}
+{{- $metrics := printf "%s-metrics" (trunc 32 $name) }}
 ---
 apiVersion: v1
 kind: ConfigMap
@@ -85,6 +87,21 @@ data:
         jsonData:
           streamingEnabled: {search: true, metrics: true}
           nodeGraph: {enabled: true}
+          serviceMap: {datasourceUid: {{ $metrics }}}
+          {{- with $m.datasource.tenant }}
+          httpHeaderName1: X-Scope-OrgID
+        secureJsonData:
+          httpHeaderValue1: {{ . | quote }}
+          {{- end }}
+      - name: Clew metrics{{ with $m.datasource.tenant }} ({{ . }}){{ end }}
+        uid: {{ $metrics }}
+        type: prometheus
+        access: proxy
+        url: http://{{ $name }}-frontend.{{ .Release.Namespace }}:3200/prometheus
+        jsonData:
+          prometheusType: Prometheus
+          prometheusVersion: 3.0.0
+          exemplarTraceIdDestinations: [{name: trace_id, datasourceUid: {{ $name }}}]
           {{- with $m.datasource.tenant }}
           httpHeaderName1: X-Scope-OrgID
         secureJsonData:
