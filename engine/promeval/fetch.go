@@ -13,9 +13,6 @@ import (
 	"github.com/clewtrace/clew/engine/minutes"
 )
 
-// attributesBack is how far back spans are read for attributes, where a query does not say.
-const attributesBack = time.Hour
-
 // origin returns the minute from which counters count. It is the same for all of a query, so that they can be
 // subtracted from each other.
 func (q *query) origin() (minutes.Minute, error) {
@@ -24,8 +21,8 @@ func (q *query) origin() (minutes.Minute, error) {
 	for _, s := range q.selections {
 		if s.function == counter {
 			first, last = min(first, s.times.first), max(last, s.times.last())
-			if s.readsSpans() && (back == 0 || back > attributesBack) {
-				back, why = attributesBack, "spans are read for the labels of attributes"
+			if s.readsSpans() {
+				back, why = q.attributesBack(), "spans are read for the labels of attributes"
 			}
 		}
 	}
@@ -57,6 +54,12 @@ func (q *query) fetch(ctx context.Context) error {
 			return err
 		}
 	}
+	// Each value may become a series, for which the engine makes room at every step.
+	for _, steps := range q.countedSteps {
+		if err := q.hold(0, max(1, q.series)*steps*steps); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
@@ -65,6 +68,11 @@ func (q *query) fetch(ctx context.Context) error {
 func (q *query) fill(ctx context.Context) error {
 	var groups [][]*part
 	for _, s := range q.selections {
+		if s.readsSpans() {
+			if err := q.checkSpansRange(s.windows); err != nil {
+				return err
+			}
+		}
 		for _, p := range s.parts {
 			i := slices.IndexFunc(groups, func(g []*part) bool {
 				return g[0].subject == p.subject && slices.Equal(g[0].attributes, p.attributes) && g[0].windows.same(p.windows)
@@ -100,7 +108,7 @@ func (q *query) request(parts []*part, r run) *minutes.Request {
 	all := false
 	for _, p := range parts {
 		req.By |= p.by
-		req.Durations = req.Durations || p.durations && !p.listed
+		req.Durations = req.Durations || p.durations && p.function != present
 		req.Services, all = append(req.Services, p.services...), all || p.services == nil
 	}
 	slices.Sort(req.Services)
@@ -158,7 +166,7 @@ func (s *selection) finish() error {
 	for _, p := range s.parts {
 		for key, t := range p.tables {
 			t.accumulate()
-			if len(s.parts) == 1 || s.function == counter {
+			if len(s.parts) == 1 || !s.function.isCall() {
 				continue
 			}
 			if p.perBucket() {

@@ -120,13 +120,13 @@ func (q *query) list(ctx context.Context, l Listing, keep func(string) bool, ext
 		s, start := q.newSelection(matchers, keep), l.Start
 		switch {
 		case !start.IsZero():
-		case s.readsSpans() && (q.maxRange == 0 || q.maxRange > attributesBack):
-			start = to.Time().Add(-attributesBack)
-			note(&q.notes.Infos, fmt.Sprintf("spans are read for the labels of attributes: without a start these are the series of the last %.0f minutes", attributesBack.Minutes()))
+		case s.readsSpans():
+			start = to.Time().Add(-q.attributesBack())
+			note(&q.notes.Infos, fmt.Sprintf("spans are read for the labels of attributes: without a start these are the series of the last %.0f minutes", q.attributesBack().Minutes()))
 		case q.maxRange > 0:
 			start = to.Time().Add(-q.maxRange)
 		}
-		s.listed, s.times = true, grid{to.Time().UnixMilli(), 1, 1}
+		s.function, s.times = present, grid{to.Time().UnixMilli(), 1, 1}
 		s.windows = newWindows(s.times, 0, minutes.Of(start), q.now)
 		q.selections = append(q.selections, s)
 		if !q.mayBeExtra(matchers) {

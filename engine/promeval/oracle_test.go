@@ -177,7 +177,7 @@ func randomQuery(r *rand.Rand) (own, plain string, isRate bool) {
 		around(pick(r, aggregations...) + pick(r, " by (", " by (", " without (") + some(grouping, 3) + ") (%s)")
 	}
 	if m.histogram != nil && r.IntN(2) == 0 {
-		around("histogram_quantile(0.8371, %s)")
+		around("histogram_quantile(" + pick(r, "0.8371", "0.8371", "0.0137", "0.4999", "0.9871", "0", "1") + ", %s)")
 	}
 	if r.IntN(5) == 0 {
 		around("sum_over_time((%s)[" + pick(r, "10m:", "9m:2m") + "]" + pick(r, "", " offset 4m", " @ start()") + ")")
@@ -203,7 +203,7 @@ func TestOracle(t *testing.T) {
 			own, plain, isRate := randomQuery(r)
 			start, step := noon.Add(time.Duration(r.IntN(50))*time.Minute), time.Duration(pick(r, 1, 2, 5, 10))*time.Minute
 			end := start.Add(time.Duration(r.IntN(4)) * step)
-			if routes && end.Sub(noon) > 55*time.Minute { // counters with attributes count from an hour before
+			if (routes || strings.Contains(own, "group")) && end.Sub(noon) > 55*time.Minute { // these look back for an hour
 				continue
 			}
 			got, err := e.Range(t.Context(), tenant.Single, own, start, end, step)

@@ -1,6 +1,7 @@
 package promeval
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"net/http"
@@ -84,12 +85,12 @@ func (q *query) walk(at *parser.Expr, g grid) error {
 	var children []*parser.Expr
 	switch e := (*at).(type) {
 	case *parser.VectorSelector:
-		return q.planCounter(e, g.shifted(e.Timestamp, e.OriginalOffset), everyLabel)
+		return q.planCounter(e, g.shifted(e.Timestamp, e.OriginalOffset), nil)
 	case *parser.MatrixSelector: // a sample at the end of each minute that is over
 		v := e.VectorSelector.(*parser.VectorSelector)
 		g = g.shifted(v.Timestamp, v.OriginalOffset).within(e.Range, minuteMillis)
 		g.n = int(max(0, min(int64(g.n), floorDiv(q.now.UnixMilli()-g.first, minuteMillis)+1)))
-		return q.planCounter(v, g, everyLabel)
+		return q.planCounter(v, g, nil)
 	case *parser.SubqueryExpr:
 		step := e.Step
 		if step < time.Millisecond {
@@ -102,7 +103,10 @@ func (q *query) walk(at *parser.Expr, g grid) error {
 		children = append(children, &e.Expr)
 	case *parser.AggregateExpr:
 		if v, ok := bare(e.Expr).(*parser.VectorSelector); ok && addsUp(e) {
-			return q.planCounter(v, g.shifted(v.Timestamp, v.OriginalOffset), keptBy(e))
+			return q.planCounter(v, g.shifted(v.Timestamp, v.OriginalOffset), e)
+		}
+		if e.Op == parser.COUNT_VALUES && g.n > 1 {
+			q.countedSteps = append(q.countedSteps, g.n)
 		}
 		children = append(children, &e.Expr, &e.Param)
 	case *parser.Call:
@@ -150,12 +154,19 @@ func keptBy(e *parser.AggregateExpr) func(string) bool {
 	return func(name string) bool { return slices.Contains(e.Grouping, name) != e.Without }
 }
 
-func (q *query) planCounter(v *parser.VectorSelector, g grid, keep func(string) bool) error {
+// planCounter plans a selector. in is nil, or an aggregation right around it that addsUp.
+func (q *query) planCounter(v *parser.VectorSelector, g grid, in *parser.AggregateExpr) error {
+	keep := everyLabel
+	if in != nil {
+		keep = keptBy(in)
+	}
 	s := q.newSelection(v.LabelMatchers, keep)
 	if len(s.parts) == 0 || g.n == 0 {
 		return nil
 	}
-	s.times = g
+	if s.times = g; in != nil && in.Op == parser.GROUP {
+		s.function, s.over = present, min(presentFor, cmp.Or(q.maxRange, presentFor))
+	}
 	q.add(s, v.LabelMatchers[0])
 	return q.checkRange(g.length())
 }
@@ -180,7 +191,7 @@ func (q *query) planRate(at *parser.Expr, g grid) (done bool, err error) {
 		e, keep = bare(a.Expr), keptBy(a)
 	}
 	c, ok := e.(*parser.Call)
-	if !ok || functions[c.Func.Name] == counter {
+	if !ok || !functions[c.Func.Name].isCall() {
 		return false, nil
 	}
 	m, ok := c.Args[0].(*parser.MatrixSelector)

@@ -48,6 +48,8 @@ type Options struct {
 	Source minutes.Source
 	// Limits have the attributes that are labels, and limits.query.max_range.
 	Limits *limits.Source
+	// MaxMetricsRange is querier.max_metrics_range, for tenants without their own; 0: none.
+	MaxMetricsRange time.Duration
 	// Extra returns more series of a tenant, or nil. They are evaluated as in Prometheus, and must not
 	// have names that IsOwn knows. The ID may be that of several tenants. It is not asked for readers
 	// who are limited to namespaces, and only by queries that may select such series.

@@ -80,6 +80,7 @@ func TestTimes(t *testing.T) {
 		{"sum(%s)", 320, 320, 1, "{} 320"},
 		{"sum(count_over_time(%s[1h]))", 320, 320, 1, "{} 5"},
 		{"sum(avg_over_time(increase(%s[1m])[4m:]))", 240, 240, 1, "{} 60"},
+		{"group(%s)", 0, 4800, 1200, "{} 1 1 1"}, // from the first span to an hour after the last
 		{"absent(rate(%s[1m]))", 180, 180, 1, "{} 1"},
 		{`absent(%s{service="b"})`, 180, 180, 1, `{service="b"} 1`},
 		{"timestamp(sum(rate(%s[1m] offset 1m))) - time()", 130, 130, 1, "{} 0"},
@@ -108,7 +109,8 @@ func TestAsksForLittle(t *testing.T) {
 		{`histogram_quantile(.9, sum by (le) (rate(traces_spanmetrics_latency_bucket{service=~"b|a"}[5m])))%.0s`, day, 3600,
 			[]minutes.Request{{From: m - 5, To: m + 1440, Step: 5, By: minutes.ByService, Services: []string{"a", "b"}, Durations: true}}},
 		{`sum by (http_route) (rate(%s[1m]))`, 0, 1, []minutes.Request{{From: m - 1, To: m, Step: 1, Attributes: []storage.Field{{Of: storage.OfSpan, Key: "http.route"}}}}},
-		{`group by (client) (traces_service_graph_request_total)%.0s`, 0, 1, []minutes.Request{{Subject: minutes.Edges, To: m, Step: uint32(m), By: minutes.ByClient}}},
+		{`group by (client) (traces_service_graph_request_server_seconds_bucket)%.0s`, 0, 1, []minutes.Request{{Subject: minutes.Edges, From: m - 60, To: m, Step: 60, By: minutes.ByClient}}},
+		{"sum(%s)", 0, 1, []minutes.Request{{To: m, Step: uint32(m)}}},
 		{"sum(increase(%s[30d]))", 600, 60, []minutes.Request{{From: m - 43200, To: m - 43190, Step: 1}, {From: m - 43190, To: m, Step: 43190}, {From: m, To: m + 10, Step: 1}}},
 		{`%s{job="x"} or up`, 0, 1, nil},
 	} {
@@ -165,6 +167,14 @@ func TestRefusals(t *testing.T) {
 			t.Errorf("%s: %v, want %s", query, err, want)
 		}
 	}
+	if _, err := e.Range(t.Context(), tenant.Single, `count_values("v", vector(time()))`, noon, noon.Add(time.Hour), time.Minute); err == nil {
+		t.Error("count_values may make a series of each sample")
+	}
+	byRoute := New(DefaultConfig(), Options{Source: src, MaxMetricsRange: time.Hour, Limits: withLimits(t, func(c *limits.Config) { c.Metrics.Attributes = []string{"span.http.route"} })})
+	if _, err := byRoute.Instant(t.Context(), tenant.Single, "rate("+calls+"[61m])", noon); err == nil || !strings.Contains(err.Error(), "querier.max_metrics_range") {
+		t.Errorf("spans of more than an hour: %v", err)
+	}
+	graph(t, byRoute, "sum(rate("+calls+"[1d])) or "+calls, 0, 600, 60)
 	graph(t, e, "sum(rate("+calls+"[5m]))", 0, 7200, 60) // all that may be asked for
 
 	ctx, leave := memory.New(40<<20, "budget", nil, nil).Account(t.Context())

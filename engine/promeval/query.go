@@ -1,9 +1,11 @@
 package promeval
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -20,9 +22,10 @@ import (
 // query is one that is being answered, and the storage that the engine sees for it.
 type query struct {
 	*Engine
-	id       tenant.ID
-	now      time.Time
-	maxRange time.Duration // 0: any
+	id  tenant.ID
+	now time.Time
+	// How much time it may be about, and of how much spans may be read; 0: any.
+	maxRange, maxSpansRange time.Duration
 	// The tenant's attributes, and their labels.
 	attributes     []storage.Field
 	attributeNames []string
@@ -33,13 +36,15 @@ type query struct {
 	byMatcher map[*labels.Matcher]*selection
 
 	account         *memory.Account
-	series, samples int // that were selected
+	series, samples int   // that were selected
+	countedSteps    []int // of each count_values that has several
 	notes           Notes
 }
 
 func (e *Engine) newQuery(ctx context.Context, id tenant.ID) *query {
 	of := e.opts.Limits.Of(id)
 	q := &query{Engine: e, id: id, now: e.opts.Now(), maxRange: of.Query.MaxRange, account: memory.Of(ctx), byMatcher: map[*labels.Matcher]*selection{}}
+	q.maxSpansRange = cmp.Or(of.Query.MaxMetricsRange, e.opts.MaxMetricsRange)
 	q.attributes, q.attributeNames = of.Metrics.Dimensions()
 	if e.opts.Extra != nil && redact.FromContext(ctx) == nil { // they were made of all namespaces
 		q.extra = sync.OnceValue(func() promstorage.Queryable { return e.opts.Extra(ctx, id) })
@@ -85,6 +90,21 @@ func (q *query) checkRange(asked time.Duration) error {
 	return errorf(http.StatusBadRequest, "the query is about %s, and tenant %s may ask for %s at once (limits.query.max_range): %w", asked.Round(time.Second), q.id, q.maxRange, ErrRange)
 }
 
+// checkSpansRange refuses to read more spans than a metrics query may. The Source sees a part of the time at once.
+func (q *query) checkSpansRange(w *windows) error {
+	asked := millis(int64(w.cuts[len(w.cuts)-1]-w.cuts[0]) * minuteMillis)
+	if q.maxSpansRange == 0 || asked <= q.maxSpansRange {
+		return nil
+	}
+	return errorf(http.StatusBadRequest, "spans are read for the labels %s, of %s at most (querier.max_metrics_range), and the query is about %s: leave them out with sum by (…), or ask for less time",
+		strings.Join(q.attributeNames, ", "), q.maxSpansRange, asked)
+}
+
+// attributesBack returns how far back spans are read for attributes, where a query does not say.
+func (q *query) attributesBack() time.Duration {
+	return min(time.Hour, cmp.Or(q.maxRange, time.Hour), cmp.Or(q.maxSpansRange/2, time.Hour))
+}
+
 // note adds a text to warnings or infos, once.
 func note(to *[]string, text string) {
 	if len(*to) < maxNotes && !slices.Contains(*to, text) {
@@ -121,7 +141,7 @@ type querier struct {
 func (r *querier) Select(ctx context.Context, _ bool, hints *promstorage.SelectHints, matchers ...*labels.Matcher) promstorage.SeriesSet {
 	set := &seriesSet{rest: promstorage.EmptySeriesSet()}
 	if s := r.query.byMatcher[matchers[0]]; s != nil {
-		if set.own = s.series(); s.function != counter {
+		if set.own = s.series(); s.function.isCall() {
 			return set
 		}
 	}

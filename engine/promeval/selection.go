@@ -17,10 +17,18 @@ type function uint8
 
 const (
 	counter function = iota // all up to then
+	present                 // 1 if there are calls within presentFor
 	rate
 	increase
 	irate
 )
+
+// isCall reports whether the values stand for a call of the function, and not for a selector.
+func (f function) isCall() bool { return f >= rate }
+
+// presentFor is how long after its last call group finds a series. Grafana's service graph asks that to learn
+// the kinds of edges, and it must not cost what counting the whole retention does.
+const presentFor = time.Hour
 
 var functions = map[string]function{"rate": rate, "increase": increase, "irate": irate}
 
@@ -33,7 +41,6 @@ type selection struct {
 	function function
 	over     time.Duration // the range of the function
 	quantile *float64      // if not nil, that of the buckets is wanted, and not they
-	listed   bool          // only labels are wanted
 	times    grid
 	windows  *windows
 }
@@ -144,7 +151,7 @@ func (s *selection) minutes() int64 {
 // divisor returns what the sum of a window is divided by.
 func (s *selection) divisor() float64 {
 	switch s.function {
-	case counter:
+	case counter, present:
 		return 1
 	case increase:
 		return float64(s.minutes()*60) / s.over.Seconds()

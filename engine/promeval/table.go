@@ -3,6 +3,7 @@ package promeval
 import (
 	"math"
 	"slices"
+	"sort"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/value"
@@ -56,7 +57,11 @@ func (t *table) add(segment int, p *minutes.Point) {
 		i, t.first = segment+1, min(t.first, segment+1)
 	}
 	row := t.row(i)
-	if t.value != nil {
+	switch {
+	case t.function == present:
+		row[t.width-1] += float64(p.Calls)
+		return
+	case t.value != nil:
 		row[0] += t.value(p)
 		return
 	}
@@ -105,7 +110,7 @@ var onlyColumn = []int{0}
 
 func (t *table) appendSeries(all []promstorage.Series) []promstorage.Series {
 	b := labels.NewBuilder(t.labels)
-	if t.function == counter {
+	if !t.function.isCall() {
 		b.Set(nameLabel, t.name)
 	}
 	switch {
@@ -129,6 +134,20 @@ type series struct {
 
 func (s *series) Labels() labels.Labels { return s.labels }
 
+// absent is the value of a series that is not there at a time.
+var absent = math.Float64frombits(value.StaleNaN)
+
+// aroundQuantile appends the buckets that the quantile of a time depends on: its own, the one before, and the last.
+func (t *table) aroundQuantile(to promql.Buckets, time int) promql.Buckets {
+	const last = numBuckets - 1
+	all := t.sum(time, last)
+	own := sort.Search(last, func(column int) bool { return t.sum(time, column) >= *t.quantile*all })
+	for column := max(0, own-1); column <= min(own, last-1); column++ {
+		to = append(to, promql.Bucket{UpperBound: bounds[column], Count: t.sum(time, column)})
+	}
+	return append(to, promql.Bucket{UpperBound: bounds[last], Count: all})
+}
+
 // Iterator has a sample at each time of the selection.
 func (s *series) Iterator(reuse chunkenc.Iterator) chunkenc.Iterator {
 	t, first := s.table, 0
@@ -136,12 +155,16 @@ func (s *series) Iterator(reuse chunkenc.Iterator) chunkenc.Iterator {
 		first, _ = slices.BinarySearch(t.windows.to, int32(min(t.first, math.MaxInt32)))
 	}
 	points, divisor := make([]promql.FPoint, 0, t.times.n-first), t.divisor()
-	buckets := make(promql.Buckets, numBuckets)
+	buckets := make(promql.Buckets, 0, 3)
 	for i := first; i < t.times.n; i++ {
 		v, empty := 0.0, t.sum(i, t.width-1) == 0
 		switch {
+		case t.function == present:
+			if v = 1; empty {
+				v = absent
+			}
 		case empty && i >= t.windows.future && t.function != counter: // of the future that is not known
-			v = math.Float64frombits(value.StaleNaN)
+			v = absent
 		case t.quantile == nil:
 			for _, column := range s.columns {
 				v += t.sum(i, column)
@@ -150,10 +173,7 @@ func (s *series) Iterator(reuse chunkenc.Iterator) chunkenc.Iterator {
 		case empty:
 			v = math.NaN()
 		default:
-			for column, bound := range &bounds {
-				buckets[column] = promql.Bucket{UpperBound: bound, Count: t.sum(i, column)}
-			}
-			v, _, _, _, _, _ = promql.BucketQuantile(*t.quantile, buckets)
+			v, _, _, _, _, _ = promql.BucketQuantile(*t.quantile, t.aroundQuantile(buckets, i))
 		}
 		points = append(points, promql.FPoint{T: t.times.at(i), F: v})
 	}

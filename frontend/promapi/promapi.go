@@ -61,7 +61,8 @@ func New(cfg frontend.Config, q Querier, shared frontend.Options, o Options) htt
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	engine := promeval.New(cfg.PromQL, promeval.Options{Source: frontend.InstrumentMinutes(q), Limits: shared.Limits, Extra: o.Extra, Logger: shared.Logger, Now: o.Now})
+	engine := promeval.New(cfg.PromQL, promeval.Options{Source: frontend.InstrumentMinutes(q), Limits: shared.Limits, MaxMetricsRange: shared.MaxMetricsRange,
+		Extra: o.Extra, Logger: shared.Logger, Now: o.Now})
 	a := &api{frontend.New(cfg, shared), cfg, o, engine, frontend.InstrumentTraceQL(q), shared.Limits}
 	return a.handler()
 }
