@@ -121,8 +121,27 @@ func errorf(status int, format string, args ...any) error {
 	return &Error{status, fmt.Errorf(format, args...)}
 }
 
+// maxOperators bounds operators and parentheses. Parser takes the square of their depth in time, and no context ends it.
+const maxOperators = 2000
+
+// CheckSize returns an *Error for a query that is too much to be parsed. An Engine calls it.
+func CheckSize(text string) error {
+	var item parser.Item
+	for l, n := parser.Lex(text), 0; item.Typ != parser.EOF && item.Typ != parser.ERROR; {
+		if l.NextItem(&item); item.Typ.IsOperator() || item.Typ == parser.LEFT_PAREN || item.Typ == parser.LEFT_BRACKET {
+			if n++; n > maxOperators {
+				return errorf(http.StatusBadRequest, "parameter query: has more than %d operators and parentheses: divide it", maxOperators)
+			}
+		}
+	}
+	return nil
+}
+
 // Instant evaluates a query at one time.
 func (e *Engine) Instant(ctx context.Context, id tenant.ID, text string, at time.Time) (*Result, error) {
+	if err := CheckSize(text); err != nil {
+		return nil, err
+	}
 	q := e.newQuery(ctx, id)
 	parsed, err := e.prom.NewInstantQuery(ctx, q, nil, text, at)
 	return q.run(ctx, parsed, err)
@@ -132,6 +151,9 @@ func (e *Engine) Instant(ctx context.Context, id tenant.ID, text string, at time
 func (e *Engine) Range(ctx context.Context, id tenant.ID, text string, start, end time.Time, step time.Duration) (*Result, error) {
 	if step < time.Millisecond || end.Before(start) {
 		return nil, errorf(http.StatusBadRequest, "want a step of 1ms or more, and an end that is not before the start")
+	}
+	if err := CheckSize(text); err != nil {
+		return nil, err
 	}
 	q := e.newQuery(ctx, id)
 	parsed, err := e.prom.NewRangeQuery(ctx, q, nil, text, start, end, step)

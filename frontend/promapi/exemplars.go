@@ -36,6 +36,9 @@ type exemplarSeries struct {
 }
 
 func (a *api) exemplars(ctx context.Context, r *request) (*answer, error) {
+	if err := promeval.CheckSize(queryParam(r)); err != nil {
+		return nil, err
+	}
 	expr, err := promeval.Parser.ParseExpr(queryParam(r))
 	if err != nil {
 		return nil, frontend.BadParam("query", "%v", err)

@@ -144,6 +144,10 @@ func TestErrors(t *testing.T) {
 		{"labels", "match[]=sum(x)", "match[]: "},
 		{"labels", "start=1700000000000", "start: "},
 		{"query_exemplars", "query=(", "query: "},
+		{"query", `query=x{a="`, "query: 1:"},
+		{"query", "query=1" + strings.Repeat("+1", 2001), "query: has more than 2000 operators"},
+		{"query_range", "start=1|end=2|step=1|query=" + strings.Repeat("(", 2001), "query: has more than 2000 operators"},
+		{"query_exemplars", "query=" + strings.Repeat("-", 2001), "query: has more than 2000 operators"},
 	} {
 		check(ask(h, "POST", c[0], c[1]), 400, `{"status":"error","errorType":"bad_data","error":"parameter `+c[2])
 	}
