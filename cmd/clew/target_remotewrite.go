@@ -1,9 +1,47 @@
 package main
 
-import "context"
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/remotewrite"
+	"github.com/clewtrace/clew/storage/tenant"
+)
 
 // buildRemoteWrite sends metrics out of spans to the targets of tenants.
-func (p *process) buildRemoteWrite(context.Context) error { return nil }
+func (p *process) buildRemoteWrite(context.Context) error {
+	w, err := remotewrite.New(p.c.RemoteWrite, remotewrite.Options{
+		Source: p.duties.answerer, Duties: p.duties.Runner, Limits: p.limits.Of, Multitenancy: p.c.Multitenancy, Version: version,
+		Retention: func(id tenant.ID) time.Duration {
+			if own, ok := p.c.Compactor.TenantRetention[string(id)]; ok {
+				return own
+			}
+			return p.c.Compactor.Retention
+		},
+		Logger: p.component("remote_write"), Registerer: p.reg,
+	})
+	if err != nil || p.c.RemoteWrite.File == "" {
+		return err
+	}
+	p.remoteWrite = w
+	return p.runDuty("remote_write.file", w.Run)
+}
 
 // checkRemoteWriteFiles reads the file of targets.
-func (c *config) checkRemoteWriteFiles() error { return nil }
+func (c *config) checkRemoteWriteFiles() error {
+	if c.roles()&ring.Frontend == 0 {
+		return nil
+	}
+	if err := c.RemoteWrite.Check(); err != nil {
+		return c.named("remote_write.interval", err)
+	}
+	if c.RemoteWrite.File == "" {
+		return nil
+	}
+	if _, err := remotewrite.Read(c.RemoteWrite.File, c.Multitenancy); err != nil {
+		return c.named("remote_write.file", fmt.Errorf("remote_write.file: %w", err))
+	}
+	return nil
+}

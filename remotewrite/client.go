@@ -1,0 +1,144 @@
+package remotewrite
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/klauspost/compress/s2"
+
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+const (
+	versionHeader = "X-Prometheus-Remote-Write-Version"
+	writtenHeader = "X-Prometheus-Remote-Write-Samples-Written"
+	// maxSamples is how many a request has, as Prometheus's have by default.
+	maxSamples = 2000
+)
+
+// client speaks to a target as it is configured now. It is safe for concurrent use.
+type client struct {
+	Target
+	http         *http.Client
+	userAgent    string
+	multitenancy bool
+	onlyV1       atomic.Bool // the receiver was found not to know version 2
+}
+
+func newClient(t Target, o *Options) (*client, error) {
+	secure, err := t.TLS.config()
+	if err != nil {
+		return nil, err
+	}
+	transport := o.transport
+	if transport == nil {
+		transport = &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: secure, ForceAttemptHTTP2: true, MaxIdleConnsPerHost: 8, IdleConnTimeout: 5 * time.Minute}
+	}
+	return &client{Target: t, userAgent: "Clew/" + o.Version, multitenancy: o.Multitenancy, http: &http.Client{Transport: transport, Timeout: t.Timeout,
+		// Credentials stay with the endpoint, and the 200 of a page for logins is not taken for a receipt.
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}}, nil
+}
+
+// answerError is an answer that says that not all samples were written.
+type answerError struct {
+	status     int
+	text       string
+	written    int // samples; -1 if it does not say
+	retryAfter time.Duration
+}
+
+func (e *answerError) Error() string {
+	return strings.TrimSpace(fmt.Sprintf("the receiver answers %d %s: %s", e.status, http.StatusText(e.status), e.text))
+}
+
+// final reports whether the protocol forbids to send the request again.
+func (e *answerError) final() bool { return e.status < 500 && e.status != http.StatusTooManyRequests }
+
+// ofSamples reports whether the receiver has looked at the samples, and not just at the request.
+func (e *answerError) ofSamples() bool {
+	return e.status == http.StatusBadRequest || e.status == http.StatusConflict || e.status == http.StatusUnprocessableEntity
+}
+
+// write makes one attempt to have samples of a tenant written.
+func (c *client) write(ctx context.Context, id tenant.ID, samples []sample) error {
+	if c.Version == 1 || c.onlyV1.Load() {
+		return c.post(ctx, 1, id, samples)
+	}
+	err := c.post(ctx, 2, id, samples)
+	var answer *answerError
+	if c.Version == 2 || !errors.As(err, &answer) {
+		return err
+	}
+	// Receivers of version 1 say 400 at times.
+	if unknown := answer.status == http.StatusUnsupportedMediaType; unknown || answer.status == http.StatusBadRequest && answer.written < 0 {
+		if err = c.post(ctx, 1, id, samples); unknown || err == nil {
+			c.onlyV1.Store(true)
+		}
+	}
+	return err
+}
+
+func (c *client) post(ctx context.Context, version int, id tenant.ID, samples []sample) error {
+	encode, contentType, protocol := encodeV2, "application/x-protobuf;proto=io.prometheus.write.v2.Request", "2.0.0"
+	if version == 1 {
+		encode, contentType, protocol = encodeV1, "application/x-protobuf", "0.1.0"
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, c.Endpoint, bytes.NewReader(s2.EncodeSnappy(nil, encode(samples, c.labelsOf(id)))))
+	if err != nil {
+		return err
+	}
+	req.Header = c.header.Clone()
+	if host := req.Header.Get("Host"); host != "" {
+		req.Host = host
+	}
+	if c.multitenancy && req.Header.Get(tenant.Header) == "" {
+		req.Header.Set(tenant.Header, string(id))
+	}
+	req.Header.Set("Content-Encoding", "snappy")
+	req.Header.Set("Content-Type", contentType)
+	req.Header.Set("User-Agent", c.userAgent)
+	req.Header.Set(versionHeader, protocol)
+	resp, err := c.http.Do(req)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	text, _ := io.ReadAll(io.LimitReader(resp.Body, 512)) // the status is what counts
+	answer := &answerError{status: resp.StatusCode, text: string(text), written: -1, retryAfter: retryAfter(resp.Header.Get("Retry-After"))}
+	if n, err := strconv.Atoi(resp.Header.Get(writtenHeader)); err == nil && version == 2 {
+		answer.written = min(max(n, 0), len(samples))
+	}
+	switch class := resp.StatusCode / 100; {
+	case class == 2 && version == 2 && answer.written < 0:
+		// To a receiver of version 1 the message is an empty one.
+		answer.status, answer.text = http.StatusUnsupportedMediaType, "or so it has to be taken: it does not say what it has written. Set version: 1"
+	case class == 2 && (version == 1 || answer.written > 0), answer.final() && answer.written == len(samples): // but for an exemplar
+		return nil
+	case class == 2:
+		answer.text = "it says that it has written no sample"
+	case class == 3:
+		answer.text = fmt.Sprintf("redirects are not followed; it names %.200q", resp.Header.Get("Location"))
+	}
+	return answer
+}
+
+// retryAfter reads the header: seconds, or a date. 0 stands for none.
+func retryAfter(value string) time.Duration {
+	const longest = 10 * time.Minute
+	if n, err := strconv.ParseUint(value, 10, 31); err == nil {
+		return min(time.Duration(n)*time.Second, longest)
+	}
+	if at, err := http.ParseTime(value); err == nil {
+		return min(max(time.Until(at), 0), longest)
+	}
+	return 0
+}

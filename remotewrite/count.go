@@ -1,0 +1,218 @@
+package remotewrite
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+const (
+	queryTimeout = 2 * time.Minute
+	// agingStep is by how many minutes a tier grows before its oldest are passed on.
+	agingStep = 60
+)
+
+// lookEvery is in every how manieth round a tier is asked for late spans.
+var lookEvery = [tiers]int{hours: 5, days: 15}
+
+var errIncomplete = errors.New("not all spans can be read")
+
+// counter keeps a ledger up with the spans of a tenant. After an error the ledger is sound, and what
+// was not counted is counted the next time.
+type counter struct {
+	*ledger
+	source minutes.Source
+	tenant tenant.ID
+	fields []storage.Field // of ledger.attributes
+	names  []string        // of their labels
+}
+
+// ask returns the points of some minutes, and why there may be more.
+func (c *counter) ask(ctx context.Context, r *minutes.Request) (a *minutes.Answer, gap, err error) {
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+	defer cancel()
+	if a, err = c.source.Minutes(ctx, c.tenant, r); err != nil {
+		return nil, nil, fmt.Errorf("count the minutes from %s: %w", r.From.Time().UTC().Format(time.RFC3339), err)
+	}
+	if failed := a.Completeness.Failed; len(failed) > 0 {
+		gap = fmt.Errorf("%w: %s: %s", errIncomplete, failed[0].Name, failed[0].Reason)
+	} else if !a.Completeness.Complete() {
+		gap = fmt.Errorf("%w: an ingester still reads its log", errIncomplete)
+	}
+	return a, gap, nil
+}
+
+// read returns a table for each step of some minutes. Unless they are complete, gap says why.
+func (c *counter) read(ctx context.Context, s minutes.Subject, from, to, step minutes.Minute) (out []table, gap, err error) {
+	r := &minutes.Request{Subject: s, From: from, To: to, Step: uint32(step), Durations: true}
+	for _, l := range s.Labels() {
+		r.By |= l.Field
+	}
+	if s == minutes.Operations {
+		r.Attributes = c.fields
+	}
+	a, gap, err := c.ask(ctx, r)
+	if err != nil {
+		return nil, nil, err
+	}
+	for range (to - from) / step {
+		out = append(out, table{s, map[*entry]counters{}, gap == nil})
+	}
+	for i := range a.Series {
+		series := &a.Series[i]
+		e := c.entryOf(s, c.labelsOf(s, &series.Key))
+		for j := range series.Points {
+			p := &series.Points[j]
+			t := out[(p.Minute-from)/step]
+			if t.of[e] == nil {
+				t.of[e] = newCounters(s)
+			}
+			t.of[e].addPoint(p)
+		}
+	}
+	return out, gap, nil
+}
+
+func (c *counter) labelsOf(s minutes.Subject, k *minutes.Key) (out []label) {
+	for _, l := range s.Labels() {
+		out = appendLabel(out, l.Name, l.Value(k))
+	}
+	for i, v := range k.AttributeValues() {
+		out = appendLabel(out, c.names[i], v)
+	}
+	return sortLabels(out)
+}
+
+// subjects has the edges first: they are few, and get their room before operations take all.
+var subjects = [...]minutes.Subject{minutes.Edges, minutes.Operations}
+
+// advance counts the last minute again, and those up to to for the first time. With a gap in what can
+// be read it does so only if impatient.
+func (c *counter) advance(ctx context.Context, to minutes.Minute, impatient bool) (gap, err error) {
+	from, last := c.edges[1], c.edges[0]
+	to = max(to, last)
+	var again, fresh []table
+	for _, s := range subjects {
+		parts := [][2]minutes.Minute{{from, last}, {last, to}}
+		if last-from == to-last { // as nearly always: one query has both
+			parts = [][2]minutes.Minute{{from, to}}
+		}
+		for _, p := range parts {
+			if p[0] == p[1] {
+				continue
+			}
+			step := (p[1] - p[0]) / minutes.Minute(3-len(parts))
+			tables, missing, err := c.read(ctx, s, p[0], p[1], step)
+			if err != nil {
+				return nil, err
+			}
+			if missing != nil {
+				if gap = missing; !impatient {
+					return gap, gap
+				}
+			}
+			if p[0] < last {
+				again = append(again, tables[0])
+			}
+			if p[1] > last {
+				fresh = append(fresh, tables[len(tables)-1])
+			}
+		}
+	}
+	for _, t := range again {
+		c.refresh(lastMinute, t, false)
+	}
+	if to > last {
+		c.extend(to, fresh...)
+	}
+	return gap, nil
+}
+
+// review counts what has changed in an older tier. The number of its spans, which is cheap to have,
+// tells whether anything has. Edges also change by spans of other minutes: thorough reads them anyway.
+func (c *counter) review(ctx context.Context, tier int, thorough bool) error {
+	from, to := c.edges[tier+1], c.edges[tier]
+	if from == to {
+		return nil
+	}
+	a, gap, err := c.ask(ctx, &minutes.Request{Subject: minutes.Operations, From: from, To: to, Step: uint32(to - from)})
+	if err != nil {
+		return err
+	}
+	var spans float64
+	for i := range a.Series {
+		spans += float64(a.Series[i].Total().Calls)
+	}
+	changed := spans != c.spans(tier) || thorough && slices.ContainsFunc(c.entries, func(e *entry) bool { return e.inherits&(1<<tier) != 0 })
+	if !changed && !thorough {
+		return gap
+	}
+	edges, gap, err := c.read(ctx, minutes.Edges, from, to, to-from)
+	if err != nil {
+		return err
+	}
+	expired := false
+	if changed {
+		operations, missing, err := c.read(ctx, minutes.Operations, from, to, to-from)
+		if err != nil {
+			return err
+		}
+		// Spans do not go away but with their blocks.
+		expired, gap = c.refresh(tier, operations[0], true), errors.Join(gap, missing)
+	}
+	c.refresh(tier, edges[0], expired)
+	return gap
+}
+
+// passOn has a tier begin at to.
+func (c *counter) passOn(ctx context.Context, tier int, to minutes.Minute) error {
+	from := c.edges[tier+1]
+	if to <= from {
+		return nil
+	}
+	var all []table
+	for _, s := range subjects {
+		t, gap, err := c.read(ctx, s, from, to, to-from)
+		if err := errors.Join(gap, err); err != nil {
+			return err // what stayed behind would count in both tiers
+		}
+		all = append(all, t...)
+	}
+	c.age(tier, to, all...)
+	return nil
+}
+
+// lookBack finds late spans in the tiers whose turn it is in a round, and lets minutes grow old. Those
+// before lateness are not looked at again.
+func (c *counter) lookBack(ctx context.Context, round int, lateness time.Duration) error {
+	keep := [tiers]minutes.Minute{hours: min(60, minutes.Minute(lateness/time.Minute)), days: minutes.Minute(lateness / time.Minute)}
+	var errs []error
+	for tier := hours; tier < tiers; tier++ {
+		if round%lookEvery[tier] != 0 {
+			continue
+		}
+		due := c.edges[0]-c.edges[tier+1] >= keep[tier]+agingStep
+		err := c.review(ctx, tier, due || round%agingStep == 0)
+		if err == nil && due {
+			err = c.passOn(ctx, tier, min(c.edges[0]-keep[tier], c.edges[tier]))
+		}
+		errs = append(errs, err)
+	}
+	return errors.Join(errs...)
+}
+
+// useAttributes has operations told apart by the attributes that the tenant names now.
+func (c *counter) useAttributes(attributes []string, fields []storage.Field, names []string) (changed bool) {
+	c.fields, c.names = fields, names
+	if slices.Equal(attributes, c.attributes) {
+		return false
+	}
+	c.settle(slices.Clone(attributes))
+	return true
+}

@@ -1,0 +1,133 @@
+package remotewrite
+
+import (
+	"github.com/clewtrace/clew/engine/minutes"
+)
+
+// counters are the numbers of an operation or an edge: calls, errors, then each histogram with its
+// buckets, which are not cumulative, and its sum in seconds. Counts are exact up to 2^53, as a
+// receiver's are.
+type counters []float64
+
+const (
+	atCalls, atErrors, atHistograms = 0, 1, 2
+
+	buckets        = int(minutes.LastBound-minutes.FirstBound) + 2 // with +Inf
+	histogramWidth = buckets + 1
+)
+
+// shape is the metrics of a subject.
+type shape struct {
+	calls, errors *family // errors is nil where a label has them
+	histograms    []*family
+}
+
+var shapes = [...]shape{
+	minutes.Operations: {
+		calls:      &family{minutes.MetricCalls, kindCounter, "Spans.", ""},
+		histograms: []*family{{minutes.MetricLatency, kindHistogram, "Durations of spans.", "seconds"}},
+	},
+	minutes.Edges: {
+		calls:  &family{minutes.MetricRequests, kindCounter, "Calls from one node of the service graph to another.", ""},
+		errors: &family{minutes.MetricFailed, kindCounter, "Calls from one node of the service graph to another that failed.", ""},
+		histograms: []*family{
+			{minutes.MetricServerSeconds, kindHistogram, "Durations of calls as the server saw them.", "seconds"},
+			{minutes.MetricClientSeconds, kindHistogram, "Durations of calls as the client saw them.", "seconds"},
+		},
+	},
+}
+
+// seriesOf returns how many series an operation or an edge has.
+func seriesOf(s minutes.Subject) int {
+	n := 1 + len(shapes[s].histograms)*(buckets+2)
+	if shapes[s].errors != nil {
+		n++
+	}
+	return n
+}
+
+func newCounters(s minutes.Subject) counters {
+	return make(counters, atHistograms+len(shapes[s].histograms)*histogramWidth)
+}
+
+// isSum reports whether a place of counters has seconds.
+func isSum(i int) bool { return i >= atHistograms && (i-atHistograms)%histogramWidth == buckets }
+
+// bucketOf returns the place among the buckets of one of a minutes.Histogram.
+func bucketOf(e int) int { return min(max(e-int(minutes.FirstBound), 0), buckets-1) }
+
+func (c counters) addPoint(p *minutes.Point) {
+	c[atCalls] += float64(p.Calls)
+	c[atErrors] += float64(p.Errors)
+	rest := c[atHistograms:]
+	for _, h := range []*minutes.Histogram{&p.Durations, &p.ClientDurations}[:len(rest)/histogramWidth] {
+		for i, n := range h.Counts {
+			rest[bucketOf(int(h.First)+i)] += float64(n)
+		}
+		rest[buckets] += h.Seconds()
+		rest = rest[histogramWidth:]
+	}
+}
+
+// add adds o, times a sign. nil stands for zeros.
+func (c counters) add(o counters, sign float64) {
+	for i, v := range o {
+		c[i] += sign * v
+	}
+}
+
+// exceeds reports whether a count is above that of o. Sums are left out: they have errors of rounding.
+func (c counters) exceeds(o counters) bool {
+	for i, v := range c {
+		if v > o[i] && !isSum(i) {
+			return true
+		}
+	}
+	return false
+}
+
+// bounds are the values of the label le.
+var bounds = func() (out []string) {
+	for e := minutes.FirstBound; e <= minutes.LastBound; e++ {
+		out = append(out, minutes.Bound(e))
+	}
+	return append(out, "+Inf")
+}()
+
+// batch is the samples of one request. Its memory is used again for the next.
+type batch struct {
+	samples []sample
+	labels  []label
+}
+
+func (b *batch) reset() { b.samples, b.labels = b.samples[:0], b.labels[:0] }
+
+// add adds a sample of each series of an entry, with what the entry has sent.
+func (b *batch) add(e *entry, at int64, shown *exemplar) {
+	add := func(f *family, name, le string, value float64) *sample {
+		own, n := [2]label{{"__name__", name}, {"le", le}}, 2
+		if le == "" {
+			n = 1
+		}
+		from := len(b.labels)
+		b.labels = mergeLabels(b.labels, own[:n], e.labels)
+		b.samples = append(b.samples, sample{labels: b.labels[from:], value: value, at: at, start: e.born, family: f})
+		return &b.samples[len(b.samples)-1]
+	}
+	s := &shapes[e.subject]
+	add(s.calls, s.calls.name, "", e.sent[atCalls])
+	if s.errors != nil {
+		add(s.errors, s.errors.name, "", e.sent[atErrors])
+	}
+	for i, f := range s.histograms {
+		h, name, count := e.sent[atHistograms+i*histogramWidth:], f.name+"_bucket", 0.0
+		for j, le := range bounds {
+			count += h[j]
+			if bucket := add(f, name, le, count); shown != nil && j == bucketOf(int(minutes.BucketOf(int64(shown.value*1e9+0.5)))) {
+				bucket.exemplar = shown
+			}
+		}
+		add(f, f.name+"_sum", "", h[buckets])
+		add(f, f.name+"_count", "", count)
+	}
+}

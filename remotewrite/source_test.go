@@ -1,0 +1,114 @@
+package remotewrite
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// call is a span, or a call over an edge.
+type call struct {
+	tenant   tenant.ID // empty: tenant.Single
+	subject  minutes.Subject
+	key      minutes.Key
+	route    string // its one attribute
+	start    time.Time
+	duration time.Duration
+	failed   bool
+	gone     bool // expired, or another edge's now
+}
+
+func span(name string, start time.Time) *call {
+	return &call{key: minutes.Key{Service: "shop", Name: name, Kind: 2}, start: start, duration: 3 * time.Millisecond}
+}
+
+// source counts calls by brute force.
+type source struct {
+	mu    sync.Mutex
+	calls []*call
+	// hidden calls cannot be read; down: none can.
+	hidden func(*call) bool
+	down   bool
+}
+
+func (s *source) change(fn func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	fn()
+}
+
+func (s *source) add(c ...*call) { s.change(func() { s.calls = append(s.calls, c...) }) }
+
+func (c *call) of(id tenant.ID) bool { return c.tenant == id || c.tenant == "" && id == tenant.Single }
+
+func (s *source) Minutes(_ context.Context, id tenant.ID, r *minutes.Request) (*minutes.Answer, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.down || r.To <= r.From || uint32(r.To-r.From)%r.Step != 0 {
+		return nil, errors.New("no answer")
+	}
+	a, points := &minutes.Answer{}, map[minutes.Key]map[minutes.Minute]*minutes.Point{}
+	for _, c := range s.calls {
+		m := minutes.Of(c.start)
+		if c.subject != r.Subject || m < r.From || m >= r.To || c.gone || !c.of(id) {
+			continue
+		}
+		if s.hidden != nil && s.hidden(c) {
+			a.Completeness.Failed = []storage.FailedSource{{Name: "a block", Reason: "away"}}
+			continue
+		}
+		k := c.key.Only(r.By)
+		if len(r.Attributes) > 0 {
+			k.Attributes = minutes.JoinAttributes(c.route)
+		}
+		m -= (m - r.From) % minutes.Minute(r.Step)
+		if points[k] == nil {
+			points[k] = map[minutes.Minute]*minutes.Point{}
+		}
+		if points[k][m] == nil {
+			points[k][m] = &minutes.Point{Minute: m}
+		}
+		p := points[k][m]
+		if p.Calls++; c.failed {
+			p.Errors++
+		}
+		p.Durations.Observe(int64(c.duration))
+		if c.subject == minutes.Edges {
+			p.ClientDurations.Observe(2 * int64(c.duration))
+		}
+	}
+	for k, of := range points {
+		series := minutes.Series{Key: k}
+		for _, m := range slices.Sorted(maps.Keys(of)) {
+			series.Points = append(series.Points, *of[m])
+		}
+		a.Series = append(a.Series, series)
+	}
+	slices.SortFunc(a.Series, func(a, b minutes.Series) int { return a.Compare(&b.Key) })
+	return a, nil
+}
+
+func (s *source) QueryMetrics(_ context.Context, id tenant.ID, r *traceql.MetricsRequest) (*traceql.MetricsAnswer, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	a := &traceql.MetricsAnswer{}
+	for _, c := range s.calls {
+		if at := uint64(c.start.UnixNano()); c.subject == minutes.Operations && c.of(id) && at > r.Start-r.Step && at <= r.End {
+			a.Series = append(a.Series, traceql.Series{
+				Labels: []traceql.Attribute{{Name: "resource.service.name", Value: traceql.Value{S: c.key.Service}}, {Name: "name", Value: traceql.Value{S: c.key.Name}},
+					{Name: "kind", Value: traceql.Value{N: int64(c.key.Kind)}}, {Name: "status", Value: traceql.Value{N: int64(c.key.Status)}}},
+				Exemplars: []traceql.Exemplar{{Trace: trace.ID{15: 7}, Time: c.start.UnixMilli(), Value: c.duration.Seconds()}},
+			})
+		}
+	}
+	return a, nil
+}

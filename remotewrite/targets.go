@@ -1,0 +1,269 @@
+package remotewrite
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/url"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"go.yaml.in/yaml/v3"
+	"golang.org/x/net/http/httpguts"
+
+	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+const (
+	// allTenants stands for every one in Target.Tenants.
+	allTenants tenant.ID = "*"
+
+	defaultMaxSeries = 100_000
+	// mostSeries is what a state in the store has room for.
+	mostSeries = 500_000
+)
+
+// Target is a receiver of remote write. docs/remote-write.md has the keys.
+type Target struct {
+	Name     string      `yaml:"name"` // in metrics, logs and the key of the state
+	Endpoint string      `yaml:"endpoint"`
+	Tenants  []tenant.ID `yaml:"tenants"`
+	// Version is that of the protocol; 0: 2, or 1 if the receiver does not know that.
+	Version     int                       `yaml:"version"`
+	Labels      map[string]string         `yaml:"labels"`
+	TenantLabel *string                   `yaml:"tenant_label"` // nil: "tenant" with multitenancy
+	Exemplars   *bool                     `yaml:"exemplars"`    // nil: true
+	MaxSeries   int                       `yaml:"max_series"`   // of each tenant
+	Timeout     time.Duration             `yaml:"timeout"`
+	Headers     map[string]setting.Secret `yaml:"headers"`
+	BasicAuth   *BasicAuth                `yaml:"basic_auth"`
+	TokenFile   string                    `yaml:"bearer_token_file"`
+	TLS         TLS                       `yaml:"tls"`
+
+	header http.Header // with the credentials
+}
+
+// BasicAuth is a login by HTTP's basic scheme.
+type BasicAuth struct {
+	Username     string         `yaml:"username"`
+	Password     setting.Secret `yaml:"password"`
+	PasswordFile string         `yaml:"password_file"`
+}
+
+// TLS is that of a target whose endpoint is https.
+type TLS struct {
+	CAFile     string `yaml:"ca_file"`   // who signs its certificate; empty: who the system trusts
+	CertFile   string `yaml:"cert_file"` // of this client, with its key
+	KeyFile    string `yaml:"key_file"`
+	ServerName string `yaml:"server_name"` // what the certificate has to name; empty: the host
+
+	ca, cert, key []byte // what the files say
+}
+
+var (
+	targetName = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_-]{0,62}$`)
+	labelName  = regexp.MustCompile(`^[a-zA-Z_][a-zA-Z0-9_]*$`)
+	// reservedHeaders are those that the protocol does not let users set.
+	reservedHeaders = []string{"Content-Encoding", "Content-Length", "Content-Type", "User-Agent", versionHeader}
+)
+
+// Read reads a file of targets, and the files that it names. The error names all that cannot be used.
+func Read(file string, multitenancy bool) ([]Target, error) {
+	doc, err := os.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	var list struct {
+		Targets []Target `yaml:"targets"`
+	}
+	d := yaml.NewDecoder(bytes.NewReader(doc))
+	d.KnownFields(true)
+	if err := d.Decode(&list); errors.Is(err, io.EOF) {
+		// It may be being written.
+		return nil, fmt.Errorf("%s is empty: for no targets write `targets: []`", file)
+	} else if err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
+	}
+	var errs []error
+	seen := map[string]bool{}
+	for i := range list.Targets {
+		t := &list.Targets[i]
+		err := cmp.Or(t.check(), t.checkTenants(multitenancy), t.checkLabels(), t.readCredentials(file), t.TLS.read(file))
+		if name := strings.ToLower(t.Name); err == nil && seen[name] {
+			err = errors.New("is there twice")
+		} else {
+			seen[name] = true
+		}
+		if err != nil {
+			errs = append(errs, fmt.Errorf("%s: target %.80q: %w", file, t.Name, err))
+		}
+	}
+	return list.Targets, errors.Join(errs...)
+}
+
+func (t *Target) check() error {
+	t.MaxSeries, t.Timeout = cmp.Or(t.MaxSeries, defaultMaxSeries), cmp.Or(t.Timeout, 30*time.Second)
+	u, err := url.Parse(t.Endpoint)
+	switch {
+	case !targetName.MatchString(t.Name):
+		return errors.New("name: want up to 63 letters, digits, - and _")
+	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "":
+		return errors.New("endpoint: want the whole URL, such as http://prometheus:9090/api/v1/write") // it may have a password
+	case u.Scheme == "http" && t.TLS.CAFile+t.TLS.CertFile+t.TLS.KeyFile+t.TLS.ServerName != "":
+		return errors.New("has tls, and its endpoint begins with http://: write https://")
+	case t.Version < 0 || t.Version > 2:
+		return fmt.Errorf("version %d: want 2 or 1, or none to have it found out", t.Version)
+	case t.MaxSeries < 0 || t.MaxSeries > mostSeries:
+		return fmt.Errorf("max_series %d: want 1 to %d", t.MaxSeries, mostSeries)
+	case t.Timeout < time.Second || t.Timeout > 10*time.Minute:
+		return fmt.Errorf("timeout %s: want 1s to 10m", t.Timeout)
+	}
+	return nil
+}
+
+func (t *Target) checkTenants(multitenancy bool) error {
+	switch {
+	case !multitenancy && len(t.Tenants) > 0:
+		return errors.New("has tenants, and there is no multitenancy: leave them out, or set multitenancy=true")
+	case !multitenancy:
+		t.Tenants = []tenant.ID{tenant.Single}
+	case len(t.Tenants) == 0:
+		return errors.New(`has no tenants: name those whose metrics it gets, or ["*"] for all`)
+	case t.TenantLabel == nil:
+		name := "tenant"
+		t.TenantLabel = &name
+	}
+	for _, id := range t.Tenants {
+		if _, err := tenant.Parse(string(id)); err != nil {
+			return fmt.Errorf("tenants: %w", err)
+		}
+	}
+	return nil
+}
+
+func (t *Target) checkLabels() error {
+	names := slices.Sorted(maps.Keys(t.Labels))
+	if t.TenantLabel != nil && *t.TenantLabel != "" {
+		if _, twice := t.Labels[*t.TenantLabel]; twice {
+			return fmt.Errorf(`labels: %s has the tenant's name: set tenant_label to another, or to ""`, *t.TenantLabel)
+		}
+		names = append(names, *t.TenantLabel)
+	}
+	own := slices.Concat(minutes.Operations.Labels(), minutes.Edges.Labels(), []minutes.Label{{Name: "le"}, {Name: overflowLabel.name}})
+	for _, name := range names {
+		if !labelName.MatchString(name) || strings.HasPrefix(name, "__") {
+			return fmt.Errorf("label %.80q: want letters, digits and _, and neither a digit nor __ first", name)
+		}
+		if slices.ContainsFunc(own, func(l minutes.Label) bool { return l.Name == name }) {
+			return fmt.Errorf("label %s is one that the series have anyway: take another name", name)
+		}
+	}
+	return nil
+}
+
+// labelsOf returns those that all series of a tenant get.
+func (t *Target) labelsOf(id tenant.ID) (out []label) {
+	for name, value := range t.Labels {
+		out = appendLabel(out, name, value)
+	}
+	if t.TenantLabel != nil && *t.TenantLabel != "" {
+		out = appendLabel(out, *t.TenantLabel, string(id))
+	}
+	return sortLabels(out)
+}
+
+func (t *Target) has(id tenant.ID) bool {
+	return slices.Contains(t.Tenants, id) || slices.Contains(t.Tenants, allTenants)
+}
+
+func (t *Target) readCredentials(from string) error {
+	t.header = http.Header{}
+	for name, value := range t.Headers {
+		if slices.Contains(reservedHeaders, http.CanonicalHeaderKey(name)) {
+			return fmt.Errorf("headers: %s belongs to the protocol: leave it out", name)
+		}
+		t.header.Add(name, strings.TrimSpace(string(value)))
+	}
+	if a := t.BasicAuth; a != nil {
+		password, err := readNamed(from, "basic_auth.password_file", a.PasswordFile)
+		if err != nil {
+			return err
+		}
+		login := a.Username + ":" + cmp.Or(trimSecret(password), string(a.Password))
+		t.header.Add("Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte(login)))
+	}
+	if t.TokenFile != "" {
+		token, err := readNamed(from, "bearer_token_file", t.TokenFile)
+		if err != nil {
+			return err
+		}
+		t.header.Add("Authorization", "Bearer "+trimSecret(token))
+	}
+	for name, values := range t.header {
+		if len(values) > 1 {
+			return fmt.Errorf("the header %s is set twice: by headers, basic_auth or bearer_token_file", name)
+		}
+		if !httpguts.ValidHeaderFieldName(name) || !httpguts.ValidHeaderFieldValue(values[0]) {
+			return fmt.Errorf("the header %.80q or its value has a character that HTTP does not allow", name)
+		}
+	}
+	return nil
+}
+
+// trimSecret takes away what editors put around a line.
+func trimSecret(b []byte) string { return strings.TrimSpace(strings.TrimPrefix(string(b), "\ufeff")) }
+
+// readNamed reads the file that a key of the file from names, if it names one.
+func readNamed(from, key, name string) (b []byte, err error) {
+	if name == "" {
+		return nil, nil
+	}
+	if err = setting.LocateAll(from, &name); err == nil {
+		b, err = os.ReadFile(name)
+	}
+	if err == nil && len(b) == 0 {
+		err = fmt.Errorf("%s is empty", name)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", key, err)
+	}
+	return b, nil
+}
+
+func (c *TLS) read(from string) error {
+	var errs [4]error
+	c.ca, errs[0] = readNamed(from, "tls.ca_file", c.CAFile)
+	c.cert, errs[1] = readNamed(from, "tls.cert_file", c.CertFile)
+	c.key, errs[2] = readNamed(from, "tls.key_file", c.KeyFile)
+	_, errs[3] = c.config()
+	return cmp.Or(errs[:]...)
+}
+
+func (c *TLS) config() (*tls.Config, error) {
+	out := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: c.ServerName}
+	if c.ca != nil {
+		if out.RootCAs = x509.NewCertPool(); !out.RootCAs.AppendCertsFromPEM(c.ca) {
+			return nil, fmt.Errorf("tls.ca_file: %s has no certificate", c.CAFile)
+		}
+	}
+	if c.cert != nil || c.key != nil {
+		pair, err := tls.X509KeyPair(c.cert, c.key)
+		if err != nil {
+			return nil, fmt.Errorf("tls.cert_file with tls.key_file: %w", err)
+		}
+		out.Certificates = []tls.Certificate{pair}
+	}
+	return out, nil
+}
