@@ -12,6 +12,8 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/minutes/minutestest"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/jaegerapi"
 	"github.com/clewtrace/clew/frontend/tempoapi"
@@ -61,6 +63,10 @@ func (o *truth) QueryMetrics(_ context.Context, _ tenant.ID, r *traceql.MetricsR
 		a.Series, a.Next, a.Truncated = a.Series[:r.MaxSeries], &traceql.SeriesKey{Nth: uint32(first + r.MaxSeries)}, "there is more"
 	}
 	return a, nil
+}
+
+func (o *truth) Minutes(ctx context.Context, id tenant.ID, r *minutes.Request) (*minutes.Answer, error) {
+	return minutestest.Traces(o.traces).Minutes(ctx, id, r)
 }
 
 func (o *truth) TagNames(_ context.Context, _ tenant.ID, r *traceql.TagNamesRequest) (*traceql.TagNamesAnswer, error) {
