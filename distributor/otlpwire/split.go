@@ -138,18 +138,18 @@ func message(b []byte, i int, num uint32, name string) (m []byte, next int, err 
 // bytes; trace.NextField reads all else.
 func checkSpan(b []byte) (id trace.ID, reason string) {
 	var haveTrace, haveSpan bool
-	for i := 0; i < len(b); {
+	i := 0
+	if len(b) >= 28 && b[0] == 1<<3|2 && b[1] == 16 && b[18] == 2<<3|2 && b[19] == 8 {
+		if id = trace.ID(b[2:18]); !id.IsZero() && binary.LittleEndian.Uint64(b[20:]) != 0 {
+			i, haveTrace, haveSpan = 28, true, true
+		}
+	}
+	for i < len(b) {
+		if i = skipUsual(b, i); i == len(b) {
+			break
+		}
 		if rest := b[i:]; len(rest) >= 10 {
-			switch c := rest[0]; c {
-			case 9<<3 | 2, 5<<3 | 2, 11<<3 | 2, 13<<3 | 2, 15<<3 | 2: // attribute, name, event, link, status
-				l, j := int(rest[1]), 2
-				if l >= 0x80 {
-					l, j = l&0x7f|int(rest[2])<<7, 3
-				}
-				if l < 1<<14 && l <= len(rest)-j {
-					i += j + l
-					continue
-				}
+			switch rest[0] {
 			case 1<<3 | 2:
 				if rest[1] == 16 && len(rest) >= 18 {
 					if id = trace.ID(rest[2:18]); id.IsZero() {
@@ -166,19 +166,6 @@ func checkSpan(b []byte) (id trace.ID, reason string) {
 					}
 					haveSpan = true
 					i += 10
-					continue
-				}
-			case 4<<3 | 2:
-				if rest[1] == 8 {
-					i += 10
-					continue
-				}
-			case 7<<3 | 1, 8<<3 | 1: // times
-				i += 9
-				continue
-			case 6 << 3: // kind
-				if rest[1] < 0x80 {
-					i += 2
 					continue
 				}
 			}
@@ -217,4 +204,35 @@ func checkSpan(b []byte) (id trace.ID, reason string) {
 		return id, reasons.InvalidSpanID
 	}
 	return id, ""
+}
+
+// skipUsual returns the place of the first field from b[i] on that has to be looked at: an ID of
+// the span or its trace, or what is rare or unsound.
+func skipUsual(b []byte, i int) int {
+	for uint(i+1) < uint(len(b)) {
+		tag, n := b[i], int(b[i+1])
+		next := i + 2 + n
+		switch {
+		case tag == 9<<3|2 && n < 0x80: // most fields are short attributes
+		case tag == 7<<3|1 || tag == 8<<3|1: // times
+			next = i + 9
+		case tag == 4<<3|2 && n == 8: // parent
+		case tag == 6<<3 && n < 0x80: // kind
+			next = i + 2
+		case tag == 0x85 && n == 1: // flags
+			next = i + 6
+		case tag != 5<<3|2 && tag != 15<<3|2 && tag != 9<<3|2 && tag != 11<<3|2 && tag != 13<<3|2: // name, status, attribute, event, link
+			return i
+		case n >= 0x80:
+			if i+2 == len(b) || b[i+2] >= 0x80 {
+				return i
+			}
+			next = i + 3 + n&0x7f + int(b[i+2])<<7
+		}
+		if next > len(b) {
+			return i
+		}
+		i = next
+	}
+	return i
 }

@@ -196,6 +196,16 @@ func (s *Set) Seal() {
 // Row returns row r. The pointer is valid as long as the Set; do not write.
 func (s *Set) Row(r uint32) *Row { return &s.rows[r>>rowChunkBits][r&(rowChunk-1)] }
 
+// Touch has the processor fetch rows that lie all over memory and will be read soon, many at
+// once: one by one, each would be waited for. The result means nothing, and has to be kept.
+func (s *Set) Touch(rows []uint32) (sum byte) {
+	for _, r := range rows {
+		row := s.Row(r)
+		sum += row.SpanID[0] + byte(row.Status) // its two ends
+	}
+	return sum
+}
+
 // TraceAt returns trace t. Do not write.
 func (s *Set) TraceAt(t uint32) *Trace { return s.traces.at(t) }
 

@@ -60,11 +60,12 @@ type decoder struct {
 	result           AppendResult
 	earliest, latest uint64
 	envelope         []byte
-	scopes, spans    [][]byte  // of the open ResourceSpans, ScopeSpans
-	attrs            []uint32  // attribute columns of the span
-	slots            []uint32  // its values, see Shape
-	newValues        []pending // those of slots that are not known yet
+	scopes, spans    [][]byte // of the open ResourceSpans, ScopeSpans
+	attrs            []uint32 // scratch of storeAttrs
+	edit             edit
 	extra            []byte
+	lastName         []byte
+	lastNameIdx      uint32
 	lastTrace        trace.ID
 	lastTraceIdx     uint32
 	haveTrace        bool
@@ -76,15 +77,6 @@ type decoder struct {
 type value struct {
 	bits uint64
 	data []byte
-}
-
-// pending is a value that has to be looked up in its column once the whole span
-// has been read.
-type pending struct {
-	data []byte
-	attr uint32
-	slot int32
-	tmpl int32 // entry of the template that gets the code; -1 = none
 }
 
 func (d *decoder) reject(reason string) {
@@ -193,6 +185,9 @@ func (s *Set) appendScopeSpans(b []byte, res uint32) (err error) {
 		reason := bad
 		if reason == "" {
 			reason = s.appendSpan(span, res, scope)
+			if t := d.edit.t; t != nil {
+				d.templates.settle(t)
+			}
 		}
 		if reason != "" {
 			d.reject(reason)

@@ -37,19 +37,22 @@ func (s *Set) appendSpan(b []byte, res, scope uint32) (reason string) {
 		haveName bool
 		nameIdx  uint32
 		kind     int32
-		t        *template // chosen at the first attribute
-		at       int       // next entry of t
 	)
-	d.attrs, d.slots, d.newValues, d.extra = d.attrs[:0], d.slots[:0], d.newValues[:0], d.extra[:0]
-	for i := 0; i < len(b); {
+	d.edit.t, d.extra = nil, d.extra[:0]
+	i, name := usualHead(b, &id, r)
+	if name != nil {
+		nameIdx, haveName = s.spanName(name), true
+		i, kind = usualTimes(b, i, r)
+	}
+	for i < len(b) {
 		if rest := b[i:]; len(rest) >= 2 {
 			switch rest[0] {
 			case tagAttribute:
-				if t == nil {
-					t = s.expect(res, nameIdx, kind, haveName, rest)
+				if d.edit.t == nil {
+					d.edit.begin(s.expect(res, nameIdx, kind, haveName, rest), i)
 				}
-				if n, next := s.knownAttrs(t, at, rest); n > 0 {
-					i, at = i+n, next
+				if next := s.usualAttrs(b, i); next > i {
+					i = next
 					continue
 				}
 			case tagTraceID:
@@ -72,7 +75,7 @@ func (s *Set) appendSpan(b []byte, res, scope uint32) (reason string) {
 				}
 			case tagName:
 				if l := int(rest[1]); l < 0x80 && l <= len(rest)-2 {
-					nameIdx, haveName = s.names.intern(rest[2:2+l]), true
+					nameIdx, haveName = s.spanName(rest[2:2+l]), true
 					i += 2 + l
 					continue
 				}
@@ -121,10 +124,10 @@ func (s *Set) appendSpan(b []byte, res, scope uint32) (reason string) {
 		i = n
 		switch {
 		case f.Num == 9 && f.Wire == 2:
-			if t == nil {
-				t = s.expect(res, nameIdx, kind, haveName, b[start:])
+			if d.edit.t == nil {
+				d.edit.begin(s.expect(res, nameIdx, kind, haveName, b[start:]), start)
 			}
-			if at = s.otherAttr(t, at, f.Data); at < 0 {
+			if !s.otherAttr(f.Data, start, n) {
 				return reasons.MalformedAttribute
 			}
 		case f.Num == 1 && f.Wire == 2:
@@ -180,15 +183,18 @@ func (s *Set) appendSpan(b []byte, res, scope uint32) (reason string) {
 	if !haveName {
 		nameIdx = s.names.intern(nil)
 	}
-	if t == nil {
+	t := d.edit.t
+	if t != nil {
+		s.storeAttrs(r, b)
+	} else {
 		t = s.template(res, nameIdx, kind)
+		s.shapes[0].Rows++
 	}
 	if t.is(s.serviceNums[res], nameIdx, kind) {
 		r.Op = t.op
 	} else {
 		r.Op = s.op(res, nameIdx, kind)
 	}
-	s.store(r, t)
 	if len(d.extra) > 0 {
 		r.Extra = s.blobs.put(d.extra)
 	}
@@ -201,37 +207,39 @@ func (s *Set) appendSpan(b []byte, res, scope uint32) (reason string) {
 	return ""
 }
 
-// store finds the shape of the span that has been read, and keeps its values.
-func (s *Set) store(r *Row, t *template) {
+// usualHead reads the IDs and the name of a span if it begins with them, in the order of their
+// numbers, and returns the place behind what it has read. name is nil if that is not among it.
+func usualHead(b []byte, id *trace.ID, r *Row) (i int, name []byte) {
+	if len(b) < 40 || b[0] != tagTraceID || b[1] != 16 || b[18] != tagSpanID || b[19] != 8 {
+		return 0, nil
+	}
+	*id, r.SpanID, i = trace.ID(b[2:18]), trace.SpanID(b[20:28]), 28
+	if b[28] == tagParent && b[29] == 8 {
+		r.Parent, i = trace.SpanID(b[30:38]), 38
+	}
+	if to := i + 2 + int(b[i+1]); b[i] == tagName && b[i+1] < 0x80 && to <= len(b) {
+		return to, b[i+2 : to]
+	}
+	return i, nil
+}
+
+// usualTimes does the same for kind, start and end at b[i].
+func usualTimes(b []byte, i int, r *Row) (next int, kind int32) {
+	if b = b[i:]; len(b) < 20 || b[0] != tagKind || b[1] >= 0x80 || b[2] != tagStart || b[11] != tagEnd {
+		return i, 0
+	}
+	r.Start, r.End = binary.LittleEndian.Uint64(b[3:]), binary.LittleEndian.Uint64(b[12:])
+	return i + 20, int32(b[1])
+}
+
+// spanName interns the name of a span, which mostly is that of the span before.
+func (s *Set) spanName(b []byte) uint32 {
 	d := &s.dec
-	if len(d.attrs) == 0 {
-		r.Shape = 0
-	} else if string(shapeKey(d.attrs)) == string(s.shapeIDs.value(t.shape)) {
-		r.Shape = t.shape
-	} else {
-		r.Shape = s.shape(d.attrs)
-		t.shape = r.Shape
+	if len(b) == 0 || string(b) != string(d.lastName) {
+		d.lastNameIdx = s.names.intern(b)
+		d.lastName = s.names.value(d.lastNameIdx)
 	}
-	s.shapes[r.Shape].Rows++
-	for k := range d.newValues {
-		p := &d.newValues[k]
-		dict := &s.attrs[p.attr].Dict
-		code, judge := dict.add(p.data)
-		if judge && 2*uint64(dict.Len()) > s.AttrCount(p.attr) {
-			dict.stopHashing()
-		}
-		d.slots[p.slot] = code
-		if p.tmpl >= 0 {
-			e := &t.entries[p.tmpl]
-			e.code, e.val, e.known = code, dict.Value(code), true
-		}
-		p.data = nil
-	}
-	if len(d.slots) > 0 {
-		addr, slots := s.slots.reserve(len(d.slots))
-		copy(slots, d.slots)
-		r.Slots = addr
-	}
+	return d.lastNameIdx
 }
 
 func (s *Set) op(res, name uint32, kind int32) uint32 {

@@ -2,9 +2,84 @@ package columns
 
 import (
 	"bytes"
+	"encoding/binary"
 
 	"github.com/clewtrace/clew/storage/trace"
 )
+
+// Tags of the fields of a KeyValue and of an AnyValue.
+const (
+	tagKey    = 1<<3 | 2
+	tagValue  = 2<<3 | 2
+	tagString = 1<<3 | 2
+	tagBool   = 2 << 3
+	tagInt    = 3 << 3
+	tagDouble = 4<<3 | 1
+)
+
+// shortField finds the contents [from, to) of a length-delimited field at b[i] whose tag has one
+// byte. to is beyond b if they are, or if they have 16 KiB or more. i+2 must be in b.
+func shortField(b []byte, i int) (from, to int) {
+	if n := int(b[i+1]); n < 0x80 {
+		return i + 2, i + 2 + n
+	} else if high := int(b[i+2]); high < 0x80 {
+		return i + 3, i + 3 + n&0x7f + high<<7
+	}
+	return 0, len(b) + 1
+}
+
+// usualAttr reads the field at the head of b, a KeyValue, if it has one key and one text, bool or
+// number: in this order, as most write them, or the value first, as the Collector does. size is
+// that of the field, and 0 for all others, which parseKeyValue reads.
+func usualAttr(b []byte) (key []byte, typ ValueType, v value, size int) {
+	if len(b) < 3 {
+		return nil, 0, v, 0
+	}
+	i, end := shortField(b, 0)
+	if end > len(b) || i+2 >= end {
+		return nil, 0, v, 0
+	}
+	from1, to1 := shortField(b, i)
+	if to1+2 >= end {
+		return nil, 0, v, 0
+	}
+	from2, to2 := shortField(b, to1)
+	var val []byte
+	switch {
+	case to2 != end:
+	case b[i] == tagKey && b[to1] == tagValue:
+		key, val = b[from1:to1], b[from2:to2]
+	case b[i] == tagValue && b[to1] == tagKey:
+		key, val = b[from2:to2], b[from1:to1]
+	}
+	if len(val) < 2 {
+		return nil, 0, v, 0
+	}
+	switch val[0] {
+	case tagString:
+		if val[1] < 0x80 && int(val[1]) == len(val)-2 {
+			return key, String, value{data: val[2:]}, end
+		}
+		if len(val) > 2 {
+			if from, to := shortField(val, 0); to == len(val) {
+				return key, String, value{data: val[from:]}, end
+			}
+		}
+	case tagInt:
+		if bits, n := binary.Uvarint(val[1:]); n == len(val)-1 {
+			return key, Int, value{bits: bits}, end
+		}
+	case tagBool:
+		if len(val) == 2 && val[1] <= 1 {
+			return key, Bool, value{bits: uint64(val[1])}, end
+		}
+	case tagDouble:
+		if len(val) == 9 {
+			return key, Double, value{bits: binary.LittleEndian.Uint64(val[1:])}, end
+		}
+	}
+	return nil, 0, v, 0
+}
 
 // parseKeyValue reads a KeyValue message. Odd but legal encodings (fields
 // repeated, several members of the oneof) keep their meaning: the last wins,

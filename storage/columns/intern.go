@@ -28,7 +28,7 @@ func (t *internTable) bytes() int64 { return int64(len(t.slots))*8 + int64(cap(t
 func (t *internTable) find(b []byte) (uint32, bool) {
 	h := maphash.Bytes(t.seed, b)
 	mask := uint64(len(t.slots) - 1)
-	for i := h & mask; ; i = (i + 1) & mask {
+	for i := h >> 32 & mask; ; i = (i + 1) & mask {
 		e := t.slots[i]
 		if e == 0 {
 			return 0, false
@@ -45,7 +45,7 @@ func (t *internTable) find(b []byte) (uint32, bool) {
 func (t *internTable) intern(b []byte) uint32 {
 	h := maphash.Bytes(t.seed, b)
 	mask := uint64(len(t.slots) - 1)
-	i := h & mask
+	i := h >> 32 & mask
 	for ; ; i = (i + 1) & mask {
 		e := t.slots[i]
 		if e == 0 {
@@ -61,22 +61,27 @@ func (t *internTable) intern(b []byte) uint32 {
 	t.values = append(t.values, t.blobs.put(b))
 	t.slots[i] = h>>32<<32 | uint64(n+1)
 	if len(t.values)*4 > len(t.slots)*3 {
-		t.grow()
+		t.slots = doubled(t.slots)
 	}
 	return n
 }
 
-func (t *internTable) grow() {
-	t.slots = make([]uint64, 2*len(t.slots))
-	mask := uint64(len(t.slots) - 1)
-	for n, r := range t.values {
-		h := maphash.Bytes(t.seed, t.blobs.get(r))
-		i := h & mask
-		for t.slots[i] != 0 {
+// doubled returns twice as many slots with the same entries. The high half of an entry, a hash, says
+// where it belongs; 0 is none.
+func doubled(old []uint64) []uint64 {
+	slots := make([]uint64, 2*len(old))
+	mask := uint64(len(slots) - 1)
+	for _, e := range old {
+		if e == 0 {
+			continue
+		}
+		i := e >> 32 & mask
+		for slots[i] != 0 {
 			i = (i + 1) & mask
 		}
-		t.slots[i] = h>>32<<32 | uint64(n+1)
+		slots[i] = e
 	}
+	return slots
 }
 
 // Dict numbers the values of one attribute. While values repeat, equal values

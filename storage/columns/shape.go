@@ -47,7 +47,6 @@ type Attr struct {
 	Type ValueType
 	Dict Dict // of HasDict types
 
-	head   []byte   // what a KeyValue of this key begins with, see templateEntry
 	shapes []uint32 // those that hold it, once for each time
 }
 
@@ -73,7 +72,6 @@ func (s *Set) attr(key []byte, typ ValueType) uint32 {
 	}
 	id := uint32(len(s.attrs))
 	a := &Attr{Key: string(key), Type: typ}
-	a.head = append(appendBytesField(make([]byte, 0, len(key)+8), 1, key), tagValue)
 	if typ.HasDict() {
 		a.Dict.init(s.keys.seed, &s.blobs)
 	}

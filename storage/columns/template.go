@@ -2,14 +2,14 @@ package columns
 
 import (
 	"encoding/binary"
+	"math/bits"
 	"slices"
 	"unsafe"
 )
 
-// template is what spans of one operation have looked like: a list of
-// attributes that contains, in order, those of the spans before, each with its
-// last value. An attribute that is in it is recognised by comparing bytes, and
-// a value that has not changed needs no hashing.
+// template is the attributes of the last span of one operation, as they were written and as they
+// were understood. The next span is compared with it byte by byte. What is the same is not read at
+// all, and where it differs the template is changed, until it is that span.
 //
 // A template is a guess: what it does not know costs time and nothing else.
 type template struct {
@@ -17,26 +17,23 @@ type template struct {
 	kind          int32
 	bound         bool // the four fields around are set; else it stands for any operation
 	op            uint32
-	shape         uint32 // that of the span before
-	entries       []templateEntry
-	unknown       uint32 // attributes that found no entry and got none
+
+	shaped  bool // shape is that of entries
+	shape   uint32
+	entries []templateEntry
+	// raw is the fields of entries, one after the other. While it is empty their values and sizes
+	// mean nothing.
+	raw   []byte
+	bytes int64 // of entries and raw, as templates has counted them
 }
 
 // templateEntry is one attribute of a template.
 type templateEntry struct {
-	head  []byte // of the KeyValue: the key and the tag of the value, up to its length
-	val   []byte // the last value of types with a Dict; aliases the columns
-	attr  uint32
-	code  uint32 // of val
-	tag   byte   // of the AnyValue's field; 0 for types that are not recognised
-	typ   ValueType
-	known bool // val and code are set
-
-	// raw is the attribute as it was written with a value that came twice in a row, of which slots
-	// are: one comparison recognises it, which is enough for most attributes.
-	raw   []byte
-	slots [2]uint32
-	last  uint64 // the last value of an Int
+	first, last uint32 // its slots, which are the same one unless it takes two
+	attr        uint32
+	size        uint16 // in raw
+	typ         ValueType
+	slots       uint8
 }
 
 const (
@@ -45,14 +42,10 @@ const (
 	// maxTemplates bounds the templates of a Set; all are dropped when there
 	// are more. Operations that are seen once get none.
 	maxTemplates = 1024
-	// maxEntries bounds a template. It fills up where attributes come in
-	// another order every time, and starts again after templateTrial of them.
-	maxEntries    = 96
-	templateTrial = 1 << 14
+	// maxEntries and maxRaw bound what a template keeps of a span.
+	maxEntries, maxRaw = 128, 4 << 10
 	// lookAhead is how many attributes of a template may be missing in a row.
-	lookAhead = 4
-	// maxRaw bounds what an entry remembers as it was written.
-	maxRaw = 128
+	lookAhead = 8
 )
 
 // is reports whether t is the template of an operation.
@@ -60,223 +53,191 @@ func (t *template) is(service, name uint32, kind int32) bool {
 	return t.bound && t.name == name && t.service == service && t.kind == kind
 }
 
-// Tags of the value of a KeyValue and of the fields of an AnyValue.
-const (
-	tagValue  = 2<<3 | 2
-	tagString = 1<<3 | 2
-	tagBool   = 2 << 3
-	tagInt    = 3 << 3
-	tagDouble = 4<<3 | 1
-	tagBytes  = 7<<3 | 2
-)
+// edit is a template on its way from one span to the next: the entries before at are those of the
+// new one, the others of the old.
+type edit struct {
+	t   *template // nil until the first attribute
+	at  int
+	old []byte // what raw was
+	off int    // of entry at in old
+	// The attributes so far lie in [from, to) of the span, and take size bytes of these.
+	from, to, size int
+	pending        []pending
+}
 
-var valueTags = [...]byte{String: tagString, Bool: tagBool, Int: tagInt, Double: tagDouble, Bytes: tagBytes, Any: 0}
+// pending is the value of an entry that has to be looked up in its column once the whole span
+// has been read.
+type pending struct {
+	data  []byte
+	entry int
+}
 
-// knownAttrs reads the attributes at the head of b, a part of a Span message,
-// that are written as the entries of t at or a little behind at say: n is the
-// number of bytes read, next the place behind the last of these entries.
-//
-// It knows two encodings of a KeyValue: key and value in their order, as most
-// write them, and value first, as the Collector does.
-func (s *Set) knownAttrs(t *template, at int, b []byte) (n, next int) {
-	d := &s.dec
-	attrs, slots := d.attrs, d.slots
-attributes:
-	for len(b)-n > 3 && b[n] == tagAttribute {
-		if at < len(t.entries) {
-			if e := &t.entries[at]; len(e.raw) > 0 && len(e.raw) <= len(b)-n && string(b[n:n+len(e.raw)]) == string(e.raw) {
-				slots = append(slots, e.slots[0])
-				if e.tag == tagInt {
-					slots = append(slots, e.slots[1])
-				}
-				attrs = append(attrs, e.attr)
-				n, at = n+len(e.raw), at+1
-				continue
-			}
-		}
-		i := n + 2
-		size := int(b[n+1])
-		if size >= 0x80 {
-			size, i = size&0x7f|int(b[n+2])<<7, i+1
-		}
-		if size < 4 || size >= 1<<14 || size > len(b)-i {
+// begin starts with an attribute at a place of the span. If the span is given up, the template
+// stays without raw.
+func (e *edit) begin(t *template, from int) {
+	e.t, e.at, e.old, e.off, e.from, e.size, e.pending = t, 0, t.raw, 0, from, 0, e.pending[:0]
+	t.raw = t.raw[:0]
+}
+
+// usualAttrs reads the attributes from span[i] on, as long as they are as in the template or
+// written as encoders do, and returns the place behind them.
+func (s *Set) usualAttrs(span []byte, i int) int {
+	e, from := &s.dec.edit, i
+	for i < len(span) && span[i] == tagAttribute {
+		if i += e.skipSame(span[i:]); i == len(span) || span[i] != tagAttribute {
 			break
 		}
-		kv := b[i : i+size]
-		var e *templateEntry
-		var value []byte // the AnyValue
-		q := at
-		if kv[0] == tagValue {
-			k, j := int(kv[1]), 2
-			if k >= 0x80 {
-				k, j = k&0x7f|int(kv[2])<<7, 3
-			}
-			if k < 2 || k >= 1<<14 || k > size-j {
-				break
-			}
-			value = kv[j : j+k]
-			key := kv[j+k:]
-			for ; ; q++ {
-				if q >= len(t.entries) || q >= at+lookAhead {
-					break attributes
-				}
-				e = &t.entries[q]
-				if value[0] == e.tag && len(e.head) == len(key)+1 && string(key) == string(e.head[:len(key)]) {
-					break
-				}
-			}
-		} else {
-			for ; ; q++ {
-				if q >= len(t.entries) || q >= at+lookAhead {
-					break attributes
-				}
-				e = &t.entries[q]
-				h := len(e.head)
-				if size < h+3 || string(kv[:h]) != string(e.head) {
-					continue
-				}
-				k := int(kv[h])
-				value = kv[h+1:]
-				if k >= 0x80 {
-					k, value = k&0x7f|int(value[0])<<7, value[1:]
-				}
-				if k == len(value) && k < 1<<14 && k >= 2 && value[0] == e.tag {
-					break
-				}
-				// Perhaps the same key with another type follows.
-			}
+		key, typ, v, size := usualAttr(span[i:])
+		if size == 0 {
+			break
 		}
-		switch e.tag {
-		case tagString, tagBytes:
-			k, data := int(value[1]), value[2:]
-			if k >= 0x80 {
-				if len(data) == 0 || data[0] >= 0x80 {
-					break attributes
-				}
-				k, data = k&0x7f|int(data[0])<<7, data[1:]
-			}
-			if k != len(data) {
-				break attributes
-			}
-			if e.known && string(data) == string(e.val) {
-				slots = append(slots, e.code)
-				d.templates.remember(e, b[n:i+size], e.code, 0)
-			} else {
-				d.newValues = append(d.newValues, pending{data, e.attr, int32(len(slots)), int32(q)})
-				slots = append(slots, 0)
-			}
-		case tagInt:
-			v := uint64(value[1])
-			if v >= 0x80 || len(value) != 2 {
-				var k int
-				if v, k = binary.Uvarint(value[1:]); k != len(value)-1 {
-					break attributes
-				}
-			}
-			slots = append(slots, uint32(v), uint32(v>>32))
-			if v == e.last {
-				d.templates.remember(e, b[n:i+size], uint32(v), uint32(v>>32))
-			}
-			e.last = v
-		case tagBool:
-			if len(value) != 2 || value[1] > 1 {
-				break attributes
-			}
-			slots = append(slots, uint32(value[1]))
-		case tagDouble:
-			if len(value) != 9 {
-				break attributes
-			}
-			slots = append(slots, binary.LittleEndian.Uint32(value[1:]), binary.LittleEndian.Uint32(value[5:]))
-		default:
-			break attributes
-		}
-		attrs = append(attrs, e.attr)
-		n, at = i+size, q+1
+		s.setAttr(key, typ, v, size)
+		i += size
 	}
-	d.attrs, d.slots = attrs, slots
-	return n, at
+	e.to, e.size = i, e.size+i-from
+	return i
 }
 
-// remember keeps an attribute as it was written, and its slots.
-func (ts *templates) remember(e *templateEntry, raw []byte, lo, hi uint32) {
-	if len(raw) <= maxRaw {
-		ts.bytes -= int64(cap(e.raw))
-		e.raw, e.slots = append(e.raw[:0], raw...), [2]uint32{lo, hi}
-		ts.bytes += int64(cap(e.raw))
+// otherAttr reads any KeyValue, of a field that takes [from, to) of its span. It is false if that
+// is malformed.
+func (s *Set) otherAttr(kv []byte, from, to int) bool {
+	key, typ, v, ok := parseKeyValue(kv)
+	if ok {
+		e := &s.dec.edit
+		s.setAttr(key, typ, v, to-from)
+		e.to, e.size = to, e.size+to-from
 	}
+	return ok
 }
 
-// bytes is what the entries of t take.
-func (t *template) bytes() int64 {
-	n := int64(cap(t.entries)) * templateEntrySize
-	for i := range t.entries {
-		n += int64(cap(t.entries[i].raw))
+// skipSame passes the entries that b begins with, and returns their bytes.
+func (e *edit) skipSame(b []byte) (n int) {
+	if e.off >= len(e.old) {
+		return 0
 	}
+	same, entries, at := commonPrefix(b, e.old[e.off:]), e.t.entries, e.at
+	for ; at < len(entries) && n+int(entries[at].size) <= same; at++ {
+		n += int(entries[at].size)
+	}
+	e.at, e.off = at, e.off+n
 	return n
 }
 
-// otherAttr reads any KeyValue and returns the place in t behind it; -1 if it
-// is malformed.
-func (s *Set) otherAttr(t *template, at int, kv []byte) int {
-	d := &s.dec
-	key, typ, v, ok := parseKeyValue(kv)
-	if !ok {
-		return -1
-	}
-	var e *templateEntry
-	q, end := at, min(at+lookAhead, len(t.entries))
-	for ; q < end; q++ {
-		if c := &t.entries[q]; c.typ == typ && s.attrs[c.attr].Key == string(key) {
-			e = c
-			break
+// commonPrefix is the number of bytes with which both a and b begin.
+func commonPrefix(a, b []byte) (i int) {
+	n := min(len(a), len(b))
+	a, b = a[:n:n], b[:n:n]
+	for ; i <= n-16; i += 16 {
+		x, y := a[i:i+16], b[i:i+16]
+		if d := binary.LittleEndian.Uint64(x) ^ binary.LittleEndian.Uint64(y); d != 0 {
+			return i + bits.TrailingZeros64(d)>>3
+		}
+		if d := binary.LittleEndian.Uint64(x[8:]) ^ binary.LittleEndian.Uint64(y[8:]); d != 0 {
+			return i + 8 + bits.TrailingZeros64(d)>>3
 		}
 	}
-	var id uint32
-	if e != nil {
-		id = e.attr
-	} else {
-		id = s.attr(key, typ)
-		q, e = at, s.dec.templates.extend(t, at, s.attrs[id], id)
-	}
-	d.attrs = append(d.attrs, id)
-	switch {
-	case typ.HasDict():
-		if e != nil && e.known && string(v.data) == string(e.val) {
-			d.slots = append(d.slots, e.code)
-			break
+	if n >= 16 { // the last 16, of which the first are known to be the same
+		x, y := a[n-16:], b[n-16:]
+		if d := binary.LittleEndian.Uint64(x) ^ binary.LittleEndian.Uint64(y); d != 0 {
+			return n - 16 + bits.TrailingZeros64(d)>>3
 		}
-		p := pending{v.data, id, int32(len(d.slots)), -1}
-		if e != nil {
-			p.tmpl = int32(q)
-		}
-		d.newValues = append(d.newValues, p)
-		d.slots = append(d.slots, 0)
-	case typ == Bool:
-		d.slots = append(d.slots, uint32(v.bits))
-	case typ != Empty:
-		d.slots = append(d.slots, uint32(v.bits), uint32(v.bits>>32))
+		return n - 8 + bits.TrailingZeros64(binary.LittleEndian.Uint64(x[8:])^binary.LittleEndian.Uint64(y[8:]))>>3
 	}
-	if e == nil {
-		return at
+	for i < n && a[i] == b[i] {
+		i++
 	}
-	return q + 1
+	return i
 }
 
-// extend puts an entry for attribute id into t before entry at; nil if t takes
-// no more.
-func (ts *templates) extend(t *template, at int, a *Attr, id uint32) *templateEntry {
-	if len(t.entries) == maxEntries {
-		if t.unknown++; t.unknown < templateTrial || at > 0 {
-			return nil
-		}
-		ts.bytes -= t.bytes()
-		clear(t.entries)
-		t.entries, t.unknown = t.entries[:0], 0
-		ts.bytes += t.bytes()
+// setAttr makes the next entry an attribute whose field has size bytes.
+func (s *Set) setAttr(key []byte, typ ValueType, v value, size int) {
+	e := &s.dec.edit
+	t := e.t
+	if e.at < len(t.entries) && s.isAttr(&t.entries[e.at], key, typ) {
+		e.off += int(t.entries[e.at].size)
+	} else {
+		s.reshape(key, typ)
 	}
-	before := cap(t.entries)
-	t.entries = slices.Insert(t.entries, at, templateEntry{head: a.head, attr: id, tag: valueTags[a.Type], typ: a.Type})
-	ts.bytes += int64(cap(t.entries)-before) * templateEntrySize
-	return &t.entries[at]
+	n := &t.entries[e.at]
+	n.size, n.first, n.last = uint16(size), uint32(v.bits), uint32(v.bits>>32)
+	if typ.HasDict() {
+		e.pending = append(e.pending, pending{v.data, e.at})
+	} else if typ == Bool {
+		n.last = n.first
+	}
+	e.at++
+}
+
+func (s *Set) isAttr(e *templateEntry, key []byte, typ ValueType) bool {
+	return e.typ == typ && s.attrs[e.attr].Key == string(key)
+}
+
+// reshape makes the next entry one for a key and type: it takes out those that this span lacks, or
+// puts one in.
+func (s *Set) reshape(key []byte, typ ValueType) {
+	e := &s.dec.edit
+	t, off := e.t, e.off
+	t.shaped = false
+	for q := e.at; q < min(e.at+lookAhead, len(t.entries)); q++ {
+		if off += int(t.entries[q].size); s.isAttr(&t.entries[q], key, typ) {
+			t.entries, e.off = slices.Delete(t.entries, e.at, q), off
+			return
+		}
+	}
+	t.entries = slices.Insert(t.entries, e.at, templateEntry{attr: s.attr(key, typ), typ: typ, slots: uint8(typ.slots())})
+}
+
+// storeAttrs gives the row of a span that has been read its shape and its slots, and ends the edit.
+func (s *Set) storeAttrs(r *Row, span []byte) {
+	d := &s.dec
+	e := &d.edit
+	t := e.t
+	if !t.shaped || e.at < len(t.entries) {
+		t.entries, d.attrs = t.entries[:e.at], d.attrs[:0]
+		for i := range t.entries {
+			d.attrs = append(d.attrs, t.entries[i].attr)
+		}
+		t.shape, t.shaped = s.shape(d.attrs), true
+	}
+	entries, shape := t.entries, s.shapes[t.shape]
+	r.Shape = t.shape
+	shape.Rows++
+	for k := range e.pending {
+		p := &e.pending[k]
+		n := &entries[p.entry]
+		dict := &s.attrs[n.attr].Dict
+		code, judge := dict.add(p.data)
+		if judge && 2*uint64(dict.Len()) > s.AttrCount(n.attr) {
+			dict.stopHashing()
+		}
+		n.first, n.last, p.data = code, code, nil
+	}
+	if shape.Slots > 0 {
+		var slots []uint32
+		r.Slots, slots = s.slots.reserve(shape.Slots)
+		fillSlots(slots, entries)
+	}
+	if e.size == e.to-e.from && e.size <= maxRaw { // no other field stands between them
+		t.raw = append(t.raw, span[e.from:e.to]...)
+	}
+}
+
+func fillSlots(slots []uint32, entries []templateEntry) {
+	at := 0
+	for i := range entries {
+		if n := &entries[i]; n.slots > 0 {
+			slots[at] = n.first
+			at += int(n.slots)
+			slots[at-1] = n.last
+		}
+	}
+}
+
+// settle bounds a template that a span has changed, and counts its memory.
+func (ts *templates) settle(t *template) {
+	if cap(t.entries) > 2*maxEntries || len(t.entries) > maxEntries {
+		t.entries, t.shaped = slices.Clone(t.entries[:min(len(t.entries), maxEntries)]), false
+	}
+	n := int64(cap(t.entries))*templateEntrySize + int64(cap(t.raw))
+	ts.bytes, t.bytes = ts.bytes+n-t.bytes, n
 }

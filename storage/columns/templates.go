@@ -18,7 +18,7 @@ func hashOp(service, name uint32, kind int32) uint32 {
 func (ts *templates) add(t *template) {
 	if ts.n == maxTemplates {
 		*ts = templates{other: ts.other}
-		ts.bytes = ts.other.bytes()
+		ts.bytes = ts.other.bytes
 	}
 	if 2*(ts.n+1) > len(ts.slots) {
 		old := ts.slots
@@ -51,13 +51,19 @@ func (s *Set) expect(res, name uint32, kind int32, haveName bool, rest []byte) *
 		return s.template(res, name, kind)
 	}
 	for i := 0; i < len(rest); {
+		if rest[i] == tagAttribute && i+2 < len(rest) {
+			_, i = shortField(rest, i) // behind a long one the name is not looked for
+			continue
+		}
 		f, n := trace.NextField(rest, i)
 		if n < 0 {
 			break
 		}
 		switch {
 		case f.Num == 5 && f.Wire == 2:
-			name, haveName = s.names.find(f.Data)
+			if name, haveName = s.names.find(f.Data); haveName && kind != 0 {
+				return s.template(res, name, kind)
+			}
 		case f.Num == 6 && f.Wire == 0:
 			kind = int32(f.Val)
 		}

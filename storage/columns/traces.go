@@ -16,15 +16,15 @@ const (
 type traceTable struct {
 	chunks []*[traceChunk]Trace
 	n      int
-	slots  []uint32 // 1 + index; power of two, at most 3/4 full
+	slots  []uint64 // hash << 32 | 1 + index; power of two, at most 3/4 full
 }
 
-func (t *traceTable) init() { t.slots = make([]uint32, 64) }
+func (t *traceTable) init() { t.slots = make([]uint64, 64) }
 
 func (t *traceTable) at(i uint32) *Trace { return &t.chunks[i>>traceChunkBits][i&(traceChunk-1)] }
 
 func (t *traceTable) bytes() int64 {
-	return int64(len(t.chunks))*traceChunk*int64(unsafe.Sizeof(Trace{})) + int64(len(t.slots))*4
+	return int64(len(t.chunks))*traceChunk*int64(unsafe.Sizeof(Trace{})) + int64(len(t.slots))*8
 }
 
 // hashID mixes both halves, because some clients fill only one of them, or
@@ -37,23 +37,27 @@ func hashID(id *trace.ID) uint64 {
 	return h ^ h>>33
 }
 
-func (t *traceTable) find(id *trace.ID) (uint32, bool) {
-	mask := uint64(len(t.slots) - 1)
-	for i := hashID(id) & mask; t.slots[i] != 0; i = (i + 1) & mask {
-		if n := t.slots[i] - 1; t.at(n).ID == *id {
-			return n, true
+// place returns the slot that has an ID, or the empty one that would.
+func (t *traceTable) place(id *trace.ID) (slot *uint64, hash uint64) {
+	hash, mask := hashID(id)&(1<<32-1), uint64(len(t.slots)-1)
+	for i := hash & mask; ; i = (i + 1) & mask {
+		if e := t.slots[i]; e == 0 || e>>32 == hash && t.at(uint32(e)-1).ID == *id {
+			return &t.slots[i], hash
 		}
+	}
+}
+
+func (t *traceTable) find(id *trace.ID) (uint32, bool) {
+	if slot, _ := t.place(id); *slot != 0 {
+		return uint32(*slot) - 1, true
 	}
 	return 0, false
 }
 
 func (t *traceTable) intern(id *trace.ID) uint32 {
-	mask := uint64(len(t.slots) - 1)
-	i := hashID(id) & mask
-	for ; t.slots[i] != 0; i = (i + 1) & mask {
-		if n := t.slots[i] - 1; t.at(n).ID == *id {
-			return n
-		}
+	slot, hash := t.place(id)
+	if *slot != 0 {
+		return uint32(*slot) - 1
 	}
 	n := uint32(t.n)
 	if t.n>>traceChunkBits == len(t.chunks) {
@@ -61,21 +65,9 @@ func (t *traceTable) intern(id *trace.ID) uint32 {
 	}
 	t.at(n).ID = *id
 	t.n++
-	t.slots[i] = n + 1
+	*slot = hash<<32 | uint64(n+1)
 	if t.n*4 > len(t.slots)*3 {
-		t.grow()
+		t.slots = doubled(t.slots)
 	}
 	return n
-}
-
-func (t *traceTable) grow() {
-	t.slots = make([]uint32, 2*len(t.slots))
-	mask := uint64(len(t.slots) - 1)
-	for n := range uint32(t.n) {
-		i := hashID(&t.at(n).ID) & mask
-		for t.slots[i] != 0 {
-			i = (i + 1) & mask
-		}
-		t.slots[i] = n + 1
-	}
 }
