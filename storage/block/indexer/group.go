@@ -101,8 +101,13 @@ func (p Presence) ranks(dst []uint32) []uint32 {
 // AppendRange appends the bits of the rows [from, to) to dst, zeros behind them,
 // and counts them.
 func (p Presence) AppendRange(dst []byte, from, to int) (out []byte, n int) {
-	shift := from & 7
-	for i := from; i < to; i += 8 {
+	shift, i := from&7, from
+	for ; i+64 <= to && i>>3+8 < len(p); i += 64 {
+		w := binary.LittleEndian.Uint64(p[i>>3:])>>shift | uint64(p[i>>3+8])<<1<<(63-shift)
+		n += bits.OnesCount64(w)
+		dst = binary.LittleEndian.AppendUint64(dst, w)
+	}
+	for ; i < to; i += 8 {
 		b := p[i>>3] >> shift
 		if shift > 0 && i>>3+1 < len(p) {
 			b |= p[i>>3+1] << (8 - shift)

@@ -3,6 +3,7 @@ package page
 import (
 	"encoding/binary"
 	"math/bits"
+	"slices"
 )
 
 // Bodies of Parquet data pages, before compression. Each function appends to dst.
@@ -21,11 +22,16 @@ func AppendLevels(dst []byte, present []byte, n int) []byte {
 	full := func(i int) bool { return present[i] == 0xff || i == bytes-1 && present[i] == last }
 	literal := 0
 	for i := 0; i < bytes; {
+		if i > 0 {
+			i = skipLiteral(present[:bytes], i)
+		}
 		j := i
 		bit := byte(0)
 		switch {
 		case present[i] == 0:
-			for j++; j < bytes && present[j] == 0; j++ {
+			for j++; j+8 <= bytes && binary.LittleEndian.Uint64(present[j:j+8]) == 0; j += 8 {
+			}
+			for ; j < bytes && present[j] == 0; j++ {
 			}
 		case full(i):
 			bit = 1
@@ -44,6 +50,20 @@ func AppendLevels(dst []byte, present []byte, n int) []byte {
 	dst = appendLiteralBits(dst, present[literal:bytes])
 	binary.LittleEndian.PutUint32(dst[at:], uint32(len(dst)-at-4))
 	return dst
+}
+
+// skipLiteral returns the first place from i on where three bytes are all zeros or all ones, or one
+// near the end.
+func skipLiteral(b []byte, i int) int {
+	const low, high, six = 0x7f7f7f7f7f7f7f7f, 0x8080808080808080, 1<<48 - 1
+	zeros := func(w uint64) uint64 { return ^(w&low + low | w) & high } // a bit for each byte that is 0
+	for ; i+8 < len(b); i += 6 {
+		w := binary.LittleEndian.Uint64(b[i : i+8])
+		if runs := (zeros(w|w>>8|w>>16) | zeros(^(w & (w >> 8) & (w >> 16)))) & six; runs != 0 {
+			return i + bits.TrailingZeros64(runs)>>3
+		}
+	}
+	return i
 }
 
 func appendLiteralBits(dst, bits []byte) []byte {
@@ -75,24 +95,23 @@ func LooseWidth(width uint) uint {
 func AppendCodes(dst []byte, codes []uint32, width uint) []byte {
 	dst = append(dst, byte(width))
 	literal := 0
-	for i := 0; i < len(codes); {
-		c := codes[i]
-		j := i + 1
+	for from := 0; from+8 <= len(codes); { // packed runs are whole groups of 8
+		g := (*[8]uint32)(codes[from:])
+		c := g[0]
+		if (c^g[1])|(c^g[2])|(c^g[3])|(c^g[4])|(c^g[5])|(c^g[6])|(c^g[7]) != 0 {
+			from += 8
+			continue
+		}
+		j := from + 8
 		for j < len(codes) && codes[j] == c {
 			j++
-		}
-		// Packed runs are whole groups of 8, so that the run may have to lend some.
-		from := i + (8-(i-literal)&7)&7
-		if j-from < 8 {
-			i = j
-			continue
 		}
 		dst = appendPacked(dst, codes[literal:from], width)
 		dst = binary.AppendUvarint(dst, uint64(j-from)<<1)
 		for k := uint(0); k < width; k += 8 {
 			dst = append(dst, byte(c>>k))
 		}
-		i, literal = j, j
+		from, literal = j, j
 	}
 	return appendPacked(dst, codes[literal:], width)
 }
@@ -104,6 +123,9 @@ func appendPacked(dst []byte, codes []uint32, width uint) []byte {
 	groups := (len(codes) + 7) / 8
 	dst = binary.AppendUvarint(dst, uint64(groups)<<1|1)
 	end := len(dst) + groups*int(width)
+	if width <= 16 {
+		dst, codes = appendGroups(dst, codes, width), codes[len(codes)&^7:]
+	}
 	acc, n := uint64(0), uint(0)
 	for _, c := range codes {
 		acc |= uint64(c) << n
@@ -116,6 +138,23 @@ func appendPacked(dst []byte, codes []uint32, width uint) []byte {
 		dst = append(dst, byte(acc))
 	}
 	return dst
+}
+
+// appendGroups packs the whole groups of 8 codes, each into width bytes, 16 at most.
+func appendGroups(dst []byte, codes []uint32, width uint) []byte {
+	at := len(dst)
+	dst = slices.Grow(dst, len(codes)/8*int(width)+16)
+	room := dst[:cap(dst)]
+	f := uint64(1) << width // multiplying is cheaper than shifting by a variable
+	f2 := f * f
+	for ; len(codes) >= 8; codes, at = codes[8:], at+int(width) {
+		lo := uint64(codes[0]) + uint64(codes[1])*f + (uint64(codes[2])+uint64(codes[3])*f)*f2
+		hi := uint64(codes[4]) + uint64(codes[5])*f + (uint64(codes[6])+uint64(codes[7])*f)*f2
+		out := room[at : at+16]
+		binary.LittleEndian.PutUint64(out, lo|hi<<(4*width))
+		binary.LittleEndian.PutUint64(out[8:], hi>>(64-4*width))
+	}
+	return dst[:at]
 }
 
 const (

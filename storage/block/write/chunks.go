@@ -13,19 +13,22 @@ import (
 // chooses dictionary or not, and cuts pages. Values come without nulls, the rows
 // that they belong to as a presence, which is nil for required columns.
 type chunkWriter struct {
-	file  *parquet.Writer
-	rows  int
-	pages []int // ends of pages, in rows
+	file   *parquet.Writer
+	rows   int
+	pages  []int // ends of pages, in rows
+	fields fields
 
-	remap  []uint32 // by code of a global dictionary: 1 + code of the local one
-	local  []uint32 // global codes in the order of the local dictionary
-	codes  []uint32 // local codes
-	global []uint32 // scratch of operation
-	hash   numberTable
-	bits   indexer.Presence // scratch of rowsOf
-	levels []byte           // scratch of write
-	values []uint64         // scratch of the callers
-	fixed  []byte
+	remap   []uint32 // by code of a global dictionary: 1 + code of the local one
+	local   []uint32 // global codes in the order of the local dictionary
+	codes   []uint32 // local codes
+	global  []uint32 // scratch of the callers, as values and fixed
+	hash    numberTable
+	bits    indexer.Presence  // scratch of rowsOf
+	ahead   [readAhead][]byte // scratch of plainCoded
+	touched byte              // keeps the reads that only fetch memory
+	levels  []byte            // scratch of write
+	values  []uint64
+	fixed   []byte
 }
 
 // minPlainValues: a column with fewer distinct values in a row group always
@@ -87,12 +90,12 @@ func (m *chunkWriter) write(rows indexer.Presence, encoding int32, body func(dst
 // beginValues begins a chunk that has values.
 func (m *chunkWriter) beginValues() { m.file.Pages.Begin(len(m.pages)) }
 
-func (m *chunkWriter) writeCodes(rows indexer.Presence, distinct int) (index.Chunk, error) {
+func (m *chunkWriter) writeCodes(rows indexer.Presence, codes []uint32, distinct int) (index.Chunk, error) {
 	width := page.CodeWidth(distinct)
-	packed := func(dst []byte, from, to int) []byte { return page.AppendCodes(dst, m.codes[from:to], width) }
+	packed := func(dst []byte, from, to int) []byte { return page.AppendCodes(dst, codes[from:to], width) }
 	if loose := page.LooseWidth(width); loose != width {
 		return m.write(rows, page.EncodingRLEDictionary, m.loosely(packed, func(dst []byte, from, to int) []byte {
-			return page.AppendCodes(dst, m.codes[from:to], loose)
+			return page.AppendCodes(dst, codes[from:to], loose)
 		}))
 	}
 	return m.write(rows, page.EncodingRLEDictionary, packed)
@@ -110,45 +113,27 @@ func (m *chunkWriter) loosely(packed, loose func(dst []byte, from, to int) []byt
 	}
 }
 
-// coded writes byte strings that are codes of a global dictionary. Equal values
+// coded writes byte strings that are codes of a global dictionary of n values. Equal values
 // must have equal codes.
-func (m *chunkWriter) coded(rows indexer.Presence, codes []uint32, value func(code uint32) []byte) (index.Chunk, error) {
+func (m *chunkWriter) coded(rows indexer.Presence, codes []uint32, n int, value func(code uint32) []byte) (index.Chunk, error) {
 	if len(codes) == 0 {
 		return m.nulls(page.ByteArray)
 	}
-	m.local = m.local[:0]
-	m.codes = m.codes[:0]
-	remap, last, code := m.remap, codes[0]+1, uint32(0)
-	for _, c := range codes {
-		if c != last {
-			if last, code = c, remap[c]; code == 0 {
-				m.local = append(m.local, c)
-				code = uint32(len(m.local))
-				remap[c] = code
-			}
-		}
-		m.codes = append(m.codes, code-1)
-	}
-	for _, c := range m.local {
-		remap[c] = 0
+	var local []uint32
+	if n <= sortedDictionary {
+		local = m.numberFew(codes, n)
+	} else {
+		local = m.numberMany(codes, n)
 	}
 	if plain(len(m.local), len(codes)) {
 		return m.plainCoded(rows, codes, value)
 	}
-	if len(m.local) <= sortedDictionary { // the same order in every row group
-		m.sortLocal()
-	}
 	m.beginValues()
 	w := m.file.Pages
-	w.Body = w.Body[:0]
-	size := 0
-	for _, c := range m.local {
-		v := value(c)
-		size += len(v)
-		w.Body = page.AppendPlainBytes(w.Body, v)
-	}
+	w.Body = m.appendValues(w.Body[:0], m.local, value)
+	size := len(w.Body) - 4*len(m.local) // without their lengths
 	w.Dictionary(len(m.local))
-	c, err := m.writeCodes(rows, len(m.local))
+	c, err := m.writeCodes(rows, local, len(m.local))
 	if len(m.local) <= index.MaxSmallValues && size <= index.MaxSmallBytes {
 		c.Small = make([][]byte, len(m.local))
 		for i, code := range m.local {
@@ -158,40 +143,28 @@ func (m *chunkWriter) coded(rows indexer.Presence, codes []uint32, value func(co
 	return c, err
 }
 
-// sortedDictionary is up to which size dictionaries are sorted.
-const sortedDictionary = 4096
-
-// sortLocal sorts the local dictionary and renumbers codes.
-func (m *chunkWriter) sortLocal() {
-	if slices.IsSorted(m.local) {
-		return
-	}
-	m.hash.order = append(m.hash.order[:0], m.local...) // local code: global code
-	slices.Sort(m.local)
-	for i, c := range m.local {
-		m.remap[c] = uint32(i)
-	}
-	place := m.hash.order
-	for i, c := range place {
-		place[i] = m.remap[c]
-	}
-	for i, c := range m.codes {
-		m.codes[i] = place[c]
-	}
-	for _, c := range m.local {
-		m.remap[c] = 0
-	}
-}
-
 // plainCoded writes the values of codes without a dictionary.
 func (m *chunkWriter) plainCoded(rows indexer.Presence, codes []uint32, value func(code uint32) []byte) (index.Chunk, error) {
 	m.beginValues()
 	return m.write(rows, page.EncodingPlain, func(dst []byte, from, to int) []byte {
-		for _, c := range codes[from:to] {
-			dst = page.AppendPlainBytes(dst, value(c))
-		}
-		return dst
+		return m.appendValues(dst, codes[from:to], value)
 	})
+}
+
+// appendValues appends the values of codes in PLAIN. They lie all over memory, and are read ahead
+// as rows are.
+func (m *chunkWriter) appendValues(dst []byte, codes []uint32, value func(code uint32) []byte) []byte {
+	for some := range slices.Chunk(codes, readAhead) {
+		vals := m.ahead[:len(some)]
+		for i, c := range some {
+			vals[i] = value(c)
+		}
+		m.touched += touch(vals)
+		for _, v := range vals {
+			dst = page.AppendPlainBytes(dst, v)
+		}
+	}
+	return dst
 }
 
 // texts writes byte strings that were never numbered.
@@ -201,7 +174,6 @@ func (m *chunkWriter) texts(rows indexer.Presence, vals [][]byte, coded bool) (i
 	}
 	if coded {
 		number := map[string]uint32{}
-		m.fill(len(vals))
 		var distinct [][]byte
 		codes := make([]uint32, len(vals))
 		for i, v := range vals {
@@ -213,7 +185,7 @@ func (m *chunkWriter) texts(rows indexer.Presence, vals [][]byte, coded bool) (i
 			}
 			codes[i] = c
 		}
-		return m.coded(rows, codes, func(c uint32) []byte { return distinct[c] })
+		return m.coded(rows, codes, len(distinct), func(c uint32) []byte { return distinct[c] })
 	}
 	m.beginValues()
 	return m.write(rows, page.EncodingPlain, func(dst []byte, from, to int) []byte {
@@ -222,13 +194,6 @@ func (m *chunkWriter) texts(rows indexer.Presence, vals [][]byte, coded bool) (i
 		}
 		return dst
 	})
-}
-
-// fill makes room for n global codes.
-func (m *chunkWriter) fill(n int) {
-	if len(m.remap) < n {
-		m.remap = make([]uint32, n)
-	}
 }
 
 // fixedSize writes values of size bytes each.

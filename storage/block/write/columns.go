@@ -18,6 +18,7 @@ func (m *chunkWriter) rowGroup(ctx context.Context, l *indexer.Layout, g *indexe
 		Offset: m.file.Out.Size, Chunks: make([]index.Chunk, 0, len(l.Columns))}
 	g.Zones(&rg)
 	m.rows, m.pages = len(g.Rows), g.Pages
+	m.fields.read(l, g)
 	m.file.BeginGroup(len(g.Rows))
 	for i := range l.Columns {
 		c, err := m.column(l, g, i)
@@ -46,61 +47,57 @@ type columnWriter func(m *chunkWriter, l *indexer.Layout, g *indexer.RowGroup) (
 
 // columnWriters has one for each of index.ColumnList.
 var columnWriters = map[string]columnWriter{
-	index.StartColumn: func(m *chunkWriter, l *indexer.Layout, g *indexer.RowGroup) (index.Chunk, error) {
-		return m.starts(m.each(l, g, func(_ *indexer.Layout, r *columns.Row) uint64 { return r.Start }))
+	index.StartColumn: func(m *chunkWriter, _ *indexer.Layout, _ *indexer.RowGroup) (index.Chunk, error) {
+		return m.starts(m.fields.starts)
 	},
-	"duration_ns": func(m *chunkWriter, l *indexer.Layout, g *indexer.RowGroup) (index.Chunk, error) {
-		return m.delta(nil, m.each(l, g, func(_ *indexer.Layout, r *columns.Row) uint64 { return r.End - r.Start }))
+	"duration_ns": func(m *chunkWriter, _ *indexer.Layout, _ *indexer.RowGroup) (index.Chunk, error) {
+		return m.delta(nil, m.fields.durations)
 	},
-	"resource_id": number(func(l *indexer.Layout, r *columns.Row) uint64 { return uint64(l.Resources[r.Resource]) }),
-	"service": func(m *chunkWriter, l *indexer.Layout, g *indexer.RowGroup) (index.Chunk, error) {
-		return m.operation(g, l.OpService, l.ServiceBytes)
+	"resource_id": number(func(f *fields) []uint32 { return f.resources }),
+	"service": func(m *chunkWriter, l *indexer.Layout, _ *indexer.RowGroup) (index.Chunk, error) {
+		return m.operation(l.OpService, l.ServiceBytes)
 	},
-	"name": func(m *chunkWriter, l *indexer.Layout, g *indexer.RowGroup) (index.Chunk, error) {
-		return m.operation(g, l.OpName, l.Names)
+	"name": func(m *chunkWriter, l *indexer.Layout, _ *indexer.RowGroup) (index.Chunk, error) {
+		return m.operation(l.OpName, l.Names)
 	},
-	"kind":        number(func(l *indexer.Layout, r *columns.Row) uint64 { return uint64(l.OpKind[r.Op]) }),
-	"status_code": number(func(_ *indexer.Layout, r *columns.Row) uint64 { return uint64(r.Status) }),
-	"scope_id":    number(func(l *indexer.Layout, r *columns.Row) uint64 { return uint64(l.Scopes[r.Scope]) }),
-	"attr_shape":  number(func(l *indexer.Layout, r *columns.Row) uint64 { return uint64(l.ShapeNumber[r.Shape]) }),
+	"kind": func(m *chunkWriter, l *indexer.Layout, _ *indexer.RowGroup) (index.Chunk, error) {
+		m.global = translated(m.global, m.fields.ops, l.OpKind)
+		return m.int32s(m.global)
+	},
+	"status_code": number(func(f *fields) []uint32 { return f.statuses }),
+	"scope_id":    number(func(f *fields) []uint32 { return f.scopes }),
+	"attr_shape":  number(func(f *fields) []uint32 { return f.shapes }),
 	"subtree": func(m *chunkWriter, _ *indexer.Layout, g *indexer.RowGroup) (index.Chunk, error) {
-		m.values = m.values[:0]
-		for _, n := range g.Subtree {
-			m.values = append(m.values, uint64(n))
-		}
-		return m.numbers(page.Int32, nil, m.values)
+		return m.int32s(g.Subtree)
 	},
 	"parent_delta": func(m *chunkWriter, _ *indexer.Layout, g *indexer.RowGroup) (index.Chunk, error) {
-		m.values = m.values[:0]
+		m.global = resized(m.global, len(g.Parents))
+		deltas, next := m.global, uint32(g.First+1)
 		for i, p := range g.Parents {
-			d := 0
 			if p != 0 {
-				d = g.First + i + 1 - int(p)
+				p = next + uint32(i) - p
 			}
-			m.values = append(m.values, uint64(d))
+			deltas[i] = p
 		}
-		return m.numbers(page.Int32, nil, m.values)
+		return m.int32s(deltas)
 	},
 	"trace_id": func(m *chunkWriter, _ *indexer.Layout, g *indexer.RowGroup) (index.Chunk, error) {
-		m.fixed = m.fixed[:0]
+		m.fixed = resized(m.fixed, 16*len(g.Rows))
+		ids := m.fixed
 		for i := range g.Traces {
 			for range g.Traces[i].Rows {
-				m.fixed = append(m.fixed, g.Traces[i].ID[:]...)
+				*(*[16]byte)(ids), ids = g.Traces[i].ID, ids[16:]
 			}
 		}
 		return m.fixedSize(nil, m.fixed, 16)
 	},
-	"span_id": func(m *chunkWriter, _ *indexer.Layout, g *indexer.RowGroup) (index.Chunk, error) {
-		m.fixed = m.fixed[:0]
-		for i := range g.Rows {
-			m.fixed = append(m.fixed, g.Rows[i].SpanID[:]...)
-		}
-		return m.fixedSize(nil, m.fixed, 8)
+	"span_id": func(m *chunkWriter, _ *indexer.Layout, _ *indexer.RowGroup) (index.Chunk, error) {
+		return m.fixedSize(nil, m.fields.spanIDs, 8)
 	},
 	"parent_span_id": func(m *chunkWriter, _ *indexer.Layout, g *indexer.RowGroup) (index.Chunk, error) {
 		return m.fixedSize(m.rowsOf(m.parents(g)), m.fixed, 8)
 	},
-	"flags":          number(func(_ *indexer.Layout, r *columns.Row) uint64 { return uint64(int32(r.Flags)) }),
+	"flags":          number(func(f *fields) []uint32 { return f.flags }),
 	"status_message": blobs(func(g *indexer.RowGroup) *indexer.Blobs { return &g.Messages }, true),
 	"attrs_rest":     blobs(func(g *indexer.RowGroup) *indexer.Blobs { return &g.Rest }, false),
 	"events":         blobs(func(g *indexer.RowGroup) *indexer.Blobs { return &g.Events }, false),
@@ -109,9 +106,9 @@ var columnWriters = map[string]columnWriter{
 }
 
 // number writes an Int32 of each row.
-func number(of func(l *indexer.Layout, r *columns.Row) uint64) columnWriter {
-	return func(m *chunkWriter, l *indexer.Layout, g *indexer.RowGroup) (index.Chunk, error) {
-		return m.numbers(page.Int32, nil, m.each(l, g, of))
+func number(of func(f *fields) []uint32) columnWriter {
+	return func(m *chunkWriter, _ *indexer.Layout, _ *indexer.RowGroup) (index.Chunk, error) {
+		return m.int32s(of(&m.fields))
 	}
 }
 
@@ -123,23 +120,10 @@ func blobs(of func(g *indexer.RowGroup) *indexer.Blobs, coded bool) columnWriter
 	}
 }
 
-// each collects a number from each row. It is valid until the next call.
-func (m *chunkWriter) each(l *indexer.Layout, g *indexer.RowGroup, of func(l *indexer.Layout, r *columns.Row) uint64) []uint64 {
-	m.values = m.values[:0]
-	for i := range g.Rows {
-		m.values = append(m.values, of(l, &g.Rows[i]))
-	}
-	return m.values
-}
-
 // operation writes a property of the operations of rows.
-func (m *chunkWriter) operation(g *indexer.RowGroup, number []uint32, values [][]byte) (index.Chunk, error) {
-	m.global = m.global[:0]
-	for i := range g.Rows {
-		m.global = append(m.global, number[g.Rows[i].Op])
-	}
-	m.fill(len(values))
-	return m.coded(nil, m.global, func(c uint32) []byte { return values[c] })
+func (m *chunkWriter) operation(number []uint32, values [][]byte) (index.Chunk, error) {
+	m.global = translated(m.global, m.fields.ops, number)
+	return m.coded(nil, m.global, len(values), func(c uint32) []byte { return values[c] })
 }
 
 // attribute writes promoted attribute i.
@@ -157,8 +141,7 @@ func (m *chunkWriter) attribute(l *indexer.Layout, g *indexer.RowGroup, i int) (
 		return m.bools(v.Present, v.Codes)
 	}
 	if v.Dict.Distinct() {
-		m.fill(v.Dict.Len())
-		return m.coded(v.Present, v.Codes, v.Dict.Value)
+		return m.coded(v.Present, v.Codes, v.Dict.Len(), v.Dict.Value)
 	}
 	if len(v.Codes) <= minPlainValues {
 		vals := make([][]byte, len(v.Codes))

@@ -1,6 +1,8 @@
 package write
 
 import (
+	"slices"
+
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/block/indexer"
 	"github.com/clewtrace/clew/storage/columns"
@@ -23,25 +25,68 @@ type gatherer struct {
 	n       int
 	slots   [][]uint32
 	left    []columns.Row // read ahead when the row group before was full
-	touched uint32        // keeps the reads that only fetch memory
+	touched byte          // keeps the reads that only fetch memory
+	ahead   [][]byte      // scratch of fetch
 }
 
 // readAhead is how many rows are read at once.
 const readAhead = 256
 
+// fetch reads the next rows, and has the processor fetch what they refer to. It can wait for many
+// places in memory at once only in loops that do little else.
 func (c *gatherer) fetch() {
 	set, g := c.l.set, &c.group
+	next := c.order.Rows[c.at:min(c.at+readAhead, len(c.order.Rows))]
+	c.touched += set.Touch(next)
 	from := len(g.Rows)
-	for _, r := range c.order.Rows[c.at:min(c.at+readAhead, len(c.order.Rows))] {
-		g.Rows = append(g.Rows, *set.Row(r))
+	g.Rows = slices.Grow(g.Rows, len(next))[:from+len(next)]
+	rows := g.Rows[from:]
+	for i, r := range next {
+		rows[i] = *set.Row(r)
 	}
-	c.slots = c.slots[:0]
-	for i := range g.Rows[from:] {
-		s := set.SlotsOf(&g.Rows[from+i])
-		if len(s) > 0 {
-			c.touched += s[0] + s[len(s)-1]
+	c.slots, c.ahead = resized(c.slots, len(rows)), c.ahead[:0]
+	for i := range rows {
+		c.slots[i] = set.SlotsOf(&rows[i])
+		if rows[i].Extra.Len() > 0 {
+			c.ahead = append(c.ahead, set.ExtraOf(&rows[i]))
 		}
-		c.slots = append(c.slots, s)
+	}
+	sum := uint32(0)
+	for _, s := range c.slots {
+		if len(s) > 0 {
+			sum += s[0] + s[len(s)-1]
+		}
+	}
+	for i := range rows {
+		rest := c.l.shapes[rows[i].Shape].rest
+		for k := range rest {
+			if p := &rest[k]; p.typ.HasDict() {
+				c.ahead = append(c.ahead, p.attr.Dict.Value(c.slots[i][p.slot]))
+			}
+		}
+	}
+	c.touched += byte(sum) + touch(c.ahead)
+	c.makeRoom()
+}
+
+// touch has the processor fetch both ends of byte strings. The result has to be kept.
+func touch(vals [][]byte) (sum byte) {
+	for _, v := range vals {
+		if len(v) > 0 {
+			sum += v[0] + v[len(v)-1]
+		}
+	}
+	return sum
+}
+
+// makeRoom lets each column take a value of each row that is read ahead.
+func (c *gatherer) makeRoom() {
+	for i := range c.attrs {
+		if a, typ := &c.attrs[i], c.l.Columns[c.l.FirstAttribute+i].Type; typ == columns.Int || typ == columns.Double {
+			a.Nums = slices.Grow(a.Nums, readAhead)
+		} else {
+			a.Codes = slices.Grow(a.Codes, readAhead)
+		}
 	}
 }
 
@@ -95,6 +140,7 @@ func (c *gatherer) reset(rows int) {
 	g.Reset()
 	c.restBytes = c.restBytes[:0]
 	if c.attrs == nil {
+		g.Rows = make([]columns.Row, 0, min(rows, c.opts.RowGroupRows+c.opts.RowGroupRows/8)+readAhead)
 		c.attrs = make([]indexer.AttrValues, len(c.l.attrs))
 		for i := range c.attrs {
 			c.attrs[i].Present = make(indexer.Presence, (rows+7)/8)
@@ -108,7 +154,7 @@ func (c *gatherer) reset(rows int) {
 	for i := range c.attrs {
 		a := &c.attrs[i]
 		clear(a.Present)
-		a.Codes, a.Nums = a.Codes[:0], a.Nums[:0]
+		a.Codes, a.Nums = a.Codes[:0], a.Nums[:0] // they keep their room for the rows that are left
 	}
 }
 
@@ -123,19 +169,10 @@ func (c *gatherer) add() (bytes int) {
 	slots := c.slots[len(c.slots)-len(g.Rows)+i] // of the rows read ahead, the last ones
 	c.n, c.at = i+1, c.at+1
 	shape := &c.l.shapes[row.Shape]
-	bit := byte(1) << (i & 7)
-	for k := range shape.promoted {
-		p := &shape.promoted[k]
-		a := &c.attrs[p.col]
-		a.Present[i>>3] |= bit
-		if p.wide {
-			a.Nums = append(a.Nums, uint64(slots[p.slot])|uint64(slots[p.slot+1])<<32)
-			continue
-		}
-		a.Codes = append(a.Codes, slots[p.slot])
-		if p.large {
-			bytes += len(p.attr.Dict.Value(slots[p.slot]))
-		}
+	shape.distribute(c.attrs, i, slots)
+	for k := range shape.large {
+		p := &shape.large[k]
+		bytes += len(p.attr.Dict.Value(slots[p.slot]))
 	}
 	if len(shape.rest) > 0 {
 		bytes += c.rest(uint32(i), shape.rest, slots)
@@ -145,6 +182,25 @@ func (c *gatherer) add() (bytes int) {
 		c.extra(uint32(i), row)
 	}
 	return bytes
+}
+
+// distribute gives the promoted columns the values of a row. They have room for them.
+func (s *shapeLayout) distribute(attrs []indexer.AttrValues, row int, slots []uint32) {
+	at, bit := row>>3, byte(1)<<(row&7)
+	for _, p := range s.narrow {
+		a := &attrs[p.col]
+		n := len(a.Codes)
+		a.Codes = a.Codes[:n+1]
+		a.Codes[n] = slots[p.slot]
+		a.Present[at] |= bit
+	}
+	for _, p := range s.wide {
+		a := &attrs[p.col]
+		n := len(a.Nums)
+		a.Nums = a.Nums[:n+1]
+		a.Nums[n] = uint64(slots[p.slot]) | uint64(slots[p.slot+1])<<32
+		a.Present[at] |= bit
+	}
 }
 
 // rest gathers the value of attrs_rest of a row, and returns its size.

@@ -19,7 +19,26 @@ type setLayout struct {
 // shapeLayout says where the values of a shape go.
 type shapeLayout struct {
 	promoted []attrPlace
-	rest     []attrPlace
+	// narrow and wide are promoted again, by whether they take one slot or two; large are those of
+	// which some values are large.
+	narrow, wide []columnSlot
+	large        []attrPlace
+	rest         []attrPlace
+}
+
+// columnSlot says that a promoted column has its value in a slot.
+type columnSlot struct{ col, slot uint32 }
+
+func (s *shapeLayout) promote(p attrPlace) {
+	s.promoted = append(s.promoted, p)
+	if at := (columnSlot{uint32(p.col), uint32(p.slot)}); p.typ == columns.Int || p.typ == columns.Double {
+		s.wide = append(s.wide, at)
+	} else {
+		s.narrow = append(s.narrow, at)
+	}
+	if p.large {
+		s.large = append(s.large, p)
+	}
 }
 
 // attrPlace is one attribute of a shape.
@@ -28,7 +47,6 @@ type attrPlace struct {
 	slot  int
 	col   uint16 // promoted column
 	typ   columns.ValueType
-	wide  bool // takes two slots: Int, Double
 	large bool // some values are large
 }
 
@@ -49,8 +67,7 @@ func (l *setLayout) columns() {
 	places := make(map[uint32]attrPlace, len(l.attrs)) // by attribute, but for the slot
 	for i, a := range l.attrs {
 		attr := set.Attr(a)
-		places[a] = attrPlace{attr: attr, typ: attr.Type, col: uint16(i),
-			wide: attr.Type == columns.Int || attr.Type == columns.Double, large: hasLargeValues(&attr.Dict)}
+		places[a] = attrPlace{attr: attr, typ: attr.Type, col: uint16(i), large: hasLargeValues(&attr.Dict)}
 		attrs = append(attrs, index.AttrColumn(attr.Key, attr.Type))
 		l.MaxDict = max(l.MaxDict, attr.Dict.Len())
 	}
@@ -63,7 +80,7 @@ func (l *setLayout) columns() {
 				firsts = firsts[1:]
 				if p, ok := places[e.Attr]; ok {
 					p.slot = e.Slot
-					sl.promoted = append(sl.promoted, p)
+					sl.promote(p)
 					continue
 				}
 			}
@@ -108,16 +125,13 @@ func (l *setLayout) number(c *shapeCounts) {
 	for i := range l.Scopes {
 		l.Scopes[i] = index.NoRow
 	}
-	for r := range uint32(set.Len()) {
-		row := set.Row(r)
-		if n := &l.Resources[row.Resource]; *n == index.NoRow {
-			*n = uint32(len(l.Tables.Resources))
-			l.Tables.Resources = append(l.Tables.Resources, index.Resource{Raw: set.Resource(row.Resource), Service: set.ResourceService(row.Resource)})
-		}
-		if n := &l.Scopes[row.Scope]; *n == index.NoRow {
-			*n = uint32(len(l.Tables.Scopes))
-			l.Tables.Scopes = append(l.Tables.Scopes, set.Scope(row.Scope))
-		}
+	for n, i := range c.resources {
+		l.Resources[i] = uint32(n)
+		l.Tables.Resources = append(l.Tables.Resources, index.Resource{Raw: set.Resource(i), Service: set.ResourceService(i)})
+	}
+	for n, i := range c.scopes {
+		l.Scopes[i] = uint32(n)
+		l.Tables.Scopes = append(l.Tables.Scopes, set.Scope(i))
 	}
 	l.ResourceRows, l.ScopeRows = make([]uint64, len(l.Tables.Resources)), make([]uint64, len(l.Tables.Scopes))
 	l.operations()

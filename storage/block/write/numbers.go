@@ -20,22 +20,7 @@ func (m *chunkWriter) numbers(physical page.Physical, rows indexer.Presence, val
 	}
 	lo, hi := bounds(vals)
 	if dict := m.hash.dictionary(vals, lo, hi, dictionaryLimit(physical, len(vals), lo, hi)); dict != nil {
-		m.beginValues()
-		w := m.file.Pages
-		if physical == page.Int32 {
-			w.Body = page.AppendPlain32(w.Body[:0], dict)
-		} else {
-			w.Body = page.AppendPlain64(w.Body[:0], dict)
-		}
-		w.Dictionary(len(dict))
-		m.codes, m.hash.codes = m.hash.codes, m.codes
-		c, err := m.writeCodes(rows, len(dict))
-		if len(dict) <= index.MaxSmallValues && physical != page.Double {
-			c.Ints = make([]int64, len(dict))
-			for i, v := range dict {
-				c.Ints[i] = int64(v)
-			}
-		}
+		c, err := m.numbered(physical, rows, dict, m.hash.codes)
 		return bounded(c, physical, lo, hi), err
 	}
 	if physical == page.Int64 {
@@ -48,6 +33,51 @@ func (m *chunkWriter) numbers(physical page.Physical, rows indexer.Presence, val
 	m.beginValues()
 	c, err := m.write(rows, page.EncodingPlain, func(dst []byte, from, to int) []byte { return appendPlain(dst, vals[from:to]) })
 	return bounded(c, physical, lo, hi), err
+}
+
+// int32s writes an Int32 of each row, given as bits.
+func (m *chunkWriter) int32s(vals []uint32) (index.Chunk, error) {
+	all := uint32(0) // at least the largest, and less than twice that
+	for _, v := range vals {
+		all |= v
+	}
+	if len(vals) > 0 && uint64(all) < uint64(max(1024, 2*len(vals))) {
+		if codes := m.numberFew(vals, int(all)+1); len(m.local) <= dictionaryLimit(page.Int32, len(vals), 0, 0) {
+			dict := m.widened(m.local)
+			c, err := m.numbered(page.Int32, nil, dict, codes)
+			return bounded(c, page.Int32, int64(dict[0]), int64(dict[len(dict)-1])), err
+		}
+	}
+	return m.numbers(page.Int32, nil, m.widened(vals))
+}
+
+// widened returns Int32 values with their signs. They are valid until the next call.
+func (m *chunkWriter) widened(vals []uint32) []uint64 {
+	m.values = resized(m.values, len(vals))
+	for i, v := range vals {
+		m.values[i] = uint64(int32(v))
+	}
+	return m.values
+}
+
+// numbered writes numbers as a dictionary and their codes in it.
+func (m *chunkWriter) numbered(physical page.Physical, rows indexer.Presence, dict []uint64, codes []uint32) (index.Chunk, error) {
+	m.beginValues()
+	w := m.file.Pages
+	if physical == page.Int32 {
+		w.Body = page.AppendPlain32(w.Body[:0], dict)
+	} else {
+		w.Body = page.AppendPlain64(w.Body[:0], dict)
+	}
+	w.Dictionary(len(dict))
+	c, err := m.writeCodes(rows, codes, len(dict))
+	if len(dict) <= index.MaxSmallValues && physical != page.Double {
+		c.Ints = make([]int64, len(dict))
+		for i, v := range dict {
+			c.Ints[i] = int64(v)
+		}
+	}
+	return c, err
 }
 
 // bounded adds the bounds that the index keeps: those of integers.
@@ -164,10 +194,11 @@ func (t *numberTable) small(vals []uint64, lo uint64, n, limit int) []uint64 {
 	if len(t.dict) > limit {
 		return nil
 	}
-	t.codes = slices.Grow(t.codes, len(vals))[:len(vals)]
+	codes := resized(t.codes, len(vals))
 	for i, v := range vals {
-		t.codes[i] = direct[v-lo] - 1
+		codes[i] = direct[v-lo] - 1
 	}
+	t.codes = codes
 	return t.dict
 }
 

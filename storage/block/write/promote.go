@@ -65,6 +65,8 @@ type shapeCounts struct {
 	rows   uint64
 	counts []opShape
 	opRows []uint64 // by operation
+	// resources and scopes are those that rows have, in the order of the first such row.
+	resources, scopes []uint32
 }
 
 type opShape struct {
@@ -82,8 +84,15 @@ func (c *shapeCounts) count(set *columns.Set) {
 		last[i].shape = index.NoRow
 	}
 	entries := map[[2]uint32]uint32{}
+	hasResource, hasScope := make([]bool, set.NumResources()), make([]bool, set.NumScopes())
 	for r := range n {
 		row := set.Row(r)
+		if !hasResource[row.Resource] {
+			hasResource[row.Resource], c.resources = true, append(c.resources, row.Resource)
+		}
+		if !hasScope[row.Scope] {
+			hasScope[row.Scope], c.scopes = true, append(c.scopes, row.Scope)
+		}
 		c.opRows[row.Op]++
 		l := &last[row.Op]
 		if l.shape != row.Shape {
