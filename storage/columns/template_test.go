@@ -72,8 +72,8 @@ func TestSpansLikeTheLast(t *testing.T) {
 		fields, sound := slices.Clone(attrs), rng.IntN(10) > 0
 		if at := rng.IntN(len(attrs) + 1); !sound {
 			fields = slices.Insert(fields, at, randomAttr(rng), []byte{tagAttribute, 1, tagKey})
-		} else if rng.IntN(10) == 0 {
-			fields = slices.Insert(fields, at, []byte{tagKind, 1})
+		} else if n/10%10 == 0 { // ten in a row have another field between their attributes
+			fields = slices.Insert(fields, min(1, len(fields)), []byte{tagKind, 1})
 		}
 		span := appendBytesField(nil, 1, bytes.Repeat([]byte{1}, 16))
 		span = appendBytesField(span, 2, binary.LittleEndian.AppendUint64(nil, uint64(n+1)))
