@@ -54,6 +54,23 @@ func DecodeDelta(dst []int64, src []byte) bool {
 	return true
 }
 
+// deltaWindow is a power of two, and more bytes than a miniblock has as it is written here.
+const deltaWindow = 512
+
+// unpackWindow is unpackDeltas for values that lie in a window, where no bounds need be checked.
+//
+//go:noinline
+func unpackWindow(dst []int64, src *[deltaWindow + 8]byte, width uint, least, last int64) int64 {
+	mask, bit := uint64(1)<<(width&63)-1, uint(0)
+	for i := range dst {
+		at := bit >> 3 % deltaWindow
+		last += least + int64(binary.LittleEndian.Uint64(src[at:at+8])>>(bit&7)&mask)
+		dst[i] = last
+		bit += width
+	}
+	return last
+}
+
 // unpackDeltas adds up packed deltas over least, beginning from last.
 func unpackDeltas(dst []int64, src []byte, width uint, least, last int64) int64 {
 	if width == 0 {
@@ -66,6 +83,9 @@ func unpackDeltas(dst []int64, src []byte, width uint, least, last int64) int64 
 	mask := ^uint64(0) >> (64 - width)
 	bit := uint(0)
 	i := 0
+	if width <= 56 && len(src) >= deltaWindow+8 && len(dst) <= deltaWindow/7 {
+		return unpackWindow(dst, (*[deltaWindow + 8]byte)(src), width, least, last)
+	}
 	if width <= 56 { // a value lies within 8 bytes from its first one
 		for ; i < len(dst); i++ {
 			at := int(bit >> 3)

@@ -69,6 +69,9 @@ func DecodeCodes[T Code](dst []T, src []byte, limit int) bool {
 		src = src[min(run*int(width)/8, len(src)):]
 	}
 	if uint64(limit) < 1<<width {
+		if small, ok := any(checked).([]uint8); ok && limit < 1<<8 {
+			return allBelow(small, limit)
+		}
 		top := T(0)
 		for _, c := range checked {
 			top = max(top, c)
@@ -76,6 +79,42 @@ func DecodeCodes[T Code](dst []T, src []byte, limit int) bool {
 		return uint64(top) < uint64(limit)
 	}
 	return true
+}
+
+// allBelow reports whether all codes are less than limit, eight at a time.
+func allBelow(codes []uint8, limit int) bool {
+	const ones, highest = 0x0101010101010101, 0x8080808080808080
+	rest := ones * uint64(256-limit) // added to a code that is too large, it carries
+	var carried uint64
+	for ; len(codes) >= 8; codes = codes[8:] {
+		x := binary.LittleEndian.Uint64(codes)
+		carried |= x&rest | (x|rest)&(x&^highest+rest&^highest)
+	}
+	for _, c := range codes {
+		if int(c) >= limit {
+			return false
+		}
+	}
+	return carried&highest == 0
+}
+
+// unpackBytes reads codes of at most 8 bits, eight at a time, and returns how many.
+func unpackBytes(dst []uint8, src []byte, width uint) (n int) {
+	if width == 8 {
+		return copy(dst, src) &^ 7
+	}
+	width &= 7
+	four := uint64(1)<<(4*width) - 1
+	two := (uint64(1)<<(2*width) - 1) * 0x0000000100000001
+	one := (uint64(1)<<width - 1) * 0x0001000100010001
+	for ; len(dst) >= 8 && len(src) >= 8; dst, src = dst[8:], src[width:] {
+		x := binary.LittleEndian.Uint64(src)
+		x = x&four | x>>(4*width)&four<<32
+		x = x&two | x>>(2*width)&two<<16
+		binary.LittleEndian.PutUint64(dst, x&one|x>>width&one<<8)
+		n += 8
+	}
+	return n
 }
 
 // narrow reports whether all codes of a page are less than limit although their
@@ -101,7 +140,10 @@ func unpackCodes[T Code](dst []T, src []byte, width uint) {
 	}
 	mask := uint64(1)<<width - 1
 	off := 0
-	switch {
+	switch small, isSmall := any(dst).([]uint8); {
+	case isSmall && width <= 8:
+		n := unpackBytes(small, src, width)
+		dst, off = dst[n:], n/8*int(width)
 	case width <= 8:
 		for len(dst) >= 8 && len(src)-off >= 8 {
 			x := binary.LittleEndian.Uint64(src[off:])
@@ -185,7 +227,17 @@ func DecodeLevels(present storage.Bitmap, rows, n int, body []byte) (set int, re
 		if groups == 0 || groups > uint64(len(src)) {
 			return 0, nil, false
 		}
-		for _, b := range src[:groups] {
+		packed := src[:groups]
+		for ; len(packed) >= 8 && n >= 64; packed = packed[8:] {
+			x := binary.LittleEndian.Uint64(packed)
+			present[rows>>6] |= x << (rows & 63)
+			if rows&63 != 0 {
+				present[rows>>6+1] |= x >> (-rows & 63)
+			}
+			set += bits.OnesCount64(x)
+			rows, n = rows+64, n-64
+		}
+		for _, b := range packed {
 			take := min(8, n)
 			b &= byte(1<<take - 1)
 			orByte(present, rows, b)
