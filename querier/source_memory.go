@@ -29,25 +29,35 @@ func (a *aggregation[A]) recall(ctx context.Context, wave []int32) (left []int32
 	if a.memory == nil {
 		return wave, nil
 	}
-	f := a.forks.take()
-	defer a.forks.put(f)
 	for _, i := range wave {
-		known, err := a.memory.recall(ctx, i, f.gathered)
+		known, err := a.recallSource(ctx, i)
 		if err != nil {
 			return nil, err
 		}
-		if known == nil {
+		if !known {
 			left = append(left, i)
-			continue
+		} else if err := a.tellIfDue(); err != nil { // an index may have been read for it
+			return nil, err
 		}
-		a.mu.Lock()
-		a.seen.Spans += known.spans
-		a.seen.Traces += known.traces
-		a.noteGathered(f, i)
-		a.mu.Unlock()
-		a.sourceRead(i)
 	}
-	return left, f.pay(ctx)
+	return left, nil
+}
+
+// recallSource adds what is remembered of a source to a fork, and reports whether anything is.
+func (a *aggregation[A]) recallSource(ctx context.Context, i int32) (bool, error) {
+	f := a.forks.take()
+	defer a.forks.put(f)
+	known, err := a.memory.recall(ctx, i, f.gathered)
+	if err != nil || known == nil {
+		return false, err
+	}
+	a.mu.Lock()
+	a.seen.Spans += known.spans
+	a.seen.Traces += known.traces
+	a.noteGathered(f, i)
+	a.mu.Unlock()
+	a.sourceRead(i)
+	return true, f.pay(ctx)
 }
 
 // noteGathered notes that a fork has spans of a source. a.mu is held.
