@@ -115,7 +115,7 @@ func isPerSpanSelection(e traceql.SpansetExpr) bool {
 // PerSpan reports whether each span counts for itself, whatever else its trace has.
 func (m *Metrics) PerSpan() bool {
 	for _, p := range m.query.pipelines {
-		if !p.program.PerSpan() || p.Compare != nil && p.of != fieldsOfSpans || p.Attr != nil && dependsOnTrace(*p.Attr) { // compare() counts root names
+		if !p.program.PerSpan() || p.Compare != nil && p.roots == nil || p.Attr != nil && dependsOnTrace(*p.Attr) { // compare() counts root names
 			return false
 		}
 		for _, f := range p.By {

@@ -14,7 +14,17 @@ func (m *Metrics) MemoryUsed() (n int64) {
 	return n
 }
 
-func (c *compareCounter) memoryUsed() int64 { return int64(c.fieldBytesUsed + c.valueBytesUsed) }
+// memoryUsed has those values that the counter has met first: so each counts once in a query.
+func (c *compareCounter) memoryUsed() (n int64) {
+	for _, of := range c.fields {
+		of.told()
+		n += int64(c.fieldBytes(&of.field) + 8*cap(of.counts) + of.brought)
+	}
+	for _, t := range c.tables {
+		n += int64(cap(t.values))*int64(unsafe.Sizeof(groupValue{})) + 8*int64(len(t.byGroup))
+	}
+	return n
+}
 
 // MemoryUsed estimates what the values take.
 func (v *Values) MemoryUsed() int64 {

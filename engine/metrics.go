@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 
 	"github.com/clewtrace/clew/querier/traceql"
@@ -38,7 +37,7 @@ type metricsQuery struct {
 	maxSeries    int
 	after        *traceql.SeriesKey
 	maxBytes     int64
-	compares     bool // a pipeline is compare(), which keeps columns
+	compares     bool // a pipeline is compare()
 
 	// Of what one source contributes, see OfSource.
 	ofSource   bool
@@ -55,9 +54,9 @@ type metricsPipeline struct {
 	*traceql.MetricsPipeline
 	query   *metricsQuery
 	program *Program
-	chosen  *Program       // of compare(): its selection
-	tooMany sync.Map       // of compare(): fields of which a counter has seen more values than are told apart
-	of      comparedFields // of compare(): which fields it counts
+	chosen  *Program        // of compare(): its selection
+	values  *comparedValues // of compare()
+	roots   *SplitRoots     // of compare(), if they were asked for
 }
 
 // counter counts spans for one pipeline.
@@ -136,7 +135,7 @@ func (q *metricsQuery) compile(e traceql.MetricsExpr, maxBy int) error {
 			return err
 		}
 		if c := e.Compare; c != nil {
-			q.compares = true
+			q.compares, p.values = true, newComparedValues(q.maxBytes)
 			p.chosen, err = New(&traceql.Pipeline{Stages: []traceql.Stage{c.Selection}}, after(c.Start, c.End))
 		}
 		q.pipelines = append(q.pipelines, p)
@@ -219,33 +218,64 @@ func (m *Metrics) Bytes(b storage.Batch) int64 { return bytesOf(b, m.query.reads
 // files must stay readable until the last Answer. After an error a part of it may be
 // counted.
 func (m *Metrics) Observe(ctx context.Context, b storage.Batch, only storage.Bitmap) error {
-	if t, w := b.Times(), m.query.within(); t.MaxStart < w.Start || t.MinStart >= w.End {
+	if !m.query.mayCount(b) {
 		return nil
 	}
-	if done, err := m.pushDownObserve(ctx, b, only); done {
+	if _, far := b.(storage.Evaluator); far && m.query.pipelines[0].roots != nil {
+		return m.observeFar(ctx, b, only, m.query.pipelines[0].roots)
+	}
+	return m.observe(ctx, b, only)
+}
+
+// ObserveWithout is Observe of a query that is PerSpan, which passes over a set of rows too.
+func (m *Metrics) ObserveWithout(ctx context.Context, b storage.Batch, only, rows storage.Bitmap) error {
+	if !m.query.mayCount(b) {
+		return nil
+	}
+	return m.observeHere(ctx, b, only, rows)
+}
+
+// mayCount reports whether a batch has spans of the time of the query.
+func (q *metricsQuery) mayCount(b storage.Batch) bool {
+	t, w := b.Times(), q.within()
+	return t.MaxStart >= w.Start && t.MinStart < w.End
+}
+
+// observe counts a batch where it is, or else here.
+func (m *Metrics) observe(ctx context.Context, b storage.Batch, only storage.Bitmap) error {
+	part, done, err := m.pushDownCount(ctx, b, only)
+	if err != nil {
 		return err
 	}
-	ctx = storage.WithFields(ctx, m.query.reads)
-	if !m.query.compares {
-		var scratch storage.Scratch
-		defer scratch.Release() // behind r.done
-		ctx = storage.WithScratch(ctx, &scratch)
+	if done {
+		return m.Add(ctx, part)
 	}
+	return m.observeHere(ctx, b, only, nil)
+}
+
+// observeHere reads the columns of a batch. without are rows that do not count.
+func (m *Metrics) observeHere(ctx context.Context, b storage.Batch, only, without storage.Bitmap) error {
+	var scratch storage.Scratch
+	defer scratch.Release() // behind r.done
+	ctx = storage.WithScratch(storage.WithFields(ctx, m.query.reads), &scratch)
 	r, err := newRun(ctx, b)
 	if err != nil {
 		return err
 	}
 	defer r.done()
-	return m.eachSelection(r, only, func(c counter, rows storage.Bitmap) error { return c.count(r, rows) })
+	return m.eachSelection(r, only, without, func(c counter, rows storage.Bitmap) error { return c.count(r, rows) })
 }
 
 // eachSelection calls count with the rows that each pipeline selects, if there are any.
-func (m *Metrics) eachSelection(r *run, only storage.Bitmap, count func(c counter, rows storage.Bitmap) error) error {
+func (m *Metrics) eachSelection(r *run, only, without storage.Bitmap, count func(c counter, rows storage.Bitmap) error) error {
 	for i, p := range m.query.pipelines {
 		mark := r.mark()
 		rows, err := p.program.rows(r, only)
 		if err != nil {
 			return err
+		}
+		for i, w := range without {
+			rows[i] &^= w
 		}
 		if rows.Any() {
 			if err := count(m.counts[i], rows); err != nil {

@@ -85,28 +85,6 @@ func (c *chunk) keep(rows []int32) []int32 {
 	return rows[:n]
 }
 
-// starts returns the point of all spans that may be selected in the batch, if there is
-// only one, else -1; and when spans start, unless that does not matter.
-func (t *seriesCounter) starts(r *run) (point int, starts []int64, err error) {
-	if t.points > 1 {
-		times, steps := r.batch.Times(), t.query.steps
-		first, ok := steps.Of(times.MinStart)
-		if last, too := steps.Of(times.MaxStart); ok && too && first == last {
-			point = first
-		} else {
-			point = -1
-		}
-	}
-	if point >= 0 && t.exemplars == nil {
-		return point, nil, nil
-	}
-	start, err := r.column(storage.Field{Of: storage.OfStart})
-	if err != nil {
-		return 0, nil, err
-	}
-	return point, start.Ints(), nil
-}
-
 func (c *chunk) allAt(point, n int) {
 	for i := range c.points[:n] {
 		c.points[i] = int32(point)

@@ -19,15 +19,10 @@ type compareCounter struct {
 	points int
 	fields map[traceql.Field]*comparedField
 
-	// The values of a field are no longer counted apart when they are more than
-	// maxComparedValues, or take more than maxFieldBytes. That is halved until all fit, where a
-	// field that takes more counts as maxFieldBytes: so the same spans lose the same fields, in
-	// whatever order and by however many goroutines they are counted.
-	maxFieldBytes  int
-	valueBytesUsed int // what values take, at most maxFieldBytes a field
-	fieldBytesUsed int // what fields take without values
+	drops int32 // of values, when fields have last let their counts go
 
 	wantExemplars bool // some are wanted
+	rootsAlone    bool // all else is counted elsewhere, see observeFar
 
 	tables map[traceql.Scope]*tableFields
 	events map[string]*comparedField // by key
@@ -38,29 +33,27 @@ type compareCounter struct {
 	groups, sums           []uint32
 	byRow                  [3][]uint32
 	best                   []int32
-	key                    []byte
+	counters               []storage.ValueCounter
 }
 
 // comparedField is what is known of one field. Counts stand by side and point.
 type comparedField struct {
-	field  traceql.Field
-	places *valuePlaces // the values; nil if there are too many
-	counts []uint64     // of each value
-	totals []uint64
-	bytes  int // about what values take
+	*fieldValues
+	full    bool     // it is known here that there are too many values, see told
+	counts  []uint64 // by place of a value; those behind the last one that was met may be missing
+	totals  []uint64
+	brought int // about what the values take that this counter has met first
 	// exemplars has a span of each side that has the field, of the trace with the smallest hash,
 	// which is minHash.
 	exemplars [2]*exemplar
 	minHash   [2]uint64
 }
 
-// compareFields are compared beside attributes.
-var compareFields = []traceql.Intrinsic{
-	traceql.SpanName, traceql.SpanKind, traceql.SpanStatus, traceql.SpanStatusMessage, traceql.TraceRootName, traceql.TraceRootService,
-}
+// compareFields are compared beside attributes and roots.
+var compareFields = []traceql.Intrinsic{traceql.SpanName, traceql.SpanKind, traceql.SpanStatus, traceql.SpanStatusMessage}
 
 func newCompareCounter(p *metricsPipeline) *compareCounter {
-	return &compareCounter{metricsPipeline: p, points: p.query.steps.Points, maxFieldBytes: maxComparedBytes, wantExemplars: p.query.maxExemplars > 0,
+	return &compareCounter{metricsPipeline: p, points: p.query.steps.Points, wantExemplars: p.query.maxExemplars > 0,
 		fields: map[traceql.Field]*comparedField{}, tables: map[traceql.Scope]*tableFields{}, events: map[string]*comparedField{}}
 }
 
@@ -69,22 +62,20 @@ func (c *compareCounter) count(r *run, rows storage.Bitmap) error {
 	if err != nil {
 		return err
 	}
-	fields, done, err := c.countGroups(r, b)
-	if err != nil {
+	if err := c.countRoots(r, b); err != nil || c.rootsAlone {
 		return err
 	}
-	if !done {
-		if fields, err = c.comparableFields(r); err != nil {
-			return err
-		}
+	if done, err := c.countGroups(r, b); done || err != nil {
+		return err // exemplars of files are read when it is known which are wanted
+	}
+	fields, err := c.comparableFields(r)
+	if err != nil {
+		return err
 	}
 	for _, f := range fields {
 		if err := c.countField(r, f, b); err != nil {
 			return err
 		}
-	}
-	if done {
-		return nil // exemplars of files are read when it is known which are wanted
 	}
 	return readInMemory(r, b.found)
 }
@@ -92,9 +83,10 @@ func (c *compareCounter) count(r *run, rows storage.Bitmap) error {
 // comparedBatch is what all fields of a batch are counted with.
 type comparedBatch struct {
 	rows   storage.Bitmap
-	cells  []int32  // where a row is counted: by side and point
-	starts []int64  // nil: neither points nor exemplars need them
-	hashes []uint64 // of the trace of a row; nil: no exemplars are wanted
+	cells  []int32        // where a row is counted: by side and point
+	others storage.Bitmap // rows whose cell is not the first one
+	starts []int64        // nil: neither points nor exemplars need them
+	hashes []uint64       // of the trace of a row; nil: no exemplars are wanted
 	from   *exemplarBatch
 	found  []*exemplar
 }
@@ -105,7 +97,7 @@ func (c *compareCounter) prepare(r *run, rows storage.Bitmap) (*comparedBatch, e
 		return nil, err
 	}
 	c.cells = int32s(c.cells, r.rows)
-	b := &comparedBatch{rows: rows, cells: c.cells, from: &exemplarBatch{r.batch}}
+	b := &comparedBatch{rows: rows, cells: c.cells, others: r.bitmap(), from: &exemplarBatch{r.batch}}
 	point := c.pointOf(r.batch)
 	if point < 0 || c.wantExemplars {
 		start, err := r.column(storage.Field{Of: storage.OfStart})
@@ -125,7 +117,9 @@ func (c *compareCounter) prepare(r *run, rows storage.Bitmap) (*comparedBatch, e
 		if chosen.Has(row) {
 			p += c.points
 		}
-		b.cells[row] = int32(p)
+		if b.cells[row] = int32(p); p != 0 {
+			b.others.Set(row)
+		}
 	}
 	if !c.wantExemplars {
 		return b, nil
@@ -149,23 +143,13 @@ func (c *compareCounter) pointOf(b storage.Batch) int {
 		return 0
 	}
 	times := b.Times()
-	first, ok := c.query.steps.Of(times.MinStart)
-	last, too := c.query.steps.Of(times.MaxStart)
-	if ok && too && first == last {
-		return first
-	}
-	return -1
+	return c.query.onePoint(times.MinStart, times.MaxStart)
 }
 
 // comparableFields are compareFields and the attributes that spans of the batch have.
 func (c *compareCounter) comparableFields(r *run) (out []traceql.Field, err error) {
 	for _, i := range compareFields {
-		if f := (traceql.Field{Intrinsic: i}); c.of.counts(&f) {
-			out = append(out, f)
-		}
-	}
-	if c.of == fieldsOfTraces {
-		return out, nil
+		out = append(out, traceql.Field{Intrinsic: i})
 	}
 	for of, scope := range map[storage.FieldOf]traceql.Scope{
 		storage.OfSpan: traceql.ScopeSpan, storage.OfResource: traceql.ScopeResource,
@@ -249,7 +233,7 @@ func (c *compareCounter) countField(r *run, f traceql.Field, b *comparedBatch) e
 			at[0] = int32(len(list))
 			if v := read(row); hasElement(v) {
 				if to == nil {
-					if to, err = c.newField(f); err != nil {
+					if to, err = c.fieldNamed(f); err != nil {
 						return err
 					}
 				}
@@ -264,7 +248,7 @@ func (c *compareCounter) countField(r *run, f traceql.Field, b *comparedBatch) e
 		if b.hashes != nil {
 			c.show(r, b, to, row)
 		}
-		if to.places != nil {
+		if !to.full {
 			for _, p := range list[at[0]:at[1]] {
 				to.counts[int(p)*2*c.points+int(b.cells[row])]++
 			}
@@ -295,21 +279,4 @@ func (c *compareCounter) placesOf(to *comparedField, v *traceql.Value, out []int
 		return out[:n+len(slices.Compact(out[n:]))]
 	}
 	return append(out, c.place(to, plain(v)))
-}
-
-// place returns the place of a value; any if there are too many values to count.
-func (c *compareCounter) place(to *comparedField, v plainValue) int32 {
-	if to.places == nil {
-		return 0
-	}
-	p, isNew := to.places.place(v)
-	if !isNew {
-		return p
-	}
-	to.counts = append(to.counts, make([]uint64, 2*c.points)...)
-	more := c.valueBytes(v)
-	to.bytes += more
-	c.valueBytesUsed += more
-	c.enforceLimit(to)
-	return p
 }

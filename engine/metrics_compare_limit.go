@@ -2,7 +2,10 @@ package engine
 
 import (
 	"fmt"
+	"math/bits"
 	"strings"
+	"sync"
+	"sync/atomic"
 
 	"github.com/clewtrace/clew/querier/traceql"
 )
@@ -15,88 +18,200 @@ const (
 	maxComparedValues = 10_000
 )
 
-// valueBytes is about what a value takes with its counts.
-func (c *compareCounter) valueBytes(v plainValue) int {
-	own := v.value()
-	c.key = appendKey(c.key[:0], &own)
-	return 16*c.points + 2*len(c.key) + 100
+// comparedValues numbers the values of each field for all counters of a compare(). So a value is
+// kept once, counters are merged by adding, and a field with too many is given up by all at once.
+// It is safe for concurrent use.
+//
+// The values of a field are no longer counted apart when they are more than maxComparedValues, or
+// take more than maxFieldBytes. That is halved until all fit, where a field that takes more counts
+// as maxFieldBytes: so the same spans lose the same fields, in whatever order and by however many
+// goroutines they are counted.
+type comparedValues struct {
+	maxBytes int64
+	drops    atomic.Int32 // fields that were given up
+
+	mu             sync.Mutex // is taken before that of a field
+	fields         map[traceql.Field]*fieldValues
+	maxFieldBytes  int
+	valueBytesUsed int // what values take, at most maxFieldBytes a field
+	fieldBytesUsed int // what fields take without values
 }
 
-// newField adds a field that was not there.
-func (c *compareCounter) newField(f traceql.Field) (*comparedField, error) {
+// fieldValues are those of one field.
+type fieldValues struct {
+	field   traceql.Field
+	dropped atomic.Bool // there are too many
+	bytes   int         // what they take with the counts of one counter; guarded by comparedValues.mu
+
+	mu     sync.Mutex
+	places *valuePlaces // nil: dropped
+}
+
+func newComparedValues(maxBytes int64) *comparedValues {
+	return &comparedValues{maxBytes: maxBytes, maxFieldBytes: maxComparedBytes, fields: map[traceql.Field]*fieldValues{}}
+}
+
+// of returns the values of a field, which takes so many bytes without them. An error says that there
+// are too many fields.
+func (all *comparedValues) of(f traceql.Field, bytes int) (*fieldValues, error) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	of := all.fields[f]
+	if of != nil {
+		return of, nil
+	}
+	if int64(all.fieldBytesUsed+bytes) > all.maxBytes/2 {
+		return nil, &traceql.RequestError{Field: "q", Reason: fmt.Sprintf("compare() found more than %d attributes, too many to count at once (querier.max_memory_bytes); ask for one point, or for less time", len(all.fields))}
+	}
 	f.Name = strings.Clone(f.Name) // or it might keep a page
-	to := &comparedField{places: &valuePlaces{}, totals: make([]uint64, 2*c.points), minHash: [2]uint64{noHash, noHash}}
-	return to, c.add(f, to)
+	of = &fieldValues{field: f, places: &valuePlaces{}}
+	all.fields[f] = of
+	all.fieldBytesUsed += bytes
+	all.shrinkToFit()
+	return of, nil
 }
 
-// add takes a field that was not there. An error says that there are too many.
-func (c *compareCounter) add(f traceql.Field, of *comparedField) error {
-	of.field = f
-	c.fields[f] = of
-	c.fieldBytesUsed += 16*c.points + len(f.Name) + 200
-	if c.wantExemplars {
-		c.fieldBytesUsed += 2 * exemplarBytes
+// place returns the place of a value, -1 if there are too many.
+func (of *fieldValues) place(v plainValue) (place int32, isNew bool) {
+	place = -1
+	of.mu.Lock()
+	if of.places != nil {
+		place, isNew = of.places.place(v)
 	}
-	if int64(c.fieldBytesUsed) > c.query.maxBytes/2 {
-		return &traceql.RequestError{Field: "q", Reason: fmt.Sprintf("compare() found more than %d attributes, too many to count at once (querier.max_memory_bytes); ask for one point, or for less time", len(c.fields)-1)}
-	}
+	of.mu.Unlock()
+	return place, isNew
+}
+
+// list returns the values so far, by place. ok is false if there are too many.
+func (of *fieldValues) list() (values valueList, ok bool) {
+	of.mu.Lock()
+	defer of.mu.Unlock()
 	if of.places == nil {
-		c.valueBytesUsed += c.maxFieldBytes
-	} else {
-		c.valueBytesUsed += of.bytes
+		return values, false
 	}
-	c.enforceLimit(of)
-	return nil
+	return of.places.list(), true
 }
 
-// told reports whether the values of a field are still told apart. When one counter has seen too many,
-// the others need not find that out for themselves: it is so of all spans together.
-func (c *compareCounter) told(of *comparedField) bool {
-	if of.places == nil {
-		return false
-	}
-	if _, ok := c.tooMany.Load(of.field); ok {
-		c.drop(of)
-		return false
-	}
-	return true
-}
-
-// drop no longer counts apart the values of a field.
-func (c *compareCounter) drop(of *comparedField) {
-	c.valueBytesUsed += c.maxFieldBytes - of.bytes
-	c.dropValues(of)
-	c.shrinkToFit()
-}
-
-// enforceLimit no longer counts apart the values of fields that have too many: of the one that has
-// grown, and of others if all take too much.
-func (c *compareCounter) enforceLimit(grown *comparedField) {
-	if grown.places != nil && (grown.bytes > c.maxFieldBytes || len(grown.places.values) > maxComparedValues) {
-		c.drop(grown)
+// grown notes that a field has a new value at a place. It gives up fields that have too many: this
+// one, and others if all take too much.
+func (all *comparedValues) grown(of *fieldValues, place int32, bytes int) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if of.dropped.Load() {
 		return
 	}
-	c.shrinkToFit()
+	of.bytes += bytes
+	all.valueBytesUsed += bytes
+	if of.bytes > all.maxFieldBytes || place >= maxComparedValues {
+		all.drop(of)
+	}
+	all.shrinkToFit()
 }
 
-func (c *compareCounter) shrinkToFit() {
-	for int64(c.fieldBytesUsed+c.valueBytesUsed) > c.query.maxBytes && c.maxFieldBytes > 0 {
-		c.maxFieldBytes /= 2
-		c.valueBytesUsed = 0
-		for _, of := range c.fields {
-			if of.bytes > c.maxFieldBytes {
-				c.dropValues(of)
-			}
-			if of.places == nil {
-				c.valueBytesUsed += c.maxFieldBytes
-			} else {
-				c.valueBytesUsed += of.bytes
-			}
-		}
+// giveUp is for a field of which another process has seen too many values.
+func (all *comparedValues) giveUp(of *fieldValues) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if !of.dropped.Load() {
+		all.drop(of)
+		all.shrinkToFit()
 	}
 }
 
-func (c *compareCounter) dropValues(of *comparedField) {
-	of.places, of.counts, of.bytes = nil, nil, 0
-	c.tooMany.Store(of.field, nil)
+func (all *comparedValues) drop(of *fieldValues) {
+	all.valueBytesUsed += all.maxFieldBytes - of.bytes
+	of.mu.Lock()
+	of.dropped.Store(true)
+	of.places, of.bytes = nil, 0
+	of.mu.Unlock()
+	all.drops.Add(1)
+}
+
+func (all *comparedValues) shrinkToFit() {
+	for int64(all.fieldBytesUsed+all.valueBytesUsed) > all.maxBytes && all.maxFieldBytes > 0 {
+		all.maxFieldBytes /= 2
+		used := 0
+		for _, of := range all.fields {
+			if of.bytes > all.maxFieldBytes {
+				all.drop(of)
+			}
+			if of.dropped.Load() {
+				used += all.maxFieldBytes
+			} else {
+				used += of.bytes
+			}
+		}
+		all.valueBytesUsed = used
+	}
+}
+
+// valueBytes is about what a value takes without its counts: twice its key, see appendKey, and some.
+func valueBytes(v plainValue) int {
+	key := 1 + 8
+	if n := len(v.text); v.typ == traceql.String {
+		key = 1 + (bits.Len(uint(n|1))+6)/7 + n
+	}
+	return 2*key + 100
+}
+
+// fieldBytes is about what a field takes in a counter without values.
+func (c *compareCounter) fieldBytes(f *traceql.Field) int {
+	n := 16*c.points + len(f.Name) + 200
+	if c.wantExemplars {
+		n += 2 * exemplarBytes
+	}
+	return n
+}
+
+// fieldNamed returns a field, which it may have to add. An error says that there are too many.
+func (c *compareCounter) fieldNamed(f traceql.Field) (*comparedField, error) {
+	if to := c.fields[f]; to != nil {
+		return to, nil
+	}
+	values, err := c.values.of(f, c.fieldBytes(&f))
+	if err != nil {
+		return nil, err
+	}
+	to := &comparedField{fieldValues: values, totals: make([]uint64, 2*c.points), minHash: [2]uint64{noHash, noHash}}
+	c.fields[values.field] = to
+	return to, nil
+}
+
+// told reports whether the values of a field are still told apart. If not, it lets their counts go.
+func (of *comparedField) told() bool {
+	if !of.full && of.dropped.Load() {
+		of.full, of.counts, of.brought = true, nil, 0
+	}
+	return !of.full
+}
+
+// place returns the place of a value, for which there are counts then; -1 if there are too many
+// values. Other fields may lose their counts.
+func (c *compareCounter) place(to *comparedField, v plainValue) int32 {
+	p, isNew := to.fieldValues.place(v)
+	if isNew {
+		bytes := valueBytes(v)
+		to.brought += bytes
+		c.values.grown(to.fieldValues, p, 16*c.points+bytes)
+	}
+	if n := (int(p) + 1) * 2 * c.points; n > len(to.counts) {
+		if drops := c.values.drops.Load(); drops != c.drops {
+			c.drops = drops
+			for _, of := range c.fields {
+				of.told()
+			}
+		}
+		to.grow(n)
+	}
+	if !to.told() {
+		return -1
+	}
+	return p
+}
+
+// grow makes room for n counts, if there are any.
+func (of *comparedField) grow(n int) {
+	if !of.full && n > len(of.counts) {
+		of.counts = append(of.counts, make([]uint64, n-len(of.counts))...)
+	}
 }

@@ -9,14 +9,12 @@ import (
 func (c *compareCounter) merge(ctx context.Context, other counter) error {
 	check := storage.NewCancelCheck(ctx)
 	for f, o := range other.(*compareCounter).fields {
-		if err := check.Step(passes(2 * c.points)); err != nil {
+		if err := check.Step(passes(2*c.points + len(o.counts))); err != nil {
 			return err
 		}
 		to := c.fields[f]
 		if to == nil {
-			if err := c.add(f, o); err != nil {
-				return err
-			}
+			c.fields[f] = o
 			continue
 		}
 		for i, n := range o.totals {
@@ -27,24 +25,16 @@ func (c *compareCounter) merge(ctx context.Context, other counter) error {
 				to.minHash[side], to.exemplars[side] = hash, o.exemplars[side]
 			}
 		}
-		if o.places == nil {
-			if to.places != nil {
-				c.drop(to)
-			}
+		if !to.told() {
 			continue
 		}
-		for i := range o.places.values {
-			if err := check.Step(passes(2 * c.points)); err != nil {
-				return err
-			}
-			p := c.place(to, o.places.values[i])
-			if to.places == nil {
-				break
-			}
-			for k := range 2 * c.points {
-				to.counts[int(p)*2*c.points+k] += o.counts[i*2*c.points+k]
-			}
+		if len(o.counts) > len(to.counts) {
+			to.counts, o.counts = o.counts, to.counts
 		}
+		for i, n := range o.counts {
+			to.counts[i] += n
+		}
+		to.brought += o.brought
 	}
 	return nil
 }

@@ -33,20 +33,19 @@ func (c *compareCounter) part(ctx context.Context) (CounterPart, error) {
 		return p, err
 	}
 	for f, of := range c.fields {
-		counts, err := copied(&check, of.counts)
-		if err != nil {
-			return p, err
-		}
 		for side, e := range of.exemplars {
 			if e != nil && e.from == nil {
 				p.Examples = append(p.Examples, e.part(2*len(p.Compared)+side, of.minHash[side]))
 			}
 		}
-		part := ComparedPart{Field: f, Full: of.places == nil, Counts: counts, Totals: slices.Clone(of.totals)}
-		if !part.Full {
-			part.Values = make([]traceql.Value, len(of.places.values))
-			for i := range part.Values {
-				part.Values[i] = of.places.values[i].value()
+		values, told := of.list()
+		part := ComparedPart{Field: f, Full: !told, Totals: slices.Clone(of.totals)}
+		for place, width := 0, 2*c.points; told && place*width < len(of.counts); place++ {
+			if err := check.Step(passes(width)); err != nil {
+				return p, err
+			}
+			if counts := of.counts[place*width:][:width]; !isZero(counts) { // else another counter has met it
+				part.Values, part.Counts = append(part.Values, values.at(place)), append(part.Counts, counts...)
 			}
 		}
 		p.Compared = append(p.Compared, part)
@@ -62,7 +61,14 @@ func (c *compareCounter) load(ctx context.Context, p *CounterPart) error {
 		if len(f.Totals) != 2*c.points || len(f.Counts) != 2*c.points*len(f.Values) || f.Full && len(f.Values) > 0 {
 			return errPart
 		}
-		of := &comparedField{counts: slices.Clone(f.Counts), totals: slices.Clone(f.Totals), minHash: [2]uint64{noHash, noHash}}
+		if c.fields[f.Field] != nil {
+			return errPart
+		}
+		of, err := c.fieldNamed(f.Field)
+		if err != nil {
+			return err
+		}
+		copy(of.totals, f.Totals)
 		for len(shown) > 0 && int(shown[0].Slot)/2 == i {
 			e := &shown[0]
 			if e.Point < 0 || int(e.Point) >= c.points {
@@ -71,24 +77,22 @@ func (c *compareCounter) load(ctx context.Context, p *CounterPart) error {
 			of.exemplars[e.Slot%2], of.minHash[e.Slot%2] = e.exemplar(), e.Hash
 			shown = shown[1:]
 		}
-		if !c.of.counts(&f.Field) {
-			continue // another process has counted all
+		if f.Full {
+			c.values.giveUp(of.fieldValues)
 		}
-		if !f.Full {
-			of.places = &valuePlaces{}
-			for k := range f.Values {
-				if err := check.Step(1); err != nil {
-					return err
-				}
-				v := plain(&f.Values[k])
-				if _, isNew := of.places.place(v); !isNew {
-					return errPart
-				}
-				of.bytes += c.valueBytes(v)
+		for k, width := 0, 2*c.points; k < len(f.Values); k++ {
+			if err := check.Step(passes(width)); err != nil {
+				return err
 			}
-		}
-		if err := c.add(f.Field, of); err != nil {
-			return err
+			place := c.place(of, plain(&f.Values[k]))
+			if place < 0 {
+				break
+			}
+			counts := of.counts[int(place)*width:][:width]
+			if !isZero(counts) {
+				return errPart // the value came before
+			}
+			copy(counts, f.Counts[k*width:])
 		}
 	}
 	return nil

@@ -22,7 +22,8 @@ func (c *compareCounter) result(ctx context.Context) ([]denseSeries, error) {
 		out = append(out, l)
 	}
 	for f, of := range c.fields {
-		tooMany := of.places == nil
+		values, told := of.list()
+		tooMany := !told
 		for side, kinds := range [2][2]string{{traceql.MetaBaseline, traceql.MetaBaselineTotal}, {traceql.MetaSelection, traceql.MetaSelectionTotal}} {
 			if total := of.totals[side*c.points:][:c.points]; !isZero(total) {
 				add(traceql.LabelMeta, kinds[1], &f, traceql.Value{}, total)
@@ -30,13 +31,13 @@ func (c *compareCounter) result(ctx context.Context) ([]denseSeries, error) {
 					out[len(out)-1].exemplars = []shownExemplar{{e, of.minHash[side], e.value}}
 				}
 			}
-			top, others, err := c.mostFrequent(ctx, of, side)
+			top, others, err := c.mostFrequent(ctx, of, values, side)
 			if err != nil {
 				return nil, err
 			}
 			tooMany = tooMany || others
 			for _, v := range top {
-				add(traceql.LabelMeta, kinds[0], &f, of.places.values[v.place].value(), of.side(v.place, side, c.points))
+				add(traceql.LabelMeta, kinds[0], &f, owned(values.at(v.place)), of.side(v.place, side, c.points))
 			}
 		}
 		if tooMany {
@@ -62,21 +63,18 @@ type frequentValue struct {
 
 // mostFrequent returns the values that most spans of a side have, the most frequent first, and whether
 // there are others. Of equally frequent ones it goes by type and value.
-func (c *compareCounter) mostFrequent(ctx context.Context, of *comparedField, side int) (top []frequentValue, others bool, err error) {
+func (c *compareCounter) mostFrequent(ctx context.Context, of *comparedField, values valueList, side int) (top []frequentValue, others bool, err error) {
 	if err := ctx.Err(); err != nil { // there may be many fields with few values
 		return nil, false, err
 	}
-	if of.places == nil {
-		return nil, false, nil
-	}
-	check, values := storage.NewCancelCheck(ctx), of.places.values
+	check := storage.NewCancelCheck(ctx)
 	order := func(a, b frequentValue) int {
 		if c := cmp.Compare(b.spans, a.spans); c != 0 {
 			return c
 		}
-		return compareValues(values[a.place].value(), values[b.place].value())
+		return compareValues(values.at(a.place), values.at(b.place))
 	}
-	for p := range values {
+	for p := range min(len(values.values), len(of.counts)/(2*c.points)) {
 		if err := check.Step(passes(c.points)); err != nil {
 			return nil, false, err
 		}

@@ -126,9 +126,9 @@ func (x *exemplars) startBatch(r *run) error {
 }
 
 // consider takes rows of a chunk as exemplars that are better than those found.
-func (x *exemplars) consider(r *run, c *chunk, rows []int32, starts []int64, measured bool) {
+func (x *exemplars) consider(r *run, c *chunk, rows []int32, starts *spanStarts, measured bool) error {
 	if len(rows) == 0 {
-		return
+		return nil
 	}
 	t := r.traceOf(int(rows[0]))
 	series, points := c.series[:len(rows)], c.points[:len(rows)]
@@ -145,10 +145,15 @@ func (x *exemplars) consider(r *run, c *chunk, rows []int32, starts []int64, mea
 				if measured {
 					value = c.values[i].float()
 				}
-				x.take(slot, hash, exemplar{from: x.from, row: int(rows[i]), trace: r.traces.IDs[t], start: uint64(starts[rows[i]]), point: int(points[i]), value: value})
+				start, err := starts.of(r, int(rows[i]))
+				if err != nil {
+					return err
+				}
+				x.take(slot, hash, exemplar{from: x.from, row: int(rows[i]), trace: r.traces.IDs[t], start: start, point: int(points[i]), value: value})
 			}
 		}
 	}
+	return nil
 }
 
 // take puts a span into its slot if it is better than the one there. Its hash is not larger.
@@ -243,8 +248,7 @@ func compareSpans(a, b *exemplar) int {
 
 func readSpans(ctx context.Context, list []*exemplar) error {
 	var from *exemplarBatch
-	var columns [3]storage.Column
-	var err error
+	var fields [3]fieldTexts // exemplarReads
 	check := storage.NewCancelCheck(ctx)
 	ahead := exemplarsAhead{list: list}
 	for _, e := range list {
@@ -256,33 +260,34 @@ func readSpans(ctx context.Context, list []*exemplar) error {
 		}
 		if e.from != from {
 			ahead.next(ctx)
-			from, err = e.from, nil
+			from = e.from
 			for i, f := range exemplarReads {
-				if err == nil {
-					columns[i], err = from.Column(ctx, f)
-				}
-			}
-			if ctx.Err() != nil {
-				return ctx.Err()
+				fields[i] = fieldTexts{batch: from.Batch, field: f}
 			}
 		}
-		if err != nil {
-			continue
-		}
+		shown := e.row
 		for _, row := range e.equal {
-			for _, c := range columns {
-				if order := strings.Compare(textAt(c, int(row)), textAt(c, e.row)); order != 0 {
+			for i := range fields {
+				if order := strings.Compare(fields[i].at(ctx, int(row)), fields[i].at(ctx, shown)); order != 0 {
 					if order < 0 {
-						e.row = int(row)
+						shown = int(row)
 					}
 					break
 				}
 			}
 		}
-		copy(e.span[:], textAt(columns[0], e.row))
+		id, service, name := fields[0].at(ctx, shown), fields[1].at(ctx, shown), fields[2].at(ctx, shown)
+		if cmp.Or(fields[0].err, fields[1].err, fields[2].err) != nil {
+			if ctx.Err() != nil {
+				return ctx.Err()
+			}
+			continue
+		}
+		e.row = shown
+		copy(e.span[:], id)
 		e.labels = []traceql.Attribute{
-			{Name: "resource.service.name", Value: owned(traceql.Value{Type: traceql.String, S: textAt(columns[1], e.row)})},
-			{Name: "name", Value: owned(traceql.Value{Type: traceql.String, S: textAt(columns[2], e.row)})},
+			{Name: "resource.service.name", Value: owned(traceql.Value{Type: traceql.String, S: service})},
+			{Name: "name", Value: owned(traceql.Value{Type: traceql.String, S: name})},
 		}
 		if e.remembered != nil {
 			e.remembered.note(e)
@@ -296,13 +301,6 @@ func readSpans(ctx context.Context, list []*exemplar) error {
 		e.from, e.equal = nil, nil
 	}
 	return nil
-}
-
-func textAt(c storage.Column, row int) string {
-	if n := c.Number(row); n >= 0 {
-		return c.Value(n).Text
-	}
-	return ""
 }
 
 // merge takes what is better in series from of o.

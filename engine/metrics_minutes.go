@@ -70,7 +70,7 @@ func (m *Metrics) ObserveMinutes(ctx context.Context, list []storage.SpanMinutes
 		return err
 	}
 	defer r.done()
-	return m.eachSelection(r, nil, func(c counter, rows storage.Bitmap) error {
+	return m.eachSelection(r, nil, nil, func(c counter, rows storage.Bitmap) error {
 		return c.(*seriesCounter).countMinutes(r, rows, b.list)
 	})
 }

@@ -62,7 +62,7 @@ func (t *seriesCounter) count(r *run, rows storage.Bitmap) error {
 		t.chunk = new(chunk)
 	}
 	c, most := t.chunk, t.rowsAtOnce()
-	point, starts, err := t.starts(r)
+	point, starts, err := t.starts(r, rows)
 	if err != nil {
 		return err
 	}
@@ -93,7 +93,7 @@ func (t *seriesCounter) count(r *run, rows storage.Bitmap) error {
 		if point >= 0 {
 			c.allAt(point, n)
 		} else {
-			t.pointsOf(at, starts)
+			t.pointsOf(at, starts.byRow)
 		}
 		if t.droppedFrom != nil {
 			at = c.keepCounted(at)
@@ -103,7 +103,9 @@ func (t *seriesCounter) count(r *run, rows storage.Bitmap) error {
 		}
 		t.add(len(at))
 		if t.exemplars != nil {
-			t.exemplars.consider(r, c, at, starts, t.Attr != nil)
+			if err := t.exemplars.consider(r, c, at, &starts, t.Attr != nil); err != nil {
+				return err
+			}
 		}
 		return t.enforceLimit(r.ctx, t.slack())
 	}

@@ -139,24 +139,24 @@ func (p *Program) pushDownSpansets(ctx context.Context, b storage.Batch, traces 
 	return r.Spansets, true, nil
 }
 
-// pushDownObserve is Observe where the batch is.
-func (m *Metrics) pushDownObserve(ctx context.Context, b storage.Batch, only storage.Bitmap) (done bool, err error) {
+// pushDownCount has a batch counted where it is.
+func (m *Metrics) pushDownCount(ctx context.Context, b storage.Batch, only storage.Bitmap) (part MetricsPart, done bool, err error) {
 	if m.query.noPushdown.Load() {
-		return false, nil
+		return nil, false, nil
 	}
 	r, done, err := pushDown(ctx, b, func() *pushdownRequest {
 		return &pushdownRequest{What: "metrics", Query: m.query.request.Query.String(), Only: only, Metrics: m.query.request, Options: m.query.options}
 	})
 	if err != nil {
-		return done, err
+		return nil, done, err
 	}
 	if !done {
 		if _, far := b.(storage.Evaluator); far {
 			m.query.noPushdown.Store(true)
 		}
-		return false, nil
+		return nil, false, nil
 	}
-	return true, m.Add(ctx, r.Metrics)
+	return r.Metrics, true, nil
 }
 
 // cells is how many numbers there are by series and point.

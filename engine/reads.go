@@ -55,6 +55,11 @@ func (p *metricsPipeline) compared(ctx context.Context, b storage.Batch) []stora
 	for _, i := range compareFields {
 		out = append(out, readsOf(&traceql.Field{Intrinsic: i})...)
 	}
+	if _, listed := b.(storage.Counted); !listed {
+		for i := range rootFields {
+			out = append(out, readsOf(&rootFields[i])...)
+		}
+	}
 	for _, of := range []storage.FieldOf{storage.OfSpan, storage.OfResource, storage.OfScope, storage.OfEvent} {
 		keys, err := b.Keys(ctx, of)
 		if err != nil {

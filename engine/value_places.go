@@ -10,10 +10,38 @@ import (
 
 // valuePlaces numbers different values in the order in which they come. compare() looks up every
 // value of every dictionary, so this takes no key and touches little memory. Values are the same
-// where appendKey says so; there are no lists among them.
+// where appendKey says so; there are no lists among them. It holds no pointer for each value, which
+// every collection of garbage would have to follow.
 type valuePlaces struct {
-	values []plainValue
-	slots  []valueSlot // a power of two, at least a half of them free
+	values []packedValue
+	texts  strings.Builder
+	slots  []valueSlot // a power of two, at least a quarter of them free
+}
+
+// packedValue is a number, or a text by where it begins and ends, in 32 bits each.
+type packedValue struct {
+	bits uint64
+	typ  traceql.Type
+}
+
+// valueList is values by their places. It does not change.
+type valueList struct {
+	values []packedValue
+	texts  string
+}
+
+func (p *valuePlaces) list() valueList { return valueList{p.values, p.texts.String()} }
+
+// at returns a value, whose text keeps all others in memory.
+func (l *valueList) at(place int) traceql.Value {
+	v := l.values[place]
+	switch v.typ {
+	case traceql.String:
+		return traceql.Value{Type: v.typ, S: l.texts[v.bits>>32 : uint32(v.bits)]}
+	case traceql.Float:
+		return traceql.Value{Type: v.typ, F: math.Float64frombits(v.bits)}
+	}
+	return traceql.Value{Type: v.typ, N: int64(v.bits)}
 }
 
 // plainValue is a value that is no list, in half of the memory.
@@ -23,11 +51,11 @@ type plainValue struct {
 	typ  traceql.Type
 }
 
-// valueSlot is small, so that many are near: dictionaries are mostly sorted, and so the values
-// themselves are found one behind the other.
+// valueSlot has all that tells whether a number is the one looked for.
 type valueSlot struct {
-	hash  uint32
-	place int32 // 1 + it; 0: free
+	bits  uint64 // of the packedValue
+	hash  uint32 // whose highest bits are the type
+	place int32  // 1 + it; 0: free
 }
 
 func plain(v *traceql.Value) plainValue {
@@ -43,37 +71,34 @@ func plain(v *traceql.Value) plainValue {
 	return plainValue{bits: uint64(v.N), typ: v.Type}
 }
 
-func (v *plainValue) value() traceql.Value {
-	if v.typ == traceql.Float {
-		return traceql.Value{Type: v.typ, F: math.Float64frombits(v.bits)}
-	}
-	return traceql.Value{Type: v.typ, N: int64(v.bits), S: v.text}
-}
-
 var textSeed = maphash.MakeSeed()
 
 func (v *plainValue) hash() uint32 {
+	h := (v.bits ^ v.bits>>32) * 0x9e3779b97f4a7c15
 	if v.typ == traceql.String {
-		return uint32(maphash.String(textSeed, v.text))
+		h = maphash.String(textSeed, v.text)
 	}
-	return uint32((v.bits + uint64(v.typ)) * 0x9e3779b97f4a7c15 >> 32)
+	return uint32(v.typ)<<24 | uint32(h>>40)
 }
 
-// place returns the place of a value. A new one is the last.
+// place returns the place of a value. A new one is the last. All texts must take less than 4 GiB.
 func (p *valuePlaces) place(v plainValue) (place int32, isNew bool) {
-	if 2*len(p.values) >= len(p.slots) {
+	if 4*len(p.values) >= 3*len(p.slots) {
 		p.grow()
 	}
-	hash, last := v.hash(), uint32(len(p.slots)-1)
+	hash, last, isText := v.hash(), uint32(len(p.slots)-1), v.typ == traceql.String
 	for i := hash; ; i++ {
 		s := &p.slots[i&last]
 		if s.place == 0 {
-			v.text = strings.Clone(v.text) // or it might keep a page
-			p.values = append(p.values, v)
-			*s = valueSlot{hash, int32(len(p.values))}
+			if isText {
+				v.bits = uint64(p.texts.Len())<<32 | uint64(p.texts.Len()+len(v.text))
+				p.texts.WriteString(v.text)
+			}
+			p.values = append(p.values, packedValue{v.bits, v.typ})
+			*s = valueSlot{v.bits, hash, int32(len(p.values))}
 			return s.place - 1, true
 		}
-		if s.hash == hash && p.values[s.place-1] == v {
+		if s.hash == hash && (isText && p.texts.String()[s.bits>>32:uint32(s.bits)] == v.text || !isText && s.bits == v.bits) {
 			return s.place - 1, false
 		}
 	}

@@ -34,7 +34,8 @@ func TestValuePlaces(t *testing.T) {
 		if got, isNew := p.place(plain(&v)); got != place || isNew == known {
 			t.Fatalf("%+v: place %d, new: %t; want %d, new: %t", v, got, isNew, place, !known)
 		}
-		if back := p.values[place].value(); string(appendKey(nil, &back)) != key {
+		list := p.list()
+		if back := list.at(int(place)); string(appendKey(nil, &back)) != key {
 			t.Fatalf("%+v has become %+v", v, back)
 		}
 	}

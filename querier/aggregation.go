@@ -53,6 +53,8 @@ type aggregation[A aggregator[A]] struct {
 	// fromIndex, if not nil, gathers what a source knows without being read by column. It
 	// reports whether that is all.
 	fromIndex func(context.Context, *source) (bool, error)
+	// beforeWave, if not nil, is called with sources before they are read.
+	beforeWave func(ctx context.Context, wave []int32) error
 
 	// Guarded by telling: one goroutine at a time tells the client what is gathered so far.
 	telling  sync.Mutex
@@ -78,6 +80,11 @@ func (a *aggregation[A]) run(ctx context.Context, within storage.TimeRange) erro
 		a.finished.sourcePending(i, &a.plan.sources[i].bounds)
 	}
 	for wave := range slices.Chunk(a.order, a.plan.querier.cfg.Concurrency) {
+		if a.beforeWave != nil {
+			if err := a.beforeWave(ctx, wave); err != nil {
+				return err
+			}
+		}
 		wave, err := a.markSplit(ctx, wave)
 		if err != nil {
 			return err
@@ -160,8 +167,14 @@ func (a *aggregation[A]) readBatches(ctx context.Context, i int32, s storage.Sou
 		ahead.start(ctx)
 		g, each := errgroup.WithContext(ctx)
 		g.SetLimit(concurrency)
+		along := map[int]bool{} // batches that are counted with others
 		for n, b := range own.batches {
 			step.Spans += int64(b.Rows())
+			if rest, ok := a.restAlong(own, n); ok {
+				along[rest] = true
+			} else if along[n] {
+				continue
+			}
 			bytes := a.total.Bytes(b)
 			expect(ctx, func() int64 { return bytes })
 			if err := a.plan.afford(0, bytes); err != nil {
@@ -209,13 +222,17 @@ func (a *aggregation[A]) readBatch(ctx context.Context, i int32, own *scannedSou
 	}
 	f := to.take()
 	defer to.put(f)
-	if whole == nil || whole.Any() {
-		if err := f.gathered.Observe(ctx, b, whole); err != nil {
-			return to.spoil(err)
-		}
+	rest, err := a.observe(ctx, f.gathered, own, n, t, whole)
+	if err != nil {
+		return to.spoil(err)
 	}
 	a.mu.Lock()
 	own.noteCounted(n, t)
+	if rest != nil {
+		own.noteCounted(own.rests[n].batch, rest)
+		a.seen.Spans += int64(own.batches[own.rests[n].batch].Rows())
+		a.seen.Traces += int64(len(rest.IDs))
+	}
 	a.mu.Unlock()
 	if err := f.pay(ctx); err != nil {
 		if to.apart { // which takes more than to count the source with others

@@ -1,23 +1,161 @@
 package querier
 
 import (
+	"bytes"
 	"context"
+	"slices"
 
 	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/ctxsort"
+	"github.com/clewtrace/clew/storage/memory"
+	"github.com/clewtrace/clew/storage/traceindex"
 )
 
-// addRoots counts what compare() says of the roots of traces, which alone takes whole traces: all
-// else is counted where it lies. The sources are the same, and count once in the answer.
-func addRoots(ctx context.Context, counts *metricsAggregation, roots *engine.Metrics, explain bool) error {
-	p := counts.plan
-	before := p.completeness
-	of := &metricsAggregation{plan: p, scan: newColumnScan(p, explain), total: roots.Fork()}
-	if err := of.run(ctx, roots.Within()); err != nil {
+// rootFinder tells a compare() the roots of split traces, which is all that it takes of a whole
+// trace. Sources know the roots of their fragments without reading columns, so a trace is put
+// together only where they name different ones.
+type rootFinder struct {
+	scan  *columnScan
+	roots *engine.SplitRoots
+	paid  int64 // memory that was charged for them
+}
+
+// find sets the roots of the split traces in some sources.
+func (f *rootFinder) find(ctx context.Context, wave []int32) error {
+	if err := f.scan.markSplitTraces(ctx, nil); err != nil { // marks none: spans are counted where they lie
 		return err
 	}
-	now := &p.completeness
-	now.SourcesRead = min(before.SourcesRead, now.SourcesRead-before.SourcesRead)
-	now.SourcesPlanned, now.SourcesPruned, now.BlockBytes = before.SourcesPlanned, before.SourcesPruned, before.BlockBytes
-	counts.scan.steps.list = append(counts.scan.steps.list, of.scan.steps.list...)
-	return counts.total.Merge(ctx, of.total)
+	list, err := f.splitIn(ctx, wave)
+	if err != nil || len(list) == 0 {
+		return err
+	}
+	err = f.scan.steps.run(ctx, "find roots of traces of several sources", "", func(ctx context.Context, _ *traceql.PlanStep) (err error) {
+		p := f.scan.plan
+		if err := p.locateFragments(ctx, list); err != nil {
+			return err
+		}
+		if p.reader == nil { // else the root may be hidden
+			if list, err = f.fromFragments(ctx, list); err != nil {
+				return err
+			}
+		}
+		return newColumnScan(p, false).assemble(ctx, list, f.roots.SetAll) // f.scan has batches of what is no copy
+	})
+	if err != nil {
+		return err
+	}
+	more := f.roots.MemoryUsed() - f.paid
+	f.paid += more
+	return memory.Of(ctx).Query().Charge(more)
+}
+
+// splitIn returns the split traces in some sources whose roots are not known, sorted by ID.
+func (f *rootFinder) splitIn(ctx context.Context, wave []int32) ([]candidate, error) {
+	p, found := f.scan.plan, make([][]candidate, len(wave))
+	err := p.readSources(ctx, wave, func(ctx context.Context, k int, s storage.Source) error {
+		own, err := f.scan.openAsStep(ctx, wave[k], s)
+		if err != nil {
+			return err
+		}
+		check := storage.NewCancelCheck(ctx)
+		for _, b := range own.batches {
+			t, err := storage.TraceIDsOf(ctx, b)
+			if err != nil {
+				return err
+			}
+			for at := range t.IDs {
+				if err := check.Step(1); err != nil {
+					return err
+				}
+				if id := &t.IDs[at]; !p.split.has(traceindex.Hash(id)) || p.excludes(id) || f.roots.Has(*id) {
+					continue
+				}
+				if t.Start == nil {
+					if t, err = b.Traces(ctx); err != nil {
+						return err
+					}
+				}
+				found[k] = append(found[k], candidateAt(t, uint32(at), wave[k]))
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	list := slices.Concat(found...)
+	if err := ctxsort.Func(ctx, list, func(a, b candidate) int { return bytes.Compare(a.id[:], b.id[:]) }); err != nil {
+		return nil, err
+	}
+	return slices.CompactFunc(list, func(a, b candidate) bool { return a.id == b.id }), nil
+}
+
+// fromFragments sets the roots on which the fragments of traces agree. It returns the other traces.
+func (f *rootFinder) fromFragments(ctx context.Context, list []candidate) (unclear []candidate, err error) {
+	var in sourceFragments
+	for k := range list {
+		for _, fragment := range list[k].fragments() {
+			in.add(fragment, k)
+		}
+	}
+	named := make([][]engine.Root, len(in.sources))
+	err = f.scan.plan.readSources(ctx, in.sources, func(ctx context.Context, n int, s storage.Source) (err error) {
+		expectTraces(ctx, s)
+		named[n], err = rootsIn(ctx, s, in.ordinals[n])
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	roots, differ := make([]engine.Root, len(list)), make([]bool, len(list))
+	for n := range named {
+		for i, root := range named[n] {
+			if k := in.of[n][i]; root.Exists {
+				differ[k] = differ[k] || roots[k].Exists && roots[k] != root
+				roots[k] = root
+			}
+		}
+	}
+	check := storage.NewCancelCheck(ctx)
+	for k := range list {
+		if err := check.Step(1); err != nil {
+			return nil, err
+		}
+		if differ[k] {
+			unclear = append(unclear, list[k])
+		} else {
+			f.roots.Set(list[k].id, roots[k])
+		}
+	}
+	return unclear, nil
+}
+
+// rootsIn returns the roots of some fragments of a source.
+func rootsIn(ctx context.Context, s storage.Source, ordinals []uint32) ([]engine.Root, error) {
+	out := make([]engine.Root, len(ordinals))
+	if b, ok := s.(*block.Part); ok {
+		roots, err := b.Roots(ctx, ordinals)
+		if err != nil {
+			return nil, err
+		}
+		for i, name := range roots.Name {
+			if name >= 0 {
+				out[i] = engine.Root{Name: roots.Texts[name], Service: roots.Texts[roots.Service[i]], Exists: true}
+			}
+		}
+		return out, nil
+	}
+	sums, err := s.Summaries(ctx, ordinals)
+	if err != nil {
+		return nil, err
+	}
+	for i := range sums {
+		if sum := &sums[i]; sum.HasRoot {
+			out[i] = engine.Root{Name: sum.RootName, Service: sum.RootService, Exists: true}
+		}
+	}
+	return out, nil
 }

@@ -75,13 +75,7 @@ func (q *Querier) countMetrics(ctx context.Context, id tenant.ID, req *traceql.M
 	if err != nil {
 		return storage.Completeness{}, err
 	}
-	spans, roots, err := engine.SplitCompare(req, q.cfg.MetricsOptions())
-	if err != nil {
-		return storage.Completeness{}, err
-	}
-	if spans != nil {
-		m = spans
-	}
+	roots := m.SplitRoots()
 	return q.withPlan(ctx, id, "metrics", func(ctx context.Context, p *plan) error {
 		p.shard = req.Shard
 		counts := &metricsAggregation{plan: p, scan: newColumnScan(p, req.Explain), total: m.Fork()}
@@ -91,17 +85,15 @@ func (q *Querier) countMetrics(ctx context.Context, id tenant.ID, req *traceql.M
 				counts.memory = c
 			}
 		}
+		if roots != nil {
+			counts.beforeWave = (&rootFinder{scan: counts.scan, roots: roots}).find
+		}
 		if progress {
 			counts.finished = newFinishedPoints(m)
 			counts.onProgress(ctx, func() error { return answer(ctx, counts, false) })
 		}
 		if err := counts.run(ctx, m.Within()); err != nil {
 			return err
-		}
-		if roots != nil {
-			if err := addRoots(ctx, counts, roots, req.Explain); err != nil {
-				return err
-			}
 		}
 		return answer(ctx, counts, true)
 	})

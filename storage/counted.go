@@ -8,12 +8,12 @@ import "context"
 type Counted interface {
 	Batch
 	// Groups divides the rows by their attributes of OfSpan, OfResource or OfScope. room is memory
-	// for ByRow, if it is large enough.
+	// for ByRow, if it is large enough. Where no resource or scope has an attribute, ByRow is empty.
 	Groups(ctx context.Context, of FieldOf, room []uint32) (*Groups, error)
 	// Roots tells what the roots of the traces are.
 	Roots(ctx context.Context) (*Roots, error)
-	// CountValues counts the texts, numbers and bools that rows have in some fields: in OfName,
-	// OfKind, OfStatus, and in attributes of OfSpan.
+	// CountValues counts the values that rows have in some fields: in OfName, OfKind, OfStatus,
+	// OfStatusMessage, and in attributes of OfSpan.
 	CountValues(ctx context.Context, c *ValueCount) error
 	// EachValue calls yield with the values that rows have in a field, each once or more. ok is false
 	// if that takes a look at each row: then yield was not called.
@@ -53,6 +53,7 @@ type Roots struct {
 type ValueCount struct {
 	Rows   Bitmap  // rows that count
 	Cells  []int32 // by row, which cell of its value counts it
+	Others Bitmap  // rows that count, in another cell than the first one
 	Width  int     // cells of a value
 	Spans  *Groups // of OfSpan, as the batch gave them
 	Fields []ValueCounter
@@ -62,9 +63,13 @@ type ValueCount struct {
 // its place on.
 type ValueCounter struct {
 	Field
-	Key    int32 // of an attribute: its place in Spans.Table.Keys
+	Key    int32    // of an attribute: its place in Spans.Table.Keys
+	Rows   []uint32 // by cell, those that count and have a text, number or bool
 	Counts *[]uint64
-	// Place returns the place of a value, which it may have to make. Below 0: the values of this field are
-	// no longer counted.
+	// Place returns the place of a text, number or bool, which it may have to make. Below 0, or nil:
+	// these are no longer counted. It and ByRow may take the Counts of any field away.
 	Place func(v *Value) int32
+	// ByRow, if not nil, returns what counts a row that has a value: a status message, or an attribute
+	// that is a List to its group.
+	ByRow func(v *Value) (func(row int), error)
 }

@@ -126,33 +126,69 @@ func (r *RowGroupReader) decodeVector(ctx context.Context, v *vector.Vector, col
 	v.Reserve(int(r.group.Rows), int(r.group.Rows-min(c.Nulls, r.group.Rows)), info.Optional)
 	if c.Empty(r.group) {
 		v.AppendNulls(int(r.group.Rows))
-	} else {
-		for i := range r.group.Pages {
-			if info.Optional && !pages.has(i) {
-				v.AppendNulls(int(r.group.Pages[i].Rows))
-				continue
-			}
-			if err := r.appendPage(ctx, v, col, i); err != nil {
+		v.Seal()
+		return nil
+	}
+	raw := make([][]byte, 0, 16) // by page; nil: not wanted
+	for i := range r.group.Pages {
+		var data []byte
+		if !info.Optional || pages.has(i) {
+			var err error
+			if data, err = r.pageBytes(ctx, col, i); err != nil {
 				return err
 			}
+		}
+		raw = append(raw, data)
+	}
+	// Pages share a slot: where each waits for its own, other batches come between, and take the caches
+	// of the processor.
+	for i := 0; i < len(raw); {
+		err := withSlot(ctx, func() error {
+			for bytes := 0; i < len(raw) && bytes < bytesInSlot; i++ {
+				rows := int(r.group.Pages[i].Rows)
+				if raw[i] == nil {
+					v.AppendNulls(rows)
+				} else if err := v.AppendPage(raw[i], c.Pages[i], info.Optional, rows); err != nil {
+					return err
+				}
+				bytes += len(raw[i]) + rows
+			}
+			return nil
+		})
+		if err != nil {
+			return r.ColumnError(col, fmt.Errorf("page %d: %w", i, err))
 		}
 	}
 	v.Seal()
 	return nil
 }
 
+// bytesInSlot is about how much is decoded in one compute slot, where a row counts as a byte.
+const bytesInSlot = 256 << 10
+
+// pageBytes returns page i of a column as it is stored.
+func (r *RowGroupReader) pageBytes(ctx context.Context, col, i int) ([]byte, error) {
+	c := &r.group.Chunks[col]
+	if i >= len(c.Pages) {
+		return nil, r.ColumnError(col, object.Corruptf("page %d: not in the index", i))
+	}
+	raw, err := r.Bytes(ctx, col, c.Pages[i])
+	if err != nil {
+		return nil, r.ColumnError(col, fmt.Errorf("page %d: %w", i, err))
+	}
+	return raw, nil
+}
+
 // appendPage appends page i of a column to v.
 func (r *RowGroupReader) appendPage(ctx context.Context, v *vector.Vector, col, i int) error {
 	info, c := &r.index.Columns[col], &r.group.Chunks[col]
-	if i >= len(c.Pages) {
-		return r.ColumnError(col, object.Corruptf("page %d: not in the index", i))
+	raw, err := r.pageBytes(ctx, col, i)
+	if err != nil {
+		return err
 	}
-	raw, err := r.Bytes(ctx, col, c.Pages[i])
-	if err == nil {
-		err = withSlot(ctx, func() error {
-			return v.AppendPage(raw, c.Pages[i], info.Optional, int(r.group.Pages[i].Rows))
-		})
-	}
+	err = withSlot(ctx, func() error {
+		return v.AppendPage(raw, c.Pages[i], info.Optional, int(r.group.Pages[i].Rows))
+	})
 	if err != nil {
 		return r.ColumnError(col, fmt.Errorf("page %d: %w", i, err))
 	}

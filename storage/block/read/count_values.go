@@ -1,15 +1,12 @@
 package read
 
 import (
-	"bytes"
 	"context"
-	"encoding/binary"
 	"fmt"
 	"sync"
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/index"
-	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/block/page"
 	"github.com/clewtrace/clew/storage/block/vector"
 	"github.com/clewtrace/clew/storage/columns"
@@ -21,7 +18,8 @@ type countedColumns struct {
 	v     vector.Vector
 	c     vector.Counting
 	pages []page.Place
-	in    []pageSet // by shape: pages with rows of it that count
+	in    []pageSet    // by shape: pages with rows of it that count
+	keys  []keyStorage // by key
 	texts []countedText
 	value storage.Value // here, so that there is one for all
 }
@@ -31,7 +29,7 @@ var countedPool = sync.Pool{New: func() any { return new(countedColumns) }}
 // done gives the space back.
 func (s *countedColumns) done() {
 	if s.v.Cost() < largestCounted {
-		s.v.Dict, s.c.Rows, s.c.Cells, s.c.Counts, s.c.Place = nil, nil, nil, nil, nil
+		s.v.Dict, s.c.Rows, s.c.Others, s.c.Cells, s.c.Counts, s.c.Place = nil, nil, nil, nil, nil, nil
 		countedPool.Put(s)
 	}
 }
@@ -54,35 +52,43 @@ func (b *batch) CountValues(ctx context.Context, c *storage.ValueCount) error {
 	s.in = pagesByGroup(s.in, g.group.Pages, c)
 	var list []countedColumn
 	var rest []int32 // by key: 1 + the field that is wanted of attrs_rest
-	var restPages, all pageSet
-	for _, sh := range g.group.Shapes {
-		all |= s.in[sh]
-	}
+	var restPages pageSet
+	all := s.findKeys(b, c)
 	for i := range c.Fields {
 		f := &c.Fields[i]
+		column, inRest := countedColumn{field: i, typ: columns.Int, pages: all}, pageSet(0)
 		switch f.Of {
 		case storage.OfName:
-			list = append(list, countedColumn{i, b.f.Name, columns.String, all})
+			column.column, column.typ = b.f.Name, columns.String
 		case storage.OfKind:
-			list = append(list, countedColumn{i, b.f.Kind, columns.Int, all})
+			column.column = b.f.Kind
 		case storage.OfStatus:
-			list = append(list, countedColumn{i, b.f.Status, columns.Int, all})
+			column.column = b.f.Status
+		case storage.OfStatusMessage:
+			column.column, column.typ = b.f.StatusMessage, columns.String
 		case storage.OfSpan:
-			column, inRest := s.storageOf(g.group, b.attrPlaces(f.Field.Key))
-			if column.pages != 0 {
-				column.field = i
-				list = append(list, column)
-			}
-			if inRest != 0 {
-				restPages |= inRest
-				if rest == nil {
-					rest = make([]int32, len(c.Spans.Table.Keys))
-				}
-				rest[f.Key] = int32(i) + 1
+			at := &s.keys[f.Key]
+			if column.column, column.typ, column.pages, inRest = at.column, at.typ, at.pages, at.rest; !counts(f, at.typ) {
+				column.pages = 0
 			}
 		default:
 			return fmt.Errorf("block %s: values of field %d cannot be counted", b.b.id, f.Of)
 		}
+		if inRest != 0 {
+			restPages |= inRest
+			if rest == nil {
+				rest = make([]int32, len(c.Spans.Table.Keys))
+			}
+			rest[f.Key] = int32(i) + 1
+		}
+		if column.pages == 0 || g.group.Chunks[column.column].Empty(g.group) {
+			continue
+		}
+		if inRest == 0 && f.Place != nil && s.onlyValue(&g.group.Chunks[column.column], column.typ) {
+			addRows(f, &s.value)
+			continue
+		}
+		list = append(list, column)
 	}
 	r := b.b.Group(b.x, g.number, 0)
 	if err := s.read(ctx, r, list, b.f.Rest, restPages); err != nil {
@@ -103,23 +109,55 @@ func (b *batch) CountValues(ctx context.Context, c *storage.ValueCount) error {
 	return withSlot(ctx, func() error { return s.countRest(ctx, b, v, c, rest) })
 }
 
-// storageOf says where the rows that count have an attribute: in a column, and in which pages of
-// attrs_rest.
-func (s *countedColumns) storageOf(g *index.RowGroup, where []attrPlace) (column countedColumn, rest pageSet) {
-	if where == nil {
-		return column, 0
-	}
-	for _, sh := range g.Shapes {
-		switch at := &where[sh]; {
-		case s.in[sh] == 0 || !at.has:
-		case at.column < 0:
-			rest |= s.in[sh]
-		default: // of a key at most one type has a column
-			column.column, column.typ = int(at.column), at.typ
-			column.pages |= s.in[sh]
+// keyStorage says where the rows that count have an attribute: in pages of a column, and of attrs_rest.
+type keyStorage struct {
+	column      int
+	typ         columns.ValueType // of a key at most one type has a column
+	pages, rest pageSet
+}
+
+// findKeys fills keys. It returns the pages with rows that count.
+func (s *countedColumns) findKeys(b *batch, c *storage.ValueCount) (all pageSet) {
+	s.keys = append(s.keys[:0], make([]keyStorage, len(c.Spans.Table.Keys))...)
+	for sh, pages := range s.in {
+		if pages == 0 {
+			continue
+		}
+		all |= pages
+		for _, a := range b.columnReader.groups.inColumns[sh] {
+			at := &s.keys[a.key]
+			at.column, at.typ, at.pages = int(a.column), a.typ, at.pages|pages
+		}
+		for _, a := range b.columnReader.groups.rest[sh] {
+			if a.key >= 0 {
+				s.keys[a.key].rest |= pages
+			}
 		}
 	}
-	return column, rest
+	return all
+}
+
+// onlyValue reports whether the index says that a chunk has one text or number, and makes it value.
+func (s *countedColumns) onlyValue(c *index.Chunk, typ columns.ValueType) bool {
+	switch {
+	case typ == columns.String && len(c.Small) == 1:
+		s.value = columns.ValueOf(typ, 0, c.Small[0])
+	case typ == columns.Int && c.Min == c.Max:
+		s.value = columns.ValueOf(typ, uint64(c.Min), nil)
+	default:
+		return false
+	}
+	return true
+}
+
+// addRows counts all rows that have a field for one value.
+func addRows(f *storage.ValueCounter, v *storage.Value) {
+	if place := f.Place(v); place >= 0 {
+		counts := (*f.Counts)[int(place)*len(f.Rows):]
+		for cell, n := range f.Rows {
+			counts[cell] += uint64(n)
+		}
+	}
 }
 
 // read reads what is not in the cache, near pages with one request.
@@ -175,17 +213,22 @@ func isScalar(t columns.ValueType) bool {
 	return t == columns.String || t == columns.Bool || t == columns.Int || t == columns.Double
 }
 
+// counts reports whether the values that an attribute has of a type are wanted.
+func counts(f *storage.ValueCounter, t columns.ValueType) bool {
+	return f.Place != nil && isScalar(t) || f.ByRow != nil && t == columns.Any
+}
+
 // count counts the values of a column.
 func (s *countedColumns) count(ctx context.Context, r *RowGroupReader, c *storage.ValueCount, of countedColumn) error {
-	if !isScalar(of.typ) {
-		return nil
-	}
 	v, err := s.decode(ctx, r, of.column, of.pages)
 	if err != nil {
 		return err
 	}
 	f, values := &c.Fields[of.field], v.Values()
-	s.c.Rows, s.c.Cells, s.c.Width, s.c.Counts = c.Rows, c.Cells, c.Width, f.Counts
+	if f.Place == nil || of.typ == columns.Any {
+		return withSlot(ctx, func() error { return s.countByRow(ctx, v, of.typ, c.Rows, f) })
+	}
+	s.c.Rows, s.c.Others, s.c.Cells, s.c.Width, s.c.Counts = c.Rows, c.Others, c.Cells, c.Width, f.Counts
 	s.c.Place = func(i int) int32 {
 		if of.typ == columns.String {
 			s.value = columns.ValueOf(of.typ, 0, values.Bytes(i))
@@ -197,82 +240,25 @@ func (s *countedColumns) count(ctx context.Context, r *RowGroupReader, c *storag
 	return withSlot(ctx, func() error { v.Count(&s.c); return nil })
 }
 
-// countRest counts what stands in attrs_rest, in one pass for all attributes.
-func (s *countedColumns) countRest(ctx context.Context, b *batch, v *vector.Vector, c *storage.ValueCount, fields []int32) error {
-	table := b.columnReader.groups.rest
-	shapes := make([][]restAttribute, len(table)) // up to the last one that is wanted
-	for _, sh := range b.groups[0].group.Shapes {
-		for i, a := range table[sh] {
-			if a.key >= 0 && fields[a.key] > 0 {
-				shapes[sh] = table[sh][:i+1]
-			}
-		}
-	}
-	if s.texts == nil {
-		s.texts = make([]countedText, rememberedTexts)
-	}
-	clear(s.texts)
-	check := storage.NewCancelCheck(ctx)
-	for row := range c.Rows.Each {
-		wanted := shapes[c.Spans.ByRow[row]]
-		if len(wanted) == 0 {
+// countByRow counts a column of byte arrays row by row. A value of a dictionary is looked at once.
+func (s *countedColumns) countByRow(ctx context.Context, v *vector.Vector, typ columns.ValueType, rows storage.Bitmap, f *storage.ValueCounter) (err error) {
+	values, check := v.Values(), storage.NewCancelCheck(ctx)
+	counters := make([]func(row int), values.N)
+	for _, row := range v.Each {
+		if !rows.Has(row) {
 			continue
 		}
-		if err := check.Step(1); err != nil {
-			return err
-		}
-		var raw []byte
-		if i, ok := v.Index(row); ok {
-			raw = v.Bytes(i)
-		}
-		for _, a := range wanted {
-			bits, val, rest, ok := index.NextRestValue(raw, a.typ)
-			if !ok {
-				return b.groups[0].ColumnError(b.f.Rest, object.Corruptf("row %d: values do not fit the shape", row))
+		i := v.Value(row)
+		if counters[i] == nil {
+			if err := check.Step(1); err != nil {
+				return err
 			}
-			raw = rest
-			if a.key < 0 || fields[a.key] == 0 || !isScalar(a.typ) {
-				continue
+			s.value = columns.ValueOf(typ, 0, values.Bytes(i))
+			if counters[i], err = f.ByRow(&s.value); err != nil {
+				return err
 			}
-			f := &c.Fields[fields[a.key]-1]
-			place := s.placeOf(f, a, bits, val)
-			if place < 0 || len(*f.Counts) == 0 { // another field may have taken its memory since the place was made
-				fields[a.key] = 0
-				continue
-			}
-			(*f.Counts)[int(place)*c.Width+int(c.Cells[row])]++
 		}
+		counters[i](row)
 	}
 	return nil
-}
-
-// countedText remembers where a value of attrs_rest is counted.
-type countedText struct {
-	restAttribute
-	place int32 // 1 + it; 0: nothing is remembered
-	bits  uint64
-	val   []byte
-}
-
-// rememberedTexts is a power of two.
-const rememberedTexts = 4096
-
-// placeOf returns the place of a value. Mostly it is one that was there before.
-func (s *countedColumns) placeOf(f *storage.ValueCounter, a restAttribute, bits uint64, val []byte) int32 {
-	h := bits + uint64(a.key)<<32 + uint64(len(val))
-	if n := len(val); n >= 8 {
-		h += binary.LittleEndian.Uint64(val) ^ binary.LittleEndian.Uint64(val[n-8:])*3
-	} else {
-		for _, c := range val {
-			h = h<<7 ^ h>>57 ^ uint64(c)
-		}
-	}
-	e := &s.texts[vector.HashNumber(h)>>20%rememberedTexts]
-	if e.place > 0 && e.restAttribute == a && e.bits == bits && bytes.Equal(e.val, val) {
-		return e.place - 1
-	}
-	s.value = columns.ValueOf(a.typ, bits, val)
-	place := f.Place(&s.value)
-	*e = countedText{a, place + 1, bits, val}
-	return place
 }

@@ -66,10 +66,13 @@ func (r *RowGroupReader) passingVector(ctx context.Context, col int, d *vector.V
 	if err := r.decodeVector(ctx, v, col, d, allPages); err != nil {
 		return nil, true, err
 	}
-	s.OnRelease(func() {
-		if v.Reset(page.Int64, nil); v.Cost() <= maxPassing {
-			vectors.Put(v)
-		}
-	})
+	s.OnRelease(func() { giveBack(v) })
 	return v, true, nil
+}
+
+// giveBack leaves the memory of a vector to the next one that passes.
+func giveBack(v *vector.Vector) {
+	if v.Reset(page.Int64, nil); v.Cost() <= maxPassing {
+		vectors.Put(v)
+	}
 }

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/columns"
 )
@@ -17,7 +16,14 @@ var _ storage.Counted = (*batch)(nil)
 // when it is first asked for.
 type attributeTables struct {
 	resources, scopes, spans *storage.AttributeTable
-	rest                     [][]restAttribute // by shape
+	rest                     [][]restAttribute   // by shape
+	inColumns                [][]columnAttribute // by shape
+}
+
+// columnAttribute is an attribute of a shape that has a column, and is the first one with its key.
+type columnAttribute struct {
+	typ         columns.ValueType
+	key, column int32
 }
 
 // restAttribute is an attribute of a shape that stands in attrs_rest.
@@ -32,6 +38,9 @@ func (b *batch) Groups(ctx context.Context, of storage.FieldOf, room []uint32) (
 		return nil, nil
 	}
 	g, t, col := b.groups[0], b.attributeTable(of), map[storage.FieldOf]int{storage.OfSpan: b.f.Shape, storage.OfResource: b.f.Resource, storage.OfScope: b.f.Scope}[of]
+	if of != storage.OfSpan && len(t.Keys) == 0 {
+		return &storage.Groups{ByRow: room[:0], Table: t}, nil
+	}
 	v, err := g.column(ctx, col)
 	if err != nil {
 		return nil, err
@@ -90,6 +99,7 @@ func (r *columnReader) attributeTable(of storage.FieldOf) *storage.AttributeTabl
 		each(len(tables.Scopes), func(i int) { columns.ScopeAttributes(tables.Scopes[i], add) })
 	default:
 		r.groups.rest = make([][]restAttribute, len(tables.Shapes))
+		r.groups.inColumns = make([][]columnAttribute, len(tables.Shapes))
 		each(len(tables.Shapes), func(i int) {
 			for _, a := range tables.Shapes[i].Attrs {
 				n := number(a.Key)
@@ -102,6 +112,8 @@ func (r *columnReader) attributeTable(of storage.FieldOf) *storage.AttributeTabl
 						n = -1
 					}
 					r.groups.rest[i] = append(r.groups.rest[i], restAttribute{a.Type, n})
+				} else if !again {
+					r.groups.inColumns[i] = append(r.groups.inColumns[i], columnAttribute{a.Type, n, a.Column})
 				}
 			}
 		})
@@ -114,36 +126,6 @@ func (r *columnReader) attributeTable(of storage.FieldOf) *storage.AttributeTabl
 // that has to be looked at.
 var typeOf = [...]storage.ValueType{columns.Empty: storage.None, columns.String: storage.Text, columns.Bool: storage.Bool, columns.Int: storage.Int,
 	columns.Double: storage.Double, columns.Bytes: storage.Bytes, columns.Any: storage.List}
-
-// Roots implements storage.Counted. It goes through the trace table.
-func (b *batch) Roots(ctx context.Context) (*storage.Roots, error) {
-	rows, err := b.TraceIDs(ctx)
-	if err != nil {
-		return nil, err
-	}
-	t, err := b.traceTable(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if err := t.findPositions(); err != nil {
-		return nil, b.b.IndexError(err)
-	}
-	out := &storage.Roots{Service: make([]int32, len(rows.IDs)), Name: make([]int32, len(rows.IDs)), Texts: t.table.Strings}
-	w := t.section.Iterate(&t.table)
-	services := t.seek(&w, int(rows.Ordinal), nil)
-	for i := range rows.IDs {
-		e, ok := w.Next(services[:0])
-		if !ok {
-			return nil, b.b.IndexError(object.Corruptf("section %s: trace %d", index.SectionTraces, int(rows.Ordinal)+i))
-		}
-		services = e.Services
-		if out.Service[i], out.Name[i] = -1, -1; e.Root != index.NoRow {
-			service, name := e.RootTexts()
-			out.Service[i], out.Name[i] = int32(service), int32(name)
-		}
-	}
-	return out, nil
-}
 
 // EachEventAttribute implements storage.Counted.
 func (b *batch) EachEventAttribute(ctx context.Context, rows storage.Bitmap, yield func(row int, key string, v *storage.Value) error) error {
@@ -158,9 +140,8 @@ func (b *batch) EachEventAttribute(ctx context.Context, rows storage.Bitmap, yie
 			if err != nil {
 				return err
 			}
-			for row := range g.group.Rows {
-				i, ok := events.Index(int(row))
-				if !ok || !rows.Has(first+int(row)) {
+			for i, row := range events.Each {
+				if !rows.Has(first + row) {
 					continue
 				}
 				if err := check.Step(4); err != nil {
@@ -168,7 +149,7 @@ func (b *batch) EachEventAttribute(ctx context.Context, rows storage.Bitmap, yie
 				}
 				columns.EventAttributes(events.Bytes(i), func(key string, value storage.Value) {
 					if v = value; err == nil {
-						err = yield(first+int(row), key, &v)
+						err = yield(first+row, key, &v)
 					}
 				})
 				if err != nil {

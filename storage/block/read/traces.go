@@ -24,6 +24,9 @@ type traces struct {
 	once      sync.Once
 	positions []index.TracePosition // of every positionEvery-th trace
 	err       error
+
+	rootsOnce sync.Once
+	roots     *index.TraceRoots // nil: damaged
 }
 
 const positionEvery = 16

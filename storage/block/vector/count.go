@@ -10,6 +10,7 @@ import (
 // Counting says where rows are counted, see storage.ValueCount.
 type Counting struct {
 	Rows   storage.Bitmap
+	Others storage.Bitmap
 	Cells  []int32
 	Width  int
 	Counts *[]uint64
@@ -28,7 +29,7 @@ type countedNumber struct {
 }
 
 // rememberedNumbers is a power of two.
-const rememberedNumbers = 4096
+const rememberedNumbers = 1024
 
 // maxSums bounds the sums of a dictionary, to what a processor has at hand.
 const maxSums = 1 << 16
@@ -40,6 +41,8 @@ func (v *Vector) Count(c *Counting) {
 		c.sums = grow(c.sums[:0], v.Dict.N*c.Width)[:v.Dict.N*c.Width]
 		clear(c.sums)
 		switch {
+		case v.Dict.N <= 1<<8 && v.mostlyFirst(c):
+			sumAllCodes(v, c)
 		case v.Dict.N <= 1<<8:
 			sumCodes(v, v.codes8, c)
 		default:
@@ -91,6 +94,45 @@ func sumCodes[T page.Code](v *Vector, codes []T, c *Counting) {
 			i := at + bits.OnesCount64(present&(1<<k-1))
 			sums[int(codes[i])*width+int(cells[w<<6|k])]++
 		}
+	}
+}
+
+// mostlyFirst reports whether most values of v count, and in the first cell.
+func (v *Vector) mostlyFirst(c *Counting) bool {
+	if v.Present == nil {
+		return false
+	}
+	n := 0
+	for w, present := range v.Present {
+		n += bits.OnesCount64(present & c.Rows[w] &^ c.Others[w])
+	}
+	return 3*n > 2*v.N
+}
+
+// sumAllCodes is sumCodes where mostlyFirst: it counts all codes in the first cell, without a look at
+// their rows, and then corrects that.
+func sumAllCodes(v *Vector, c *Counting) {
+	var all [2][1 << 8]uint32 // two, so that equal codes wait less for each other
+	codes := v.codes8
+	for ; len(codes) >= 2; codes = codes[2:] {
+		all[0][codes[0]]++
+		all[1][codes[1]]++
+	}
+	for _, code := range codes {
+		all[0][code]++
+	}
+	for w, present := range v.Present {
+		for word := present & (c.Others[w] | ^c.Rows[w]); word != 0; word &= word - 1 {
+			k := bits.TrailingZeros64(word)
+			code := v.codes8[int(v.rank[w])+bits.OnesCount64(present&(1<<k-1))]
+			all[0][code]-- // may wrap around, and then back
+			if c.Rows[w]>>k&1 != 0 {
+				c.sums[int(code)*c.Width+int(c.Cells[w<<6|k])]++
+			}
+		}
+	}
+	for code := range v.Dict.N {
+		c.sums[code*c.Width] += all[0][code] + all[1][code]
 	}
 }
 

@@ -104,6 +104,22 @@ func (v *Vector) spread(dst []int32, number func(i int) int32) {
 	}
 }
 
+// Each calls yield with the number and the row of each value, until it says no.
+func (v *Vector) Each(yield func(i, row int) bool) {
+	if v.Present == nil {
+		for row := 0; row < v.Rows && yield(row, row); row++ {
+		}
+		return
+	}
+	i := 0
+	for row := range v.Present.Each {
+		if !yield(i, row) {
+			return
+		}
+		i++
+	}
+}
+
 // Row returns the row that has value i: the inverse of index.
 func (v *Vector) Row(i int) int {
 	if v.Present == nil {

@@ -1,0 +1,266 @@
+package engine
+
+import (
+	"context"
+	"math/bits"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// Root is what compare() counts of the root of a trace.
+type Root struct {
+	Name, Service string
+	Exists        bool // false: every span names a parent
+}
+
+// rootFields are those of a Root, in its order.
+var rootFields = [2]traceql.Field{{Intrinsic: traceql.TraceRootName}, {Intrinsic: traceql.TraceRootService}}
+
+// SplitRoots are the roots of traces that lie in several sources. They are all that compare() takes
+// of a whole trace: once they are known, each span is counted where it lies. They are safe for
+// concurrent use.
+type SplitRoots struct {
+	mu      sync.RWMutex
+	byTrace map[trace.ID]*Root
+	roots   map[Root]*Root // each once
+	bytes   int64
+}
+
+// SplitRoots returns nil unless the query is a compare() that looks at single spans, without
+// exemplars: the first span of a trace is known of whole traces alone. Else the query is PerSpan from
+// now on, and the root of a trace that is not whole in a batch must be set before that is observed.
+func (m *Metrics) SplitRoots() *SplitRoots {
+	p := m.query.pipelines[0]
+	if m.query.maxExemplars > 0 || len(m.query.pipelines) > 1 || p.Compare == nil || !p.program.PerSpan() || !p.chosen.PerSpan() {
+		return nil
+	}
+	if p.roots == nil {
+		p.roots = &SplitRoots{byTrace: map[trace.ID]*Root{}, roots: map[Root]*Root{}}
+	}
+	return p.roots
+}
+
+// Has reports whether the root of a trace was set.
+func (s *SplitRoots) Has(id trace.ID) bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.byTrace[id] != nil
+}
+
+// Set notes the root of a trace.
+func (s *SplitRoots) Set(id trace.ID, root Root) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	own := s.roots[root]
+	if own == nil {
+		own = &Root{strings.Clone(root.Name), strings.Clone(root.Service), root.Exists}
+		s.roots[*own] = own
+		s.bytes += int64(len(root.Name) + len(root.Service) + 150)
+	}
+	if s.byTrace[id] == nil {
+		s.bytes += 56
+	}
+	s.byTrace[id] = own
+}
+
+// SetAll notes the roots of the traces of a batch, which are whole.
+func (s *SplitRoots) SetAll(ctx context.Context, b storage.Batch) error {
+	r, err := newRun(ctx, b)
+	if err != nil {
+		return err
+	}
+	defer r.done()
+	rootOf, err := r.rootsByColumn()
+	if err != nil {
+		return err
+	}
+	for t, id := range r.traces.IDs {
+		if err := r.check.Step(1); err != nil {
+			return err
+		}
+		s.Set(id, rootOf(t))
+	}
+	return nil
+}
+
+// MemoryUsed is about what they take.
+func (s *SplitRoots) MemoryUsed() int64 {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.bytes
+}
+
+// of returns by trace the roots that were set; nil if none was. s may be nil.
+func (s *SplitRoots) of(ids []trace.ID) (roots []*Root) {
+	if s == nil {
+		return nil
+	}
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	for t := range ids {
+		if root := s.byTrace[ids[t]]; root != nil {
+			if roots == nil {
+				roots = make([]*Root, len(ids))
+			}
+			roots[t] = root
+		}
+	}
+	return roots
+}
+
+// rootsByColumn returns the roots of traces by their places.
+func (r *run) rootsByColumn() (func(t int) Root, error) {
+	name, err := r.traceField(traceql.TraceRootName)
+	if err != nil {
+		return nil, err
+	}
+	service, err := r.traceField(traceql.TraceRootService)
+	if err != nil {
+		return nil, err
+	}
+	return func(t int) Root {
+		n := name(t)
+		return Root{n.S, service(t).S, n.Type != traceql.Nil}
+	}, nil
+}
+
+// countRoots counts the roots of traces, which all of their spans have.
+func (c *compareCounter) countRoots(r *run, b *comparedBatch) (err error) {
+	if err := r.findTraces(); err != nil {
+		return err
+	}
+	var listed *storage.Roots
+	var byColumn func(t int) Root
+	if counted, ok := r.batch.(storage.Counted); ok {
+		err = r.whileReading(func() (err error) {
+			listed, err = counted.Roots(r.ctx)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	split := c.roots.of(r.traces.IDs)
+	var fields [2]*comparedField
+	var places [2][]int32 // of the texts that are listed, from 1
+	return r.eachTrace(b.rows, func(t, from, to int) (err error) {
+		var root Root
+		texts := [2]int32{-1, -1}
+		switch {
+		case split != nil && split[t] != nil:
+			root = *split[t]
+		case listed == nil:
+			if byColumn == nil {
+				if byColumn, err = r.rootsByColumn(); err != nil {
+					return err
+				}
+			}
+			root = byColumn(t)
+		case listed.Name[t] >= 0:
+			texts = [2]int32{listed.Name[t], listed.Service[t]}
+			root = Root{listed.Texts[texts[0]], listed.Texts[texts[1]], true}
+		}
+		if !root.Exists {
+			return nil
+		}
+		rows := c.rowsIn(b.rows, from, to)
+		for i, text := range [2]string{root.Name, root.Service} {
+			if fields[i] == nil {
+				if fields[i], err = c.fieldNamed(rootFields[i]); err != nil {
+					return err
+				}
+				if listed != nil {
+					places[i] = make([]int32, len(listed.Texts))
+				}
+			}
+			var place int32
+			if at := texts[i]; at < 0 {
+				place = c.place(fields[i], plainValue{typ: traceql.String, text: text})
+			} else if place = places[i][at] - 1; place < 0 {
+				place = c.place(fields[i], plainValue{typ: traceql.String, text: text})
+				places[i][at] = place + 1
+			}
+			c.countRows(r, b, fields[i], place, rows)
+		}
+		return nil
+	})
+}
+
+// countRows counts rows that have the value at a place.
+func (c *compareCounter) countRows(r *run, b *comparedBatch, of *comparedField, place int32, rows []int32) {
+	for _, row := range rows {
+		of.totals[b.cells[row]]++
+	}
+	if !of.full {
+		counts := of.counts[int(place)*2*c.points:]
+		for _, row := range rows {
+			counts[b.cells[row]]++
+		}
+	}
+	if b.hashes != nil {
+		for _, row := range rows {
+			c.show(r, b, of, int(row))
+		}
+	}
+}
+
+// rowsIn lists the rows of a set in [from, to), until it is called again.
+func (c *compareCounter) rowsIn(set storage.Bitmap, from, to int) []int32 {
+	rows := c.numbers[:0]
+	for w := from >> 6; w<<6 < to; w++ {
+		for word := set[w] & storage.WordMask(w, from, to); word != 0; word &= word - 1 {
+			rows = append(rows, int32(w<<6|bits.TrailingZeros64(word)))
+		}
+	}
+	c.numbers = rows
+	return rows
+}
+
+// observeFar is Observe of a batch in another process, which does not know the roots of split
+// traces: these alone are counted here.
+func (m *Metrics) observeFar(ctx context.Context, b storage.Batch, only storage.Bitmap, known *SplitRoots) error {
+	traces, err := storage.TraceIDsOf(ctx, b)
+	if err != nil {
+		return err
+	}
+	roots := known.of(traces.IDs)
+	whole, split := storage.NewBitmap(len(traces.IDs)), storage.NewBitmap(len(traces.IDs))
+	for t := range traces.IDs {
+		switch {
+		case only != nil && !only.Has(t):
+		case roots != nil && roots[t] != nil:
+			split.Set(t)
+		default:
+			whole.Set(t)
+		}
+	}
+	if !split.Any() {
+		return m.observe(ctx, b, only)
+	}
+	if whole.Any() {
+		if err := m.observe(ctx, b, whole); err != nil {
+			return err
+		}
+	}
+	part, done, err := m.pushDownCount(ctx, b, split)
+	if err != nil {
+		return err
+	}
+	if done {
+		for i := range part {
+			part[i].Compared = slices.DeleteFunc(part[i].Compared, func(f ComparedPart) bool { return isTraceField(f.Field.Intrinsic) })
+		}
+		if err := m.Add(ctx, part); err != nil {
+			return err
+		}
+		c := m.counts[0].(*compareCounter)
+		c.rootsAlone = true
+		defer func() { c.rootsAlone = false }()
+	}
+	return m.observeHere(ctx, b, split, nil)
+}

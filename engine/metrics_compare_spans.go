@@ -1,0 +1,196 @@
+package engine
+
+import (
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
+)
+
+// countSpans counts the attributes of spans, their names, kinds, status and its message.
+func (c *compareCounter) countSpans(r *run, b *comparedBatch, counted storage.Counted, g *storage.Groups) error {
+	c.rowsByGroup(b, g)
+	width, keys := 2*c.points, g.Table.Keys
+	c.sums = zeroed(c.sums, (len(keys)+1)*width) // by key; the last one has all rows
+	all := c.sums[len(keys)*width:]
+	c.counters = c.counters[:0]
+	defer func() { clear(c.counters) }() // they refer to the batch
+	isList, present := make([]bool, len(keys)), make([]bool, len(keys))
+	for group, list := range g.Table.Groups {
+		counts := c.groups[group*width:][:width]
+		if !anyRows(counts) {
+			continue
+		}
+		if err := r.check.Step(passes(width * len(list))); err != nil {
+			return err
+		}
+		addTo(all, counts)
+		for _, a := range list {
+			switch a.Value.Type {
+			case storage.None, storage.Bytes:
+			case storage.List:
+				isList[a.Key] = true
+			default:
+				present[a.Key] = true
+				addTo(c.sums[int(a.Key)*width:][:width], counts)
+			}
+		}
+	}
+	count := &storage.ValueCount{Rows: b.rows, Cells: b.cells, Others: b.others, Width: width, Spans: g, Fields: c.counters}
+	for key := range keys {
+		if !present[key] && !isList[key] {
+			continue
+		}
+		f := storage.ValueCounter{Field: storage.Field{Of: storage.OfSpan, Key: keys[key]}, Key: int32(key)}
+		if isList[key] {
+			f.ByRow = c.byRowOf(r, b, traceql.Field{Scope: traceql.ScopeSpan, Name: keys[key]})
+		}
+		if present[key] {
+			to, err := c.fieldOf(traceql.ScopeSpan, g.Table, int32(key))
+			if err != nil {
+				return err
+			}
+			c.addField(&f, to, attributeValue, c.sums[key*width:][:width])
+		}
+		if f.Place != nil || f.ByRow != nil {
+			count.Fields = append(count.Fields, f)
+		}
+	}
+	for _, i := range []traceql.Intrinsic{traceql.SpanName, traceql.SpanKind, traceql.SpanStatus} {
+		to, err := c.fieldNamed(traceql.Field{Intrinsic: i})
+		if err != nil {
+			return err
+		}
+		f := storage.ValueCounter{Field: intrinsics[i].columns[0]}
+		if c.addField(&f, to, intrinsics[i].convert, all); f.Place != nil {
+			count.Fields = append(count.Fields, f)
+		}
+	}
+	count.Fields = append(count.Fields, storage.ValueCounter{Field: storage.Field{Of: storage.OfStatusMessage}, ByRow: c.byRowOf(r, b, traceql.Field{Intrinsic: traceql.SpanStatusMessage})})
+	c.counters = count.Fields
+	if b.hashes != nil {
+		c.showSpans(r, b, g)
+	}
+	return r.whileReading(func() error { return counted.CountValues(r.ctx, count) })
+}
+
+// byRowOf counts values of which groups do not tell whether they count.
+func (c *compareCounter) byRowOf(r *run, b *comparedBatch, f traceql.Field) func(*storage.Value) (func(row int), error) {
+	return func(value *storage.Value) (func(row int), error) {
+		v := attributeValue(value)
+		if !hasElement(&v) {
+			return func(int) {}, nil
+		}
+		to, err := c.fieldNamed(f)
+		if err != nil {
+			return nil, err
+		}
+		places := c.placesOf(to, &v, nil)
+		return func(row int) {
+			cell := int(b.cells[row])
+			to.totals[cell]++
+			if b.hashes != nil {
+				c.show(r, b, to, row)
+			}
+			if !to.full {
+				for _, p := range places {
+					to.counts[int(p)*2*c.points+cell]++
+				}
+			}
+		}, nil
+	}
+}
+
+func addTo(to, counts []uint32) {
+	for i, n := range counts {
+		to[i] += n
+	}
+}
+
+// addField adds what is known of a field without its column: how many rows have it. If values are told
+// apart, it has f count them.
+func (c *compareCounter) addField(f *storage.ValueCounter, to *comparedField, convert func(*storage.Value) traceql.Value, rows []uint32) {
+	addCounts(to.totals, rows)
+	if !to.told() {
+		return
+	}
+	f.Rows, f.Counts = rows, &to.counts
+	f.Place = func(v *storage.Value) int32 {
+		if v.Type == storage.Text {
+			return c.place(to, plainValue{typ: traceql.String, text: v.Text})
+		}
+		x := convert(v)
+		return c.place(to, plain(&x))
+	}
+}
+
+// showSpans considers the spans of each group for exemplars.
+func (c *compareCounter) showSpans(r *run, b *comparedBatch, g *storage.Groups) {
+	named := []*comparedField{c.fields[traceql.Field{Intrinsic: traceql.SpanName}], c.fields[traceql.Field{Intrinsic: traceql.SpanKind}], c.fields[traceql.Field{Intrinsic: traceql.SpanStatus}]}
+	fields := c.tables[traceql.ScopeSpan]
+	for group, list := range g.Table.Groups {
+		if c.best[2*group] == 0 && c.best[2*group+1] == 0 {
+			continue
+		}
+		for _, to := range named {
+			c.showBest(r, b, group, to)
+		}
+		for _, a := range list {
+			if t := a.Value.Type; t != storage.None && t != storage.Bytes && t != storage.List {
+				c.showBest(r, b, group, fields.fields[a.Key])
+			}
+		}
+	}
+}
+
+// countEvents counts the attributes of events. A span counts once for each value.
+func (c *compareCounter) countEvents(r *run, b *comparedBatch, counted storage.Counted) error {
+	type counts struct {
+		to    *comparedField
+		place int32 // -1: the total
+	}
+	var seen []counts // of the span at hand
+	last := -1
+	again := func(n counts) bool {
+		for _, s := range seen {
+			if s == n {
+				return true
+			}
+		}
+		seen = append(seen, n)
+		return false
+	}
+	return r.whileReading(func() error {
+		return counted.EachEventAttribute(r.ctx, b.rows, func(row int, key string, value *storage.Value) error {
+			v := attributeValue(value)
+			if !hasElement(&v) {
+				return nil
+			}
+			if row != last {
+				last, seen = row, seen[:0]
+			}
+			to := c.events[key]
+			if to == nil {
+				var err error
+				if to, err = c.fieldNamed(traceql.Field{Scope: traceql.ScopeEvent, Name: key}); err != nil {
+					return err
+				}
+				c.events[to.field.Name] = to
+			}
+			if !again(counts{to, -1}) {
+				to.totals[b.cells[row]]++
+				if b.hashes != nil {
+					c.show(r, b, to, row)
+				}
+			}
+			if !to.told() {
+				return nil
+			}
+			c.places = c.placesOf(to, &v, c.places[:0])
+			for _, p := range c.places {
+				if !to.full && !again(counts{to, p}) {
+					to.counts[int(p)*2*c.points+int(b.cells[row])]++
+				}
+			}
+			return nil
+		})
+	})
+}

@@ -1,0 +1,45 @@
+package querier
+
+import (
+	"context"
+
+	"github.com/clewtrace/clew/storage"
+)
+
+// What traces with copies have beside them is a batch of its own (skipCopied), whose columns are
+// those of the batch that it is from. Of a block both are counted at once, so that these are decoded
+// once.
+
+// rowSkipper is an aggregator that can pass over single rows.
+type rowSkipper interface {
+	ObserveWithout(ctx context.Context, b storage.Batch, only, rows storage.Bitmap) error
+}
+
+// restAlong returns the batch that is counted along with batch n, if there is one.
+func (a *aggregation[A]) restAlong(own *scannedSource, n int) (batch int, ok bool) {
+	rest, has := own.rests[n]
+	_, ofBlock := own.batches[n].(storage.Counted)
+	_, skips := any(a.total).(rowSkipper)
+	return rest.batch, has && ofBlock && skips
+}
+
+// observe gathers the whole traces of batch n, which has the traces t. If it gathers another batch
+// along with it, it returns the traces of that.
+func (a *aggregation[A]) observe(ctx context.Context, to A, own *scannedSource, n int, t *storage.TraceRows, whole storage.Bitmap) (along *storage.TraceRows, err error) {
+	rest, ok := a.restAlong(own, n)
+	if !ok {
+		if whole != nil && !whole.Any() {
+			return nil, nil
+		}
+		return nil, to.Observe(ctx, own.batches[n], whole)
+	}
+	if along, err = own.batches[rest].Traces(ctx); err != nil {
+		return nil, err
+	}
+	for at := range own.skipped[n].Each {
+		if !a.plan.excludes(&t.IDs[at]) {
+			whole.Set(at)
+		}
+	}
+	return along, any(to).(rowSkipper).ObserveWithout(ctx, own.batches[n], whole, own.copied[n])
+}

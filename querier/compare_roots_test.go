@@ -1,0 +1,58 @@
+package querier_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+
+	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/querier"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/testseed"
+)
+
+// TestCompareRoots spreads traces with no root, one, or several over blocks and other processes, some
+// spans twice, and counts by hand which root the spans of each side have. Traces are large and values
+// few, so that other processes count themselves.
+func TestCompareRoots(t *testing.T) {
+	seed := testseed.New(t)
+	for round := range 12 {
+		rng := rand.New(rand.NewPCG(seed, uint64(round)))
+		var spans []*oSpan
+		want := map[string]float64{}
+		for n := range 30 {
+			roots, first := rng.IntN(4), len(spans)
+			for i := range 1 + rng.IntN(1+n*4) {
+				s := &oSpan{trace: [16]byte{15: byte(n + 1)}, id: [8]byte{7: byte(i + 1)}, service: pick(rng, "a", "b"), name: pick(rng, "get", "put"), start: base + uint64(i)}
+				if s.end = s.start + 1; i >= roots {
+					s.parent[6] = 1
+				}
+				spans = append(spans, s)
+				side := map[string]string{"get": traceql.MetaBaseline, "put": traceql.MetaSelection}[s.name]
+				want[fmt.Sprint(side, " name ", s.name)]++
+				if roots > 0 {
+					want[fmt.Sprint(side, " rootName ", spans[first].name)]++
+					want[fmt.Sprint(side, " rootServiceName ", spans[first].service)]++
+				}
+			}
+		}
+		own, blocks := mix(t, rng, pushesOf(t, rng, spans), newCache(t, rng))
+		live := []querier.Recent{own, overGRPC(t, own, engine.Evaluate)}[round%2]
+		a, err := newQuerier(live, blocks).QueryMetrics(t.Context(), tenant.Single,
+			&traceql.MetricsRequest{Query: parse(t, `{ } | compare({ name = "put" })`), Start: base - 1, End: base + 60e9, Instant: true})
+		if err != nil || !a.Complete() {
+			t.Fatal(a, err)
+		}
+		got := map[string]float64{}
+		for _, s := range a.Series {
+			side, field := s.Labels[0].Value.S, s.Labels[1]
+			if (side == traceql.MetaBaseline || side == traceql.MetaSelection) && (field.Name == "name" || field.Name == "rootName" || field.Name == "rootServiceName") {
+				got[fmt.Sprint(side, " ", field.Name, " ", field.Value.S)] = s.Points[0].Value
+			}
+		}
+		if fmt.Sprint(got) != fmt.Sprint(want) {
+			t.Fatalf("round %d:\ngot  %v\nwant %v", round, got, want)
+		}
+	}
+}

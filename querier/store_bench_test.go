@@ -1,0 +1,108 @@
+//go:build unix
+
+package querier_test
+
+import (
+	"context"
+	"fmt"
+	"hash/crc32"
+	"os"
+	"path/filepath"
+	"runtime/debug"
+	"runtime/pprof"
+	"testing"
+	"time"
+
+	"github.com/clewtrace/clew/querier"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/backend/local"
+	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/blocklist"
+	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/memory"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/vfs"
+)
+
+// BenchmarkStore asks what `make bench` asks of a day, of the data directory in CLEW_BENCH_DATA,
+// which has one tenant. "first" is a querier that knows which spans its blocks share, and has
+// nothing of them in its cache; "again" has just given the same answer. The checksum of the answer
+// tells whether a change has changed it.
+func BenchmarkStore(b *testing.B) {
+	dir := os.Getenv("CLEW_BENCH_DATA")
+	if dir == "" {
+		b.Skip("CLEW_BENCH_DATA names no data directory")
+	}
+	defer debug.SetGCPercent(debug.SetGCPercent(50)) // as the server has it
+	store, err := local.OpenReadOnly(vfs.OS{}, filepath.ToSlash(filepath.Join(dir, "store")))
+	if err != nil {
+		b.Fatal(err)
+	}
+	b.Cleanup(func() { _ = store.Close() })
+	lists, err := manifest.Open(store, manifest.Options{})
+	if err != nil {
+		b.Fatal(err)
+	}
+	var blocks struct{ *blocklist.List }
+	emptyCache := func() {
+		if blocks.List != nil {
+			blocks.Cache().Close()
+		}
+		cache, err := block.NewCache(block.DefaultCacheBytes, nil)
+		if err != nil {
+			b.Fatal(err)
+		}
+		blocks.List = blocklist.New(store, lists, blocklist.Options{Cache: cache})
+	}
+	emptyCache()
+	b.Cleanup(func() { blocks.Cache().Close() })
+	list, err := blocks.View(b.Context(), tenant.Single, 0)
+	if err != nil {
+		b.Fatal(err)
+	}
+	const step = uint64(6 * time.Minute)
+	var end, spans uint64
+	for _, e := range list.Blocks {
+		end, spans = max(end, (e.Normal.MaxStart/step+1)*step), spans+e.Normal.Rows
+	}
+	ask := func(b *testing.B, q *querier.Querier, text string, instant bool) []traceql.Series {
+		query, err := traceql.Parse(text)
+		if err != nil {
+			b.Fatal(err)
+		}
+		a, err := q.QueryMetrics(b.Context(), tenant.Single, &traceql.MetricsRequest{Query: query, Start: end - 239*step, End: end, Step: step, Instant: instant, Exemplars: 100})
+		if err != nil || !a.Completeness.Complete() {
+			b.Fatal(a, err)
+		}
+		return a.Series
+	}
+	for _, c := range []struct {
+		name, query string
+		instant     bool
+	}{
+		{"compare", `{ kind = server } | compare({ status = error })`, true},
+		{"errors", `{ status = error } | rate()`, false},
+		{"rate", `{ } | rate() by (resource.service.name)`, false},
+		{"quantile", `{ } | quantile_over_time(duration, .99) by (resource.service.name)`, false},
+	} {
+		for _, when := range []string{"first", "again"} {
+			b.Run(c.name+"/"+when, func(b *testing.B) {
+				var took float64
+				var series []traceql.Series
+				for b.Loop() {
+					q := querier.New(querier.DefaultConfig(), sets{}, &blocks, querier.Options{Memory: memory.New(4<<30, "memory", nil, nil)})
+					ask(b, q, `{ name = "nothing" } | count() > 1 | count_over_time()`, true)
+					if emptyCache(); when == "again" {
+						ask(b, q, c.query, c.instant)
+					}
+					began := cpu(b)
+					pprof.Do(b.Context(), pprof.Labels("when", when), func(context.Context) { series = ask(b, q, c.query, c.instant) })
+					took += cpu(b) - began
+				}
+				b.ReportMetric(0, "ns/op")
+				b.ReportMetric(took/float64(b.N)/float64(spans), "cpu-ns/span")
+				b.ReportMetric(float64(crc32.ChecksumIEEE(fmt.Appendf(nil, "%+v", series))), "checksum")
+			})
+		}
+	}
+}

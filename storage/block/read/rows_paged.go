@@ -1,0 +1,82 @@
+package read
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/block/page"
+	"github.com/clewtrace/clew/storage/block/vector"
+	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/memory"
+)
+
+var _ storage.Paged = (*batch)(nil)
+
+// pagedColumn returns the column of a field that can be read by page, else -1.
+func (r *columnReader) pagedColumn(f storage.Field) (col int, typ columns.ValueType) {
+	switch f.Of {
+	case storage.OfStart:
+		return r.f.Start, columns.Int
+	case storage.OfSpanID:
+		return r.f.SpanID, columns.Bytes
+	case storage.OfService:
+		return r.f.Service, columns.String
+	case storage.OfName:
+		return r.f.Name, columns.String
+	}
+	return -1, 0
+}
+
+// traceTableBytes is about what a trace takes in the trace table.
+const traceTableBytes = 64
+
+// ByPage implements storage.Paged. Where each read is a request, it takes longer to wait for several
+// than to decode all.
+func (b *batch) ByPage(ctx context.Context, f storage.Field) bool {
+	col, _ := b.pagedColumn(f)
+	g, c := b.groups[0], b.b.cache
+	key := b.b.key(partVector, g.number, col)
+	if col < 0 || len(b.groups) > 1 || len(g.group.Pages) < 2 || !b.b.Local() || c.has(&key) {
+		return false
+	}
+	if f.Of != storage.OfStart {
+		return true
+	}
+	if query := memory.Of(ctx); g.group.Inverted() || query != nil && !query.HasRoom(traceTableBytes*int64(b.b.meta.Traces)) {
+		return false // see trace_ends.go
+	}
+	// Starts that are asked for again and again belong into the cache, as columns that pass do.
+	return c == nil || !c.passing.miss(c.hash(&key), 8*int64(b.rows), c.shelves[shelfColumns].MaxCost())
+}
+
+// Page implements storage.Paged, where ByPage says so.
+func (b *batch) Page(ctx context.Context, f storage.Field, row int) (c storage.Column, from, to int, err error) {
+	col, typ := b.pagedColumn(f)
+	if col < 0 || len(b.groups) > 1 || row >= b.rows {
+		return nil, 0, 0, fmt.Errorf("block %s: no page of field %d with row %d", b.b.id, f.Of, row)
+	}
+	r, i := b.b.Group(b.x, b.groups[0].number, 0), -1
+	for to <= row {
+		i++
+		from, to = to, to+int(r.group.Pages[i].Rows)
+	}
+	if err := r.readPages(ctx, []int{col}, i); err != nil {
+		return nil, 0, 0, err
+	}
+	d, err := r.Dict(ctx, col)
+	if err != nil {
+		return nil, 0, 0, err
+	}
+	v := new(vector.Vector)
+	if s := storage.ScratchOf(ctx); s != nil && b.x.Columns[col].Physical == page.Int64 {
+		v = vectors.Get().(*vector.Vector)
+		s.OnRelease(func() { giveBack(v) })
+	}
+	v.Reset(b.x.Columns[col].Physical, d)
+	if err := r.appendPage(ctx, v, col, i); err != nil {
+		return nil, 0, 0, err
+	}
+	v.Seal()
+	return &vectorColumn{v, typ}, from, to, nil
+}
