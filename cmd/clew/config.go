@@ -20,6 +20,7 @@ import (
 	"github.com/clewtrace/clew/ingester"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/remotewrite"
+	"github.com/clewtrace/clew/ruler"
 	"github.com/clewtrace/clew/storage/backend/stores"
 	"github.com/clewtrace/clew/storage/certs"
 	"github.com/clewtrace/clew/storage/limits"
@@ -86,6 +87,8 @@ type config struct {
 	Frontend frontend.Config `yaml:"frontend"`
 	// RemoteWrite sends metrics out of spans to Prometheus and its kin.
 	RemoteWrite remotewrite.Config `yaml:"remote_write"`
+	// Ruler evaluates rules and objectives, and sends their alerts. Frontends do that.
+	Ruler ruler.Config `yaml:"ruler"`
 	// UI is the web app on the Jaeger port.
 	UI uiConfig `yaml:"ui"`
 
@@ -174,6 +177,7 @@ func defaultConfig() config {
 		Compactor:   compactor.DefaultConfig(),
 		Frontend:    frontend.DefaultConfig(),
 		RemoteWrite: remotewrite.DefaultConfig(),
+		Ruler:       ruler.DefaultConfig(),
 		UI:          uiConfig{BasePath: "/"},
 		origins:     conf.Origins{},
 	}
@@ -212,6 +216,10 @@ func (c *config) validate() error {
 	}
 	for _, v := range c.Compactor.Check() {
 		v.Key = "compactor." + v.Key
+		errs = append(errs, c.named(v.Key, v))
+	}
+	for _, v := range c.Ruler.Check() {
+		v.Key = "ruler." + v.Key
 		errs = append(errs, c.named(v.Key, v))
 	}
 	if least := c.Frontend.QueryTimeout + compactor.MinGrace; c.Compactor.Grace < least {
@@ -256,6 +264,9 @@ func (c *config) validateFiles() error {
 		}
 	}
 	if err := c.Storage.CheckFiles(); err != nil {
+		errs = append(errs, err)
+	}
+	if _, err := c.checkRuleFiles(); err != nil {
 		errs = append(errs, err)
 	}
 	_, err := limits.New(c.Limits, limits.Options{})

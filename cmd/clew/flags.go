@@ -113,6 +113,10 @@ func (c *config) report(w io.Writer, m memoryLimit) error {
 	if c.Ring.Enabled && c.Ring.ReplicationFactor > 1 {
 		fmt.Fprintln(w, c.needs())
 	}
+	rules, _ := c.checkRuleFiles() // validateFiles has said what is wrong
+	for _, line := range rules {
+		fmt.Fprintln(w, line)
+	}
 	for _, warning := range []string{m.check(c), c.checkReplicas()} {
 		if warning != "" {
 			fmt.Fprintf(w, "warning: %s\n", warning)

@@ -24,6 +24,7 @@ import (
 	"github.com/clewtrace/clew/ingester/upgrade"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/remotewrite"
+	"github.com/clewtrace/clew/ruler"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/stores"
 	"github.com/clewtrace/clew/storage/block"
@@ -65,6 +66,7 @@ type process struct {
 	queries     *frontend.Queries
 	duties      *duties
 	remoteWrite *remotewrite.Writer // nil also without targets
+	ruler       *ruler.Ruler
 	local       gateway.Upstreams   // what this process answers itself
 
 	tracing     oteltrace.TracerProvider // of Clew's own spans

@@ -80,6 +80,7 @@ func run(ctx context.Context, c *config, out io.Writer, ready func([]*listener))
 		{ring.Querier, p.buildQuerier},
 		{ring.Frontend, p.buildDuties},
 		{ring.Frontend, p.buildRemoteWrite},
+		{ring.Frontend, p.buildRuler},
 		{ring.Frontend, p.buildFrontend},
 		{ring.Gateway, p.buildGateway},
 		{everything, p.openOps},
