@@ -1,12 +1,13 @@
 #!/bin/sh
-# Makes sure that there is Prometheus, with promtool, for tests of dashboards and alerts.
-# As root on Debian it installs it.
+# Makes sure that there is Prometheus, with promtool, and Alertmanager, for tests of
+# dashboards, remote write and alerts. As root on Debian it installs them.
 set -eu
-command -v prometheus >/dev/null && command -v promtool >/dev/null && exit 0
+command -v prometheus >/dev/null && command -v promtool >/dev/null &&
+  { command -v prometheus-alertmanager || command -v alertmanager; } >/dev/null && exit 0
 if [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; then
   apt-get update -qq
-  DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends prometheus >/dev/null
+  DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends prometheus prometheus-alertmanager >/dev/null
 else
-  echo "please install prometheus; without it the tests of dashboards and alerts are skipped" >&2
+  echo "please install prometheus and alertmanager; without them the tests of dashboards and alerts are skipped" >&2
   exit 1
 fi

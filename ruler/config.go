@@ -1,6 +1,7 @@
 package ruler
 
 import (
+	"cmp"
 	"fmt"
 	"net/url"
 	"strings"
@@ -35,6 +36,9 @@ type Config struct {
 	// ExternalURL is where people reach the UI, for the links of alerts. {tenant} stands for
 	// the tenant, as in https://gateway/api/traces/v1/{tenant}. Empty: this machine's.
 	ExternalURL string `yaml:"external_url"`
+	// TenantNames are those that the gateway has for tenants, by their IDs. They stand for
+	// {tenant}, and folders may have them. A process that has the gateway knows them itself.
+	TenantNames map[string]string `yaml:"tenant_names"`
 	// ExternalLabels go to Alertmanager with every alert that has none of their names.
 	ExternalLabels map[string]string `yaml:"external_labels"`
 	// Alertmanager gets the alerts.
@@ -55,6 +59,11 @@ func (c *Config) Check() (out []*setting.Violation) {
 	if c.EvaluationInterval%time.Second != 0 {
 		out = append(out, &setting.Violation{Key: "evaluation_interval", Problem: fmt.Sprintf("%s: want whole seconds", c.EvaluationInterval)})
 	}
+	for id := range c.TenantNames {
+		if _, err := tenant.Parse(id); err != nil {
+			out = append(out, &setting.Violation{Key: "tenant_names", Problem: err.Error()})
+		}
+	}
 	for _, v := range c.Alertmanager.Check() {
 		v.Key = "alertmanager." + v.Key
 		out = append(out, v)
@@ -64,5 +73,5 @@ func (c *Config) Check() (out []*setting.Violation) {
 
 // uiOf returns the address of a tenant's UI, without a slash at its end.
 func (c *Config) uiOf(id tenant.ID) string {
-	return strings.TrimRight(strings.ReplaceAll(c.ExternalURL, "{tenant}", url.PathEscape(string(id))), "/")
+	return strings.TrimRight(strings.ReplaceAll(c.ExternalURL, "{tenant}", url.PathEscape(cmp.Or(c.TenantNames[string(id)], string(id)))), "/")
 }

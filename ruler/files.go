@@ -76,6 +76,17 @@ func (c *Config) read(multitenancy bool) (map[tenant.ID]rulefile.Tenant, error) 
 	if err != nil {
 		return nil, fmt.Errorf("ruler.path: %w", err)
 	}
+	for id, name := range c.TenantNames {
+		named, ok := read[tenant.ID(name)]
+		if _, isID := c.TenantNames[name]; !ok || isID {
+			continue
+		}
+		if _, both := read[tenant.ID(id)]; both {
+			named = rulefile.Tenant{Err: fmt.Errorf("ruler.path: the folders %s and %s are of the same tenant: keep one", name, id)}
+		}
+		read[tenant.ID(id)] = named
+		delete(read, tenant.ID(name))
+	}
 	return read, nil
 }
 

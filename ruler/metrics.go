@@ -24,7 +24,7 @@ func newMetrics(reg prometheus.Registerer) metrics {
 		unsaved:     counter("clew_ruler_save_failures_total", "Times that the state of a tenant's alerts and objectives could not be saved.", "tenant"),
 		alerts:      f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_ruler_alerts", Help: "Alerts of the tenants whose rules this process evaluates, by state: pending or firing."}, []string{"tenant", "state"}),
 		failing:     f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_ruler_failing_rules", Help: "Rules whose last evaluation failed or had an incomplete answer. Their alerts stay as they were."}, []string{"tenant"}),
-		seconds:     f.NewHistogram(prometheus.HistogramOpts{Name: "clew_ruler_evaluation_duration_seconds", Help: "How long a rule or an objective took.", Buckets: prometheus.ExponentialBuckets(0.001, 4, 9)}),
+		seconds:     f.NewHistogram(prometheus.HistogramOpts{Name: "clew_ruler_evaluation_seconds", Help: "How long a rule or an objective took.", Buckets: prometheus.ExponentialBuckets(0.001, 4, 9)}),
 		stale:       f.NewGauge(prometheus.GaugeOpts{Name: "clew_ruler_files_stale", Help: "1 while files of rules cannot be used, and those of before are in force."}),
 	}
 }

@@ -8,15 +8,13 @@ import (
 	"strconv"
 
 	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/gateway/tenants"
 	"github.com/clewtrace/clew/ruler"
 )
 
 // buildRuler evaluates the rules and objectives of tenants. Without any it is there for its API.
 func (p *process) buildRuler(context.Context) (err error) {
-	cfg := p.c.Ruler
-	if cfg.ExternalURL == "" {
-		cfg.ExternalURL = p.c.ownUI()
-	}
+	cfg := p.c.rulerConfig()
 	o := ruler.Options{Querier: p.duties.answerer, PromQL: p.c.Frontend.PromQL, Limits: p.limits, Store: p.store, Multitenancy: p.c.Multitenancy,
 		Logger: p.component("ruler"), Registerer: p.reg}
 	if p.remoteWrite != nil {
@@ -28,17 +26,37 @@ func (p *process) buildRuler(context.Context) (err error) {
 	return p.runDuty("ruler.path", func(ctx context.Context) { p.ruler.Run(ctx, p.duties.Runner) })
 }
 
+// hasGateway reports whether the process lets clients log in.
+func (c *config) hasGateway() bool { return c.roles()&ring.Gateway != 0 && c.Gateway.Enabled() }
+
+// rulerConfig returns that of the ruler, with what the rest of the configuration knows.
+func (c *config) rulerConfig() ruler.Config {
+	cfg := c.Ruler
+	if cfg.ExternalURL == "" {
+		cfg.ExternalURL = c.ownUI()
+	}
+	if len(cfg.TenantNames) == 0 && c.hasGateway() {
+		cfg.TenantNames = map[string]string{}
+		doc, _ := os.ReadFile(c.Gateway.TenantsFile) // the gateway says what is wrong with it
+		if file, err := tenants.Parse(doc); err == nil {
+			for _, t := range file.Tenants {
+				cfg.TenantNames[string(t.ID)] = t.Name
+			}
+		}
+	}
+	return cfg
+}
+
 // ownUI returns where people most likely reach the UI, as ruler.external_url has it.
 func (c *config) ownUI() string {
-	host := "localhost"
-	if name, err := os.Hostname(); err == nil && !loopback(c.ListenHost) {
-		host = name
-	}
-	scheme, port, base := "http://", c.Ports.Jaeger, path.Clean(c.UI.BasePath)
-	if c.roles()&ring.Gateway != 0 {
-		if port, base = c.Ports.Gateway, "/api/traces/v1/{tenant}"; c.Gateway.TLS.CertFile != "" {
+	scheme, host, port, base := "http://", c.ListenHost, c.Ports.Jaeger, path.Clean(c.UI.BasePath)
+	if c.hasGateway() {
+		if host, port, base = c.gatewayHost(), c.Ports.Gateway, "/api/traces/v1/{tenant}"; c.Gateway.TLS.CertFile != "" {
 			scheme = "https://"
 		}
+	}
+	if name, err := os.Hostname(); err == nil && net.ParseIP(host).IsUnspecified() {
+		host = name
 	}
 	return scheme + net.JoinHostPort(host, strconv.Itoa(port)) + base
 }
@@ -48,5 +66,6 @@ func (c *config) checkRuleFiles() (report []string, err error) {
 	if c.roles()&ring.Frontend == 0 {
 		return nil, nil
 	}
-	return c.Ruler.CheckFiles(c.Multitenancy)
+	cfg := c.rulerConfig()
+	return cfg.CheckFiles(c.Multitenancy)
 }
