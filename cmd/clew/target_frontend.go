@@ -69,7 +69,7 @@ func (p *process) buildFrontend(context.Context) error {
 // prometheusAPI answers PromQL.
 func (p *process) prometheusAPI(q frontend.FullQuerier, o frontend.Options) http.Handler {
 	held := memory.New(p.c.Querier.MaxTotalMemoryBytes, "querier.max_total_memory_bytes", nil, nil)
-	return promapi.New(p.c.Frontend, q, o, promapi.Options{Memory: held})
+	return promapi.New(p.c.Frontend, q, o, promapi.Options{Memory: held, Extra: p.ruler.Series(q), Routes: p.rulerRoutes()})
 }
 
 // besidePrometheus has Prometheus's API answered on the port of another one, and below the base of that too.

@@ -3,11 +3,13 @@ package main
 import (
 	"context"
 	"net"
+	"net/http"
 	"os"
 	"path"
 	"strconv"
 
 	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/frontend/promapi"
 	"github.com/clewtrace/clew/gateway/tenants"
 	"github.com/clewtrace/clew/ruler"
 )
@@ -24,6 +26,15 @@ func (p *process) buildRuler(context.Context) (err error) {
 		return err
 	}
 	return p.runDuty("ruler.path", func(ctx context.Context) { p.ruler.Run(ctx, p.duties.Runner) })
+}
+
+// rulerRoutes are those of its API, within Prometheus's.
+func (p *process) rulerRoutes() map[string]http.HandlerFunc {
+	routes := map[string]http.HandlerFunc{}
+	for path, h := range p.ruler.Handlers() {
+		routes["GET "+promapi.Prefix+path] = h
+	}
+	return routes
 }
 
 // hasGateway reports whether the process lets clients log in.
