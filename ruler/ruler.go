@@ -29,6 +29,7 @@ import (
 	"github.com/clewtrace/clew/storage/fairqueue"
 	"github.com/clewtrace/clew/storage/limits"
 	"github.com/clewtrace/clew/storage/loglimit"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -42,6 +43,7 @@ type Querier interface {
 type Options struct {
 	Querier Querier
 	PromQL  promeval.Config
+	Memory  *memory.Budget // that PromQL charges; may be nil
 	Limits  *limits.Source // may be nil
 	// Store is that of the duty.Runner which Run gets.
 	Store        backend.Store

@@ -139,6 +139,8 @@ func (w *worker) inTurn(ctx context.Context, evaluate func(context.Context)) (to
 	began := time.Now()
 	limited, cancel := context.WithTimeoutCause(tenant.NewContext(ctx, w.id), w.cfg.Timeout, errTimeout)
 	defer cancel()
+	limited, release := w.o.Memory.Account(limited)
+	defer release()
 	evaluate(limited)
 	took = time.Since(began)
 	w.m.seconds.Observe(took.Seconds())

@@ -32,6 +32,7 @@ import (
 	"github.com/clewtrace/clew/storage/certs"
 	"github.com/clewtrace/clew/storage/limits"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/memory"
 )
 
 // process is what the parts of one process share, and the parts themselves. Those
@@ -67,7 +68,9 @@ type process struct {
 	duties      *duties
 	remoteWrite *remotewrite.Writer // nil also without targets
 	ruler       *ruler.Ruler
-	local       gateway.Upstreams   // what this process answers itself
+	// promQLMemory is what queries in PromQL hold, those of rules and of clients together.
+	promQLMemory *memory.Budget
+	local        gateway.Upstreams // what this process answers itself
 
 	tracing     oteltrace.TracerProvider // of Clew's own spans
 	stopTracing func(context.Context)

@@ -15,7 +15,6 @@ import (
 	"github.com/clewtrace/clew/frontend/promapi"
 	"github.com/clewtrace/clew/frontend/tempoapi"
 	"github.com/clewtrace/clew/frontend/zipkinapi"
-	"github.com/clewtrace/clew/storage/memory"
 )
 
 // answerer returns the querier of this process, or all of the cluster's.
@@ -68,8 +67,7 @@ func (p *process) buildFrontend(context.Context) error {
 
 // prometheusAPI answers PromQL.
 func (p *process) prometheusAPI(q frontend.FullQuerier, o frontend.Options) http.Handler {
-	held := memory.New(p.c.Querier.MaxTotalMemoryBytes, "querier.max_total_memory_bytes", nil, nil)
-	return promapi.New(p.c.Frontend, q, o, promapi.Options{Memory: held, Extra: p.ruler.Series(q), Routes: p.rulerRoutes()})
+	return promapi.New(p.c.Frontend, q, o, promapi.Options{Memory: p.promQLMemory, Extra: p.ruler.Series(q), Routes: p.rulerRoutes()})
 }
 
 // besidePrometheus has Prometheus's API answered on the port of another one, and below the base of that too.

@@ -10,14 +10,16 @@ import (
 
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/frontend/promapi"
-	"github.com/clewtrace/clew/gateway/tenants"
+	tenantsfile "github.com/clewtrace/clew/gateway/tenants"
 	"github.com/clewtrace/clew/ruler"
+	"github.com/clewtrace/clew/storage/memory"
 )
 
 // buildRuler evaluates the rules and objectives of tenants. Without any it is there for its API.
 func (p *process) buildRuler(context.Context) (err error) {
 	cfg := p.c.rulerConfig()
-	o := ruler.Options{Querier: p.duties.answerer, PromQL: p.c.Frontend.PromQL, Limits: p.limits, Store: p.store, Multitenancy: p.c.Multitenancy,
+	p.promQLMemory = memory.New(p.c.Querier.MaxTotalMemoryBytes, "querier.max_total_memory_bytes", nil, nil)
+	o := ruler.Options{Querier: p.duties.answerer, PromQL: p.c.Frontend.PromQL, Memory: p.promQLMemory, Limits: p.limits, Store: p.store, Multitenancy: p.c.Multitenancy,
 		Logger: p.component("ruler"), Registerer: p.reg}
 	if p.remoteWrite != nil {
 		o.Record = p.remoteWrite.Record
@@ -49,7 +51,7 @@ func (c *config) rulerConfig() ruler.Config {
 	if len(cfg.TenantNames) == 0 && c.hasGateway() {
 		cfg.TenantNames = map[string]string{}
 		doc, _ := os.ReadFile(c.Gateway.TenantsFile) // the gateway says what is wrong with it
-		if file, err := tenants.Parse(doc); err == nil {
+		if file, err := tenantsfile.Parse(doc); err == nil {
 			for _, t := range file.Tenants {
 				cfg.TenantNames[string(t.ID)] = t.Name
 			}
