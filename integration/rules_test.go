@@ -154,7 +154,7 @@ objectives:
 		}
 	}
 	testwait.NoError(t, "recorded series are remote-written", func() error {
-		if has, err := prometheus.has(fmt.Sprintf(`failed:10m == %d and on () traces_objective_burn_rate{window="5m"} == %v`, failed, float64(failed+slow)/2)); !has {
+		if has, err := prometheus.has(fmt.Sprintf(`failed:10m == %d and on () traces_objective_burn_rate{window="1h"} == %v`, failed, float64(failed+slow)/2)); !has {
 			return fmt.Errorf("not yet: %w", err)
 		}
 		return nil

@@ -123,7 +123,7 @@ func (e *evaluator) instant(ctx context.Context, id tenant.ID, text string, at t
 	}
 	noteGap(ctx, lacksOf(&res.Completeness))
 	for _, w := range res.Warnings {
-		if e.ruler.logLimit.Allow(string(id) + w) {
+		if !strings.HasPrefix(w, incompleteWarning) && e.ruler.logLimit.Allow(string(id)+w) {
 			e.ruler.o.Logger.Warn("the query of a rule has a warning", "tenant", id, "query", text, "warning", w)
 		}
 	}

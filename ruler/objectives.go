@@ -37,7 +37,7 @@ func (w *worker) runObjectives(ctx context.Context, list []*rulefile.Objective, 
 	if ledger == nil {
 		ledger = &objective.Ledger{}
 	}
-	recorded := ledger.To.Time()
+	recorded, toldOfNoCalls := ledger.To.Time(), false
 	w.every(ctx, time.Minute, w.cfg.QueryOffset, func(at time.Time, _ bool) (good bool) {
 		next, src := ledger.Clone(), spansOf{w.own.querier, w.id}
 		var unread error
@@ -57,6 +57,10 @@ func (w *worker) runObjectives(ctx context.Context, list []*rulefile.Objective, 
 		w.stateMu.Unlock()
 		signal(w.changed)
 		good = ledger.Lacks(window) == ""
+		if good && len(ledger.Slots) == 0 && !toldOfNoCalls {
+			w.log.Warn("objective has no calls so far: are its service, operation and kind those of spans?", "objective", list[0].Name, "at", list[0].Place)
+			toldOfNoCalls = true
+		}
 		for _, o := range list {
 			for _, b := range burnRules(o) {
 				out := outcome{key: b.key(), group: b.group(), name: b.name(), timing: timing{interval: time.Minute}, at: at, offset: w.cfg.QueryOffset, took: took}

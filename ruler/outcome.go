@@ -76,10 +76,10 @@ func (r *Ruler) tooManyAlerts() error {
 
 // tell logs what has changed of a rule, and has it saved.
 func (w *worker) tell(o *outcome, old, rs *ruleState) {
-	switch {
-	case rs.Error != "" && old.Error == "":
+	switch { // after a start all rules fail, for one reason
+	case rs.Error != "" && old.Error == "" && w.logLimit.Allow(string(w.id)+rs.Error):
 		w.log.Warn("rule cannot be evaluated; its alerts stay as they are", "group", o.group, "rule", o.name, "err", rs.Error)
-	case rs.Error == "" && old.Error != "":
+	case rs.Error == "" && old.Error != "" && w.logLimit.Allow(string(w.id)+" after "+old.Error):
 		w.log.Info("rule is evaluated again", "group", o.group, "rule", o.name)
 	}
 	same := func(a, b alert) bool { return a.ActiveAt.Equal(b.ActiveAt) && a.firing() == b.firing() }

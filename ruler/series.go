@@ -23,8 +23,12 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// lookback is how far before a time PromQL looks for a sample.
-const lookback = 5 * time.Minute
+const (
+	// lookback is how far before a time PromQL looks for a sample.
+	lookback = 5 * time.Minute
+	// incompleteWarning begins one about series that lack something.
+	incompleteWarning = "incomplete answer: "
+)
 
 // Series returns promeval.Options.Extra: the series of recording rules, objectives and alerts. Those of
 // recording rules are worked out from q when they are read.
@@ -81,7 +85,7 @@ func (q *seriesQuerier) Select(outer context.Context, _ bool, hints *promstorage
 	}
 	if lacks := missing.String(); lacks != "" {
 		noteGap(outer, lacks)
-		set.warnings.Add(fmt.Errorf("incomplete answer: %s", lacks))
+		set.warnings.Add(errors.New(incompleteWarning + lacks))
 	}
 	return set
 }
