@@ -28,6 +28,20 @@ properties:
       properties:
         ingest: {$ref: "#/definitions/config/properties/limits/properties/ingest"}
         query: {$ref: "#/definitions/config/properties/limits/properties/query"}
+        metrics: {$ref: "#/definitions/config/properties/limits/properties/metrics"}
+  rules:
+    type: object
+    propertyNames: {pattern: "^[a-zA-Z0-9_-][a-zA-Z0-9_.-]*$"}
+    additionalProperties:
+      type: [object, string]
+      additionalProperties: false
+      properties: {groups: {$ref: "#/definitions/objects"}, objectives: {$ref: "#/definitions/objects"}}
+  remoteWrite:
+    type: object
+    additionalProperties: false
+    properties:
+      targets: {$ref: "#/definitions/objects"}
+      secretName: {type: string}
   storage:
     type: object
     additionalProperties: false

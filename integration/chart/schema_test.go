@@ -120,6 +120,8 @@ func TestRefused(t *testing.T) {
 		{"metrics for nobody", bucket + "networkPolicy: {enabled: true}\nmonitoring: {serviceMonitor: {enabled: true}}", "networkPolicy.monitoring: "},
 		{"a data source for no tenant", bucket + "multitenancy: true\nmonitoring: {datasource: {enabled: true}}", "monitoring.datasource.tenant: "},
 		{"a data source that is not let in", secure + "monitoring: {datasource: {enabled: true}}", "monitoring.datasource: "},
+		{"targets in two places", bucket + "remoteWrite: {targets: [{name: a}], secretName: targets}", "remoteWrite: "},
+		{"rules without a name", bucket + "rules: {groups: []}", "got array, want "},
 		{"zones for no quorum", bucket + "ingester: {zones: [{name: a}]}", "config.ring.replication_factor=3 ingesters in 1 zones"},
 		{"ingesters for no quorum", bucket + "ingester: {replicas: 1}", "config.ring.replication_factor=3 ingesters in 1 zones"},
 	} {

@@ -24,6 +24,14 @@ fullnameOverride: ""
 config: {}
 # What single tenants may do, as in limits.yaml of docs/limits.md. A change restarts nothing.
 tenantLimits: {}
+# Rules and objectives, as in docs/rules.md: files by name, or with multitenancy by tenant, each as
+# YAML or as text (--set-file rules.slo=slo.yaml). Alertmanager is in config.ruler. A change restarts
+# nothing, but for a new tenant.
+#   rules: {slo: {objectives: [{service: checkout, target: 99.9%}]}}
+# Where metrics out of spans are sent: targets as in docs/remote-write.md; or a Secret that has
+# remote-write.yaml, and the files that this names. A change restarts nothing.
+#   remoteWrite: {targets: [{name: prometheus, endpoint: "http://prometheus:9090/api/v1/write"}]}
+#   remoteWrite: {secretName: clew-targets}
 
 storage:
   # The name under which this cluster has its bucket. Empty: namespace and release.

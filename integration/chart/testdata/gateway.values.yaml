@@ -16,7 +16,7 @@ gateway:
     roleBindings: [{name: collectors, roles: [shop], subjects: [{kind: user, name: collector}]}]
   service: {type: LoadBalancer, loadBalancerClass: internal, loadBalancerSourceRanges: [10.0.0.0/8], annotations: {example.com/name: clew}}
 tenantLimits:
-  shop: {ingest: {rate_bytes: 30MB}, query: {concurrency: 4}}
+  shop: {ingest: {rate_bytes: 30MB}, query: {concurrency: 4}, metrics: {attributes: [span.http.route]}}
 ingress:
   enabled: true
   className: nginx
@@ -34,3 +34,6 @@ networkPolicy:
   monitoring: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: monitoring}}}]
 monitoring:
   serviceMonitor: {enabled: true, labels: {release: prometheus}}
+rules:
+  shop:
+    objectives: [{service: checkout, target: 99.9%, faster_than: 300ms}]

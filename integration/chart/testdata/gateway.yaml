@@ -166,10 +166,23 @@ data:
       keys:
       - ${RING_KEY}
       name: ${POD_NAME}
+    ruler:
+      external_url: https://clew.example.com/api/traces/v1/{tenant}
+      path: /etc/clew/rules
+      tenant_names:
+        1610b0c3-c509-4592-a256-a1871353dbfa: shop
     self_tracing:
       endpoint: traces-clew-distributor:4317
     storage:
+      backend: s3
       cluster_id: observability-traces
+      prefix: ""
+      s3:
+        access_key_id: ${S3_ACCESS_KEY_ID:-}
+        bucket: ${S3_BUCKET}
+        endpoint: ${S3_ENDPOINT:-}
+        region: ${S3_REGION:-}
+        secret_access_key: ${S3_ACCESS_KEY_SECRET:-}
     target: frontend
     tls:
       ca_file: /etc/clew/tls/ca.crt
@@ -269,6 +282,9 @@ data:
     shop:
       ingest:
         rate_bytes: 30MB
+      metrics:
+        attributes:
+        - span.http.route
       query:
         concurrency: 4
 ---
@@ -307,6 +323,23 @@ stringData:
       - traces
       tenants:
       - shop
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: traces-clew-rules
+  labels:
+    app.kubernetes.io/name: clew
+    app.kubernetes.io/instance: traces
+    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.1.0
+data:
+  shop.yaml: |-
+    objectives:
+    - faster_than: 300ms
+      service: checkout
+      target: 99.9%
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -454,7 +487,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: 8ff4f7cbac5c92487b323febba104f407ce5f106e2db601c1f9e94c82c1aca24
+        checksum/config: 3fad85de3cfda8da4dbdc5ed3559367bb8bb44496301f24d463d0cfb513f190b
       labels:
         app.kubernetes.io/name: clew
         app.kubernetes.io/instance: traces
@@ -503,6 +536,16 @@ spec:
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
             - name: RING_KEY
               valueFrom: {secretKeyRef: {name: gossip, key: key}}
+            - name: S3_ACCESS_KEY_ID
+              valueFrom: {secretKeyRef: {name: bucket, key: access_key_id, optional: true}}
+            - name: S3_ACCESS_KEY_SECRET
+              valueFrom: {secretKeyRef: {name: bucket, key: access_key_secret, optional: true}}
+            - name: S3_BUCKET
+              valueFrom: {secretKeyRef: {name: bucket, key: bucket, optional: false}}
+            - name: S3_ENDPOINT
+              valueFrom: {secretKeyRef: {name: bucket, key: endpoint, optional: true}}
+            - name: S3_REGION
+              valueFrom: {secretKeyRef: {name: bucket, key: region, optional: true}}
           ports:
             - {name: admin, containerPort: 3200, protocol: TCP}
             - {name: internal, containerPort: 9096, protocol: TCP}
@@ -542,12 +585,18 @@ spec:
           volumeMounts:
             - {name: config, mountPath: /etc/clew/config, readOnly: true}
             - {name: data, mountPath: /var/lib/clew}
+            - {name: rules, mountPath: /etc/clew/rules, readOnly: true}
             - {name: tls, mountPath: /etc/clew/tls, readOnly: true}
       volumes:
         - name: config
           configMap: {name: traces-clew, items: [{key: frontend.yaml, path: clew.yaml}, {key: limits.yaml, path: limits.yaml}]}
         - name: data
           emptyDir: {}
+        - name: rules
+          configMap:
+            name: traces-clew-rules
+            items:
+              - {key: shop.yaml, path: shop/rules.yaml}
         - name: tls
           secret: {secretName: traces-clew-tls}
 ---

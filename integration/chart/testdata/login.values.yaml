@@ -11,3 +11,4 @@ route: {enabled: true}
 monitoring: {datasource: {enabled: true, tenant: shop}}
 networkPolicy: {enabled: true}
 httpRoute: {enabled: true, parentRefs: [{name: public}], hostnames: [clew.example.com], caConfigMap: authorities}
+rules: {shop: {objectives: [{service: checkout, target: 99%}]}}

@@ -46,6 +46,9 @@ data:
         key_file: /etc/clew/gateway-tls/tls.key
     listen_host: 0.0.0.0
     multitenancy: true
+    ruler:
+      external_url: https://clew.example.com/api/traces/v1/{tenant}
+      path: /etc/clew/rules
     storage:
       cluster_id: observability-traces
     target: all
@@ -68,6 +71,22 @@ stringData:
   rbac.yaml: |
     roleBindings: []
     roles: []
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: traces-clew-rules
+  labels:
+    app.kubernetes.io/name: clew
+    app.kubernetes.io/instance: traces
+    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.1.0
+data:
+  shop.yaml: |-
+    objectives:
+    - service: checkout
+      target: 99%
 ---
 apiVersion: gateway.networking.k8s.io/v1
 kind: HTTPRoute
@@ -329,7 +348,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: 7da08fffbb286bd010a44e97079feeeacf3ee4cc51bae94c3f5525ef0397dcc5
+        checksum/config: 019e602a92ef75f972f4de8b6d2a3ef725d360129a5c7aa6e7fae3ddf74bdbda
       labels:
         app.kubernetes.io/name: clew
         app.kubernetes.io/instance: traces
@@ -424,6 +443,7 @@ spec:
             - {name: data, mountPath: /var/lib/clew}
             - {name: gateway, mountPath: /etc/clew/gateway, readOnly: true}
             - {name: gateway-tls, mountPath: /etc/clew/gateway-tls, readOnly: true}
+            - {name: rules, mountPath: /etc/clew/rules, readOnly: true}
       volumes:
         - name: config
           configMap: {name: traces-clew, items: [{key: single.yaml, path: clew.yaml}]}
@@ -431,6 +451,11 @@ spec:
           secret: {secretName: traces-clew-gateway}
         - name: gateway-tls
           secret: {secretName: certificate}
+        - name: rules
+          configMap:
+            name: traces-clew-rules
+            items:
+              - {key: shop.yaml, path: shop/rules.yaml}
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim

@@ -1,6 +1,6 @@
 # Everything that Prometheus, Grafana and KEDA take.
 storage: {s3: {bucket: traces, region: eu-central-1}}
-config: {frontend: {query_timeout: 20s}}
+config: {frontend: {query_timeout: 20s}, ruler: {alertmanager: {urls: ["http://alertmanager.monitoring:9093"]}}}
 distributor: {autoscaling: {enabled: true}}
 frontend: {autoscaling: {enabled: true, minReplicas: 3, maxReplicas: 5, cpu: 60, behavior: {scaleDown: {stabilizationWindowSeconds: 600}}}}
 querier: {autoscaling: {enabled: true, maxReplicas: 20}}
@@ -12,3 +12,11 @@ monitoring:
   dashboards: {enabled: true, annotations: {grafana_folder: Clew}}
   datasource: {enabled: true}
 networkPolicy: {enabled: true, monitoring: [{namespaceSelector: {}}]}
+rules:
+  slo: {objectives: [{service: checkout, target: 99.99, min_calls: 1000000}]}
+  text: |
+    groups:
+      - name: shop
+        rules:
+          - {alert: Errors, expr: '{ status = error } | rate() > 1', annotations: {summary: '{{ $value }}'}}
+remoteWrite: {targets: [{name: prometheus, endpoint: "http://prometheus.monitoring:9090/api/v1/write"}]}

@@ -165,6 +165,10 @@ data:
       join:
       - traces-clew-ingester:7946
       name: ${POD_NAME}
+    ruler:
+      alertmanager:
+        urls:
+        - http://alertmanager.monitoring:9093
     self_tracing:
       endpoint: traces-clew-distributor:4317
     storage:
@@ -182,6 +186,10 @@ data:
       join:
       - traces-clew-ingester:7946
       name: ${POD_NAME}
+    ruler:
+      alertmanager:
+        urls:
+        - http://alertmanager.monitoring:9093
     self_tracing:
       endpoint: traces-clew-distributor:4317
     storage:
@@ -198,16 +206,29 @@ data:
       query_timeout: 20s
     listen_host: 0.0.0.0
     multitenancy: false
+    remote_write:
+      file: /etc/clew/remote-write/remote-write.yaml
     ring:
       advertise_host: ${POD_IP}
       enabled: true
       join:
       - traces-clew-ingester:7946
       name: ${POD_NAME}
+    ruler:
+      alertmanager:
+        urls:
+        - http://alertmanager.monitoring:9093
+      external_url: http://localhost:16686
+      path: /etc/clew/rules
     self_tracing:
       endpoint: traces-clew-distributor:4317
     storage:
+      backend: s3
       cluster_id: observability-traces
+      prefix: ""
+      s3:
+        bucket: traces
+        region: eu-central-1
     target: frontend
   querier.yaml: |
     data_dir: /var/lib/clew
@@ -221,6 +242,10 @@ data:
       join:
       - traces-clew-ingester:7946
       name: ${POD_NAME}
+    ruler:
+      alertmanager:
+        urls:
+        - http://alertmanager.monitoring:9093
     self_tracing:
       endpoint: traces-clew-distributor:4317
     storage:
@@ -243,6 +268,10 @@ data:
       join:
       - traces-clew-ingester:7946
       name: ${POD_NAME}
+    ruler:
+      alertmanager:
+        urls:
+        - http://alertmanager.monitoring:9093
     self_tracing:
       endpoint: traces-clew-distributor:4317
     storage:
@@ -253,6 +282,44 @@ data:
         bucket: traces
         region: eu-central-1
     target: compactor
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: traces-clew-rules
+  labels:
+    app.kubernetes.io/name: clew
+    app.kubernetes.io/instance: traces
+    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.1.0
+data:
+  slo.yaml: |-
+    objectives:
+    - min_calls: 1000000
+      service: checkout
+      target: 99.99
+  text.yaml: |
+    groups:
+      - name: shop
+        rules:
+          - {alert: Errors, expr: '{ status = error } | rate() > 1', annotations: {summary: '{{ $value }}'}}
+---
+apiVersion: v1
+kind: Secret
+metadata:
+  name: traces-clew-remote-write
+  labels:
+    app.kubernetes.io/name: clew
+    app.kubernetes.io/instance: traces
+    app.kubernetes.io/version: "dev"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: clew-0.1.0
+stringData:
+  remote-write.yaml: |
+    targets:
+    - endpoint: http://prometheus.monitoring:9090/api/v1/write
+      name: prometheus
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -276,7 +343,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: c5d41740d283c0e587cbcf07e6c14520ecc4a131ac541223f782314bc4b8dbd8
+        checksum/config: f5d2a6e2aba674be98e24f226e6d03502002fcd8dfa712cd8d2d8094349ca82a
       labels:
         app.kubernetes.io/name: clew
         app.kubernetes.io/instance: traces
@@ -395,7 +462,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: 7e2c568ed20032b8345340ddbe6410af2ee2d694279c5d8f0d496aa03b981468
+        checksum/config: a0bbeca06059ff5010e201a8627f238e8c12e0db9b1c0fb3e3d6700acc2c2027
       labels:
         app.kubernetes.io/name: clew
         app.kubernetes.io/instance: traces
@@ -481,11 +548,18 @@ spec:
           volumeMounts:
             - {name: config, mountPath: /etc/clew/config, readOnly: true}
             - {name: data, mountPath: /var/lib/clew}
+            - {name: rules, mountPath: /etc/clew/rules, readOnly: true}
+            - {name: remote-write, mountPath: /etc/clew/remote-write, readOnly: true}
       volumes:
         - name: config
           configMap: {name: traces-clew, items: [{key: frontend.yaml, path: clew.yaml}]}
         - name: data
           emptyDir: {}
+        - name: rules
+          configMap:
+            name: traces-clew-rules
+        - name: remote-write
+          secret: {secretName: traces-clew-remote-write}
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -509,7 +583,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: e9c83c5538475f5b409f1632e330519d11e377aa86ddd1937083902e0212147d
+        checksum/config: 7386b3ef93dc83f65bd7993d7422f215a054620f58ff5af9106030230188e6c2
       labels:
         app.kubernetes.io/name: clew
         app.kubernetes.io/instance: traces
@@ -619,7 +693,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: ed9e6863eba2f8df3ce7ff5c84a17b28c3e071146bc9ecd5e9292223610dc2d7
+        checksum/config: a38bf9a74b5231d556aeea538394dccdbd770a51206b9b92071af7a3066a9336
       labels:
         app.kubernetes.io/name: clew
         app.kubernetes.io/instance: traces
@@ -1320,7 +1394,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: a48d78d552d557667d66092f60100cd9f77cd74a29e018373d4907cce6470530
+        checksum/config: 378a93d1fc36e0d1b13dfda48c261b3708bb1bac89e730bd2f32d7fbb4fcb389
       labels:
         app.kubernetes.io/name: clew
         app.kubernetes.io/instance: traces
@@ -1442,7 +1516,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: a48d78d552d557667d66092f60100cd9f77cd74a29e018373d4907cce6470530
+        checksum/config: 378a93d1fc36e0d1b13dfda48c261b3708bb1bac89e730bd2f32d7fbb4fcb389
       labels:
         app.kubernetes.io/name: clew
         app.kubernetes.io/instance: traces
@@ -1564,7 +1638,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: a48d78d552d557667d66092f60100cd9f77cd74a29e018373d4907cce6470530
+        checksum/config: 378a93d1fc36e0d1b13dfda48c261b3708bb1bac89e730bd2f32d7fbb4fcb389
       labels:
         app.kubernetes.io/name: clew
         app.kubernetes.io/instance: traces

@@ -7,3 +7,4 @@ gateway:
   authDelegator: true
   tls: {certManager: {issuerRef: {name: internal}}}
   tenants: [{name: shop, tokenReview: {}}]
+remoteWrite: {secretName: clew-targets}

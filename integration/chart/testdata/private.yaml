@@ -65,6 +65,8 @@ data:
         key_file: /etc/clew/gateway-tls/tls.key
     listen_host: 0.0.0.0
     multitenancy: true
+    remote_write:
+      file: /etc/clew/remote-write/remote-write.yaml
     storage:
       cluster_id: observability-traces
     target: all
@@ -204,7 +206,7 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: 800d350e961b447dd5c06cc4a1eb33d748f306a8de9c70812010233d9ffbf6f8
+        checksum/config: 272a54b1ee4b245f3920091b2a4b7daf3bd8fcc4eeec897b66e9f2f84a931e25
       labels:
         app.kubernetes.io/name: clew
         app.kubernetes.io/instance: traces
@@ -297,6 +299,7 @@ spec:
             - {name: data, mountPath: /var/lib/clew}
             - {name: gateway, mountPath: /etc/clew/gateway, readOnly: true}
             - {name: gateway-tls, mountPath: /etc/clew/gateway-tls, readOnly: true}
+            - {name: remote-write, mountPath: /etc/clew/remote-write, readOnly: true}
       volumes:
         - name: config
           configMap: {name: traces-clew, items: [{key: single.yaml, path: clew.yaml}]}
@@ -304,6 +307,8 @@ spec:
           secret: {secretName: traces-clew-gateway}
         - name: gateway-tls
           secret: {secretName: traces-clew-gateway-tls}
+        - name: remote-write
+          secret: {secretName: clew-targets}
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim

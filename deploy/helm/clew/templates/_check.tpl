@@ -49,6 +49,9 @@
 {{- if and $v.monitoring.datasource.enabled (include "clew.tls" .) -}}
 {{- fail "monitoring.datasource: with tls Grafana needs a login at the gateway, which the chart does not have: docs/connect.md has such a data source" -}}
 {{- end -}}
+{{- if and ($v.remoteWrite).targets ($v.remoteWrite).secretName -}}
+{{- fail "remoteWrite: the targets are in the values or in a Secret: set targets or secretName" -}}
+{{- end -}}
 {{- if $cluster -}}
 {{- $config := include "clew.config" (dict "root" . "name" "distributor") | fromYaml -}}
 {{- $replicas := dig "ring" "replication_factor" 3 $config | int -}}

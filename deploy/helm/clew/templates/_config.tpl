@@ -28,8 +28,16 @@
 {{- $_ := set $c "tls" (dict "cert_file" "/etc/clew/tls/tls.crt" "key_file" "/etc/clew/tls/tls.key" "ca_file" "/etc/clew/tls/ca.crt") -}}
 {{- end -}}
 {{- if $v.tenantLimits -}}{{- $_ := set $c "limits" (dict "file" "/etc/clew/config/limits.yaml") -}}{{- end -}}
+{{- if include "clew.rules" . -}}
+{{- $ruler := dict "path" "/etc/clew/rules" "external_url" (include "clew.uiURL" $root) -}}
+{{- range $tenant := $v.gateway.tenants -}}
+{{- if and $v.gateway.enabled $tenant.id -}}{{- $ruler = merge $ruler (dict "tenant_names" (dict (toString $tenant.id) $tenant.name)) -}}{{- end -}}
+{{- end -}}
+{{- $_ := set $c "ruler" $ruler -}}
+{{- end -}}
+{{- if include "clew.remoteWrite" . -}}{{- $_ := set $c "remote_write" (dict "file" "/etc/clew/remote-write/remote-write.yaml") -}}{{- end -}}
 {{- $storage := dict "cluster_id" ($v.storage.clusterID | default (printf "%s-%s" $root.Release.Namespace $root.Release.Name)) -}}
-{{- if and (include "clew.hasBucket" $root) (include "clew.keepsBlocks" .) -}}
+{{- if and (include "clew.hasBucket" $root) (include "clew.needsBucket" .) -}}
 {{- $s := $v.storage.s3 -}}
 {{- $s3 := dict "bucket" ($s.bucket | default "${S3_BUCKET}") -}}
 {{- range $key, $from := dict "endpoint" "S3_ENDPOINT" "region" "S3_REGION" -}}
@@ -53,7 +61,36 @@
 {{- if or .Values.storage.s3.bucket .Values.storage.s3.secretName -}}yes{{- end -}}
 {{- end -}}
 
-{{- define "clew.keepsBlocks" -}}
-{{- if has .name (list "single" "ingester" "querier" "compactor") -}}yes{{- end -}}
+{{/* Frontends keep the state of rules and remote write there, also of files that volumes bring. */}}
+{{- define "clew.needsBucket" -}}
+{{- $config := mergeOverwrite (deepCopy .root.Values.config) (.root.Values.frontend.config | default dict | deepCopy) -}}
+{{- $duties := or (include "clew.rules" .) (include "clew.remoteWrite" .) (dig "ruler" "path" "" $config) (dig "remote_write" "file" "" $config) -}}
+{{- if or (has .name (list "single" "ingester" "querier" "compactor")) (and (eq .name "frontend") $duties) -}}yes{{- end -}}
+{{- end -}}
+
+{{/* Whether a component evaluates the rules of the values. */}}
+{{- define "clew.rules" -}}
+{{- if and .root.Values.rules (has .name (list "single" "frontend")) -}}yes{{- end -}}
+{{- end -}}
+
+{{/* The Secret with the targets of a component's remote write, if it has any. */}}
+{{- define "clew.remoteWrite" -}}
+{{- $w := .root.Values.remoteWrite | default dict -}}
+{{- if and (or $w.targets $w.secretName) (has .name (list "single" "frontend")) -}}
+{{- $w.secretName | default (printf "%s-remote-write" (include "clew.fullname" .root)) -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Where people reach the UI: by the way in from outside, else as the notes say. */}}
+{{- define "clew.uiURL" -}}
+{{- $v := .Values -}}
+{{- $host := or (and $v.route.enabled $v.route.host) (and $v.httpRoute.enabled (first $v.httpRoute.hostnames)) -}}
+{{- if $v.ingress.enabled -}}
+{{- ternary "http" "https" (not $v.ingress.tlsSecretName) }}://{{ $v.ingress.host -}}
+{{- else -}}
+{{- $local := ternary (printf "%s://localhost:8080" (ternary "http" "https" (not (include "clew.gatewayTLS" .)))) "http://localhost:16686" $v.gateway.enabled -}}
+{{- ternary $local (printf "https://%v" $host) (not $host) -}}
+{{- end -}}
+{{- ternary "/api/traces/v1/{tenant}" "" $v.gateway.enabled -}}
 {{- end -}}
 

@@ -8,7 +8,7 @@
 {{- $ingests := eq .name "ingester" -}}
 {{- $lets := or (eq .name "gateway") (and (eq .name "single") $v.gateway.enabled) -}}
 {{- $tls := and (include "clew.tls" $root) (ne .name "single") -}}
-{{- $s3 := and (include "clew.hasBucket" $root) (include "clew.keepsBlocks" .) -}}
+{{- $s3 := and (include "clew.hasBucket" $root) (include "clew.needsBucket" .) -}}
 {{- $identity := and $s3 $v.storage.s3.webIdentity.enabled -}}
 metadata:
   annotations:
@@ -154,6 +154,12 @@ spec:
         - {name: gateway-tls, mountPath: /etc/clew/gateway-tls, readOnly: true}
         {{- end }}
         {{- end }}
+        {{- if include "clew.rules" . }}
+        - {name: rules, mountPath: /etc/clew/rules, readOnly: true}
+        {{- end }}
+        {{- if include "clew.remoteWrite" . }}
+        - {name: remote-write, mountPath: /etc/clew/remote-write, readOnly: true}
+        {{- end }}
         {{- if $tls }}
         - {name: tls, mountPath: /etc/clew/tls, readOnly: true}
         {{- end }}
@@ -183,6 +189,21 @@ spec:
     - name: gateway-tls
       secret: {secretName: {{ . }}}
     {{- end }}
+    {{- end }}
+    {{- if include "clew.rules" . }}
+    - name: rules
+      configMap:
+        name: {{ $name }}-rules
+        {{- if $v.multitenancy }}
+        items:
+          {{- range $tenant, $_ := $v.rules }}
+          - {key: {{ $tenant }}.yaml, path: {{ $tenant }}/rules.yaml}
+          {{- end }}
+        {{- end }}
+    {{- end }}
+    {{- with include "clew.remoteWrite" . }}
+    - name: remote-write
+      secret: {secretName: {{ . }}}
     {{- end }}
     {{- if $tls }}
     - name: tls

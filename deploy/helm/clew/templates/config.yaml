@@ -28,3 +28,28 @@ stringData:
   rbac.yaml: |
     {{- toYaml .Values.gateway.rbac | nindent 4 }}
 {{- end }}
+{{- with .Values.rules }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ include "clew.fullname" $ }}-rules
+  labels:
+    {{- include "clew.labels" $ | nindent 4 }}
+data:
+  {{- range $name, $file := . }}
+  {{- dict (printf "%s.yaml" $name) (ternary $file (toYaml $file) (kindIs "string" $file)) | toYaml | nindent 2 }}
+  {{- end }}
+{{- end }}
+{{- with (.Values.remoteWrite).targets }}
+---
+apiVersion: v1
+kind: Secret
+metadata:
+  name: {{ include "clew.fullname" $ }}-remote-write
+  labels:
+    {{- include "clew.labels" $ | nindent 4 }}
+stringData:
+  remote-write.yaml: |
+    {{- dict "targets" . | toYaml | nindent 4 }}
+{{- end }}
