@@ -1,0 +1,117 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"time"
+)
+
+const (
+	dutiesRate = 10_000 // spans a second
+	// Spans of dutiesPast are in blocks, and have come for dutiesBefore, when the measuring begins.
+	// dutiesWindow is a whole ingester.block.max_age, and has one look for late spans.
+	dutiesPast, dutiesBefore, dutiesWindow = 6 * time.Minute, 2 * time.Minute, 5 * time.Minute
+)
+
+// dutiesRules are those of a small team.
+const dutiesRules = `
+objectives:
+  - {service: checkout, target: 99.9%, faster_than: 300ms}
+  - {service: storefront, target: 99.5%}
+groups:
+  - name: shop
+    rules:
+      - record: service:errors:ratio5m
+        expr: sum by (service) (rate(traces_spanmetrics_calls_total{status_code="STATUS_CODE_ERROR"}[5m])) / sum by (service) (rate(traces_spanmetrics_calls_total[5m]))
+      - {alert: ManyErrors, expr: "service:errors:ratio5m > 0.05", for: 10m}
+      - alert: Slow
+        expr: histogram_quantile(0.95, sum by (service, le) (rate(traces_spanmetrics_latency_bucket{span_kind="SPAN_KIND_SERVER"}[5m]))) > 1
+      - alert: Throttled
+        expr: '{ span.http.response.status_code = 429 } | count_over_time() by (resource.service.name) > 100'
+`
+
+// dutiesCPU has servers take the same spans at the same time, with and without remote write and rules. So
+// whatever else the machine does slows all alike.
+func dutiesCPU(l *lab, out io.Writer) error {
+	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body)
+		w.Header().Set("X-Prometheus-Remote-Write-Samples-Written", "2000")
+		w.WriteHeader(http.StatusNoContent)
+	}))
+	defer receiver.Close()
+	targets, rules := filepath.Join(l.dir, "remote-write.yaml"), filepath.Join(l.dir, "rules.yaml")
+	if err := errors.Join(os.WriteFile(targets, fmt.Appendf(nil, "targets: [{name: bench, endpoint: %q}]", receiver.URL), 0o600), os.WriteFile(rules, []byte(dutiesRules), 0o600)); err != nil {
+		return err
+	}
+	writes := "remote_write.file=" + targets
+	names := []string{"ingest alone", "with remote write", "… of minutes that are in blocks (`remote_write.delay=7m`)", "with remote write, 2 objectives and 4 rules"}
+	cpu, last, err := l.sideBySide(nil, []string{writes}, []string{writes, "remote_write.delay=7m"}, []string{writes, "ruler.path=" + rules, "ruler.alertmanager.urls=[" + receiver.URL + "]"})
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(out, "| %d spans a second, %.0f series | CPU-s per million spans | more; reach ≤ 5 %% |\n|---|---|---|\n", dutiesRate, last["clew_remote_write_series"])
+	for i, name := range names {
+		fmt.Fprintf(out, "| %s | %.2f | %.1f %% |\n", name, cpu[i]*1e6/(dutiesRate*dutiesWindow.Seconds()), 100*(cpu[i]/cpu[0]-1))
+	}
+	if last["clew_remote_write_samples_total"] == 0 || last["clew_remote_write_failures_total"] > 0 || last["clew_ruler_evaluations_total"] == 0 || last["clew_ruler_failing_rules"] > 0 {
+		return errors.New("remote write or rules have done nothing, or have failed: see the log of the last server, with -keep")
+	}
+	return nil
+}
+
+// sideBySide returns the CPU seconds of a server for each list of settings, and the metrics of the last.
+func (l *lab) sideBySide(settings ...[]string) (cpu []float64, last map[string]float64, err error) {
+	var servers []*server
+	for _, some := range settings {
+		s, err := l.newServer("", some...)
+		if err != nil {
+			return nil, nil, err
+		}
+		defer l.discard(s)
+		if err := s.waitRead(l.ctx); err != nil {
+			return nil, nil, err
+		}
+		servers = append(servers, s)
+	}
+	cpu = make([]float64, len(servers))
+	failed := make(chan error)
+	for i, s := range servers {
+		go func() {
+			var err error
+			cpu[i], err = l.cpuUnder(s)
+			failed <- err
+		}()
+	}
+	for range servers {
+		err = errors.Join(err, <-failed)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	last, err = servers[len(servers)-1].metrics()
+	return cpu, last, err
+}
+
+func (l *lab) cpuUnder(s *server) (seconds float64, err error) {
+	if _, err := l.send(l.ctx, traffic{to: []*server{s}, seed: l.seed + 2, spans: int64(dutiesRate * dutiesPast.Seconds()), window: dutiesPast, end: time.Now()}); err != nil {
+		return 0, err
+	}
+	if err := s.build(l.ctx); err != nil {
+		return 0, err
+	}
+	var cpu [2]time.Duration
+	for i, d := range []time.Duration{dutiesBefore, dutiesWindow} {
+		if _, err := l.send(l.ctx, traffic{to: []*server{s}, seed: l.seed + uint64(i), spans: int64(dutiesRate * d.Seconds()), rate: dutiesRate}); err != nil {
+			return 0, err
+		}
+		if cpu[i], err = procCPU(s.pid()); err != nil {
+			return 0, err
+		}
+	}
+	return (cpu[1] - cpu[0]).Seconds(), nil
+}
