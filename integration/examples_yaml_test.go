@@ -56,7 +56,7 @@ func TestYAMLExamples(t *testing.T) {
 			}
 		}
 	}
-	for _, kind := range []string{"configuration", "limits", "tenants", "targets", "Prometheus", "Kiali"} {
+	for _, kind := range []string{"configuration", "limits", "tenants", "targets", "remote write", "Prometheus", "Kiali"} {
 		if e.read[kind] == 0 {
 			t.Errorf("no example of %s found", kind)
 		}
@@ -119,6 +119,14 @@ func (e *examples) try(example string) error {
 	case has("roles"):
 		_, err := tenants.ParseRBAC([]byte(example))
 		return err
+	case has("targets") && strings.Contains(example, "/api/v1/"):
+		e.read["remote write"]++
+		example = regexp.MustCompile(`(?m)^ +tls: .*$`).ReplaceAllString(example, "") // there are no certificates
+		if err := errors.Join(file("remote-write.yaml", example), file("password", "secret")); err != nil {
+			return err
+		}
+		e.clew("run", "--verify-config", "--set", "remote_write.file=remote-write.yaml", "--set", fmt.Sprint("multitenancy=", strings.Contains(example, "tenants:")))
+		return nil
 	case has("targets"):
 		e.read["targets"]++
 		name := filepath.Join(e.dir, "forward.yaml")
