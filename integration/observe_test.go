@@ -57,6 +57,7 @@ func hastyRules(t *testing.T) string {
 	text = regexp.MustCompile(`\bfor: \d+m`).ReplaceAll(text, []byte("for: 0s"))
 	text = regexp.MustCompile(`\[\d+[mh]\]`).ReplaceAll(text, []byte("[10s]"))
 	text = []byte(strings.ReplaceAll(string(text), "6 * 3600", "2"))
+	text = bytes.ReplaceAll(text, []byte("15 * 60"), []byte("5"))
 	file := filepath.Join(t.TempDir(), "rules.yaml")
 	if err := os.WriteFile(file, text, 0o600); err != nil {
 		t.Fatal(err)
@@ -320,7 +321,7 @@ func TestObserved(t *testing.T) {
 func clusterInTrouble(t *testing.T, all *monitor) {
 	began := time.Now()
 	step := func(what string) { t.Logf("%5.1f s: %s", time.Since(began).Seconds(), what) }
-	o := startObserved(t)
+	o := startObserved(t, troubledDuties(t)...)
 	p := o.watched(all)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
@@ -345,6 +346,7 @@ func clusterInTrouble(t *testing.T, all *monitor) {
 	o.load(ctx, "--rate", "1000")
 	go o.look(ctx)
 	o.mistakes()
+	o.push("acme", checkouts(0, 1, time.Now().Add(-2*time.Minute))) // of a minute that is over
 	other := newTraffic() // a trace each of tenants that nobody asks for yet
 	for _, tenant := range []string{"slow", "lost"} {
 		o.push(tenant, other.request(0))
@@ -363,7 +365,7 @@ func clusterInTrouble(t *testing.T, all *monitor) {
 		}
 	}
 
-	p.await(t, "ClewSpansDiscarded", "ClewCopiesDropped", "ClewGatewayFilesStale")
+	p.await(t, "ClewSpansDiscarded", "ClewCopiesDropped", "ClewGatewayFilesStale", "ClewRemoteWriteBehind", "ClewRemoteWriteRefused", "ClewRulesFailing", "ClewAlertsNotSent")
 
 	// Two of three ingesters stand still, again and again: spans wait for a quorum.
 	b, c := o.all[1], o.all[2]

@@ -38,6 +38,13 @@ tests:
       - {series: 'clew_frontend_request_seconds_count{status="500"}', values: 0+1x60}
       - {series: 'clew_frontend_incomplete_answers_total{reason="replaying"}', values: 0+9x60}
       - {series: 'clew_gateway_stale_files{instance="a"}', values: 0x60}
+      - {series: 'clew_remote_write_reached_timestamp_seconds{target="mimir",tenant="t"}', values: -600+60x60}
+      - {series: 'clew_remote_write_dropped_samples_total{target="mimir",tenant="t",reason="refused"}', values: 0x37 900x23}
+      - {series: 'clew_duty_restarts_total{duty="remote_write.mimir"}', values: 0+1x60}
+      - {series: 'clew_ruler_failing_rules{tenant="t"}', values: 0x40 1x20}
+      - {series: 'clew_ruler_files_stale{instance="a"}', values: 0x60}
+      - {series: 'clew_ruler_notifications_total{alertmanager="a",result="failed"}', values: 0+1x60}
+      - {series: 'clew_ruler_notifications_total{alertmanager="b",result="ok"}', values: 0+1x60}
     promql_expr_test:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 20m
@@ -88,6 +95,12 @@ tests:
       - {series: 'clew_frontend_request_seconds_bucket{le="+Inf"}', values: 0+100x60}
       - {series: 'clew_frontend_incomplete_answers_total{api="tempo",reason="failed"}', values: 0+1x60}
       - {series: 'clew_gateway_stale_files{instance="a"}', values: 1x60}
+      - {series: 'clew_remote_write_reached_timestamp_seconds{target="mimir",tenant="t"}', values: 0x60}
+      - {series: 'clew_remote_write_dropped_samples_total{target="mimir",tenant="t",reason="refused"}', values: 0+1x60}
+      - {series: 'clew_duty_restarts_total{duty="remote_write.thanos"}', values: 0+12x60}
+      - {series: 'clew_ruler_failing_rules{tenant="t"}', values: 1x60}
+      - {series: 'clew_ruler_files_stale{instance="a"}', values: 1x60}
+      - {series: 'clew_ruler_notifications_total{alertmanager="a",result="failed"}', values: 0+1x60}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"}) # those that wait for nothing
         eval_time: 1m
@@ -97,6 +110,7 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 30m
         exp_samples:
+          - {labels: '{alertname="ClewAlertsNotSent"}', value: 1}
           - {labels: '{alertname="ClewAnswersIncomplete"}', value: 1}
           - {labels: '{alertname="ClewBlocksDamaged"}', value: 1}
           - {labels: '{alertname="ClewBlocksNotBuilt"}', value: 1}
@@ -114,8 +128,11 @@ tests:
           - {labels: '{alertname="ClewNoWrites"}', value: 1}
           - {labels: '{alertname="ClewQueriesFailing"}', value: 1}
           - {labels: '{alertname="ClewQueriesSlow"}', value: 1}
+          - {labels: '{alertname="ClewRemoteWriteBehind"}', value: 2}
+          - {labels: '{alertname="ClewRemoteWriteRefused"}', value: 1}
           - {labels: '{alertname="ClewRestarts"}', value: 1}
           - {labels: '{alertname="ClewRoleMissing"}', value: 1}
+          - {labels: '{alertname="ClewRulesFailing"}', value: 2}
           - {labels: '{alertname="ClewSpansDiscarded"}', value: 1}
           - {labels: '{alertname="ClewStoreFailing"}', value: 1}
           - {labels: '{alertname="ClewWritesFailing"}', value: 1}

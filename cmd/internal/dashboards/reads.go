@@ -29,5 +29,19 @@ func reads() *board {
 			{title: "Duration of calls", unit: "s", about: "99th percentile.", lines: []line{{expr: "histogram_quantile(0.99, sum by (le, method) (rate(clew_storage_rpc_call_seconds_bucket{@}[@])))", legend: "{{method}}"}}},
 			{title: "Bytes", unit: "Bps", lines: []line{rate("clew_storage_rpc_sent_bytes_total", "method", "to {{method}}"), rate("clew_storage_rpc_received_bytes_total", "method", "from {{method}}")}},
 		}},
+		{"Remote write", []graph{
+			{title: "Samples sent", unit: "cps", lines: []line{rate("clew_remote_write_samples_total", "target", "{{target}}")}},
+			{title: "Behind by", unit: "s", about: "Since the newest samples were due, of the tenant that is furthest behind. Up to remote_write.interval is as it should be.", lines: []line{{expr: "max by (target) (timestamp(clew_remote_write_reached_timestamp_seconds{@}) - clew_remote_write_reached_timestamp_seconds{@})", legend: "{{target}}"}}},
+			{title: "Series", unit: "short", about: "Each tenant may have max_series.", lines: []line{gauge("clew_remote_write_series", "target, tenant", "{{target}} {{tenant}}")}},
+			{title: "Calls without series of their own", unit: "short", about: "In the last minute. They count in the overflow.", lines: []line{gauge("clew_remote_write_overflow_calls", "target, tenant", "{{target}} {{tenant}}")}},
+			{title: "Samples dropped", unit: "cps", trouble: true, lines: []line{rate("clew_remote_write_dropped_samples_total", "target, reason", "{{target}} {{reason}}")}},
+			{title: "Requests sent again", unit: "reqps", trouble: true, lines: []line{rate("clew_remote_write_retries_total", "target", "{{target}}")}},
+		}},
+		{"Rules", []graph{
+			{title: "Evaluations", unit: "cps", lines: []line{rate("clew_ruler_evaluations_total", "result", "{{result}}")}},
+			{title: "Time of an evaluation", unit: "s", lines: quantiles("clew_ruler_evaluation_seconds", "@", "", "")},
+			{title: "Alerts", unit: "short", lines: []line{gauge("clew_ruler_alerts", "state", "{{state}}")}},
+			{title: "Posts to Alertmanager", unit: "reqps", lines: []line{rate("clew_ruler_notifications_total", "alertmanager, result", "{{alertmanager}} {{result}}")}},
+		}},
 	}}
 }

@@ -212,3 +212,41 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} cannot use its files of tenants and roles as they are now.'
           runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewgatewayfilesstale
+
+  - name: clew-remote-write
+    rules:
+      - alert: ClewRemoteWriteBehind
+        expr: |
+          max by (namespace, target) (timestamp(clew_remote_write_reached_timestamp_seconds) - clew_remote_write_reached_timestamp_seconds) > 15 * 60
+            or sum by (namespace, target) (label_replace(rate(clew_duty_restarts_total{duty=~"remote_write.+"}[5m]), "target", "$1", "duty", "remote_write.(.+)")) > 0.05
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.target }} gets no new metrics out of spans.'
+          runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewremotewritebehind
+      - alert: ClewRemoteWriteRefused
+        expr: sum by (namespace, target, reason) (rate(clew_remote_write_dropped_samples_total[5m])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Samples for {{ $labels.target }} are dropped: {{ $labels.reason }}.'
+          runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewremotewriterefused
+
+  - name: clew-rules
+    rules:
+      - alert: ClewRulesFailing
+        expr: sum by (namespace, tenant) (clew_ruler_failing_rules) > 0 or max by (namespace) (clew_ruler_files_stale) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Rules{{ with $labels.tenant }} of {{ . }}{{ end }} cannot be read or evaluated.'
+          runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewrulesfailing
+      - alert: ClewAlertsNotSent
+        expr: |
+          sum by (namespace) (rate(clew_ruler_notifications_total{result="failed"}[5m])) > 0
+            unless sum by (namespace) (rate(clew_ruler_notifications_total{result="ok"}[5m])) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: No Alertmanager takes the alerts of Clew's rules.
+          runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewalertsnotsent
