@@ -35,6 +35,10 @@ type comparedValues struct {
 	maxFieldBytes  int
 	valueBytesUsed int // what values take, at most maxFieldBytes a field
 	fieldBytesUsed int // what fields take without values
+	values         int // of the fields that are told apart
+	// keepDropped has fields keep the values that they had when they were given up, in half of maxBytes.
+	keepDropped bool
+	keptBytes   int
 }
 
 // fieldValues are those of one field.
@@ -42,9 +46,11 @@ type fieldValues struct {
 	field   traceql.Field
 	dropped atomic.Bool // there are too many
 	bytes   int         // what they take with the counts of one counter; guarded by comparedValues.mu
+	values  int         // guarded likewise
 
 	mu     sync.Mutex
 	places *valuePlaces // nil: dropped
+	kept   valueList    // see keepDropped; set before dropped is
 }
 
 func newComparedValues(maxBytes int64) *comparedValues {
@@ -102,6 +108,8 @@ func (all *comparedValues) grown(of *fieldValues, place int32, bytes int) {
 	}
 	of.bytes += bytes
 	all.valueBytesUsed += bytes
+	of.values++
+	all.values++
 	if of.bytes > all.maxFieldBytes || place >= maxComparedValues {
 		all.drop(of)
 	}
@@ -120,7 +128,12 @@ func (all *comparedValues) giveUp(of *fieldValues) {
 
 func (all *comparedValues) drop(of *fieldValues) {
 	all.valueBytesUsed += all.maxFieldBytes - of.bytes
+	all.values -= of.values
 	of.mu.Lock()
+	list := of.places.list()
+	if n := 16*cap(list.values) + of.places.texts.Cap(); all.keepDropped && int64(all.keptBytes+n) <= all.maxBytes/2 {
+		of.kept, all.keptBytes = list, all.keptBytes+n
+	}
 	of.dropped.Store(true)
 	of.places, of.bytes = nil, 0
 	of.mu.Unlock()
@@ -180,9 +193,32 @@ func (c *compareCounter) fieldNamed(f traceql.Field) (*comparedField, error) {
 // told reports whether the values of a field are still told apart. If not, it lets their counts go.
 func (of *comparedField) told() bool {
 	if !of.full && of.dropped.Load() {
-		of.full, of.counts, of.brought = true, nil, 0
+		of.forget()
 	}
 	return !of.full
+}
+
+// forget leaves of the counts which values there were, if these are kept.
+func (of *comparedField) forget() {
+	if width := len(of.totals); len(of.kept.values) > 0 {
+		for place := range len(of.counts) / width {
+			if !isZero(of.counts[place*width:][:width]) {
+				of.meet(place)
+			}
+		}
+		of.brought /= 2 // without a table to look them up
+	} else {
+		of.met, of.brought = nil, 0
+	}
+	of.full, of.counts = true, nil
+}
+
+// meet adds the value at a place to met.
+func (of *comparedField) meet(place int) {
+	for len(of.met) <= place>>6 {
+		of.met = append(of.met, 0)
+	}
+	of.met.Set(place)
 }
 
 // place returns the place of a value, for which there are counts then; -1 if there are too many
@@ -192,6 +228,7 @@ func (c *compareCounter) place(to *comparedField, v plainValue) int32 {
 	if isNew {
 		bytes := valueBytes(v)
 		to.brought += bytes
+		to.meet(int(p))
 		c.values.grown(to.fieldValues, p, 16*c.points+bytes)
 	}
 	if n := (int(p) + 1) * 2 * c.points; n > len(to.counts) {

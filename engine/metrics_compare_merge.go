@@ -25,7 +25,19 @@ func (c *compareCounter) merge(ctx context.Context, other counter) error {
 				to.minHash[side], to.exemplars[side] = hash, o.exemplars[side]
 			}
 		}
-		if !to.told() {
+		told := to.told() && o.told()
+		if !told {
+			to.told() // both let their counts go
+			o.told()
+		}
+		to.brought, to.lacking = to.brought+o.brought, to.lacking || o.lacking
+		if len(o.met) > len(to.met) {
+			to.met, o.met = o.met, to.met
+		}
+		for i, w := range o.met {
+			to.met[i] |= w
+		}
+		if !told {
 			continue
 		}
 		if len(o.counts) > len(to.counts) {
@@ -34,7 +46,6 @@ func (c *compareCounter) merge(ctx context.Context, other counter) error {
 		for i, n := range o.counts {
 			to.counts[i] += n
 		}
-		to.brought += o.brought
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package querier
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
 	"slices"
 
 	"github.com/clewtrace/clew/engine"
@@ -11,6 +12,7 @@ import (
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/ctxsort"
 	"github.com/clewtrace/clew/storage/memory"
+	"github.com/clewtrace/clew/storage/trace"
 	"github.com/clewtrace/clew/storage/traceindex"
 )
 
@@ -21,6 +23,8 @@ type rootFinder struct {
 	scan  *columnScan
 	roots *engine.SplitRoots
 	paid  int64 // memory that was charged for them
+	// keys names the split traces of each source and their roots. It does not change while sources are read.
+	keys map[int32][32]byte
 }
 
 // find sets the roots of the split traces in some sources.
@@ -28,11 +32,25 @@ func (f *rootFinder) find(ctx context.Context, wave []int32) error {
 	if err := f.scan.markSplitTraces(ctx, nil); err != nil { // marks none: spans are counted where they lie
 		return err
 	}
-	list, err := f.splitIn(ctx, wave)
-	if err != nil || len(list) == 0 {
+	split := make([][]trace.ID, len(wave))
+	list, err := f.splitIn(ctx, wave, split)
+	if err == nil && len(list) > 0 {
+		err = f.set(ctx, list)
+	}
+	if err != nil {
 		return err
 	}
-	err = f.scan.steps.run(ctx, "find roots of traces of several sources", "", func(ctx context.Context, _ *traceql.PlanStep) (err error) {
+	for k, i := range wave {
+		h := sha256.New()
+		f.roots.Write(h, split[k])
+		f.keys[i] = [32]byte(h.Sum(nil))
+	}
+	return nil
+}
+
+// set sets the roots of traces, which are sorted by ID.
+func (f *rootFinder) set(ctx context.Context, list []candidate) error {
+	err := f.scan.steps.run(ctx, "find roots of traces of several sources", "", func(ctx context.Context, _ *traceql.PlanStep) (err error) {
 		p := f.scan.plan
 		if err := p.locateFragments(ctx, list); err != nil {
 			return err
@@ -52,8 +70,9 @@ func (f *rootFinder) find(ctx context.Context, wave []int32) error {
 	return memory.Of(ctx).Query().Charge(more)
 }
 
-// splitIn returns the split traces in some sources whose roots are not known, sorted by ID.
-func (f *rootFinder) splitIn(ctx context.Context, wave []int32) ([]candidate, error) {
+// splitIn returns the split traces in some sources whose roots are not known, sorted by ID. all gets
+// those of each source, known or not.
+func (f *rootFinder) splitIn(ctx context.Context, wave []int32, all [][]trace.ID) ([]candidate, error) {
 	p, found := f.scan.plan, make([][]candidate, len(wave))
 	err := p.readSources(ctx, wave, func(ctx context.Context, k int, s storage.Source) error {
 		own, err := f.scan.openAsStep(ctx, wave[k], s)
@@ -70,7 +89,10 @@ func (f *rootFinder) splitIn(ctx context.Context, wave []int32) ([]candidate, er
 				if err := check.Step(1); err != nil {
 					return err
 				}
-				if id := &t.IDs[at]; !p.split.has(traceindex.Hash(id)) || p.excludes(id) || f.roots.Has(*id) {
+				if id := &t.IDs[at]; !p.split.has(traceindex.Hash(id)) || p.excludes(id) {
+					continue
+				}
+				if all[k] = append(all[k], t.IDs[at]); f.roots.Has(t.IDs[at]) {
 					continue
 				}
 				if t.Start == nil {

@@ -32,11 +32,19 @@ type countedSources struct {
 	keys map[uint64][32]byte // by step
 }
 
-// newCountedSources returns nil if nothing can be remembered of a query. That traces were deleted
-// ends with the next merges, and is not worth a place in the key.
+// newCountedSources returns nil if no series can be remembered of a query.
 func newCountedSources(p *plan, scan *columnScan, m *engine.Metrics) *countedSources {
+	if !m.HasSourceCounts() {
+		return nil
+	}
+	return rememberSources(p, scan, m)
+}
+
+// rememberSources returns nil if nothing can be remembered of a query. That traces were deleted
+// ends with the next merges, and is not worth a place in the key.
+func rememberSources(p *plan, scan *columnScan, m *engine.Metrics) *countedSources {
 	cache := p.querier.counts
-	if cache == nil || !m.HasSourceCounts() || len(p.list.Tombstones) > 0 {
+	if cache == nil || len(p.list.Tombstones) > 0 {
 		return nil
 	}
 	reader := "all"
@@ -108,14 +116,18 @@ func (c *countedSources) recall(ctx context.Context, i int32, total *engine.Metr
 		return nil, nil
 	}
 	c.cache.hits.Inc()
-	step := "count from memory"
-	if c.scan.steps.hideBytes {
-		step = "count" // that somebody has asked before is not for everybody
-	}
-	return e, c.scan.steps.run(ctx, step, c.scan.plan.name(s), func(ctx context.Context, step *traceql.PlanStep) error {
+	return e, c.scan.steps.run(ctx, c.recallStep(), c.scan.plan.name(s), func(ctx context.Context, step *traceql.PlanStep) error {
 		step.Spans = e.spans
 		return total.AddSourceCounts(ctx, e.counts, c.scan.recall(i))
 	})
+}
+
+// recallStep is what a plan calls it that a source is recalled.
+func (c *countedSources) recallStep() string {
+	if c.scan.steps.hideBytes {
+		return "count" // that somebody has asked before is not for everybody
+	}
+	return "count from memory"
 }
 
 // add implements sourceMemory.

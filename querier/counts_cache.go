@@ -37,7 +37,8 @@ type keptCounts struct {
 	key           countsKey
 	copies        string // of other blocks that do not count here, see copiesKey
 	counts        *engine.SourceCounts
-	spans, traces int64 // that were looked at
+	compared      *engine.ComparedSource // in place of counts, see comparedSources
+	spans, traces int64                  // that were looked at
 
 	bytes int64 // when it was used last
 	used  uint64
@@ -96,6 +97,9 @@ func (c *countsCache) resize(e *keptCounts) {
 	n := int64(keptCountsBytes + len(e.copies))
 	if e.counts != nil {
 		n += e.counts.Bytes()
+	}
+	if e.compared != nil {
+		n += e.compared.Bytes()
 	}
 	c.bytes += n - e.bytes
 	e.bytes = n

@@ -43,6 +43,7 @@ func TestDistance(t *testing.T) {
 			{`{ } | rate() by (resource.service.name)`, 7, 20},
 			{`{ } | quantile_over_time(duration, .9) by (span.user)`, 7, 20},
 			{`{ name = "put" } | compare({ resource.service.name = "a" })`, 12, 24},
+			{`{ name = "put" } | compare({ resource.service.name = "a" }) with (exemplars=0)`, 12, 24},
 		} {
 			for shared, most := range map[bool]int{false: c.most, true: c.shared} {
 				waits, again := waitsFor(t, parse(t, c.query), shared)
@@ -109,7 +110,11 @@ func askAll(t *testing.T, q *querier.Querier, query *traceql.Query, minutes int)
 		}
 		return
 	}
-	got, err := q.QueryMetrics(t.Context(), tenant.Single, &traceql.MetricsRequest{Query: query, Start: base, End: end, Step: 60e9, Exemplars: 100})
+	req := &traceql.MetricsRequest{Query: query, Start: base, End: end, Step: 60e9, Exemplars: 100}
+	if len(query.Hints) > 0 { // which the frontend reads
+		req.Exemplars = 0
+	}
+	got, err := q.QueryMetrics(t.Context(), tenant.Single, req)
 	if err != nil || len(got.Series) == 0 || !got.Complete() {
 		t.Fatal(err, got)
 	}

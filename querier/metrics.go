@@ -85,14 +85,17 @@ func (q *Querier) countMetrics(ctx context.Context, id tenant.ID, req *traceql.M
 				counts.memory = c
 			}
 		}
-		if roots != nil {
-			counts.beforeWave = (&rootFinder{scan: counts.scan, roots: roots}).find
-		}
 		if progress {
 			counts.finished = newFinishedPoints(m)
 			counts.onProgress(ctx, func() error { return answer(ctx, counts, false) })
 		}
-		if err := counts.run(ctx, m.Within()); err != nil {
+		var err error
+		if roots != nil {
+			counts, err = countCompared(ctx, counts, m, roots)
+		} else {
+			err = counts.run(ctx, m.Within())
+		}
+		if err != nil {
 			return err
 		}
 		return answer(ctx, counts, true)

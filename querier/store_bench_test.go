@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"hash/crc32"
+	"math"
 	"os"
 	"path/filepath"
 	"runtime/debug"
@@ -26,7 +27,8 @@ import (
 
 // BenchmarkStore asks what `make bench` asks of a day, of the data directory in CLEW_BENCH_DATA,
 // which has one tenant. "first" is a querier that knows which spans its blocks share, and has
-// nothing of them in its cache; "again" has just given the same answer. The checksum of the answer
+// nothing of them in its cache; "again" has just given the same answer, and "moved" that of a
+// window that began a minute earlier. The checksum of the answer
 // tells whether a change has changed it.
 func BenchmarkStore(b *testing.B) {
 	dir := os.Getenv("CLEW_BENCH_DATA")
@@ -61,16 +63,18 @@ func BenchmarkStore(b *testing.B) {
 		b.Fatal(err)
 	}
 	const step = uint64(6 * time.Minute)
-	var end, spans uint64
+	begin, end, spans := uint64(math.MaxUint64), uint64(0), uint64(0)
 	for _, e := range list.Blocks {
 		end, spans = max(end, (e.Normal.MaxStart/step+1)*step), spans+e.Normal.Rows
+		begin = min(begin, e.Normal.MinStart)
 	}
-	ask := func(b *testing.B, q *querier.Querier, text string, instant bool) []traceql.Series {
+	from := end - 239*step
+	ask := func(b *testing.B, q *querier.Querier, text string, instant bool, from uint64) []traceql.Series {
 		query, err := traceql.Parse(text)
 		if err != nil {
 			b.Fatal(err)
 		}
-		a, err := q.QueryMetrics(b.Context(), tenant.Single, &traceql.MetricsRequest{Query: query, Start: end - 239*step, End: end, Step: step, Instant: instant, Exemplars: 100})
+		a, err := q.QueryMetrics(b.Context(), tenant.Single, &traceql.MetricsRequest{Query: query, Start: from, End: end, Step: step, Instant: instant, Exemplars: 100})
 		if err != nil || !a.Completeness.Complete() {
 			b.Fatal(a, err)
 		}
@@ -85,18 +89,23 @@ func BenchmarkStore(b *testing.B) {
 		{"rate", `{ } | rate() by (resource.service.name)`, false},
 		{"quantile", `{ } | quantile_over_time(duration, .99) by (resource.service.name)`, false},
 	} {
-		for _, when := range []string{"first", "again"} {
+		for _, when := range []string{"first", "again", "moved"} {
 			b.Run(c.name+"/"+when, func(b *testing.B) {
 				var took float64
 				var series []traceql.Series
 				for b.Loop() {
 					q := querier.New(querier.DefaultConfig(), sets{}, &blocks, querier.Options{Memory: memory.New(4<<30, "memory", nil, nil)})
-					ask(b, q, `{ name = "nothing" } | count() > 1 | count_over_time()`, true)
-					if emptyCache(); when == "again" {
-						ask(b, q, c.query, c.instant)
+					ask(b, q, `{ name = "nothing" } | count() > 1 | count_over_time()`, true, from)
+					emptyCache()
+					from := from
+					if when == "moved" {
+						from = begin + uint64(10*time.Minute)
+						ask(b, q, c.query, c.instant, from-uint64(time.Minute))
+					} else if when == "again" {
+						ask(b, q, c.query, c.instant, from)
 					}
 					began := cpu(b)
-					pprof.Do(b.Context(), pprof.Labels("when", when), func(context.Context) { series = ask(b, q, c.query, c.instant) })
+					pprof.Do(b.Context(), pprof.Labels("when", when), func(context.Context) { series = ask(b, q, c.query, c.instant, from) })
 					took += cpu(b) - began
 				}
 				b.ReportMetric(0, "ns/op")
