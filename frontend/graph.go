@@ -17,7 +17,7 @@ import (
 
 // Graph is the service graph of a time.
 type Graph struct {
-	Edges []Edge // sorted by client, then server
+	Edges []Edge // by client, then server
 	// Lookback is the length of the time range that was asked for, or less if a limit of the tenant is.
 	Lookback time.Duration
 	// Counted is that of the whole minutes which it touches, up to now: calls over it are a rate.
@@ -78,6 +78,7 @@ func (f *Frontend) Graph(ctx context.Context, q Counter, id tenant.ID, r GraphRe
 	if err != nil {
 		return nil, err
 	}
+	nameApart(g.Edges)
 	if r.Service != "" {
 		g.Edges = neighbourhood(g.Edges, r.Service, r.Depth)
 	}
@@ -99,6 +100,25 @@ func graphOfMinutes(ctx context.Context, q minutes.Source, id tenant.ID, r Graph
 		g.Edges = append(g.Edges, Edge{a.Series[i].Key, a.Series[i].Total()})
 	}
 	return g, nil
+}
+
+// nameApart adds its kind to the name of a database, cache, queue or user that is named as a service is:
+// clients know nodes by their names. An external one of that name is the service, whose span is missing.
+func nameApart(edges []Edge) {
+	services := map[string]bool{}
+	for _, pass := range []func(*minutes.Node){
+		func(n *minutes.Node) { services[n.Name] = services[n.Name] || n.Kind == minutes.Service },
+		func(n *minutes.Node) {
+			if services[n.Name] && n.Kind != minutes.Service && n.Kind != minutes.External {
+				n.Name += " (" + n.Kind.String() + ")"
+			}
+		},
+	} {
+		for i := range edges {
+			pass(&edges[i].Client)
+			pass(&edges[i].Server)
+		}
+	}
 }
 
 // neighbourhood returns the edges by which a node is called, or calls, within so many steps. Others who

@@ -16,7 +16,7 @@ type pieceCache struct {
 }
 
 type keptPiece struct {
-	list  []minutes.Series
+	list  minutes.Packed
 	bytes int64
 }
 
@@ -24,15 +24,15 @@ func newPieceCache(most int64) *pieceCache {
 	return &pieceCache{most: most, entries: map[pieceKey]keptPiece{}}
 }
 
-func (c *pieceCache) get(k pieceKey) ([]minutes.Series, bool) {
+func (c *pieceCache) get(k pieceKey) (minutes.Packed, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	e, ok := c.entries[k]
 	return e.list, ok
 }
 
-func (c *pieceCache) put(k pieceKey, list []minutes.Series) {
-	e := keptPiece{list, keptCountsBytes + minutes.Bytes(list)}
+func (c *pieceCache) put(k pieceKey, list minutes.Packed) {
+	e := keptPiece{list, keptCountsBytes + int64(cap(list))}
 	if e.bytes > c.most/4 {
 		return
 	}

@@ -56,7 +56,7 @@ type namedView struct {
 
 // viewed is a piece in the view of a request. The minutes of its points count from at.
 type viewed struct {
-	series []minutes.Series
+	series minutes.Packed
 	at     minutes.Minute
 }
 
@@ -97,11 +97,11 @@ func (s *pieces) viewFor(starts extent) (*namedView, minutes.Minute) {
 }
 
 // counted returns a piece as it was counted.
-func (s *pieces) counted(p piece) ([]minutes.Series, bool) {
+func (s *pieces) counted(p piece) (minutes.Packed, bool) {
 	return s.cache.get(pieceKey{s.tenant, p, s.scope, ""})
 }
 
-func (s *pieces) keepCounted(p piece, list []minutes.Series) {
+func (s *pieces) keepCounted(p piece, list minutes.Packed) {
 	s.cache.put(pieceKey{s.tenant, p, s.scope, ""}, list)
 }
 
@@ -128,18 +128,18 @@ func (s *pieces) newTable(starts extent) *minutes.Table {
 
 func (s *pieces) keepViewed(p piece, starts extent, t *minutes.Table) viewed {
 	v, at := s.viewFor(starts)
-	list := t.Series()
+	list := t.Pack()
 	s.cache.put(pieceKey{s.tenant, p, s.scope, v.name}, list)
 	return viewed{list, at}
 }
 
 // finish returns a piece that was counted in the view of the request. Unless it is whole it is not kept.
 func (s *pieces) finish(p piece, starts extent, counted *minutes.Table, whole bool) viewed {
-	list, t := counted.Series(), s.newTable(starts)
+	list, t := counted.Pack(), s.newTable(starts)
 	t.Add(list)
 	if !whole {
 		_, at := s.viewFor(starts)
-		return viewed{t.Series(), at}
+		return viewed{t.Pack(), at}
 	}
 	s.keepCounted(p, list)
 	return s.keepViewed(p, starts, t)

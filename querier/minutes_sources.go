@@ -117,7 +117,7 @@ func (c *minuteCount) fromIndex(ctx context.Context, set *spanSet, s storage.Sou
 			if err != nil {
 				return v, false, err
 			}
-			list = counted.Series()
+			list = counted.Pack()
 			c.keepCounted(rest, list)
 		}
 		t.Add(list)
@@ -266,7 +266,7 @@ func (c *minuteCount) subtractCopies(ctx context.Context) error {
 				return err
 			}
 			less := minutes.NewTable(c.fine)
-			less.Subtract(t.Series())
+			less.Subtract(t.Pack())
 			found[k] = c.finish(wave[k].piece, wave[k].of.starts, less, true)
 			return nil
 		})

@@ -268,7 +268,7 @@ func (s *splitEdges) home(id *trace.ID) (k int, ok bool) {
 
 // count has the edges of the traces at some places of a batch added or subtracted; nil: of all. After an
 // error none are.
-func (s *splitEdges) count(ctx context.Context, b storage.Batch, places []uint32, apply func(*minutes.Table, []minutes.Series)) error {
+func (s *splitEdges) count(ctx context.Context, b storage.Batch, places []uint32, apply func(*minutes.Table, minutes.Packed)) error {
 	traces, err := storage.TraceIDsOf(ctx, b)
 	if err != nil {
 		return err
@@ -290,7 +290,7 @@ func (s *splitEdges) count(ctx context.Context, b storage.Batch, places []uint32
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for k, t := range own {
-		apply(s.tables[k], t.Series())
+		apply(s.tables[k], t.Pack())
 	}
 	return nil
 }

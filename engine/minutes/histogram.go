@@ -72,16 +72,6 @@ func (h *Histogram) Add(o *Histogram) {
 	}
 }
 
-// subtract takes durations away. Numbers wrap around, so that what is below 0 can be added later.
-func (h *Histogram) subtract(o *Histogram) {
-	for i, n := range o.Counts {
-		*h.bucket(o.First + uint8(i)) -= n
-	}
-	var borrow uint64
-	h.SumLow, borrow = bits.Sub64(h.SumLow, o.SumLow, 0)
-	h.SumHigh -= o.SumHigh + borrow
-}
-
 // trim leaves out the empty buckets at both ends, so that equal histograms look the same.
 func (h *Histogram) trim() {
 	for n := len(h.Counts); n > 0 && h.Counts[n-1] == 0; n-- {

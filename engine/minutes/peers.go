@@ -56,8 +56,9 @@ func calledBy(names peerNames) (Node, Connection) {
 		return queueOf(names), MessagingSystem
 	case slices.Contains(cacheSystems, system): // their databases are numbers
 		return Node{names.first(storage.PeerService, storage.PeerAddress, storage.PeerSystem), Cache}, ToDatabase
+	// The address comes first, as in Tempo: databases are often named as their services are.
 	case names(storage.PeerDatabase) != "" || system != "" && !strings.Contains(system, "rpc") && !slices.Contains(rpcSystems, system):
-		return Node{names.first(storage.PeerService, storage.PeerDatabase, storage.PeerAddress, storage.PeerSystem), Database}, ToDatabase
+		return Node{names.first(storage.PeerService, storage.PeerAddress, storage.PeerDatabase, storage.PeerSystem), Database}, ToDatabase
 	}
 	return Node{names.first(storage.PeerService, storage.PeerAddress), External}, VirtualNode
 }

@@ -48,6 +48,7 @@ type Table struct {
 	view     View
 	services map[string]bool
 	rows     map[Key]*row
+	byPacked map[string]*row // the same, and nil for keys that are left out
 	bytes    int64
 }
 
@@ -125,60 +126,13 @@ func (r *row) point(m Minute) *Point {
 	return p
 }
 
-// Add adds series whose view is as fine as that of the table, or finer.
-func (t *Table) Add(list []Series) { t.AddMoved(list, nil) }
-
-// AddMoved is Add with each point in another minute, or left out.
-func (t *Table) AddMoved(list []Series, move func(Minute) (Minute, bool)) {
-	t.each(list, move, func(to, p *Point) {
-		to.Calls, to.Errors = to.Calls+p.Calls, to.Errors+p.Errors
-		if t.view.Durations {
-			to.Durations.Add(&p.Durations)
-			to.ClientDurations.Add(&p.ClientDurations)
-		}
-	})
-}
-
-// Subtract undoes Add.
-func (t *Table) Subtract(list []Series) {
-	t.each(list, nil, func(from, p *Point) {
-		from.Calls, from.Errors = from.Calls-p.Calls, from.Errors-p.Errors
-		if t.view.Durations {
-			from.Durations.subtract(&p.Durations)
-			from.ClientDurations.subtract(&p.ClientDurations)
-		}
-	})
-}
-
-// each calls yield with the points of series, and where these count.
-func (t *Table) each(list []Series, move func(Minute) (Minute, bool), yield func(own, p *Point)) {
-	for i := range list {
-		r := t.row(list[i].Key)
-		for k := 0; r != nil && k < len(list[i].Points); k++ {
-			p := &list[i].Points[k]
-			at, ok := p.Minute, true
-			if move != nil {
-				at, ok = move(at)
-			}
-			if !ok {
-				continue
-			}
-			if own := r.point(at); own != nil {
-				yield(own, p)
-			}
-		}
-	}
-}
-
 // Series returns what was counted, sorted, without points at which all is 0. The table is not used again.
 func (t *Table) Series() []Series {
 	out := make([]Series, 0, len(t.rows))
 	for k, r := range t.rows {
 		points := make([]Point, 0, len(r.points))
 		for _, p := range r.points {
-			p.Durations.trim()
-			p.ClientDurations.trim()
-			if p.Calls != 0 || p.Errors != 0 || !p.Durations.empty() || !p.ClientDurations.empty() {
+			if p.trim() {
 				points = append(points, *p)
 			}
 		}
@@ -188,19 +142,13 @@ func (t *Table) Series() []Series {
 		}
 	}
 	slices.SortFunc(out, func(a, b Series) int { return a.Compare(&b.Key) })
-	t.rows = nil
+	t.rows, t.byPacked = nil, nil
 	return out
 }
 
-// Bytes returns the memory that series take.
-func Bytes(list []Series) int64 {
-	n := cap(list) * int(unsafe.Sizeof(Series{}))
-	for i := range list {
-		s := &list[i]
-		n += len(s.Service) + len(s.Name) + len(s.Attributes) + len(s.Client.Name) + len(s.Server.Name) + cap(s.Points)*int(unsafe.Sizeof(Point{}))
-		for k := range s.Points {
-			n += 8 * (cap(s.Points[k].Durations.Counts) + cap(s.Points[k].ClientDurations.Counts))
-		}
-	}
-	return int64(n)
+// trim trims the histograms of a point, and reports whether any of its numbers is not 0.
+func (p *Point) trim() bool {
+	p.Durations.trim()
+	p.ClientDurations.trim()
+	return p.Calls != 0 || p.Errors != 0 || !p.Durations.empty() || !p.ClientDurations.empty()
 }

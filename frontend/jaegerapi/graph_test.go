@@ -31,14 +31,14 @@ func shopGraph(t *testing.T) *ft.TraceQL {
 		{1, 0, 0, "web", server, 900, ""},
 		{1, 1, 0, "web", client, 400, "peer.service=orders"},
 		{1, 2, 0, "orders", server, 100, ""},
-		{1, 3, 0, "orders", client, 5, "db.system=postgresql db.name=shop server.address=10.0.0.7"},
+		{1, 3, 0, "orders", client, 5, "db.system=postgresql db.name=orders"},
 		{1, 3, 0, "orders", client, 1, "db.system.name=redis db.namespace=0"},
 		{1, 3, 0, "orders", client, 50, "server.address=pay.example.com"},
 		{1, 3, 0, "orders", producer, 2, "messaging.system=kafka messaging.destination.name=paid"},
 		{1, 7, 0, "mail", consumer, 30, "messaging.system=kafka messaging.destination.name=paid"},
 		{1, 7, 0, "ledger", consumer, 30, ""},
 		{2, 0, 7, "audit", consumer, 30, ""}, // only its link says where the message is from
-		{3, 0, 0, "report", client, 9, "db.system=postgresql db.name=shop"},
+		{3, 0, 0, "report", client, 9, "db.system=postgresql db.name=orders"},
 	} {
 		rs := td.ResourceSpans().AppendEmpty()
 		rs.Resource().Attributes().PutStr("service.name", s.service)
@@ -95,14 +95,14 @@ func TestGraph(t *testing.T) {
 		got = append(got, fmt.Sprintf("%s %s > %s %s, %d %s", e.ParentKind, e.Parent, e.ChildKind, e.Child, e.CallCount, e.ConnectionType))
 	}
 	if want := []string{
+		"service orders > database orders (database), 1 database",
 		"service orders > queue paid, 1 messaging_system",
 		"service orders > external pay.example.com, 1 virtual_node",
 		"service orders > cache redis, 1 database",
-		"service orders > database shop, 1 database",
 		"queue paid > service audit, 1 messaging_system",
 		"queue paid > service ledger, 1 messaging_system",
 		"queue paid > service mail, 1 messaging_system",
-		"service report > database shop, 1 database",
+		"service report > database orders (database), 1 database",
 		"user user > service web, 1 virtual_node",
 		"service web > service orders, 1 ",
 	}; !slices.Equal(got, want) {
@@ -114,11 +114,11 @@ func TestGraph(t *testing.T) {
 		t.Errorf("a call of 400 ms that the server answered in 100: %+v", e)
 	}
 	for query, want := range map[string]string{
-		"service=web":            "web>orders",
-		"service=web&depth=2":    "orders>paid orders>pay.example.com orders>redis orders>shop web>orders",
-		"service=mail&depth=3":   "orders>paid paid>mail web>orders",
-		"service=shop":           "orders>shop report>shop",
-		"service=report&depth=9": "report>shop",
+		"service=web":               "web>orders",
+		"service=web&depth=2":       "orders>orders (database) orders>paid orders>pay.example.com orders>redis web>orders",
+		"service=mail&depth=3":      "orders>paid paid>mail web>orders",
+		"service=orders+(database)": "orders>orders (database) report>orders (database)",
+		"service=report&depth=9":    "report>orders (database)",
 	} {
 		got = nil
 		for _, e := range ask(query) {

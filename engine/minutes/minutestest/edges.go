@@ -137,7 +137,7 @@ func (s *span) callee() (minutes.Node, minutes.Connection) {
 	case system == "redis" || system == "memcached":
 		return minutes.Node{Name: cmp.Or(named, s.address(), s.system()), Kind: minutes.Cache}, minutes.ToDatabase
 	case database != "" || system != "" && system != "grpc" && system != "aws-api":
-		return minutes.Node{Name: cmp.Or(named, database, s.address(), s.system()), Kind: minutes.Database}, minutes.ToDatabase
+		return minutes.Node{Name: cmp.Or(named, s.address(), database, s.system()), Kind: minutes.Database}, minutes.ToDatabase
 	}
 	return minutes.Node{Name: cmp.Or(named, s.address()), Kind: minutes.External}, minutes.VirtualNode
 }
