@@ -91,7 +91,6 @@ func (t timing) advance(old, found []alert, now time.Time, gap time.Duration) (a
 			a.Absent += passed
 		}
 		if !still && a.Absent >= t.keep {
-			a.ResolvedAt = now
 			resolved = append(resolved, a)
 			continue
 		}

@@ -89,6 +89,36 @@ func TestLongOutageDoesNotCountAsHeld(t *testing.T) {
 	})
 }
 
+func TestOldAlertsDoNotComeBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t)
+		l.write("a.yaml", errorsRule("\n  - {alert: Always, expr: 'sum(increase(traces_spanmetrics_calls_total[1d]))'}"))
+		l.calls(tenant.Single, 0, 5, 1, failed)
+		_, stop := l.start(nil)
+		l.wantFiring(2, "Always Errors")
+		stop()
+		l.wantFiring(15, "Always Errors")
+		l.wantFiring(60, "")
+		l.spans.lacking = true // as while the log is read
+		l.start(nil)
+		l.wantFiring(62, "")
+		l.spans.do(func() { l.spans.lacking = false })
+		l.wantFiring(63, "Always")
+	})
+}
+
+func TestLongIntervalResolvesOnChange(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t)
+		const rule = "groups: [{name: g, interval: 1h, rules: [{alert: A, expr: vector(1) > %d}]}]"
+		l.write("a.yaml", fmt.Sprintf(rule, 0))
+		l.start(nil)
+		l.wantFiring(40, "A")
+		l.write("a.yaml", fmt.Sprintf(rule, 1))
+		l.wantFiring(41, "")
+	})
+}
+
 func TestTakeover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t)

@@ -46,7 +46,7 @@ func (w *worker) enter(o outcome) (good bool) {
 		if grown := bytesOf(active) - bytesOf(old.Alerts); grown > 0 && w.alertBytes+grown > int64(w.cfg.MaxAlertBytes) {
 			o.err = w.tooManyAlerts()
 		} else {
-			rs.Alerts, rs.Good = active, o.at
+			rs.Alerts, rs.Good, rs.Lapsed = active, o.at, false
 			w.alertBytes += grown
 			w.resolve(resolved)
 		}
@@ -93,7 +93,7 @@ func (w *worker) tell(o *outcome, old, rs *ruleState) {
 		}
 		w.log.Info("alerts changed", "group", o.group, "rule", o.name, "firing", firing, "pending", len(rs.Alerts)-firing)
 	}
-	if signal(w.changed); changed || old.Evaluated.IsZero() || !slices.EqualFunc(old.Failing, rs.Failing, same) {
+	if signal(w.changed); changed || old.Evaluated.IsZero() || old.Lapsed != rs.Lapsed || !slices.EqualFunc(old.Failing, rs.Failing, same) {
 		signal(w.urgent)
 	}
 }
@@ -101,7 +101,11 @@ func (w *worker) tell(o *outcome, old, rs *ruleState) {
 // resolve notes alerts for the senders. Those that are old, or too many, end in Alertmanager by
 // themselves. stateMu is held.
 func (w *worker) resolve(alerts []alert) {
-	list := append(w.state.Resolved, alerts...)
+	list := w.state.Resolved
+	for _, a := range alerts {
+		a.ResolvedAt = time.Now() // the time for which a rule is evaluated may be long ago
+		list = append(list, a)
+	}
 	var size int64
 	if len(alerts) > 0 {
 		size = bytesOf(list)

@@ -109,7 +109,7 @@ func (w *worker) toSend(s *state, now time.Time) (out []alertmanager.Alert) {
 	for _, key := range slices.Sorted(maps.Keys(s.Rules)) {
 		rs := s.Rules[key]
 		for _, a := range rs.Alerts {
-			if a.firing() {
+			if a.firing() && !rs.Lapsed {
 				add(a, now.Add(validity), rs.Error)
 			}
 		}

@@ -39,6 +39,9 @@ type ruleState struct {
 	// Good is the time for which it was last evaluated with a complete answer.
 	Good   time.Time
 	Alerts []alert // pending and firing, by their labels
+	// Lapsed: nobody evaluated it for so long that Alertmanager has ended its Alerts. They are not sent
+	// before they are found again, or somebody would be woken for what was over long ago.
+	Lapsed bool
 	// Failing is the alert about the rule itself, while it has an Error.
 	Failing []alert
 }

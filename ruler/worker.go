@@ -48,6 +48,11 @@ func (r *Ruler) work(ctx context.Context, id tenant.ID, stored *duty.State) erro
 	} else if err != nil {
 		return err
 	}
+	for _, rs := range w.state.Rules {
+		if time.Since(rs.Evaluated) > validity {
+			rs.Lapsed, rs.Failing = true, nil
+		}
+	}
 	r.mu.Lock()
 	r.workers[id] = w
 	r.mu.Unlock()
