@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	dutiesRate = 10_000 // spans a second
+	dutiesRate = steadyRate // spans a second
 	// Spans of dutiesPast are in blocks, and have come for dutiesBefore, when the measuring begins.
 	// dutiesWindow is a whole ingester.block.max_age, and has one look for late spans.
 	dutiesPast, dutiesBefore, dutiesWindow = 6 * time.Minute, 2 * time.Minute, 5 * time.Minute
