@@ -152,12 +152,42 @@ func (p *process) mustSend(t *testing.T, r *collectortrace.ExportTraceServiceReq
 	testwait.NoError(t, "spans are taken", func() error { return p.send(t.Context(), r) })
 }
 
+// checkExemplars wants some at a selector, each a span of its series and its bucket.
+func checkExemplars(t *testing.T, prometheus *monitor, p *process, selector string) {
+	t.Helper()
+	var found []struct {
+		SeriesLabels map[string]string
+		Exemplars    []struct {
+			Labels map[string]string
+			Value  string
+		}
+	}
+	if err := prometheus.ask("query_exemplars", url.Values{"query": {selector}}, &found); err != nil || len(found) == 0 {
+		t.Fatalf("no exemplars: %v", err)
+	}
+	for _, f := range found {
+		id, err := trace.ParseID(f.Exemplars[0].Labels["trace_id"])
+		if err != nil {
+			t.Fatal(err)
+		}
+		value, _ := strconv.ParseFloat(f.Exemplars[0].Value, 64)
+		bound, _ := strconv.ParseFloat(f.SeriesLabels["le"], 64)
+		shown := false
+		for _, s := range p.spansOf(t, id) {
+			shown = shown || s.Name == f.SeriesLabels["span_name"] && int64(s.EndTimeUnixNano-s.StartTimeUnixNano) == int64(value*1e9+0.5)
+		}
+		if !shown || value > bound {
+			t.Errorf("%v is no span of %v", f.Exemplars[0], f.SeriesLabels)
+		}
+	}
+}
+
 // TestRemoteWrite has a real Prometheus get 20 minutes of spans, some in a block and some sent twice, and
 // asks it and Clew's own API the same.
 func TestRemoteWrite(t *testing.T) {
 	t.Parallel()
 	prometheus, dir := startReceiver(t), t.TempDir()
-	flags := []string{"--set", "self_tracing.enabled=false", "--set", "limits.metrics.attributes=[span.http.route]"}
+	flags := []string{"--set", "self_tracing.enabled=false", "--set", "limits.metrics.attributes=[span.http.route, span.db.system]"}
 	p := start(t, dir, flags...)
 	begin, traces := time.Now().Truncate(time.Minute).Add(-20*time.Minute), 0
 	for m := range 20 {
@@ -212,31 +242,7 @@ func TestRemoteWrite(t *testing.T) {
 		}
 	}
 
-	var found []struct {
-		SeriesLabels map[string]string
-		Exemplars    []struct {
-			Labels map[string]string
-			Value  string
-		}
-	}
-	if err := prometheus.ask("query_exemplars", url.Values{"query": {`traces_spanmetrics_latency_bucket{http_route="/pay",status_code="STATUS_CODE_UNSET"}`}}, &found); err != nil || len(found) == 0 {
-		t.Fatalf("no exemplars: %v", err)
-	}
-	for _, f := range found {
-		id, err := trace.ParseID(f.Exemplars[0].Labels["trace_id"])
-		if err != nil {
-			t.Fatal(err)
-		}
-		value, _ := strconv.ParseFloat(f.Exemplars[0].Value, 64)
-		bound, _ := strconv.ParseFloat(f.SeriesLabels["le"], 64)
-		shown := false
-		for _, s := range p.spansOf(t, id) {
-			shown = shown || s.Name == f.SeriesLabels["span_name"] && int64(s.EndTimeUnixNano-s.StartTimeUnixNano) == int64(value*1e9+0.5)
-		}
-		if !shown || value > bound {
-			t.Errorf("%v is no span of %v", f.Exemplars[0], f.SeriesLabels)
-		}
-	}
+	checkExemplars(t, prometheus, p, `traces_spanmetrics_latency_bucket{http_route="/pay",status_code="STATUS_CODE_ERROR"}`)
 	if dropped := p.metric(t, "clew_remote_write_dropped_samples_total"); dropped > 0 {
 		t.Errorf("%v samples are dropped", dropped)
 	}
@@ -280,6 +286,7 @@ func TestRemoteWriteAfterAnHour(t *testing.T) {
 	p = start(t, dir, flags...)
 	minutes := int(began.Truncate(time.Minute).Sub(first) / time.Minute)
 	prometheus.awaitGrowth(t, "traces_spanmetrics_calls_total", minutes*spansPerCheckout)
+	checkExemplars(t, prometheus, p, `traces_spanmetrics_latency_bucket{span_kind="SPAN_KIND_SERVER"}`)
 	samples := 0
 	for _, points := range prometheus.matrix(t, "query", url.Values{"query": {`traces_service_graph_request_total{server="shop"}[3h]`}}) {
 		samples += len(points)

@@ -1,13 +1,16 @@
 package remotewrite
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -18,7 +21,7 @@ const (
 	agingStep = 60
 )
 
-// lookEvery is in every how manieth round a tier is asked for late spans.
+// lookEvery is after how many rounds a tier is asked for late spans again.
 var lookEvery = [tiers]int{hours: 5, days: 15}
 
 var errIncomplete = errors.New("not all spans can be read")
@@ -58,6 +61,9 @@ func (c *counter) read(ctx context.Context, s minutes.Subject, from, to, step mi
 		r.Attributes = c.fields
 	}
 	a, gap, err := c.ask(ctx, r)
+	if isRefusal(err) && to-from > 1 {
+		return c.readHalves(ctx, s, from, to, step)
+	}
 	if err != nil {
 		return nil, nil, err
 	}
@@ -77,6 +83,31 @@ func (c *counter) read(ctx context.Context, s minutes.Subject, from, to, step mi
 		}
 	}
 	return out, gap, nil
+}
+
+func isRefusal(err error) bool {
+	var refused *traceql.RequestError
+	return errors.As(err, &refused)
+}
+
+// readHalves is read for more time or series than a querier counts at once. There are one or two steps.
+func (c *counter) readHalves(ctx context.Context, s minutes.Subject, from, to, step minutes.Minute) (out []table, gap, err error) {
+	middle := from + (to-from)/2
+	for _, half := range [][2]minutes.Minute{{from, middle}, {middle, to}} {
+		t, missing, err := c.read(ctx, s, half[0], half[1], half[1]-half[0])
+		if err != nil {
+			return nil, nil, err
+		}
+		out, gap = append(out, t...), cmp.Or(gap, missing)
+	}
+	if step < to-from {
+		return out, gap, nil
+	}
+	for e, first := range out[0].of {
+		first.add(out[1].of[e], 1)
+	}
+	maps.Copy(out[1].of, out[0].of)
+	return []table{{s, out[1].of, gap == nil}}, gap, nil
 }
 
 func (c *counter) labelsOf(s minutes.Subject, k *minutes.Key) (out []label) {
@@ -142,14 +173,14 @@ func (c *counter) review(ctx context.Context, tier int, thorough bool) error {
 		return nil
 	}
 	a, gap, err := c.ask(ctx, &minutes.Request{Subject: minutes.Operations, From: from, To: to, Step: uint32(to - from)})
-	if err != nil {
+	if err != nil && !isRefusal(err) {
 		return err
 	}
 	var spans float64
-	for i := range a.Series {
+	for i := 0; err == nil && i < len(a.Series); i++ {
 		spans += float64(a.Series[i].Total().Calls)
 	}
-	changed := spans != c.spans(tier) || thorough && slices.ContainsFunc(c.entries, func(e *entry) bool { return e.inherits&(1<<tier) != 0 })
+	changed := err != nil || spans != c.spans(tier) || thorough && slices.ContainsFunc(c.entries, func(e *entry) bool { return e.inherits&(1<<tier) != 0 })
 	if !changed && !thorough {
 		return gap
 	}

@@ -301,6 +301,19 @@ func TestIdleSeries(t *testing.T) {
 	})
 }
 
+// TestQuerierThatRefuses has one that counts a minute at a time, as with attributes and a short
+// querier.max_metrics_range.
+func TestQuerierThatRefuses(t *testing.T) {
+	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
+	inBubble(t, "", func(w *world) {
+		w.longest = 1
+		w.start(nil)
+		w.traffic(rng, 1, 30, time.Now())
+		time.Sleep(settling)
+		w.exact(false)
+	})
+}
+
 func TestOtherAttributes(t *testing.T) {
 	inBubble(t, "", func(w *world) {
 		w.cfg.Interval = 15 * time.Second

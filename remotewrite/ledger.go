@@ -22,7 +22,7 @@ const (
 	// maxValueBytes is the longest value of a label that Mimir takes by default.
 	maxValueBytes = 2048
 	// maxIDBytes bounds the labels of all entries, so that they fit into a state.
-	maxIDBytes = 4 << 20
+	maxIDBytes = 2 << 20
 )
 
 // overflowLabel is all that the series have which count what has none of its own. It is Tempo's.

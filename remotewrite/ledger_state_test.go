@@ -2,11 +2,16 @@ package remotewrite
 
 import (
 	"bytes"
+	"encoding/hex"
+	"math/rand/v2"
 	"os"
 	"reflect"
 	"testing"
 
+	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/storage/backend/backendtest"
+	"github.com/clewtrace/clew/storage/testseed"
 )
 
 func someLedger() *ledger {
@@ -42,4 +47,25 @@ func FuzzDecodeLedger(f *testing.F) {
 			must(t, err)
 		}
 	})
+}
+
+// TestMostSeriesAreSaved has as many as a target may, with long names and billions of calls each.
+func TestMostSeriesAreSaved(t *testing.T) {
+	rng, l := rand.NewChaCha8([32]byte{byte(testseed.New(t))}), newLedger(100)
+	l.maxSeries = mostSeries
+	for name := make([]byte, 100); l.overflow(minutes.Operations) == nil; {
+		_, _ = rng.Read(name)
+		e := l.entryOf(minutes.Operations, []label{{"span_name", hex.EncodeToString(name)[:185]}})
+		for i, c := range []counters{e.tier[lastMinute], e.tier[hours], e.tier[days], e.total} {
+			for j := range 12 {
+				c[j] = float64(rng.Uint64() >> (54 - 7*i))
+			}
+			c[len(c)-1] = float64(rng.Uint64()) / 1e9
+		}
+		copy(e.sent, e.total)
+	}
+	if l.series < mostSeries-24 {
+		t.Errorf("%d series have room", l.series)
+	}
+	must(t, duty.NewState(&backendtest.Memory{}, "t", "x").Save(t.Context(), stateVersion, l.encode()))
 }

@@ -41,6 +41,7 @@ const (
 // Source has the numbers, and by TraceQL the exemplars.
 type Source interface {
 	minutes.Source
+	SearchTraceQL(context.Context, tenant.ID, *traceql.SearchRequest) (*traceql.SearchAnswer, error)
 	QueryMetrics(context.Context, tenant.ID, *traceql.MetricsRequest) (*traceql.MetricsAnswer, error)
 }
 

@@ -227,7 +227,7 @@ func TestMistakesInTheFile(t *testing.T) {
 		"name: a, url: 'http://h/'":                                   "field url not found",
 		ok + "}, {name: A, endpoint: 'http://h/', tenants: [t]":       "is there twice",
 		ok + "version: 3":                                             "want 2 or 1",
-		ok + "max_series: 500001":                                     "want 1 to 500000",
+		ok + "max_series: 250001":                                     "want 1 to 250000",
 		ok + "timeout: 1ms":                                           "want 1s to 10m",
 		ok + "labels: {k8s.cluster: x}":                               "want letters",
 		ok + "labels: {__name__: x}":                                  "want letters",

@@ -38,6 +38,8 @@ type source struct {
 	// hidden calls cannot be read; down: none can.
 	hidden func(*call) bool
 	down   bool
+	// longest is how many minutes a request may have; 0: any number.
+	longest minutes.Minute
 }
 
 func (s *source) change(fn func()) {
@@ -55,6 +57,9 @@ func (s *source) Minutes(_ context.Context, id tenant.ID, r *minutes.Request) (*
 	defer s.mu.Unlock()
 	if s.down || r.To <= r.From || uint32(r.To-r.From)%r.Step != 0 {
 		return nil, errors.New("no answer")
+	}
+	if s.longest > 0 && r.To-r.From > s.longest {
+		return nil, &traceql.RequestError{Field: "end", Reason: "too long"}
 	}
 	a, points := &minutes.Answer{}, map[minutes.Key]map[minutes.Minute]*minutes.Point{}
 	for _, c := range s.calls {
@@ -111,4 +116,9 @@ func (s *source) QueryMetrics(_ context.Context, id tenant.ID, r *traceql.Metric
 		}
 	}
 	return a, nil
+}
+
+// SearchTraceQL is asked with two attributes or more: TestRemoteWrite of package integration has these.
+func (s *source) SearchTraceQL(context.Context, tenant.ID, *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
+	return nil, errors.ErrUnsupported
 }

@@ -32,7 +32,7 @@ const (
 
 	defaultMaxSeries = 100_000
 	// mostSeries is what a state in the store has room for.
-	mostSeries = 500_000
+	mostSeries = 250_000
 )
 
 // Target is a receiver of remote write. docs/remote-write.md has the keys.
