@@ -346,7 +346,8 @@ func clusterInTrouble(t *testing.T, all *monitor) {
 	o.load(ctx, "--rate", "1000")
 	go o.look(ctx)
 	o.mistakes()
-	o.push("acme", checkouts(0, 1, time.Now().Add(-2*time.Minute))) // of a minute that is over
+	// Of a minute that is over, for remote write.
+	o.push("acme", checkouts(0, 1, time.Now().Add(-2*time.Minute)))
 	other := newTraffic() // a trace each of tenants that nobody asks for yet
 	for _, tenant := range []string{"slow", "lost"} {
 		o.push(tenant, other.request(0))
