@@ -68,6 +68,9 @@ func TestStartsByTrace(t *testing.T) {
 				}
 				batches := openedBatches(t, localMemory{objects}, meta, 1<<30)
 				for i, b := range batches {
+					if _, err := b.Traces(t.Context()); err != nil { // as searches leave them in memory
+						t.Fatal(err)
+					}
 					batches[i] = []storage.Batch{startsRead{b.(storage.Paged), &read}, byColumn{b}}[k]
 				}
 				got[k] = fmt.Sprintf("%+v", answerOf(t, m, batches...))

@@ -27,9 +27,9 @@ import (
 
 // BenchmarkStore asks what `make bench` asks of a day, of the data directory in CLEW_BENCH_DATA,
 // which has one tenant. "first" is a querier that knows which spans its blocks share, and has
-// nothing of them in its cache; "again" has just given the same answer, and "moved" that of a
-// window that began a minute earlier. The checksum of the answer
-// tells whether a change has changed it.
+// nothing of them in its cache; "indexed" has their indexes there; "again" has just given the same
+// answer, and "moved" that of a window that began a minute earlier.
+// The checksum of the answer tells whether a change has changed it.
 func BenchmarkStore(b *testing.B) {
 	dir := os.Getenv("CLEW_BENCH_DATA")
 	if dir == "" {
@@ -89,7 +89,7 @@ func BenchmarkStore(b *testing.B) {
 		{"rate", `{ } | rate() by (resource.service.name)`, false},
 		{"quantile", `{ } | quantile_over_time(duration, .99) by (resource.service.name)`, false},
 	} {
-		for _, when := range []string{"first", "again", "moved"} {
+		for _, when := range []string{"first", "indexed", "again", "moved"} {
 			b.Run(c.name+"/"+when, func(b *testing.B) {
 				var took float64
 				var series []traceql.Series
@@ -98,11 +98,15 @@ func BenchmarkStore(b *testing.B) {
 					ask(b, q, `{ name = "nothing" } | count() > 1 | count_over_time()`, true, from)
 					emptyCache()
 					from := from
-					if when == "moved" {
+					switch when {
+					case "indexed":
+						ask(b, q, `{ trace:duration > 1000h } | count_over_time()`, true, from)
+						blocks.Cache().Wait()
+					case "again":
+						ask(b, q, c.query, c.instant, from)
+					case "moved":
 						from = begin + uint64(10*time.Minute)
 						ask(b, q, c.query, c.instant, from-uint64(time.Minute))
-					} else if when == "again" {
-						ask(b, q, c.query, c.instant, from)
 					}
 					began := cpu(b)
 					pprof.Do(b.Context(), pprof.Labels("when", when), func(context.Context) { series = ask(b, q, c.query, c.instant, from) })

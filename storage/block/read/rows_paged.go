@@ -8,7 +8,6 @@ import (
 	"github.com/clewtrace/clew/storage/block/page"
 	"github.com/clewtrace/clew/storage/block/vector"
 	"github.com/clewtrace/clew/storage/columns"
-	"github.com/clewtrace/clew/storage/memory"
 )
 
 var _ storage.Paged = (*batch)(nil)
@@ -28,9 +27,6 @@ func (r *columnReader) pagedColumn(f storage.Field) (col int, typ columns.ValueT
 	return -1, 0
 }
 
-// traceTableBytes is about what a trace takes in the trace table.
-const traceTableBytes = 64
-
 // ByPage implements storage.Paged. Where each read is a request, it takes longer to wait for several
 // than to decode all.
 func (b *batch) ByPage(ctx context.Context, f storage.Field) bool {
@@ -43,8 +39,9 @@ func (b *batch) ByPage(ctx context.Context, f storage.Field) bool {
 	if f.Of != storage.OfStart {
 		return true
 	}
-	if query := memory.Of(ctx); g.group.Inverted() || query != nil && !query.HasRoom(traceTableBytes*int64(b.b.meta.Traces)) {
-		return false // see trace_ends.go
+	// To decode the trace table takes as long as the starts do. Of inverted spans see trace_ends.go.
+	if table := b.b.key(partTraces, 0, 0); g.group.Inverted() || b.traces.Load() == nil && !c.has(&table) {
+		return false
 	}
 	// Starts that are asked for again and again belong into the cache, as columns that pass do.
 	return c == nil || !c.passing.miss(c.hash(&key), 8*int64(b.rows), c.shelves[shelfColumns].MaxCost())
