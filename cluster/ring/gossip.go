@@ -45,6 +45,9 @@ func (r *Ring) gossipConfig() (*memberlist.Config, error) {
 	c.SuspicionMult, c.SuspicionMaxTimeoutMult = 2, 2
 	c.TCPTimeout = 5 * time.Second
 	c.PushPullInterval = r.timing.syncEvery
+	// Compressing allocates 64 KiB for each packet, ping or not: collecting that is most of what
+	// an idle process does. Members still read what others have compressed.
+	c.EnableCompression = false
 	for i, k := range r.cfg.Keys {
 		key, err := decodeKey(k)
 		if err != nil {
