@@ -1,8 +1,17 @@
-//go:build !failpoints
-
 package compactor
 
-import "time"
+import (
+	"time"
+
+	"github.com/clewtrace/clew/storage/failpoint"
+)
 
 // MinGrace is by how much Grace is longer than any query.
-const MinGrace = 10 * time.Minute
+var MinGrace = minGrace()
+
+func minGrace() time.Duration {
+	if failpoint.Armed() {
+		return 0 // tests wait for deletions
+	}
+	return 10 * time.Minute
+}

@@ -243,6 +243,22 @@ func (s *tally) add(v verdict, asked int) {
 	s.verdict, s.asked = s.and(v), s.asked+asked
 }
 
+// TestNotArmed shows that a clew as it is released has no step at which it can be told to die.
+func TestNotArmed(t *testing.T) {
+	t.Parallel()
+	bin, err := clew()
+	if err != nil {
+		t.Fatal(err)
+	}
+	p, err := launch(t, bin, []string{"CLEW_KILL_AT=append:1"}, t.TempDir())
+	if err == nil {
+		err = p.send(t.Context(), newTraffic().request(0))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
 // TestTermUnderLoad stops clew with SIGTERM while clients push: it must be gone
 // within 10 s, and nothing acknowledged may be missing afterwards.
 func TestTermUnderLoad(t *testing.T) {

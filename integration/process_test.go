@@ -37,12 +37,17 @@ import (
 var (
 	folder      = sync.OnceValues(func() (string, error) { return os.MkdirTemp("", "clew-integration") })
 	clew        = sync.OnceValues(func() (string, error) { return build("clew") })
-	clewToCrash = sync.OnceValues(func() (string, error) { return build("clew-to-crash", "-tags", "failpoints") })
+	clewToCrash = sync.OnceValues(func() (string, error) { return buildWith("clew-to-crash", "storage/failpoint.armed=yes") })
 	makeUp      = sync.OnceValues(func() (string, error) { return buildCommand("up", "cmd/internal/up") })
 )
 
 func build(name string, flags ...string) (string, error) {
 	return buildCommand(name, "cmd/clew", flags...)
+}
+
+// buildWith links a clew in which a variable has another value. Nothing is compiled for that.
+func buildWith(name, variable string, flags ...string) (string, error) {
+	return build(name, append([]string{"-ldflags", "-s -X '" + module + variable + "'"}, flags...)...)
 }
 
 func buildCommand(name, command string, flags ...string) (string, error) {
@@ -51,6 +56,11 @@ func buildCommand(name, command string, flags ...string) (string, error) {
 		return "", err
 	}
 	bin := filepath.Join(dir, name)
+	if made, err := os.ReadFile("../build/" + name); err == nil { // go build keeps it if it is up to date
+		if err := os.WriteFile(bin, made, 0o755); err != nil {
+			return "", err
+		}
+	}
 	args := append([]string{"build", "-o", bin}, flags...)
 	cmd := exec.Command("go", append(args, module+command)...)
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0") // as it is released; an empty root folder is enough for it

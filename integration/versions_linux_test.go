@@ -29,7 +29,7 @@ var (
 )
 
 func buildVersions(name, newest string, flags ...string) (string, error) {
-	return build(name, append([]string{"-ldflags", "-X '" + module + "storage/versions.newest=" + newest + "'"}, flags...)...)
+	return buildWith(name, "storage/versions.newest="+newest, flags...)
 }
 
 // mix has half of a fleet that does not run yet be of the release before.
