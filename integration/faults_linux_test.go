@@ -18,6 +18,7 @@ import (
 
 	"github.com/clewtrace/clew/storage/backend/s3test"
 	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/testwait"
 )
 
 // fault is something that happens to a cluster for a while, and is over when strike
@@ -324,38 +325,75 @@ func (w *witness) recovers() {
 // there is.
 func (w *witness) ends() {
 	w.t.Helper()
+	calm := w.calm()
 	w.stopped()
 	w.running.Wait()
 	w.since()
 	w.asks = &http.Client{Timeout: 2 * time.Minute} // each answer must be there now, however busy the machine is
 	w.countRush()
 	begun, acked := w.pushes()
+	open := make([]int, begun)
+	for k := range open {
+		open[k] = k
+	}
+	var wrongs []string
+	for try := 1; ; try++ {
+		var lacking []string
+		open, wrongs, lacking = w.askFor(open)
+		// A process that got no processor for seconds is taken for dead, and answers say so.
+		// That is one more fault, after which they must be whole.
+		if len(wrongs) > 0 || len(lacking) == 0 || calm(w.since()) || try == 5 {
+			wrongs = append(wrongs, lacking...)
+			break
+		}
+		w.t.Logf("%d traces again, as processes that run were too slow: %s", len(open), lacking[0])
+		calm = w.calm()
+		w.awaitReady(w.members...)
+		for _, f := range w.of("frontend") {
+			testwait.Until(w.t, f.name+" has whole answers again", func() bool {
+				_, whole, err := w.byID(w.t.Context(), f.url(""), open[0])
+				return whole && err == nil
+			})
+		}
+	}
+	w.t.Logf("in the end: %d spans acknowledged, %d traces asked for, %d wrong; in all: %v", acked*spansPerPush, begun, len(wrongs), w.all)
+	if len(wrongs) > 0 || acked == 0 {
+		slices.Sort(wrongs)
+		w.t.Errorf("in the end:\n%s", strings.Join(wrongs[:min(20, len(wrongs))], "\n"))
+	}
+}
+
+// askFor asks all frontends for their share of some traces. It returns the answers that are
+// wrong and silent about it, those that are not whole, and the traces of the latter.
+func (w *witness) askFor(traces []int) (open []int, wrongs, lacking []string) {
 	frontends := w.of("frontend")
 	var mu sync.Mutex
-	var wrongs []string
 	var asks sync.WaitGroup
 	for i, f := range frontends {
 		asks.Go(func() {
-			for k := i; k < begun; k += len(frontends) {
+			for _, k := range traces {
+				if k%len(frontends) != i {
+					continue
+				}
 				ask := []func(context.Context, string, int) (string, bool, error){w.byID}
 				if k%perOperation < len(frontends) {
 					ask = append(ask, w.search, w.metrics)
 				}
 				for _, ask := range ask {
 					problem, whole, err := ask(w.t.Context(), f.url(""), k)
-					if problem != "" || !whole || err != nil {
-						mu.Lock()
-						wrongs = append(wrongs, fmt.Sprintf("%s, trace %d: %s; the answer is whole: %t; %v", f.name, k, problem, whole, err))
-						mu.Unlock()
+					said := fmt.Sprintf("%s, trace %d: %s; the answer is whole: %t; %v", f.name, k, problem, whole, err)
+					mu.Lock()
+					if !whole || err != nil {
+						open, lacking = append(open, k), append(lacking, said)
+					} else if problem != "" {
+						wrongs = append(wrongs, said)
 					}
+					mu.Unlock()
 				}
 			}
 		})
 	}
 	asks.Wait()
-	w.t.Logf("in the end: %d spans acknowledged, %d traces asked for, %d wrong; in all: %v", acked*spansPerPush, begun, len(wrongs), w.all)
-	if len(wrongs) > 0 || acked == 0 {
-		slices.Sort(wrongs)
-		w.t.Errorf("in the end:\n%s", strings.Join(wrongs[:min(20, len(wrongs))], "\n"))
-	}
+	slices.Sort(open)
+	return slices.Compact(open), wrongs, lacking
 }

@@ -109,20 +109,20 @@ func compareSystems(t *testing.T, pair [2]*system, sets []*dataSet) {
 	}
 	each(func(s *dataSet) { s.push(t, pair, 1+s.rng.IntN(len(s.pushes))) })
 	check("live")
-	flush(t, pair)
+	flush(t, pair[:]...)
 	each(func(s *dataSet) {
 		s.push(t, pair, len(s.pushes)-s.pushed)
 		s.push(t, pair, 1) // once more
 	})
 	check("live and in blocks")
-	flush(t, pair)
+	flush(t, pair[:]...)
 	check("in blocks")
 	for begin := time.Now(); !merged(t, pair, sets); {
 		if time.Since(begin) > 5*time.Minute {
 			t.Fatal("blocks are not merged")
 		}
 		each(func(s *dataSet) { s.push(t, pair, 1) })
-		flush(t, pair)
+		flush(t, pair[:]...)
 	}
 	check("merged")
 }
@@ -143,9 +143,9 @@ func (s *dataSet) push(t *testing.T, pair [2]*system, n int) {
 	}
 }
 
-func flush(t *testing.T, pair [2]*system) {
+func flush(t *testing.T, systems ...*system) {
 	t.Helper()
-	for _, sys := range pair {
+	for _, sys := range systems {
 		for _, url := range sys.ingesters {
 			res, err := http.Post(url+"/flush", "", nil)
 			if err != nil {

@@ -215,6 +215,9 @@ func TestUp(t *testing.T) {
 		t.Errorf("a second one at the same address: %v\n%s", err, out)
 	}
 	c.verify(t)
+	// Whoever first asks for a tenant that has no list of blocks looks for blocks without one.
+	// Which process is asked when is chance, so there is a list from here on.
+	flush(t, &system{name: "the cluster", ingesters: []string{"http://" + c.host + ":3210", "http://" + c.host + ":3211", "http://" + c.host + ":3212"}})
 	c.swept(t)
 	lists := c.lists(t)
 	c.run(t, "load", "--replay", "--spans", "20000", "--quiet")
