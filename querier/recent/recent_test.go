@@ -10,12 +10,12 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/cluster/roster"
 	"github.com/clewtrace/clew/storage/testseed"
-	"github.com/clewtrace/clew/storage/testwait"
 )
 
 // TestAnswers asks three ingesters in three zones, and sometimes a fourth, in all kinds
@@ -75,7 +75,7 @@ func TestAnswers(t *testing.T) {
 		}, 1 + maxRounds, "ingesters: more of them were named each of 3 times", 0, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			testwait.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				s := newCluster(t, "z0", "z1", "z2")
 				s.hold(s.ingesters...)
 				c.trouble(s, slices.Clone(s.ingesters))
@@ -92,7 +92,7 @@ func TestAnswers(t *testing.T) {
 // TestUnresponsive asks an ingester that hangs once, leaves it out for a while, and finds it
 // again.
 func TestUnresponsive(t *testing.T) {
-	testwait.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, "z0", "z1", "z2")
 		c.hold(c.ingesters...)
 		q, asked := c.querier(), 0
@@ -119,7 +119,7 @@ func TestUnresponsive(t *testing.T) {
 // TestNewIngesters has a querier with an old roster learn of those that came since: one of
 // the others has a newer one.
 func TestNewIngesters(t *testing.T) {
-	testwait.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, "z0", "z1", "z2")
 		c.hold(c.ingesters...)
 		q := c.querier()
@@ -143,7 +143,7 @@ func TestNewIngesters(t *testing.T) {
 func TestIngesterLeaves(t *testing.T) {
 	for replicas := 1; replicas <= 3; replicas++ {
 		t.Run(fmt.Sprint("replicas ", replicas), func(t *testing.T) {
-			testwait.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				c := newCluster(t, "z0", "z1", "z2", "z0", "z1")
 				c.hold(c.ingesters[0], c.ingesters[3], c.ingesters[4])
 				c.portions[0].holders = c.portions[0].owners[:1] // the others had begun to leave
@@ -189,7 +189,7 @@ func TestIngesterLeaves(t *testing.T) {
 
 // TestNoRoster asks those that the ring knows, and says that there may be others.
 func TestNoRoster(t *testing.T) {
-	testwait.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, "z0", "z1", "z2")
 		c.hold(c.ingesters...)
 		away := c.store.Client(func(string, string, func() error) error { return errReset })
@@ -211,7 +211,7 @@ func TestRandom(t *testing.T) {
 	seed, whole := testseed.New(t), 0
 	t.Logf("seed %d, %d rounds", seed, rounds)
 	for round := range rounds {
-		testwait.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, uint64(round)))
 			c := newCluster(t, "z0", "z1", "z2", "z0", "z1")
 			for n := range 6 {
