@@ -3,11 +3,9 @@ package main
 import (
 	"archive/tar"
 	"bytes"
-	"compress/gzip"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -185,14 +183,11 @@ func (a *archive) addImage(c *contents) (descriptor, dockerImage, error) {
 // layer packs files, and returns the digest of the layer before it is compressed too.
 // Times are left out: only a change of the files makes another layer.
 func layer(files []file) (plain string, packed []byte, err error) {
-	var b, z bytes.Buffer
+	var b bytes.Buffer
 	if err := writeTar(&b, files, time.Unix(0, 0)); err != nil {
 		return "", nil, err
 	}
-	w := gzip.NewWriter(&z)
-	_, err = w.Write(b.Bytes())
-	err = errors.Join(err, w.Close())
-	return digest(b.Bytes()), z.Bytes(), err
+	return digest(b.Bytes()), compressed(b.Bytes()), nil
 }
 
 // writeTar writes files with the folders that they are in, in the order of their names.
