@@ -12,12 +12,12 @@ export GOFLAGS := $(filter-out -trimpath,$(GOFLAGS)) -trimpath
 # Runs tests, and what failed again, alone; how all went is noted in build/tests.
 RERUN = $(GO) run ./cmd/internal/rerun
 
-.PHONY: help run up build docs proto image release test test-programs test-vet test-packages test-besides test-race test-released test-summary lint fuzz soak chaos bench steady microbench ui test-ui screenshots
+.PHONY: help run up build docs proto image release test test-programs test-build test-integration test-packages test-fuzzers test-modules test-race test-released test-summary lint fuzz soak chaos bench steady microbench ui test-ui screenshots
 
 help: ## this list
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
 
-run: ## run Clew in one process, data in ./clew-data (S3=1: on an S3 server, started with it; RUN="--help")
+run: $(if $(S3),build) ## run Clew in one process, data in ./clew-data (S3=1: on an S3 server, started with it; RUN="--help")
 	@$(GO) run $(if $(S3),./cmd/internal/withs3,./cmd/clew) $(RUN)
 
 up: build ## run a cluster of eleven processes and an S3 server here, data in ./clew-data/up (docs/cluster.md; UP="--help")
@@ -41,16 +41,28 @@ docs: ## write the references of configuration and metrics in docs, the dashboar
 proto: ## write the Go code of the messages between processes from their .proto files
 	$(GO) run ./cmd/internal/protogen
 
+# All is compiled first: go commands that run side by side would each compile what they share.
 test: ## everything that must hold before a commit
-	@$(MAKE) --no-print-directory -j 2 test-programs test-vet
+	@$(MAKE) --no-print-directory -j 2 test-programs test-build
 	@rm -f build/tests/test.json
-	@$(MAKE) --no-print-directory -j 2 test-packages test-besides
+	@$(MAKE) --no-print-directory -j 3 test-integration test-packages test-fuzzers test-modules
 	@$(RERUN) -again build/tests/test.json
 
-# What tests build is linked without symbols for debuggers, in half of the time.
-test: export GOFLAGS := $(GOFLAGS) -ldflags=-s
+# Libraries that only tests use take longer to compile than to run. They do without inlining
+# and symbols for debuggers, which halves that time. Benchmarks have them as they are.
+# Each name slows every go command down, so those of other modules are apart.
+ONLY_IN_TESTS = github.com/apache/arrow-go github.com/goccy github.com/bufbuild github.com/versity github.com/gofiber
+ONLY_IN_MODULES = k8s.io sigs.k8s.io helm.sh github.com/cert-manager github.com/openshift github.com/prometheus-operator \
+	go.opentelemetry.io/collector/exporter github.com/uber github.com/google/go-tpm github.com/felixge github.com/stretchr
+hasty = $(foreach p,$(1),'-gcflags=$(p)/...=-l -dwarf=false')
+lint test-race: export GOFLAGS := $(GOFLAGS) $(call hasty,$(ONLY_IN_TESTS))
 
-# Compilers and tests collect garbage less often: a fifth less of CPU, for more memory.
+# Compilers and linkers end soon, so they collect no garbage below 2 GiB. What tests build is
+# linked without symbols for debuggers, in half of the time.
+TOOLS = env GOGC=off GOMEMLIMIT=2GiB
+test: export GOFLAGS := $(GOFLAGS) $(call hasty,$(ONLY_IN_TESTS)) -ldflags=-s '-toolexec=$(TOOLS)'
+
+# Tests collect garbage less often: a fifth less of CPU, for more memory.
 test steady: export GOGC ?= 400
 
 # What tests start beside Clew loads while the compiler works.
@@ -59,18 +71,36 @@ test-programs:
 	-@integration/kubernetes.sh
 	-@integration/stores.sh
 
-test-vet:
-	$(GO) vet ./...
+# The first is go build without linking each program. Tests that build clew begin with a copy.
+test-build:
+	$(GO) list -export ./... >/dev/null
+	$(GO) build -o build/clew ./cmd/clew
 
-# Those that take longest begin first. They mostly wait, for clocks, disks and processes, so
-# there is one more at a time than there are processors. go vet has looked at all already.
+# go vet is a part of make lint: it reads all libraries a second time.
+TEST = $(RERUN) -to build/tests/test.json
+TESTFLAGS = -vet=off -timeout=20m
+# The tests of integration mostly wait, for clocks, disks and processes, and take longest. The
+# others are compiled when these leave a processor free.
+BESIDE = $(TESTFLAGS) '-toolexec=nice $(TOOLS)'
+# Tests of packages with fuzzers are kept, so that they are not linked again to fuzz.
+KEEP = -o=build/fuzzers/
+FUZZED = $(shell integration/fuzz.sh)
+PACKAGES = $(patsubst github.com/clewtrace/clew/%,./%,$(shell $(GO) list -e ./...))
+
+test-integration:
+	@$(TEST) -- $(TESTFLAGS) $(KEEP) ./integration
+
+# Those that take longest begin first.
 test-packages:
-	@$(RERUN) -to build/tests/test.json -- -vet=off -timeout=20m -p=$$(($$(getconf _NPROCESSORS_ONLN) + 1)) ./integration ./cmd/clew ./storage/backend/s3 ./querier ./...
+	@$(TEST) -- $(BESIDE) $(filter-out ./integration $(FUZZED),./cmd/clew ./storage/backend/s3 ./querier $(PACKAGES))
+
+test-fuzzers:
+	@$(TEST) -- $(BESIDE) $(KEEP) $(filter-out ./integration,$(FUZZED))
+	@$(MAKE) --no-print-directory fuzz FUZZSHORT=1 FUZZNOTES=build/tests/test.json FUZZTIME=$(FUZZTIME)
 
 # ringdskit takes a minute of CPU to build, mesh half of one: they are in soak.
-test-besides:
-	@for m in $$(find integration -mindepth 2 -name go.mod -not -path '*/clientgotest/*' -not -path '*/ringdskit/*' -not -path '*/mesh/*' -exec dirname {} \;); do $(RERUN) -to build/tests/test.json -C $$m -- ./... || exit 1; done
-	@$(MAKE) --no-print-directory fuzz FUZZSHORT=1 FUZZNOTES=build/tests/test.json FUZZTIME=$(FUZZTIME)
+test-modules:
+	@for m in $$(find integration -mindepth 2 -name go.mod -not -path '*/clientgotest/*' -not -path '*/ringdskit/*' -not -path '*/mesh/*' -exec dirname {} \;); do $(TEST) -C $$m -- $(BESIDE) $(call hasty,$(ONLY_IN_MODULES)) ./... || exit 1; done
 
 test-race: ## the tests under the race detector, on less data
 	@rm -f build/tests/race.json

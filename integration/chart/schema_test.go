@@ -18,7 +18,7 @@ import (
 
 // clew is the program, built for these tests.
 var clew = sync.OnceValues(func() (string, error) {
-	bin, err := filepath.Abs("../../build/clew-chart")
+	bin, err := filepath.Abs("../../build/clew")
 	if err != nil {
 		return "", err
 	}

@@ -60,6 +60,11 @@ func StartProvider(t *testing.T, callbacks []string, flags ...string) (issuer st
 func Clew(t *testing.T, dir, tenants string) (args []string) {
 	t.Helper()
 	bin, file := filepath.Join(dir, "clew"), filepath.Join(dir, "tenants.yaml")
+	if made, err := os.ReadFile("../../build/clew"); err == nil { // go build keeps it if it is up to date
+		if err := os.WriteFile(bin, made, 0o755); err != nil {
+			t.Fatal(err)
+		}
+	}
 	if out, err := exec.Command("go", "build", "-o", bin, "../../cmd/clew").CombinedOutput(); err != nil {
 		t.Fatalf("go build: %v\n%s", err, out)
 	}

@@ -1,5 +1,5 @@
 // Command withs3 runs Clew on an S3 server of its own, for trying it out: the one
-// that the tests use. Arguments go to clew run. make run S3=1 calls it.
+// that the tests use. Arguments go to clew run. make run S3=1 builds Clew, and calls it.
 package main
 
 import (
@@ -30,6 +30,9 @@ func main() {
 // restart is when the S3 server is started again if it ends by itself.
 const restart = 10 * time.Second
 
+// program is what make build builds.
+const program = "build/clew"
+
 func run(args []string) error {
 	data := filepath.Join(dataDir(args), "s3")
 	fmt.Fprintln(os.Stderr, "starting an S3 server; the first time it is built, which takes a minute or more")
@@ -39,7 +42,7 @@ func run(args []string) error {
 	}
 	defer stop.Close()
 	fmt.Fprintf(os.Stderr, "bucket %s at %s, data in %s\n", s.Bucket, s.Endpoint, data)
-	clew := exec.Command("go", append([]string{"run", "./cmd/clew",
+	clew := exec.Command(program, append([]string{
 		"--set", "storage.backend=s3", "--set", "storage.s3.endpoint=" + s.Endpoint, "--set", "storage.s3.bucket=" + s.Bucket, "--set", "storage.s3.region=" + s.Region,
 		"--set", "storage.s3.access_key_id=" + s.AccessKey, "--set", "storage.s3.secret_access_key=" + s.SecretKey}, args...)...)
 	clew.Stdin, clew.Stdout, clew.Stderr = os.Stdin, os.Stdout, os.Stderr

@@ -14,6 +14,11 @@ import (
 // program is the file of the server, built once in each process.
 var program = sync.OnceValues(build)
 
+// unused is what the server imports and hardly runs: clients of other services. They are more
+// than half of its code, and compile in half of the time without inlining.
+var unused = []string{"github.com/aws", "github.com/hashicorp/vault-client-go", "github.com/segmentio/kafka-go",
+	"github.com/nats-io", "github.com/rabbitmq", "github.com/go-ldap", "github.com/DataDog"}
+
 // build builds the server into build/ at the root of the module, if it is not
 // there as it should be, and returns its file. The first time takes a minute and
 // the Go module proxy; after that it works offline. Processes wait for each other.
@@ -36,7 +41,11 @@ func build() (string, error) {
 		return "", fmt.Errorf("lock %s: %w", lock.Name(), err)
 	}
 	file := filepath.Join(folder, "s3server")
-	cmd := exec.Command("go", "build", "-o", file, ".")
+	args := []string{"build", "-o", file}
+	for _, prefix := range unused {
+		args = append(args, "-gcflags="+prefix+"/...=-l -dwarf=false")
+	}
+	cmd := exec.Command("go", append(args, ".")...)
 	cmd.Dir = source
 	// With the caller's flags, so that what both need is compiled once.
 	cmd.Env = append(os.Environ(), "GOWORK=off", "CGO_ENABLED=0", "GOFLAGS="+os.Getenv("GOFLAGS")+" -buildvcs=false")

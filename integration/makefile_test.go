@@ -1,0 +1,34 @@
+package integration
+
+import (
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// TestOnlyInTests holds that what make test compiles in haste is no part of Clew, which is
+// tested as it is released.
+func TestOnlyInTests(t *testing.T) {
+	t.Parallel()
+	text, err := os.ReadFile("../Makefile")
+	if err != nil {
+		t.Fatal(err)
+	}
+	lists := regexp.MustCompile(`(?m)^(ONLY_IN_\w+) = (.+)$`).FindAllStringSubmatch(strings.ReplaceAll(string(text), "\\\n", ""), -1)
+	if lists == nil {
+		t.Fatal("the Makefile has no ONLY_IN_TESTS")
+	}
+	packages, err := exec.CommandContext(t.Context(), "go", "list", "-deps", "-f", "{{.ImportPath}}/", module+"cmd/clew").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, list := range lists {
+		for _, prefix := range strings.Fields(list[2]) {
+			if strings.Contains(string(packages), "\n"+prefix+"/") {
+				t.Errorf("clew imports packages of %s: take it out of %s in the Makefile", prefix, list[1])
+			}
+		}
+	}
+}
