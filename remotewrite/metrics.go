@@ -17,7 +17,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 	f, of := promauto.With(reg), []string{"target", "tenant"}
 	return &metrics{
 		sent:     f.NewCounterVec(prometheus.CounterOpts{Name: "clew_remote_write_samples_total", Help: "Samples that a receiver of remote write has taken."}, of),
-		dropped:  f.NewCounterVec(prometheus.CounterOpts{Name: "clew_remote_write_dropped_samples_total", Help: "Samples that a receiver did not get: it has refused them, or they are of rules and there was no room to wait (queue_full)."}, []string{"target", "tenant", "reason"}),
+		dropped:  f.NewCounterVec(prometheus.CounterOpts{Name: "clew_remote_write_dropped_samples_total", Help: "Samples that a receiver did not get, by reason: refused, or queue_full for those of rules that had no room to wait."}, []string{"target", "tenant", "reason"}),
 		retries:  f.NewCounterVec(prometheus.CounterOpts{Name: "clew_remote_write_retries_total", Help: "Requests that are sent again, because a receiver was away or busy."}, of),
 		failed:   f.NewCounterVec(prometheus.CounterOpts{Name: "clew_remote_write_failures_total", Help: "Steps of remote write that failed or lacked spans: count, late, exemplars, save."}, []string{"target", "tenant", "step"}),
 		reached:  f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_remote_write_reached_timestamp_seconds", Help: "When the newest samples that were sent were due. It falls behind while samples wait."}, of),
