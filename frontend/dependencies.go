@@ -43,10 +43,12 @@ func (g *Graph) Dependencies() (out []Dependency) {
 
 // MaxMetricsRange is how much time a metrics query of a tenant may ask for; 0: any.
 func (f *Frontend) MaxMetricsRange(id tenant.ID) time.Duration {
-	if own := f.opts.Limits.Of(id).Query.MaxMetricsRange; own > 0 {
-		return own
-	}
-	return f.opts.MaxMetricsRange
+	return cmp.Or(f.MaxMinutesRange(id), f.opts.MaxMetricsRange)
+}
+
+// MaxMinutesRange is the same for a query that the minutes answer: the tenant's own limit alone.
+func (f *Frontend) MaxMinutesRange(id tenant.ID) time.Duration {
+	return f.opts.Limits.Of(id).Query.MaxMetricsRange
 }
 
 // LookbackHeader has Graph.Lookback. A shorter one is not reported as an error in the answer, since

@@ -65,7 +65,7 @@ func GraphParams(v url.Values, now time.Time) (r GraphRequest, err error) {
 // Graph counts who calls whom. Clients such as Jaeger's UI ask for a week whatever the tenant's
 // limits.query.max_metrics_range is, and get the newest part instead of an error.
 func (f *Frontend) Graph(ctx context.Context, q Counter, id tenant.ID, r GraphRequest) (g *Graph, err error) {
-	if most := f.opts.Limits.Of(id).Query.MaxMetricsRange; most > 0 {
+	if most := f.MaxMinutesRange(id); most > 0 {
 		r.Back = min(r.Back, most)
 	}
 	r.End = min(r.End, 1<<63-1)

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/clewtrace/clew/engine"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/reasons"
@@ -78,6 +79,20 @@ func (l *limitedQuerier) SearchTraceQL(ctx context.Context, id tenant.ID, req *t
 		return nil, BadParam("limit", "%d: tenant %s gets at most %d traces at once (limits.query.max_results)", req.Limit, id, most)
 	}
 	return l.FullQuerier.SearchTraceQL(ctx, id, req)
+}
+
+// QueryMetrics has a query over more than querier.max_metrics_range go without exemplars, if the minutes
+// answer it then: Grafana always asks for some, and no spans are read for so long a time.
+func (l *limitedQuerier) QueryMetrics(ctx context.Context, id tenant.ID, req *traceql.MetricsRequest) (*traceql.MetricsAnswer, error) {
+	asked := storage.TimeRange{Start: req.Start, End: req.End}.Length(time.Now())
+	if most := l.opts.MaxMetricsRange; req.Exemplars > 0 && most > 0 && asked > uint64(most) && l.opts.Limits.Of(id).Query.MaxMetricsRange == 0 {
+		plain := *req
+		plain.Exemplars = 0
+		if m, err := engine.NewMetrics(&plain, engine.MetricsOptions{}); err == nil && m.ByMinutes() {
+			req = &plain
+		}
+	}
+	return l.FullQuerier.QueryMetrics(ctx, id, req)
 }
 
 func (l *limitedQuerier) TagNames(ctx context.Context, id tenant.ID, req *traceql.TagNamesRequest) (*traceql.TagNamesAnswer, error) {

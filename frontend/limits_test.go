@@ -40,6 +40,26 @@ type both struct {
 	frontend.Counter
 }
 
+// TestExemplarsOfWeeks has a query go without exemplars only where that lets the minutes answer it.
+func TestExemplarsOfWeeks(t *testing.T) {
+	ql := &ft.TraceQL{}
+	l := frontend.WithLimits(both{&ft.Querier{}, ql}, frontend.Options{Limits: limitsOf(t, func(*limits.Config) {}), MaxMetricsRange: 24 * time.Hour})
+	for _, c := range []struct {
+		query            string
+		hours, exemplars int
+	}{{`{ } | rate() by (name)`, 24, 100}, {`{ } | rate() by (name)`, 336, 0}, {`{ } | rate() by (span.a)`, 336, 100}} {
+		query, err := traceql.Parse(c.query)
+		if err != nil {
+			t.Fatal(err)
+		}
+		const hour = uint64(time.Hour)
+		_, err = l.QueryMetrics(t.Context(), tenant.Single, &traceql.MetricsRequest{Query: query, Start: hour, End: hour + uint64(c.hours)*hour, Step: hour, Exemplars: 100})
+		if err != nil || ql.Metrics.Exemplars != c.exemplars {
+			t.Errorf("%+v: %v, %d exemplars", c, err, ql.Metrics.Exemplars)
+		}
+	}
+}
+
 // TestLimited asks for more than a tenant may.
 func TestLimited(t *testing.T) {
 	of := limitsOf(t, func(c *limits.Config) { c.Query = limits.Query{MaxRange: time.Hour, MaxResults: 10} })

@@ -33,7 +33,8 @@ type Config struct {
 	// CountsCacheBytes is memory for what blocks contribute to metrics queries, so that a
 	// dashboard that is refreshed counts only new spans. 0: each query counts all.
 	CountsCacheBytes setting.Bytes `yaml:"counts_cache_bytes" min:"0"`
-	// MaxMetricsRange is the longest time that a metrics query may ask for.
+	// MaxMetricsRange is the longest time that a metrics query may ask for, unless the minutes
+	// of the blocks answer it.
 	MaxMetricsRange time.Duration `yaml:"max_metrics_range" min:"1m"`
 	// MaxBy is how many attributes by() of a metrics query may have.
 	MaxBy int `yaml:"max_by" min:"1" max:"100"`

@@ -17,8 +17,8 @@ func TestMetricsLimits(t *testing.T) {
 		hours uint64
 		field string
 	}{
-		{`{ } | rate()`, 24, ""},
-		{`{ } | rate()`, 25, "end"},
+		{`{ .a = 1 } | rate()`, 24, ""},
+		{`{ .a = 1 } | rate()`, 25, "end"},
 		{`{ } | rate() by (.a, .b, .c, .d, .e)`, 1, ""},
 		{`{ } | rate() by (.a, .b, .c, .d, .e, .f)`, 1, "q"},
 	} {

@@ -68,10 +68,10 @@ type metricsAggregation = aggregation[*engine.Metrics]
 // countMetrics calls answer when everything is counted, which done says, and if there is
 // progress to tell now and then before.
 func (q *Querier) countMetrics(ctx context.Context, id tenant.ID, req *traceql.MetricsRequest, progress bool, answer func(ctx context.Context, counts *metricsAggregation, done bool) error) (storage.Completeness, error) {
-	if err := q.checkRange(id, req); err != nil {
+	m, err := engine.NewMetrics(req, q.cfg.MetricsOptions())
+	if err := q.checkRange(id, storage.TimeRange{Start: req.Start, End: req.End}, err == nil && m.ByMinutes()); err != nil {
 		return storage.Completeness{}, err
 	}
-	m, err := engine.NewMetrics(req, q.cfg.MetricsOptions())
 	if err != nil {
 		return storage.Completeness{}, err
 	}
@@ -102,14 +102,17 @@ func (q *Querier) countMetrics(ctx context.Context, id tenant.ID, req *traceql.M
 	})
 }
 
-// checkRange refuses a metrics query over more time than the tenant may ask for.
-func (q *Querier) checkRange(id tenant.ID, req *traceql.MetricsRequest) error {
+// checkRange refuses a metrics query over more time than the tenant may ask for. One that the minutes
+// answer is held to the tenant's own limit alone.
+func (q *Querier) checkRange(id tenant.ID, within storage.TimeRange, byMinutes bool) error {
 	most, key := q.cfg.MaxMetricsRange, "querier.max_metrics_range"
 	if own := q.limits.Of(id).Query.MaxMetricsRange; own > 0 {
 		most, key = own, "limits.query.max_metrics_range"
+	} else if byMinutes {
+		return nil
 	}
-	n := (storage.TimeRange{Start: req.Start, End: req.End}).Length(time.Now())
-	if req.End <= req.Start || n <= uint64(most) {
+	n := within.Length(time.Now())
+	if within.End <= within.Start || n <= uint64(most) {
 		return nil
 	}
 	q.report.overLimit(id, reasons.QueryMetricsRange, key)

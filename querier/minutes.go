@@ -10,10 +10,11 @@ import (
 )
 
 // fromMinutes adds the spans of a block to total if its index counts them by all that the query
-// asks; nil: it does not. An index has the spans of all traces and namespaces, and copies too.
+// asks; nil: it does not. An index has the spans of all traces, and copies too. What it counts by,
+// every reader sees.
 func (c *countedSources) fromMinutes(ctx context.Context, i int32, total *engine.Metrics) (known *keptCounts, err error) {
 	p := c.scan.plan
-	if !total.ByMinutes() || p.reader != nil || !p.shard.All() || len(c.scan.copied[i]) > 0 {
+	if !total.ByMinutes() || !p.shard.All() || len(c.scan.copied[i]) > 0 {
 		return nil, nil
 	}
 	err = p.readSources(ctx, []int32{i}, func(ctx context.Context, _ int, s storage.Source) error {
@@ -24,6 +25,7 @@ func (c *countedSources) fromMinutes(ctx context.Context, i int32, total *engine
 		return c.scan.steps.run(ctx, "count from the index", s.Name(), func(ctx context.Context, step *traceql.PlanStep) error {
 			list, ok, err := b.Minutes(ctx)
 			if err != nil || !ok {
+				step.Step = "read index"
 				return err
 			}
 			if err := total.ObserveMinutes(ctx, list); err != nil {

@@ -29,8 +29,8 @@ func (q *Querier) Minutes(ctx context.Context, id tenant.ID, req *minutes.Reques
 	if req.From == req.To {
 		return out, nil
 	}
-	if within := req.Within(); len(req.Attributes) > 0 { // then all spans are read
-		if err := q.checkRange(id, &traceql.MetricsRequest{Start: within.Start, End: within.End}); err != nil {
+	if len(req.Attributes) > 0 { // then all spans are read
+		if err := q.checkRange(id, req.Within(), false); err != nil {
 			return nil, err
 		}
 	}

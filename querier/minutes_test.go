@@ -53,12 +53,12 @@ func TestCountsOfIndexes(t *testing.T) {
 			}
 			known := 0
 			for _, s := range got.Plan {
-				if s.Step == "count from the index" && s.Spans > 0 {
+				if s.Step == "count from the index" {
 					known++
 				}
 			}
-			if least := map[string]int{"": 0, "all": 4}[reader]; known < least || reader == "" && known > 0 {
-				t.Errorf("%s, reader %q: the indexes of %d blocks answer, want %d", query, reader, known, least)
+			if known < 4 {
+				t.Errorf("%s, reader %q: the indexes of %d blocks answer, want 4", query, reader, known)
 			}
 		}
 	}

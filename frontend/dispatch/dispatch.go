@@ -174,6 +174,11 @@ func runShards[A any](ctx context.Context, d *Dispatcher, id tenant.ID, within s
 	if err != nil {
 		return nil, err
 	}
+	return runParts(ctx, d, id, shards, do)
+}
+
+// runParts is runShards for parts that are known.
+func runParts[A any](ctx context.Context, d *Dispatcher, id tenant.ID, shards []storage.Shard, do func(ctx context.Context, q querygrpc.Querier, p part) (A, error)) ([]A, error) {
 	d.metrics.shards.Observe(float64(len(shards)))
 	out := make([]A, len(shards))
 	g, ctx := errgroup.WithContext(ctx)

@@ -2,7 +2,6 @@ package dispatch
 
 import (
 	"context"
-	"sync/atomic"
 
 	"github.com/clewtrace/clew/cluster/querygrpc"
 	"github.com/clewtrace/clew/engine"
@@ -18,15 +17,19 @@ func (d *Dispatcher) QueryMetrics(ctx context.Context, id tenant.ID, req *traceq
 	if err != nil {
 		return nil, err
 	}
-	var shards atomic.Int32
+	shards := []storage.Shard{{}} // the index of a block counts all of its traces
+	if !m.ByMinutes() {
+		if shards, err = d.shards(ctx, id, m.Within()); err != nil {
+			return nil, err
+		}
+	}
 	soFar := newInterimAnswers(func(all []*engine.MetricsCount) {
-		if a, err := joinMetrics(ctx, m, all, finishedPoints(m, all, int(shards.Load()))); err == nil { // else the last answer will say so
+		if a, err := joinMetrics(ctx, m, all, finishedPoints(m, all, len(shards))); err == nil { // else the last answer will say so
 			req.Progress(a)
 		}
 	})
 	defer soFar.end()
-	parts, err := runShards(ctx, d, id, m.Within(), func(ctx context.Context, q querygrpc.Querier, p part) (*engine.MetricsCount, error) {
-		shards.Store(int32(max(1, p.shard.Of)))
+	parts, err := runParts(ctx, d, id, shards, func(ctx context.Context, q querygrpc.Querier, p part) (*engine.MetricsCount, error) {
 		own := *req
 		own.Shard, own.Progress = p.shard, nil
 		count, err := q.CountMetrics(ctx, id, &own, soFar.progress(p, req.Progress != nil))

@@ -21,9 +21,9 @@ type monitorRequest struct {
 	now             time.Time
 }
 
-// newMonitorRequest reads a question. It may look at most so far back, if that is not 0: who asks for
-// more gets the newest of it.
-func newMonitorRequest(v url.Values, now time.Time, most time.Duration) (*monitorRequest, error) {
+// newMonitorRequest reads a question. It may look at most so far back, if that is not 0; mostMinutes holds
+// for steps of whole minutes. Who asks for more gets the newest of it.
+func newMonitorRequest(v url.Values, now time.Time, most, mostMinutes time.Duration) (*monitorRequest, error) {
 	// What Jaeger takes if a request does not say.
 	q, back, end := &monitorRequest{quantile: 0.95, step: 5 * time.Second, ratePer: 10 * time.Minute}, time.Hour, time.Duration(now.UnixNano())
 	services := slices.DeleteFunc(slices.Clone(v["service"]), func(s string) bool { return s == "" })
@@ -55,6 +55,9 @@ func newMonitorRequest(v url.Values, now time.Time, most time.Duration) (*monito
 		}
 	}
 	q.ratePer = max(q.ratePer.Truncate(q.step), q.step)
+	if q.step%time.Minute == 0 {
+		most = mostMinutes
+	}
 	if most > 0 {
 		back = max(0, min(back, most-q.ratePer-2*q.step))
 	}

@@ -179,14 +179,16 @@ func checkMonitored(t *testing.T, route string, calls []monitoredCall, service, 
 	}
 }
 
-// TestMonitoringRange asks for more time than a query may have.
+// TestMonitoringRange asks for more time than a query may have, unless the minutes answer it.
 func TestMonitoringRange(t *testing.T) {
 	q := newCounting(t, []monitoredCall{{service: "a", name: "x", kind: ptrace.SpanKindServer, start: time.Unix(0, int64(ft.Epoch)), took: time.Second}})
 	h := handlerOf(&ft.Querier{}, q, frontend.DefaultConfig(), frontend.Options{MaxMetricsRange: time.Hour})
-	var got monitoredAnswer
-	w := ft.Get(h, "/api/metrics/calls?service=a&lookback=86400000&step=60000")
-	if err := json.Unmarshal(w.Body.Bytes(), &got); err != nil || len(got.Metrics) != 1 || q.length > time.Hour || q.length < 55*time.Minute {
-		t.Errorf("%v: it asks for %v; %s", err, q.length, w.Body)
+	for step, want := range map[string][2]time.Duration{"30000": {55 * time.Minute, time.Hour}, "60000": {24 * time.Hour, 25 * time.Hour}} {
+		var got monitoredAnswer
+		w := ft.Get(h, "/api/metrics/calls?service=a&lookback=86400000&step="+step)
+		if err := json.Unmarshal(w.Body.Bytes(), &got); err != nil || len(got.Metrics) != 1 || q.length < want[0] || q.length > want[1] {
+			t.Errorf("steps of %s ms: %v: it asks for %v; %.200s", step, err, q.length, w.Body)
+		}
 	}
 }
 

@@ -1,0 +1,107 @@
+package querier_test
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/querier"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/limits"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/testseed"
+)
+
+// refusedBy returns the key that an error names; "" if there is none.
+func refusedBy(t *testing.T, err error) string {
+	t.Helper()
+	if err == nil {
+		return ""
+	}
+	var refused *traceql.RequestError
+	if !errors.As(err, &refused) {
+		t.Fatal(err)
+	}
+	_, key, _ := strings.Cut(refused.Reason, "(")
+	key, _, _ = strings.Cut(key, ")")
+	return key
+}
+
+// TestRangeOfMinutes asks for two weeks where metrics queries may ask for a day.
+func TestRangeOfMinutes(t *testing.T) {
+	hour := limits.DefaultConfig()
+	hour.Query.MaxMetricsRange = time.Hour
+	own, err := limits.New(hour, limits.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	live := sets{setOf(t, encode(t, []*oSpan{{trace: [16]byte{1}, id: [8]byte{1}, service: "a", start: base}}))}
+	usual, strict := querier.New(querier.DefaultConfig(), live, newMemoryBlocks(nil), querier.Options{}), querier.New(querier.DefaultConfig(), live, newMemoryBlocks(nil), querier.Options{Limits: own})
+	end := minutesBegin.Truncate(time.Hour).Add(time.Hour)
+	start := end.Add(-14 * 24 * time.Hour)
+	for _, c := range []struct {
+		q           *querier.Querier
+		query, want string
+	}{
+		{usual, `{ } | rate() by (resource.service.name)`, ""},
+		{usual, `{ } | rate() by (span.a)`, "querier.max_metrics_range"},
+		{strict, `{ } | rate()`, "limits.query.max_metrics_range"},
+	} {
+		got, err := c.q.QueryMetrics(t.Context(), tenant.Single, &traceql.MetricsRequest{Query: parse(t, c.query), Start: uint64(start.UnixNano()), End: uint64(end.UnixNano()), Step: uint64(time.Hour)})
+		if key := refusedBy(t, err); key != c.want || err == nil && len(got.Series) != 1 {
+			t.Errorf("%s: %v, %+v; want %q", c.query, err, got, c.want)
+		}
+	}
+	req := &minutes.Request{From: minutes.Of(start), To: minutes.Of(end), Step: 60}
+	if got, err := usual.Minutes(t.Context(), tenant.Single, req); err != nil || len(got.Series) != 1 {
+		t.Errorf("minutes: %v, %+v", err, got)
+	}
+	req.Attributes = []storage.Field{{Of: storage.OfSpan, Key: "a"}}
+	if _, err := usual.Minutes(t.Context(), tenant.Single, req); refusedBy(t, err) != "querier.max_metrics_range" {
+		t.Errorf("minutes for which spans are read: %v", err)
+	}
+}
+
+// TestManyOperations has as many names as spans. They are too much for a small memory only where they are
+// asked for.
+func TestManyOperations(t *testing.T) {
+	spans := make([]*oSpan, 5000)
+	for i := range spans {
+		spans[i] = &oSpan{trace: [16]byte{1, byte(i), byte(i >> 8)}, id: [8]byte{1}, service: "a", name: fmt.Sprint("GET /", i), start: base}
+	}
+	cfg := querier.DefaultConfig()
+	cfg.MaxMemoryBytes = 1 << 20
+	q := querier.New(cfg, sets{setOf(t, encode(t, spans))}, newMemoryBlocks(nil), querier.Options{})
+	for by, want := range map[minutes.Fields]string{minutes.ByService: "", minutes.ByName: "querier.max_memory_bytes"} {
+		got, err := q.Minutes(t.Context(), tenant.Single, &minutes.Request{From: minutes.Of(minutesBegin), To: minutes.Of(minutesBegin) + 1, Step: 1, By: by})
+		if refusedBy(t, err) != want || err == nil && got.Series[0].Total().Calls != 5000 {
+			t.Errorf("by %d: %v, %+v", by, err, got)
+		}
+	}
+}
+
+// TestMinutesAgain asks a second time: no block is read, though none is in memory.
+func TestMinutesAgain(t *testing.T) {
+	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
+	f := newFleet(t, rng)
+	f.blocks = newMemoryBlocks(nil)
+	for range 8 {
+		f.push()
+		f.cut()
+	}
+	q := newRemembering(sets{}, f.blocks, 64<<20)
+	for _, subject := range []minutes.Subject{minutes.Operations, minutes.Edges} {
+		req := &minutes.Request{Subject: subject, To: 1 << 25, Step: 1, By: minutes.ByAll, Durations: true}
+		for _, again := range []bool{false, true} {
+			got, err := q.Minutes(t.Context(), tenant.Single, req)
+			if err != nil || again == (got.Completeness.Gets > 0) {
+				t.Errorf("subject %d, again %t: %v, %+v", subject, again, err, got.Completeness)
+			}
+		}
+	}
+}
