@@ -13,6 +13,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -42,12 +43,13 @@ func start(binary, dataDir, logFile string, settings ...string) (*server, error)
 	s := &server{dataDir: dataDir, logFile: logFile, exited: make(chan error, 1), client: &http.Client{Timeout: time.Minute}, ops: portTempo}
 	args := []string{"--data-dir", dataDir}
 	for d, key := range portKeys {
-		port, err := freePort()
-		if err != nil {
-			return nil, err
+		for s.ports[d] == 0 || slices.Contains(s.ports[:d], s.ports[d]) { // one that was let go may come again
+			var err error
+			if s.ports[d], err = freePort(); err != nil {
+				return nil, err
+			}
 		}
-		s.ports[d] = port
-		args = append(args, "--set", key+"="+strconv.Itoa(port))
+		args = append(args, "--set", key+"="+strconv.Itoa(s.ports[d]))
 	}
 	for _, set := range settings {
 		if set == "target=gateway" {

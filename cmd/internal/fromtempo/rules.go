@@ -129,6 +129,8 @@ var olderNames = map[string]string{
 	"block_retention":               "compaction.block_retention",
 }
 
+const noGenerator = "span metrics and service graphs need no generator: Clew answers PromQL below /prometheus. Dimensions are limits.metrics.attributes, and remote_write.file names receivers"
+
 // reasons say of keys, and of all below them that have no rule, why they are not taken
 // over, and what to do.
 var reasons = map[string]string{
@@ -153,9 +155,9 @@ var reasons = map[string]string{
 	"ingester":                              "Clew finds spans at once, and cuts blocks by limits of its own: ingester.block",
 	"ingester.lifecycler":                   "the section ring says all that there is to say",
 	"ingester_client":                       "the processes need no such setting; TLS between them is the section tls",
-	"metrics_generator":                     "Clew makes no metrics from spans: let the OpenTelemetry Collector do it, with its connectors spanmetrics and servicegraph",
-	"metrics_generator_client":              "Clew makes no metrics from spans",
-	"metrics_generator_enabled":             "Clew makes no metrics from spans: let the OpenTelemetry Collector do it, with its connectors spanmetrics and servicegraph",
+	"metrics_generator":                     noGenerator,
+	"metrics_generator_client":              noGenerator,
+	"metrics_generator_enabled":             noGenerator,
 	"querier":                               "queriers are found and given work by the frontends: frontend.queriers",
 	"querier.trace_by_id":                   "one timeout is for all queries: frontend.query_timeout",
 	"query_frontend":                        "queries are divided by what they read, without being told how: frontend.queriers",
@@ -178,7 +180,7 @@ var reasons = map[string]string{
 	"overrides.max_traces_per_user":                           "the number of traces is not limited, but the memory for them: limits.ingest.max_live_bytes",
 	"overrides.defaults.cost_attribution":                     "name an attribute of resources in limits.ingest.usage_attribute",
 	"overrides.defaults.read":                                 "what a query may use is limited otherwise: limits.query",
-	"overrides.defaults.metrics_generator":                    "Clew makes no metrics from spans",
+	"overrides.defaults.metrics_generator":                    noGenerator,
 	"overrides.defaults.storage":                              "every attribute has a column of its own",
 	"overrides.defaults.forwarders":                           "distributor.forward_file says whose spans are passed on",
 	"overrides.forwarders":                                    "distributor.forward_file says whose spans are passed on",
