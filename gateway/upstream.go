@@ -48,7 +48,7 @@ func remote(address string, http2 bool, secure *tls.Config, log *slog.Logger) ht
 		scheme = "https"
 	}
 	t := &http.Transport{
-		Protocols: protocols, TLSClientConfig: secure,
+		Protocols: protocols, TLSClientConfig: secure.Clone(), // a transport writes its protocols into it
 		DialContext: (&net.Dialer{Timeout: 5 * time.Second, KeepAlive: 15 * time.Second}).DialContext,
 		// Enough for all concurrent requests: connections are not opened anew for each push.
 		MaxIdleConnsPerHost: 256, IdleConnTimeout: time.Minute, DisableCompression: true,

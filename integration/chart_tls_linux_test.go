@@ -76,6 +76,23 @@ func TestChartTLS(t *testing.T) {
 	if out, err := verify("guess"); err == nil {
 		t.Errorf("the gateway lets anybody in:\n%s", out)
 	}
+
+	testwait.NoError(t, "the objective of the values is evaluated", func() error {
+		req, err := http.NewRequest(http.MethodGet, "https://"+k.pod("gateway").host.addr+":8080/api/traces/v1/shop/prometheus/api/v1/objectives", nil)
+		if err != nil {
+			return err
+		}
+		req.Header.Set("Authorization", "Bearer password")
+		res, err := probe.Do(req)
+		if err != nil {
+			return err
+		}
+		defer res.Body.Close()
+		if body, _ := io.ReadAll(res.Body); !bytes.Contains(body, []byte(`"slowTraces":"https://clew.example.com/api/traces/v1/shop/search?`)) {
+			return fmt.Errorf("%s: %s", res.Status, body)
+		}
+		return nil
+	})
 }
 
 func answerOf(c *http.Client, url string) (int, error) {
