@@ -26,7 +26,7 @@ func (c *comparedSources) key(i int32) (key countsKey, from uint64, ok bool) {
 	if !ok || s.entry == nil || c.off.Load() {
 		return key, 0, false
 	}
-	return countsKey{p.listOf(s.entry).tenant, partKey{s.entry.ID, s.outOfWindow}, sha256.Sum256(fmt.Appendf(nil, "%s\n%d %d", c.text, from, to))}, from, true
+	return countsKey{tenant: p.listOf(s.entry).tenant, partKey: partKey{s.entry.ID, s.outOfWindow}, query: sha256.Sum256(fmt.Appendf(nil, "%s\n%d %d", c.text, from, to))}, from, true
 }
 
 // others names what a block's contribution depends on in other sources.

@@ -86,7 +86,7 @@ func (c *countedSources) apart(i int32) (*engine.Metrics, bool) {
 
 func (c *countedSources) key(i int32, apart *engine.Metrics) countsKey {
 	s := &c.scan.plan.sources[i]
-	return countsKey{c.scan.plan.listOf(s.entry).tenant, partKey{s.entry.ID, s.outOfWindow}, c.queryKey(apart.SourceStep())}
+	return countsKey{tenant: c.scan.plan.listOf(s.entry).tenant, partKey: partKey{s.entry.ID, s.outOfWindow}, query: c.queryKey(apart.SourceStep())}
 }
 
 // find implements sourceMemory.

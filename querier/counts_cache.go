@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -30,6 +31,7 @@ type countsKey struct {
 	tenant tenant.ID
 	partKey
 	query [32]byte
+	piece piece // of minutes, in place of the part
 }
 
 // keptCounts is what a part of a block contributes. It does not change while it is in use.
@@ -38,6 +40,7 @@ type keptCounts struct {
 	copies        string // of other blocks that do not count here, see copiesKey
 	counts        *engine.SourceCounts
 	compared      *engine.ComparedSource // in place of counts, see comparedSources
+	packed        minutes.Packed         // or of a piece
 	spans, traces int64                  // that were looked at
 
 	bytes int64 // when it was used last
@@ -94,7 +97,7 @@ func (c *countsCache) put(e *keptCounts) {
 
 // resize counts what an entry takes now: it grows as its exemplars are read.
 func (c *countsCache) resize(e *keptCounts) {
-	n := int64(keptCountsBytes + len(e.copies))
+	n := int64(keptCountsBytes + len(e.copies) + cap(e.packed))
 	if e.counts != nil {
 		n += e.counts.Bytes()
 	}

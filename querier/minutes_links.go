@@ -65,7 +65,7 @@ func (c *minuteCount) followLinks(ctx context.Context, wave []*linking) error {
 	}
 	tables := make([]*minutes.Table, len(wave))
 	for k, l := range wave {
-		tables[k] = minutes.NewTable(c.fine)
+		tables[k] = minutes.NewTable(c.fine.View)
 		err := c.scan.readSet(ctx, l.of, func(ctx context.Context, s storage.Source) error {
 			from, _ := c.copiesOf(l.of)
 			if len(from) == 0 {

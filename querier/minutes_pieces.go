@@ -2,6 +2,7 @@ package querier
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"hash/maphash"
 
@@ -30,28 +31,20 @@ const (
 	noLinksPiece                    // there if they have no links at all
 )
 
-// pieceKey names a piece as somebody has asked for it.
-type pieceKey struct {
-	tenant tenant.ID
-	piece
-	scope string // which spans count, and for what
-	view  string // "": by single minutes, from which other views are made
-}
-
 // pieces are those that one request finds and leaves. A piece is kept twice: as it was counted, which
 // serves other requests, and in the view of this one, which is mostly a few numbers.
 type pieces struct {
-	cache  *pieceCache
+	cache  *countsCache
 	tenant tenant.ID
-	scope  string
-	fine   minutes.View // in which spans are counted
+	fine   namedView // in which spans are counted
 	// The view of the request, and the same for pieces that lie within one step: those serve any step.
 	stepped, whole namedView
 }
 
+// namedView is a view with a hash of it, and of which spans count for what.
 type namedView struct {
 	minutes.View
-	name string
+	name [32]byte
 }
 
 // viewed is a piece in the view of a request. The minutes of its points count from at.
@@ -61,9 +54,9 @@ type viewed struct {
 }
 
 func newPieces(p *plan, req *minutes.Request) pieces {
-	s := pieces{cache: p.querier.pieces, tenant: p.tenant, fine: minutes.Finest}
+	fine := minutes.Finest
 	if req.Subject == minutes.Operations && req.By&minutes.ByName == 0 { // names may be as many as the spans
-		s.fine.By &^= minutes.ByName
+		fine.By &^= minutes.ByName
 	}
 	reader, deleted := "all", uint64(0)
 	if p.reader != nil && (req.Subject == minutes.Edges || len(req.Attributes) > 0) { // everybody sees the rest
@@ -74,12 +67,12 @@ func newPieces(p *plan, req *minutes.Request) pieces {
 			deleted += maphash.Comparable(digestSeed, id)
 		}
 	}
-	s.scope = fmt.Sprintf("%d %d %#v %x %s", req.Subject, s.fine.By, req.Attributes, deleted, reader)
-	v := req.View()
-	s.stepped = namedView{v, v.String()}
-	v.Step, v.Phase = 0, 0
-	s.whole = namedView{v, v.String()}
-	return s
+	named := func(v minutes.View) namedView {
+		return namedView{v, sha256.Sum256(fmt.Appendf(nil, "%d %#v %x %q %#v", req.Subject, req.Attributes, deleted, reader, v))}
+	}
+	whole := req.View()
+	whole.Step, whole.Phase = 0, 0
+	return pieces{p.querier.counts, p.tenant, named(fine), named(req.View()), named(whole)}
 }
 
 var digestSeed = maphash.MakeSeed()
@@ -96,19 +89,30 @@ func (s *pieces) viewFor(starts extent) (*namedView, minutes.Minute) {
 	return &s.stepped, 0
 }
 
-// counted returns a piece as it was counted.
-func (s *pieces) counted(p piece) (minutes.Packed, bool) {
-	return s.cache.get(pieceKey{s.tenant, p, s.scope, ""})
+func (s *pieces) get(p piece, v *namedView) (minutes.Packed, bool) {
+	if s.cache != nil {
+		if e := s.cache.get(countsKey{tenant: s.tenant, query: v.name, piece: p}); e != nil {
+			return e.packed, true
+		}
+	}
+	return nil, false
 }
 
-func (s *pieces) keepCounted(p piece, list minutes.Packed) {
-	s.cache.put(pieceKey{s.tenant, p, s.scope, ""}, list)
+func (s *pieces) keep(p piece, v *namedView, list minutes.Packed) {
+	if s.cache != nil && int64(cap(list)) <= s.cache.largest() {
+		s.cache.put(&keptCounts{key: countsKey{tenant: s.tenant, query: v.name, piece: p}, packed: list})
+	}
 }
+
+// counted returns a piece as it was counted.
+func (s *pieces) counted(p piece) (minutes.Packed, bool) { return s.get(p, &s.fine) }
+
+func (s *pieces) keepCounted(p piece, list minutes.Packed) { s.keep(p, &s.fine, list) }
 
 // find returns a piece in the view of the request, if it is known.
 func (s *pieces) find(p piece, starts extent) (viewed, bool) {
 	v, at := s.viewFor(starts)
-	if list, ok := s.cache.get(pieceKey{s.tenant, p, s.scope, v.name}); ok {
+	if list, ok := s.get(p, v); ok {
 		return viewed{list, at}, true
 	}
 	list, ok := s.counted(p)
@@ -129,7 +133,7 @@ func (s *pieces) newTable(starts extent) *minutes.Table {
 func (s *pieces) keepViewed(p piece, starts extent, t *minutes.Table) viewed {
 	v, at := s.viewFor(starts)
 	list := t.Pack()
-	s.cache.put(pieceKey{s.tenant, p, s.scope, v.name}, list)
+	s.keep(p, v, list)
 	return viewed{list, at}
 }
 

@@ -127,7 +127,7 @@ func (c *minuteCount) fromIndex(ctx context.Context, set *spanSet, s storage.Sou
 
 // fromSpans counts the spans of a set, or the calls of its consumers alone.
 func (c *minuteCount) fromSpans(ctx context.Context, set *spanSet, s storage.Source, consumers bool) (*minutes.Table, error) {
-	t := minutes.NewTable(c.fine)
+	t := minutes.NewTable(c.fine.View)
 	step, fields, count := "count", minutes.EdgeFields, minutes.CountEdges
 	switch {
 	case c.req.Subject == minutes.Operations:
@@ -265,7 +265,7 @@ func (c *minuteCount) subtractCopies(ctx context.Context) error {
 			if err != nil {
 				return err
 			}
-			less := minutes.NewTable(c.fine)
+			less := minutes.NewTable(c.fine.View)
 			less.Subtract(t.Pack())
 			found[k] = c.finish(wave[k].piece, wave[k].of.starts, less, true)
 			return nil
@@ -282,7 +282,7 @@ func (c *minuteCount) countCopies(ctx context.Context, set *spanSet, s storage.S
 	if err != nil {
 		return nil, err
 	}
-	t := minutes.NewTable(c.fine)
+	t := minutes.NewTable(c.fine.View)
 	return t, c.eachBatch(ctx, "count copies", set, s, nil, t, func(ctx context.Context, n int, b storage.Batch) error {
 		if copied[n] == nil {
 			return nil

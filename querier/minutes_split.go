@@ -155,7 +155,7 @@ func (c *minuteCount) addSplitTraces(ctx context.Context) error {
 func (hs *homes) correct(ctx context.Context, wave []*home) error {
 	c := hs.count
 	failed, tooLarge := c.plan.failures, c.plan.tooLargeTraces
-	sum := &splitEdges{mask: c.plan.split.mask, homeOf: map[uint64]int{}, view: c.fine}
+	sum := &splitEdges{mask: c.plan.split.mask, homeOf: map[uint64]int{}, view: c.fine.View}
 	listedIn := map[int32]bool{}
 	for k, h := range wave {
 		for _, hash := range slices.Concat(h.indexed...) {
@@ -167,7 +167,7 @@ func (hs *homes) correct(ctx context.Context, wave []*home) error {
 			sum.homeOf[hash] = k
 		}
 		maps.Copy(listedIn, h.listedIn)
-		sum.tables = append(sum.tables, minutes.NewTable(c.fine))
+		sum.tables = append(sum.tables, minutes.NewTable(c.fine.View))
 	}
 	list, err := c.splitTraces(ctx, slices.Collect(maps.Keys(listedIn)), sum)
 	if err != nil {

@@ -63,7 +63,6 @@ type Querier struct {
 	overlaps      overlapCache
 	copies        *copies.Index
 	counts        *countsCache
-	pieces        *pieceCache
 	lookUps       lookUpCache
 	progressEvery time.Duration // Options.ProgressEvery
 }
@@ -73,7 +72,6 @@ type Querier struct {
 func New(cfg Config, recent Recent, blocks Blocks, o Options) *Querier {
 	return &Querier{cfg: cfg, recent: recent, blocks: blocks, limits: o.Limits, memory: o.Memory, report: newReporter(o), summaries: summaryCache{seed: maphash.MakeSeed()}, copies: copies.NewIndex(maxCopiesBytes),
 		counts:        newCountsCache(int64(cfg.CountsCacheBytes), o.Registerer),
-		pieces:        newPieceCache(int64(cfg.CountsCacheBytes)),
 		progressEvery: cmp.Or(o.ProgressEvery, defaultProgressEvery)}
 }
 

@@ -2,7 +2,6 @@ package minutes
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 	"unsafe"
@@ -24,11 +23,6 @@ var Finest = View{By: ByAll, Step: 1, Durations: true}
 // View returns that of the answer.
 func (r *Request) View() View {
 	return View{By: r.By, Services: r.Services, Step: r.Step, Phase: uint32(r.From) % r.Step, Durations: r.Durations}
-}
-
-// String is the same for views that count alike.
-func (v View) String() string {
-	return fmt.Sprintf("%d %d+%d %t %q", v.By, v.Step, v.Phase, v.Durations, v.Services)
 }
 
 // StepOf returns the first minute of the step that a minute is in; ok is false before the first one.
