@@ -68,9 +68,8 @@ type process struct {
 	duties      *duties
 	remoteWrite *remotewrite.Writer // nil also without targets
 	ruler       *ruler.Ruler
-	// promQLMemory is what queries in PromQL hold, those of rules and of clients together.
-	promQLMemory *memory.Budget
-	local        gateway.Upstreams // what this process answers itself
+	held        *memory.Budget    // see queryMemory
+	local       gateway.Upstreams // what this process answers itself
 
 	tracing     oteltrace.TracerProvider // of Clew's own spans
 	stopTracing func(context.Context)

@@ -67,7 +67,7 @@ func (p *process) buildFrontend(context.Context) error {
 
 // prometheusAPI answers PromQL.
 func (p *process) prometheusAPI(q frontend.FullQuerier, o frontend.Options) http.Handler {
-	return promapi.New(p.c.Frontend, q, o, promapi.Options{Memory: p.promQLMemory, Extra: p.ruler.Series(q), Routes: p.rulerRoutes()})
+	return promapi.New(p.c.Frontend, q, o, promapi.Options{Memory: p.queryMemory(), Extra: p.ruler.Series(q), Routes: p.rulerRoutes()})
 }
 
 // besidePrometheus has Prometheus's API answered on the port of another one, and below the base of that too.

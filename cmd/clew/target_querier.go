@@ -17,12 +17,20 @@ func (p *process) buildQuerier(context.Context) error {
 	} else {
 		from = recent.Alone(p.ingester.Identity(), p.ingester)
 	}
-	held := memory.New(p.c.Querier.MaxTotalMemoryBytes, "querier.max_total_memory_bytes", p.unusedMemory, p.reg)
-	p.querier = querier.New(p.c.Querier, from, p.blocks, querier.Options{Limits: p.limits, Memory: held, Logger: p.component("querier"), Registerer: p.reg})
+	p.querier = querier.New(p.c.Querier, from, p.blocks, querier.Options{Limits: p.limits, Memory: p.queryMemory(), Logger: p.component("querier"), Registerer: p.reg})
 	if p.cluster != nil {
 		querygrpc.Register(p.cluster.server, p.querier, p.component("querier"))
 	}
 	return nil
+}
+
+// queryMemory returns the one budget for all that queries hold: in the querier, and in PromQL for clients
+// and rules. It is called while the parts are built.
+func (p *process) queryMemory() *memory.Budget {
+	if p.held == nil {
+		p.held = memory.New(p.c.Querier.MaxTotalMemoryBytes, "querier.max_total_memory_bytes", p.unusedMemory, p.reg)
+	}
+	return p.held
 }
 
 // unusedMemory is what may be live and is not, at the moment.

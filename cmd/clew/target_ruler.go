@@ -12,14 +12,12 @@ import (
 	"github.com/clewtrace/clew/frontend/promapi"
 	tenantsfile "github.com/clewtrace/clew/gateway/tenants"
 	"github.com/clewtrace/clew/ruler"
-	"github.com/clewtrace/clew/storage/memory"
 )
 
 // buildRuler evaluates the rules and objectives of tenants. Without any it is there for its API.
 func (p *process) buildRuler(context.Context) (err error) {
 	cfg := p.c.rulerConfig()
-	p.promQLMemory = memory.New(p.c.Querier.MaxTotalMemoryBytes, "querier.max_total_memory_bytes", nil, nil)
-	o := ruler.Options{Querier: p.duties.answerer, PromQL: p.c.Frontend.PromQL, Memory: p.promQLMemory, Limits: p.limits, Store: p.store, Multitenancy: p.c.Multitenancy,
+	o := ruler.Options{Querier: p.duties.answerer, PromQL: p.c.Frontend.PromQL, Memory: p.queryMemory(), Limits: p.limits, Store: p.store, Multitenancy: p.c.Multitenancy,
 		Logger: p.component("ruler"), Registerer: p.reg}
 	if p.remoteWrite != nil {
 		o.Record = p.remoteWrite.Record
