@@ -224,7 +224,7 @@ func (of *comparedField) meet(place int) {
 // place returns the place of a value, for which there are counts then; -1 if there are too many
 // values. Other fields may lose their counts.
 func (c *compareCounter) place(to *comparedField, v plainValue) int32 {
-	p, isNew := to.fieldValues.place(v)
+	p, isNew := to.place(v)
 	if isNew {
 		bytes := valueBytes(v)
 		to.brought += bytes

@@ -175,7 +175,7 @@ func (f *fleet) differs(ctx context.Context, req *minutes.Request, got *minutes.
 }
 
 func minutesRounds() int {
-	if n, err := strconv.Atoi(os.Getenv("CLEW_ORACLE_ROUNDS")); err == nil {
+	if n, err := strconv.Atoi(os.Getenv("CLEW_MINUTES_ROUNDS")); err == nil {
 		return n
 	}
 	if testing.Short() {

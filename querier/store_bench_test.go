@@ -75,7 +75,7 @@ func BenchmarkStore(b *testing.B) {
 			b.Fatal(err)
 		}
 		a, err := q.QueryMetrics(b.Context(), tenant.Single, &traceql.MetricsRequest{Query: query, Start: from, End: end, Step: step, Instant: instant, Exemplars: 100})
-		if err != nil || !a.Completeness.Complete() {
+		if err != nil || !a.Complete() {
 			b.Fatal(a, err)
 		}
 		return a.Series

@@ -151,8 +151,8 @@ func (w *world) traffic(rng *rand.Rand, names, minutes int, began time.Time) {
 
 // truth returns the value of every series for the calls that start before a time, worked out one by one.
 func (w *world) truth(before time.Time, routes bool) map[string]float64 {
-	w.source.mu.Lock()
-	defer w.source.mu.Unlock()
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	out := map[string]float64{}
 	for _, c := range w.calls {
 		if !c.start.Before(before) {

@@ -148,7 +148,7 @@ func (s *spans) QueryMetrics(ctx context.Context, id tenant.ID, req *traceql.Met
 		return nil, err
 	}
 	for _, part := range set.Parts() {
-		batches, err := storage.Source(part).(storage.Scanner).Batches(ctx)
+		batches, err := part.(storage.Scanner).Batches(ctx)
 		for _, b := range batches {
 			err = errors.Join(err, m.Observe(ctx, b, nil))
 		}

@@ -137,15 +137,17 @@ func (c *clues) above(seconds float64) {
 // gatherTraceQL looks at the first pipeline: of a ratio, that counts the spans that matter.
 func (c *clues) gatherTraceQL(rule *rulefile.Rule) {
 	c.window = max(c.window, rule.Range)
-	for _, p := range rulefile.Pipelines(rule.TraceQL) {
-		for _, f := range p.By {
-			c.labelOf(f)
-		}
-		c.latency = c.latency || p.Attr != nil && p.Attr.Intrinsic == traceql.SpanDuration
-		if f, ok := p.Pipeline.Stages[0].(*traceql.Filter); ok {
-			c.gatherFilter(f.Expr)
-		}
+	pipelines := rulefile.Pipelines(rule.TraceQL)
+	if len(pipelines) == 0 {
 		return
+	}
+	p := pipelines[0]
+	for _, f := range p.By {
+		c.labelOf(f)
+	}
+	c.latency = c.latency || p.Attr != nil && p.Attr.Intrinsic == traceql.SpanDuration
+	if f, ok := p.Pipeline.Stages[0].(*traceql.Filter); ok {
+		c.gatherFilter(f.Expr)
 	}
 }
 
