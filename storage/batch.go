@@ -84,6 +84,17 @@ func FieldsOf(ctx context.Context) []Field {
 	return fields
 }
 
+type rowByRowKey struct{}
+
+// WithRowByRow tells batches that their columns are asked for one row after the other, and maybe for few.
+// Then values may have the numbers of their rows, and durations may lack Ints.
+func WithRowByRow(ctx context.Context) context.Context {
+	return context.WithValue(ctx, rowByRowKey{}, true)
+}
+
+// RowByRow reports whether WithRowByRow was told.
+func RowByRow(ctx context.Context) bool { return ctx.Value(rowByRowKey{}) != nil }
+
 // Times bound the spans of a batch. Starts are nanoseconds since the Unix epoch,
 // durations nanoseconds. All included.
 type Times struct {

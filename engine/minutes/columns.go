@@ -22,10 +22,10 @@ type columns struct {
 	batch storage.Batch
 	err   error
 
-	service, kind, status storage.Column
-	starts, durations     []int64
-	others                map[storage.Field]storage.Column
-	peers                 *[len(storage.PeerAttributes)][]storage.Column
+	service, kind, status, durations storage.Column
+	starts                           []int64
+	others                           map[storage.Field]storage.Column
+	peers                            *[len(storage.PeerAttributes)][]storage.Column
 }
 
 // SpanFields are read of every batch that is counted.
@@ -35,11 +35,12 @@ var SpanFields = []storage.Field{{Of: storage.OfStart}, {Of: storage.OfDuration}
 func readColumns(ctx context.Context, b storage.Batch, more ...storage.Field) (*columns, error) {
 	c := &columns{ctx: storage.WithFields(ctx, slices.Concat(SpanFields, more)), batch: b, others: map[storage.Field]storage.Column{}}
 	c.service, c.kind, c.status = c.column(storage.Field{Of: storage.OfService}), c.column(storage.Field{Of: storage.OfKind}), c.column(storage.Field{Of: storage.OfStatus})
-	starts, durations := c.column(storage.Field{Of: storage.OfStart}), c.column(storage.Field{Of: storage.OfDuration})
+	starts := c.column(storage.Field{Of: storage.OfStart})
+	c.durations = c.column(storage.Field{Of: storage.OfDuration})
 	if c.err != nil {
 		return nil, c.err
 	}
-	c.starts, c.durations = starts.Ints(), durations.Ints()
+	c.starts = starts.Ints()
 	return c, nil
 }
 
@@ -77,7 +78,7 @@ type span struct {
 func (c *columns) span(row int) span {
 	return span{
 		service: valueAt(c.service, row).Text, kind: int32(valueAt(c.kind, row).Num), failed: valueAt(c.status, row).Num == storage.StatusError,
-		start: uint64(c.starts[row]), duration: c.durations[row],
+		start: uint64(c.starts[row]), duration: int64(valueAt(c.durations, row).Num),
 	}
 }
 

@@ -51,7 +51,7 @@ func countEdges(ctx context.Context, b storage.Batch, into func(int) *Table, con
 	if !consumersAlone {
 		more = edgeExtras
 	}
-	c, err := readColumns(ctx, b, more...)
+	c, err := readColumns(storage.WithRowByRow(ctx), b, more...)
 	if err != nil {
 		return err
 	}

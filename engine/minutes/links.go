@@ -81,7 +81,7 @@ func (l *Links) Gather(ctx context.Context, n int, b storage.Batch, rows storage
 	if err != nil || traces.Values() == 0 {
 		return err
 	}
-	c, err := readColumns(ctx, b, linkSpans)
+	c, err := readColumns(storage.WithRowByRow(ctx), b, linkSpans)
 	if err != nil {
 		return err
 	}
@@ -177,7 +177,7 @@ func (l *Links) Find(ctx context.Context, b storage.Batch, places []uint32) erro
 	if err != nil {
 		return err
 	}
-	c, err := readColumns(ctx, b, storage.Field{Of: storage.OfSpanID})
+	c, err := readColumns(storage.WithRowByRow(ctx), b, storage.Field{Of: storage.OfSpanID})
 	if err != nil {
 		return err
 	}

@@ -44,6 +44,7 @@ func (t *Table) CountOperations(ctx context.Context, b storage.Batch, rows stora
 		*Point
 		failed bool
 	}
+	durations := c.durations.Ints()
 	counters, check := map[operation]counter{}, storage.NewCancelCheck(ctx)
 	for row := range rows.Each {
 		if err := check.Step(1); err != nil {
@@ -65,7 +66,7 @@ func (t *Table) CountOperations(ctx context.Context, b storage.Batch, rows stora
 		}
 		if to.Point != nil {
 			if to.count(to.failed); t.view.Durations {
-				to.Durations.Observe(c.durations[row])
+				to.Durations.Observe(durations[row])
 			}
 		}
 	}

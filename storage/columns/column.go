@@ -10,7 +10,12 @@ import (
 
 // Column implements storage.Batch. It goes through the rows of the batch, some
 // nanoseconds each.
-func (b *batch) Column(_ context.Context, f storage.Field) (storage.Column, error) {
+func (b *batch) Column(ctx context.Context, f storage.Field) (storage.Column, error) {
+	if storage.RowByRow(ctx) {
+		if c := b.lazyColumn(f); c != nil {
+			return c, nil
+		}
+	}
 	switch f.Of {
 	case storage.OfStart:
 		return integers(b.r.starts), nil
