@@ -37,6 +37,9 @@ func TestHTTPReference(t *testing.T) {
 		there[strings.TrimSuffix("GET /status/"+p.Name, "/")] = true
 	}
 	maps.Copy(there, registeredRoutes(t, "distributor", "distributor/sampling", "frontend/jaegerapi", "frontend/promapi", "frontend/tempoapi", "frontend/zipkinapi"))
+	for pattern := range o.rulerRoutes() {
+		there[pattern] = true
+	}
 	for r := range there {
 		if !documented[r] {
 			t.Errorf("docs/http-api.md lacks %s", r)

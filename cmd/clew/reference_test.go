@@ -185,17 +185,18 @@ func sentence(s string) string {
 	return "`" + first + "` " + code(rest)
 }
 
-// code sets keys and paths as code.
+// code sets keys, paths and addresses as code.
 func code(s string) string {
-	return regexp.MustCompile(`(?:/[a-z0-9{}]+)+(?:[._][a-z0-9]+)*|[a-z0-9]+(?:[._][a-z0-9]+)+`).ReplaceAllString(s, "`$0`")
+	return regexp.MustCompile(`https?://[a-z0-9{}/:.]*[a-z0-9}]|(?:/[a-z0-9{}]+)+(?:[._][a-z0-9]+)*|[a-z0-9]+(?:[._][a-z0-9]+)+`).ReplaceAllString(s, "`$0`")
 }
 
-// TestSecretKeys checks that what looks like a credential is kept secret.
+// TestSecretKeys checks that what looks like a credential is kept secret. The name of a file that has one
+// is none.
 func TestSecretKeys(t *testing.T) {
 	telling := regexp.MustCompile(`(?i)(password|secret|token|credential|authorization|private_key|api_key|headers)`)
 	c := defaultConfig()
 	for _, f := range setting.Fields(&c) {
-		if telling.MatchString(f.Key) && !f.Section && !strings.Contains(f.Type(), "secret") {
+		if telling.MatchString(f.Key) && !f.Section && !strings.HasSuffix(f.Key, "_file") && !strings.Contains(f.Type(), "secret") {
 			t.Errorf("%s is a %s; want a setting.Secret", f.Key, f.Type())
 		}
 	}

@@ -1155,6 +1155,49 @@ spec:
       for: 10m
       labels:
         severity: warning
+  - name: clew-remote-write
+    rules:
+    - alert: ClewRemoteWriteBehind
+      annotations:
+        runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewremotewritebehind
+        summary: '{{ $labels.target }} gets no new metrics out of spans.'
+      expr: |
+        max by (namespace, target) (timestamp(clew_remote_write_reached_timestamp_seconds) - clew_remote_write_reached_timestamp_seconds) > 15 * 60
+          or sum by (namespace, target) (label_replace(rate(clew_duty_restarts_total{duty=~"remote_write.+"}[5m]), "target", "$1", "duty", "remote_write.(.+)")) > 0.05
+      for: 5m
+      labels:
+        severity: warning
+    - alert: ClewRemoteWriteRefused
+      annotations:
+        runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewremotewriterefused
+        summary: 'Samples for {{ $labels.target }} are dropped: {{ $labels.reason }}.'
+      expr: sum by (namespace, target, reason) (rate(clew_remote_write_dropped_samples_total[5m]))
+        > 0
+      for: 10m
+      labels:
+        severity: warning
+  - name: clew-rules
+    rules:
+    - alert: ClewRulesFailing
+      annotations:
+        runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewrulesfailing
+        summary: Rules{{ with $labels.tenant }} of {{ . }}{{ end }} cannot be read or
+          evaluated.
+      expr: sum by (namespace, tenant) (clew_ruler_failing_rules) > 0 or max by (namespace)
+        (clew_ruler_files_stale) > 0
+      for: 10m
+      labels:
+        severity: warning
+    - alert: ClewAlertsNotSent
+      annotations:
+        runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewalertsnotsent
+        summary: No Alertmanager takes the alerts of Clew's rules.
+      expr: |
+        sum by (namespace) (rate(clew_ruler_notifications_total{result="failed"}[5m])) > 0
+          unless sum by (namespace) (rate(clew_ruler_notifications_total{result="ok"}[5m])) > 0
+      for: 5m
+      labels:
+        severity: critical
 ---
 apiVersion: v1
 kind: ConfigMap
