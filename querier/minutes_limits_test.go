@@ -1,6 +1,7 @@
 package querier_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -15,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/storage/limits"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/testwait"
 )
 
 // refusedBy returns the key that an error names; "" if there is none.
@@ -103,5 +105,46 @@ func TestMinutesAgain(t *testing.T) {
 				t.Errorf("subject %d, again %t: %v, %+v", subject, again, err, got.Completeness)
 			}
 		}
+	}
+}
+
+// TestMinutesOfSlowBlocks has more to read than there is time for. Each answer comes in time and says
+// that it lacks something, until one is whole: what was read is not read again.
+func TestMinutesOfSlowBlocks(t *testing.T) {
+	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
+	blocks, slow := newMemoryBlocks(nil), false
+	blocks.read = func() {
+		if slow {
+			time.Sleep(50 * time.Millisecond)
+		}
+	}
+	const n = 60
+	for i := range n {
+		at := base + uint64(i)*uint64(time.Hour)/n
+		blocks.writeGroups(t, rng, setOf(t, encode(t, []*oSpan{{trace: [16]byte{1, byte(i)}, id: [8]byte{1}, service: "a", kind: 2, start: at, end: at}})), 0, 0)
+	}
+	blocks.buildTraceTable(t)
+	slow = true
+	for _, subject := range []minutes.Subject{minutes.Operations, minutes.Edges} {
+		cfg := querier.DefaultConfig()
+		cfg.Concurrency = 1
+		testwait.Bubble(t, func(t *testing.T) {
+			q, before := querier.New(cfg, sets{}, blocks, querier.Options{}), uint64(0)
+			for try := 0; ; try++ {
+				ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+				got, err := q.Minutes(ctx, tenant.Single, &minutes.Request{Subject: subject, To: 1 << 25, Step: 1 << 25})
+				cancel()
+				if err != nil || len(got.Series) != 1 || try > n {
+					t.Fatalf("subject %d, try %d: %v, %+v", subject, try, err, got)
+				}
+				calls := got.Series[0].Total().Calls
+				if whole := got.Completeness.Complete(); whole && (calls != n || try == 0) || calls < before {
+					t.Fatalf("subject %d, try %d: %d calls after %d, %+v", subject, try, calls, before, got.Completeness)
+				} else if whole {
+					return
+				}
+				before = calls
+			}
+		})
 	}
 }

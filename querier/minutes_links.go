@@ -60,7 +60,7 @@ func (c *minuteCount) followLinks(ctx context.Context, wave []*linking) error {
 			sources = append(sources, l.of.source)
 		}
 	}
-	if err := c.scan.findCopies(ctx, sources, nil, func(int32) bool { return true }); err != nil {
+	if err := c.findCopies(ctx, sources); err != nil {
 		return err
 	}
 	tables := make([]*minutes.Table, len(wave))

@@ -71,7 +71,7 @@ func newMinuteCount(p *plan, req *minutes.Request) *minuteCount {
 func (c *minuteCount) run(ctx context.Context) error {
 	for {
 		c.total = minutes.NewTable(minutes.Finest)
-		if err := c.compare(ctx); err != nil {
+		if err := c.prepare(ctx); err != nil {
 			return err
 		}
 		if err := c.addSources(ctx); err != nil {
@@ -93,13 +93,13 @@ func (c *minuteCount) run(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// compare finds out, once, what the sources have in common.
-func (c *minuteCount) compare(ctx context.Context) error {
+// prepare lists the sets of the sources, once, and for edges finds out which traces they share.
+func (c *minuteCount) prepare(ctx context.Context) error {
 	if c.scan.spanSets != nil || len(c.order) == 0 {
 		return nil
 	}
 	if c.req.Subject == minutes.Operations {
-		return c.scan.findCopies(ctx, c.order, c.order, func(int32) bool { return true })
+		return c.scan.findSpanSets(ctx, c.order)
 	}
 	if err := c.scan.markSplitTraces(ctx, nil); err != nil { // which makes all blocks sources
 		return err
@@ -156,13 +156,15 @@ func (c *minuteCount) checkSize(bytes int64) error {
 	return &traceql.RequestError{Field: "query", Reason: fmt.Sprintf("counts more series and points than fit into %s (querier.max_memory_bytes): ask for less time, longer steps or fewer labels", most)}
 }
 
+var errAskAgain = fmt.Errorf("%w; ask again, as what was read is remembered", errNoTime)
+
 // inWaves calls do with a few things at a time, for as long as the query has time and no source fails.
 // What is left at the end of the time is named.
 func inWaves[T any](ctx context.Context, c *minuteCount, what string, list []T, do func([]T) error) error {
 	failed := c.plan.failures
 	for wave := range slices.Chunk(list, c.plan.querier.cfg.Concurrency) {
 		if c.plan.nearlyOver(ctx) {
-			c.plan.nameMissing(storage.FailedSource{Name: what, Reason: errNoTime.Error() + "; ask again, as what was read is remembered"})
+			c.plan.nameMissing(storage.FailedSource{Name: what, Reason: errAskAgain.Error()})
 			return nil
 		}
 		if err := do(wave); err != nil || failed != c.plan.failures {

@@ -30,6 +30,12 @@ func (c *minuteCount) addSources(ctx context.Context) error {
 		unknown = append(unknown, i)
 	}
 	for wave := range slices.Chunk(unknown, c.plan.querier.cfg.Concurrency) {
+		if c.plan.nearlyOver(ctx) {
+			for _, i := range wave {
+				c.plan.noteFailure(&c.plan.sources[i], errAskAgain)
+			}
+			continue
+		}
 		found := make([][]viewed, len(wave))
 		err := c.plan.readSources(ctx, wave, func(ctx context.Context, k int, s storage.Source) (err error) {
 			found[k], err = c.countSource(ctx, wave[k], s)
@@ -214,6 +220,11 @@ func (c *minuteCount) keptRows(ctx context.Context, b storage.Batch) (storage.Bi
 	return rows, nil
 }
 
+// findCopies compares sources with all others. It opens none that it need not.
+func (c *minuteCount) findCopies(ctx context.Context, sources []int32) error {
+	return c.scan.findCopies(ctx, sources, nil, func(int32) bool { return true })
+}
+
 // copiesOf returns what a set has copies of, in sources that count, and a digest of that.
 func (c *minuteCount) copiesOf(set *spanSet) (list []copiedFrom, digest uint64) {
 	for _, from := range c.scan.copied[set.source] {
@@ -234,6 +245,10 @@ func (c *minuteCount) copiedRows(ctx context.Context, set *spanSet, s storage.So
 
 // subtractCopies takes away the spans that an earlier source has counted too.
 func (c *minuteCount) subtractCopies(ctx context.Context) error {
+	const what = "spans that were pushed twice"
+	if err := inWaves(ctx, c, what, c.order, func(wave []int32) error { return c.findCopies(ctx, wave) }); err != nil {
+		return err
+	}
 	type job struct {
 		piece
 		of   *spanSet
@@ -255,7 +270,7 @@ func (c *minuteCount) subtractCopies(ctx context.Context) error {
 			return err
 		}
 	}
-	return inWaves(ctx, c, "spans that were pushed twice", unknown, func(wave []job) error {
+	return inWaves(ctx, c, what, unknown, func(wave []job) error {
 		sources, found := make([]int32, len(wave)), make([]viewed, len(wave))
 		for k := range wave {
 			sources[k] = wave[k].of.source
