@@ -3,7 +3,6 @@ package minutes
 import (
 	"math"
 	"math/bits"
-	"slices"
 )
 
 // Histogram counts durations by powers of two, as the indexes of blocks do. Bucket e has those d with
@@ -86,12 +85,6 @@ func (h *Histogram) trim() {
 }
 
 func (h *Histogram) empty() bool { return len(h.Counts) == 0 && h.SumHigh == 0 && h.SumLow == 0 }
-
-// Clone returns a copy that shares nothing.
-func (h Histogram) Clone() Histogram {
-	h.Counts = slices.Clone(h.Counts)
-	return h
-}
 
 // Count returns how many durations there are.
 func (h *Histogram) Count() uint64 { return h.UpTo(math.MaxUint8) }
