@@ -23,8 +23,8 @@ run: $(if $(S3),build) ## run Clew in one process, data in ./clew-data (S3=1: on
 up: build ## run a cluster of eleven processes and an S3 server here, data in ./clew-data/up (docs/cluster.md; UP="--help")
 	@$(GO) run ./cmd/internal/up $(UP)
 
-build: ## build the binary into ./build/clew
-	$(GO) build -o build/clew ./cmd/clew
+build: ## build the binary into ./build/clew, without tables for debuggers
+	$(GO) build -ldflags=-w -o build/clew ./cmd/clew
 
 # VERSION is what clew says it is; without it, what cmd/clew/version.go says.
 PLATFORMS ?= linux/amd64,linux/arm64

@@ -1,5 +1,5 @@
 // Package frontend has what the query APIs have in common. Each API is a package below it: jaegerapi,
-// tempoapi, zipkinapi, and mcpapi for language models. cmd/clew gives them a Querier, which is package
+// tempoapi, zipkinapi, promapi, clewapi, and mcpapi for language models. cmd/clew gives them a Querier, which is package
 // querier itself or, for several processes, package dispatch.
 //
 // What a request meets, in this order:
@@ -52,6 +52,9 @@ type Options struct {
 	// Version of the program, and the Revision of its source with the Time of
 	// that, for clients that ask; what is not known is empty.
 	Version, Revision, Time string
+	// Own answers Clew's own API (package clewapi), which Tempo's API serves beside itself so that
+	// language models reach it; nil: it is not served.
+	Own http.Handler
 }
 
 // Frontend is what the APIs of a process share. It is safe for concurrent use

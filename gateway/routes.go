@@ -45,6 +45,8 @@ func routeOf(method, p string) (route, bool) {
 		return route{authz.Read, toTempo, "/tempo", "tempo"}, true
 	case get && below("/api/traces", "/api/services", "/api/operations", "/api/dependencies", "/api/metrics", "/api/v3"):
 		return route{authz.Read, toJaeger, "", "jaeger"}, true
+	case get && below("/api/clew"):
+		return route{authz.Read, toJaeger, "", "clew"}, true
 	case get && below("/zipkin/api", "/zipkin/config.json"):
 		return route{authz.Read, toJaeger, "", "zipkin"}, true
 	case get && below("/prometheus"), method == http.MethodPost && isPromQuery(p):

@@ -10,6 +10,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/clewapi"
 	"github.com/clewtrace/clew/frontend/dispatch"
 	"github.com/clewtrace/clew/frontend/jaegerapi"
 	"github.com/clewtrace/clew/frontend/promapi"
@@ -34,7 +35,10 @@ func (p *process) buildFrontend(context.Context) error {
 	o := frontend.Options{Logger: p.component("frontend"), Metrics: frontend.NewMetrics(p.reg), Queries: p.queries, Multitenancy: p.c.Multitenancy, Limits: p.limits, MaxMetricsRange: p.c.Querier.MaxMetricsRange,
 		Ready: (&ops{process: p}).readiness, Version: build.Version, Revision: build.Revision, Time: build.Time}
 	q := frontend.WithLimits(p.answerer(), o)
+	o.Own = p.clewAPI(q, o)
 	jaeger := jaegerapi.New(p.c.Frontend, q, o)
+	tempo := tempoapi.New(p.c.Frontend, q, q, o)
+	tempoHTTP := traceQueries(p.tracing, "tempo", tempo)
 	app, err := newWebApp(p.c, traceQueries(p.tracing, "jaeger", jaeger), build.Version, p.component("ui"))
 	if err != nil {
 		return err
@@ -42,7 +46,9 @@ func (p *process) buildFrontend(context.Context) error {
 	zipkin := traceQueries(p.tracing, "zipkin", zipkinapi.New(p.c.Frontend, q, o))
 	streams := jaeger.NewGRPCServer(traceStreams(p.tracing, "jaeger_grpc"))
 	prom := traceQueries(p.tracing, "prometheus", p.prometheusAPI(q, o))
-	app = besidePrometheus(besideUI(app, streams, zipkin), prom, p.c.UI.BasePath)
+	app = beside(app, clewapi.Prefix, traceQueries(p.tracing, "clew", o.Own), p.c.UI.BasePath)
+	app = beside(app, "/tempo/api", http.StripPrefix("/tempo", tempoHTTP), p.c.UI.BasePath)
+	app = beside(besideUI(app, streams, zipkin), promapi.Prefix, prom, p.c.UI.BasePath)
 	if err := p.openHTTP("UI, Jaeger query API", "ports.jaeger", p.c.Ports.Jaeger, app); err != nil {
 		return err
 	}
@@ -56,8 +62,7 @@ func (p *process) buildFrontend(context.Context) error {
 			return err
 		}
 	}
-	tempo := tempoapi.New(p.c.Frontend, q, q, o)
-	h := newOpsHandler(&ops{p, besidePrometheus(traceQueries(p.tracing, "tempo", tempo), prom, p.c.Frontend.TempoPrefix), tempo.NewGRPCServer(traceStreams(p.tracing, "tempo_grpc"))})
+	h := newOpsHandler(&ops{p, beside(tempoHTTP, promapi.Prefix, prom, p.c.Frontend.TempoPrefix), tempo.NewGRPCServer(traceStreams(p.tracing, "tempo_grpc"))})
 	p.local.Jaeger, p.local.JaegerGRPC, p.local.Tempo = app, streams, h
 	if err := p.openHTTP("Tempo API, /metrics, /status", "ports.tempo", p.c.Ports.Tempo, h); err != nil {
 		return err
@@ -70,17 +75,17 @@ func (p *process) prometheusAPI(q frontend.FullQuerier, o frontend.Options) http
 	return promapi.New(p.c.Frontend, q, o, promapi.Options{Memory: p.queryMemory(), Extra: p.ruler.Series(q), Routes: p.rulerRoutes()})
 }
 
-// besidePrometheus has Prometheus's API answered on the port of another one, and below the base of that too.
-func besidePrometheus(other, prom http.Handler, base string) http.Handler {
+// beside has the paths below prefix answered by api on the port of another one, and below the base of that too.
+func beside(other http.Handler, prefix string, api http.Handler, base string) http.Handler {
 	base = strings.TrimRight(path.Clean("/"+base), "/")
-	prom = frontend.StripBasePath(base, prom)
+	api = frontend.StripBasePath(base, api)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		rest := r.URL.Path
 		if strings.HasPrefix(rest, base+"/") {
 			rest = rest[len(base):]
 		}
-		if strings.HasPrefix(rest, promapi.Prefix+"/") {
-			prom.ServeHTTP(w, r)
+		if strings.HasPrefix(rest, prefix+"/") {
+			api.ServeHTTP(w, r)
 		} else {
 			other.ServeHTTP(w, r)
 		}

@@ -4,48 +4,10 @@ import (
 	"math"
 	"net/url"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/clewtrace/clew/frontend"
 )
-
-// timeParam reads a time: whole seconds, milliseconds, microseconds or nanoseconds since
-// 1970, told apart by their size, seconds with a fraction, or RFC 3339. set is false
-// if it is absent.
-func timeParam(v url.Values, name string) (n uint64, set bool, err error) {
-	s := v.Get(name)
-	if s == "" {
-		return 0, false, nil
-	}
-	bad := frontend.BadParam(name, "%.40q: want seconds since 1970, or a time such as 2026-01-02T15:04:05Z", s)
-	if n, err := strconv.ParseUint(s, 10, 64); err == nil {
-		const century = 100_000_000_000 // the year 5138 in seconds, 1973 in milliseconds
-		unit := uint64(time.Second)
-		for limit := uint64(century); n >= limit && unit > 1; limit *= 1000 {
-			unit /= 1000
-		}
-		if n > math.MaxInt64/unit {
-			return 0, false, frontend.BadParam(name, "%.40q: want a time before the year 2262", s)
-		}
-		return n * unit, true, nil
-	}
-	if whole, fraction, ok := strings.Cut(s, "."); ok {
-		if sec, err := strconv.ParseUint(whole, 10, 33); err == nil && len(fraction) > 0 {
-			f, err := strconv.ParseUint((fraction + "000000000")[:9], 10, 32)
-			if err != nil {
-				return 0, false, bad
-			}
-			return sec*uint64(time.Second) + f, true, nil
-		}
-	}
-	// The plus of a zone that was not escaped arrives as a space.
-	t, err := time.Parse(time.RFC3339Nano, strings.ReplaceAll(s, " ", "+"))
-	if err != nil || t.Year() < 1970 || t.Year() > 2261 {
-		return 0, false, bad
-	}
-	return uint64(max(t.UnixNano(), 0)), true, nil
-}
 
 // wholeSecond returns the second that has a time. Clients round start and end down to seconds, so that both
 // are equal for short ranges.
@@ -56,10 +18,10 @@ func wholeSecond(at uint64) (start, end uint64) {
 
 // rangeParams reads start and end, which need not be there. An end of 0 is none.
 func rangeParams(v url.Values) (start, end uint64, err error) {
-	if start, _, err = timeParam(v, "start"); err != nil {
+	if start, _, err = frontend.TimeParam(v, "start"); err != nil {
 		return 0, 0, err
 	}
-	if end, _, err = timeParam(v, "end"); err != nil {
+	if end, _, err = frontend.TimeParam(v, "end"); err != nil {
 		return 0, 0, err
 	}
 	switch {
@@ -82,14 +44,14 @@ func metricsRangeParams(v url.Values, now time.Time) (start, end uint64, err err
 			return 0, 0, err
 		}
 	}
-	end, set, err := timeParam(v, "end")
+	end, set, err := frontend.TimeParam(v, "end")
 	if err != nil {
 		return 0, 0, err
 	}
 	if !set {
 		end = uint64(now.UnixNano())
 	}
-	start, set, err = timeParam(v, "start")
+	start, set, err = frontend.TimeParam(v, "start")
 	if err != nil {
 		return 0, 0, err
 	}

@@ -56,6 +56,12 @@ func New(cfg frontend.Config, q frontend.Querier, ql frontend.TraceQL, o fronten
 	mux.HandleFunc("GET /api/echo", a.fe.PublicRoute("GET /api/echo", echo))
 	mux.HandleFunc("GET /api/status/buildinfo", a.fe.PublicRoute("GET /api/status/buildinfo", a.buildInfo))
 	h := a.fe.Wrap("tempo", mux)
+	if o.Own != nil {
+		both := http.NewServeMux()
+		both.Handle("/api/clew/", o.Own)
+		both.Handle("/", h)
+		h = both
+	}
 	if cfg.MCP {
 		h = withMCP(h, o.Version, int(cfg.MaxURLBytes))
 	}

@@ -14,6 +14,6 @@ export default defineConfig({
     reportCompressedSize: false,
   },
   server: {
-    proxy: { '/api': process.env['CLEW'] ?? 'http://127.0.0.1:16686' },
+    proxy: { '^/(api|tempo|prometheus)/': process.env['CLEW'] ?? 'http://127.0.0.1:16686' },
   },
 });

@@ -14,8 +14,8 @@ export const basePath = '/team/clew';
  * stop() ends it and removes its data. */
 export async function startClew(settings = {}) {
   const dir = mkdtempSync(join(tmpdir(), 'clew-ui-'));
-  const binary = join(dir, 'clew');
-  const built = spawnSync('go', ['build', '-o', binary, './cmd/clew'], { cwd: root, stdio: 'inherit' });
+  const binary = join(root, 'build', 'ui-tests', 'clew'); // linked again only if something has changed
+  const built = spawnSync('go', ['build', '-ldflags=-s', '-o', binary, './cmd/clew'], { cwd: root, stdio: 'inherit' });
   if (built.status !== 0) throw new Error('go build failed');
   const args = ['run', '--data-dir', join(dir, 'data'), '--set', 'self_tracing.enabled=false', '--set', `ui.base_path=${basePath}`];
   const keys = spawnSync(binary, ['config'], { encoding: 'utf8' }).stdout.match(/^ports:\n((?: .*|#.*)?\n)+/m)[0];

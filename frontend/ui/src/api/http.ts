@@ -26,16 +26,25 @@ export const loggedOut = createStore(false);
 
 /** Gets a route ("api/v3/services") as text. Throws APIError, or the signal's
  * reason if it is aborted. */
-export async function getText(route: string, params: Record<string, string> | string[][], signal?: AbortSignal): Promise<Answer<string>> {
+export const getText = (route: string, params: Record<string, string> | string[][], signal?: AbortSignal): Promise<Answer<string>> =>
+  request(route, params, { signal, headers: { Accept: 'application/json' } });
+
+/** Sends a value as JSON, or nothing, and reads the JSON that comes back. */
+export async function sendJSON<T>(method: 'POST' | 'PUT' | 'DELETE', route: string, value?: unknown): Promise<T> {
+  const headers = { Accept: 'application/json', 'Content-Type': 'application/json' };
+  return parseJSON<T>((await request(route, {}, { method, headers, body: JSON.stringify(value) })).value);
+}
+
+async function request(route: string, params: Record<string, string> | string[][], init: RequestInit): Promise<Answer<string>> {
   const url = apiURL(route);
   url.search = new URLSearchParams(params).toString();
   let res: Response;
   let body: string;
   try {
-    res = await fetch(url, { signal, headers: { Accept: 'application/json' } });
+    res = await fetch(url, init);
     body = await res.text();
   } catch (err) {
-    if (signal?.aborted) throw err;
+    if (init.signal?.aborted) throw err;
     throw new APIError(0, 'The server did not answer.');
   }
   loggedOut.set(res.status === 401);

@@ -1,0 +1,105 @@
+// Package clewapi serves Clew's own API below /api/clew/: the questions of somebody on call, which the
+// APIs of Tempo and Jaeger do not have. The web app, alerts and language models (package mcpapi) ask it.
+//
+// Answers are JSON with camelCase names. Times are milliseconds since 1970, durations are seconds, IDs are
+// hexadecimal. An error is {"error": "what to do"}. An answer that lacks something says so in the header
+// Clew-Completeness, and in its field "incomplete".
+//
+// Everything is made of the queries of frontend.FullQuerier, so limits, tenants and what a reader may
+// not see hold here as they do there.
+package clewapi
+
+import (
+	"encoding/json"
+	"net/http"
+	"time"
+
+	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// Prefix stands before every route.
+const Prefix = "/api/clew"
+
+type api struct {
+	cfg frontend.Config
+	fe  *frontend.Frontend
+	q   frontend.Querier
+	ql  frontend.Counter
+	now func() time.Time
+}
+
+// endpoint answers a request of a tenant with a value for encoding/json, which embeds answer.
+type endpoint func(a *api, r *http.Request, t tenant.ID) (answerer, error)
+
+// routes are the endpoints by their patterns for http.ServeMux.
+var routes = map[string]endpoint{}
+
+// Route is a route that needs more than queries: the process brings its handler.
+// What it returns is answered as for an endpoint.
+type Route struct {
+	// Pattern is one of http.ServeMux, with Prefix.
+	Pattern string
+	Answer  func(*http.Request, tenant.ID) (any, error)
+}
+
+// New returns the API over q, with more routes.
+func New(cfg frontend.Config, q frontend.FullQuerier, o frontend.Options, more ...Route) http.Handler {
+	a := &api{cfg, frontend.New(cfg, o), frontend.Instrument(q), frontend.InstrumentCounter(q), time.Now}
+	return a.handler(more)
+}
+
+func (a *api) handler(more []Route) http.Handler {
+	mux := http.NewServeMux()
+	for pattern, e := range routes {
+		more = append(more, Route{pattern, func(r *http.Request, t tenant.ID) (any, error) { return e(a, r, t) }})
+	}
+	for _, route := range more {
+		mux.HandleFunc(route.Pattern, a.fe.Route(route.Pattern, func(w http.ResponseWriter, r *http.Request) { a.serve(w, r, route) }))
+	}
+	return a.fe.Wrap("clew", mux)
+}
+
+func (a *api) serve(w http.ResponseWriter, r *http.Request, route Route) {
+	t, err := tenant.FromContext(r.Context())
+	var value any
+	if err == nil {
+		value, err = route.Answer(r, t)
+	}
+	var body []byte
+	if err == nil {
+		if v, ok := value.(answerer); ok {
+			v.base().finish(w.Header())
+		}
+		body, err = json.Marshal(value)
+	}
+	code := http.StatusOK
+	if err != nil {
+		var msg string
+		code, msg = a.fe.Status(r, err)
+		body, _ = json.Marshal(map[string]string{"error": msg}) // strings never fail
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(code)
+	_, _ = w.Write(append(body, '\n')) // the client is gone
+}
+
+// answer is what all answers have: what they rest on.
+type answer struct {
+	Incomplete string `json:"incomplete,omitempty"`
+	rests      storage.Completeness
+}
+
+// answerer is a pointer to a struct that embeds answer.
+type answerer interface{ base() *answer }
+
+func (a *answer) base() *answer { return a }
+
+// restsOn adds a query to those that the answer is made of.
+func (a *answer) restsOn(c *storage.Completeness) { a.rests = frontend.MergeCompleteness(&a.rests, c) }
+
+func (a *answer) finish(h http.Header) {
+	a.Incomplete = frontend.IncompleteMessage(&a.rests)
+	frontend.SetCompleteness(h, &a.rests)
+}

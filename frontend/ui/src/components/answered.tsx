@@ -1,0 +1,27 @@
+import type { ComponentChildren } from 'preact';
+import type { Loaded } from '../api/use-answer';
+import { IncompleteBanner } from './banner';
+import { Icon } from './icon';
+import { Loading } from './message';
+
+interface Props<T> {
+  of: Loaded<T> & { again: () => void };
+  /** "services": what is loading, or did not load. */
+  what: string;
+  children: (value: T) => ComponentChildren;
+}
+
+/** A part of a page in each state of its request: loading, failed, incomplete, there. */
+export function Answered<T>({ of, what, children }: Props<T>) {
+  if (of.state === 'loading') return <Loading what={what} />;
+  if (of.state === 'failed') {
+    return (
+      <div class="failed" role="alert">
+        <Icon name="error" />
+        <p><strong>Could not load {what}.</strong> {of.error.message}</p>
+        <button type="button" class="button" onClick={of.again}>Try again</button>
+      </div>
+    );
+  }
+  return <><IncompleteBanner of={of.answer.incomplete} onRetry={of.again} />{children(of.answer.value)}</>;
+}

@@ -1,0 +1,54 @@
+import { lookbackWords, parseLookback } from './durations';
+import { formatTime } from './format';
+
+/** The one time range of all pages. The address has it in the words of Jaeger's
+ * UI: lookback=1h, or start and end in microseconds. */
+export interface TimeRange {
+  /** Milliseconds since 1970. */
+  from: number;
+  to: number;
+  /** "1h" if it ends now; empty if it is fixed. */
+  lookback: string;
+}
+
+export const defaultLookback = '1h';
+
+/** The parameters of the address that say the range. */
+export const rangeNames = ['lookback', 'start', 'end'];
+
+const millis = (micros: string | null): number | null => (micros && /^\d{1,16}$/.test(micros) ? Math.floor(Number(micros) / 1000) : null);
+
+/** What cannot be read counts as not given. */
+export function readRange(p: URLSearchParams, now: number): TimeRange {
+  const text = p.get('lookback')?.trim() ?? '';
+  const lookback = parseLookback(text) ? text : defaultLookback;
+  const back = parseLookback(lookback)!;
+  const start = millis(p.get('start'));
+  const end = millis(p.get('end'));
+  if (start === null && end === null) return { from: Math.max(now - back, 0), to: now, lookback };
+  const to = end ?? now;
+  return { from: start !== null && start < to ? start : Math.max(to - back, 0), to, lookback: '' };
+}
+
+/** The range for an address inside the app. */
+export function rangeQuery(r: TimeRange): Record<string, string> {
+  if (r.lookback) return r.lookback === defaultLookback ? {} : { lookback: r.lookback };
+  return { lookback: 'custom', start: String(Math.round(r.from) * 1000), end: String(Math.round(r.to) * 1000) };
+}
+
+/** The range for Clew's and Tempo's API. */
+export const rangeParams = (r: { from: number; to: number }): { start: string; end: string } => ({
+  start: new Date(r.from).toISOString(), end: new Date(r.to).toISOString(),
+});
+
+export const fixedRange = (from: number, to: number): TimeRange => ({ from, to, lookback: '' });
+
+/** The time of the same length that ends where r begins. */
+export const rangeBefore = (r: TimeRange): TimeRange => fixedRange(Math.max(2 * r.from - r.to, 0), r.from);
+
+/** "last hour", "2026-03-04 14:00 to 14:30". */
+export function rangeWords(r: TimeRange): string {
+  if (r.lookback) return lookbackWords(r.lookback);
+  const [from, to] = [r.from, r.to].map((ms) => formatTime(BigInt(Math.round(ms)) * 1_000_000n).slice(0, r.to - r.from < 120e3 ? 19 : 16));
+  return `${from} to ${from.slice(0, 10) === to.slice(0, 10) ? to.slice(11) : to}`;
+}
