@@ -1,0 +1,89 @@
+package clewapi
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/servicemap"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+func init() { routes["GET /api/clew/graph"] = (*api).graph }
+
+const (
+	// maxGraphEdges bounds an answer to about a megabyte.
+	maxGraphEdges = 4000
+	// namespacesWait is how long a map waits for namespaces, which are read from spans.
+	namespacesWait = 2 * time.Second
+)
+
+type graphAnswer struct {
+	answer
+	// Start and End bound the whole minutes that were counted, BeforeStart and Start as many before.
+	Start       int64 `json:"start"`
+	End         int64 `json:"end"`
+	BeforeStart int64 `json:"beforeStart"`
+	// Shortened says that the tenant may not ask for so much time, and gets the newest part.
+	Shortened bool `json:"shortened,omitempty"`
+	// NamespacesMissing says that those of some services could not be read, or not in time.
+	NamespacesMissing bool `json:"namespacesMissing,omitempty"`
+	*servicemap.Map
+}
+
+// graph answers who calls whom: all, or those within depth steps of a service.
+func (a *api) graph(r *http.Request, t tenant.ID) (answerer, error) {
+	v, now := r.URL.Query(), a.now()
+	start, end, err := a.timeRange(v)
+	if err != nil {
+		return nil, err
+	}
+	around, err := frontend.GraphParams(url.Values{"service": v["service"], "depth": v["depth"]}, now)
+	if err != nil {
+		return nil, err
+	}
+	out := &graphAnswer{}
+	if most := a.fe.MaxMinutesRange(t); most > 0 && end.Sub(start) > most {
+		start, out.Shortened = end.Add(-most), true
+	}
+	from, to := minutes.Of(start), minutes.Of(end.Add(-1))+1
+	earlier := from - min(from, to-from)
+	out.Start, out.End, out.BeforeStart = from.Time().UnixMilli(), to.Time().UnixMilli(), earlier.Time().UnixMilli()
+
+	count := func(from, to minutes.Minute) (p servicemap.Period, err error) {
+		if p.Length = to.Time().Sub(from.Time()); from == to {
+			return p, nil
+		}
+		if sofar := now.Sub(from.Time()); sofar > 0 {
+			p.Length = min(p.Length, sofar)
+		}
+		counted, err := a.ql.Minutes(r.Context(), t, &minutes.Request{Subject: minutes.Edges, From: from, To: to, Step: uint32(to - from), By: minutes.ByAll, Durations: true})
+		if err != nil {
+			return p, err
+		}
+		out.restsOn(&counted.Completeness)
+		p.Edges = counted.Series
+		return p, nil
+	}
+	current, err := count(from, to)
+	if err != nil {
+		return nil, err
+	}
+	before, err := count(earlier, from)
+	if err != nil {
+		return nil, err
+	}
+	out.Map = servicemap.New(current, before)
+	if around.Service != "" {
+		out.Around(around.Service, around.Depth)
+	}
+	out.Limit(maxGraphEdges)
+
+	ctx, cancel := context.WithTimeout(r.Context(), namespacesWait)
+	defer cancel()
+	out.NamespacesMissing = out.FindNamespaces(ctx, a.ql, t, from, to) != nil
+	return out, nil
+}

@@ -1,0 +1,56 @@
+package servicemap
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// namespaceFields say a namespace; the first that a service has counts.
+var namespaceFields = []storage.Field{{Of: storage.OfResource, Key: "k8s.namespace.name"}, {Of: storage.OfResource, Key: "service.namespace"}}
+
+// FindNamespaces gives the services that have calls from one minute up to another their namespaces; of
+// several the one with most spans. No index has them, so spans are read: those of the last minutes, and
+// older ones only while a service has not been seen. It stops at the first error, as when ctx is over.
+func (m *Map) FindNamespaces(ctx context.Context, q minutes.Source, t tenant.ID, from, to minutes.Minute) error {
+	active := map[string]bool{}
+	for i := range m.Edges {
+		if e := &m.Edges[i]; e.Now.Calls > 0 {
+			active[e.From], active[e.To] = true, true
+		}
+	}
+	unseen := map[string]*Node{}
+	for i := range m.Nodes {
+		if n := &m.Nodes[i]; n.Kind == minutes.Service.String() && active[n.Name] {
+			unseen[n.Name] = n
+		}
+	}
+	for back := minutes.Minute(4); len(unseen) > 0 && from < to; back *= 8 {
+		back = min(back, to-from)
+		a, err := q.Minutes(ctx, t, &minutes.Request{
+			Subject: minutes.Operations, From: to - back, To: to, Step: uint32(back),
+			By: minutes.ByService, Services: slices.Sorted(maps.Keys(unseen)), Attributes: namespaceFields,
+		})
+		if err != nil {
+			return err
+		}
+		most := map[string]uint64{}
+		for i := range a.Series {
+			s := &a.Series[i]
+			namespace, spans := cmp.Or(s.AttributeValues()...), s.Total().Calls
+			if n := unseen[s.Service]; n != nil && namespace != "" && spans > most[s.Service] {
+				n.Namespace, most[s.Service] = namespace, spans
+			}
+		}
+		for i := range a.Series {
+			delete(unseen, a.Series[i].Service)
+		}
+		to -= back
+	}
+	return nil
+}
