@@ -31,6 +31,8 @@ type loadFlags struct {
 	lateTraces      float64
 	pausedTraces    float64
 	retried         float64
+	faults          []string
+	regions, daily  bool
 
 	replay      bool
 	connections int
@@ -63,10 +65,25 @@ the default with --replay) 20,000 spans are one second of the shop's time, or
 --window is all of it; either ends at --at, or begins one hour earlier if there
 is no end.
 
+--fault makes something go wrong. Callers wait for what is slow, and mostly fail
+with what fails. It is a kind (slow, errors, or deploy for a harmless new
+version) and some of these; a wrong name is answered with those that there are:
+
+  service=checkout      the calls that it takes; with operation=NAME only these
+  dependency=pg-orders  a database, cache or outside service
+  version=5.2.0         only in this version. A new one arrives when the fault
+                        begins, on pods=5 of the 10
+  region=us-east-1      only there; pod=3 only on that pod
+  factor=4              slow: how many times as long calls take
+  share=0.3             errors: how many fail, with exception=TYPE message=TEXT
+  from=-10m until=-2m   before or after --at, or times; by default all the time
+
 One line a second goes to standard error, the report to standard output.`,
 		Example: `  clew load                                     # 1,000 spans a second until ctrl-C
   clew load --rate 200 --duration 10m --tenant acme
   clew load --replay --spans 1000000            # as fast as they are taken
+  clew load --fault 'errors service=payment region=us-east-1 from=5m'
+  clew load --replay --spans 400000 --window 1h --fault 'slow service=checkout version=5.2.0 from=-10m'
   clew load --protocol http/protobuf --endpoint https://otlp.example.com --ca ca.pem
   clew load --replay --spans 100000 --at 2026-01-02T03:04:05Z --out spans.bin`,
 		Args: cobra.NoArgs,
@@ -95,6 +112,9 @@ One line a second goes to standard error, the report to standard output.`,
 	f.Float64Var(&o.lateTraces, "late-traces", 0.01, "share of traces with spans that arrive seconds to minutes late")
 	f.Float64Var(&o.pausedTraces, "paused-traces", 0, "share of traces that pause, and go on hours or days later, but within --window; real fleets have about 0.001")
 	f.Float64Var(&o.retried, "retried", 0, "share of requests that are sent again some seconds later, as if their answer was lost; a bad network makes it 0.01")
+	f.StringArrayVar(&o.faults, "fault", nil, "what goes wrong, as in 'slow service=checkout factor=4 from=-10m'; may be repeated")
+	f.BoolVar(&o.regions, "regions", false, "put the pods into four regions, as any --fault does")
+	f.BoolVar(&o.daily, "daily", false, "follow a daily curve: 60 % more than the mean at 15:00 UTC, 60 % less at 03:00")
 	f.BoolVar(&o.replay, "replay", false, "encode requests beforehand and send them without an SDK")
 	f.Int64Var(&o.aheadMiB, "ahead-mib", 256, "memory for requests made beforehand, in MiB")
 	f.StringVar(&o.out, "out", "", "write the requests to this file, each behind its length as a varint, instead of sending them")
@@ -130,6 +150,10 @@ func (o *loadFlags) traffic(now time.Time) (gen loadgen.Config, run drive.Config
 	gen.Seed, gen.Spans, gen.Traces = o.seed, o.spans, o.traces
 	gen.SpansPerRequest, gen.LateTraces = o.spansPerRequest, o.lateTraces
 	gen.PausedTraces, gen.Retried = o.pausedTraces, o.retried
+	gen.Regions, gen.Daily = o.regions, o.daily
+	if gen.Faults, err = o.parseFaults(at); err != nil {
+		return gen, run, err
+	}
 	run = drive.Config{Duration: o.duration, AheadBytes: o.aheadMiB << 20, Grace: 3 * time.Second}
 	if o.rate > 0 {
 		gen.SpansPerSecond, gen.BatchTimeout, gen.Origin = o.rate, time.Second, at
@@ -147,10 +171,32 @@ func (o *loadFlags) traffic(now time.Time) (gen loadgen.Config, run drive.Config
 		length = time.Duration(float64(o.traces) * loadgen.MeanTrace / gen.SpansPerSecond * 1e9)
 	}
 	gen.Origin = at.Add(-length)
+	if o.daily {
+		gen.SpansPerSecond /= loadgen.MeanBusy(gen.Origin, at) // so that it still ends at --at
+	}
 	if !o.replay && o.out == "" {
 		run.AheadBytes = min(run.AheadBytes, 32<<20)
 	}
 	return gen, run, nil
+}
+
+// parseFaults reads --fault, and refuses one that the traffic would never meet.
+func (o *loadFlags) parseFaults(at time.Time) (faults []loadgen.Fault, err error) {
+	for _, text := range o.faults {
+		f, err := loadgen.ParseFault(text, at)
+		switch {
+		case err != nil:
+		case o.rate == 0 && (o.spans > 0 || o.traces > 0) && !f.From.Before(at):
+			err = errors.New("begins when the traffic has ended, which is at --at: write a time before it, as in from=-10m")
+		case o.rate > 0 && !f.Until.IsZero() && !f.Until.After(at):
+			err = errors.New("is over when the traffic begins, which is at --at: write a time after it, as in until=10m")
+		}
+		if err != nil {
+			return nil, fmt.Errorf("--fault '%s': %w", text, err)
+		}
+		faults = append(faults, f)
+	}
+	return faults, nil
 }
 
 func (o *loadFlags) run(ctx context.Context, stdout, stderr io.Writer) (err error) {
@@ -162,6 +208,9 @@ func (o *loadFlags) run(ctx context.Context, stdout, stderr io.Writer) (err erro
 		return err
 	}
 	gen, err := loadgen.New(genConfig)
+	if bad := (*loadgen.FaultError)(nil); errors.As(err, &bad) {
+		return fmt.Errorf("--fault '%s': %w", o.faults[bad.Index], bad.Err)
+	}
 	if err != nil {
 		return err
 	}

@@ -23,6 +23,7 @@ const (
 	constant   attributeKind = iota
 	choice                   // one of values, each as likely
 	skewed                   // one of values, the first ones likelier
+	podRegion                // as skewed; with Config.Regions the value of the pod's region
 	textual                  // a template
 	number                   // an int in [lo, hi]
 	size                     // an int in [lo, hi], small ones likelier
@@ -157,6 +158,12 @@ func (g *Generator) run(dst []byte, p program, s *spanState) []byte {
 			dst = append(dst, a.values[g.rnd.below(uint32(len(a.values)))]...)
 		case skewed:
 			dst = append(dst, a.values[g.rnd.small(uint32(len(a.values)))]...)
+		case podRegion:
+			if g.cfg.Regions {
+				dst = append(dst, a.values[regionOf[g.pods[s.pod].node]]...)
+			} else {
+				dst = append(dst, a.values[g.rnd.small(uint32(len(a.values)))]...)
+			}
 		case textual:
 			g.text = g.fill(g.text[:0], a.text, s)
 			dst = appendString(dst, a.tag, a.key, g.text)

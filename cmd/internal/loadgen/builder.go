@@ -29,7 +29,9 @@ type operation struct {
 	route      [2]string    // method and route
 	okStatus   []uint16     // what it answers when all is well, likeliest first
 	fails      chance
-	faults     []*fault
+	faults     []*failure
+	injected   []*injected // of Config.Faults
+	dependency string      // the address of the database, cache or outside service that it calls
 	event      *eventSpec
 	tolerant   bool // goes on when a call has failed
 	// Whether its spans carry http.response.status_code (or http.status_code),
@@ -166,12 +168,14 @@ func (b *builder) rpc(svc, rpcService, method string, work uint64, own []spec, s
 func (b *builder) sql(svc, verb, table, statement string, work uint64) *operation {
 	_, s := b.service(svc)
 	op := b.add(svc, libSQL, kindClient, verb+" "+table, work, sqlQuery(s, verb, table, statement))
+	op.dependency = sqlHost(s)
 	return b.failing(op, 0.02, sqlFaults(s)...)
 }
 
 func (b *builder) redis(svc, command, statement string, work uint64) *operation {
 	_, s := b.service(svc)
 	op := b.add(svc, libRedis, kindClient, command, work, redisCommand(s, command, statement))
+	op.dependency = redisHost(s)
 	return b.failing(op, 0.009, thrown(s, "RedisTimeoutException", "command "+command+" timed out after {n:900} ms", 503, grpcUnavailable))
 }
 
@@ -184,6 +188,7 @@ func (b *builder) internal(svc, function string, work uint64, own []spec, steps 
 func (b *builder) external(svc, method, host, path string, work uint64) *operation {
 	_, s := b.service(svc)
 	op := b.add(svc, libHTTP, kindClient, method, work, httpClient(s, method, host, "443", path))
+	op.dependency = host
 	return b.failing(op, 0.03, failedCalls[503], failedCalls[504], failedCalls[429])
 }
 
@@ -200,21 +205,21 @@ func (b *builder) consume(svc, topic string, work uint64, own []spec, steps ...s
 }
 
 // failing makes a share of an operation's spans fail with one of the faults.
-func (b *builder) failing(op *operation, share float64, faults ...*fault) *operation {
+func (b *builder) failing(op *operation, share float64, faults ...*failure) *operation {
 	op.fails, op.faults = chanceOf(share), faults
 	return op
 }
 
-func sqlFaults(s *service) []*fault {
+func sqlFaults(s *service) []*failure {
 	switch s.language {
 	case "java":
-		return []*fault{
+		return []*failure{
 			thrown(s, "java.sql.SQLTransientConnectionException", "HikariPool-1 - Connection is not available, request timed out after {n:30000}ms.", 500, grpcUnavailable),
 			thrown(s, "org.postgresql.util.PSQLException", "ERROR: deadlock detected by process {n:90000}", 500, grpcInternal),
 		}
 	case "python":
-		return []*fault{thrown(s, "psycopg2.OperationalError", "canceling statement due to statement timeout ({n:5000} ms)", 500, grpcInternal)}
+		return []*failure{thrown(s, "psycopg2.OperationalError", "canceling statement due to statement timeout ({n:5000} ms)", 500, grpcInternal)}
 	default:
-		return []*fault{thrown(s, "QueryError", "context deadline exceeded after {n:3000} ms", 500, grpcDeadline)}
+		return []*failure{thrown(s, "QueryError", "context deadline exceeded after {n:3000} ms", 500, grpcDeadline)}
 	}
 }

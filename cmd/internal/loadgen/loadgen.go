@@ -45,6 +45,14 @@ type Config struct {
 	// Users is how many users there are; the k-th is met about 1/k as often as
 	// the first.
 	Users int
+	// Regions puts the pods into four regions (cloud.region), and keeps each trace in one. Faults turn it on.
+	Regions bool
+	// Daily makes SpansPerSecond the mean of a day: there are 60 % more at 15:00 UTC, and 60 % less at 03:00.
+	Daily bool
+	// Faults is what goes wrong beside the failures of every day.
+	Faults []Fault
+	// Sequel, if it is not 0, makes other traces of the same pods.
+	Sequel uint64
 	// Watch, if set, is called with each span when it is made, those of a trace one
 	// after the other until it pauses. The Span is valid until Watch returns.
 	Watch func(*Span)
@@ -112,6 +120,7 @@ type Generator struct {
 	pods  []pod
 	nodes []node
 
+	daily      dailyClock
 	flow       flow
 	late       lateHeap
 	lateTrace  chance
@@ -137,15 +146,23 @@ type Generator struct {
 	counts, errors []int64 // by operation
 }
 
-// New returns a generator at the start of its traffic.
+// New returns a generator at the start of its traffic. A fault that cannot be put in is a *FaultError.
 func New(cfg Config) (*Generator, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("load: %w", err)
 	}
+	cfg.Regions = cfg.Regions || len(cfg.Faults) > 0
 	g := &Generator{cfg: cfg, top: newTopology(), rnd: newRandom(cfg.Seed), users: newZipf(cfg.Users, 1), lateTrace: chanceOf(cfg.LateTraces)}
 	g.pause, g.end = chanceOf(cfg.PausedTraces), endOf(&cfg)
 	g.retried, g.lost = chanceOf(cfg.Retried), newRandom(cfg.Seed^retriedSeed)
-	g.pods = newPods(g.top.services, &g.rnd)
+	g.pods = newPods(g.top.services, cfg.Regions, &g.rnd)
+	if err := g.injectAll(); err != nil {
+		return nil, err
+	}
+	if cfg.Sequel != 0 {
+		g.rnd = newRandom(g.rnd.uint64() + cfg.Sequel)
+	}
+	g.daily.now = uint64(cfg.Origin.UnixNano())
 	g.nodes = make([]node, nodeCount)
 	for i := range g.pods {
 		n := &g.nodes[g.pods[i].node]
@@ -199,6 +216,9 @@ func (g *Generator) drain() {
 
 // clock is the virtual time in ns since the Unix epoch.
 func (g *Generator) clock() uint64 {
+	if g.cfg.Daily {
+		return g.daily.after(g.stats.Spans, g.cfg.SpansPerSecond)
+	}
 	return uint64(g.cfg.Origin.UnixNano()) + uint64(float64(g.stats.Spans)*(1e9/g.cfg.SpansPerSecond))
 }
 

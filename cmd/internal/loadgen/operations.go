@@ -14,7 +14,8 @@ func newTopology() *topology {
 	tier := mostly("app.customer.tier", "basic", "basic", "plus", "gold", "business")
 	currency := mostly("app.currency", "EUR", "USD", "GBP", "PLN", "SEK", "JPY", "CHF", "NOK")
 	variant := oneOf("app.experiment.variant", "control", "a", "b")
-	region := mostly("cloud.region", "eu-west-1", "eu-central-1", "us-east-1", "ap-south-1")
+	region := mostly("cloud.region", regionNames...)
+	region.kind = podRegion
 
 	// Data that many ask for.
 	flags := b.redis("storefront", "MGET", "MGET ff:{n:40} ff:{n:40}", 260)

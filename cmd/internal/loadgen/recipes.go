@@ -113,9 +113,12 @@ func rpcClient(s, target *service, rpcService, method string) []spec {
 	return append(specs, thread(s, "grpc-default-executor")...)
 }
 
+func sqlHost(s *service) string   { return "pg-" + s.name + ".data.svc" }
+func redisHost(s *service) string { return "redis-" + s.name + ".data.svc" }
+
 func sqlQuery(s *service, verb, table, statement string) []spec {
 	database := s.name
-	host := "pg-" + database + ".data.svc"
+	host := sqlHost(s)
 	if oldSQL(s.language) {
 		specs := []spec{
 			str("db.system", "postgresql"), str("db.name", database), str("db.user", database+"_rw"),
@@ -134,7 +137,7 @@ func sqlQuery(s *service, verb, table, statement string) []spec {
 func redisCommand(s *service, command, statement string) []spec {
 	specs := []spec{
 		str("db.system", "redis"), str("db.statement", statement), str("db.operation", command),
-		str("server.address", "redis-"+s.name+".data.svc"), integer("server.port", 6379),
+		str("server.address", redisHost(s)), integer("server.port", 6379),
 		integer("db.redis.database_index", 0), str("network.peer.address", "10.6.0.{n:6}"), integer("network.peer.port", 6379), flag("app.cache.hit", 6), special("error.type", errorType),
 	}
 	return append(specs, thread(s, "lettuce-epollEventLoop")...)

@@ -16,7 +16,7 @@ const (
 type service struct {
 	name, language, version, team string
 	scopes                        []scope
-	upstream                      *fault // what it throws when a call of its own failed
+	upstream                      *failure // what it throws when a call of its own failed
 }
 
 // scope is an instrumentation library: one ScopeSpans of a pod's batch.
@@ -112,11 +112,12 @@ func (s *service) scopeOf(lib library) int32 {
 // pod is one process that sends spans: a resource, and the spans that wait for
 // the next request of its node.
 type pod struct {
-	service  int32
-	node     int32
-	ip       string
-	resource []byte // the encoded resource field
-	groups   []group
+	service           int32
+	node              int32
+	name, version, ip string
+	successors        []successor
+	resource          []byte // the encoded resource field
+	groups            []group
 }
 
 // group holds the waiting spans of one scope, as encoded ScopeSpans.spans.
@@ -130,40 +131,51 @@ var sdkVersions = map[string]string{
 
 // newPods makes the pods of all services. Names and addresses depend on the
 // seed.
-func newPods(services []service, rnd *random) []pod {
+func newPods(services []service, regions bool, rnd *random) []pod {
 	pods := make([]pod, 0, len(services)*podsPerService)
 	for si := range services {
-		svc := &services[si]
 		replicaSet := appendHex(nil, rnd.uint64(), 9)
-		for i := range podsPerService {
-			p := pod{service: int32(si), node: int32(i % nodeCount), groups: make([]group, len(svc.scopes))}
-			p.ip = fmt.Sprintf("10.4.%d.%d", p.node, 10+si)
-			version := svc.version
-			if i == podsPerService-1 { // a canary
+		for node := range int32(podsPerService) {
+			version := services[si].version
+			if node == podsPerService-1 { // a canary
 				version += "-rc.1"
 			}
-			podName := fmt.Sprintf("%s-%s-%s", svc.name, replicaSet, appendHex(nil, rnd.uint64(), 5))
-			// Sorted by key, as the Go SDK sends them.
-			attributes := []spec{
-				str("deployment.environment.name", "production"),
-				str("host.name", fmt.Sprintf("node-%02d.eu-west-1", p.node)),
-				str("k8s.deployment.name", svc.name),
-				str("k8s.namespace.name", "shop-"+svc.team),
-				str("k8s.node.name", fmt.Sprintf("node-%02d.eu-west-1", p.node)),
-				str("k8s.pod.name", podName),
-				integer("process.pid", int64(7+rnd.below(90))),
-				str("service.instance.id", string(appendUUID(nil, rnd.uint64(), rnd.uint64()))),
-				str("service.name", svc.name),
-				str("service.version", version),
-				str("telemetry.sdk.language", svc.language),
-				str("telemetry.sdk.name", "opentelemetry"),
-				str("telemetry.sdk.version", sdkVersions[svc.language]),
-			}
-			p.resource = appendField(nil, tagResource, compile(tagResourceAttr, attributes)[0].key)
-			pods = append(pods, p)
+			pods = append(pods, newPod(services, int32(si), node, version, replicaSet, regions, rnd))
 		}
 	}
 	return pods
+}
+
+func newPod(services []service, si, node int32, version string, replicaSet []byte, regions bool, rnd *random) pod {
+	svc := &services[si]
+	p := pod{service: si, node: node, version: version, groups: make([]group, len(svc.scopes))}
+	p.ip = fmt.Sprintf("10.4.%d.%d", node, 10+si)
+	p.name = fmt.Sprintf("%s-%s-%s", svc.name, replicaSet, appendHex(nil, rnd.uint64(), 5))
+	// Sorted by key, as the Go SDK sends them.
+	var attributes []spec
+	region := regionNames[0]
+	if regions {
+		region = regionNames[regionOf[node]]
+		attributes = append(attributes, str("cloud.region", region))
+	}
+	host := fmt.Sprintf("node-%02d.%s", node, region)
+	attributes = append(attributes,
+		str("deployment.environment.name", "production"),
+		str("host.name", host),
+		str("k8s.deployment.name", svc.name),
+		str("k8s.namespace.name", "shop-"+svc.team),
+		str("k8s.node.name", host),
+		str("k8s.pod.name", p.name),
+		integer("process.pid", int64(7+rnd.below(90))),
+		str("service.instance.id", string(appendUUID(nil, rnd.uint64(), rnd.uint64()))),
+		str("service.name", svc.name),
+		plain("service.version", version),
+		str("telemetry.sdk.language", svc.language),
+		str("telemetry.sdk.name", "opentelemetry"),
+		str("telemetry.sdk.version", sdkVersions[svc.language]),
+	)
+	p.resource = appendField(nil, tagResource, compile(tagResourceAttr, attributes)[0].key)
+	return p
 }
 
 // host is a service's name in the cluster.

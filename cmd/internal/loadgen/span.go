@@ -4,16 +4,17 @@ import "encoding/binary"
 
 // Span is what a watcher is told of a span. Its strings are not to be changed.
 type Span struct {
-	Trace         [16]byte
-	ID, Parent    uint64 // as big-endian numbers; Parent is 0 for a root
-	Service, Name string
-	Caller        string // service of the parent, its own for a root
-	Kind          uint8
-	Start, End    uint64 // ns since the Unix epoch
-	Error         bool
-	HTTPStatus    int  // of spans that carry one, else 0
-	Late          bool // arrives after the rest of its trace
-	Resumed       bool // comes after a pause of the trace
+	Trace                [16]byte
+	ID, Parent           uint64 // as big-endian numbers; Parent is 0 for a root
+	Service, Name        string
+	Caller               string // service of the parent, its own for a root
+	Pod, Version, Region string // of the resource; Region only with Config.Regions
+	Kind                 uint8
+	Start, End           uint64 // ns since the Unix epoch
+	Error                bool
+	HTTPStatus           int  // of spans that carry one, else 0
+	Late                 bool // arrives after the rest of its trace
+	Resumed              bool // comes after a pause of the trace
 	// User is the value of user.id, empty on spans without it.
 	User string
 }
@@ -110,6 +111,10 @@ func (g *Generator) watch(op *operation, s *spanState, id, parent uint64, start,
 		Trace: g.flow.id, ID: id, Parent: parent, Service: g.top.services[op.service].name, Name: op.name, Kind: op.kind,
 		Start: start, End: end, Error: s.outcome.fault != nil, Late: late, Resumed: g.flow.resumed,
 		Caller: g.top.services[g.pods[s.caller].service].name,
+		Pod:    g.pods[s.pod].name, Version: g.pods[s.pod].version,
+	}
+	if g.cfg.Regions {
+		sp.Region = regionNames[regionOf[g.pods[s.pod].node]]
 	}
 	if op.hasHTTPStatus {
 		sp.HTTPStatus = int(s.outcome.http)

@@ -38,10 +38,10 @@ func (g *Generator) makeTrace() {
 	f.late = g.rnd.happens(g.lateTrace)
 	f.resumed, f.spans = false, 0
 
-	first := r.op.service * podsPerService
-	pod := first + int32(g.rnd.below(podsPerService))
+	node := int32(g.rnd.below(podsPerService))
 	// A trace that began a little earlier is complete by now.
 	start := now - r.lead - uint64(g.rnd.below(1<<30))
+	pod := g.podOn(r.op.service, node, start)
 	g.visit(r.op, pod, pod, 0, flagsLocal, start)
 	g.stats.Traces++
 	g.stats.LargestTrace = max(g.stats.LargestTrace, f.spans)
@@ -55,7 +55,7 @@ func (g *Generator) visit(op *operation, pod, peer int32, parent uint64, flags u
 	id, caller := g.rnd.uint64()|1<<63, peer
 	switch {
 	case op.target != nil:
-		peer = op.target.service*podsPerService + int32(g.rnd.below(podsPerService))
+		peer = g.podFor(pod, op.target.service, start)
 		wire := g.rnd.duration(180_000)
 		end, out = g.visit(op.target, peer, pod, id, flagsRemote, start+wire)
 		end += wire - wire>>2
@@ -64,11 +64,14 @@ func (g *Generator) visit(op *operation, pod, peer int32, parent uint64, flags u
 		}
 	default:
 		end, out = g.work(op, pod, id, start)
+		if op.injected != nil {
+			end, out = g.suffer(op, pod, start, end, out)
+		}
 	}
 	g.emit(op, &spanState{op: op, pod: pod, peer: peer, caller: caller, outcome: out}, id, parent, flags, start, end)
 	for _, consumer := range op.consumers {
 		at := end + g.rnd.duration(6_000_000)
-		to := consumer.service*podsPerService + int32(g.rnd.below(podsPerService))
+		to := g.podFor(pod, consumer.service, at)
 		g.visit(consumer, to, pod, id, flagsRemote, at)
 	}
 	if op.kind == kindProducer {
@@ -82,6 +85,9 @@ func (g *Generator) visit(op *operation, pod, peer int32, parent uint64, flags u
 // for good, most operations give up and fail as well.
 func (g *Generator) work(op *operation, pod int32, id, start uint64) (end uint64, out outcome) {
 	own := g.rnd.duration(op.work)
+	if g.cfg.Daily {
+		own = uint64(float64(own) * g.daily.slowing)
+	}
 	now := start + own>>2
 	for i := range op.steps {
 		st := &op.steps[i]
@@ -120,7 +126,7 @@ func (g *Generator) work(op *operation, pod int32, id, start uint64) (end uint64
 }
 
 // clientFault is how a failed call looks to the caller.
-func clientFault(op *operation, out outcome) *fault {
+func clientFault(op *operation, out outcome) *failure {
 	if op.target.rpc[0] != "" {
 		if f := failedRPCs[out.grpc]; f != nil {
 			return f

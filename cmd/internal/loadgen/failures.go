@@ -9,11 +9,11 @@ import (
 type outcome struct {
 	http  uint16
 	grpc  uint8
-	fault *fault // nil if it went well
+	fault *failure // nil if it went well
 }
 
-// fault is one way to fail.
-type fault struct {
+// failure is one way to fail.
+type failure struct {
 	kind   string  // error.type
 	status []byte  // the encoded status field
 	event  program // attributes of the exception event; nil: none is recorded
@@ -32,33 +32,37 @@ const (
 // statusOK is what the Go SDK sends for a span without a status: an empty one.
 var statusOK = []byte{tagStatus, 0}
 
-func newFault(kind, statusMessage string, http uint16, grpc uint8) *fault {
+func newFault(kind, statusMessage string, http uint16, grpc uint8) *failure {
 	var s []byte
 	if statusMessage != "" {
 		s = appendText(s, 0x12, statusMessage)
 	}
-	return &fault{kind: kind, status: appendField(nil, tagStatus, append(s, 0x18, 2)), http: http, grpc: grpc}
+	return &failure{kind: kind, status: appendField(nil, tagStatus, append(s, 0x18, 2)), http: http, grpc: grpc}
 }
 
 // thrown is a fault with an exception event; message is a template.
-func thrown(svc *service, kind, message string, http uint16, grpc uint8) *fault {
+func thrown(svc *service, kind, message string, http uint16, grpc uint8) *failure {
 	statusMessage := strings.TrimSpace(strings.NewReplacer("{", "", "}", "").Replace(message))
 	if parseTemplate(message).hasHole() {
 		statusMessage, _, _ = strings.Cut(message, " {")
 	}
-	f := newFault(kind, statusMessage, http, grpc)
+	return newFault(kind, statusMessage, http, grpc).throws(svc, str("exception.message", message))
+}
+
+// throws gives a failure its exception event.
+func (f *failure) throws(svc *service, message spec) *failure {
 	f.event = compile(tagEventAttribute, []spec{
-		str("exception.type", kind),
-		str("exception.message", message),
-		str("exception.stacktrace", stackTrace(svc, kind)),
+		plain("exception.type", f.kind),
+		message,
+		plain("exception.stacktrace", stackTrace(svc, f.kind)),
 		boolean("exception.escaped", false),
 	})
 	return f
 }
 
 // failedCalls are the faults of client spans, by the status that came back.
-var failedCalls = func() map[uint16]*fault {
-	m := make(map[uint16]*fault)
+var failedCalls = func() map[uint16]*failure {
+	m := make(map[uint16]*failure)
 	for _, code := range []uint16{402, 409, 429, 500, 502, 503, 504} {
 		m[code] = newFault(text(int(code)), "", code, grpcInternal)
 	}
@@ -66,7 +70,7 @@ var failedCalls = func() map[uint16]*fault {
 }()
 
 // failedRPCs are the same for remote procedure calls.
-var failedRPCs = map[uint8]*fault{
+var failedRPCs = map[uint8]*failure{
 	grpcDeadline:    newFault("DEADLINE_EXCEEDED", "context deadline exceeded", 504, grpcDeadline),
 	grpcExhausted:   newFault("RESOURCE_EXHAUSTED", "too many requests", 429, grpcExhausted),
 	grpcInternal:    newFault("INTERNAL", "internal error", 500, grpcInternal),
@@ -74,7 +78,7 @@ var failedRPCs = map[uint8]*fault{
 }
 
 // upstreamFault is what a service throws when a call that it needs has failed.
-func upstreamFault(svc *service) *fault {
+func upstreamFault(svc *service) *failure {
 	switch svc.language {
 	case "cpp":
 		return newFault("502", "upstream_reset_before_response_started", 502, grpcUnavailable)

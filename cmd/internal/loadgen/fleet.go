@@ -1,0 +1,72 @@
+package loadgen
+
+import (
+	"cmp"
+	"slices"
+)
+
+// With Config.Regions the nodes stand in four regions, and a trace stays in the one in which it began.
+var (
+	regionNames = []string{"eu-west-1", "eu-central-1", "us-east-1", "ap-south-1"}
+	regionOf    = [nodeCount]uint8{0, 0, 0, 0, 1, 1, 2, 2, 3, 3}
+	nodesOf     = [][]int32{{0, 1, 2, 3}, {4, 5}, {6, 7}, {8, 9}}
+)
+
+// Regions returns the values of cloud.region.
+func Regions() []string { return slices.Clone(regionNames) }
+
+// PodName returns k8s.pod.name of the pod that a service begins with, by its Fault.Pod.
+func (g *Generator) PodName(name string, number int) string {
+	i := slices.IndexFunc(g.top.services, func(s service) bool { return s.name == name })
+	return g.pods[i*podsPerService+number-1].name
+}
+
+// successor is a pod of a new version, which has the place of another for some time.
+type successor struct {
+	period
+	pod int32
+}
+
+// rolloutOrder is the order in which nodes get a new version: it is in all regions early.
+var rolloutOrder = [nodeCount]int32{0, 4, 6, 8, 2, 1, 5, 7, 3, 9}
+
+// rolloutSeed keeps the names of new pods apart from the traffic.
+const rolloutSeed = 0x726f6c6c6f757421
+
+// rollOut makes the pods of a fault's version, if the service does not have it yet.
+func (g *Generator) rollOut(service int32, f *Fault) {
+	if f.Version == "" || slices.ContainsFunc(g.pods, func(p pod) bool { return p.service == service && p.version == f.Version }) {
+		return
+	}
+	rnd := newRandom(g.cfg.Seed ^ rolloutSeed + uint64(len(g.pods)))
+	replicaSet, left := appendHex(nil, rnd.uint64(), 9), cmp.Or(f.Pods, podsPerService/2)
+	for _, node := range rolloutOrder {
+		if left == 0 || !f.allows(node) {
+			continue
+		}
+		left--
+		g.pods = append(g.pods, newPod(g.top.services, service, node, f.Version, replicaSet, true, &rnd))
+		first := &g.pods[service*podsPerService+node]
+		first.successors = append(first.successors, successor{periodOf(f), int32(len(g.pods) - 1)})
+	}
+}
+
+// podFor chooses the pod of a service that another pod calls.
+func (g *Generator) podFor(caller, service int32, at uint64) int32 {
+	if !g.cfg.Regions {
+		return g.podOn(service, int32(g.rnd.below(podsPerService)), at)
+	}
+	nodes := nodesOf[regionOf[g.pods[caller].node]]
+	return g.podOn(service, nodes[g.rnd.below(uint32(len(nodes)))], at)
+}
+
+// podOn returns the pod that a service has on a node at some time: the one that came last.
+func (g *Generator) podOn(service, node int32, at uint64) int32 {
+	pod, since := service*podsPerService+node, uint64(0)
+	for _, s := range g.pods[pod].successors {
+		if s.has(at) && s.from >= since {
+			pod, since = s.pod, s.from
+		}
+	}
+	return pod
+}
