@@ -1,0 +1,112 @@
+import { useState } from 'preact/hooks';
+import { APIError } from '../../../api/http';
+import { deleteTeamQuery, getTeamQueries, saveTeamQuery, type TeamQueries } from '../../../api/saved-queries';
+import { useAnswer } from '../../../api/use-answer';
+import { useStore } from '../../../app/store';
+import { history, maxOwn, maxQueryLength, own, type KeptQuery } from './history';
+import { QueryList } from './list';
+
+interface Props {
+  query: string;
+  onPick: (query: string) => void;
+  /** The button that had the focus is gone. */
+  onRemoved: () => void;
+}
+
+/** Lists with more than this get a filter. */
+const few = 8;
+
+const sameName = (a: string, b: string): boolean => a.toLowerCase() === b.toLowerCase();
+
+/** Saves the query under a name, and lists the reader's own queries, the team's, and the history. */
+export function SavedPanel({ query, onPick, onRemoved }: Props) {
+  const mine = useStore(own);
+  const recent = useStore(history);
+  const asked = useAnswer('team', getTeamQueries);
+  const [changed, setChanged] = useState<TeamQueries | null>(null);
+  const team = changed ?? (asked.state === 'loaded' ? asked.answer.value : null);
+  const [typed, setTyped] = useState('');
+  const [filter, setFilter] = useState('');
+  const [said, setSaid] = useState({ text: '', bad: false });
+  const name = typed.trim().replace(/\s+/g, ' ');
+  const taken = (list: KeptQuery[] = []): boolean => list.some((q) => sameName(q.name, name));
+
+  const refuse = (text: string): false => {
+    setSaid({ text, bad: true });
+    return false;
+  };
+  const complete = (): boolean => {
+    if (!query) return refuse('Write a query first.');
+    if (query.length > maxQueryLength) return refuse(`A saved query has at most ${maxQueryLength} characters.`);
+    return name !== '' || refuse('Give the query a name.');
+  };
+  const saveOwn = (): void => {
+    if (!complete()) return;
+    if (mine.length >= maxOwn && !taken(mine)) return void refuse(`You have ${maxOwn} queries: delete one first.`);
+    const kept = own.change((list) => [...list.filter((q) => !sameName(q.name, name)), { name, query, at: Date.now() }].sort((a, b) => a.name.localeCompare(b.name)));
+    if (!kept) return void refuse('This browser does not keep it: it is gone when the page is closed.');
+    setSaid({ text: 'Saved in this browser.', bad: false });
+    setTyped('');
+  };
+  const changeTeam = async (change: Promise<TeamQueries>, done: string): Promise<boolean> => {
+    setSaid({ text: 'Waiting for the server…', bad: false });
+    try {
+      setChanged(await change);
+      setSaid({ text: done, bad: false });
+      return true;
+    } catch (err) {
+      setChanged(null);
+      asked.again(); // a colleague may have been faster
+      return refuse(err instanceof APIError ? err.message : String(err));
+    }
+  };
+  const saveTeam = async (): Promise<void> => {
+    if (complete() && await changeTeam(saveTeamQuery(name, query, taken(team?.queries)), 'Saved for the team.')) setTyped('');
+  };
+  const remove = (list: typeof own) => (gone: KeptQuery): void => {
+    list.change((all) => all.filter((q) => q.name !== gone.name));
+    onRemoved();
+  };
+  // The panel may stand inside the form of the query, which Enter would send.
+  const onEnter = (act?: () => void) => (e: KeyboardEvent): void => {
+    if (e.key !== 'Enter' || e.isComposing) return;
+    e.preventDefault();
+    act?.();
+  };
+
+  const words = filter.toLowerCase().split(/\s+/);
+  const shown = <Q extends KeptQuery>(list: Q[]): Q[] => list.filter((q) => words.every((w) => `${q.name} ${q.query}`.toLowerCase().includes(w)));
+  const none = (list: KeptQuery[], text: string): string => (list.length > 0 ? 'None fits the filter.' : text);
+  const reason = team?.reason && `${team.reason[0].toUpperCase()}${team.reason.slice(1)}.`;
+  return (
+    <>
+      <div class="saved-form">
+        <input aria-label="Name for this query" placeholder="Name for this query" maxLength={100} dir="auto" value={typed}
+          onInput={(e) => setTyped(e.currentTarget.value)} onKeyDown={onEnter(saveOwn)} />
+        <button type="button" class="button" onClick={saveOwn}>{taken(mine) ? 'Replace mine' : 'Save for me'}</button>
+        <button type="button" class="button" disabled={team?.maySave === false} aria-describedby={reason && 'saved-reason'} onClick={saveTeam}>
+          {taken(team?.queries) ? 'Replace the team’s' : 'Save for the team'}
+        </button>
+        <p class={said.bad ? 'bad' : 'quiet'} role="status">{said.text}</p>
+        {reason && <p class="quiet" id="saved-reason">{reason}</p>}
+        {(filter || mine.length + recent.length + (team?.queries.length ?? 0) > few) && (
+          <input type="search" class="saved-filter" aria-label="Filter the queries" placeholder="Filter the queries" value={filter}
+            onInput={(e) => setFilter(e.currentTarget.value)} onKeyDown={onEnter()} />
+        )}
+      </div>
+      <QueryList title="Mine" queries={shown(mine)} onPick={onPick} onRemove={remove(own)} confirm="Delete">
+        {none(mine, 'None yet. They stay in this browser.')}
+      </QueryList>
+      <QueryList title="The team’s" queries={shown(team?.queries ?? [])} onPick={onPick} confirm="Delete for all"
+        onRemove={team?.maySave ? (q) => { onRemoved(); void changeTeam(deleteTeamQuery(q.id), 'Deleted.'); } : undefined}>
+        {team ? none(team.queries, 'None.') : asked.state === 'failed'
+          ? <>Could not load them. {asked.error.message} <button type="button" class="button" onClick={() => { onRemoved(); asked.again(); }}>Try again</button></>
+          : 'Loading…'}
+      </QueryList>
+      <QueryList title="History" queries={shown(recent)} onPick={onPick} onRemove={remove(history)}
+        aside={recent.length > 0 && <button type="button" class="saved-clear" onClick={() => { history.change(() => []); onRemoved(); }}>Clear</button>}>
+        {none(recent, 'Queries that you run are listed here.')}
+      </QueryList>
+    </>
+  );
+}
