@@ -18,16 +18,29 @@ import (
 // byColumn hides what a batch can do beside being read by column.
 type byColumn struct{ storage.Batch }
 
-// TestCounted asks blocks by groups of rows and by column: answers are the same, exemplars too.
+func liveBatches(t *testing.T, s *columns.Set) []storage.Batch {
+	t.Helper()
+	parts := s.Parts()
+	return append(batchesOf(t, parts[0]), batchesOf(t, parts[1])...)
+}
+
+// TestCounted asks blocks and live columns by groups of rows and by column: answers are the same, exemplars too.
 func TestCounted(t *testing.T) {
 	ctx, rng := t.Context(), rand.New(rand.NewPCG(testseed.New(t), 0))
 	rest := partsOf(t, traceqltest.ManySpans(t, 20_000, epoch), block.WriteOptions{Promotion: block.Promotion{MaxColumns: 1, MinShare: 2, OperationShare: 2, OperationKeyShare: 2, ConventionShare: 2}})[0]
 	lists := [][]storage.Batch{batchesOf(t, blockOf(t, traceqltest.ManySpans(t, 20_000, epoch))), batchesOf(t, rest)}
 	paged := partsOf(t, traceqltest.ManySpans(t, 3000, epoch), block.WriteOptions{PageRows: 10})[0] // attributes are in few of many pages
-	lists = append(lists, batchesOf(t, paged))
-	start := []uint64{epoch, epoch, epoch}
+	lists = append(lists, batchesOf(t, paged), liveBatches(t, traceqltest.ManySpans(t, 3000, epoch)))
+	start := []uint64{epoch, epoch, epoch, epoch}
 	for range 10 {
-		lists, start = append(lists, smallBlock(t, rng, traceqltest.RandomSet(rng).OTLP())), append(start, traceqltest.Now-uint64(time.Minute))
+		pushes, live := traceqltest.RandomSet(rng).OTLP(), columns.New("test", columns.DefaultOptions())
+		for _, push := range pushes {
+			if _, err := live.Append(push, traceqltest.Now); err != nil {
+				t.Fatal(err)
+			}
+		}
+		from := traceqltest.Now - uint64(time.Minute)
+		lists, start = append(lists, smallBlock(t, rng, pushes), liveBatches(t, live)), append(start, from, from)
 	}
 	found := 0
 	for i, batches := range lists {
@@ -47,7 +60,7 @@ func TestCounted(t *testing.T) {
 					}
 					for _, b := range batches {
 						if _, ok := b.(storage.Counted); !ok {
-							t.Fatalf("a block gives %T", b)
+							t.Fatalf("%T cannot be counted by groups", b)
 						}
 						if k == 1 {
 							b = byColumn{b}
@@ -110,7 +123,13 @@ func TestCompareLosesValuesMeanwhile(t *testing.T) {
 	if _, err := set.Append(wireOf(t, traces...), 0); err != nil {
 		t.Fatal(err)
 	}
-	batches := batchesOf(t, partsOf(t, set, block.WriteOptions{Promotion: block.Promotion{MaxColumns: 1, MinShare: 2, OperationShare: 2, OperationKeyShare: 2, ConventionShare: 2}})[0])
+	t.Run("live", func(t *testing.T) { losesValuesMeanwhile(t, liveBatches(t, set)) })
+	t.Run("block", func(t *testing.T) {
+		losesValuesMeanwhile(t, batchesOf(t, partsOf(t, set, block.WriteOptions{Promotion: block.Promotion{MaxColumns: 1, MinShare: 2, OperationShare: 2, OperationKeyShare: 2, ConventionShare: 2}})[0]))
+	})
+}
+
+func losesValuesMeanwhile(t *testing.T, batches []storage.Batch) {
 	q, err := traceql.Parse(`{} | compare({ status = error })`)
 	if err != nil {
 		t.Fatal(err)

@@ -7,8 +7,8 @@ import (
 )
 
 // What traces with copies have beside them is a batch of its own (skipCopied), whose columns are
-// those of the batch that it is from. Of a block both are counted at once, so that these are decoded
-// once.
+// those of the batch that it is from. Of a block or of live columns in this process both are
+// counted at once, so that these are read once.
 
 // rowSkipper is an aggregator that can pass over single rows.
 type rowSkipper interface {
@@ -18,9 +18,9 @@ type rowSkipper interface {
 // restAlong returns the batch that is counted along with batch n, if there is one.
 func (a *aggregation[A]) restAlong(own *scannedSource, n int) (batch int, ok bool) {
 	rest, has := own.rests[n]
-	_, ofBlock := own.batches[n].(storage.Counted)
+	_, near := own.batches[n].(storage.Counted)
 	_, skips := any(a.total).(rowSkipper)
-	return rest.batch, has && ofBlock && skips
+	return rest.batch, has && near && skips
 }
 
 // observe gathers the whole traces of batch n, which has the traces t. If it gathers another batch

@@ -74,7 +74,11 @@ func BenchmarkStore(b *testing.B) {
 		if err != nil {
 			b.Fatal(err)
 		}
-		a, err := q.QueryMetrics(b.Context(), tenant.Single, &traceql.MetricsRequest{Query: query, Start: from, End: end, Step: step, Instant: instant, Exemplars: 100})
+		exemplars := 100
+		if instant || len(query.Hints) > 0 { // as the frontend has it
+			exemplars = 0
+		}
+		a, err := q.QueryMetrics(b.Context(), tenant.Single, &traceql.MetricsRequest{Query: query, Start: from, End: end, Step: step, Instant: instant, Exemplars: exemplars})
 		if err != nil || !a.Complete() {
 			b.Fatal(a, err)
 		}
@@ -86,6 +90,8 @@ func BenchmarkStore(b *testing.B) {
 	}{
 		{"compare", `{ kind = server } | compare({ status = error })`, true},
 		{"errors", `{ status = error } | rate()`, false},
+		{"plain-errors", `{ status = error } | rate() with (exemplars=false)`, false},
+		{"plain-quantile", `{ } | quantile_over_time(duration, .99) by (resource.service.name) with (exemplars=false)`, false},
 		{"rate", `{ } | rate() by (resource.service.name)`, false},
 		{"quantile", `{ } | quantile_over_time(duration, .99) by (resource.service.name)`, false},
 	} {

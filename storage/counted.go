@@ -3,7 +3,7 @@ package storage
 import "context"
 
 // Counted is a Batch that divides its rows into groups with the same attributes, and counts
-// values without a number for each row: blocks are. Answers do not depend on it. Where a method
+// values without a number for each row: blocks and live columns are. Answers do not depend on it. Where a method
 // returns nil, the batch is to be read by column.
 type Counted interface {
 	Batch

@@ -105,7 +105,7 @@ func (r *columnReader) attributeTable(of storage.FieldOf) *storage.AttributeTabl
 				n := number(a.Key)
 				again := slices.ContainsFunc(list, func(o storage.GroupAttribute) bool { return o.Key == n })
 				if !again {
-					add(a.Key, storage.Value{Type: typeOf[a.Type]})
+					add(a.Key, storage.Value{Type: a.Type.Counted()})
 				}
 				if a.Column < 0 {
 					if again {
@@ -121,11 +121,6 @@ func (r *columnReader) attributeTable(of storage.FieldOf) *storage.AttributeTabl
 	*to = t
 	return t
 }
-
-// typeOf is the type of values of a column. An OTLP value of another kind is a List, or something
-// that has to be looked at.
-var typeOf = [...]storage.ValueType{columns.Empty: storage.None, columns.String: storage.Text, columns.Bool: storage.Bool, columns.Int: storage.Int,
-	columns.Double: storage.Double, columns.Bytes: storage.Bytes, columns.Any: storage.List}
 
 // EachEventAttribute implements storage.Counted.
 func (b *batch) EachEventAttribute(ctx context.Context, rows storage.Bitmap, yield func(row int, key string, v *storage.Value) error) error {

@@ -1,0 +1,119 @@
+package columns
+
+import (
+	"context"
+	"slices"
+
+	"github.com/clewtrace/clew/storage"
+)
+
+var _ storage.Counted = (*batch)(nil)
+
+// Groups implements storage.Counted. A table has the shapes, resources or scopes of this batch alone:
+// it takes no longer than its rows, however many the Set has, and nothing has to be kept.
+func (b *batch) Groups(ctx context.Context, of storage.FieldOf, room []uint32) (*storage.Groups, error) {
+	byRow := slices.Grow(room[:0], len(b.r.rows))[:len(b.r.rows)]
+	t := tableBuilder{numbers: map[string]int32{}}
+	var things int
+	var attributes func(thing uint32)
+	switch of {
+	case storage.OfResource:
+		for i, r := range b.r.rows {
+			byRow[i] = b.s.Row(r).Resource
+		}
+		things, attributes = b.s.NumResources(), func(i uint32) { ResourceAttributes(b.s.Resource(i), t.add) }
+	case storage.OfScope:
+		for i, r := range b.r.rows {
+			byRow[i] = b.s.Row(r).Scope
+		}
+		things, attributes = b.s.NumScopes(), func(i uint32) { ScopeAttributes(b.s.Scope(i), t.add) }
+	default:
+		copy(byRow, b.r.shapes)
+		things, attributes = b.s.NumShapes(), func(i uint32) {
+			for _, e := range b.s.Shape(i).Attrs {
+				a := b.s.Attr(e.Attr)
+				t.add(a.Key, storage.Value{Type: a.Type.Counted()})
+			}
+		}
+	}
+	check := storage.NewCancelCheck(ctx)
+	groups := make([]uint32, things) // from 1
+	for i, thing := range byRow {
+		if groups[thing] == 0 {
+			attributes(thing)
+			if err := check.Step(1 + len(t.group)); err != nil {
+				return nil, err
+			}
+			groups[thing] = t.endGroup()
+		}
+		byRow[i] = groups[thing] - 1
+	}
+	return &storage.Groups{ByRow: byRow, Table: &t.table}, nil
+}
+
+// Counted is the type that a storage.GroupAttribute has for a column of this type. A value of Any is a
+// List, or something that has to be looked at.
+func (t ValueType) Counted() storage.ValueType {
+	return [...]storage.ValueType{Empty: storage.None, String: storage.Text, Bool: storage.Bool, Int: storage.Int,
+		Double: storage.Double, Bytes: storage.Bytes, Any: storage.List}[t]
+}
+
+// tableBuilder makes a storage.AttributeTable, group by group.
+type tableBuilder struct {
+	table   storage.AttributeTable
+	numbers map[string]int32 // of keys
+	lastIn  []int            // by key: the last group that has it, from 1
+	group   []storage.GroupAttribute
+}
+
+// add adds an attribute to the group at hand, unless that has the key.
+func (t *tableBuilder) add(key string, v storage.Value) {
+	n, ok := t.numbers[key]
+	if !ok {
+		n = int32(len(t.table.Keys))
+		t.numbers[key], t.table.Keys, t.lastIn = n, append(t.table.Keys, key), append(t.lastIn, 0)
+	}
+	if group := len(t.table.Groups) + 1; t.lastIn[n] != group {
+		t.lastIn[n], t.group = group, append(t.group, storage.GroupAttribute{Key: n, Value: v})
+	}
+}
+
+// endGroup returns how many groups there are now.
+func (t *tableBuilder) endGroup() uint32 {
+	t.table.Groups, t.group = append(t.table.Groups, slices.Clone(t.group)), t.group[:0]
+	return uint32(len(t.table.Groups))
+}
+
+// Roots implements storage.Counted. They are read by column.
+func (b *batch) Roots(context.Context) (*storage.Roots, error) { return nil, nil }
+
+// EachValue implements storage.Counted. Dictionaries are those of the whole Set, so it takes a look at
+// each row.
+func (b *batch) EachValue(context.Context, storage.Field, func(*storage.Value) error) (ok bool, err error) {
+	return false, nil
+}
+
+// EachEventAttribute implements storage.Counted.
+func (b *batch) EachEventAttribute(ctx context.Context, rows storage.Bitmap, yield func(row int, key string, v *storage.Value) error) (err error) {
+	var v storage.Value // here, so that there is one for all
+	check := storage.NewCancelCheck(ctx)
+	for i := range rows.Each {
+		row := b.s.Row(b.r.rows[i])
+		if row.Extra.Len() == 0 {
+			continue
+		}
+		if err := check.Step(4); err != nil {
+			return err
+		}
+		events, _, _, _ := SplitExtra(b.s.ExtraOf(row))
+		EventAttributes(events, func(key string, value storage.Value) {
+			if v = value; err == nil {
+				err = yield(i, key, &v)
+			}
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
