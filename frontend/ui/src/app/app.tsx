@@ -1,9 +1,11 @@
 import type { ComponentType } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
-import { href, navigate, useLocation } from './router';
+import { useEffect, useMemo, useState } from 'preact/hooks';
+import { refreshIfStale } from './range';
+import { currentLocation, href, navigate, useLocation } from './router';
 import { match, routes, type PageProps, type Route } from './routes';
 import { Shell } from './shell';
 import { Loading, Message } from '../components/message';
+import { rangeNames } from '../model/time-range';
 
 export function App() {
   return (
@@ -22,8 +24,12 @@ function Outlet() {
 
   const found = routes.map((route) => ({ route, params: match(route.pattern, path) })).find((m) => m.params);
   const route = found?.route;
+  useMemo(refreshIfStale, [path]); // before the page asks
   useEffect(() => {
-    if (path === '/') navigate(href('/search'), { replace: true });
+    if (path !== '/') return;
+    // Jaeger's UI had its search here.
+    const { query } = currentLocation();
+    navigate(href([...query.keys()].every((name) => rangeNames.includes(name)) ? '/services' : '/search', query), { replace: true });
   }, [path]);
   useEffect(() => {
     if (!route || loaded.has(route)) return;

@@ -10,6 +10,8 @@ export interface Route {
   pattern: string;
   /** Entry in the main navigation, if it has one. */
   nav?: string;
+  /** The key that leads there after g. */
+  key?: string;
   /** Whether the frame has the choice of the time range above it. */
   timed?: boolean;
   /** Pages are loaded when they are first opened. */
@@ -17,14 +19,14 @@ export interface Route {
 }
 
 export const routes: Route[] = [
-  { pattern: '/services', nav: 'Services', timed: true, load: () => import('../pages/services') },
+  { pattern: '/services', nav: 'Services', key: 'v', timed: true, load: () => import('../pages/services') },
   { pattern: '/service', timed: true, load: () => import('../pages/service') },
-  { pattern: '/errors', nav: 'Errors', timed: true, load: () => import('../pages/errors') },
-  { pattern: '/explore', nav: 'Explore', timed: true, load: () => import('../pages/explore') },
-  { pattern: '/map', nav: 'Map', timed: true, load: () => import('../pages/map') },
+  { pattern: '/errors', nav: 'Errors', key: 'e', timed: true, load: () => import('../pages/errors') },
+  { pattern: '/explore', nav: 'Explore', key: 'x', timed: true, load: () => import('../pages/explore') },
+  { pattern: '/map', nav: 'Map', key: 'm', timed: true, load: () => import('../pages/map') },
   { pattern: '/compare', load: () => import('../pages/compare') },
   { pattern: '/upload', load: () => import('../pages/upload') },
-  { pattern: '/search', nav: 'Search', load: () => import('../pages/search') },
+  { pattern: '/search', nav: 'Search', key: 's', load: () => import('../pages/search') },
   { pattern: '/trace/:id', load: () => import('../pages/trace') },
 ];
 

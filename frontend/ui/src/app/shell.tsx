@@ -5,20 +5,24 @@ import { announcement } from './announce';
 import { Help } from './help';
 import { useShortcuts } from './keyboard';
 import { PasteBox } from './paste-box';
-import { href, navigate, useLocation } from './router';
-import { routes } from './routes';
+import { rangeHref, refresh } from './range';
+import { navigate, useLocation } from './router';
+import { match, routes } from './routes';
 import { useStore } from './store';
 import { toggleTheme, useTheme } from './theme';
 import { Icon } from '../components/icon';
 import { IconButton } from '../components/icon-button';
+import { RangePicker } from '../components/range-picker';
 
-/** The frame of every page: navigation, trace look-up, theme, help. */
+/** The frame of every page: navigation, time range, look-up, theme, help. */
 export function Shell({ children }: { children: ComponentChildren }) {
   const { path } = useLocation();
   const theme = useTheme();
   const [help, setHelp] = useState(false);
+  const timed = routes.some((r) => r.timed && match(r.pattern, path));
   useShortcuts('Everywhere', [
-    { keys: ['g s'], what: 'Go to search', run: () => navigate(href('/search')) },
+    ...routes.filter((r) => r.nav).map((r) => ({ keys: [`g ${r.key}`], what: `Go to ${r.nav}`, run: () => navigate(rangeHref(r.pattern)) })),
+    { keys: ['g r'], what: 'Refresh', run: refresh, when: () => timed },
     { keys: ['t'], what: 'Light or dark', run: toggleTheme },
     { keys: ['?'], what: 'This help', run: () => setHelp(true) },
   ]);
@@ -26,15 +30,16 @@ export function Shell({ children }: { children: ComponentChildren }) {
     <>
       <a class="skip" href="#main" onClick={toMain}>Skip to content</a>
       <header class="topbar">
-        <a class="brand" href={href('/search')} aria-label="Clew: search">
+        <a class="brand" href={rangeHref('/services')} aria-label="Clew: start page">
           <Icon name="clew" />
           <span>Clew</span>
         </a>
         <nav aria-label="Main">
           {routes.filter((r) => r.nav).map((r) => (
-            <a key={r.pattern} href={href(r.pattern)} aria-current={path === r.pattern ? 'page' : undefined}>{r.nav}</a>
+            <a key={r.pattern} href={rangeHref(r.pattern)} aria-current={match(r.pattern, path) ? 'page' : undefined}>{r.nav}</a>
           ))}
         </nav>
+        {timed && <RangePicker />}
         <PasteBox />
         <IconButton icon={theme === 'dark' ? 'sun' : 'moon'} label={theme === 'dark' ? 'Light theme' : 'Dark theme'} onClick={toggleTheme} />
         <IconButton icon="help" label="Keyboard shortcuts" onClick={() => setHelp(true)} />

@@ -1,0 +1,80 @@
+package clewapi
+
+import (
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/frontend/servicemap"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+func init() { routes["GET /api/clew/services"] = (*api).services }
+
+// These bound an answer to about two megabytes.
+const (
+	maxServices, servicePoints     = 1000, 30
+	maxOperations, operationPoints = 200, 60
+)
+
+// counted is the time that an answer has points of.
+type counted struct {
+	Start int64 `json:"start"`
+	End   int64 `json:"end"`
+	Step  int64 `json:"step"`
+	// Shortened says that so much time may not be asked for, and the answer has the newest part.
+	Shortened bool `json:"shortened,omitempty"`
+}
+
+// window reads the time of a request, of which the newest is taken if it is longer than most.
+func (a *api) window(v url.Values, points uint32, most time.Duration) (servicemap.Window, counted, error) {
+	start, end, err := a.timeRange(v)
+	if err != nil {
+		return servicemap.Window{}, counted{}, err
+	}
+	shortened := most > 0 && end.Sub(start) > most
+	if shortened {
+		start = end.Add(-most)
+	}
+	w := servicemap.NewWindow(start, end, a.now(), points)
+	if most > 0 && w.Points() > 1 && w.To.Time().Sub(w.From.Time()) > most { // by whole steps
+		w.From += minutes.Minute(w.Step)
+	}
+	return w, counted{w.From.Time().UnixMilli(), w.To.Time().UnixMilli(), int64(w.Step) * 60_000, shortened}, nil
+}
+
+type servicesAnswer struct {
+	answer
+	counted
+	Services []servicemap.Row `json:"services"`
+	// Operations are there if one service was asked for.
+	Operations []servicemap.Row `json:"operations,omitempty"`
+	Omitted    int              `json:"omitted,omitempty"`
+}
+
+// services answers how all services do, beside the time before; or one, and its operations.
+func (a *api) services(r *http.Request, t tenant.ID) (answerer, error) {
+	v := r.URL.Query()
+	req := &minutes.Request{By: minutes.ByService | minutes.ByKind, Durations: true}
+	points := uint32(servicePoints)
+	if v.Has("service") {
+		req.Services, req.By, points = []string{v.Get("service")}, req.By|minutes.ByName, operationPoints
+	}
+	w, times, err := a.window(v, points, a.fe.MaxMinutesRange(t))
+	if err != nil {
+		return nil, err
+	}
+	req.From, req.To, req.Step = w.Before().From, w.To, w.Step
+	got, err := a.ql.Minutes(r.Context(), t, req)
+	if err != nil {
+		return nil, err
+	}
+	out := &servicesAnswer{counted: times}
+	out.restsOn(&got.Completeness)
+	o := servicemap.NewOverview(w, got.Series)
+	if out.Services, out.Omitted = o.Services(maxServices); req.Services != nil {
+		out.Operations, out.Omitted = o.Operations(maxOperations)
+	}
+	return out, nil
+}

@@ -1,0 +1,85 @@
+package clewapi
+
+import (
+	"net/http"
+	"time"
+
+	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/servicemap"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+func init() {
+	routes["GET /api/clew/deployments"] = (*api).deployments
+	routes["GET /api/clew/versions"] = (*api).versions
+}
+
+const (
+	maxMarks, markPoints       = 500, 360
+	maxVersions, versionPoints = 20, 60
+	// versionsBefore is how long before the time of a request a version must not have been seen to be new.
+	versionsBefore = 30 * time.Minute
+)
+
+type deploymentsAnswer struct {
+	answer
+	counted
+	Marks   []servicemap.Mark `json:"deployments"`
+	Omitted int               `json:"omitted,omitempty"`
+}
+
+// deployments answers which versions arrived, in all services or one. No index has versions, so spans
+// are read, and querier.max_metrics_range holds.
+func (a *api) deployments(r *http.Request, t tenant.ID) (answerer, error) {
+	v := r.URL.Query()
+	most := a.fe.MaxMetricsRange(t)
+	w, times, err := a.window(v, markPoints, most)
+	if err != nil {
+		return nil, err
+	}
+	before := max(uint32(versionsBefore/time.Minute)/w.Step, 1)
+	if most > 0 {
+		before = min(before, uint32(max(most-w.To.Time().Sub(w.From.Time()), 0)/time.Minute)/w.Step)
+	}
+	from := w.From - minutes.Minute(min(before, uint32(w.From)/w.Step)*w.Step)
+	got, err := a.ql.Minutes(r.Context(), t, &minutes.Request{From: from, To: w.To, Step: w.Step,
+		By: minutes.ByService, Services: v["service"], Attributes: []storage.Field{servicemap.VersionField}})
+	if err != nil {
+		return nil, err
+	}
+	marks := servicemap.Marks(got.Series, w.From)
+	out := &deploymentsAnswer{counted: times, Omitted: max(len(marks)-maxMarks, 0)}
+	out.Marks = marks[out.Omitted:]
+	out.restsOn(&got.Completeness)
+	return out, nil
+}
+
+type versionsAnswer struct {
+	answer
+	counted
+	Versions []servicemap.Version `json:"versions"`
+	Omitted  int                  `json:"omitted,omitempty"`
+}
+
+// versions answers how those of a service do, and where they differ.
+func (a *api) versions(r *http.Request, t tenant.ID) (answerer, error) {
+	v := r.URL.Query()
+	if !v.Has("service") {
+		return nil, frontend.BadParam("service", "is required")
+	}
+	w, times, err := a.window(v, versionPoints, a.fe.MaxMetricsRange(t))
+	if err != nil {
+		return nil, err
+	}
+	got, err := a.ql.Minutes(r.Context(), t, &minutes.Request{From: w.From, To: w.To, Step: w.Step, Durations: true,
+		By: minutes.ByService | minutes.ByName | minutes.ByKind, Services: []string{v.Get("service")}, Attributes: []storage.Field{servicemap.VersionField}})
+	if err != nil {
+		return nil, err
+	}
+	out := &versionsAnswer{counted: times}
+	out.Versions, out.Omitted = servicemap.Versions(w, got.Series, maxVersions)
+	out.restsOn(&got.Completeness)
+	return out, nil
+}

@@ -1,0 +1,76 @@
+package servicemap
+
+import (
+	"math"
+	"slices"
+)
+
+// Change is a figure that differs from that of another time or version, by much and beyond chance.
+type Change struct {
+	// Of is "errors" (their share), "p95", "mean" or "rate".
+	Of     string  `json:"of"`
+	Before float64 `json:"before"`
+	Now    float64 `json:"now"`
+	Worse  bool    `json:"worse"`
+	// times is how far the two are apart, 1 or more; a figure of 0 counts as half a call.
+	times float64
+}
+
+// weight orders changes: all that got worse before all else.
+func (c *Change) weight() float64 {
+	switch {
+	case c == nil:
+		return 0
+	case c.Worse:
+		return 1000 + math.Log2(c.times)
+	}
+	return math.Log2(c.times)
+}
+
+// changeOf returns what changed most of errors and durations.
+func changeOf(c *counts, h *Health) (most *Change) {
+	if c[0].Calls == 0 || c[1].Calls == 0 {
+		return nil
+	}
+	figures := [2]*Figures{&h.Now, h.Before}
+	for high, low := range []int{1, 0} { // worse, then better
+		p, q, f, g := &c[high], &c[low], figures[high], figures[low]
+		note := func(of string, times float64, figure func(*Figures) float64) {
+			if found := (&Change{of, figure(h.Before), figure(&h.Now), high == 0, times}); found.weight() > most.weight() {
+				most = found
+			}
+		}
+		if times := f.errorShare() / (max(float64(q.Errors), .5) / float64(q.Calls)); p.Errors >= fewestErrors && times >= moreErrors && larger(p.Errors, p.Calls, q.Errors, q.Calls) {
+			note("errors", times, (*Figures).errorShare)
+		}
+		if !shifted(&p.Durations, &q.Durations) {
+			continue
+		}
+		if grew(f.P95, g.P95) {
+			note("p95", f.P95/max(g.P95, 1e-9), func(f *Figures) float64 { return f.P95 })
+		} else if grew(f.Mean, g.Mean) {
+			note("mean", f.Mean/max(g.Mean, 1e-9), func(f *Figures) float64 { return f.Mean })
+		}
+	}
+	return most
+}
+
+func (f *Figures) errorShare() float64 { return float64(f.Errors) / float64(f.Calls) }
+
+// moreCalls is the times by which a rate must differ.
+const moreCalls = 1.5
+
+func changeOfRate(c *counts, h *Health, periods [2]Period) *Change {
+	if h.Before == nil {
+		return nil
+	}
+	rate := func(i int) float64 { return max(float64(c[i].Calls), .5) / periods[i].Length.Seconds() }
+	times := max(rate(0)/rate(1), rate(1)/rate(0))
+	gone := slices.Contains(h.Trouble, Gone)
+	// At an even rate each call is in the later time with the chance that is its share of both.
+	n, share := float64(c[0].Calls+c[1].Calls), float64(periods[0].Length)/float64(periods[0].Length+periods[1].Length)
+	if !gone && (times < moreCalls || math.Abs(float64(c[0].Calls)-n*share) < sure*math.Sqrt(n*share*(1-share)) || n < 2*manyCalls) {
+		return nil
+	}
+	return &Change{"rate", h.Before.Rate, h.Now.Rate, gone, times}
+}

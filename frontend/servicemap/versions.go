@@ -1,0 +1,126 @@
+package servicemap
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/storage"
+)
+
+// VersionField tells versions apart. It is the one of Request.Attributes for the series of this file.
+var VersionField = storage.Field{Of: storage.OfResource, Key: "service.version"}
+
+// Mark is the arrival of a version: its first span, in a service that had others before.
+type Mark struct {
+	Service string `json:"service"`
+	Version string `json:"version"`
+	At      int64  `json:"at"` // the beginning of the point with that span, in milliseconds since 1970
+}
+
+// Marks returns the versions that arrived from a minute on, oldest first. series are by service, and
+// begin earlier: what is seen only now and then is not new for that.
+func Marks(series []minutes.Series, from minutes.Minute) []Mark {
+	marks := []Mark{}
+	for _, part := range byService(series) {
+		for _, s := range part {
+			at, version := s.Points[0].Minute, cmp.Or(s.AttributeValues()...)
+			var earlier uint64
+			for i := range part {
+				for _, p := range part[i].Points {
+					if p.Minute >= at {
+						break
+					}
+					earlier += p.Calls
+				}
+				if earlier >= manyCalls {
+					break
+				}
+			}
+			if version != "" && at >= from && earlier >= manyCalls {
+				marks = append(marks, Mark{s.Service, version, at.Time().UnixMilli()})
+			}
+		}
+	}
+	slices.SortStableFunc(marks, func(a, b Mark) int { return cmp.Compare(a.At, b.At) })
+	return marks
+}
+
+// Version is how one of a service does.
+type Version struct {
+	Name string `json:"name"` // empty for spans without one
+	// First and Last are the beginnings of its first and last point, in milliseconds since 1970.
+	First int64 `json:"first"`
+	Last  int64 `json:"last"`
+	Figures
+	// Differences are the operations in which it differs from the version that is named by Against: the
+	// one that was there first, and of these the one with most calls. That one has neither.
+	Against     *string      `json:"against,omitempty"`
+	Differences []Difference `json:"differences"`
+}
+
+// Difference is a Change of an operation, with the other version as Before.
+type Difference struct {
+	Name string `json:"name"`
+	Kind string `json:"kind"`
+	*Change
+}
+
+// mostDifferences are named of a version.
+const mostDifferences = 5
+
+// Versions returns at most so many of one service, oldest first: the one that others are compared with,
+// and the newest. series are those of w, by name and kind.
+func Versions(w Window, series []minutes.Series, most int) (list []Version, omitted int) {
+	of := map[string][]minutes.Series{}
+	for _, s := range series {
+		name := cmp.Or(s.AttributeValues()...)
+		of[name] = append(of[name], s)
+	}
+	list = []Version{}
+	for _, name := range slices.Sorted(maps.Keys(of)) {
+		first, last := w.To, w.From
+		for _, s := range of[name] {
+			first, last = min(first, s.Points[0].Minute), max(last, s.Points[len(s.Points)-1].Minute)
+		}
+		var total minutes.Point
+		calls, _ := callsOf(of[name])
+		for i := range calls {
+			total.Add(new(calls[i].Total()))
+		}
+		seen := Window{first, last + minutes.Minute(w.Step), w.Step, w.Now}
+		list = append(list, Version{Name: name, First: first.Time().UnixMilli(), Last: last.Time().UnixMilli(), Figures: figuresOf(&total, seen.since(first)), Differences: []Difference{}})
+	}
+	slices.SortStableFunc(list, func(a, b Version) int { return cmp.Or(cmp.Compare(a.First, b.First), cmp.Compare(b.Calls, a.Calls)) })
+	if omitted = max(len(list)-most, 0); omitted > 0 {
+		list = slices.Delete(list, 1, 1+omitted)
+	}
+	for i := 1; i < len(list); i++ {
+		list[i].Against, list[i].Differences = &list[0].Name, differences(of[list[i].Name], of[list[0].Name])
+	}
+	return list, omitted
+}
+
+func differences(version, other []minutes.Series) []Difference {
+	type operation struct {
+		name string
+		kind int32
+	}
+	others := map[operation]*minutes.Series{}
+	for i := range other {
+		others[operation{other[i].Name, other[i].Kind}] = &other[i]
+	}
+	found := []Difference{}
+	for i := range version {
+		s := &version[i]
+		if o := others[operation{s.Name, s.Kind}]; o != nil {
+			c := counts{s.Total(), o.Total()}
+			if change := changeOf(&c, new(healthOf(&c, [2]Period{}))); change != nil {
+				found = append(found, Difference{s.Name, kindName(s.Kind), change})
+			}
+		}
+	}
+	slices.SortStableFunc(found, func(a, b Difference) int { return cmp.Compare(b.weight(), a.weight()) })
+	return found[:min(len(found), mostDifferences)]
+}

@@ -1,0 +1,53 @@
+import { rangeParams } from '../model/time-range';
+import type { Health } from './graph';
+import { getJSON, type Answer } from './http';
+
+/** A value for each point, null where there is none. */
+export type Line = (number | null)[];
+
+/** Calls a second, the share of errors, and durations in seconds. */
+export interface Lines {
+  rate: Line;
+  errors: Line;
+  p50: Line;
+  p95: Line;
+}
+
+/** A figure that surely differs from that of the time before. */
+export interface Change {
+  of: 'errors' | 'p95' | 'mean' | 'rate';
+  before: number;
+  now: number;
+  worse: boolean;
+}
+
+/** A service, or one of its operations. */
+export interface Row extends Health {
+  name: string;
+  /** Of an operation. */
+  kind?: string;
+  /** Its calls are SERVER and CONSUMER spans. */
+  incoming: boolean;
+  change?: Change;
+  lines: Lines;
+  linesBefore?: Lines;
+}
+
+/** The times of points, in milliseconds. */
+export interface Points {
+  start: number;
+  end: number;
+  step: number;
+}
+
+export interface Overview extends Points {
+  /** What changed most comes first. */
+  services: Row[];
+  operations?: Row[];
+  omitted?: number;
+  shortened?: boolean;
+}
+
+/** How all services do, or one and its operations. */
+export const getOverview = (range: { from: number; to: number }, service: string | undefined, signal?: AbortSignal): Promise<Answer<Overview>> =>
+  getJSON<Overview>('api/clew/services', { ...rangeParams(range), ...(service === undefined ? {} : { service }) }, signal);

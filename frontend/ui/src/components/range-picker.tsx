@@ -1,0 +1,65 @@
+import { useEffect, useRef, useState } from 'preact/hooks';
+import { refresh, setRange, useRange } from '../app/range';
+import { lookbackWords } from '../model/durations';
+import { fromLocalInput, toLocalInput, zoneName } from '../model/local-time';
+import { fixedRange, rangeWords, type TimeRange } from '../model/time-range';
+import { Field } from './field';
+import { IconButton } from './icon-button';
+
+const lookbacks = ['5m', '15m', '30m', '1h', '3h', '6h', '12h', '24h', '2d', '7d', '14d'];
+
+const upper = (s: string): string => s[0].toUpperCase() + s.slice(1);
+
+/** The time range of all pages, in the frame. */
+export function RangePicker() {
+  const range = useRange();
+  const [custom, setCustom] = useState(false);
+  const listed = lookbacks.includes(range.lookback);
+  const choose = (select: HTMLSelectElement) => {
+    if (select.value !== 'custom') return setRange({ ...range, lookback: select.value });
+    select.value = listed ? range.lookback : '';
+    setCustom(true);
+  };
+  return (
+    <div class="range-picker">
+      <select class="select" aria-label="Time range" value={listed ? range.lookback : ''} onChange={(e) => choose(e.currentTarget)}>
+        {!listed && <option value="">{upper(rangeWords(range))}</option>}
+        {lookbacks.map((l) => <option key={l} value={l}>{upper(lookbackWords(l))}</option>)}
+        <option value="custom">Custom range…</option>
+      </select>
+      <IconButton icon="refresh" label="Refresh" onClick={refresh} />
+      {custom && <CustomRange range={range} close={() => setCustom(false)} />}
+    </div>
+  );
+}
+
+function CustomRange({ range, close }: { range: TimeRange; close: () => void }) {
+  const dialog = useRef<HTMLDialogElement>(null);
+  const [moments, setMoments] = useState([range.from, range.to].map((ms) => toLocalInput(ms * 1000)));
+  const [error, setError] = useState<string>();
+  useEffect(() => dialog.current!.showModal(), []);
+  const submit = (e: Event) => {
+    e.preventDefault();
+    const [from, to] = moments.map(fromLocalInput);
+    if (from === null || to === null) return setError('Fill in both days and times.');
+    if (from >= to) return setError('The end is not after the start.');
+    setRange(fixedRange(from / 1000, to / 1000));
+    dialog.current!.close();
+  };
+  return (
+    <dialog ref={dialog} class="custom-range" aria-label="Custom range" onClose={close}>
+      <form onSubmit={submit}>
+        {['From', 'To'].map((label, i) => (
+          <Field key={label} id={`range-${i}`} label={label} error={i === 1 ? error : undefined}>
+            {(control) => <input {...control} type="datetime-local" step="1" value={moments[i]} onInput={(e) => setMoments(moments.with(i, e.currentTarget.value))} />}
+          </Field>
+        ))}
+        <p class="field-said">Local time: {zoneName()}</p>
+        <div class="actions">
+          <button type="button" class="button" onClick={() => dialog.current!.close()}>Cancel</button>
+          <button type="submit" class="button primary">Show</button>
+        </div>
+      </form>
+    </dialog>
+  );
+}

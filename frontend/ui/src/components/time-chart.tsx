@@ -1,0 +1,147 @@
+import { useEffect, useRef, useState } from 'preact/hooks';
+import uPlot from 'uplot';
+import 'uplot/dist/uPlot.min.css';
+import type { VersionMark } from '../api/versions';
+import { setRange } from '../app/range';
+import { useTheme } from '../app/theme';
+import { clockTime } from '../model/figures';
+import { fixedRange } from '../model/time-range';
+import { useSize } from './use-size';
+
+export interface ChartLine {
+  name: string;
+  /** One for each point. */
+  values: readonly (number | null)[];
+  /** A CSS colour, also "var(--accent)". */
+  color: string;
+  dashed?: boolean;
+  filled?: boolean;
+}
+
+interface Props {
+  /** What it shows. */
+  label: string;
+  /** The first point, and the time from one to the next, in milliseconds. */
+  start: number;
+  step: number;
+  lines: readonly ChartLine[];
+  format: (value: number) => string;
+  marks?: readonly VersionMark[];
+  height?: number;
+  /** Without names and values under it. */
+  bare?: boolean;
+}
+
+/** Lines over time. The pointer or the arrow keys read a point; dragging shows the page for that time. */
+export function TimeChart({ label, start, step, lines, format, marks = [], height = 150, bare }: Props) {
+  const box = useRef<HTMLDivElement>(null);
+  const plot = useRef<uPlot | null>(null);
+  const { width } = useSize(box);
+  const theme = useTheme();
+  const [at, setAt] = useState<number | null>(null);
+  const count = Math.max(0, ...lines.map((l) => l.values.length));
+  // Callers make their lines anew at each render.
+  const drawn = JSON.stringify([start, step, lines, marks]);
+
+  useEffect(() => {
+    if (width === 0) return undefined;
+    // A task of its own for each chart: several together would hold the page up.
+    const timer = setTimeout(() => {
+      const times = Array.from({ length: count }, (_, i) => start + i * step);
+      plot.current = new uPlot(options(box.current!, { width, height, step, lines, format, marks, onPoint: setAt }), [times, ...lines.map((l) => [...l.values])], box.current!);
+    });
+    return () => {
+      clearTimeout(timer);
+      plot.current?.destroy();
+      plot.current = null;
+    };
+  }, [drawn, width, height, theme]);
+
+  const onKeyDown = (e: KeyboardEvent) => {
+    const to = ({ ArrowLeft: (at ?? count) - 1, ArrowRight: (at ?? -1) + 1, Home: 0, End: count - 1 } as Record<string, number>)[e.key];
+    if (to === undefined || !plot.current) return;
+    e.preventDefault();
+    plot.current.setCursor({ left: plot.current.valToPos(start + Math.max(0, Math.min(count - 1, to)) * step, 'x'), top: 0 });
+  };
+  const value = (l: ChartLine): string => {
+    const v = at === null ? undefined : l.values[at];
+    return v === undefined ? '' : v === null ? '–' : format(v);
+  };
+  const marked = marks.map((m) => `${m.service} ${m.version} arrived at ${clockTime(m.at)}`);
+  return (
+    <figure class={`time-chart ${bare ? 'bare' : ''}`}>
+      <div ref={box} class="plot" style={{ height: `${height}px` }} role="img" aria-label={[label, ...marked.slice(-5)].join('. ')} tabIndex={0}
+        onKeyDown={onKeyDown} onBlur={() => plot.current?.setCursor({ left: -10, top: -10 })} />
+      <figcaption aria-live="polite" hidden={bare && at === null}>
+        {lines.map((l) => (
+          <span key={l.name}>
+            <i class={l.dashed ? 'dashed' : ''} style={{ borderColor: l.color }} /><bdi>{l.name}</bdi> <b>{value(l)}</b>
+          </span>
+        ))}
+        {at !== null && <time>{clockTime(start + at * step)}</time>}
+      </figcaption>
+    </figure>
+  );
+}
+
+interface Drawing extends Pick<Props, 'step' | 'lines' | 'format'> {
+  width: number;
+  height: number;
+  marks: readonly VersionMark[];
+  onPoint: (index: number | null) => void;
+}
+
+function options(el: HTMLElement, d: Drawing): uPlot.Options {
+  // A canvas knows no variables.
+  const style = getComputedStyle(el);
+  const color = (c: string): string => c.replace(/var\((--[\w-]+)\)/, (_, name: string) => style.getPropertyValue(name).trim());
+  const axis: uPlot.Axis = { stroke: color('var(--ink-3)'), font: `11px ${style.fontFamily}`, ticks: { show: false }, gap: 3 };
+  return {
+    width: d.width, height: d.height, ms: 1, padding: [d.marks.length > 0 ? 16 : 8, 12, 0, 0], legend: { show: false },
+    cursor: { y: false, drag: { x: true, y: false, setScale: false }, points: { size: 6 } },
+    scales: { y: { range: (_u, low, high) => [Math.min(low ?? 0, 0), high > 0 ? high * 1.05 : 1] } },
+    axes: [
+      { ...axis, size: 20, space: 64, grid: { show: false }, values: (_u, at) => at.map((t) => clockTime(t, d.step < 60e3)) },
+      { ...axis, size: 52, space: 28, grid: { stroke: color('var(--grid)'), width: 1 }, values: (_u, at) => at.map((v) => (v === 0 ? '0' : d.format(v))) },
+    ],
+    series: [{}, ...d.lines.map((l): uPlot.Series => ({
+      stroke: color(l.color), width: l.dashed ? 1 : 1.5, dash: l.dashed ? [3, 3] : undefined, spanGaps: true,
+      fill: l.filled ? `color-mix(in srgb, ${color(l.color)} 14%, transparent)` : undefined,
+      points: { show: l.values.filter((v) => v !== null).length === 1 },
+    }))],
+    hooks: {
+      setCursor: [(u) => d.onPoint(u.cursor.idx ?? null)],
+      setSelect: [(u) => {
+        const [from, to] = [u.select.left, u.select.left + u.select.width].map((x) => u.posToVal(x, 'x'));
+        if (u.select.width > 4) setRange(fixedRange(Math.floor(from / d.step) * d.step, Math.ceil(to / d.step) * d.step));
+      }],
+      draw: [(u) => drawMarks(u, d.marks, color('var(--accent)'), style.fontFamily)],
+    },
+  };
+}
+
+/** A line for each version, newest first, with its name where there is room. */
+function drawMarks(u: uPlot, marks: readonly VersionMark[], color: string, font: string): void {
+  const { ctx, bbox } = u;
+  const px = uPlot.pxRatio;
+  const several = new Set(marks.map((m) => m.service)).size > 1;
+  let free = bbox.left + bbox.width + 12 * px;
+  ctx.save();
+  Object.assign(ctx, { strokeStyle: color, fillStyle: color, lineWidth: px, font: `${10 * px}px ${font}`, textAlign: 'right', textBaseline: 'bottom' });
+  ctx.setLineDash([2 * px, 2 * px]);
+  for (const m of marks.toReversed()) {
+    const x = Math.round(u.valToPos(m.at, 'x', true));
+    if (x < bbox.left || x > bbox.left + bbox.width) continue;
+    ctx.beginPath();
+    ctx.moveTo(x, bbox.top - 2 * px);
+    ctx.lineTo(x, bbox.top + bbox.height);
+    ctx.stroke();
+    const text = (several ? `${m.service} ${m.version}` : m.version).slice(0, 32);
+    const length = ctx.measureText(text).width;
+    const right = Math.min(Math.max(x + length / 2, length), free);
+    if (right < x || right < length) continue;
+    ctx.fillText(text, right, bbox.top - 3 * px);
+    free = right - length - 6 * px;
+  }
+  ctx.restore();
+}

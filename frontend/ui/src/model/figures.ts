@@ -1,0 +1,40 @@
+// Rates, shares and times of the pages of metrics, for people.
+import type { Change } from '../api/services';
+import { formatDuration, groupDigits } from './format';
+
+export const formatSeconds = (s: number): string => formatDuration(s * 1e9);
+
+/** Two digits, and all whole ones: "0.0042", "3.1", "1 490". */
+export const formatNumber = (n: number): string => (n >= 10 ? groupDigits(Math.round(n)) : String(Number(n.toPrecision(2))));
+
+/** A share of 1, also a small one: "0.02 %", "6.1 %", "98 %". Only all is 100 %. */
+export function formatPercent(share: number): string {
+  if (share > 0 && share < 0.0001) return '<0.01 %';
+  if (share < 1 && share >= 0.995) return '>99 %';
+  return `${share < 0.001 ? Number((share * 100).toFixed(2)) : formatNumber(share * 100)} %`;
+}
+
+const two = (n: number): string => String(n).padStart(2, '0');
+const months = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', 'Oct', 'Nov', 'Dec'];
+
+/** "14:31" in the reader's zone, with the day if that is not today. */
+export function clockTime(ms: number, seconds = false, now = Date.now()): string {
+  const d = new Date(ms);
+  const time = `${two(d.getHours())}:${two(d.getMinutes())}${seconds && d.getSeconds() > 0 ? ':' + two(d.getSeconds()) : ''}`;
+  return d.toDateString() === new Date(now).toDateString() ? time : `${d.getDate()} ${months[d.getMonth()]} ${time}`;
+}
+
+/** A value of what a change is of. */
+export const formatFigure = (of: string, v: number): string =>
+  of === 'errors' ? formatPercent(v) : of === 'rate' ? `${formatNumber(v)}/s` : formatSeconds(v);
+
+/** "p95 4.1×", "errors ÷3", "errors are new". */
+export function changeWords(c: Change): string {
+  const name = c.of === 'rate' ? 'calls' : c.of;
+  if (c.now === 0) return `no ${name} any more`;
+  if (c.before === 0) return `${name} are new`;
+  return c.now > c.before ? `${name} ${formatNumber(c.now / c.before)}×` : `${name} ÷${formatNumber(c.before / c.now)}`;
+}
+
+/** "84 ms → 347 ms". */
+export const changeValues = (c: { of: string; before: number; now: number }): string => `${formatFigure(c.of, c.before)} → ${formatFigure(c.of, c.now)}`;
