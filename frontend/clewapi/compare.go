@@ -1,0 +1,136 @@
+package clewapi
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/tracediff"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+func init() { routes["GET /api/clew/compare"] = (*api).compareTraces }
+
+const (
+	defaultDiffRows = 300
+	maxDiffRows     = 2000
+)
+
+type compareAnswer struct {
+	answer
+	*tracediff.Diff
+	// Typical says how B was chosen, if the request names none.
+	Typical *tracediff.Typical `json:"typical,omitempty"`
+}
+
+// compareRequest has A first, then B. Zero IDs were not given.
+type compareRequest struct {
+	traces [2]trace.ID
+	spans  [2]trace.SpanID
+	ago    time.Duration
+	rows   int
+}
+
+func readCompareRequest(v url.Values) (r compareRequest, err error) {
+	read := func(name, what string, into []byte) error {
+		text := strings.TrimPrefix(strings.ToLower(strings.Trim(v.Get(name), " \t\r\n\"'`\ufeff")), "0x")
+		if text == "" && name != "a" {
+			return nil
+		}
+		id, err := trace.ParseID(text)
+		if err != nil || id.IsZero() || len(text) > 2*len(into) {
+			return frontend.BadParam(name, "%.40q: want the ID of a %s, 1 to %d hexadecimal digits", v.Get(name), what, 2*len(into))
+		}
+		copy(into, id[len(id)-len(into):])
+		return nil
+	}
+	for i, names := range [2][2]string{{"a", "span"}, {"b", "bSpan"}} {
+		if err = read(names[0], "trace", r.traces[i][:]); err != nil {
+			return r, err
+		}
+		if err = read(names[1], "span", r.spans[i][:]); err != nil {
+			return r, err
+		}
+	}
+	r.rows = defaultDiffRows
+	if s := v.Get("rows"); s != "" {
+		if r.rows, err = strconv.Atoi(s); err != nil || r.rows < 10 || r.rows > maxDiffRows {
+			return r, frontend.BadParam("rows", "%.40q: want a number from 10 to %d", s, maxDiffRows)
+		}
+	}
+	r.ago, err = frontend.DurationParam(v, "ago")
+	return r, err
+}
+
+// compareTraces answers how trace a differs from b, or from a typical one.
+func (a *api) compareTraces(r *http.Request, t tenant.ID) (answerer, error) {
+	req, err := readCompareRequest(r.URL.Query())
+	if err != nil {
+		return nil, err
+	}
+	ctx, out := r.Context(), &compareAnswer{}
+	first, err := a.treeOf(ctx, t, req.traces[0], req.spans[0], &out.answer)
+	if err != nil {
+		return nil, err
+	}
+	if req.traces[1].IsZero() {
+		finder := tracediff.Finder{Querier: a.ql, Tenant: t, RestsOn: out.restsOn}
+		finder.MaxRange, finder.MaxResults = a.fe.SearchLimits(t)
+		if most := a.fe.MaxMetricsRange(t); most > 0 && (finder.MaxRange == 0 || most < finder.MaxRange) {
+			finder.MaxRange = most
+		}
+		if out.Typical, err = finder.FindTypical(ctx, first, req.ago); err != nil {
+			return nil, err
+		}
+		if out.Typical == nil {
+			return nil, notCompared("no other trace of that time has a call of this operation that did not fail: name a trace to compare with", &out.rests)
+		}
+		req.traces[1], req.spans[1] = out.Typical.Trace, out.Typical.Span
+	}
+	second, err := a.treeOf(ctx, t, req.traces[1], req.spans[1], &out.answer)
+	if err != nil {
+		return nil, err
+	}
+	if !req.spans[0].IsZero() && req.spans[1].IsZero() {
+		if second = second.Like(first); second == nil {
+			return nil, notCompared(fmt.Sprintf("trace %s has no span of the operation of span %s: compare the whole traces", req.traces[1], req.spans[0]), &out.rests)
+		}
+	}
+	out.Diff = tracediff.Compare(first, second, req.rows)
+	return out, nil
+}
+
+// treeOf reads a trace, and returns all of it or what is below a span.
+func (a *api) treeOf(ctx context.Context, t tenant.ID, id trace.ID, span trace.SpanID, out *answer) (*tracediff.Tree, error) {
+	found, c, err := a.q.Trace(ctx, t, id, storage.TimeRange{})
+	if err != nil {
+		return nil, err
+	}
+	out.restsOn(&c)
+	if found == nil || len(found.Spans) == 0 {
+		return nil, notCompared(fmt.Sprintf("no spans of trace %s are stored", id), &c)
+	}
+	tree := tracediff.NewTree(found)
+	if span.IsZero() {
+		return tree, nil
+	}
+	if tree = tree.Below(span); tree == nil {
+		return nil, notCompared(fmt.Sprintf("trace %s has no span %s", id, span), &c)
+	}
+	return tree, nil
+}
+
+// notCompared is 404, or 503 if what was looked for may be in what could not be read.
+func notCompared(what string, c *storage.Completeness) error {
+	if c.Complete() {
+		return &frontend.Error{Code: http.StatusNotFound, Msg: what}
+	}
+	return &frontend.Error{Code: http.StatusServiceUnavailable, Msg: what + "; " + frontend.IncompleteMessage(c)}
+}

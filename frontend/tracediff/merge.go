@@ -1,0 +1,216 @@
+package tracediff
+
+import (
+	"cmp"
+	"math"
+	"slices"
+)
+
+// merged is two trees by call path. Index 0 of a pair is A, 1 is B.
+type merged struct {
+	trees [2]*Tree
+	paths []path // each behind its parent
+	roots [2]int // the paths of the trees' roots
+}
+
+type path struct {
+	parent, depth int32 // -1 and 0 at the top
+	calls         [2]calls
+	mixedNames    bool
+}
+
+// calls has nanoseconds, as floats since the sum of odd spans may be beyond any integer.
+type calls struct {
+	count, errors int32
+	// origins are the errors that no child has too: where failing began.
+	origins              int32
+	span                 int32 // as Calls.Span
+	total, own, critical float64
+	offset               float64 // of the first, from its parent's start
+}
+
+func merge(a, b *Tree) *merged {
+	m := &merged{trees: [2]*Tree{a, b}}
+	type step struct {
+		parent int32
+		operation
+	}
+	known := map[step]int32{}
+	for side, tr := range m.trees {
+		type ancestor struct {
+			span int
+			path int32
+		}
+		var above []ancestor
+		critical := tr.critical()
+		for i := range tr.order {
+			for len(above) > 0 && i >= above[len(above)-1].span+int(tr.size[above[len(above)-1].span]) {
+				above = above[:len(above)-1]
+			}
+			parent := ancestor{tr.root, -1}
+			if len(above) > 0 {
+				parent = above[len(above)-1]
+			}
+			key := step{parent.path, tr.operation(i)}
+			at, ok := known[key]
+			if !ok {
+				at = int32(len(m.paths))
+				known[key], m.paths = at, append(m.paths, path{parent: parent.path, depth: int32(len(above))})
+			}
+			p := &m.paths[at]
+			if name := tr.span(i).Name(); ok && name != key.name && !p.mixedNames {
+				_, first := m.names(int(at))
+				p.mixedNames = name != first
+			}
+			p.calls[side].add(tr, i, parent.span, critical[i])
+			if i == tr.root {
+				m.roots[side] = int(at)
+			}
+			above = append(above, ancestor{i, at})
+		}
+	}
+	return m
+}
+
+func (c *calls) add(tr *Tree, i, parent int, critical uint64) {
+	if c.count == 0 {
+		c.offset = float64(int64(tr.span(i).Start - tr.span(parent).Start))
+	}
+	if best := int(c.span); c.count == 0 || tr.failed(i) && !tr.failed(best) || tr.failed(i) == tr.failed(best) && tr.duration(i) > tr.duration(best) {
+		c.span = int32(i)
+	}
+	c.count++
+	c.total += float64(tr.duration(i))
+	c.own += float64(tr.own(i))
+	c.critical += float64(critical)
+	if !tr.failed(i) {
+		return
+	}
+	c.errors++
+	for child := range tr.children(i) {
+		if tr.failed(child) {
+			return
+		}
+	}
+	c.origins++
+}
+
+// side returns the first that has the path.
+func (p *path) side() int {
+	if p.calls[0].count > 0 {
+		return 0
+	}
+	return 1
+}
+
+func (p *path) inBoth() bool { return p.calls[0].count > 0 && p.calls[1].count > 0 }
+
+// moreOwn is how much more own time A has than B.
+func (p *path) moreOwn() float64 { return p.calls[0].own - p.calls[1].own }
+
+func (m *merged) names(at int) (service, name string) {
+	p := &m.paths[at]
+	tr, i := m.trees[p.side()], int(p.calls[p.side()].span)
+	if p.mixedNames {
+		return tr.service(i), tr.operation(i).name
+	}
+	return tr.service(i), tr.span(i).Name()
+}
+
+func (m *merged) duration(side int) float64 {
+	return float64(m.trees[side].duration(m.trees[side].root))
+}
+
+// noticeable is the least difference of own times that counts.
+func (m *merged) noticeable() float64 { return max(0.02*max(m.duration(0), m.duration(1)), 1) }
+
+// keptAbove is how many of the paths above a chosen one come with it.
+const keptAbove = 24
+
+// choose returns at most limit paths in preorder: those that must be there, then what differs most, each
+// with the paths above it.
+func (m *merged) choose(must []int, limit int) []int {
+	weights, byWeight := make([]float64, len(m.paths)), make([]int, len(m.paths))
+	noticeable := m.noticeable()
+	for i := range m.paths {
+		p := &m.paths[i]
+		byWeight[i], weights[i] = i, math.Abs(p.moreOwn())/noticeable
+		if p.calls[0].origins != p.calls[1].origins {
+			weights[i] += 10
+		}
+		if p.calls[0].count != p.calls[1].count {
+			weights[i]++
+		}
+	}
+	slices.SortFunc(byWeight, func(a, b int) int { return cmp.Or(cmp.Compare(weights[b], weights[a]), a-b) })
+	chosen := make([]bool, len(m.paths))
+	take := func(at, above int) {
+		for ; at >= 0 && above >= 0 && limit > 0; at, above = int(m.paths[at].parent), above-1 {
+			if !chosen[at] {
+				chosen[at], limit = true, limit-1
+			}
+		}
+	}
+	for _, at := range slices.Concat(must, m.roots[:]) {
+		take(at, 0)
+	}
+	for _, at := range slices.Concat(must, byWeight) {
+		take(at, keptAbove)
+	}
+	return slices.DeleteFunc(m.preorder(), func(at int) bool { return !chosen[at] })
+}
+
+// preorder returns all paths, those with the same parent by when they begin.
+func (m *merged) preorder() []int {
+	children := make([][]int, len(m.paths)+1) // by parent, from -1
+	for i := range m.paths {
+		children[m.paths[i].parent+1] = append(children[m.paths[i].parent+1], i)
+	}
+	offset := func(at int) float64 { return m.paths[at].calls[m.paths[at].side()].offset }
+	order := make([]int, 0, len(m.paths)+1)
+	for todo := []int{-1}; len(todo) > 0; {
+		at := todo[len(todo)-1]
+		below := children[at+1]
+		slices.SortFunc(below, func(a, b int) int { return cmp.Or(cmp.Compare(offset(b), offset(a)), b-a) })
+		order, todo = append(order, at), append(todo[:len(todo)-1], below...)
+	}
+	return order[1:]
+}
+
+func (m *merged) rows(shown, causes []int) []Row {
+	// nearest is the row of a path, or that of the nearest path above it.
+	nearest := make([]int32, len(m.paths))
+	for i := range nearest {
+		nearest[i] = -1
+	}
+	for row, at := range shown {
+		nearest[at] = int32(row)
+	}
+	for i := range m.paths {
+		if parent := m.paths[i].parent; nearest[i] < 0 && parent >= 0 {
+			nearest[i] = nearest[parent]
+		}
+	}
+	rows := make([]Row, len(shown))
+	for i, at := range shown {
+		p := &m.paths[at]
+		a, b := &p.calls[0], &p.calls[1]
+		service, name := m.names(at)
+		rows[i] = Row{
+			Parent: -1, Depth: int(p.depth), Service: cut(service), Name: cut(name), A: a.answer(m.trees[0]), B: b.answer(m.trees[1]),
+			Differs: a.count != b.count || a.errors != b.errors || math.Abs(p.moreOwn()) >= max(m.noticeable(), 0.2*min(a.own, b.own)),
+			Cause:   slices.Contains(causes, at),
+		}
+		if p.parent >= 0 {
+			rows[i].Parent = int(nearest[p.parent])
+		}
+	}
+	return rows
+}
+
+func (c *calls) answer(tr *Tree) *Calls {
+	if c.count == 0 {
+		return nil
+	}
+	return &Calls{int(c.count), int(c.errors), c.total / 1e9, c.own / 1e9, c.critical / 1e9, tr.span(int(c.span)).ID.String()}
+}

@@ -1,0 +1,63 @@
+package tracediff
+
+import (
+	"strings"
+	"unicode/utf8"
+)
+
+// operation is a step of a call path.
+type operation struct {
+	service, name string
+	kind          int32
+}
+
+func (tr *Tree) operation(i int) operation {
+	return operation{tr.service(i), withoutIDs(tr.span(i).Name()), tr.span(i).Kind}
+}
+
+// withoutIDs puts {id} for the numbers in a URL, and for long IDs anywhere. Otherwise two calls of
+// "GET /users/7" and "GET /users/8" would have nothing in common, and neither would all below them.
+func withoutIDs(name string) string {
+	if !strings.ContainsAny(name, digits) {
+		return name
+	}
+	var out strings.Builder
+	for last := byte(' '); name != ""; {
+		end := strings.IndexAny(name, " /?&=:")
+		if end < 0 {
+			end = len(name)
+		}
+		word := name[:end]
+		if isID(word) || word != "" && (last == '/' || last == '=') && strings.Trim(word, digits) == "" {
+			word = "{id}"
+		}
+		out.WriteString(word)
+		if name = name[end:]; name != "" {
+			last, name = name[0], name[1:]
+			out.WriteByte(last)
+		}
+	}
+	return out.String()
+}
+
+const digits = "0123456789"
+
+// isID says whether a text is a UUID, a hash or a very long number.
+func isID(s string) bool {
+	return len(s) >= 12 && strings.ContainsAny(s, digits) && strings.Trim(s, digits+"abcdefABCDEF-") == ""
+}
+
+// maxText bounds the bytes of a name or a value in a Diff.
+const maxText = 300
+
+func cut(s string) string { return cutTo(s, maxText) }
+
+func cutTo(s string, n int) string {
+	if len(s) <= n {
+		return s
+	}
+	for n > 0 && !utf8.RuneStart(s[n]) {
+		n--
+	}
+	return s[:n] + "…"
+}

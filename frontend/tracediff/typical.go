@@ -1,0 +1,223 @@
+package tracediff
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// Typical is a usual call of an operation, and how it was chosen.
+type Typical struct {
+	// How says it in a sentence.
+	How string `json:"how"`
+	// Calls counts those without an error from Start to End, which are milliseconds since 1970.
+	Calls int   `json:"calls"`
+	Start int64 `json:"start"`
+	End   int64 `json:"end"`
+	// Query selects them.
+	Query string `json:"query"`
+
+	Trace trace.ID     `json:"-"`
+	Span  trace.SpanID `json:"-"`
+}
+
+// Finder finds typical calls among the spans of a tenant.
+type Finder struct {
+	Querier frontend.TraceQL
+	Tenant  tenant.ID
+	// MaxRange and MaxResults are what a query may ask for; 0: any.
+	MaxRange   time.Duration
+	MaxResults int
+	// RestsOn is called for each query.
+	RestsOn func(*storage.Completeness)
+}
+
+const (
+	// enoughCalls have a median that means something.
+	enoughCalls = 10
+	// candidates is how many traces near the median are looked at.
+	candidates = 100
+)
+
+// window is a time in which calls are looked for, and their durations.
+type window struct {
+	words      string
+	start, end uint64
+	calls      int
+	buckets    []bucket // ascending
+}
+
+// bucket counts the durations above half of upTo seconds, up to that.
+type bucket struct {
+	upTo  float64
+	count int
+}
+
+// FindTypical returns a call of the operation of a's root, in another trace, that did not fail and took
+// about the median time; nil if there is none. It looks at the hour before a, since what is wrong with a
+// may be wrong with all its neighbours, and further only if that has few calls. With ago it looks as if a
+// had been so much earlier, and at that hour alone.
+func (f *Finder) FindTypical(ctx context.Context, a *Tree, ago time.Duration) (*Typical, error) {
+	root := a.span(a.root)
+	text := func(s string) string { return traceql.Value{Type: traceql.String, S: s}.String() }
+	conditions := "resource.service.name = " + text(a.service(a.root)) + " && name = " + text(root.Name())
+	if root.Kind >= 0 && root.Kind <= trace.KindConsumer {
+		conditions += " && kind = " + traceql.Value{Type: traceql.Kind, N: int64(root.Kind)}.String()
+	}
+	conditions += " && status != error"
+
+	var best window
+	for _, w := range f.windows(root.Start, ago) {
+		if err := f.count(ctx, conditions, &w); err != nil {
+			return nil, err
+		}
+		if w.calls > best.calls {
+			best = w
+		}
+		if best.calls >= enoughCalls {
+			break
+		}
+	}
+	if best.calls == 0 {
+		return nil, nil
+	}
+	// Buckets say between which bounds the median lies, and at which place among the calls there.
+	at, place := 0, float64(best.calls)/2
+	for ; place > float64(best.buckets[at].count); at++ {
+		place -= float64(best.buckets[at].count)
+	}
+	b := best.buckets[at]
+	near := fmt.Sprintf("%s && duration >= %.0fns && duration <= %.0fns", conditions, math.Floor(b.upTo*1e9/2), math.Ceil(b.upTo*1e9))
+	how := "near the median"
+	list, err := f.search(ctx, near, &best, a.t.ID)
+	share := place / float64(b.count)
+	if err == nil && len(list) == 0 { // a itself is the median
+		list, err = f.search(ctx, conditions, &best, a.t.ID)
+		how, share = "from the middle", 0.5
+	}
+	if err != nil || len(list) == 0 {
+		return nil, err
+	}
+	c := pick(list, share, a)
+	t := &Typical{
+		Calls: best.calls, Start: int64(best.start / 1e6), End: int64(best.end / 1e6), Query: "{ " + conditions + " }", Trace: c.trace.ID, Span: c.span.ID,
+		How: fmt.Sprintf("B is typical: its duration is %s of the %d calls of this operation that did not fail %s.", how, best.calls, best.words),
+	}
+	if best.calls == 1 {
+		t.How = "B is the only call of this operation that did not fail " + best.words + "."
+	}
+	return t, nil
+}
+
+func (f *Finder) windows(start uint64, ago time.Duration) []window {
+	start = min(start, math.MaxInt64/2)
+	around := func(words string, before, after time.Duration) window {
+		if f.MaxRange > 0 && before+after > f.MaxRange {
+			after = min(after, f.MaxRange/2)
+			before, words = f.MaxRange-after, "in the time that this tenant may ask for"
+		}
+		end := max(int64(start)-int64(ago)+int64(after), 3)
+		return window{words: words, start: uint64(max(end-int64(before+after), 1)), end: uint64(end)}
+	}
+	if ago > 0 {
+		return []window{around("in the hour that ended "+spanOfTime(ago)+" before A", time.Hour, 0)}
+	}
+	return []window{around("in the hour before A", time.Hour, 0), around("within an hour of A", time.Hour, time.Hour), around("in the day up to an hour after A", 23*time.Hour, time.Hour)}
+}
+
+func spanOfTime(d time.Duration) string {
+	for _, u := range []struct {
+		size      time.Duration
+		one, many string
+	}{{24 * time.Hour, "a day", "days"}, {time.Hour, "an hour", "hours"}} {
+		if d == u.size {
+			return u.one
+		} else if d%u.size == 0 {
+			return fmt.Sprintf("%d %s", d/u.size, u.many)
+		}
+	}
+	return d.String()
+}
+
+func (f *Finder) count(ctx context.Context, conditions string, w *window) error {
+	q, err := traceql.Parse("{ " + conditions + " } | histogram_over_time(duration)")
+	if err != nil {
+		return err
+	}
+	a, err := f.Querier.QueryMetrics(ctx, f.Tenant, &traceql.MetricsRequest{Query: q, Start: w.start, End: w.end - 1, Instant: true})
+	if err != nil {
+		return err
+	}
+	f.RestsOn(&a.Completeness.Completeness)
+	for _, s := range a.Series {
+		for _, l := range s.Labels {
+			if l.Name == traceql.LabelBucket && len(s.Points) > 0 && s.Points[0].Value > 0 {
+				w.buckets = append(w.buckets, bucket{l.Value.F, int(s.Points[0].Value)})
+				w.calls += int(s.Points[0].Value)
+			}
+		}
+	}
+	slices.SortFunc(w.buckets, func(a, b bucket) int { return cmp.Compare(a.upTo, b.upTo) })
+	return nil
+}
+
+type candidate struct {
+	trace *storage.Summary
+	span  *traceql.SpanMatch
+}
+
+func (c candidate) duration() int64 { return trace.Duration(c.span.Start, c.span.End) }
+
+// search returns calls of the newest traces but one.
+func (f *Finder) search(ctx context.Context, conditions string, w *window, not trace.ID) (list []candidate, err error) {
+	q, err := traceql.Parse("{ " + conditions + " }")
+	if err != nil {
+		return nil, err
+	}
+	a, err := f.Querier.SearchTraceQL(ctx, f.Tenant, &traceql.SearchRequest{
+		Query: q, Start: w.start, End: w.end, Limit: min(candidates, cmp.Or(f.MaxResults, candidates)), SpansPerSpanset: 3,
+	})
+	if err != nil {
+		return nil, err
+	}
+	f.RestsOn(&a.Completeness.Completeness)
+	for i := range a.Traces {
+		if t := &a.Traces[i]; t.ID != not && len(t.Spansets) > 0 {
+			for j := range t.Spansets[0].Spans {
+				list = append(list, candidate{&t.Summary, &t.Spansets[0].Spans[j]})
+			}
+		}
+	}
+	return list, nil
+}
+
+// pick returns the candidate that is nearest to a share of the way from the shortest to the longest. If
+// there are any, it is one whose trace has no error at all, lacks no span, and begins as a's does.
+func pick(list []candidate, share float64, a *Tree) candidate {
+	slices.SortStableFunc(list, func(a, b candidate) int { return cmp.Compare(a.duration(), b.duration()) })
+	median := list[min(max(int(math.Ceil(share*float64(len(list))))-1, 0), len(list)-1)].duration()
+	whole := a
+	if !a.whole() {
+		whole = NewTree(a.t)
+	}
+	service, name := whole.service(whole.root), whole.span(whole.root).Name()
+	flaws := func(c candidate) (n int) {
+		for _, flawed := range []bool{c.trace.Errors > 0, c.trace.Orphans > 0, c.trace.RootService != service || c.trace.RootName != name} {
+			if n *= 2; flawed {
+				n++
+			}
+		}
+		return n
+	}
+	off := func(c candidate) int64 { return max(c.duration()-median, median-c.duration()) }
+	return slices.MinFunc(list, func(a, b candidate) int { return cmp.Or(flaws(a)-flaws(b), cmp.Compare(off(a), off(b))) })
+}
