@@ -1,0 +1,115 @@
+package clewapi
+
+import (
+	"cmp"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/findings"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+func init() { routes["GET /api/clew/differences"] = (*api).differences }
+
+// How many attributes an answer has.
+const (
+	defaultDifferences = 20
+	mostDifferences    = 1000
+)
+
+type differencesAnswer struct {
+	notedAnswer
+	*findings.Differences
+	// More counts the attributes that differ, and that limit left out.
+	More int `json:"more,omitempty"`
+}
+
+// notedAnswer is an answer that may lack something for reasons of its own, beside sources that could not be read.
+type notedAnswer struct {
+	answer
+	Incomplete string `json:"incomplete,omitempty"` // hides that of answer
+}
+
+// note is called last.
+func (a *notedAnswer) note(lacks ...string) {
+	lacks = append([]string{frontend.IncompleteMessage(&a.rests)}, lacks...)
+	a.Incomplete = strings.Join(slices.DeleteFunc(lacks, func(s string) bool { return s == "" }), "; ")
+}
+
+// differences ranks attributes by how far a selection of the spans of q differs from their rest.
+func (a *api) differences(r *http.Request, t tenant.ID) (answerer, error) {
+	v := r.URL.Query()
+	c, err := a.comparisonOf(v)
+	if err != nil {
+		return nil, err
+	}
+	limit, err := strconv.Atoi(cmp.Or(v.Get("limit"), strconv.Itoa(defaultDifferences)))
+	if err != nil || limit < 1 || limit > mostDifferences {
+		return nil, frontend.BadParam("limit", "%.40q: want a number from 1 to %d", v.Get("limit"), mostDifferences)
+	}
+	d, err := findings.Compare(r.Context(), a.ql, t, c)
+	if err != nil {
+		return nil, err
+	}
+	out := &differencesAnswer{Differences: d, More: max(len(d.Attributes)-limit, 0)}
+	d.Attributes = d.Attributes[:len(d.Attributes)-out.More]
+	out.restsOn(&d.Completeness.Completeness)
+	out.note(d.Completeness.Truncated)
+	return out, nil
+}
+
+func (a *api) comparisonOf(v url.Values) (*findings.Comparison, error) {
+	start, end, err := a.timeRange(v)
+	if err != nil {
+		return nil, err
+	}
+	c := &findings.Comparison{Start: uint64(start.UnixNano()), End: uint64(end.UnixNano())}
+	from, hasFrom, err := frontend.TimeParam(v, "selectionStart")
+	if err != nil {
+		return nil, err
+	}
+	to, hasTo, err := frontend.TimeParam(v, "selectionEnd")
+	switch {
+	case err != nil:
+		return nil, err
+	case hasFrom || hasTo:
+		if c.SelectionStart, c.SelectionEnd = from, cmp.Or(to, c.End); c.SelectionEnd <= from {
+			return nil, frontend.BadParam("selectionEnd", "must be after selectionStart")
+		}
+	case strings.TrimSpace(v.Get("selection")) == "":
+		return nil, frontend.BadParam("selection", "is missing: give a spanset such as { status = error }, or selectionStart and selectionEnd")
+	}
+	if c.Spans, err = comparedSpans(v, "q"); err != nil {
+		return nil, err
+	}
+	selection, err := comparedSpans(v, "selection")
+	if err != nil {
+		return nil, err
+	}
+	if c.Selection, _ = selection.Stages[0].(*traceql.Filter); c.Selection == nil || len(selection.Stages) > 1 {
+		return nil, frontend.BadParam("selection", "want one pair of braces, as in { status = error && duration > 1s }")
+	}
+	return c, nil
+}
+
+// comparedSpans reads a parameter that selects spans; all, if it is missing.
+func comparedSpans(v url.Values, name string) (*traceql.Pipeline, error) {
+	q, err := traceql.Parse(cmp.Or(strings.TrimSpace(v.Get(name)), "{}"))
+	if err != nil {
+		return nil, frontend.BadParam(name, "%v", err)
+	}
+	if q.Pipeline == nil {
+		return nil, frontend.BadParam(name, "want spans, such as { kind = server }, without a function of metrics")
+	}
+	// The order of a search means nothing to counting.
+	q.Pipeline.Stages = slices.DeleteFunc(q.Pipeline.Stages, func(s traceql.Stage) bool { _, ok := s.(*traceql.OrderBy); return ok })
+	if len(q.Pipeline.Stages) == 0 {
+		return nil, frontend.BadParam(name, "want spans, such as { kind = server }")
+	}
+	return q.Pipeline, nil
+}

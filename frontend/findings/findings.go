@@ -1,0 +1,2 @@
+// Package findings says what is wrong, since when, and what the affected calls share.
+package findings
