@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/clewtrace/clew/gateway/access"
+	"github.com/clewtrace/clew/gateway/authz"
 )
 
 // readableTenant is a tenant that a person may read.
@@ -22,7 +23,7 @@ func (g *Gateway) readableTenants(r *http.Request, p *access.Grant) (out []reada
 }
 
 // accountJSON returns tenant.AccountHeader, from which the web app makes its menu: the user, the tenants
-// and the logout. It is JSON in ASCII, as headers must be.
+// and the logout.
 func (g *Gateway) accountJSON(r *http.Request, p *access.Grant) string {
 	a := struct {
 		User    string           `json:"user"`
@@ -33,9 +34,27 @@ func (g *Gateway) accountJSON(r *http.Request, p *access.Grant) string {
 	if l := p.Tenant.Login(p.Caller.By); l != nil {
 		a.Logout = g.base + "/" + l.Kind() + "/" + p.Tenant.Name + "/logout"
 	}
-	b, err := json.Marshal(a)
+	return headerJSON(a)
+}
+
+// saverJSON returns tenant.AccountHeader for the team's queries: the name that is kept with them, and for a
+// reader who may not change them the reason.
+func saverJSON(r *http.Request, p *access.Grant, granted authz.Permission) string {
+	a := struct {
+		User     string `json:"user"`
+		ReadOnly string `json:"readOnly,omitempty"`
+	}{User: p.Caller.Subject}
+	if granted != authz.Save {
+		a.ReadOnly = p.WhyNotSave(r.Context())
+	}
+	return headerJSON(a)
+}
+
+// headerJSON returns JSON in ASCII, as headers must be.
+func headerJSON(v any) string {
+	b, err := json.Marshal(v)
 	if err != nil {
-		return "" // the web app has no menu then
+		return "" // texts never fail
 	}
 	out := make([]byte, 0, len(b))
 	for _, c := range string(b) {

@@ -64,13 +64,18 @@ func (g *Gateway) serveTenant(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	a := &access.Request{Tenant: name, Route: to.name, Permission: to.permission, Path: r.URL.Path, Query: queryText(r), Credentials: credentialsOf(r)}
+	if to.permission == authz.Save && http.NewCrossOriginProtection().Check(r) != nil { // the browser would add its login
+		g.writeRefusal(w, r, g.access.Refuse("", a, &access.Refusal{Code: http.StatusForbidden, Reason: reasons.GatewayDenied,
+			Msg: "this request was not sent by a page of this server; if a proxy is in front of it, that must pass on the header Host"}))
+		return
+	}
 	p, err := g.access.Authorize(r.Context(), a)
 	if err != nil {
 		g.writeRefusal(w, r, err)
 		return
 	}
-	if to.permission == authz.Read && to.name != "ui" {
-		if r.Method == http.MethodPost && to.name == "tempo" {
+	if to.permission != authz.Write && to.name != "ui" {
+		if r.Method == http.MethodPost && to.name == "tempo" || r.Method == http.MethodPut {
 			a.Query = bodyText(r)
 		} else if r.Method == http.MethodPost && to.name == "prometheus" {
 			a.Query = formText(r)
@@ -79,8 +84,11 @@ func (g *Gateway) serveTenant(w http.ResponseWriter, r *http.Request) {
 	}
 	setRenewedCookies(w, r, p.Caller.Renewed)
 	account := ""
-	if to.name == "ui" {
+	switch to.name {
+	case "ui":
 		account = g.accountJSON(r, p)
+	case queriesRoute:
+		account = saverJSON(r, p, to.permission)
 	}
 	g.forward(w, r, p, to, at, account)
 }
@@ -100,7 +108,7 @@ func setRenewedCookies(w http.ResponseWriter, r *http.Request, renewed []*http.C
 }
 
 // forward passes an allowed request on to its component. at is the path of the tenant, which the
-// component does not see. account is tenant.AccountHeader, for the web app.
+// component does not see. account is tenant.AccountHeader, for the web app and saved queries.
 func (g *Gateway) forward(w http.ResponseWriter, r *http.Request, p *access.Grant, to route, at, account string) {
 	h := to.upstream(g.upstreams)
 	if h == nil {

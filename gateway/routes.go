@@ -13,6 +13,9 @@ import (
 // tenantPrefix stands before the name of the tenant in paths.
 const tenantPrefix = "/api/traces/v1/"
 
+// queriesPath is where the team's saved queries are, and queriesRoute the name of their route.
+const queriesPath, queriesRoute = "/api/clew/queries", "queries"
+
 // route says what a request needs and where it goes.
 type route struct {
 	permission authz.Permission
@@ -45,6 +48,10 @@ func routeOf(method, p string) (route, bool) {
 		return route{authz.Read, toTempo, "/tempo", "tempo"}, true
 	case get && below("/api/traces", "/api/services", "/api/operations", "/api/dependencies", "/api/metrics", "/api/v3"):
 		return route{authz.Read, toJaeger, "", "jaeger"}, true
+	case get && p == queriesPath:
+		return route{authz.Read, toJaeger, "", queriesRoute}, true
+	case method == http.MethodPut && p == queriesPath, method == http.MethodDelete && strings.HasPrefix(p, queriesPath+"/"):
+		return route{authz.Save, toJaeger, "", queriesRoute}, true
 	case get && below("/api/clew"):
 		return route{authz.Read, toJaeger, "", "clew"}, true
 	case get && below("/zipkin/api", "/zipkin/config.json"):

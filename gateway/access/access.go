@@ -8,7 +8,7 @@
 //	credentials  who is it? (package authn; a login at another     401
 //	             tenant counts if both have the same provider)
 //	rate limits  are there too many requests to this path?         429
-//	decision     may the caller read or write? (package authz)     403
+//	decision     may the caller do this? (package authz)           403
 //
 // If whoever checks credentials or decides cannot be reached, it is 503, and clients try again.
 package access
@@ -16,7 +16,6 @@ package access
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net/http"
 	"strings"
@@ -106,7 +105,7 @@ func (c *Control) Authorize(ctx context.Context, a *Request) (*Grant, error) {
 		return nil, refuse(&Refusal{Code: http.StatusTooManyRequests, Reason: reasons.GatewayRate, Msg: "too many requests to this address (rateLimits of the tenant)", RetryAfter: wait})
 	}
 	g := &Grant{Tenant: t, Caller: caller}
-	g.Decision, err = t.authorizer.Authorize(ctx, &authz.Request{Caller: caller, Permission: a.Permission, Tenant: t.Name, TenantID: t.ID, Path: a.Path})
+	g.Decision, err = t.decide(ctx, caller, a.Permission, a.Path)
 	if err != nil {
 		if c.logLimit.Allow(t.Name + " authorize") {
 			c.log.Warn("access cannot be decided", "tenant", t.Name, "err", err)
@@ -115,7 +114,7 @@ func (c *Control) Authorize(ctx context.Context, a *Request) (*Grant, error) {
 	}
 	if !g.Allowed {
 		c.Audit("denied", a, caller)
-		return nil, refuse(&Refusal{Code: http.StatusForbidden, Reason: reasons.GatewayDenied, Msg: fmt.Sprintf("%s %q to %s here", t.Denial(), caller.Subject, a.Permission), Denied: g})
+		return nil, refuse(&Refusal{Code: http.StatusForbidden, Reason: reasons.GatewayDenied, Msg: t.denied(caller, a.Permission), Denied: g})
 	}
 	c.metrics.requests.WithLabelValues(t.Name, a.Route, caller.By).Inc()
 	return g, nil

@@ -17,6 +17,8 @@ type Permission string
 const (
 	Read  Permission = "read"
 	Write Permission = "write"
+	// Save is to change the queries that the readers of a tenant share. It counts only beside Read.
+	Save Permission = "save"
 )
 
 // Request is what Authorize decides on.

@@ -158,6 +158,9 @@ func TestOpenShift(t *testing.T) {
 	if d, err := ask(plain, Write, "good"); err != nil || d.Allowed {
 		t.Errorf("write: %+v, %v", d, err)
 	}
+	if d, err := ask(plain, Save, "good"); err != nil || d.Allowed || !strings.HasSuffix(asked[len(asked)-1], " save tempo.grafana.com shop traces") {
+		t.Errorf("save: %+v, %v, asked %q", d, err, asked)
+	}
 	if d, err := ask(limited, Read, "good"); err != nil || !slices.Equal(d.Namespaces, []string{"a", "b"}) {
 		t.Errorf("limited: %+v, %v", d, err)
 	}

@@ -14,6 +14,10 @@ type openShift struct {
 	limitNamespaces bool
 }
 
+// verbs are the permissions in the words of Kubernetes. It has no verb save of its own, so a role has that
+// only if it names it, or *.
+var verbs = map[Permission]string{Read: "get", Write: "create", Save: "save"}
+
 // OpenShift has the roles of OpenShift decide. With namespaces, readers see whole only the
 // spans of the projects that they see there.
 func OpenShift(s *kube.Server, namespaces bool) Authorizer {
@@ -25,12 +29,8 @@ func (o *openShift) Authorize(ctx context.Context, r *Request) (d Decision, err 
 	if r.Caller.Token == "" {
 		return d, nil
 	}
-	verb := "get"
-	if r.Permission == Write {
-		verb = "create"
-	}
-	d.Allowed, err = o.server.CheckAccess(ctx, r.Caller.Token, kube.Access{Group: "tempo.grafana.com", Resource: r.Tenant, Name: resource, Verb: verb})
-	if err != nil || !d.Allowed || !o.limitNamespaces || r.Permission == Write {
+	d.Allowed, err = o.server.CheckAccess(ctx, r.Caller.Token, kube.Access{Group: "tempo.grafana.com", Resource: r.Tenant, Name: resource, Verb: verbs[r.Permission]})
+	if err != nil || !d.Allowed || !o.limitNamespaces || r.Permission != Read {
 		return d, err
 	}
 	var projects struct {

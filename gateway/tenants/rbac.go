@@ -19,7 +19,7 @@ type Role struct {
 	Resources []string `yaml:"resources"`
 	// Tenants are names.
 	Tenants     []string `yaml:"tenants"`
-	Permissions []string `yaml:"permissions"` // read, write
+	Permissions []string `yaml:"permissions"` // read, write, save
 	// Namespaces, if there are any, are those whose spans readers see whole. Of others
 	// they see that they are there.
 	Namespaces []string `yaml:"namespaces"`
@@ -53,8 +53,8 @@ func ParseRBAC(doc []byte) (*RBAC, error) {
 		}
 		roles[r.Name] = true
 		for _, p := range r.Permissions {
-			if p != "read" && p != "write" {
-				wrong("role %q: permission %q is not read or write", r.Name, p)
+			if p != "read" && p != "write" && p != "save" {
+				wrong("role %q: permission %q is not read, write or save", r.Name, p)
 			}
 		}
 		for _, ns := range r.Namespaces {

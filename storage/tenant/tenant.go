@@ -29,7 +29,7 @@ const (
 const NamespacesHeader = "Clew-Namespaces"
 
 // AccountHeader tells the web app who is logged in, for its menu: JSON that package gateway
-// writes and frontend/ui/src/app/account.tsx reads.
+// writes and frontend/ui/src/app/account.tsx reads. Saved queries get it too (frontend/clewapi).
 const AccountHeader = "Clew-Account"
 
 // MaxLength is the longest permitted tenant name, in bytes.
