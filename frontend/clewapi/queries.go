@@ -1,0 +1,128 @@
+package clewapi
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"io"
+	"log/slog"
+	"net/http"
+	"time"
+
+	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/savedqueries"
+	"github.com/clewtrace/clew/storage/redact"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// maxSavedBody has room for the longest query with every character escaped.
+const maxSavedBody = 64 << 10
+
+// queriesAnswer is the team's queries, and whether the caller may change them.
+type queriesAnswer struct {
+	Queries []savedqueries.Query `json:"queries"`
+	MaySave bool                 `json:"maySave"`
+	Reason  string               `json:"reason,omitempty"` // why not
+}
+
+type teamQueries struct {
+	open func() (*savedqueries.Store, error)
+	log  *slog.Logger
+}
+
+// SavedQueries returns the routes of the team's queries. The error of open tells users why this process
+// keeps none, or none yet.
+func SavedQueries(open func() (*savedqueries.Store, error), log *slog.Logger) []Route {
+	q := teamQueries{open, log}
+	return []Route{
+		{"GET " + Prefix + "/queries", q.list},
+		{"PUT " + Prefix + "/queries", q.save},
+		{"DELETE " + Prefix + "/queries/{id}", q.remove},
+	}
+}
+
+// queryAuthor is what the gateway says of who asks; the zero value without one.
+type queryAuthor struct {
+	User     string `json:"user"`
+	ReadOnly string `json:"readOnly"` // why the user may not save
+}
+
+func authorOf(r *http.Request) (c queryAuthor) {
+	_ = json.Unmarshal([]byte(r.Header.Get(tenant.AccountHeader)), &c) // there is none without a gateway
+	return c
+}
+
+// storeFor returns the store, or why this request has nothing to do with it.
+func (q teamQueries) storeFor(r *http.Request, t tenant.ID) (*savedqueries.Store, error) {
+	switch {
+	case t.Many():
+		return nil, &frontend.Error{Code: http.StatusBadRequest, Msg: "the team's queries belong to one tenant: open that tenant alone to see or change them"}
+	case redact.FromContext(r.Context()) != nil:
+		return nil, &frontend.Error{Code: http.StatusForbidden, Msg: "readers of some namespaces neither see nor change the team's queries, which may name what is hidden from them"}
+	}
+	s, err := q.open()
+	if err != nil {
+		return nil, &frontend.Error{Code: http.StatusServiceUnavailable, Msg: err.Error()}
+	}
+	return s, nil
+}
+
+// storeToChange is storeFor for requests that no page of another site may cause.
+func (q teamQueries) storeToChange(r *http.Request, t tenant.ID) (*savedqueries.Store, error) {
+	if err := http.NewCrossOriginProtection().Check(r); err != nil {
+		return nil, &frontend.Error{Code: http.StatusForbidden, Msg: "this request was not sent by a page of this server; if a proxy is in front of it, that must pass on the header Host"}
+	}
+	return q.storeFor(r, t)
+}
+
+func (q teamQueries) list(r *http.Request, t tenant.ID) (any, error) {
+	s, why := q.storeFor(r, t)
+	if why != nil {
+		return queriesAnswer{Queries: []savedqueries.Query{}, Reason: why.Error()}, nil
+	}
+	all, err := s.List(r.Context(), t)
+	reason := authorOf(r).ReadOnly
+	return queriesAnswer{all, reason == "", reason}, err
+}
+
+func (q teamQueries) save(r *http.Request, t tenant.ID) (any, error) {
+	s, err := q.storeToChange(r, t)
+	if err != nil {
+		return nil, err
+	}
+	body, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, maxSavedBody))
+	if errors.As(err, new(*http.MaxBytesError)) {
+		return nil, &frontend.Error{Code: http.StatusRequestEntityTooLarge, Msg: "the body is larger than 64 KiB: save a shorter query"}
+	}
+	var sent struct {
+		Name, Query string
+		Replace     bool
+	}
+	if err == nil {
+		err = json.Unmarshal(bytes.TrimPrefix(body, []byte("\ufeff")), &sent)
+	}
+	if err != nil {
+		return nil, &frontend.Error{Code: http.StatusBadRequest, Msg: `want JSON such as {"name": "errors", "query": "{ status = error }"}: ` + err.Error()}
+	}
+	query, err := savedqueries.NewQuery(sent.Name, sent.Query, authorOf(r).User, time.Now())
+	if err != nil {
+		return nil, err
+	}
+	all, err := s.Save(r.Context(), t, query, sent.Replace)
+	if err == nil {
+		q.log.Info("query saved", "tenant", t, "id", query.ID, "name", query.Name, "by", query.By)
+	}
+	return queriesAnswer{Queries: all, MaySave: true}, err
+}
+
+func (q teamQueries) remove(r *http.Request, t tenant.ID) (any, error) {
+	s, err := q.storeToChange(r, t)
+	if err != nil {
+		return nil, err
+	}
+	all, err := s.Delete(r.Context(), t, r.PathValue("id"))
+	if err == nil {
+		q.log.Info("saved query deleted", "tenant", t, "id", r.PathValue("id"), "by", authorOf(r).User)
+	}
+	return queriesAnswer{Queries: all, MaySave: true}, err
+}
