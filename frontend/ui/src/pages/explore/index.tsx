@@ -1,3 +1,55 @@
+import { useEffect, useMemo } from 'preact/hooks';
+import { change, goLive, readView } from './address';
+import { Filters } from './filters';
+import { QueryLine } from './query-line';
+import { Results } from './results';
+import { remember } from './saved/history';
+import type { Scene } from './scene';
+import { getMistake } from '../../api/span-matches';
+import { useKept } from '../../api/use-kept';
+import { refresh, useRange } from '../../app/range';
+import { useLocation } from '../../app/router';
+import { useTitle } from '../../components/use-title';
+import { columnsOf } from '../../model/heatmap';
+import { spanset } from '../../model/traceql';
+import { narrow, queryParts, withSpans } from '../../model/traceql-query';
+
+/** While the page is live, rankings and groups are asked for so often. */
+const calmEvery = 30_000;
+
 export default function Page() {
-  return null; // TO BE BUILT
+  const range = useRange();
+  const view = readView(useLocation().query);
+  const { query } = view;
+  const live = view.live && range.lookback !== '';
+  const parts = useMemo(() => queryParts(query), [query]);
+  const columns = useMemo(() => columnsOf(range), [range]);
+  useTitle(query ? `Explore ${query.slice(0, 80)}` : 'Explore');
+
+  const checked = useKept(`explore mistake ${query}`, '', (signal) => getMistake(query, parts.metrics, signal));
+  const mistake = checked.state === 'loaded' ? checked.answer.value : null;
+  const right = checked.state === 'loaded' && !mistake;
+  useEffect(() => { if (right) remember(query); }, [query, right]);
+
+  const show = (q: string): void => change({ q: q === spanset() ? '' : q, rows: '' });
+  const scene: Scene = {
+    ...view, live, parts, range, columns,
+    calmVersion: live ? String(Math.floor(range.to / calmEvery)) : range.version,
+    filter: (condition) => show(withSpans(parts, narrow(parts.spans, spanset(condition)))),
+  };
+  return (
+    <div class="explore">
+      <h1 class="sr-only">Explore</h1>
+      <QueryLine query={query} mistake={mistake} time={columns} onRun={(q) => { refresh(); show(q); }}>
+        <button type="button" class="button explore-live" aria-pressed={live} title="Show new matches as they arrive"
+          onClick={() => (live ? change({ live: '' }) : goLive(range))}>Live</button>
+      </QueryLine>
+      {!mistake && (
+        <div class="page">
+          <Filters scene={scene} onChange={(spans) => show(withSpans(parts, spans))} />
+          <Results scene={scene} />
+        </div>
+      )}
+    </div>
+  );
 }

@@ -1,0 +1,55 @@
+// Names of fields and their values, over Tempo's API, for completion.
+import { getJSON } from './http';
+import { rangeParams } from '../model/time-range';
+import { attribute, quote, spanset } from '../model/traceql';
+import { isDuration, isKeyword, narrow } from '../model/traceql-query';
+import { kinds, statuses } from '../model/traceql-tokens';
+
+type Time = { from: number; to: number };
+
+const first = ['resource.service.name', 'name', 'status', 'duration', 'kind'];
+const last = [
+  'statusMessage', 'rootServiceName', 'rootName', 'traceDuration', 'event:name', 'event:timeSinceStart', 'instrumentation:name', 'instrumentation:version',
+  'trace:id', 'span:id', 'span:parentID', 'span:childCount', 'link:traceID', 'link:spanID',
+];
+
+/** The fields that every span has. */
+export const intrinsicFields = [...first, ...last];
+
+const mostValues = 500;
+
+// Each key that is pressed asks again, mostly for the same.
+const asked = new Map<string, Promise<unknown>>();
+
+function once<T>(route: string, params: Record<string, string>): Promise<T> {
+  const key = JSON.stringify([route, params]);
+  if (!asked.has(key)) {
+    if (asked.size >= 50) asked.delete(asked.keys().next().value!);
+    const answer = getJSON<T>(route, params).then((a) => a.value);
+    asked.set(key, answer);
+    answer.then(() => setTimeout(() => asked.delete(key), 30_000), () => asked.delete(key));
+  }
+  return asked.get(key) as Promise<T>;
+}
+
+const among = (spans: string, time: Time): Record<string, string> => ({ ...rangeParams(time), ...(spans === spanset() ? {} : { q: spans }) });
+
+/** The fields that some spans have, as TraceQL writes them; the most used come first. */
+export async function getFields(spans: string, time: Time): Promise<string[]> {
+  const { scopes = [] } = await once<{ scopes?: { name: string; tags?: string[] }[] }>('tempo/api/v2/search/tags', { ...among(spans, time), limit: '2000' });
+  const attributes = scopes.filter((s) => s.name !== 'intrinsic').flatMap((s) => (s.tags ?? []).map((name) => attribute(s.name, name)));
+  return [...new Set([...first, ...attributes, ...last])];
+}
+
+/** The values of a field in some spans, as TraceQL writes them. Of very many, those that hold what is typed. */
+export async function getValues(field: string, spans: string, time: Time, typed = ''): Promise<string[]> {
+  if (isDuration(field)) return typed ? [] : ['100ms', '500ms', '1s', '5s'];
+  if (isKeyword(field)) return field.endsWith('status') ? statuses : kinds;
+  const route = `tempo/api/v2/search/tag/${encodeURIComponent(field)}/values`;
+  const { tagValues = [] } = await once<{ tagValues?: { type: string; value?: string }[] }>(route, { ...among(spans, time), limit: String(mostValues) });
+  if (typed && tagValues.length >= mostValues && tagValues.some((v) => v.type === 'string')) {
+    const holding = `(?i).*${typed.replace(/[\\.+*?()|[\]{}^$]/g, '\\$&')}.*`;
+    return getValues(field, narrow(spans, spanset(`${field} =~ ${quote(holding)}`)), time);
+  }
+  return tagValues.map((v) => (v.type === 'string' ? quote(v.value ?? '') : v.value ?? ''));
+}

@@ -1,0 +1,67 @@
+// Searches in TraceQL, over Tempo's API.
+import { getJSON, type Answer } from './http';
+import { labelText, type Label } from './span-metrics';
+import { apiURL } from '../app/router';
+import { sum } from '../model/heatmap';
+import { rangeParams } from '../model/time-range';
+import { readMistake, type Mistake } from '../model/traceql-tokens';
+
+/** A trace, with the first of its spans that a query selects. */
+export interface Match {
+  traceId: string;
+  spanId: string;
+  service: string;
+  name: string;
+  /** Milliseconds since 1970. */
+  start: number;
+  /** Nanoseconds. */
+  duration: number;
+  failed: boolean;
+  message: string;
+  /** The service and the name of the root span; empty if it is not there. */
+  root: string;
+  /** Spans of the trace: those selected, and all. */
+  matched: number;
+  spans: number;
+}
+
+interface Wire {
+  traceID: string;
+  rootServiceName?: string;
+  rootTraceName?: string;
+  spanSets?: { matched?: number; spans: { spanID: string; name?: string; startTimeUnixNano?: string; durationNanos?: string; attributes?: Label[] }[] }[];
+  serviceStats?: Record<string, { spanCount?: number }>;
+}
+
+/** The newest traces with such spans, unless tail is another order. */
+export async function getMatches(spans: string, tail: string, time: { from: number; to: number }, limit: number, signal: AbortSignal): Promise<Answer<Match[]>> {
+  if (time.from >= time.to) return { value: [], incomplete: null };
+  const q = `${spans} | select(resource.service.name, status, statusMessage) ${tail}`;
+  const a = await getJSON<{ traces?: Wire[] }>('tempo/api/search', { q, ...rangeParams(time), limit: String(limit), spss: '1' }, signal);
+  return { ...a, value: (a.value.traces ?? []).flatMap(match) };
+}
+
+function match(t: Wire): Match[] {
+  const span = t.spanSets?.[0]?.spans[0];
+  if (!span) return [];
+  const has = (key: string): string => labelText(span.attributes ?? [], key);
+  return [{
+    traceId: t.traceID.padStart(32, '0'), spanId: span.spanID, service: has('service.name'), name: span.name ?? '',
+    start: Number(BigInt(span.startTimeUnixNano ?? 0) / 1_000_000n), duration: Number(span.durationNanos ?? 0),
+    failed: has('status') === 'error', message: has('statusMessage'),
+    root: t.rootTraceName === undefined ? '' : `${t.rootServiceName ?? ''} ${t.rootTraceName}`,
+    matched: sum(t.spanSets!.map((s) => s.matched ?? 0)), spans: sum(Object.values(t.serviceStats ?? {}).map((s) => s.spanCount ?? 0)),
+  }];
+}
+
+/** Has the server read a query as it was typed, for a time without spans: the columns in its
+ * answers to the queries made from it are of no use to a person. Any other failure is theirs to report. */
+export async function getMistake(q: string, metrics: boolean, signal: AbortSignal): Promise<Answer<Mistake | null>> {
+  if (!q) return { value: null, incomplete: null };
+  const url = apiURL(metrics ? 'tempo/api/metrics/query' : 'tempo/api/search');
+  url.search = new URLSearchParams({ q, start: '1', end: '2' }).toString();
+  const res = await fetch(url, { signal });
+  const said = await res.text();
+  if (!res.ok && res.status !== 400) throw new Error(res.statusText);
+  return { value: res.ok ? null : readMistake(q, said), incomplete: null };
+}

@@ -1,0 +1,74 @@
+// Metrics queries in TraceQL, over Tempo's API.
+import { getJSON, type Answer } from './http';
+import { heatOf, type Columns, type Heat } from '../model/heatmap';
+import { rangeParams } from '../model/time-range';
+
+export interface WireValue {
+  stringValue?: string;
+  intValue?: string;
+  doubleValue?: number | string;
+  boolValue?: boolean;
+  arrayValue?: { values?: WireValue[] };
+}
+
+export interface Label {
+  key: string;
+  value: WireValue;
+}
+
+interface Wire {
+  series?: { labels?: Label[]; value?: number | string; samples?: { timestampMs?: string; value?: number | string }[] }[];
+  status?: string;
+  message?: string;
+}
+
+export interface Series {
+  labels: Label[];
+  /** By column; null where there is none. An instant query has one. */
+  values: (number | null)[];
+}
+
+export interface Metrics {
+  series: Series[];
+  /** Why a limit has cut the answer; empty if none has. */
+  cut: string;
+}
+
+export const valueText = (v: WireValue): string =>
+  v.arrayValue ? `[${(v.arrayValue.values ?? []).map(valueText).join(', ')}]` : String(v.stringValue ?? v.intValue ?? v.doubleValue ?? v.boolValue ?? '');
+
+export const labelText = (labels: Label[], key: string): string => valueText(labels.find((l) => l.key === key)?.value ?? {});
+
+/** JSON of protobuf leaves out 0, and has what is no number as text. */
+const finite = (v: number | string = 0): number | null => (typeof v === 'number' ? v : null);
+
+const cutOf = (a: Answer<Wire>): string => (a.value.status === 'PARTIAL' && !a.incomplete ? a.value.message ?? 'a limit was reached' : '');
+
+/** A value for each column. A point stands for the time that ends with it. */
+export async function getSeries(q: string, c: Columns, signal: AbortSignal): Promise<Answer<Metrics>> {
+  const time = rangeParams({ from: c.count > 1 ? c.from + c.step : c.from, to: c.to });
+  const a = await getJSON<Wire>('tempo/api/metrics/query_range', { q, ...time, step: `${c.step / 1000}s`, exemplars: '0' }, signal);
+  const series = (a.value.series ?? []).map((s) => {
+    const values = new Array<number | null>(c.count).fill(null);
+    for (const p of s.samples ?? []) {
+      const column = (Number(p.timestampMs ?? 0) - c.from) / c.step - 1;
+      if (column >= 0 && column < c.count) values[column] = finite(p.value);
+    }
+    return { labels: s.labels ?? [], values };
+  });
+  return { ...a, value: { series, cut: cutOf(a) } };
+}
+
+/** One value for all columns together. */
+export async function getTotals(q: string, c: Columns, signal: AbortSignal): Promise<Answer<Metrics>> {
+  const a = await getJSON<Wire>('tempo/api/metrics/query', { q, ...rangeParams(c) }, signal);
+  return { ...a, value: { series: (a.value.series ?? []).map((s) => ({ labels: s.labels ?? [], values: [finite(s.value)] })), cut: cutOf(a) } };
+}
+
+export async function getHeat(spans: string, c: Columns, signal: AbortSignal): Promise<Answer<{ heat: Heat; cut: string }>> {
+  const a = await getSeries(`${spans} | histogram_over_time(duration) by (status)`, c, signal);
+  const buckets = a.value.series.map((s) => ({
+    upTo: Number(labelText(s.labels, '__bucket')), failed: labelText(s.labels, 'status') === 'error', counts: s.values.map((n) => n ?? 0),
+  }));
+  return { ...a, value: { heat: heatOf(c, buckets), cut: a.value.cut } };
+}

@@ -1,0 +1,96 @@
+import type { TimeRange } from './time-range';
+
+/** A time cut into columns of equal length; milliseconds. */
+export interface Columns {
+  from: number;
+  to: number;
+  step: number;
+  count: number;
+}
+
+const day = 86400e3;
+const steps = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10800, 21600, 43200].map((s) => s * 1000);
+
+/** The columns of a range. They lie on multiples of their length, as the points of a metrics
+ * query do, and from an hour on are whole minutes, which the indexes of blocks can answer. */
+export function columnsOf(r: TimeRange): Columns {
+  const length = r.to - r.from;
+  const step = steps.find((s) => length / s <= 100) ?? Math.ceil(length / 100 / day) * day;
+  const to = Math.ceil(r.to / step) * step;
+  // "The last hour" ends with the column that is filling. A day must not grow: it is the most that a query may read.
+  const from = Math.min((r.lookback || length === day ? Math.ceil : Math.floor)(r.from / step) * step, to - step);
+  return { from, to, step, count: (to - from) / step };
+}
+
+/** Spans by the time of their start and their duration. */
+export interface Heat {
+  columns: Columns;
+  /** Row i, from below, has the durations above bounds[i] up to bounds[i + 1]; nanoseconds. */
+  bounds: number[];
+  /** By row, then by column. */
+  spans: number[][];
+  failed: number[][];
+  total: number;
+  totalFailed: number;
+}
+
+/** The spans of one bucket of histogram_over_time, by column. */
+export interface Bucket {
+  /** Seconds: a power of two of nanoseconds, or 0. */
+  upTo: number;
+  failed: boolean;
+  counts: number[];
+}
+
+/** All below a microsecond is one row, so that spans without a duration do not squeeze the others. */
+const lowestPower = 10;
+const leastRows = 8;
+
+export const sum = (list: number[]): number => list.reduce((a, b) => a + b, 0);
+
+export function heatOf(columns: Columns, buckets: Bucket[]): Heat {
+  const filled = buckets.filter((b) => sum(b.counts) > 0).map((b) => ({ ...b, power: Math.max(Math.round(Math.log2(b.upTo * 1e9)), lowestPower) }));
+  const powers = filled.length > 0 ? filled.map((b) => b.power) : [24];
+  const high = Math.max(...powers) + 1;
+  const low = Math.max(Math.min(...powers, high - leastRows + 1), lowestPower);
+  const rows = (): number[][] => Array.from({ length: high - low + 1 }, () => new Array<number>(columns.count).fill(0));
+  const spans = rows();
+  const failed = rows();
+  for (const b of filled) {
+    b.counts.forEach((n, column) => {
+      spans[b.power - low][column] += n;
+      if (b.failed) failed[b.power - low][column] += n;
+    });
+  }
+  const bounds = Array.from({ length: spans.length + 1 }, (_, i) => 2 ** (low - 1 + i));
+  return { columns, bounds, spans, failed, total: sum(spans.map(sum)), totalFailed: sum(failed.map(sum)) };
+}
+
+/** Cells from one to another, both included. */
+export interface Box {
+  left: number;
+  right: number;
+  bottom: number;
+  top: number;
+}
+
+export interface Cell {
+  column: number;
+  row: number;
+}
+
+export const boxBetween = (a: Cell, b: Cell): Box => ({
+  left: Math.min(a.column, b.column), right: Math.max(a.column, b.column), bottom: Math.min(a.row, b.row), top: Math.max(a.row, b.row),
+});
+
+export const countIn = (cells: number[][], b: Box): number => sum(cells.slice(b.bottom, b.top + 1).map((row) => sum(row.slice(b.left, b.right + 1))));
+
+/** The duration above which "the slowest" lie: a tenth of the spans at most, or up to half
+ * if that would leave hardly any. null if all are in one row. */
+export function slowBound(h: Heat): number | null {
+  const above = (row: number): number => sum(h.spans.slice(row).map(sum)) / h.total;
+  let row = h.spans.findIndex((_, i) => above(i) <= 0.1);
+  if (row < 1) return null;
+  if (above(row) === 0 || (above(row) < 0.01 && above(row - 1) <= 0.5)) row--;
+  return above(row) < 1 ? h.bounds[row] : null;
+}

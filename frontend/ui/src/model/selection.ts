@@ -1,0 +1,55 @@
+import { parseDuration } from './durations';
+import { clockTime } from './figures';
+import { formatDuration } from './format';
+import type { Box, Heat } from './heatmap';
+import { spanset } from './traceql';
+import { conditionsOf, readComparison } from './traceql-query';
+
+/** The spans that are set against the rest. A box is one too: durations, and a time. */
+export interface Selection {
+  spanset: string;
+  /** When they start, in milliseconds; null: no bound. */
+  from: number | null;
+  to: number | null;
+}
+
+export const failedOnes: Selection = { spanset: spanset('status = error'), from: null, to: null };
+
+export const slowerThan = (ns: number): Selection => ({ spanset: spanset(`duration > ${ns}ns`), from: null, to: null });
+
+/** A box has no bound on a side where it touches the edge. */
+export function selectionOf(h: Heat, b: Box): Selection {
+  const { from, step, count } = h.columns;
+  return {
+    spanset: spanset(b.bottom > 0 ? `duration > ${h.bounds[b.bottom]}ns` : '', b.top < h.spans.length - 1 ? `duration <= ${h.bounds[b.top + 1]}ns` : ''),
+    from: b.left > 0 ? from + b.left * step : null,
+    to: b.right < count - 1 ? from + (b.right + 1) * step : null,
+  };
+}
+
+/** The durations that a selection asks for, in nanoseconds, and what else it asks. */
+export function durationsOf(s: Selection): { above: number | null; upTo: number | null; others: string[] } {
+  const found = { above: null as number | null, upTo: null as number | null, others: [] as string[] };
+  for (const condition of conditionsOf(s.spanset) ?? [s.spanset]) {
+    const c = readComparison(condition);
+    const ns = c && /^(span:)?duration$/.test(c.field) ? parseDuration(c.value) : null;
+    if (ns !== null && c!.operator.startsWith('>')) found.above = Math.max(ns, found.above ?? 0);
+    else if (ns !== null && c!.operator.startsWith('<')) found.upTo = Math.min(ns, found.upTo ?? Infinity);
+    else found.others.push(condition);
+  }
+  return found;
+}
+
+function between(low: string | null, high: string | null, onlyLow: string, onlyHigh: string): string {
+  if (low && high) return `${low} to ${high}`;
+  return low ? `${onlyLow} ${low}` : high ? `${onlyHigh} ${high}` : '';
+}
+
+/** "slower than 268 ms, since 14:31". */
+export function selectionWords(s: Selection): string {
+  const { above, upTo, others } = durationsOf(s);
+  const [slow, fast] = [above, upTo].map((ns) => (ns === null ? null : formatDuration(ns)));
+  const [from, to] = [s.from, s.to].map((ms) => (ms === null ? null : clockTime(ms, true)));
+  const parts = [...others.map((c) => (c === 'status = error' ? 'failed' : c)), between(slow, fast, 'slower than', 'up to'), between(from, to, 'since', 'until')];
+  return parts.filter(Boolean).join(', ') || 'all';
+}

@@ -1,0 +1,137 @@
+// Takes a query apart as far as Explore must, to ask other questions about its spans
+// and to show it as chips. Whether it is right is for the server to say.
+import { attribute, quote, spanset } from './traceql';
+import { spell, splitAt, words, type Token } from './traceql-tokens';
+
+export const metricsFunctions = [
+  'rate', 'count_over_time', 'quantile_over_time', 'histogram_over_time', 'avg_over_time', 'min_over_time', 'max_over_time', 'sum_over_time', 'compare',
+];
+
+export const comparisons = ['=', '!=', '>', '>=', '<', '<=', '=~', '!~'];
+
+export interface QueryParts {
+  /** The stages that select spans; empty if series are calculated from several queries. */
+  spans: string;
+  /** What follows them, with its `|`: a function over time, an order, hints. */
+  tail: string;
+  metrics: boolean;
+}
+
+const callsMetrics = (tokens: Token[]): boolean => tokens.some((t) => t.kind === 'word' && metricsFunctions.includes(t.text));
+
+export function queryParts(query: string): QueryParts {
+  const all = words(query);
+  if (all.length === 0) return { spans: '{ }', tail: '', metrics: false };
+  const stages = splitAt(splitAt(all, 'with')[0], '|');
+  const metrics = callsMetrics(all);
+  if (callsMetrics(stages[0])) return { spans: '', tail: spell(all), metrics };
+  const last = stages.findIndex((s, i) => i > 0 && (callsMetrics(s) || s[0]?.text === 'order'));
+  const selecting = last < 0 ? stages : stages.slice(0, last);
+  const count = selecting.flat().length + selecting.length - 1;
+  return { spans: spell(all.slice(0, count)), tail: spell(all.slice(count)), metrics };
+}
+
+/** What stands in the braces, if the tokens are one pair of them. */
+function inBraces(tokens: Token[]): Token[] | null {
+  const inner = tokens.slice(1, -1);
+  return tokens[0]?.text === '{' && tokens.at(-1)!.text === '}' && !inner.some((t) => t.text === '{' || t.text === '}') ? inner : null;
+}
+
+/** The conditions that must all hold. `&&` and `||` bind alike, so with an `||` there is only one. */
+function conjuncts(tokens: Token[]): string[] {
+  if (tokens.length === 0) return [];
+  return splitAt(tokens, '||').length > 1 ? [`(${spell(tokens)})`] : splitAt(tokens, '&&').map(spell);
+}
+
+/** The conditions of `{ a && b }`; null for all that is more than one pair of braces. */
+export function conditionsOf(spans: string): string[] | null {
+  const inner = inBraces(words(spans));
+  const list = inner && conjuncts(inner);
+  return list && !list.includes('') ? list : null;
+}
+
+/** Those of some spans that a further spanset selects. */
+export function narrow(spans: string, by: string): string {
+  const more = conditionsOf(by);
+  if (!more) return `${spans} | ${by}`;
+  if (more.length === 0) return spans;
+  const stages = splitAt(words(spans), '|').map(spell);
+  const had = conditionsOf(stages.at(-1)!);
+  if (had) stages.pop();
+  return [...stages, spanset(...new Set([...(had ?? []), ...more]))].join(' | ');
+}
+
+/** A query with other spans, and all that followed them. */
+export const withSpans = (parts: QueryParts, spans: string): string => `${spans} ${parts.tail}`.trim();
+
+export interface Comparison {
+  field: string;
+  operator: string;
+  /** As TraceQL has it, a string with its quotes. */
+  value: string;
+}
+
+/** A condition that compares a field with a value; null for any other. */
+export function readComparison(condition: string): Comparison | null {
+  const [field, operator, ...value] = words(condition);
+  const literal = value.length === 2 && value[0].text === '-' ? value[1] : value.length === 1 ? value[0] : null;
+  if (field?.kind !== 'field' || !literal || !comparisons.includes(operator.text)) return null;
+  return ['string', 'number', 'constant'].includes(literal.kind) ? { field: field.text, operator: operator.text, value: spell(value) } : null;
+}
+
+/** The spans for which a condition does not hold, also those that lack its field. */
+export function without(condition: string): string {
+  const c = readComparison(condition);
+  if (c?.operator !== '=') return `!(${condition})`;
+  const always = c.value === 'nil' || /^(span:)?(name|kind|status)$/.test(c.field);
+  return always ? `${c.field} != ${c.value}` : `(${c.field} != ${c.value} || ${c.field} = nil)`;
+}
+
+/** What without() has made of a comparison; null for any other condition. */
+export function readWithout(condition: string): Comparison | null {
+  const c = readComparison(spell(splitAt(words(condition).slice(1, -1), '||')[0]));
+  return c && without(`${c.field} = ${c.value}`) === condition && condition.startsWith('(') ? c : null;
+}
+
+/** A field as a person names it: a name without a scope is an attribute of the span or its resource. */
+export function fieldOf(typed: string): string {
+  const name = typed.trim();
+  const tokens = words(name);
+  if (!name || (tokens.length === 1 && tokens[0].kind === 'field')) return name;
+  const scoped = /^(span|resource|event|link|instrumentation)\.(.+)/s.exec(name);
+  return scoped ? attribute(scoped[1], scoped[2]) : attribute('', name);
+}
+
+/** A field without what is the same for most. */
+export const shortField = (field: string): string => (field === 'resource.service.name' ? 'service' : field.replace(/^(span|resource)?\./, ''));
+
+/** The text of a string; any other value as it is. */
+export function plainValue(value: string): string {
+  if (value.startsWith('`')) return value.slice(1, -1);
+  if (!value.startsWith('"')) return value;
+  try {
+    return JSON.parse(value) as string;
+  } catch {
+    return value.slice(1, -1); // an escape that only Go has
+  }
+}
+
+export const isDuration = (field: string): boolean => /(^|:)duration$|^traceDuration$|^event:timeSinceStart$/.test(field);
+export const isKeyword = (field: string): boolean => /(^|span:)(status|kind)$/.test(field) && !/^(span|resource)?\./.test(field);
+
+/** A value as a person types it into a field of its own: what is no number, no word of the language and not in quotes is text. */
+export function valueOf(field: string, operator: string, typed: string): string {
+  const text = typed.trim();
+  if (isDuration(field)) return text.replace(/\s+/g, '');
+  if (isKeyword(field)) return text.toLowerCase();
+  if (/^"(?:[^"\\]|\\.)*"$|^`[^`]*`$/.test(text)) return text;
+  const onlyText = operator.endsWith('~') || /^(resource\.service\.name|name|statusMessage|root\w+|\w+:\w*(name|id|message|service|version))$/i.test(field);
+  return text === 'nil' || (!onlyText && /^(-?\d+(\.\d+)?|true|false)$/.test(text)) ? text : quote(text);
+}
+
+/** A query as it is run: conditions without any braces get them. */
+export function tidy(typed: string): string {
+  const text = typed.replace(/^\uFEFF/, '').replace(/\r\n?/g, '\n').trim();
+  const tokens = words(text);
+  return tokens[0]?.kind === 'field' && !tokens.some((t) => ['{', '}', '|'].includes(t.text)) ? `{ ${spell(tokens)} }` : text;
+}

@@ -1,0 +1,93 @@
+// The words of TraceQL, cut as querier/traceql/lex.go cuts them. Unlike the server it
+// takes any text, since it reads what somebody is still typing.
+
+export type TokenKind = 'field' | 'string' | 'number' | 'constant' | 'word' | 'operator' | 'bracket' | 'comment' | 'other';
+
+export interface Token {
+  kind: TokenKind;
+  text: string;
+  from: number;
+  to: number;
+}
+
+export const statuses = ['error', 'ok', 'unset'];
+export const kinds = ['server', 'client', 'producer', 'consumer', 'internal', 'unspecified'];
+
+const constants = new Set(['nil', 'true', 'false', 'minInt', 'maxInt', ...statuses, ...kinds]);
+const intrinsics = new Set([
+  'duration', 'name', 'status', 'statusMessage', 'kind', 'traceDuration', 'rootName', 'rootServiceName', 'nestedSetLeft', 'nestedSetRight', 'nestedSetParent',
+]);
+
+const scope = '(?:span|resource|event|link|instrumentation)';
+const attributeName = String.raw`(?:"(?:[^"\\]|\\.)*"?|[^\s{}()=~!<>&|^,"])*`;
+
+/** The first that fits counts. */
+const grammar: [TokenKind, RegExp][] = [
+  ['comment', /\/\/.*|\/\*[^]*?(?:\*\/|$)/y],
+  ['string', /"(?:[^"\\]|\\.)*"?|`[^`]*`?/y],
+  ['number', /\.?\d(?:[eE][+-]\d|[\p{L}\d._])*/uy],
+  ['field', /(?:parent\.)?[a-z]+:\w*/y],
+  ['field', new RegExp(`(?:parent|${scope})?\\.${attributeName}`, 'y')],
+  ['word', /[\p{L}_][\p{L}\d_]*/uy],
+  ['bracket', /[{}(),]/y],
+  ['operator', /&&|\|\||[!&]?(?:>>|<<)|[=!]~|[!<>]=|[!&][<>~]|[=<>~!|+\-*/%^]/y],
+  ['other', /[^]/uy],
+];
+
+export function tokenize(text: string): Token[] {
+  const tokens: Token[] = [];
+  for (let from = 0; from < text.length;) {
+    if (/\s/.test(text[from])) {
+      from++;
+      continue;
+    }
+    for (const [kind, pattern] of grammar) {
+      pattern.lastIndex = from;
+      const found = pattern.exec(text)?.[0];
+      if (!found) continue;
+      const known = kind !== 'word' ? kind : intrinsics.has(found) ? 'field' : constants.has(found) ? 'constant' : kind;
+      tokens.push({ kind: known, text: found, from, to: from + found.length });
+      from += found.length;
+      break;
+    }
+  }
+  return tokens;
+}
+
+/** The tokens that mean something. */
+export const words = (text: string): Token[] => tokenize(text).filter((t) => t.kind !== 'comment');
+
+/** Tokens as text again, on one line and without the comments that stood between them. */
+export const spell = (tokens: Token[]): string => tokens.map((t, i) => (i > 0 && tokens[i - 1].to < t.from ? ' ' : '') + t.text).join('');
+
+/** The runs of tokens between a separator, where it stands outside all brackets. */
+export function splitAt(tokens: Token[], separator: string): Token[][] {
+  const parts: Token[][] = [[]];
+  let depth = 0;
+  for (const t of tokens) {
+    if (t.text === '(' || t.text === '{') depth++;
+    if (t.text === ')' || t.text === '}') depth--;
+    if (depth === 0 && t.text === separator) parts.push([]);
+    else parts.at(-1)!.push(t);
+  }
+  return parts;
+}
+
+/** What the server has found wrong with a query, and where in its text. */
+export interface Mistake {
+  from: number;
+  to: number;
+  message: string;
+}
+
+/** Reads "parameter q: line 2, column 3: …"; null if the message names no place. */
+export function readMistake(query: string, said: string): Mistake | null {
+  const m = /^(?:parameter q: )?((?:line (\d+), )?column (\d+): [^]*)/.exec(said.trim());
+  if (!m) return null;
+  const lines = query.split('\n');
+  const line = Math.min(Number(m[2] ?? 1), lines.length) - 1;
+  // The server counts characters, JavaScript halves of some.
+  const from = [...lines.slice(0, line), [...lines[line]].slice(0, Number(m[3]) - 1).join('')].join('\n').length;
+  const to = tokenize(query).find((t) => t.from <= from && from < t.to)?.to ?? from;
+  return { from, to, message: m[1][0].toUpperCase() + m[1].slice(1) };
+}

@@ -1,0 +1,116 @@
+import { change, clearSelection, select } from './address';
+import { Cut, focusPanel, Panel } from './panel';
+import type { Scene } from './scene';
+import { getDifferences, type Difference, type Differences } from '../../api/span-differences';
+import { useKept } from '../../api/use-kept';
+import { setQuery } from '../../app/router';
+import { Answered } from '../../components/answered';
+import { IconButton } from '../../components/icon-button';
+import { formatShare, groupDigits, plural } from '../../model/format';
+import { slowBound, type Heat } from '../../model/heatmap';
+import { failedOnes, selectionWords, slowerThan, type Selection } from '../../model/selection';
+import { readComparison, shortField, without } from '../../model/traceql-query';
+
+/** Attributes with a lower score, and those behind the first few, are shown on request. */
+const leastScore = 0.1;
+const mostShown = 8;
+
+/** Shares of fewer spans than this are often chance. */
+const few = 10;
+
+/** "What is different here?": the selection against the rest of the spans that match. heat is null until it is there. */
+export function DifferencesPanel({ scene, heat }: { scene: Scene; heat: Heat | null }) {
+  const { selection, parts: { spans }, range, columns } = scene;
+  const answer = useKept(`explore differences ${range.name} ${JSON.stringify(selection)} ${spans}`, scene.calmVersion,
+    async (signal) => (selection ? getDifferences(spans, selection, columns, signal) : { value: null, incomplete: null }));
+  const slow = heat && slowBound(heat);
+  const choice = (words: string, s: Selection | null) => {
+    const pressed = s !== null && JSON.stringify(s) === JSON.stringify(selection);
+    return <button type="button" class="pill" aria-pressed={pressed} disabled={!s} onClick={() => (pressed ? clearSelection() : select(s!))}>{words}</button>;
+  };
+  const head = (
+    <div class="explore-aside explore-choices">
+      {choice('The failed ones', heat?.totalFailed === 0 ? null : failedOnes)}
+      {choice('The slowest', slow ? slowerThan(slow) : null)}
+    </div>
+  );
+  return (
+    <Panel name="differences" title="What is different here?" head={head} of={answer}>
+      {selection ? (
+        <>
+          <div class="different-selection">
+            <p>Selected: <b>{selectionWords(selection)}</b></p>
+            <IconButton icon="close" label="Clear the selection" onClick={() => { focusPanel('differences'); clearSelection(); }} />
+          </div>
+          <Answered of={answer} what="the differences">
+            {(d) => d && <><Cut why={answer.state === 'loaded' && !answer.answer.incomplete ? d.incomplete ?? '' : ''} /><Ranking scene={scene} of={d} /></>}
+          </Answered>
+        </>
+      ) : (
+        <p class="explore-note quiet">
+          Drag a box in the heatmap, or take the failed or the slowest spans. Every attribute is then ranked by how far these spans differ from the rest.
+        </p>
+      )}
+    </Panel>
+  );
+}
+
+function Ranking({ scene, of }: { scene: Scene; of: Differences }) {
+  if (of.selected === 0) return <p class="explore-note">No matching span is in the selection.</p>;
+  if (of.rest === 0) return <p class="explore-note">All {plural(of.selected, 'span')} are selected, so there is no rest to set them against.</p>;
+  const all = of.attributes.filter((a) => a.values.length > 0);
+  const first = all.filter((a) => !a.restates && a.score >= leastScore).slice(0, mostShown);
+  const others = all.filter((a) => !first.includes(a));
+  return (
+    <>
+      <p class="different-legend quiet">
+        <span><span class="swatch selected" />{groupDigits(of.selected)} selected</span>
+        <span><span class="swatch" />{plural(of.rest, 'other')}</span>
+        <span>A bar filters by its value.</span>
+      </p>
+      {Math.min(of.selected, of.rest) < few && <p class="explore-note quiet">With so few spans, a difference may be chance.</p>}
+      {first.length === 0 && <p class="explore-note">No attribute sets these spans apart. The cause may be in what they call: open one of them.</p>}
+      <ol class="different-list">
+        {[...first, ...(scene.all ? others : [])].map((a) => <Attribute key={a.attribute} scene={scene} of={a} />)}
+      </ol>
+      {scene.all && of.more ? <p class="explore-note quiet">{plural(of.more, 'attribute')} that differ less are left out.</p> : null}
+      {others.length > 0 && (
+        <p class="explore-note different-more">
+          <button type="button" class="explore-link" aria-expanded={scene.all} onClick={() => setQuery({ all: scene.all ? '' : '1' })}>
+            {scene.all ? 'Show only what differs most' : `Show ${plural(others.length, 'more attribute')}`}
+          </button>
+        </p>
+      )}
+    </>
+  );
+}
+
+function Attribute({ scene, of }: { scene: Scene; of: Difference }) {
+  const name = shortField(of.attribute);
+  const field = readComparison(of.values[0].condition)?.field;
+  const filter = (condition: string): void => {
+    focusPanel('differences');
+    scene.filter(condition);
+  };
+  return (
+    <li>
+      <div class="different-name">
+        <h3 title={of.attribute}><bdi>{name}</bdi></h3>
+        {of.restates && <span class="quiet">says what was selected</span>}
+        {field && <button type="button" class="explore-link" aria-label={`Group by ${name}`} onClick={() => change({ by: field })}>Group by</button>}
+      </div>
+      {of.values.filter((_, i) => scene.all || i < 2 || i === of.values.length - 1).map((v) => (
+        <div class="different-value" key={v.condition}>
+          <button type="button" class="different-bar" title={`Only ${v.condition}`} onClick={() => filter(v.condition)}>
+            <span class="sr-only">Only {name} </span>
+            <bdi>{v.value || '""'}</bdi>
+            <span class="different-shares" aria-hidden="true"><span style={{ width: `${v.selected * 100}%` }} /><span style={{ width: `${v.rest * 100}%` }} /></span>
+            <b>{formatShare(v.selected)}<span class="sr-only"> of the selected,</span></b>
+            <span class="quiet">{formatShare(v.rest)}<span class="sr-only"> of the others</span></span>
+          </button>
+          <IconButton icon="minus" label={`Without ${name} ${v.value}`} onClick={() => filter(without(v.condition))} />
+        </div>
+      ))}
+    </li>
+  );
+}

@@ -1,0 +1,25 @@
+import { tokenize, type Mistake } from '../../../model/traceql-tokens';
+
+export interface Piece {
+  from: number;
+  to: number;
+  /** Empty for what is between tokens. */
+  classes: string;
+}
+
+/** A longer text is not coloured further: it would take the page too long. */
+const longest = 10_000;
+
+/** All of a text, cut where its colour changes. A mistake at its end is marked on the last token. */
+export function pieces(text: string, mistake: Mistake | null): Piece[] {
+  const tokens = tokenize(text.slice(0, longest));
+  const wrong = mistake && (tokens.find((t) => t.to > mistake.from) ?? tokens.at(-1));
+  const all: Piece[] = [];
+  let at = 0;
+  for (const t of tokens) {
+    if (t.from > at) all.push({ from: at, to: t.from, classes: '' });
+    all.push({ from: t.from, to: t.to, classes: `ql-${t.kind}${t === wrong ? ' ql-wrong' : ''}` });
+    at = t.to;
+  }
+  return at < text.length ? [...all, { from: at, to: text.length, classes: '' }] : all;
+}

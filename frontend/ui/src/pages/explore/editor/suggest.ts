@@ -1,0 +1,60 @@
+import { pickedCompletion, startCompletion, type Completion, type CompletionSource } from '@codemirror/autocomplete';
+import { getFields, getValues, intrinsicFields } from '../../../api/span-fields';
+import { complete } from '../../../model/complete';
+import { placeAt, type Place } from '../../../model/traceql-complete';
+import { isDuration, isKeyword } from '../../../model/traceql-query';
+
+/** What is put in, and what it means. The cursor goes to a ¦, else behind it. */
+type Offer = [text: string, detail?: string];
+
+const operators: Offer[] = [
+  ['=', 'is'], ['!=', 'is not'], ['=~', 'matches'], ['!~', 'does not match'], ['>', 'above'], ['>=', 'at least'], ['<', 'below'], ['<=', 'at most'],
+];
+
+const stages: Offer[] = [
+  ['rate()', 'spans per second'], ['rate() by (¦)', 'a line for each value'], ['count_over_time()', 'spans'],
+  ['quantile_over_time(duration, .5, .95)', 'p50 and p95'], ['avg_over_time(¦)'], ['min_over_time(¦)'], ['max_over_time(¦)'], ['sum_over_time(¦)'],
+  ['histogram_over_time(duration)'], ['topk(10)', 'the largest series'], ['bottomk(10)', 'the smallest series'],
+  ['count() > ¦', 'of the spans of a trace'], ['count_distinct(¦)'], ['avg(¦)'], ['min(¦)'], ['max(¦)'], ['sum(¦)'],
+  ['by(¦)'], ['coalesce()'], ['select(¦)'], ['order by duration desc', 'the slowest traces first'],
+];
+
+async function offersAt(p: Place, time: { from: number; to: number }): Promise<Offer[]> {
+  switch (p.wants) {
+    case 'stage': return stages;
+    case 'operator': return isKeyword(p.field) ? operators.slice(0, 2) : isDuration(p.field) ? operators.slice(4) : operators;
+    case 'value': return (await getValues(p.field, p.others, time, p.typed).catch(() => [])).map((v) => [v]);
+    default: return (await getFields(p.others, time).catch(() => intrinsicFields)).map((f) => [f]);
+  }
+}
+
+/** What an offer becomes in its place, and whether something must follow it. */
+function written(text: string, p: Place, after: string): { text: string; goesOn: boolean } {
+  if (p.wants === 'query') return after.trim() ? { text, goesOn: false } : { text: `{ ${text} ¦ }`, goesOn: true };
+  const goesOn = p.condition && p.wants !== 'value' && /^\s*($|[})]|&&|\|\|)/.test(after);
+  return { text: goesOn ? `${text} ` : text, goesOn: goesOn || text.includes('¦)') };
+}
+
+/** Suggests names, operators, values and stages, from the spans that fit the rest of the query. */
+export const suggest = (time: () => { from: number; to: number }): CompletionSource => async (context) => {
+  const doc = context.state.doc.toString();
+  const p = placeAt(doc, context.pos);
+  if (!p || (p.wants === 'query' && !p.typed && !context.explicit)) return null;
+  const offers = await offersAt(p, time());
+  // Behind what is complete, Enter is to run the query.
+  if (!context.explicit && offers.some(([text]) => text === doc.slice(p.from, p.to))) return null;
+  const fromSpans = p.wants !== 'stage';
+  const options = complete(offers.map(([value, detail]) => ({ value, detail })), p.typed).slice(0, 200).map(({ value, detail }): Completion => ({
+    label: fromSpans ? value : value.replace('¦', '…'), detail,
+    apply(view, completion, from, to) {
+      const { text, goesOn } = written(value, p, view.state.sliceDoc(to));
+      const cursor = fromSpans && p.wants !== 'query' ? -1 : text.lastIndexOf('¦');
+      const insert = cursor < 0 ? text : text.slice(0, cursor) + text.slice(cursor + 1);
+      view.dispatch({
+        changes: { from, to, insert }, selection: { anchor: from + (cursor < 0 ? insert.length : cursor) }, annotations: pickedCompletion.of(completion),
+      });
+      if (goesOn) startCompletion(view);
+    },
+  }));
+  return { from: p.from, to: p.to, options, filter: false };
+};

@@ -1,0 +1,36 @@
+import { useMemo, useRef, useState } from 'preact/hooks';
+import { getFields, intrinsicFields } from '../../api/span-fields';
+import { useAnswer } from '../../api/use-answer';
+import { Combobox } from '../../components/combobox';
+import type { FieldControl } from '../../components/field';
+
+interface Props {
+  control: FieldControl;
+  value: string;
+  empty: string;
+  /** The spans whose fields are offered. */
+  spans: string;
+  time: { from: number; to: number };
+  onChange: (field: string) => void;
+  /** One of the offered has been chosen, not typed. */
+  onPick?: (field: string) => void;
+}
+
+/** A field for the name of a field. The names are asked for when it gets the focus. */
+export function FieldChoice({ control, value, empty, spans, time, onChange, onPick }: Props) {
+  const [wanted, setWanted] = useState(false);
+  const fields = useAnswer(`${wanted} ${spans}`, async () => ({ value: wanted ? await getFields(spans, time) : intrinsicFields, incomplete: null }));
+  const names = fields.state === 'loaded' ? fields.answer.value : intrinsicFields;
+  const choices = useMemo(() => names.map((name) => ({ value: name })), [names]);
+  // The combobox says the same for both; only typing comes with an event of input.
+  const typing = useRef(false);
+  const changed = (v: string): void => {
+    (typing.current || !onPick ? onChange : onPick)(v);
+    typing.current = false;
+  };
+  return (
+    <div onFocusIn={() => setWanted(true)} onInputCapture={() => { typing.current = true; }}>
+      <Combobox control={control} value={value} choices={choices} empty={empty} onChange={changed} />
+    </div>
+  );
+}

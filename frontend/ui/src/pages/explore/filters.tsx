@@ -1,0 +1,55 @@
+import { useRef, useState } from 'preact/hooks';
+import { FilterForm } from './filter-form';
+import type { Scene } from './scene';
+import { Icon } from '../../components/icon';
+import { IconButton } from '../../components/icon-button';
+import { spanset } from '../../model/traceql';
+import { conditionsOf, plainValue, readComparison, readWithout, shortField } from '../../model/traceql-query';
+
+/** The conditions of the query as chips. They hold nothing of their own: each change writes the query anew. */
+export function Filters({ scene, onChange }: { scene: Scene; onChange: (spans: string) => void }) {
+  const { parts, query } = scene;
+  const conditions = conditionsOf(parts.spans);
+  /** The chip that is being changed, or the place behind the last. */
+  const [editing, setEditing] = useState<{ query: string; index: number } | null>(null);
+  const add = useRef<HTMLButtonElement>(null);
+  if (!conditions) return <p class="filters quiet">This query is more than conditions on one span, so chips cannot show it. It stays text.</p>;
+
+  const index = editing?.query === query ? editing.index : -1;
+  const edit = (i: number): void => setEditing(i === index ? null : { query, index: i });
+  const close = (): void => {
+    setEditing(null);
+    add.current!.focus();
+  };
+  const put = (i: number, condition: string): void => {
+    close();
+    onChange(spanset(...conditions.slice(0, i), condition, ...conditions.slice(i + 1)));
+  };
+  return (
+    <div class="filters" role="group" aria-label="Filters">
+      {conditions.map((condition, i) => {
+        const not = readWithout(condition);
+        const c = not ?? readComparison(condition);
+        const words = c ? `${shortField(c.field)} ${not ? 'is not' : c.operator} ${plainValue(c.value) || '""'}` : condition;
+        return (
+          <span class="pill filter" key={`${i} ${condition}`} title={condition}>
+            {c ? (
+              <button type="button" aria-expanded={i === index} onClick={() => edit(i)}>
+                <bdi>{shortField(c.field)}</bdi> {not ? 'is not' : c.operator} <bdi><b>{plainValue(c.value) || '""'}</b></bdi>
+              </button>
+            ) : <code>{condition}</code>}
+            <IconButton icon="close" label={`Remove ${words}`} onClick={() => put(i, '')} />
+          </span>
+        );
+      })}
+      <button type="button" class="pill filter-add" ref={add} aria-expanded={index === conditions.length} onClick={() => edit(conditions.length)}>
+        <Icon name="plus" />Filter
+      </button>
+      {parts.tail && <span class="quiet filter-tail">then <code>{parts.tail.replace(/^\| ?/, '')}</code></span>}
+      {index >= 0 && (
+        <FilterForm key={index} condition={conditions[index] ?? ''} others={spanset(...conditions.filter((_, i) => i !== index))} time={scene.columns}
+          onDone={(condition) => put(index, condition)} onCancel={close} />
+      )}
+    </div>
+  );
+}

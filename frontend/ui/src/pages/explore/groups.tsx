@@ -1,0 +1,88 @@
+import { useState } from 'preact/hooks';
+import { change } from './address';
+import { FieldChoice } from './field-choice';
+import { Cut, focusPanel, Panel } from './panel';
+import type { Scene } from './scene';
+import { getGroups, mostGroups, type Groups } from '../../api/span-groups';
+import { useKept } from '../../api/use-kept';
+import type { VersionMark } from '../../api/versions';
+import { Answered } from '../../components/answered';
+import { Sparkline } from '../../components/sparkline';
+import { formatPercent } from '../../model/figures';
+import { formatDuration, groupDigits } from '../../model/format';
+import { fieldOf, shortField } from '../../model/traceql-query';
+
+const usual = ['resource.service.name', 'name', 'resource.service.version'];
+
+/** The spans that match, by the values of one field. */
+export function GroupsPanel({ scene, marks }: { scene: Scene; marks: VersionMark[] }) {
+  const { by, parts: { spans }, range, columns } = scene;
+  const answer = useKept(`explore groups ${range.name} ${JSON.stringify(by)} ${spans}`, scene.calmVersion,
+    async (signal) => (by ? getGroups(spans, by, columns, signal) : { value: null, incomplete: null }));
+  const [typed, setTyped] = useState('');
+  const group = (field: string): void => {
+    setTyped('');
+    if (field.trim()) change({ by: fieldOf(field) });
+  };
+  const head = (
+    <div class="explore-choices">
+      {[...new Set([...usual, by])].filter(Boolean).map((field) => (
+        <button type="button" class="pill" key={field} title={field} aria-pressed={field === by} onClick={() => change({ by: field === by ? '' : field })}>
+          <bdi>{shortField(field)}</bdi>
+        </button>
+      ))}
+      <form class="field group-any" onSubmit={(e) => { e.preventDefault(); group(typed); }}>
+        <label class="sr-only" for="group-any">Group by any attribute</label>
+        <FieldChoice control={{ id: 'group-any' }} value={typed} empty="Any attribute" spans={spans} time={columns} onChange={setTyped} onPick={group} />
+      </form>
+    </div>
+  );
+  return (
+    <Panel name="groups" title="Group by" head={head} of={answer}>
+      {by && <Answered of={answer} what="the groups">{(g) => g && <Table scene={scene} of={g} marks={marks} />}</Answered>}
+    </Panel>
+  );
+}
+
+const duration = (ns: number | null): string => (ns === null ? '–' : formatDuration(ns));
+
+function Table({ scene, of, marks }: { scene: Scene; of: Groups; marks: VersionMark[] }) {
+  const { from, to } = scene.columns;
+  const arrivals = marks.filter((m) => m.at > from).map((m) => (m.at - from) / (to - from));
+  const name = shortField(scene.by);
+  if (of.groups.length === 0) return <p class="explore-note quiet">No spans to group.</p>;
+  return (
+    <>
+      <Cut why={of.cut} />
+      <div class="figures-frame">
+        <table class="figures">
+          <thead>
+            <tr>
+              <th scope="col"><bdi>{name}</bdi></th><th scope="col" class="explore-wide">Spans over time</th>
+              {['Spans', 'Failed', 'p50', 'p95'].map((h) => <th scope="col" class="number" key={h}>{h}</th>)}
+            </tr>
+          </thead>
+          <tbody>
+            {of.groups.map((g) => (
+              <tr key={g.condition}>
+                <th scope="row" class="explore-name">
+                  <button type="button" class="explore-link" title={`Only ${g.condition}`} onClick={() => { focusPanel('groups'); scene.filter(g.condition); }}>
+                    {g.value === null ? <i>without it</i> : <bdi>{g.value || '""'}</bdi>}
+                  </button>
+                </th>
+                <td class="explore-wide group-line"><Sparkline values={g.line} tone="accent" marks={arrivals} label="Spans over time" /></td>
+                <td class="number">{groupDigits(g.spans)}</td>
+                <td class="number">
+                  {g.failed > 0 ? <><span class="quiet">{formatPercent(g.failed / g.spans)} · </span><span class="bad">{groupDigits(g.failed)}</span></> : <span class="quiet">0</span>}
+                </td>
+                <td class="number">{duration(g.p50)}</td>
+                <td class="number">{duration(g.p95)}</td>
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      </div>
+      {of.more && <p class="explore-note quiet">These are the {mostGroups} values with the most spans. Add a filter to see others.</p>}
+    </>
+  );
+}

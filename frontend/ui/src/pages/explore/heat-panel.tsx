@@ -1,0 +1,40 @@
+import { selectBox } from './address';
+import { Heatmap } from './heatmap';
+import { Cut, Panel } from './panel';
+import type { Scene } from './scene';
+import type { Steady } from './use-steady';
+import type { VersionMark } from '../../api/versions';
+import { Answered } from '../../components/answered';
+import { groupDigits, plural } from '../../model/format';
+import type { Heat } from '../../model/heatmap';
+import { selectionOf } from '../../model/selection';
+import { rangeWords } from '../../model/time-range';
+
+export function HeatPanel({ scene, of, marks }: { scene: Scene; of: Steady<{ heat: Heat; cut: string }>; marks: VersionMark[] }) {
+  const shown = of.state === 'loaded' ? of.answer : null;
+  const head = shown && (
+    <p class="quiet explore-aside">
+      {plural(shown.value.heat.total, 'span')}{!shown.incomplete && !shown.value.cut && shown.value.heat.total > 1 && ', all of them'}
+      {shown.value.heat.totalFailed > 0 && <> · <span class="bad">{groupDigits(shown.value.heat.totalFailed)} failed</span></>}
+    </p>
+  );
+  return (
+    <Panel name="heat" title="Time and duration of every matching span" head={head} of={of}>
+      <Answered of={of} what="the heatmap">
+        {({ heat, cut }) => (
+          <>
+            <Cut why={cut} />
+            {heat.total > 0
+              ? <Heatmap heat={heat} marks={marks} selection={scene.selection} onBox={(b) => selectBox(selectionOf(heat, b), heat.columns, scene.range)} />
+              : (
+                <p class="explore-nothing">
+                  <strong>No span matches.</strong> The time is {scene.range.lookback && 'the '}{rangeWords(scene.range)}.
+                  {scene.query ? ' Take a filter away, or look further back. Types count: "200" is not 200.' : ' Look further back.'}
+                </p>
+              )}
+          </>
+        )}
+      </Answered>
+    </Panel>
+  );
+}

@@ -1,0 +1,82 @@
+import { frame, type Layout, type Rect } from './heat-layout';
+import type { VersionMark } from '../../api/versions';
+import { clockTime } from '../../model/figures';
+import { formatDuration } from '../../model/format';
+import { sum, type Heat } from '../../model/heatmap';
+import { timeAxis } from '../../model/scale';
+
+const shades = 10;
+
+/** A lesser share of failures shows only in the lane: it would colour every full cell. */
+const leastFailed = 0.04;
+
+const path = (r: Rect): string => `M${r.x} ${r.y}h${r.width}v${r.height}h${-r.width}z`;
+
+/** The cells as one path for each shade, so that thousands are twenty elements. */
+function paths(heat: Heat, layout: Layout): { spans: string[]; failed: string[]; lane: string } {
+  const fullest = Math.max(...heat.spans.flat());
+  const gap = (layout.right - frame.left) / heat.columns.count >= 6 ? 1 : 0;
+  const spans = new Array<string>(shades).fill('');
+  const failed = new Array<string>(shades).fill('');
+  heat.spans.forEach((cells, row) => cells.forEach((n, column) => {
+    if (n === 0) return;
+    const r = layout.rect({ left: column, right: column, bottom: row, top: row });
+    const cell = { ...r, width: r.width - gap, height: r.height - 1 };
+    // By the root, so that a few slow spans show beside very many fast ones.
+    const shade = Math.min(Math.floor(Math.sqrt(n / fullest) * shades), shades - 1);
+    const share = heat.failed[row][column] / n;
+    const red = share < leastFailed ? 0 : Math.max(Math.round(share * cell.height), 1);
+    spans[shade] += path({ ...cell, height: cell.height - red });
+    if (red > 0) failed[shade] += path({ ...cell, y: cell.y + cell.height - red, height: red });
+  }));
+  const failures = heat.failed[0].map((_, column) => sum(heat.failed.map((row) => row[column])));
+  const most = Math.max(...failures);
+  const lane = failures.map((n, column) => {
+    const r = layout.rect({ left: column, right: column, bottom: 0, top: 0 });
+    const height = Math.ceil((n / most) * frame.lane);
+    return n > 0 ? path({ x: r.x, y: frame.bottom + 6 + frame.lane - height, width: r.width - gap, height }) : '';
+  });
+  return { spans, failed, lane: lane.join('') };
+}
+
+/** What stays while a pointer moves over the heatmap: axes, cells, failures, new versions. */
+export function HeatPicture({ heat, layout, marks }: { heat: Heat; layout: Layout; marks: VersionMark[] }) {
+  const { from, to } = heat.columns;
+  const { spans, failed, lane } = paths(heat, layout);
+  const base = frame.bottom + 6 + frame.lane;
+  const decades = Array.from({ length: 17 }, (_, i) => 10 ** (i + 3)).filter((ns) => ns >= heat.bounds[0] && ns <= heat.bounds.at(-1)!);
+  const times = timeAxis([from, to], Math.max((layout.right - frame.left) / 80, 2)).ticks.filter((t) => t.value >= from && layout.x(t.value) < layout.right - 16);
+  const oneService = marks.every((m) => m.service === marks[0].service);
+  let taken = 0; // up to where the labels of marks reach
+  return (
+    <>
+      {decades.map((ns) => (
+        <g key={ns}>
+          <path class="heat-grid" d={`M${frame.left - 3} ${layout.y(ns) - 0.5}H${layout.right}`} />
+          <text x={frame.left - 7} y={layout.y(ns) + 3} text-anchor="end">{formatDuration(ns)}</text>
+        </g>
+      ))}
+      {spans.map((d, i) => <path key={i} class="heat-spans" d={d} fill-opacity={0.16 + (0.84 * i) / (shades - 1)} />)}
+      {failed.map((d, i) => <path key={i} class="heat-failed" d={d} fill-opacity={0.6 + (0.4 * i) / (shades - 1)} />)}
+      <path class="heat-failed" d={lane} />
+      <text x={frame.left - 7} y={base - 3} text-anchor="end">failed</text>
+      <path class="heat-axis" d={`M${frame.left} ${base + 0.5}H${layout.right}${times.map((t) => `M${layout.x(t.value) + 0.5} ${base}v4`).join('')}`} />
+      {times.map((t) => <text key={t.value} x={layout.x(t.value)} y={base + 16} text-anchor="middle">{t.label}</text>)}
+      {marks.filter((m) => m.at > from && m.at <= to).sort((a, b) => a.at - b.at).map((m) => {
+        const x = layout.x(m.at) + 0.5;
+        const words = (oneService ? m.version : `${m.service} ${m.version}`).slice(0, 32);
+        const length = words.length * 6.5;
+        const start = x + 4 + length > layout.right ? x - 4 - length : x + 4;
+        const fits = start > taken;
+        if (fits) taken = start + length;
+        return (
+          <g class="heat-mark" key={`${m.service} ${m.version} ${m.at}`}>
+            <title>{`${m.service} ${m.version} since ${clockTime(m.at)}`}</title>
+            <path d={`M${x} 4V${base}`} />
+            {fits && <text x={start > x ? start : x - 4} y={13} text-anchor={start > x ? 'start' : 'end'}>{words}</text>}
+          </g>
+        );
+      })}
+    </>
+  );
+}

@@ -1,0 +1,84 @@
+import { useRef, useState } from 'preact/hooks';
+import { mostRows, rowsAtOnce } from './address';
+import { Panel } from './panel';
+import type { Scene } from './scene';
+import { useSteady, type Steady } from './use-steady';
+import { getMatches, type Match } from '../../api/span-matches';
+import { href, setQuery } from '../../app/router';
+import { serviceColor } from '../../app/service-colors';
+import { Answered } from '../../components/answered';
+import { Icon } from '../../components/icon';
+import { formatDuration, formatTime, groupDigits } from '../../model/format';
+import { narrow } from '../../model/traceql-query';
+
+const orderOf = ({ parts }: Scene): string => (parts.metrics ? '' : parts.tail);
+
+/** The spans that match, or those of them that are selected. */
+export function useMatches(scene: Scene): Steady<Match[]> {
+  const { selection, parts, range, columns, rows } = scene;
+  const spans = selection ? narrow(parts.spans, selection.spanset) : parts.spans;
+  const time = { from: Math.max(selection?.from ?? 0, columns.from), to: Math.min(selection?.to ?? Infinity, columns.to) };
+  return useSteady(`explore matches ${range.name} ${selection?.from} ${selection?.to} ${rows} ${spans} ${orderOf(scene)}`, range.version,
+    (signal) => getMatches(spans, orderOf(scene), time, rows, signal));
+}
+
+export function MatchesPanel({ scene, of }: { scene: Scene; of: Steady<Match[]> }) {
+  const { live, rows, selection } = scene;
+  const [pointed, setPointed] = useState(false);
+  // Rows do not move away from under the pointer.
+  const held = useRef<Match[] | null>(null);
+  if (!live || !pointed || of.outdated) held.current = null;
+  else if (of.state === 'loaded') held.current ??= of.answer.value;
+
+  const order = /\border\b/.test(orderOf(scene)) ? 'in the order of the query' : 'newest first';
+  const head = <p class="quiet explore-aside">{held.current ? 'Held while you point at it' : `One for each trace, ${order}`}</p>;
+  return (
+    <Panel name="matches" title={selection ? 'Spans in the selection' : 'Spans that match'} head={head} of={of}>
+      <Answered of={of} what="the spans">
+        {(found) => (found.length === 0 ? <p class="explore-note quiet">{live ? 'None yet. They are shown as they arrive.' : 'None.'}</p> : (
+          <>
+            <div class="figures-frame" onPointerEnter={(e) => setPointed(e.pointerType === 'mouse')} onPointerLeave={() => setPointed(false)}>
+              <table class={`figures ${live ? 'match-live' : ''}`}>
+                <thead>
+                  <tr>
+                    <th scope="col">Span</th><th scope="col" class="number">Duration</th><th scope="col" class="explore-wide">Trace</th>
+                    <th scope="col" class="number explore-wide">Matching</th><th scope="col" class="number">Start</th>
+                  </tr>
+                </thead>
+                <tbody>{(held.current ?? found).map((m) => <Row key={m.traceId} of={m} />)}</tbody>
+              </table>
+            </div>
+            {(found.length >= rows || of.outdated) && (
+              <p class="explore-note match-more">
+                {rows < mostRows
+                  ? <button type="button" class="explore-link" onClick={() => setQuery({ rows: String(Math.min(rows + rowsAtOnce, mostRows)) })}>Show more</button>
+                  : <span class="quiet">The list ends at {mostRows}. Drag a box in the heatmap to see others.</span>}
+              </p>
+            )}
+          </>
+        ))}
+      </Answered>
+    </Panel>
+  );
+}
+
+const timeOf = (ms: number): string => formatTime(BigInt(ms) * 1_000_000n);
+
+function Row({ of: m }: { of: Match }) {
+  const start = timeOf(m.start);
+  return (
+    <tr>
+      <th scope="row" class="explore-name">
+        <a class="match-span" href={href(`/trace/${m.traceId}`, { span: m.spanId })} title={`${m.service} · ${m.name}${m.message && `: ${m.message}`}`}>
+          <span class="swatch" style={{ background: serviceColor(m.service) }} />
+          <span class="match-words"><bdi>{m.service}</bdi> <bdi><b>{m.name}</b></bdi></span>
+          {m.failed && <span class="match-failed"><Icon name="error" /><span class="sr-only">failed </span><bdi class="explore-wide">{m.message}</bdi></span>}
+        </a>
+      </th>
+      <td class="number">{formatDuration(m.duration)}</td>
+      <td class="explore-wide match-root quiet" title={m.root}><bdi>{m.root || 'no root span'}</bdi></td>
+      <td class="number explore-wide">{groupDigits(m.matched)} <span class="quiet">of {groupDigits(m.spans)}</span></td>
+      <td class="number quiet" title={start}>{start.slice(start.slice(0, 10) === timeOf(Date.now()).slice(0, 10) ? 11 : 5, 19)}</td>
+    </tr>
+  );
+}

@@ -1,0 +1,87 @@
+import { Cut, Panel } from './panel';
+import type { Scene } from './scene';
+import type { Steady } from './use-steady';
+import { valueText, type Metrics, type Series } from '../../api/span-metrics';
+import type { VersionMark } from '../../api/versions';
+import { rangeHref } from '../../app/range';
+import { serviceColor } from '../../app/service-colors';
+import { Answered } from '../../components/answered';
+import { TimeChart } from '../../components/time-chart';
+import { serviceColors } from '../../model/colors';
+import { formatNumber, formatSeconds } from '../../model/figures';
+import { groupDigits, plural } from '../../model/format';
+import { sum, type Columns } from '../../model/heatmap';
+import { isDuration } from '../../model/traceql-query';
+import { spell, words } from '../../model/traceql-tokens';
+
+/** Series with what was asked for them: the last answer stays in sight while the query is another. */
+export type Drawn = Metrics & { query: string; columns: Columns };
+
+/** More lines cannot be told apart. */
+const mostLines = 12;
+
+/** A metrics query, as a chart and its figures. */
+export function MetricsPanel({ scene, of, marks }: { scene: Scene; of: Steady<Drawn>; marks: VersionMark[] }) {
+  const tail = words(scene.parts.tail);
+  const compared = tail[1]?.text === 'compare' && spell(tail.slice(3, tail.findIndex((t) => t.text === '}') + 1));
+  const head = compared && <a class="explore-aside" href={rangeHref('/explore', { q: scene.parts.spans, diff: compared })}>Rank what is different</a>;
+  return (
+    <Panel name="metrics" title="Over time" head={head} of={of}>
+      <Answered of={of} what="the series">{(drawn) => <Chart of={drawn} marks={marks} />}</Answered>
+    </Panel>
+  );
+}
+
+function nameOf(s: Series): string {
+  const parts = s.labels.map(({ key, value }) => {
+    const text = valueText(value);
+    return key === 'p' ? `p${Number((Number(text) * 100).toFixed(3))}` : key === '__bucket' ? `up to ${Number(Number(text).toPrecision(3))}` : text || '""';
+  });
+  return parts.join(' · ') || 'value';
+}
+
+/** How the values of a query are written. What is calculated from several has no unit that could be known. */
+function formatOf(query: string): (v: number) => string {
+  const tokens = words(query);
+  const calls = tokens.flatMap((t, i) => (t.kind === 'word' && /^rate$|_over_time$/.test(t.text) ? [[t.text, tokens[i + 2]?.text ?? '']] : []));
+  const plain = (v: number): string => (v < 0 ? '−' : '') + formatNumber(Math.abs(v));
+  if (calls.length !== 1 || tokens[0].text === '(') return plain;
+  const [[name, argument]] = calls;
+  return name === 'rate' ? (v) => `${plain(v)}/s` : name !== 'histogram_over_time' && isDuration(argument) ? formatSeconds : plain;
+}
+
+function Chart({ of, marks }: { of: Drawn; marks: VersionMark[] }) {
+  const all = of.series.map((s) => ({ ...s, known: s.values.filter((v) => v !== null) })).filter((s) => s.known.length > 0);
+  if (all.length === 0) return <p class="explore-nothing"><strong>No series.</strong> No span matches in this time.</p>;
+  const lines = all.map((s) => ({ ...s, size: sum(s.known.map(Math.abs)) })).sort((a, b) => b.size - a.size).slice(0, mostLines).map((s, i) => {
+    const service = s.labels.length === 1 && s.labels[0].key === 'resource.service.name';
+    const color = service ? serviceColor(nameOf(s)) : all.length === 1 ? 'var(--accent)' : `var(--service-${(1 + i * 11) % serviceColors})`;
+    return { name: nameOf(s), values: s.values, known: s.known, color };
+  });
+  const format = formatOf(of.query);
+  const { from, step } = of.columns;
+  return (
+    <>
+      <Cut why={of.cut} />
+      <div class="explore-chart">
+        <TimeChart label={`${plural(lines.length, 'line')} of ${of.query}`} start={from + step} step={step} lines={lines} format={format} marks={marks} height={260} />
+      </div>
+      <div class="figures-frame">
+        <table class="figures">
+          <thead><tr><th scope="col">Series</th>{['Lowest', 'Mean', 'Highest'].map((h) => <th scope="col" class="number" key={h}>{h}</th>)}</tr></thead>
+          <tbody>
+            {lines.map(({ name, color, known }) => (
+              <tr>
+                <th scope="row" class="explore-name" title={name}>
+                  <span class="match-span"><span class="swatch" style={{ background: color }} /><bdi class="match-words">{name}</bdi></span>
+                </th>
+                {[Math.min(...known), sum(known) / known.length, Math.max(...known)].map((v) => <td class="number">{format(v)}</td>)}
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      </div>
+      {all.length > mostLines && <p class="explore-note quiet">These are the {mostLines} largest of {groupDigits(all.length)} series. Add a filter, or <code>| bottomk({mostLines})</code>, to see others.</p>}
+    </>
+  );
+}

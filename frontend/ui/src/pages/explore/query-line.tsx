@@ -1,0 +1,102 @@
+import type { ComponentChildren } from 'preact';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import type { Editor } from './editor/editor';
+import { pieces } from './editor/pieces';
+import { SavedQueries } from './saved';
+import { useShortcuts } from '../../app/keyboard';
+import { tidy } from '../../model/traceql-query';
+import type { Mistake } from '../../model/traceql-tokens';
+
+interface Props {
+  /** The query that is shown, and what is wrong with it. */
+  query: string;
+  mistake: Mistake | null;
+  /** The time whose names and values are suggested. */
+  time: { from: number; to: number };
+  onRun: (query: string) => void;
+  /** More buttons. */
+  children: ComponentChildren;
+}
+
+const label = 'TraceQL query';
+const placeholder = '{ status = error && duration > 100ms }';
+
+/** The line for TraceQL. It is a plain field over coloured text until somebody comes near it and the editor has loaded. */
+export function QueryLine({ query, mistake, time, onRun, children }: Props) {
+  const [draft, setDraft] = useState({ of: query, text: query });
+  const text = draft.of === query ? draft.text : query;
+  const marked = text === query ? mistake : null;
+  const [wanted, setWanted] = useState(false);
+  const [editor, setEditor] = useState<Editor | null>(null);
+  const plain = useRef<HTMLTextAreaElement>(null);
+  const host = useRef<HTMLDivElement>(null);
+  const composing = useRef(false);
+
+  const type = (typed: string): void => setDraft({ of: query, text: typed });
+  const run = (typed: string): void => {
+    const q = tidy(typed);
+    type(q);
+    onRun(q);
+  };
+  const latest = useRef({ type, run, time });
+  latest.current = { type, run, time };
+
+  // A draft must not come back with the browser's back.
+  useLayoutEffect(() => type(query), [query]);
+  useLayoutEffect(() => editor?.show(text, marked), [editor, text, marked]);
+  useEffect(() => () => editor?.destroy(), [editor]);
+  useEffect(() => {
+    if (!wanted) return undefined;
+    let timer = 0;
+    let gone = false;
+    import('./editor/editor').then(({ createEditor }) => {
+      // A task of its own, and not in the middle of a character.
+      const replace = (): void => {
+        if (gone) return;
+        if (composing.current) timer = window.setTimeout(replace, 100);
+        else {
+          setEditor(createEditor(host.current!, plain.current!, {
+            label, placeholder, onChange: (t) => latest.current.type(t), onRun: (t) => latest.current.run(t), time: () => latest.current.time,
+          }));
+        }
+      };
+      timer = window.setTimeout(replace);
+    }, () => undefined); // the plain field stays
+    return () => { gone = true; clearTimeout(timer); };
+  }, [wanted]);
+  useShortcuts('Explore', [{ keys: ['q'], what: 'Edit the query', run: () => (editor ?? plain.current)?.focus() }]);
+
+  const onKeyDown = (e: KeyboardEvent): void => {
+    if (e.key !== 'Enter' || e.shiftKey || e.isComposing) return;
+    e.preventDefault();
+    run(plain.current!.value);
+  };
+  return (
+    <div class="query-line">
+      <div class="query-frame">
+        <div class={`query-field ${marked ? 'wrong' : ''}`} onPointerEnter={() => setWanted(true)}>
+          {!editor && (
+            <div class="query-plain">
+              <pre aria-hidden="true">{pieces(text, marked).map((p) => <span class={p.classes}>{text.slice(p.from, p.to)}</span>)}{text ? ' ' : <span class="quiet">{placeholder}</span>}</pre>
+              <textarea ref={plain} aria-label={label} aria-invalid={marked !== null} rows={1} spellcheck={false} autocapitalize="off" autocomplete="off" value={text}
+                onInput={(e) => { composing.current = e.isComposing; type(e.currentTarget.value); }} onKeyDown={onKeyDown} onFocus={() => setWanted(true)}
+                onKeyUp={(e) => { composing.current = e.isComposing; }} onBlur={() => { composing.current = false; }} />
+            </div>
+          )}
+          <div ref={host} class="query-editor" />
+        </div>
+        {mistake && (
+          <div class="query-mistake" role="alert">
+            <pre aria-hidden="true">{marked && !query.includes('\n') && <><span>{query.slice(0, marked.from)}</span>▲</>}</pre>
+            <p>{mistake.message}</p>
+          </div>
+        )}
+      </div>
+      <div class="query-buttons">
+        <button type="button" class="button primary" onClick={() => run(text)}>Run</button>
+        <SavedQueries query={text} onPick={run} />
+        {children}
+      </div>
+    </div>
+  );
+}

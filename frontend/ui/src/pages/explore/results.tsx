@@ -1,0 +1,55 @@
+import { DifferencesPanel } from './differences';
+import { GroupsPanel } from './groups';
+import { HeatPanel } from './heat-panel';
+import { MatchesPanel, useMatches } from './matches';
+import { MetricsPanel } from './metrics';
+import type { Scene } from './scene';
+import { useLive } from './use-live';
+import { isBusy, useSteady } from './use-steady';
+import { getHeat, getSeries } from '../../api/span-metrics';
+import { useVersionMarks } from '../../api/versions';
+import { conditionsOf, plainValue, readComparison } from '../../model/traceql-query';
+
+/** The service that a query is about, if it names one: only its versions are marked. */
+function serviceOf(spans: string): string | undefined {
+  const c = (conditionsOf(spans) ?? []).map(readComparison).find((c) => c?.operator === '=' && /^(resource)?\.service\.name$/.test(c.field));
+  return c ? plainValue(c.value) : undefined;
+}
+
+/** All that answers the query. The parts ask side by side, and each shows as soon as it can. */
+export const Results = ({ scene }: { scene: Scene }) => (scene.parts.metrics ? <OfMetrics scene={scene} /> : <OfSpans scene={scene} />);
+
+function OfSpans({ scene }: { scene: Scene }) {
+  const { parts: { spans }, range, columns } = scene;
+  const heat = useSteady(`explore heat ${range.name} ${spans}`, range.version, (signal) => getHeat(spans, columns, signal));
+  const matches = useMatches(scene);
+  const marks = useVersionMarks(range, serviceOf(spans));
+  useLive(scene.live, isBusy(heat) || isBusy(matches));
+  return (
+    <div class="explore-panels">
+      <HeatPanel scene={scene} of={heat} marks={marks} />
+      <DifferencesPanel scene={scene} heat={heat.state === 'loaded' && !heat.outdated ? heat.answer.value.heat : null} />
+      <GroupsPanel scene={scene} marks={marks} />
+      <MatchesPanel scene={scene} of={matches} />
+    </div>
+  );
+}
+
+function OfMetrics({ scene }: { scene: Scene }) {
+  const { query, parts, range, columns } = scene;
+  const series = useSteady(`explore series ${range.name} ${query}`, range.version, async (signal) => {
+    const a = await getSeries(query, columns, signal);
+    return { ...a, value: { ...a.value, query, columns } };
+  });
+  const marks = useVersionMarks(range, serviceOf(parts.spans));
+  useLive(scene.live, isBusy(series));
+  return (
+    <>
+      <MetricsPanel scene={scene} of={series} marks={marks} />
+      {parts.spans && <Counted scene={{ ...scene, selection: null }} />}
+    </>
+  );
+}
+
+/** The spans that a chart is made of. */
+const Counted = ({ scene }: { scene: Scene }) => <MatchesPanel scene={scene} of={useMatches(scene)} />;

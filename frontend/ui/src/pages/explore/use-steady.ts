@@ -1,0 +1,19 @@
+import { useRef } from 'preact/hooks';
+import type { Answer } from '../../api/http';
+import { useKept, type Kept } from '../../api/use-kept';
+
+export type Steady<T> = Kept<T> & {
+  /** What is shown answers the question before this one. */
+  outdated: boolean;
+};
+
+/** useKept that shows the last answer until the next is there, even to another question, so that the page does not jump. */
+export function useSteady<T>(key: string, version: string, get: (signal: AbortSignal) => Promise<Answer<T>>): Steady<T> {
+  const now = useKept(key, version, get);
+  const last = useRef<Answer<T> | null>(null);
+  if (now.state !== 'loading') last.current = now.state === 'loaded' ? now.answer : null;
+  else if (last.current) return { state: 'loaded', answer: last.current, stale: true, outdated: true, again: now.again };
+  return { ...now, outdated: false };
+}
+
+export const isBusy = (a: Kept<unknown>): boolean => a.state === 'loading' || a.stale;
