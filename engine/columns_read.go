@@ -15,6 +15,8 @@ func readsOf(parts ...any) (out []storage.Field) {
 			if from := columnsOf(e); from != nil {
 				out = append(out, from.columns...)
 			}
+		case *traceql.Has:
+			out = append(out, newHas(e).reads()...)
 		case *traceql.Unary:
 			out = append(out, readsOf(e.X)...)
 		case *traceql.Binary:

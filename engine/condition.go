@@ -192,6 +192,8 @@ func joined[T ~[]condition](l, r condition) T {
 // asked for.
 func compileCondition(e traceql.FieldExpr, part, not bool) (condition, error) {
 	switch e := e.(type) {
+	case *traceql.Has:
+		return compileHas(e), nil
 	case *traceql.Binary:
 		if e.Op != traceql.OpAnd && e.Op != traceql.OpOr {
 			break
@@ -224,6 +226,8 @@ func compileCondition(e traceql.FieldExpr, part, not bool) (condition, error) {
 // isBoolean reports whether an expression has a boolean value whatever the span is.
 func isBoolean(e traceql.FieldExpr) bool {
 	switch e := e.(type) {
+	case *traceql.Has:
+		return true
 	case *traceql.Literal:
 		return e.Value.Type == traceql.Bool
 	case *traceql.Unary:

@@ -19,6 +19,7 @@ type Program struct {
 	reads    []storage.Field // columns of match
 	shows    []storage.Field // columns of answers
 	text     string          // of the pipeline, for other processes
+	has      []*hasCondition
 }
 
 // New makes a pipeline ready. Its filters select only spans that start in within.
@@ -44,11 +45,11 @@ func New(p *traceql.Pipeline, within storage.TimeRange) (*Program, error) {
 	for i := range fields {
 		shows = append(shows, readsOf(&fields[i])...)
 	}
-	return &Program{stages, match, mayMatch, isPerSpan(p), fields, within, reads, shows, p.String()}, nil
+	return &Program{stages, match, mayMatch, isPerSpan(p), fields, within, reads, shows, p.String(), hasOf(p)}, nil
 }
 
 // Bytes estimates what looking for matches in a batch reads of files, at most.
-func (p *Program) Bytes(b storage.Batch) int64 { return bytesOf(b, p.reads) }
+func (p *Program) Bytes(b storage.Batch) int64 { return bytesOf(b, p.reads) + p.seekBytes(b) }
 
 // SpansetBytes estimates what Spansets reads of files, at most.
 func (p *Program) SpansetBytes(b storage.Batch) int64 { return bytesOf(b, p.shows) }

@@ -46,6 +46,9 @@ func (p *Program) Spansets(ctx context.Context, b storage.Batch, traces []uint32
 	if err != nil {
 		return nil, err
 	}
+	if w.found, err = p.placesFound(r, s.list); err != nil {
+		return nil, err
+	}
 	out := make([][]traceql.Spanset, len(traces))
 	at := 0
 	for i := range s.list {
@@ -70,7 +73,8 @@ type spanWriter struct {
 	name              reader
 	names             []string
 	fields            []reader
-	perEvent          []bool // by field: it is of events or links
+	perEvent          []bool                      // by field: it is of events or links
+	found             map[int][]traceql.Attribute // see placesFound
 }
 
 func newSpanWriter(r *run, fields []traceql.Field, order order) (*spanWriter, error) {
@@ -175,6 +179,7 @@ func (w *spanWriter) span(row int) traceql.SpanMatch {
 			s.Attributes = append(s.Attributes, traceql.Attribute{Name: w.names[i], Value: v})
 		}
 	}
+	s.Attributes = append(s.Attributes, w.found[row]...)
 	return s
 }
 
@@ -215,15 +220,29 @@ func fieldsOf(p *traceql.Pipeline) (out []traceql.Field) {
 	return out
 }
 
-// eachField calls yield for all fields that a part of a query names, in their order.
+// eachField calls yield for all fields that a part of a query names, in their order. The
+// span's ID stands for has() and tag(): it takes single spans to tell them, and answers have it anyway.
 func eachField(part any, yield func(*traceql.Field)) {
+	eachLeaf(part, func(e traceql.FieldExpr) {
+		f, ok := e.(*traceql.Field)
+		if !ok {
+			f = &traceql.Field{Intrinsic: traceql.SpanID}
+		}
+		yield(f)
+	})
+}
+
+// eachLeaf calls yield for the fields, has() and tag() in a part of a query.
+func eachLeaf(part any, yield func(traceql.FieldExpr)) {
 	walk := func(parts ...any) {
 		for _, p := range parts {
-			eachField(p, yield)
+			eachLeaf(p, yield)
 		}
 	}
 	switch e := part.(type) {
 	case *traceql.Field:
+		yield(e)
+	case *traceql.Has:
 		yield(e)
 	case *traceql.Unary:
 		walk(e.X)

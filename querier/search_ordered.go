@@ -74,6 +74,12 @@ func (s *traceSearch) firstInOrder(ctx context.Context, all []candidate, limit i
 		last = orderedTrace{candidate{id: k.ID, start: k.Start}, k.By}
 	}
 	for chunk := range slices.Chunk(all, orderedAtOnce) {
+		if by.Key == traceql.ByDuration && more && limit > 0 {
+			// How long a trace in one source took is known without summing it up.
+			chunk = slices.DeleteFunc(chunk, func(c candidate) bool {
+				return c.split == nil && order(orderedTrace{c, c.end - c.start}, first[limit-1]) > 0
+			})
+		}
 		sums, err := s.plan.summarize(ctx, chunk)
 		if err != nil {
 			return nil, false, err

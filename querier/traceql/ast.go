@@ -82,7 +82,7 @@ type OrderBy struct {
 	Limit int
 }
 
-// FieldExpr is an expression over one span: *Field, *Literal, *Unary or *Binary.
+// FieldExpr is an expression over one span: *Field, *Literal, *Unary, *Binary or *Has.
 type FieldExpr interface {
 	String() string
 	fieldExpr()

@@ -40,6 +40,8 @@ func typeOf(e FieldExpr) Type {
 		return e.Value.Type
 	case *Field:
 		return e.Intrinsic.valueType()
+	case *Has:
+		return Bool
 	case *Unary:
 		if e.Op == OpNot {
 			return Bool

@@ -74,6 +74,8 @@ type parser struct {
 	tokens    int // read so far
 	depth     int // of nesting, at the moment
 	filters   int // read so far
+	hasCalls  int // has() and tag() read so far
+	inFilter  bool
 	err       *Error
 }
 

@@ -7,6 +7,7 @@ import "strings"
 func (p *parser) fieldExpr(level int) FieldExpr {
 	p.enter()
 	defer p.leave()
+	hasCalls := p.hasCalls
 	left := p.fieldOperand()
 	for p.tok.kind == tokenSymbol {
 		o, known := operators[p.tok.text]
@@ -21,6 +22,7 @@ func (p *parser) fieldExpr(level int) FieldExpr {
 		p.advance()
 		_, next := o.field.sides()
 		right := p.fieldExpr(next)
+		p.checkHas(t.pos, o.field, hasCalls)
 		p.checkBinary(t.pos, o.field, left, right)
 		left = &Binary{Op: o.field, L: left, R: right}
 	}
@@ -52,6 +54,8 @@ func (p *parser) fieldOperand() FieldExpr {
 	case t.kind == tokenValue:
 		p.advance()
 		return &Literal{t.value}
+	case p.atHas():
+		return p.has()
 	case t.kind == tokenWord:
 		if v, ok := constants[t.text]; ok {
 			p.advance()

@@ -185,7 +185,9 @@ func (p *parser) filter() *Filter {
 		return &Filter{&Literal{constants["true"]}}
 	}
 	pos := p.tok.pos
+	p.inFilter = true
 	e := p.fieldExpr(0)
+	p.inFilter = false
 	if !p.symbol("}") {
 		p.unexpected("an operator or `}`")
 	}

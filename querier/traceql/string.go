@@ -159,6 +159,8 @@ func appendField(b []byte, e FieldExpr, level int) []byte {
 		b = append(b, e.Value.String()...)
 	case *Field:
 		b = e.append(b)
+	case *Has:
+		b = append(b, e.String()...)
 	case *Unary:
 		b = appendField(append(b, symbols[e.Op]...), e.X, levelUnary+1)
 	case *Binary:

@@ -1,0 +1,189 @@
+package read
+
+import (
+	"context"
+	"slices"
+
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/block/index"
+	"github.com/clewtrace/clew/storage/block/object"
+	"github.com/clewtrace/clew/storage/block/page"
+	"github.com/clewtrace/clew/storage/columns"
+)
+
+// Blocks have no index of all values. So a value without its key is looked for where each stands
+// once: in the index for resources, scopes and columns with few values, else in dictionaries. Only
+// what has no dictionary is read row by row: attrs_rest, events, links, and columns of unique values.
+
+var _ storage.Seeker = (*batch)(nil)
+
+// seekPlan is what is left to be read of a row group when its index has been asked.
+type seekPlan struct {
+	promoted []int                   // columns
+	rest     [][]index.ShapeAttr     // by shape, what stands in attrs_rest; nil if nothing there can fit
+	lists    map[int]storage.FieldOf // columns of events and links
+	pages    []page.Place            // of all these, unless they are in memory
+}
+
+// planSeek adds to s what the index tells of promoted attributes.
+func (r *columnReader) planSeek(g *rowGroup, s *columns.Seek) *seekPlan {
+	p, rg := &seekPlan{lists: map[int]storage.FieldOf{}}, g.group
+	need := func(what part, col int, pages ...page.Place) {
+		if key := r.b.key(what, g.number, col); !r.b.cache.has(&key) {
+			p.pages = append(p.pages, pages...)
+		}
+	}
+	needValues := func(col int) {
+		if c := &rg.Chunks[col]; c.Dict.Size > 0 {
+			need(partDict, col, c.Dict)
+		} else {
+			need(partVector, col, c.Pages...)
+		}
+	}
+	integer, _ := s.Integer()
+	for col := range r.x.Columns {
+		switch info, c := &r.x.Columns[col], &rg.Chunks[col]; {
+		case !info.Attr || c.Nulls == rg.Rows || !s.Possible(info.Type) || info.Type == columns.Int && !c.MayHold(integer):
+		case info.Type == columns.Int && c.Ints != nil:
+			s.Add(storage.OfSpan, info.Key)
+		case c.Small != nil:
+			if slices.ContainsFunc(c.Small, func(v []byte) bool { return s.Fits(info.Type, 0, v) }) {
+				s.Add(storage.OfSpan, info.Key)
+			}
+		default:
+			p.promoted = append(p.promoted, col)
+			needValues(col)
+		}
+	}
+	for _, sh := range rg.Shapes {
+		attrs := r.x.Tables.Shapes[sh].Attrs
+		if slices.ContainsFunc(attrs, func(a index.ShapeAttr) bool { return a.Column < 0 && s.Possible(a.Type) }) {
+			if p.rest == nil {
+				p.rest = make([][]index.ShapeAttr, len(r.x.Tables.Shapes))
+				needValues(r.f.Rest)
+				needValues(r.f.Shape)
+				need(partVector, r.f.Shape, rg.Chunks[r.f.Shape].Pages...)
+			}
+			p.rest[sh] = slices.DeleteFunc(slices.Clone(attrs), func(a index.ShapeAttr) bool { return a.Column >= 0 })
+		}
+	}
+	for col, of := range map[int]storage.FieldOf{r.f.Events: storage.OfEvent, r.f.Links: storage.OfLink} {
+		if rg.Chunks[col].Nulls < rg.Rows && slices.ContainsFunc(r.x.Names, func(n index.AttrName) bool { return n.Scope == scopeOf(of) && s.Possible(n.Type) }) {
+			p.lists[col] = of
+			needValues(col)
+		}
+	}
+	return p
+}
+
+// SeekBytes implements storage.Seeker.
+func (b *batch) SeekBytes(s *storage.Sought) (n int64) {
+	for _, g := range b.groups {
+		for _, p := range b.planSeek(g, columns.NewSeek(s)).pages {
+			n += int64(p.Size)
+		}
+	}
+	return n
+}
+
+// AttributesWith implements storage.Seeker.
+func (b *batch) AttributesWith(ctx context.Context, sought *storage.Sought) ([]storage.Field, error) {
+	s, tables := columns.NewSeek(sought), &b.x.Tables
+	inResource, inScope := s.OnWire(storage.OfResource), s.OnWire(storage.OfScope)
+	for _, g := range b.groups {
+		g.group.Chunks[b.f.Resource].Each(len(tables.Resources), func(n int) bool { inResource(tables.Resources[n].Raw); return true })
+		g.group.Chunks[b.f.Scope].Each(len(tables.Scopes), func(n int) bool { inScope(tables.Scopes[n]); return true })
+		if err := b.seekIn(ctx, b.b.Group(b.x, g.number, 0), b.planSeek(g, s), s); err != nil {
+			return nil, err
+		}
+	}
+	return s.Found(), nil
+}
+
+// seekIn reads what a plan says.
+func (r *columnReader) seekIn(ctx context.Context, g *RowGroupReader, p *seekPlan, s *columns.Seek) error {
+	if err := g.fetch(ctx, p.pages); err != nil {
+		return err
+	}
+	for _, col := range p.promoted {
+		info := &r.x.Columns[col]
+		err := g.eachStored(ctx, col, func(bits uint64, val []byte) bool {
+			fits := s.Fits(info.Type, bits, val)
+			if fits {
+				s.Add(storage.OfSpan, info.Key)
+			}
+			return !fits
+		})
+		if err != nil {
+			return err
+		}
+	}
+	for col, of := range p.lists {
+		look := s.OnWire(of)
+		if err := g.eachStored(ctx, col, func(_ uint64, raw []byte) bool { look(raw); return true }); err != nil {
+			return err
+		}
+	}
+	if p.rest == nil {
+		return nil
+	}
+	return r.seekInRest(ctx, g, p.rest, s)
+}
+
+// eachStored calls yield with the values of a column's dictionary, or of its rows if it has none,
+// until it says no.
+func (r *RowGroupReader) eachStored(ctx context.Context, col int, yield func(bits uint64, val []byte) bool) error {
+	values, err := r.Dict(ctx, col)
+	if err != nil {
+		return err
+	}
+	if values == nil {
+		v, err := r.Vector(ctx, col)
+		if err != nil {
+			return err
+		}
+		values = v.Values()
+	}
+	texts := r.index.Columns[col].Physical == page.ByteArray
+	return withSlot(ctx, func() error {
+		for i := range values.N {
+			if texts && !yield(0, values.Bytes(i)) || !texts && !yield(values.Bits(i), nil) {
+				break
+			}
+		}
+		return ctx.Err()
+	})
+}
+
+// seekInRest goes through attrs_rest once, for all the keys that stand there.
+func (r *columnReader) seekInRest(ctx context.Context, g *RowGroupReader, byShape [][]index.ShapeAttr, s *columns.Seek) error {
+	rest, err := g.Vector(ctx, r.f.Rest)
+	if err != nil {
+		return err
+	}
+	shapes, err := g.Vector(ctx, r.f.Shape)
+	if err != nil {
+		return err
+	}
+	if shapes.Present != nil {
+		return g.ColumnError(r.f.Shape, object.Corruptf("rows without a shape"))
+	}
+	return withSlot(ctx, func() (err error) {
+		rest.Each(func(i, row int) bool {
+			shape, raw := shapes.Number(row), rest.Bytes(i)
+			sound := shape < uint64(len(byShape))
+			for k := 0; sound && k < len(byShape[shape]); k++ {
+				a := &byShape[shape][k]
+				bits, val, next, ok := index.NextRestValue(raw, a.Type)
+				if raw, sound = next, ok; ok && s.Fits(a.Type, bits, val) {
+					s.Add(storage.OfSpan, a.Key)
+				}
+			}
+			if !sound {
+				err = g.ColumnError(r.f.Rest, object.Corruptf("row %d: values do not fit the shape", row))
+			}
+			return sound
+		})
+		return err
+	})
+}
