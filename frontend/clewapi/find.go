@@ -1,0 +1,85 @@
+package clewapi
+
+import (
+	"net/http"
+	"slices"
+
+	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/pasted"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+func init() { routes["GET /api/clew/find"] = (*api).find }
+
+// maxPastedBytes leaves room for an address of Grafana's, or a line of a log.
+const maxPastedBytes = 8 << 10
+
+// findAnswer is the traces that have what was pasted.
+type findAnswer struct {
+	traceList
+	// Value is what they were found by, or what was looked for first if there are none.
+	Value string `json:"value"`
+	// Query finds the same in TraceQL.
+	Query string `json:"query"`
+	// TraceID is there if the text names a trace that is stored, of any time. It is the first in Traces.
+	TraceID string `json:"traceId,omitempty"`
+}
+
+// find looks for whatever a text stands for. A trace is looked up by its ID; all else is searched in
+// the time range, by one reading after the other until one finds something.
+func (a *api) find(r *http.Request, t tenant.ID) (answerer, error) {
+	ctx, v := r.Context(), r.URL.Query()
+	text := v.Get("text")
+	if len(text) > maxPastedBytes {
+		return nil, frontend.BadParam("text", "has %d bytes: want %d at most; paste the ID alone", len(text), maxPastedBytes)
+	}
+	read := pasted.Read(text)
+	if len(read.Conditions) == 0 {
+		return nil, frontend.BadParam("text", "is required: the ID of a trace or a span, or the value of an attribute")
+	}
+	list, err := a.listRequest(v, t)
+	if err != nil {
+		return nil, err
+	}
+	out := &findAnswer{traceList: traceList{Keys: []foundKey{}}, Value: read.Conditions[0].Value, Query: "{ " + read.Conditions[0].String() + " }"}
+	var named *trace.Trace
+	if !read.Trace.IsZero() {
+		var c storage.Completeness
+		if named, c, err = a.q.Trace(ctx, t, read.Trace, storage.TimeRange{}); err != nil {
+			return nil, err
+		}
+		out.restsOn(&c)
+	}
+	for i := 0; i < len(read.Conditions) && len(out.Traces) == 0 && (named == nil || read.Short); i++ {
+		h := &read.Conditions[i]
+		if err := a.listTraces(ctx, t, list, []string{h.String()}, &out.traceList); err != nil {
+			return nil, err
+		}
+		if len(out.Traces) > 0 {
+			out.Value, out.Query = h.Value, "{ "+h.String()+" }"
+		}
+	}
+	if named != nil {
+		out.putFirst(named, read.Span, list.limit)
+	}
+	return out, nil
+}
+
+// putFirst adds the trace that the text names, with the span that it names if the trace has it.
+func (f *findAnswer) putFirst(t *trace.Trace, span trace.SpanID, limit int) {
+	sum := storage.Summarize(t)
+	first := listedTraceOf(&sum)
+	if i := slices.IndexFunc(t.Spans, func(s trace.Span) bool { return s.ID == span }); i >= 0 && !span.IsZero() {
+		s := &t.Spans[i]
+		first.Match = &listedSpan{SpanID: span.String(), Service: t.Service(s), Name: s.Name(), Start: listedTime(s.Start),
+			Duration: listedDuration(s.Start, s.End), Of: 1, Found: []foundValue{{"span:id", span.String()}}}
+	}
+	if len(f.Traces) == 0 {
+		f.Value, f.Query = first.TraceID, `{ trace:id = "`+first.TraceID+`" }`
+	}
+	others := slices.DeleteFunc(f.Traces, func(o listedTrace) bool { return o.TraceID == first.TraceID })
+	f.TraceID, f.More = first.TraceID, f.More || len(others) >= limit
+	f.Traces = append([]listedTrace{first}, others[:min(len(others), limit-1)]...)
+}

@@ -1,0 +1,86 @@
+package clewapi
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+func init() { routes["GET /api/clew/search"] = (*api).search }
+
+// Bounds of a search: each value is looked for in all attributes.
+const (
+	maxSearchValues = 8
+	maxSearchTags   = 100
+)
+
+// search finds what Jaeger's search does. Besides it takes values without their keys, has the slowest
+// of all traces that match, and tells by which span each was found.
+func (a *api) search(r *http.Request, t tenant.ID) (answerer, error) {
+	v := r.URL.Query()
+	list, err := a.listRequest(v, t)
+	if err != nil {
+		return nil, err
+	}
+	conditions, err := searchConditions(v)
+	if err != nil {
+		return nil, err
+	}
+	out := &traceList{}
+	return out, a.listTraces(r.Context(), t, list, conditions, out)
+}
+
+// searchConditions returns what one span has to fit, in TraceQL.
+func searchConditions(v url.Values) (all []string, err error) {
+	if s := v.Get("service"); s != "" {
+		all = append(all, "("+frontend.OfService(s)+")")
+	}
+	if s := v.Get("operation"); s != "" {
+		all = append(all, "name = "+strconv.Quote(s))
+	}
+	least, err := frontend.DurationParam(v, "minDuration")
+	if err != nil {
+		return nil, err
+	}
+	most, err := frontend.DurationParam(v, "maxDuration")
+	if err != nil {
+		return nil, err
+	}
+	if least > 0 {
+		all = append(all, fmt.Sprintf("duration >= %dns", int64(least)))
+	}
+	if most > 0 {
+		if most < least {
+			return nil, frontend.BadParam("maxDuration", "%s is less than minDuration, which is %s", most, least)
+		}
+		all = append(all, fmt.Sprintf("duration <= %dns", int64(most)))
+	}
+	var tags map[string]string
+	if s := v.Get("tags"); s != "" && json.Unmarshal([]byte(s), &tags) != nil {
+		return nil, frontend.BadParam("tags", `%.100q: want a JSON object of strings, such as {"http.status_code":"500"}`, s)
+	}
+	if len(tags) > maxSearchTags {
+		return nil, frontend.BadParam("tags", "has %d: want %d at most", len(tags), maxSearchTags)
+	}
+	for _, key := range slices.Sorted(maps.Keys(tags)) {
+		all = append(all, (&traceql.Has{Key: &key, Value: tags[key]}).String())
+	}
+	if n := len(v["value"]); n > maxSearchValues {
+		return nil, frontend.BadParam("value", "is there %d times: want %d at most", n, maxSearchValues)
+	}
+	for _, value := range v["value"] {
+		if strings.TrimSpace(value) != "" {
+			all = append(all, (&traceql.Has{Value: value}).String())
+		}
+	}
+	return all, nil
+}

@@ -1,0 +1,149 @@
+package clewapi_test
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"testing"
+
+	"github.com/google/uuid"
+	"github.com/klauspost/compress/s2"
+
+	"github.com/clewtrace/clew/cluster/portion"
+	"github.com/clewtrace/clew/cluster/querygrpc"
+	"github.com/clewtrace/clew/cluster/querygrpc/querygrpctest"
+	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/clewapi"
+	"github.com/clewtrace/clew/frontend/dispatch"
+	"github.com/clewtrace/clew/ingester"
+	"github.com/clewtrace/clew/ingester/ingestertest"
+	"github.com/clewtrace/clew/querier"
+	"github.com/clewtrace/clew/querier/recent"
+	"github.com/clewtrace/clew/querier/traceqltest"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/remote/remotetest"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/vfs"
+)
+
+// searchLab has spans in blocks and live, and the API over them: in one process, and in a cluster.
+type searchLab struct {
+	t       *testing.T
+	querier *querier.Querier
+	apis    map[string]http.Handler
+}
+
+// farIngester has what is live in another process.
+type farIngester struct {
+	near querier.Recent
+	far  *remotetest.Far
+}
+
+func (f farIngester) Recent(ctx context.Context, id tenant.ID, version uint64) (storage.Recent, uint64) {
+	r, newer := f.near.Recent(ctx, id, version)
+	if len(r.Sources) > 0 {
+		r.Sources = f.far.Sources(r.Sources)
+	}
+	return r, newer
+}
+
+// newSearchLab cuts a block behind each push for which cut says so.
+func newSearchLab(t *testing.T, set traceqltest.Set, cut func() bool) *searchLab {
+	in := ingestertest.Open(t, vfs.NewMemory(), "data", ingester.DefaultConfig())
+	t.Cleanup(in.Stop)
+	stream := portion.Stream{Tenant: tenant.Single, Boot: uuid.New(), Builder: in.Identity()}
+	for i, b := range set.OTLP() {
+		_, err := in.Push(t.Context(), &portion.Portion{Stream: stream, Seq: uint64(i + 1), Payload: s2.Encode(nil, b), RawSize: len(b), ReceivedUnixNano: traceqltest.Now})
+		if err == nil && cut() {
+			err = in.Flush(t.Context())
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	live, cfg := recent.Alone(in.Identity(), in), querier.DefaultConfig()
+	far := farIngester{live, remotetest.New(t, engine.Evaluate)}
+	var workers []dispatch.Worker
+	for i := range 2 {
+		name := fmt.Sprint("querier-", i)
+		conn, _ := querygrpctest.Serve(t, querier.New(cfg, far, in.Blocks, querier.Options{}))
+		workers = append(workers, dispatch.Worker{Name: name, Querier: querygrpc.NewClient(name, conn, 1<<30)})
+	}
+	divided := dispatch.DefaultConfig()
+	divided.ShardSpans = 1
+	cluster := dispatch.New(divided, func() []dispatch.Worker { return workers }, dispatch.Options{Metrics: cfg.MetricsOptions(), Logger: slog.New(slog.DiscardHandler)})
+	one := querier.New(cfg, live, in.Blocks, querier.Options{})
+	return &searchLab{t, one, map[string]http.Handler{
+		"one process": clewapi.New(frontend.DefaultConfig(), one, frontend.Options{}),
+		"cluster":     clewapi.New(frontend.DefaultConfig(), cluster, frontend.Options{}),
+	}}
+}
+
+// searchReply is an answer of /search or /find.
+type searchReply struct {
+	Error, Incomplete, Value, Query, TraceID string
+	More                                     bool
+	Keys                                     []struct {
+		Key, Value string
+		Traces     int
+	}
+	Traces []struct {
+		TraceID  string
+		Duration float64
+		Match    *struct {
+			SpanID, Service string
+			Of              int
+		}
+	}
+	raw string // with the headers
+}
+
+// ask has a limited reader ask, if there is a namespace.
+func (l *searchLab) ask(api, route string, v url.Values, namespace string) (out searchReply) {
+	l.t.Helper()
+	r, w := httptest.NewRequestWithContext(l.t.Context(), "GET", "/api/clew/"+route+"?"+v.Encode(), nil), httptest.NewRecorder()
+	if namespace != "" {
+		r.Header.Set(tenant.NamespacesHeader, namespace)
+	}
+	l.apis[api].ServeHTTP(w, r)
+	if err := json.Unmarshal(w.Body.Bytes(), &out); err != nil || w.Code != 200 && w.Code != 400 || out.Incomplete != "" {
+		l.t.Fatalf("%s, %s %v: status %d, %s: %v", api, route, v, w.Code, w.Body, err)
+	}
+	out.raw = fmt.Sprint(w.Header(), w.Body)
+	return out
+}
+
+// searchedSpans are odd ones, and so many plain ones that their attributes lie in blocks in every way: in
+// dictionaries that the index has and that it has not, in columns without one, and in no column.
+func searchedSpans(rng *rand.Rand, plain int) traceqltest.Set {
+	type attrs = []traceqltest.Attribute
+	set := traceqltest.RandomSet(rng)
+	for push := range 2 {
+		var spans []*traceqltest.Span
+		for i := range plain / 2 {
+			n := push*plain/2 + i
+			trace := rng.IntN(plain)
+			s := &traceqltest.Span{Trace: [16]byte{0: byte(trace), 1: byte(trace >> 8), 2: 9}, ID: [8]byte{0xab, byte(n), byte(n >> 8)}, Name: "plain",
+				Start:    traceqltest.Now + rng.Uint64N(4e9),
+				Resource: attrs{{Key: "service.name", Value: "s1"}, {Key: "k8s.namespace.name", Value: []string{"shop", "pay"}[n%2]}, {Key: "pod", Value: fmt.Sprint("pod-", n%6)}},
+				Attributes: attrs{{Key: "order", Value: fmt.Sprint("Ord-", n)}, {Key: "user name", Value: fmt.Sprint("Ärger-", n%300)}, {Key: "n", Value: int64(1e6 + n)},
+					{Key: "ratio", Value: float64(n) + 0.5}, {Key: "raw", Value: []byte{0xcd, byte(n), byte(n >> 8)}}}}
+			s.End = s.Start + rng.Uint64N(1e9)
+			if n%5 == 0 {
+				s.Attributes = append(s.Attributes, traceqltest.Attribute{Key: fmt.Sprint("rare=", n), Value: []any{fmt.Sprint("Ord-", n+1), int64(1e6 + n + 2), []any{"z", fmt.Sprint("Ord-", n+3)}}[n/5%3]})
+			}
+			if n%7 == 0 {
+				s.Events = []traceqltest.Item{{Name: "e"}, {Name: "e", Attributes: attrs{{Key: "order", Value: fmt.Sprint("ord-", n+1)}}}}
+			}
+			spans = append(spans, s)
+		}
+		set = append(set, spans)
+	}
+	return set
+}
