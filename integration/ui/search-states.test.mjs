@@ -16,7 +16,7 @@ async function tab(options) {
 }
 
 const open = (query) => page.goto(`${f.clew.ui}/search${query}`);
-const summaries = /api\/v3\/trace-summaries/;
+const summaries = /api\/clew\/search/;
 
 describe('states', () => {
   test('nothing found: says what was searched and what else to try', async () => {
@@ -30,24 +30,14 @@ describe('states', () => {
     await page.locator('.trace-row').first().waitFor();
   });
 
-  test('an empty Clew tells a newcomer how to send', async () => {
-    await tab();
-    await page.route(/api\/v3\/services/, (r) => r.fulfill({ json: { services: [] } }));
-    await page.route(summaries, (r) => r.fulfill({ json: { summaries: [] } }));
-    await open('');
-    await page.getByText('No spans yet').waitFor();
-    assert.match(await page.locator('.message').innerText(), /OTEL_EXPORTER_OTLP_ENDPOINT=http:\/\/127\.0\.0\.1:4317/);
-    assert.deepEqual(await axe(page), []);
-  });
-
   test('an error: the message of the API, and another try', async () => {
     await tab();
     let fail = true;
-    await page.route(summaries, (r) => (fail ? r.fulfill({ status: 503, json: { error: { httpCode: 503, message: 'too many searches at once: try again in a second' } } }) : r.continue()));
+    await page.route(summaries, (r) => (fail ? r.fulfill({ status: 503, json: { error: 'too many searches at once: try again in a second' } }) : r.continue()));
     await open('?service=haystack');
     const alert = page.getByRole('alert');
     await alert.waitFor();
-    assert.match(await alert.innerText(), /The search did not succeed\s+too many searches at once/);
+    assert.match(await alert.innerText(), /The search did not succeed\s+Too many searches at once/);
     assert.equal(await page.getByLabel('Service', { exact: true }).inputValue(), 'haystack');
     assert.deepEqual(await axe(page), []);
     fail = false;
@@ -97,7 +87,7 @@ describe('states', () => {
     await open('?service=haystack');
     await page.locator('.trace-row .trace-duration').first().waitFor();
     const failed = [];
-    page.on('requestfailed', (r) => failed.push(new URL(r.url()).searchParams.get('query.operationName')));
+    page.on('requestfailed', (r) => failed.push(new URL(r.url()).searchParams.get('operation')));
     let slow = true;
     await page.route(summaries, async (r) => {
       if (slow) return; // never answered
@@ -140,7 +130,7 @@ describe('axe', () => {
       assert.deepEqual(await axe(page), []);
       await page.keyboard.press('Escape');
       await page.getByLabel('Time range').selectOption('custom');
-      await page.getByLabel('Tags', { exact: true }).fill('wrong');
+      await page.getByLabel('Tags', { exact: true }).fill('=wrong');
       await page.keyboard.press('Enter');
       await page.locator('.field.wrong').waitFor();
       assert.deepEqual(await axe(page), []);

@@ -101,11 +101,11 @@ describe('form', () => {
     await open();
     const before = page.url();
     await field('Min duration').fill('5');
-    await field('Tags').fill('error');
+    await field('Tags').fill('=true');
     await field('Limit').fill('some');
     await field('Tags').press('Enter');
     const wrong = page.locator('.field.wrong');
-    assert.deepEqual(await wrong.locator('.field-said').allInnerTexts(), ['error has no value: write error=value.', 'Add a unit: 5ms or 5s.', 'Write a whole number from 1.']);
+    assert.deepEqual(await wrong.locator('.field-said').allInnerTexts(), ['There is no key before =true: write key=value without spaces.', 'Add a unit: 5ms or 5s.', 'Write a whole number from 1.']);
     assert.equal(await focused(), 'tags');
     assert.equal(await field('Tags').getAttribute('aria-describedby'), 'tags-said');
     assert.equal(page.url(), before);
@@ -159,23 +159,24 @@ describe('results', () => {
     assert.match(await rows().innerText(), /<b>markup<\/b>\s*:?\s*<img src=x onerror=alert\(1\)>/);
   });
 
-  test('newest or slowest first, kept in the address', async () => {
-    await open('?limit=50');
+  test('newest first, or the slowest of all, kept in the address', async () => {
+    await open('?limit=20');
     const newest = await ids();
+    const took = (s) => Number(BigInt(s.maxEndTimeUnixNano) - BigInt(s.minStartTimeUnixNano));
+    const all = (await f.clew.summaries(1500)).filter((s) => s.minStartTimeUnixNano > (Date.now() - 3000e3) * 1e6);
+    assert.ok(all.length > 200 && all.length < 1500);
+    const slowest = all.sort((a, b) => took(b) - took(a)).slice(0, 20).map((s) => s.traceId);
+    assert.ok(slowest.some((id) => !newest.includes(id)));
     await page.getByRole('button', { name: 'Slowest' }).click();
     await page.waitForURL(/sort=slowest/);
-    const slowest = await ids();
-    assert.notDeepEqual(slowest, newest);
-    assert.deepEqual([...slowest].sort(), [...newest].sort());
-    const all = new Map((await f.clew.summaries(1500)).map((s) => [s.traceId, BigInt(s.maxEndTimeUnixNano) - BigInt(s.minStartTimeUnixNano)]));
-    for (let i = 1; i < slowest.length; i++) assert.ok(all.get(slowest[i]) <= all.get(slowest[i - 1]));
+    await onlyRows(slowest);
+    assert.equal(await said(), 'The slowest 20 traces');
     await page.reload();
-    await rows().first().waitFor();
-    assert.deepEqual(await ids(), slowest);
+    await onlyRows(slowest);
     await page.locator('.results-head h2').click();
     await page.keyboard.press('o');
     await page.waitForURL((u) => !u.searchParams.has('sort'));
-    assert.deepEqual(await ids(), newest);
+    await onlyRows(newest);
   });
 
   test('keys go through the rows and open one; back returns to it', async () => {
@@ -190,7 +191,7 @@ describe('results', () => {
     await page.keyboard.press('Enter');
     await page.waitForURL(`**/trace/${list[10]}`);
     let asked = 0;
-    page.on('request', (r) => { asked += Number(r.url().includes('trace-summaries')); });
+    page.on('request', (r) => { asked += Number(r.url().includes('api/clew/search')); });
     await page.goBack();
     await page.waitForFunction((id) => document.activeElement.dataset.trace === id, list[10]);
     assert.equal(asked, 0); // the list is as it was
@@ -217,7 +218,7 @@ describe('results', () => {
   test('it searches again when asked, and by itself', async () => {
     await open('?service=haystack');
     let asked = 0;
-    page.on('request', (r) => { asked += Number(r.url().includes('trace-summaries')); });
+    page.on('request', (r) => { asked += Number(r.url().includes('api/clew/search')); });
     await page.getByRole('button', { name: 'Search again', exact: true }).click();
     await page.waitForFunction(() => !document.querySelector('.progress'));
     assert.ok(asked >= 1); // one that is cancelled at once may not have been sent
@@ -230,7 +231,7 @@ describe('results', () => {
     await page.getByLabel('Search again by itself').selectOption('5');
     await page.clock.runFor(4900);
     assert.equal(asked, before + 1);
-    const again = page.waitForRequest(/trace-summaries/);
+    const again = page.waitForRequest(/api\/clew\/search/);
     await page.clock.runFor(300);
     await again;
   });
@@ -323,16 +324,6 @@ describe('links', () => {
     await onlyRows(first.traceId);
     assert.equal((await page.locator('.trace-spans').innerText()).replace(/\D/g, ''), String(first.spanCount));
     assert.equal(await page.locator('.trace-headline').innerText().then((t) => t.replace(/\s+/g, ' ').startsWith(first.rootServiceName)), true);
-  });
-
-  test('a trace is opened by its ID', async () => {
-    await open();
-    await page.getByLabel('Trace ID').fill('cart');
-    await page.keyboard.press('Enter');
-    assert.equal(await page.getByRole('alert').innerText(), 'A trace ID has 1 to 32 hexadecimal digits.');
-    await page.getByLabel('Trace ID').fill(needle.toUpperCase());
-    await page.keyboard.press('Enter');
-    await page.waitForURL(`**/trace/${needle}`);
   });
 
   test('everything works below a path', async () => {

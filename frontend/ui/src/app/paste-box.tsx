@@ -1,26 +1,61 @@
-import { useState } from 'preact/hooks';
-import { href, navigate } from './router';
+import { useRef, useState } from 'preact/hooks';
+import { useShortcuts } from './keyboard';
+import { rangeHref } from './range';
+import { navigate } from './router';
+import { getServices } from '../api/catalog';
 import { Icon } from '../components/icon';
-import { parseTraceID } from '../model/ids';
+import { ServiceName } from '../components/service-name';
+import { destinations, type Destination } from '../model/destinations';
+import '../styles/paste-box.css';
 
+const words = { service: 'service', query: 'Explore', find: 'find in traces' };
+
+/** The box of the top bar: it takes any ID, the name of a service, or TraceQL. It follows the combobox
+ * pattern of ARIA, and Enter goes where the marked line says. */
 export function PasteBox() {
   const [text, setText] = useState('');
-  const [wrong, setWrong] = useState(false);
-  const submit = (e: Event) => {
-    e.preventDefault();
-    const id = parseTraceID(text);
-    setWrong(!id);
-    if (!id) return;
+  const [open, setOpen] = useState(false);
+  const [active, setActive] = useState(0);
+  const [services, setServices] = useState<string[]>([]);
+  const input = useRef<HTMLInputElement>(null);
+  useShortcuts('The box in the top bar', [{ keys: ['g i'], what: 'Paste an ID, or find a service', run: () => input.current?.focus() }]);
+
+  const list = destinations(text, services);
+  const shown = open && list.length > 0;
+  const at = Math.min(active, list.length - 1);
+  const go = (to: Destination | undefined) => {
+    if (!to) return;
     setText('');
-    navigate(href('/trace/' + id));
+    input.current?.blur(); // the keys of the next page are in force at once
+    navigate(rangeHref(to.path, to.query));
+  };
+  const onKeyDown = (e: KeyboardEvent) => {
+    const step = e.key === 'ArrowDown' ? 1 : e.key === 'ArrowUp' ? -1 : 0;
+    if (e.isComposing || list.length === 0 || !(step || (shown && e.key === 'Escape'))) return;
+    e.preventDefault();
+    setOpen(step !== 0);
+    if (shown) setActive((at + step + list.length) % list.length);
   };
   return (
-    <form class="open-trace" role="search" aria-label="Open a trace" onSubmit={submit}>
+    <form class="open-trace" role="search" aria-label="Look up" onSubmit={(e) => { e.preventDefault(); go(list[at]); }}>
       <Icon name="search" />
-      <input type="text" value={text} placeholder="Open trace by ID" aria-label="Trace ID" spellcheck={false} autocomplete="off"
-        aria-invalid={wrong || undefined} aria-describedby={wrong ? 'open-trace-said' : undefined}
-        onInput={(e) => { setText(e.currentTarget.value); setWrong(false); }} />
-      {wrong && <p class="open-trace-said" id="open-trace-said" role="alert">A trace ID has 1 to 32 hexadecimal digits.</p>}
+      <input ref={input} type="text" value={text} placeholder="Paste an ID, or find a service" aria-label="Trace ID, or anything else to look up"
+        spellcheck={false} autocomplete="off" autocapitalize="off" enterkeyhint="search" role="combobox" aria-autocomplete="list" aria-expanded={shown}
+        aria-controls={shown ? 'paste-list' : undefined} aria-activedescendant={shown ? `paste-list-${at}` : undefined}
+        // Without the names of services, all else still works.
+        onFocus={() => getServices().then((a) => setServices(a.value), () => {})} onBlur={() => setOpen(false)} onKeyDown={onKeyDown}
+        onInput={(e) => { setText(e.currentTarget.value); setOpen(true); setActive(0); }} />
+      {shown && (
+        // The field would lose the focus before the click arrives.
+        <ul class="paste-list" id="paste-list" role="listbox" aria-label="Where to go" onMouseDown={(e) => e.preventDefault()}>
+          {list.map((d, i) => (
+            <li key={d.kind + d.text} id={`paste-list-${i}`} role="option" aria-selected={i === at} onClick={() => go(d)} onPointerMove={() => setActive(i)}>
+              <bdi class={d.kind === 'service' ? '' : 'mono'}>{d.kind === 'service' ? <ServiceName name={d.text} /> : d.text}</bdi>
+              <span class="paste-kind">{words[d.kind]}</span>
+            </li>
+          ))}
+        </ul>
+      )}
     </form>
   );
 }

@@ -1,5 +1,5 @@
-import type { TraceSummary } from '../api/summaries';
-import type { Sort } from './search-address';
+import type { Match, Sort, TraceSummary } from '../api/summaries';
+import { isolated } from './search-form';
 
 /** An area of the plot: times in nanoseconds since 1970, durations in nanoseconds. */
 export interface Area {
@@ -45,4 +45,10 @@ export function servicesOf(s: TraceSummary): TraceSummary['services'] {
 }
 
 /** "checkout: POST /order", or what stands for it without a root span. */
-export const titleOf = (s: TraceSummary): string => (s.rootService ? `${s.rootService}: ${s.rootOperation || 'no name'}` : 'No root span');
+export const titleOf = (s: TraceSummary): string => (s.rootService ? `${isolated(s.rootService)}: ${isolated(s.rootOperation || 'no name')}` : 'No root span');
+
+/** The span that a trace was found by, unless that is just its root, where it opens anyway. */
+export function matchToShow(s: TraceSummary): Match | undefined {
+  const m = s.match;
+  return m && (m.found?.length || m.start !== s.start || m.service !== s.rootService || m.name !== s.rootOperation) ? m : undefined;
+}

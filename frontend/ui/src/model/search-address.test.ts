@@ -42,6 +42,7 @@ test('addresses survive a round trip', () => {
     { service: 'a&b=c', operation: 'GET /x?y=1 ☃', tags: 'error=true user.id="a b"', minDuration: '1ms', maxDuration: '2s', limit: '7' },
     { lookback: 'custom', start: 1_699_996_400_123_456, end: 1_700_000_000_654_321 },
     { lookback: 'custom', start: 1_699_996_400_123_456 },
+    { service: 'a', tags: 'ord-1 "a b" "user name"=x' },
     { tags: 'half="written', minDuration: 'fast', limit: 'many', lookback: 'soon' },
   ];
   for (const f of forms) {
@@ -49,10 +50,20 @@ test('addresses survive a round trip', () => {
       for (const scale of ['log', 'linear'] as const) {
         const form = { ...emptyForm, ...f };
         const text = writeAddress(form, { sort, scale }).toString();
-        assert.deepEqual(read(text), { form, sort, scale, traceIDs: [], spans: {} }, text);
+        assert.deepEqual(read(text), { form, find: '', sort, scale, traceIDs: [], spans: {} }, text);
         assert.equal(writeAddress(read(text).form, { sort, scale }).toString(), text);
       }
     }
+  }
+});
+
+test('a pasted text', () => {
+  assert.equal(writeAddress({ ...emptyForm, tags: '"a b"' }).get('find'), 'a b');
+  for (const [find, tags] of [['ord-1', 'ord-1'], ['user.id=7', 'user.id=7'], ['a: "b', '"a: \\"b"']]) {
+    const got = read(new URLSearchParams({ find, lookback: '2d' }).toString());
+    assert.deepEqual([got.find, got.form], [find, { ...emptyForm, tags, lookback: '2d' }]);
+    assert.equal(writeAddress({ ...got.form, limit: '5' }, got).get('find'), find);
+    assert.equal(writeAddress({ ...got.form, service: 'a' }, got).get('find'), null);
   }
 });
 
@@ -66,7 +77,7 @@ test('a form is checked', () => {
     [{ minDuration: '5' }, 'minDuration', /^Add a unit: 5ms or 5s/],
     [{ maxDuration: 'fast' }, 'maxDuration', /such as 1\.2s/],
     [{ minDuration: '2s', maxDuration: '1s' }, 'maxDuration', /less than the minimum/],
-    [{ tags: 'error' }, 'tags', /no value/],
+    [{ tags: '=error' }, 'tags', /no key/],
     [{ limit: '0' }, 'limit', /whole number/],
     [{ limit: '1.5' }, 'limit', /whole number/],
     [{ lookback: 'soon' }, 'lookback', /no time range/],
@@ -82,7 +93,7 @@ test('a form is checked', () => {
 
 test('what is asked of the API', () => {
   assert.deepEqual(checkForm({ ...emptyForm, service: ' a ', tags: 'x=1', minDuration: '1 ms', lookback: '1h' }, now).query, {
-    service: 'a', operation: '', attributes: { x: '1' }, startMin: now - 3600e3, startMax: undefined, durationMin: '1ms', durationMax: '', limit: 100,
+    service: 'a', operation: '', attributes: { x: '1' }, values: [], startMin: now - 3600e3, startMax: undefined, durationMin: '1ms', durationMax: '', limit: 100,
   });
   const fixed = checkForm({ ...emptyForm, lookback: 'custom', start: 1_600_000_000_000_999, end: 1_600_000_001_000_001 }, now).query!;
   assert.deepEqual([fixed.startMin, fixed.startMax], [1_600_000_000_000, 1_600_000_001_000]);

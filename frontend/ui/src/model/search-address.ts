@@ -1,15 +1,18 @@
+import type { Sort } from '../api/summaries';
 import { parseLookback } from './durations';
 import { parseTraceID } from './ids';
 import { defaultLookback, emptyForm, type SearchForm } from './search-form';
 import { formatTags, parseTags, tagsFromAddress, type Tags } from './tags';
 
-export type Sort = 'newest' | 'slowest';
 export type Scale = 'log' | 'linear';
 
 /** Everything that the address of the search page says. Parameters are named
- * as in Jaeger's UI, so that its links open here; sort and scale are our own. */
+ * as in Jaeger's UI, so that its links open here; find, value, sort and scale
+ * are our own. */
 export interface SearchAddress {
   form: SearchForm;
+  /** A pasted text to look for instead of a search; the form has it as its tags. */
+  find: string;
   /** Traces to list instead of a search. */
   traceIDs: string[];
   /** Spans of theirs to point out, by trace. */
@@ -41,13 +44,17 @@ export function readAddress(p: URLSearchParams): SearchAddress {
   if (fixed && start === null && end !== null && lookback && lookback !== 'custom') {
     form.start = backFrom(end, lookback);
   }
+  const find = text('find');
+  if (find) Object.assign(form, { service: '', operation: '', minDuration: '', maxDuration: '', tags: pastedAsTags(find) });
   const { ids, spans } = readTraces(p);
   return {
-    form, traceIDs: ids, spans,
+    form, find, traceIDs: ids, spans,
     sort: p.get('sort') === 'slowest' ? 'slowest' : 'newest',
     scale: p.get('scale') === 'linear' ? 'linear' : 'log',
   };
 }
+
+const pastedAsTags = (text: string): string => (/^[\w.-]+=[^\s"=]+$/.test(text) ? text : formatTags({}, [text]));
 
 function micros(s: string | null): number | null {
   if (!s || !/^\d{1,16}$/.test(s)) return null;
@@ -60,14 +67,14 @@ function backFrom(end: number, lookback: string): number | null {
   return back ? end - back * 1000 : null;
 }
 
-/** tags={"k":"v"}, or the older tag=k:v any number of times. */
+/** tags={"k":"v"}, or the older tag=k:v any number of times; and value=v. */
 function readTags(p: URLSearchParams): string {
   const old: Tags = {};
   for (const t of p.getAll('tag')) {
     const colon = t.indexOf(':');
     if (colon > 0) old[t.slice(0, colon)] = t.slice(colon + 1);
   }
-  return [...p.getAll('tags').map(tagsFromAddress), formatTags(old)].filter(Boolean).join(' ');
+  return [formatTags({}, p.getAll('value')), ...p.getAll('tags').map(tagsFromAddress), formatTags(old)].filter(Boolean).join(' ');
 }
 
 /** traceID=… any number of times, and span=<spans>@<trace>. */
@@ -88,8 +95,9 @@ function readTraces(p: URLSearchParams): { ids: string[]; spans: Record<string, 
   return { ids, spans };
 }
 
-/** The parameters of a search; what is not asked is left out. */
-export function writeAddress(form: SearchForm, view?: { sort: Sort; scale: Scale }): URLSearchParams {
+/** The parameters of a search; what is not asked is left out. A value that stands
+ * alone is a pasted text, and so is that of the view as long as the form has nothing else. */
+export function writeAddress(form: SearchForm, view?: { sort: Sort; scale: Scale; find?: string }): URLSearchParams {
   const p = new URLSearchParams();
   const put = (name: string, v: string): void => {
     if (v) p.set(name, v);
@@ -97,8 +105,14 @@ export function writeAddress(form: SearchForm, view?: { sort: Sort; scale: Scale
   put('service', form.service.trim());
   put('operation', form.operation.trim());
   const tags = parseTags(form.tags);
-  if ('error' in tags) put('tags', form.tags);
-  else if (Object.keys(tags.tags).length > 0) p.set('tags', JSON.stringify(tags.tags));
+  const alone = ![form.service, form.operation, form.minDuration, form.maxDuration].some((v) => v.trim());
+  if (alone && view?.find && form.tags === pastedAsTags(view.find)) put('find', view.find);
+  else if ('error' in tags) put('tags', form.tags);
+  else if (Object.keys(tags.tags).length === 0 && tags.values.length === 1 && alone) put('find', tags.values[0]);
+  else {
+    for (const v of tags.values) p.append('value', v);
+    if (Object.keys(tags.tags).length > 0) p.set('tags', JSON.stringify(tags.tags));
+  }
   put('minDuration', form.minDuration.trim());
   put('maxDuration', form.maxDuration.trim());
   p.set('lookback', form.lookback);

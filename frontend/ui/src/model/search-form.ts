@@ -59,7 +59,8 @@ export function checkForm(f: SearchForm, now: number): Checked {
       service: f.service.trim(),
       operation: f.operation.trim(),
       attributes: tags.tags,
-      // The API takes milliseconds, and counts the last one whole.
+      values: tags.values,
+      // The last millisecond counts whole.
       startMin: Math.floor(range.from / 1000),
       startMax: range.open ? undefined : Math.floor(range.to / 1000),
       durationMin: min ? apiDuration(f.minDuration) : '',
@@ -86,12 +87,15 @@ export function timeRange(f: SearchForm, now: number): { from: number; to: numbe
   return { from: f.start ?? to - parseLookback(defaultLookback)! * 1000, to, open: f.end === null };
 }
 
+/** A name for a sentence: one that is written from right to left does not take its neighbours along. */
+export const isolated = (name: string): string => (/[\u0590-\u08ff\u200f\u202a-\u202e\ufb1d-\ufefc]/.test(name) ? `\u2068${name}\u2069` : name);
+
 /** What was searched, in words: "service cart, error=true, last hour". */
 export function formWords(f: SearchForm): string {
   const parts: string[] = [];
-  parts.push(f.service ? `service ${f.service}` : 'all services');
-  if (f.operation) parts.push(`operation ${f.operation}`);
-  if (f.tags.trim()) parts.push(f.tags.trim());
+  parts.push(f.service ? `service ${isolated(f.service)}` : 'all services');
+  if (f.operation) parts.push(`operation ${isolated(f.operation)}`);
+  if (f.tags.trim()) parts.push(isolated(f.tags.trim()));
   if (f.minDuration) parts.push(`at least ${f.minDuration}`);
   if (f.maxDuration) parts.push(`at most ${f.maxDuration}`);
   parts.push(rangeWords(f));

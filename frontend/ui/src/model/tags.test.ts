@@ -14,19 +14,23 @@ test('logfmt', () => {
     ['a="x=y z"\tb=ü', { a: 'x=y z', b: 'ü' }],
     ['__proto__=1', JSON.parse('{"__proto__":"1"}') as Record<string, string>],
   ];
-  for (const [text, want] of cases) assert.deepEqual(parseTags(text), { tags: want }, text);
+  for (const [text, want] of cases) assert.deepEqual(parseTags(text), { tags: want, values: [] }, text);
+});
+
+test('values without their keys', () => {
+  assert.deepEqual(parseTags('ord-4711 a=1 "a b" "x=y" ord-4711 ""'), { tags: { a: '1' }, values: ['ord-4711', 'a b', 'x=y'] });
 });
 
 test('what is wrong is said', () => {
   const cases: [string, RegExp][] = [
-    ['error', /^error has no value: write error=value/],
+    ['a = 1', /no key before =: write key=value without spaces/],
     ['=x', /no key before =x/],
     ['a="b', /quotes around the value of a/],
     ['a="b"c', /quotes around the value of a/],
     ['a=b"c', /put values with quotes/],
     ['a=1 a=2', /^a is there twice/],
-    ['ok=1 bad', /^bad has no value/],
-    ['a="\\x"', /quoted value of a/],
+    ['ok=1 "a b', /quotes that begin with "a/],
+    ['a="\\x"', /inside quotes/],
   ];
   for (const [text, want] of cases) {
     const got = parseTags(text);
@@ -36,14 +40,15 @@ test('what is wrong is said', () => {
 
 test('tags survive a round trip', () => {
   const tags = { a: 'b', empty: '', 'with space': '', q: 'x "y" \\ z', n: 'line\nbreak', u: '☃ é' };
-  const { 'with space': _, ...writable } = tags; // keys of logfmt have no spaces
-  assert.deepEqual(parseTags(formatTags(writable)), { tags: writable });
+  const odd = { ...tags, 'a=b': 'c=d', '"': '=', '': 'no key', 'tab\t': '\\' };
+  assert.deepEqual(parseTags(formatTags(odd, ['a=b', 'x "y"'])), { tags: odd, values: ['a=b', 'x "y"'] });
 });
 
 test('tags of addresses', () => {
   const cases: [string, string][] = [
     ['{"error":"true","user.id":"a b"}', 'error=true user.id="a b"'],
     ['{"http.status_code":500,"ok":false}', 'http.status_code=500 ok=false'],
+    ['{"user name":"x","a=b":"c"}', '"user name"=x "a=b"=c'],
     ['error=true', 'error=true'],
     ['{broken', '{broken'],
     ['{"a":{"b":1}}', '{"a":{"b":1}}'],
@@ -55,5 +60,6 @@ test('one tag is changed', () => {
   assert.equal(withTag('a=1', 'error', 'true'), 'a=1 error=true');
   assert.equal(withTag('error=false a=1', 'error', 'true'), 'a=1 error=true');
   assert.equal(withTag('error=true a=1', 'error', null), 'a=1');
-  assert.equal(withTag('a', 'error', 'true'), 'a');
+  assert.equal(withTag('a', 'error', 'true'), 'a error=true');
+  assert.equal(withTag('=a', 'error', 'true'), '=a');
 });

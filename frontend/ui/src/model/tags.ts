@@ -1,56 +1,65 @@
 // Tags are written as logfmt, key=value pairs with spaces in between, and are
-// an object of strings in addresses and for the API.
+// an object of strings in addresses and for the API. A value may stand without
+// its key, and a key in quotes.
 
 export type Tags = Record<string, string>;
 
-export type ParsedTags = { tags: Tags } | { error: string };
+export type ParsedTags = { tags: Tags; values: string[] } | { error: string };
 
-/** Reads `error=true http.status_code=500 user.id="a b"`. A value in quotes is
- * a string of JSON. */
+const quoted = String.raw`"(?:[^"\\]|\\.)*"`;
+const entry = new RegExp(String.raw`^(${quoted}|[^\s="]+)(?:=(${quoted}|[^\s"]*))?(?=\s|$)`);
+
+/** Reads `error=true user.id="a b" "user name"=x ord-4711`. What stands in quotes
+ * is a string of JSON. */
 export function parseTags(text: string): ParsedTags {
   const tags = new Map<string, string>();
+  const values: string[] = [];
   let rest = text.trim();
   while (rest) {
-    const m = /^([^\s="]+)=("(?:[^"\\]|\\.)*"|[^\s"]*)(?=\s|$)/.exec(rest);
+    const m = entry.exec(rest);
     if (!m) return { error: explain(rest) };
-    const [all, key, raw] = m;
-    if (tags.has(key)) return { error: `${key} is there twice: each key can be asked for once.` };
-    if (raw.startsWith('"')) {
-      try {
-        tags.set(key, JSON.parse(raw) as string);
-      } catch {
-        return { error: `The quoted value of ${key} cannot be read: inside quotes, write \\" for a quote and \\\\ for a backslash.` };
-      }
-    } else tags.set(key, raw);
-    rest = rest.slice(all.length).trim();
+    const [first, second] = [m[1], m[2]].map(unquote);
+    if (first === null || second === null) return { error: `${m[0]} cannot be read: inside quotes, write \\" for a quote and \\\\ for a backslash.` };
+    if (m[2] === undefined) {
+      if (first.trim() && !values.includes(first)) values.push(first);
+    } else if (tags.has(first)) return { error: `${first} is there twice: each key can be asked for once.` };
+    else tags.set(first, second);
+    rest = rest.slice(m[0].length).trim();
   }
-  return { tags: Object.fromEntries(tags) };
+  return { tags: Object.fromEntries(tags), values };
+}
+
+function unquote(raw = ''): string | null {
+  try {
+    return raw.startsWith('"') ? (JSON.parse(raw) as string) : raw;
+  } catch {
+    return null;
+  }
 }
 
 function explain(rest: string): string {
   const word = rest.split(/\s/, 1)[0];
-  if (word.startsWith('=')) return `There is no key before ${word}`;
-  if (!word.includes('=')) return `${word} has no value: write ${word}=value.`;
-  const value = word.slice(word.indexOf('=') + 1);
-  if (value.startsWith('"')) return `The quotes around the value of ${word.slice(0, word.indexOf('='))} do not end where the value does.`;
+  if (word.startsWith('=')) return `There is no key before ${word}: write key=value without spaces.`;
+  if (word.startsWith('"')) return `The quotes that begin with ${word} do not end where a key or a value does.`;
+  const at = word.indexOf('=');
+  if (word[at + 1] === '"') return `The quotes around the value of ${word.slice(0, at)} do not end where the value does.`;
   return `${word} cannot be read: put values with quotes or spaces in quotes, as in user.id="a b".`;
 }
 
+const word = (text: string): string => (/^[^\s="]+$/.test(text) ? text : JSON.stringify(text));
+
 /** The text that parseTags reads back. */
-export const formatTags = (tags: Tags): string =>
-  Object.entries(tags).map(([k, v]) => `${k}=${/[\s"]/.test(v) ? JSON.stringify(v) : v}`).join(' ');
+export const formatTags = (tags: Tags, values: string[] = []): string =>
+  [...values.map(word), ...Object.entries(tags).map(([k, v]) => `${word(k)}=${/[\s"]/.test(v) ? JSON.stringify(v) : v}`)].join(' ');
 
 /** The text of tags in an address: an object in JSON, or logfmt as it is.
  * Numbers and booleans in the object count as their text. */
 export function tagsFromAddress(text: string): string {
   if (!text.trim().startsWith('{')) return text;
   try {
-    const all: Tags = {};
-    for (const [k, v] of Object.entries(JSON.parse(text) as Record<string, unknown>)) {
-      if (v === null || typeof v === 'object') return text;
-      all[k] = String(v);
-    }
-    return formatTags(all);
+    const all = Object.entries(JSON.parse(text) as Record<string, unknown>);
+    if (all.some(([, v]) => v === null || typeof v === 'object')) return text;
+    return formatTags(Object.fromEntries(all.map(([k, v]) => [k, String(v)])));
   } catch {
     return text;
   }
@@ -62,5 +71,5 @@ export function withTag(text: string, key: string, value: string | null): string
   const parsed = parseTags(text);
   if ('error' in parsed) return text;
   const { [key]: _, ...rest } = parsed.tags;
-  return formatTags(value === null ? rest : { ...rest, [key]: value });
+  return formatTags(value === null ? rest : { ...rest, [key]: value }, parsed.values);
 }

@@ -1,24 +1,33 @@
+import { useRef } from 'preact/hooks';
 import { getServices } from '../../api/catalog';
 import { useAnswer } from '../../api/use-answer';
-import { account, namespaces } from '../../app/login';
-import { apiURL } from '../../app/router';
+import { namespaces } from '../../app/login';
 import { Message } from '../../components/message';
+import { onlyClew } from '../../components/no-spans';
 import { lookbackWords, parseLookback } from '../../model/durations';
 import { namespaceWords } from '../../model/hidden';
-import { formWords, type SearchForm } from '../../model/search-form';
+import { formWords, isolated, rangeWords, type SearchForm } from '../../model/search-form';
+import type { Found } from './use-search';
 
 interface Props {
-  form: SearchForm;
+  found: Found;
   byID: boolean;
   link: (change: Partial<SearchForm>) => string;
-  again: () => void;
 }
 
 /** Says what was searched for in vain, and what else to try. */
-export function NothingFound({ form, byID, link, again }: Props) {
-  const services = useAnswer('services', getServices);
-  if (services.state === 'loaded' && services.answer.value.length === 0 && !services.answer.incomplete) return <NoSpansYet again={again} />;
+export function NothingFound({ found: { form, pasted }, byID, link }: Props) {
   if (byID) return <Message title="No traces found">None of these traces is stored here. Spans take a moment to arrive, and old ones are deleted.</Message>;
+  const hidden = namespaces && form.tags && ` Tags are hidden from you but for those of ${namespaceWords(namespaces)}.`;
+  if (pasted) {
+    return (
+      <Message title="No traces found">
+        No trace has the ID “{isolated(pasted.value)}”, and no span has it as its ID or as the whole value of an attribute.
+        Searched: {rangeWords({ ...form, ...pasted.covered })}.{hidden}
+        {pasted.stopped && <p>Clew could not look further. {pasted.stopped}</p>}
+      </Message>
+    );
+  }
   const wider = widerRange(form);
   const other: [string, Partial<SearchForm>][] = [];
   if (wider) other.push([`Search the ${lookbackWords(wider)}`, { lookback: wider, start: null, end: null }]);
@@ -28,8 +37,7 @@ export function NothingFound({ form, byID, link, again }: Props) {
   if (form.service) other.push(['All services', { service: '', operation: '' }]);
   return (
     <Message title="No traces found">
-      Searched: {formWords(form)}.
-      {namespaces && form.tags && ` Tags are hidden from you but for those of ${namespaceWords(namespaces)}.`}
+      Searched: {formWords(form)}.{hidden}
       {other.length > 0 && (
         <div class="actions">{other.map(([label, change]) => <a key={label} class="button" href={link(change)}>{label}</a>)}</div>
       )}
@@ -44,31 +52,13 @@ function widerRange(form: SearchForm): string | null {
   return ['24h', '7d'].find((l) => parseLookback(l)! > back) ?? null;
 }
 
-function NoSpansYet({ again }: { again: () => void }) {
-  if (account) return <NoSpansInTenant tenant={account.tenant} again={again} />;
-  return (
-    <Message title="No spans yet">
-      Send some over OTLP to this host: port 4317 takes gRPC, port 4318 HTTP. An application with an OpenTelemetry SDK needs only
-      <pre class="example">OTEL_EXPORTER_OTLP_ENDPOINT=http://{window.location.hostname}:4317</pre>
-      and <code>clew load</code> sends the traces of a shop.
-      <div class="actions"><button type="button" class="button" onClick={again}>Look again</button></div>
-    </Message>
-  );
-}
-
-/** The gateway takes spans where it shows the web app, from those who may write. */
-function NoSpansInTenant({ tenant, again }: { tenant: string; again: () => void }) {
-  const settings = [
-    `OTEL_EXPORTER_OTLP_TRACES_ENDPOINT=${apiURL('v1/traces').href}`,
-    'OTEL_EXPORTER_OTLP_TRACES_PROTOCOL=http/protobuf',
-    'OTEL_EXPORTER_OTLP_TRACES_HEADERS=Authorization=Bearer%20TOKEN',
-  ];
-  return (
-    <Message title={`No spans in ${tenant} yet`}>
-      An application with an OpenTelemetry SDK sends them with
-      <pre class="example">{settings.join('\n')}</pre>
-      and a TOKEN that may write here. Whoever runs Clew has one.
-      <div class="actions"><button type="button" class="button" onClick={again}>Look again</button></div>
-    </Message>
-  );
+/** Whether nothing but Clew has sent spans so far. Who has asked for some of Clew's own gets them. */
+export function useNoSpans(found: Found | null, byID: boolean): boolean {
+  const asked = byID || Boolean(found?.form.service || found?.form.tags);
+  const may = found !== null && found.list.every((t) => !asked && onlyClew(t.services.map((s) => s.name)));
+  const services = useAnswer(may ? String(found.at) : '', (signal) => (may ? getServices(signal) : new Promise<never>(() => {})));
+  const last = useRef(false); // it stays while it is asked again
+  if (!may) last.current = false;
+  else if (services.state === 'loaded') last.current = !services.answer.incomplete && onlyClew(services.answer.value);
+  return last.current;
 }

@@ -6,6 +6,7 @@ import { useShortcuts } from '../../app/keyboard';
 import { href } from '../../app/router';
 import { Combobox } from '../../components/combobox';
 import { Field } from '../../components/field';
+import { Icon } from '../../components/icon';
 import { ServiceName } from '../../components/service-name';
 import type { Choice } from '../../model/complete';
 import { parseTraceID } from '../../model/ids';
@@ -25,12 +26,14 @@ export function SearchFormPanel({ form, onSearch }: Props) {
   const [draft, setDraft] = useState(form);
   const [seen, setSeen] = useState(address);
   const [shown, setShown] = useState(false); // errors; not while a field is first typed in
+  const [unfolded, setUnfolded] = useState(false); // on a narrow screen, where the traces come first
   if (seen !== address) {
     setSeen(address);
     setDraft(form);
     setShown(false);
   }
   const element = useRef<HTMLFormElement>(null);
+  const fold = useRef<HTMLButtonElement>(null);
   const change = (c: Partial<SearchForm>) => setDraft((d) => ({ ...d, ...c }));
 
   const services = useAnswer('services', getServices);
@@ -42,8 +45,13 @@ export function SearchFormPanel({ form, onSearch }: Props) {
   const operationList = operations.state === 'loaded' ? operations.answer.value : null;
   const operationChoices = useMemo(() => byName(operationList ?? []), [operationList]);
 
+  const write = () => {
+    setUnfolded(true);
+    element.current?.classList.add('unfolded'); // at once: what is hidden takes no focus
+    element.current?.querySelector<HTMLElement>('input')?.focus();
+  };
   useShortcuts('Search form', [
-    { keys: ['/'], what: 'Write a search', run: () => element.current?.querySelector<HTMLElement>('input')?.focus() },
+    { keys: ['/'], what: 'Write a search', run: write },
   ]);
   // An address may hold what cannot be searched for; it is said at once.
   const unfit = useMemo(() => checkForm(form, Date.now()).errors !== null, [address]);
@@ -56,7 +64,11 @@ export function SearchFormPanel({ form, onSearch }: Props) {
   const submit = (e: Event) => {
     e.preventDefault();
     const checked = checkForm(draft, Date.now());
-    if (!checked.errors) return onSearch(draft);
+    if (!checked.errors) {
+      if (fold.current?.offsetParent) fold.current.focus();
+      setUnfolded(false);
+      return onSearch(draft);
+    }
     announce('The search has a mistake: ' + Object.values(checked.errors)[0]);
     wrong.current = true;
     setShown(true);
@@ -65,7 +77,10 @@ export function SearchFormPanel({ form, onSearch }: Props) {
   const tags = parseTags(draft.tags);
   const traceID = /^[0-9a-f]{16,32}$/i.test(draft.tags.trim()) ? parseTraceID(draft.tags) : null;
   return (
-    <form class="search-form" ref={element} onSubmit={submit} noValidate aria-label="Search for traces">
+    <form class={`search-form ${unfolded || unfit ? 'unfolded' : ''}`} ref={element} onSubmit={submit} noValidate aria-label="Search for traces">
+      <button type="button" class="search-fold" ref={fold} aria-expanded={unfolded || unfit} onClick={() => setUnfolded(!unfolded)}>
+        <Icon name="filter" />Change the search<Icon name={unfolded || unfit ? 'up' : 'down'} />
+      </button>
       <Field id="service" label="Service" error={errors.service}>
         {(control) => (
           <Combobox control={control} value={draft.service} choices={serviceChoices} empty="All services" note={noteOn(services, 'services')}
@@ -89,7 +104,7 @@ export function SearchFormPanel({ form, onSearch }: Props) {
           </label>
         )}>
         {(control) => (
-          <input {...control} type="text" value={draft.tags} placeholder={'http.status_code=500 user.id="a b"'} autocomplete="off" spellcheck={false}
+          <input {...control} type="text" value={draft.tags} placeholder={'key=value, or a value alone'} autocomplete="off" spellcheck={false}
             onInput={(e) => change({ tags: e.currentTarget.value })} />
         )}
       </Field>
@@ -118,6 +133,7 @@ export function SearchFormPanel({ form, onSearch }: Props) {
         <button type="button" class="button" onClick={() => { setDraft(emptyForm); setShown(false); }}>Clear</button>
       </div>
       <p class="search-note">A trace is found if one of its spans fits everything that is asked, its duration included.</p>
+      <p class="search-note">A trace in a file? <a href={href('/upload')}>Upload it</a></p>
     </form>
   );
 }

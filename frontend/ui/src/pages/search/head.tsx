@@ -1,10 +1,12 @@
+import { rangeHref } from '../../app/range';
 import { href } from '../../app/router';
 import { IconButton } from '../../components/icon-button';
 import { Segmented } from '../../components/segmented';
 import { formatTime, groupDigits, plural } from '../../model/format';
 import type { Area } from '../../model/results';
-import type { SearchAddress } from '../../model/search-address';
-import { formWords, type SearchForm } from '../../model/search-form';
+import { writeAddress, type SearchAddress } from '../../model/search-address';
+import { formWords, isolated, rangeWords, type SearchForm } from '../../model/search-form';
+import { readRange } from '../../model/time-range';
 import type { Found } from './use-search';
 
 interface Props {
@@ -25,17 +27,18 @@ interface Props {
 
 /** Says what was found, and how it is looked at. */
 export function Head({ address, found, shown, area, every, setEvery, again, onView, link, onUse, onClear }: Props) {
-  const { list } = found;
+  const { list, pasted } = found;
+  const searched = { ...found.form, ...pasted?.covered };
   const limit = Number(found.form.limit);
   const byID = address.traceIDs.length > 0;
-  const full = !byID && list.length > 0 && list.length >= limit;
+  const full = found.more && list.length > 0;
   const time = formatTime(BigInt(found.at) * 1_000_000n).slice(11, 19);
   return (
     <header class="results-head">
       <div class="results-said">
         {area
           ? <h2>{groupDigits(shown)} of {plural(list.length, 'trace')} <small>in the selected area</small></h2>
-          : <h2>{full ? `The newest ${groupDigits(list.length)} traces` : list.length ? plural(list.length, 'trace') : 'No traces'}</h2>}
+          : <h2>{full ? `The ${found.sort} ${plural(list.length, 'trace')}` : list.length ? plural(list.length, 'trace') : 'No traces'}</h2>}
         {area
           ? (
             <p class="results-actions">
@@ -45,13 +48,16 @@ export function Head({ address, found, shown, area, every, setEvery, again, onVi
           )
           : (
             <p class="results-words" title={`Searched at ${time}`}>
-              {byID ? <>listed by ID · <a href={href('/search')}>Search</a></> : formWords(found.form)}
-              {full && limit < 1500 && <> · <a href={link({ limit: String(Math.min(1500, limit * 5)) })}>show up to {groupDigits(Math.min(1500, limit * 5))}</a></>}
+              {byID ? <>listed by ID · <a href={href('/search')}>Search</a></> : pasted ? `with “${isolated(pasted.value)}”, ${rangeWords(searched)}` : formWords(searched)}
+              {full && list.length >= limit && limit < 1500 && <> · <a href={link({ limit: String(Math.min(1500, limit * 5)) })}>show up to {groupDigits(Math.min(1500, limit * 5))}</a></>}
             </p>
           )}
       </div>
+      {found.traceQL && (
+        <a class="button to-explore" href={rangeHref('/explore', { q: found.traceQL }, readRange(writeAddress(searched), Date.now()))}>Open in Explore</a>
+      )}
       <Segmented label="Order" value={address.sort} onChange={(sort) => onView({ ...address, sort })}
-        choices={[{ value: 'newest', label: 'Newest' }, { value: 'slowest', label: 'Slowest', what: full ? `Slowest of the newest ${list.length}` : undefined }]} />
+        choices={[{ value: 'newest', label: 'Newest' }, { value: 'slowest', label: 'Slowest', what: byID ? undefined : 'The slowest of all traces that fit, in the whole range' }]} />
       <div class="refresh">
         <select class="select" aria-label="Search again by itself" value={every} onChange={(e) => setEvery(Number(e.currentTarget.value))}>
           <option value={0}>Refresh: off</option>

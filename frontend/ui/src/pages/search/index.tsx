@@ -16,12 +16,12 @@ export default function SearchPage(_: PageProps) {
   const [every, setEvery] = useState(0);
 
   useEffect(() => {
-    document.title = `${address.traceIDs.length > 0 ? 'Traces by ID' : formWords(address.form)} · Clew`;
+    document.title = `${address.traceIDs.length > 0 ? 'Traces by ID' : address.find || formWords(address.form)} · Clew`;
     return () => { document.title = 'Clew'; };
   }, [address]);
 
   const submit = (form: SearchForm) => {
-    const same = address.traceIDs.length === 0 && writeAddress(form).toString() === writeAddress(address.form).toString();
+    const same = address.traceIDs.length === 0 && linkTo(address, form) === linkTo(address, address.form);
     if (same) search.again();
     else navigate(linkTo(address, form));
   };

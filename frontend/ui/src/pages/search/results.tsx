@@ -1,18 +1,22 @@
-import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { announce } from '../../app/announce';
 import { useShortcuts } from '../../app/keyboard';
+import { navigate } from '../../app/router';
 import { Banner, IncompleteBanner } from '../../components/banner';
 import { Message } from '../../components/message';
+import { NoSpansYet } from '../../components/no-spans';
 import { roundDuration } from '../../model/durations';
 import { formatDuration, plural } from '../../model/format';
 import { ahead, arrange, type Area } from '../../model/results';
 import type { SearchAddress } from '../../model/search-address';
-import type { SearchForm } from '../../model/search-form';
-import { NothingFound } from './empty';
+import { rangeWords, type SearchForm } from '../../model/search-form';
+import { NothingFound, useNoSpans } from './empty';
+import { FoundAs } from './found-as';
 import { Head } from './head';
 import { TraceList } from './list';
 import { Scatter } from './scatter';
 import { Skeleton } from './skeleton';
+import { traceHref } from './trace-href';
 import type { Search } from './use-search';
 
 interface Props {
@@ -37,7 +41,15 @@ export function Results({ address, search, every, setEvery, onView, onSearch, li
   const area = selected && selected.of === found?.key ? selected.area : null;
   const setArea = (a: Area | null) => setSelected(a && found ? { of: found.key, area: a } : null);
   const list = found?.list ?? none;
-  const shown = useMemo(() => arrange(list, address.sort, area), [list, address.sort, area]);
+  const byID = address.traceIDs.length > 0;
+  const sort = byID || !found ? address.sort : found.sort;
+  const shown = useMemo(() => arrange(list, sort, area), [list, sort, area]);
+  const noSpans = useNoSpans(found, byID);
+  // A pasted text that names a trace, and finds nothing else, opens it.
+  const named = found?.pasted?.traceId && list.length === 1 ? list[0] : null;
+  useLayoutEffect(() => {
+    if (named && current) navigate(traceHref(named), { replace: true });
+  }, [named, current]);
   const early = useMemo(() => (found ? ahead(list, found.at) : null), [list, found]);
   const slowest = useMemo(() => Math.max(1, ...list.map((s) => s.duration)), [list]);
 
@@ -68,7 +80,16 @@ export function Results({ address, search, every, setEvery, onView, onSearch, li
       </section>
     );
   }
-  if (!found) return <Skeleton />;
+  const further = search.further && `Nothing in the range (${rangeWords(address.form)}). Looking further: ${rangeWords({ ...address.form, ...search.further })}…`;
+  if (!found || named || (further && !current)) return <Skeleton said={further} />;
+  if (noSpans) {
+    return (
+      <section class="results" aria-label="Results" aria-busy={running}>
+        <NoSpansYet again={again} />
+        {list.length > 0 && <p class="own-traces">So far there are only <a href={link({ service: 'clew' })}>Clew’s traces of itself</a>.</p>}
+      </section>
+    );
+  }
 
   const use = () => {
     if (!area) return;
@@ -95,8 +116,9 @@ export function Results({ address, search, every, setEvery, onView, onSearch, li
       )}
       <Head address={address} found={found} shown={shown.length} area={area} every={every} setEvery={setEvery} again={again} onView={onView} link={link}
         onUse={use} onClear={() => setArea(null)} />
+      <FoundAs found={found} />
       {list.length === 0
-        ? <NothingFound form={found.form} byID={address.traceIDs.length > 0} link={link} again={again} />
+        ? <NothingFound found={found} byID={byID} link={link} />
         : (
           <>
             <Scatter list={list} area={area} onArea={setArea} scale={address.scale} onScale={(scale) => onView({ ...address, scale })}

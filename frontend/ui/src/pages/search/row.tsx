@@ -1,9 +1,9 @@
-import type { TraceSummary } from '../../api/summaries';
-import { href } from '../../app/router';
+import type { Match, TraceSummary } from '../../api/summaries';
 import { serviceColor } from '../../app/service-colors';
 import { Icon } from '../../components/icon';
 import { formatAgo, formatDuration, formatTime, groupDigits, plural } from '../../model/format';
-import { servicesOf } from '../../model/results';
+import { matchToShow, servicesOf } from '../../model/results';
+import { traceHref } from './trace-href';
 
 interface Props {
   trace: TraceSummary;
@@ -21,23 +21,25 @@ const mostChips = 8;
 /** One trace. The whole row is a link, so that it opens in tabs as links do. */
 export function TraceRow({ trace: t, slowest, now, span, pointed, onPoint, onOpen }: Props) {
   const services = servicesOf(t);
+  const match = matchToShow(t);
   const time = formatTime(t.start);
   return (
     <li>
-      <a class={`trace-row ${pointed ? 'pointed' : ''}`} data-trace={t.traceId} href={href('/trace/' + t.traceId, span ? { uiFind: span } : undefined)}
+      <a class={`trace-row ${pointed ? 'pointed' : ''}`} data-trace={t.traceId} href={traceHref(t, span)}
         onClick={onOpen} onPointerEnter={() => onPoint(t.traceId)} onPointerLeave={() => onPoint(null)} onFocus={() => onPoint(t.traceId)} onBlur={() => onPoint(null)}>
         <span class="trace-what">
           <span class="trace-headline">
             {t.rootService
-              ? <><span class="trace-root">{t.rootService}</span><span class="sr-only">: </span><span class="trace-operation">{t.rootOperation || 'no name'}</span></>
+              ? <><bdi class="trace-root" title={t.rootService}>{t.rootService}</bdi><span class="sr-only">: </span><bdi class="trace-operation" title={t.rootOperation}>{t.rootOperation || 'no name'}</bdi></>
               : <span class="trace-root none">No root span</span>}
             {t.errors > 0 && <span class="badge error"><Icon name="error" />{plural(t.errors, 'error')}</span>}
             {t.orphans > 0 && <span class="badge warn" title="Spans whose parent is not stored, or has not arrived yet"><Icon name="warning" />{plural(t.orphans, 'orphan')}</span>}
+            {match && <FoundBy match={match} />}
           </span>
           <span class="chips">
             {services.slice(0, mostChips).map((s) => (
               <span class={`chip ${s.errors ? 'error' : ''}`} key={s.name} title={s.errors ? `${s.name}: ${plural(s.spans, 'span')}, ${plural(s.errors, 'error')}` : `${s.name}: ${plural(s.spans, 'span')}`}>
-                <span class="swatch" style={{ background: serviceColor(s.name) }} />{s.name}<b>{groupDigits(s.spans)}</b>{s.errors > 0 && <Icon name="error" />}
+                <span class="swatch" style={{ background: serviceColor(s.name) }} /><bdi>{s.name}</bdi><b>{groupDigits(s.spans)}</b>{s.errors > 0 && <Icon name="error" />}
               </span>
             ))}
             {services.length > mostChips && <span class="chip more" title={services.slice(mostChips).map((s) => s.name).join(', ')}>{services.length - mostChips} more</span>}
@@ -54,5 +56,17 @@ export function TraceRow({ trace: t, slowest, now, span, pointed, onPoint, onOpe
         </span>
       </a>
     </li>
+  );
+}
+
+/** The span at which the trace opens. */
+function FoundBy({ match: m }: { match: Match }) {
+  const found = (m.found ?? []).map((f) => `\n${f.key} = ${f.value}`).join('');
+  return (
+    <span class="trace-match" title={`Opens at ${m.service}: ${m.name}${m.of > 1 ? `, the first of ${groupDigits(m.of)} spans that fit` : ''}${found}`}>
+      <Icon name="right" /><span class="sr-only">found by </span>
+      <bdi>{m.service}</bdi><bdi>{m.name || 'no name'}</bdi>
+      <span>{formatDuration(m.duration)}{m.of > 1 && ` +${groupDigits(m.of - 1)}`}</span>
+    </span>
   );
 }

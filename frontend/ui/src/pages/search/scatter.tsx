@@ -1,12 +1,13 @@
 import { useMemo, useRef, useState } from 'preact/hooks';
 import type { TraceSummary } from '../../api/summaries';
-import { href, navigate } from '../../app/router';
+import { navigate } from '../../app/router';
 import { Segmented } from '../../components/segmented';
 import { useSize } from '../../components/use-size';
 import { formatDuration, formatTime, plural } from '../../model/format';
 import { inArea, titleOf, type Area } from '../../model/results';
 import type { Scale } from '../../model/search-address';
 import { layOut, nearest, pathOf, plot, type Place } from './scatter-layout';
+import { traceHref } from './trace-href';
 
 interface Props {
   list: TraceSummary[];
@@ -68,8 +69,7 @@ export function Scatter({ list, area, onArea, scale, onScale, pointed, onPoint, 
     }
     const hit = under(e);
     if (!hit) return onArea(null);
-    const { traceId } = hit.trace;
-    const to = href('/trace/' + traceId, spans[traceId] ? { uiFind: spans[traceId] } : undefined);
+    const to = traceHref(hit.trace, spans[hit.trace.traceId]);
     if (e.ctrlKey || e.metaKey) window.open(to);
     else navigate(to);
   };

@@ -1,0 +1,18 @@
+import type { Answer } from './http';
+import { getSummaries, type TraceSummary } from './summaries';
+
+export interface SlowestQuery {
+  service: string;
+  operation?: string;
+  /** Milliseconds since 1970. */
+  from: number;
+  to: number;
+  limit: number;
+}
+
+/** The slowest of all traces that have a span of a service in a range, the slowest first. The match of
+ * each is the first such span. */
+export async function getSlowest({ from, to, ...rest }: SlowestQuery, signal?: AbortSignal): Promise<Answer<TraceSummary[]>> {
+  const a = await getSummaries({ ...rest, startMin: from, startMax: to, sort: 'slowest' }, signal);
+  return { ...a, value: a.value.traces };
+}

@@ -1,0 +1,45 @@
+import { href } from '../../app/router';
+import { groupDigits } from '../../model/format';
+import { writeAddress } from '../../model/search-address';
+import { emptyForm, rangeWords, type SearchForm } from '../../model/search-form';
+import { formatTags, parseTags } from '../../model/tags';
+import type { Found } from './use-search';
+
+const mostKeys = 12;
+
+/** Says where values that were asked for without a key stand, and that the time was widened for them. */
+export function FoundAs({ found }: { found: Found }) {
+  const { form, pasted } = found;
+  const asked = parseTags(form.tags);
+  const bare = pasted ? [pasted.value] : 'values' in asked ? asked.values : [];
+  const keys = found.keys.filter((k) => bare.some((v) => v.toLowerCase() === k.value.toLowerCase()));
+  if (found.list.length === 0 || (keys.length === 0 && !pasted?.covered)) return null;
+
+  /** The search with a value under one key alone; null where a tag cannot say that. */
+  const narrowed = (key: string, value: string): SearchForm | null => {
+    const name = /^(?:span|resource|event|instrumentation)\.(.*)$/s.exec(key)?.[1];
+    if (name === undefined) return null;
+    if (pasted || 'error' in asked) return { ...emptyForm, lookback: form.lookback, start: form.start, end: form.end, limit: form.limit, ...pasted?.covered, tags: formatTags({ [name]: value }) };
+    return { ...form, tags: formatTags({ ...asked.tags, [name]: value }, asked.values.filter((v) => v.toLowerCase() !== value.toLowerCase())) };
+  };
+  return (
+    <div class="found-as">
+      {pasted?.covered && <p><strong>Nothing in the range ({rangeWords(form)}).</strong> These are from: {rangeWords({ ...form, ...pasted.covered })}.</p>}
+      {keys.length > 0 && (
+        <ul aria-label="Found as">
+          <li class="quiet" aria-hidden="true">Found as</li>
+          {keys.slice(0, mostKeys).map((k) => {
+            const to = narrowed(k.key, k.value);
+            const said = <><bdi class="mono">{k.key}</bdi><b>{groupDigits(k.traces)}<span class="sr-only"> of these traces</span></b></>;
+            return (
+              <li key={k.key + k.value}>
+                {to ? <a class="found-key" href={href('/search', writeAddress(to, { sort: found.sort, scale: 'log' }))} title={`Only where ${k.key} is ${k.value}`}>{said}</a> : <span class="found-key">{said}</span>}
+              </li>
+            );
+          })}
+          {keys.length > mostKeys && <li class="quiet">{keys.length - mostKeys} more</li>}
+        </ul>
+      )}
+    </div>
+  );
+}

@@ -1,0 +1,9 @@
+import type { TraceSummary } from '../../api/summaries';
+import { href } from '../../app/router';
+import { matchToShow } from '../../model/results';
+
+/** Where a trace of a list opens: at the spans that the address has named, or at the one that it was found by. */
+export function traceHref(t: TraceSummary, named?: string): string {
+  const span = matchToShow(t)?.spanId;
+  return href('/trace/' + t.traceId, named ? { uiFind: named } : span ? { span } : undefined);
+}
