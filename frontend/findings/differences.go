@@ -39,6 +39,8 @@ type Differences struct {
 	// Attributes have a value that is more frequent in the selection than chance explains. The most telling is first.
 	Attributes   []Difference         `json:"attributes"`
 	Completeness traceql.Completeness `json:"-"`
+
+	compared map[string]*compared // all attributes
 }
 
 // Difference is how an attribute differs.
@@ -71,7 +73,7 @@ func Compare(ctx context.Context, ql frontend.TraceQL, id tenant.ID, c *Comparis
 		return nil, err
 	}
 	attributes := readCompared(a.Series)
-	d := &Differences{Attributes: []Difference{}, Completeness: a.Completeness}
+	d := &Differences{Attributes: []Difference{}, Completeness: a.Completeness, compared: attributes}
 	var spans sides
 	for _, of := range attributes { // every span has a status
 		spans = sides{max(spans[selected], of.total[selected]), max(spans[rest], of.total[rest])}

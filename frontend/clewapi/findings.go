@@ -1,0 +1,42 @@
+package clewapi
+
+import (
+	"net/http"
+	"strings"
+
+	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/findings"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+func init() { routes["GET /api/clew/findings"] = (*api).findings }
+
+type findingsAnswer struct {
+	Findings []*findings.Finding `json:"findings"`
+	notedAnswer
+}
+
+// findings says what was wrong in a time, since when, and what the affected calls share.
+func (a *api) findings(r *http.Request, t tenant.ID) (answerer, error) {
+	v := r.URL.Query()
+	start, end, err := a.timeRange(v)
+	if err != nil {
+		return nil, err
+	}
+	// Minutes that are still to come would pass for a silence, which ends findings.
+	if now := a.now(); end.After(now) && start.Before(now) {
+		end = now
+	}
+	causes, err := frontend.BoolParam(v, "causes")
+	if err != nil {
+		return nil, err
+	}
+	found, err := findings.Find(r.Context(), a.ql, t, findings.Request{Start: start, End: end, Service: strings.TrimSpace(v.Get("service")), Causes: causes || v.Get("causes") == ""})
+	if err != nil {
+		return nil, err
+	}
+	out := &findingsAnswer{Findings: found.Findings}
+	out.restsOn(&found.Completeness)
+	out.note(found.Lacks...)
+	return out, nil
+}

@@ -1,0 +1,220 @@
+package findings
+
+import (
+	"math"
+	"slices"
+)
+
+// What a change is judged against: the last usualSteps calm steps before it, if they have enough.
+const (
+	usualSteps      = 60
+	leastUsualSteps = 3
+	leastUsualCalls = 20
+	// longestOnset is over how many steps evidence may add up.
+	longestOnset = 30
+)
+
+// How large a change must be, however sure it is.
+const (
+	leastBadCalls = 5
+	// Slow: so many more of the calls are slow, so many times as slow as before, and by so many seconds.
+	leastSlowShare = 0.02
+	leastFactor    = 1.5
+	leastDelay     = 0.001
+	// Errors: so many more of the calls fail, and twice as many as before unless it is muchErrorShare more.
+	leastErrorShare = 0.01
+	muchErrorShare  = 0.2
+)
+
+// When an episode is over.
+const (
+	// Evidence that calls are as before again: with which it counts as over, and with which nothing prolongs it.
+	seemsOver, isOver = 4, 8
+	// longestSilence is for how many steps it goes on without bad calls, if there are too few to tell.
+	longestSilence = 10
+	// longestGap is how many calm steps may lie within one.
+	longestGap = 2
+)
+
+// episode is a time in which a subject is slower, or fails more, than before.
+type episode struct {
+	*subject
+	from, to int // steps; to is excluded
+	ongoing  bool
+	test     test // that tells most clearly
+	evidence float64
+	// usual is the sum of the steps calm, during that from from to to. Those of a part are judged against the
+	// usual calls of its whole operation.
+	usual, during tally
+	calm          []int
+
+	cause *episode // of which it only suffers
+}
+
+func (e *episode) what() Kind { return e.test.kind() }
+
+// overlaps allows for the step by which either may be off.
+func (e *episode) overlaps(o *episode) bool { return e.from <= o.to && o.from <= e.to }
+
+// judge finds episodes. It goes through the steps in their order, so what it has found stays when time goes on.
+// It keeps its room from one subject to the next.
+type judge struct {
+	kind  Kind
+	steps []tally // of the whole subject
+	calm  []int   // steps with calls outside of episodes
+	usual []tally // by step: the sum of the last calm ones before it
+	known []int   // by step: how many of calm are before it
+}
+
+// whole returns the episodes of a subject. After it, part judges parts of that subject.
+func (j *judge) whole(s *subject, k Kind, steps []tally, least float64) (found []*episode) {
+	j.kind, j.steps, j.calm, j.usual, j.known = k, steps, j.calm[:0], j.usual[:0], j.known[:0]
+	var usual tally
+	for now, after := 0, 0; now < len(steps); now++ {
+		j.usual, j.known = append(j.usual, usual), append(j.known, len(j.calm))
+		if e := j.detect(s, steps, after, now, least); e != nil {
+			// Its first steps have passed for calm ones.
+			usual, j.calm = j.usual[e.from], j.calm[:j.known[e.from]]
+			for j.usual, j.known = j.usual[:e.from], j.known[:e.from]; len(j.usual) < e.to; {
+				j.usual, j.known = append(j.usual, usual), append(j.known, len(j.calm))
+			}
+			found, after, now = join(found, e, steps), e.to, e.to-1
+		} else if steps[now].calls > 0 {
+			usual.add(&steps[now], 1)
+			if j.calm = append(j.calm, now); len(j.calm) > usualSteps {
+				usual.add(&steps[j.calm[len(j.calm)-1-usualSteps]], -1)
+			}
+		}
+	}
+	return found
+}
+
+// part returns the episodes of some of the calls of the last whole subject, from a step on.
+func (j *judge) part(s *subject, steps []tally, after int, least float64) (found []*episode) {
+	for now := after; now < len(steps); now++ {
+		if e := j.detect(s, steps, after, now, least); e != nil {
+			found, after, now = join(found, e, steps), e.to, e.to-1
+		}
+	}
+	return found
+}
+
+// join adds an episode, or prolongs the last one.
+func join(found []*episode, e *episode, steps []tally) []*episode {
+	if len(found) == 0 || e.from-found[len(found)-1].to > longestGap {
+		return append(found, e)
+	}
+	last := found[len(found)-1]
+	last.to, last.ongoing, last.during = e.to, e.ongoing, sum(steps[last.from:e.to])
+	last.evidence += e.evidence
+	return found
+}
+
+func (j *judge) tests() (from, to test) {
+	if j.kind == Errors {
+		return failed, failed + 1
+	}
+	return 0, bounds
+}
+
+func (j *judge) calmBefore(step int) []int {
+	return j.calm[max(j.known[step]-usualSteps, 0):j.known[step]]
+}
+
+// detect returns the episode that is plain by the step now, and began at after or later; nil if there is none.
+func (j *judge) detect(s *subject, steps []tally, after, now int, least float64) (best *episode) {
+	for t, end := j.tests(); t < end && steps[now].bad[t] > 0; t++ {
+		from, sure := j.onset(steps, t, after, now, least)
+		if sure < least || best != nil && sure <= best.evidence {
+			continue
+		}
+		e := &episode{subject: s, from: from, to: now + 1, test: t, usual: j.usual[from], during: sum(steps[from : now+1])}
+		e.evidence = sure / j.restlessness(t, from)
+		if e.evidence >= least && matters(t, &e.usual, &e.during) && (best == nil || e.evidence > best.evidence) {
+			best = e
+		}
+	}
+	if best != nil {
+		best.calm = slices.Clone(j.calmBefore(best.from))
+		j.follow(best, steps)
+	}
+	return best
+}
+
+// onset returns since which step it is surest that more calls are bad, up to the step now, and how sure.
+func (j *judge) onset(steps []tally, t test, after, now int, least float64) (from int, sure float64) {
+	var bad, calls float64
+	for s := now; s >= max(after, now+1-longestOnset); s-- {
+		usual := &j.usual[s]
+		if j.known[s] < leastUsualSteps || usual.calls < leastUsualCalls {
+			break
+		}
+		bad, calls = bad+steps[s].bad[t], calls+steps[s].calls
+		p := usual.bad[t] / usual.calls
+		if bad <= 1.2*p*calls {
+			break // which is soon where all is calm
+		}
+		// Pearson's statistic is never less than the evidence, and takes no logarithms.
+		if more := bad - p*calls; steps[s].bad[t] == 0 || more*more < least*p*(1-p)*calls {
+			continue
+		}
+		if e := evidence(bad, calls, usual.bad[t], usual.calls); e > sure {
+			from, sure = s, e
+		}
+	}
+	return from, sure
+}
+
+// restlessness is how many times as much the share of bad calls varied before a step as it would by chance, at
+// least. Real calls come in bursts, and what always goes up and down is no news.
+func (j *judge) restlessness(t test, step int) float64 {
+	calm, p := j.calmBefore(step), j.usual[step].share(t)
+	if p == 0 || p == 1 {
+		return 1
+	}
+	var pearson float64
+	for _, s := range calm {
+		off := j.steps[s].bad[t] - p*j.steps[s].calls
+		pearson += off * off / (p*(1-p)*j.steps[s].calls + 0.5) // or a single bad call among few would count for much
+	}
+	free := float64(len(calm) - 1)
+	return max(pearson/free/(1+2*math.Sqrt(2/free)), 1)
+}
+
+// matters reports whether a change is large enough to tell somebody.
+func matters(t test, usual, during *tally) bool {
+	before, now := usual.share(t), during.share(t)
+	switch {
+	case during.bad[t] < leastBadCalls:
+		return false
+	case t == failed:
+		return now-before >= leastErrorShare && (now >= 2*before || now-before >= muchErrorShare)
+	}
+	q := 1 - now/2 // the middle of the slow calls
+	was, is := usual.quantile(q)*usual.skew(), during.quantile(q)*during.skew()
+	return now-before >= leastSlowShare && is >= leastFactor*was && is-was >= leastDelay
+}
+
+// follow prolongs an episode for as long as calls are more like its own than like the usual ones.
+func (j *judge) follow(e *episode, steps []tally) {
+	before := (e.usual.bad[e.test] + 0.5) / (e.usual.calls + 1)
+	var over float64
+	for s := e.to; s < len(steps) && over < isOver && s-e.to <= longestOnset; s++ {
+		bad, calls := steps[s].bad[e.test], steps[s].calls
+		during := (e.during.bad[e.test] + 0.5) / (e.during.calls + 1)
+		over += logLikelihood(bad, calls, before) - logLikelihood(bad, calls, during)
+		if over < 0 {
+			more := sum(steps[e.to : s+1])
+			e.during.add(&more, 1)
+			over, e.to = 0, s+1
+		}
+	}
+	e.ongoing = over < seemsOver && len(steps)-e.to <= longestSilence
+	sure := func(t test) float64 { return evidence(e.during.bad[t], e.during.calls, e.usual.bad[t], e.usual.calls) }
+	for t, end := j.tests(); t < end; t++ {
+		if sure(t) > sure(e.test) {
+			e.test = t
+		}
+	}
+	e.evidence = max(e.evidence, sure(e.test)/j.restlessness(e.test, e.from))
+}

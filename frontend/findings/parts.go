@@ -1,0 +1,169 @@
+package findings
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strconv"
+
+	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/storage"
+)
+
+// One pod of ten that is four times slower hardly shows in its operation, and plainly by itself. So versions,
+// regions and pods are judged one by one too. Indexes do not count them: spans are read, within bounds.
+const (
+	// The last glanceSteps of all services are looked at, or as many as have glanceSpans. Services that stand
+	// out then are read again for longer, to see since when, and whether they always did.
+	glanceSteps, glanceSpans = 10, 1e6
+	studySteps, studySpans   = 90, 3e6
+	mostStudied              = 10
+	leastPartSteps           = 3
+)
+
+// part is the calls whose resource has a value. The zero value is all calls.
+type part struct{ key, value string }
+
+func (p part) attribute() string { return "resource." + p.key }
+func (p part) condition() string { return p.attribute() + " = " + strconv.Quote(p.value) }
+
+// partKeys are the broadest first. The last stands in for the one before where there are no pods.
+var partKeys = []string{"service.version", "cloud.region", "k8s.pod.name", "host.name"}
+
+// partEpisodes returns the episodes of parts for which their whole operation has none.
+func (f *finder) partEpisodes(ctx context.Context, fl *fleet, whole []*episode) ([]*episode, error) {
+	last := fl.line.steps
+	if fl.stepsWith(last, leastPartSteps, studySpans) < leastPartSteps {
+		f.lack("versions, regions and pods were not judged one by one: %d minutes have more than %d spans", leastPartSteps, int(studySpans))
+		return nil, nil
+	}
+	parts, err := f.readParts(ctx, fl, last-max(fl.stepsWith(last, glanceSteps, glanceSpans), leastPartSteps), nil)
+	if err != nil {
+		return nil, err
+	}
+	least := evidenceFor(parts.count)
+	suspects, err := parts.episodes(ctx, fl, whole, least, false)
+	if len(suspects) == 0 || err != nil {
+		return nil, err
+	}
+	slices.SortStableFunc(suspects, func(a, b *episode) int { return cmp.Compare(b.evidence, a.evidence) })
+	var services []string
+	for _, e := range suspects {
+		if slices.Contains(services, e.service) {
+			continue
+		}
+		if len(services) == mostStudied {
+			f.lack("versions, regions or pods stand out in more than %d services, and only so many were looked at", mostStudied)
+			break
+		}
+		services = append(services, e.service)
+	}
+	slices.Sort(services)
+	if parts, err = f.readParts(ctx, fl, last-fl.stepsWith(last, studySteps, studySpans), services); err != nil {
+		return nil, err
+	}
+	return parts.episodes(ctx, fl, whole, least, true)
+}
+
+// stepsWith returns how many steps before one, at most so many, have no more than some spans together.
+func (fl *fleet) stepsWith(end, most int, spans float64) (n int) {
+	for ; n < min(most, end); n++ {
+		if spans -= fl.spans[end-1-n]; spans < 0 {
+			break
+		}
+	}
+	return n
+}
+
+// parts are those of operations, from a step on.
+type parts struct {
+	from  int
+	of    map[minutes.Key][]*subject // the broadest first
+	count int
+}
+
+func (f *finder) readParts(ctx context.Context, fl *fleet, from int, services []string) (*parts, error) {
+	r := fl.line.request(minutes.Operations, byOperation, from)
+	r.Services = services
+	for _, key := range partKeys {
+		r.Attributes = append(r.Attributes, storage.Field{Of: storage.OfResource, Key: key})
+	}
+	series, err := f.minutes(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	type key struct {
+		operation minutes.Key
+		part      part
+	}
+	all, known := &parts{from: from, of: map[minutes.Key][]*subject{}}, map[key]*subject{}
+	for place, name := range partKeys {
+		for i := range series {
+			s := &series[i]
+			values := s.AttributeValues()
+			if !isJudged(s.Kind) || len(values) != len(partKeys) || values[place] == "" || name == "host.name" && values[place-1] != "" {
+				continue
+			}
+			k := key{minutes.Key{Service: s.Service, Name: s.Name, Kind: s.Kind}, part{name, values[place]}}
+			if known[k] == nil {
+				known[k] = &subject{service: s.Service, operation: s.Name, kind: s.Kind, part: k.part}
+				all.of[k.operation] = append(all.of[k.operation], known[k])
+			}
+			known[k].points = append(known[k].points, s.Points...)
+		}
+	}
+	all.count = len(known)
+	return all, nil
+}
+
+// episodes returns, for each operation and kind, the clearest one of a part. With changed, the part must
+// have been better before.
+func (p *parts) episodes(ctx context.Context, fl *fleet, whole []*episode, least float64, changed bool) (all []*episode, err error) {
+	ofWhole := map[*subject][]*episode{}
+	for _, e := range whole {
+		ofWhole[e.subject] = append(ofWhole[e.subject], e)
+	}
+	var steps, partSteps []tally
+	judges := map[Kind]*judge{Slow: {}, Errors: {}}
+	for _, s := range fl.subjects {
+		parts := p.of[minutes.Key{Service: s.service, Name: s.operation, Kind: s.kind}]
+		if len(parts) == 0 || s.dependency.Name != "" {
+			continue
+		}
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+		steps = fl.line.tallies(steps, s.points)
+		for k, j := range judges {
+			j.whole(s, k, steps, evidenceFor(len(fl.subjects)))
+		}
+		clearest := map[Kind]*episode{}
+		for _, one := range parts {
+			partSteps = fl.line.tallies(partSteps, one.points)
+			for k, j := range judges {
+				for _, e := range j.part(one, partSteps, p.from, least) {
+					told := slices.ContainsFunc(ofWhole[s], func(w *episode) bool { return w.what() == k && w.overlaps(e) && (w.ongoing || !e.ongoing) })
+					if !told && (!changed || e.isNew(partSteps, p.from)) && (clearest[k] == nil || e.evidence > clearest[k].evidence) {
+						clearest[k] = e
+					}
+				}
+			}
+		}
+		for _, k := range []Kind{Slow, Errors} {
+			if e := clearest[k]; e != nil {
+				all = append(all, e)
+			}
+		}
+	}
+	return all, nil
+}
+
+// isNew reports whether a part was better before its episode, or not there. One region may always be slower
+// than the others. Its steps are known from one on.
+func (e *episode) isNew(steps []tally, known int) bool {
+	if e.from-known <= longestGap {
+		return false
+	}
+	past := sum(steps[known : e.from-longestGap])
+	return past.share(e.test) < (e.usual.share(e.test)+e.during.share(e.test))/2
+}

@@ -1,0 +1,197 @@
+package findings
+
+import (
+	"context"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/clewtrace/clew/engine/minutes"
+)
+
+// timeline is the steps that are judged, after up to usualSteps that they are judged against.
+type timeline struct {
+	first minutes.Minute
+	step  uint32 // minutes
+	asked int    // the first step of the request
+	steps int
+}
+
+// timelineOf has steps at whole multiples, which the querier remembers from one request to the next.
+func timelineOf(from, to minutes.Minute, step uint32) *timeline {
+	first, last := uint32(from)/step, (uint32(to)+step-1)/step
+	before := min(first, usualSteps)
+	return &timeline{minutes.Minute((first - before) * step), step, int(before), int(last - first + before)}
+}
+
+func (l *timeline) minute(step int) minutes.Minute {
+	return l.first + minutes.Minute(uint32(step)*l.step)
+}
+func (l *timeline) time(step int) time.Time     { return l.minute(step).Time() }
+func (l *timeline) stepOf(m minutes.Minute) int { return int(uint32(m-l.first) / l.step) }
+
+// request asks for the steps from one on.
+func (l *timeline) request(subject minutes.Subject, by minutes.Fields, from int) *minutes.Request {
+	return &minutes.Request{Subject: subject, From: l.minute(from), To: l.minute(l.steps), Step: l.step, By: by, Durations: true}
+}
+
+// tallies counts points by step, in the room of buf.
+func (l *timeline) tallies(buf []tally, points []minutes.Point) []tally {
+	buf = slices.Grow(buf[:0], l.steps)[:l.steps]
+	clear(buf)
+	for i := range points {
+		buf[l.stepOf(points[i].Minute)].addPoint(&points[i])
+	}
+	return buf
+}
+
+// Kinds of spans, as OTLP numbers them.
+const (
+	kindServer   = 2
+	kindClient   = 3
+	kindProducer = 4
+	kindConsumer = 5
+)
+
+// subject is calls that are judged together: of an operation, or from a service to a dependency.
+type subject struct {
+	service   string
+	operation string
+	kind      int32
+	// dependency is a database, cache, queue or outside service. If it is a service that sends spans, only the calls
+	// that fail without a span of it count as failed, and address is what callers name it.
+	dependency minutes.Node
+	address    string
+	peerKey    string // the one attribute that has the address, once that is known
+	part       part
+	points     []minutes.Point // in any order, and several for a step
+}
+
+// isEntry reports whether it is an operation that others call.
+func (s *subject) isEntry() bool { return s.kind == kindServer || s.kind == kindConsumer }
+
+// call is an edge of the service graph on which the caller waits. Durations are the caller's.
+type call struct {
+	to       minutes.Node
+	answered bool // by spans of a service
+	points   []minutes.Point
+}
+
+// fleet is what the minutes say of a timeline.
+type fleet struct {
+	line     *timeline
+	subjects []*subject
+	calls    map[string][]call // by caller
+	spans    []float64         // by step
+}
+
+const byOperation = minutes.ByService | minutes.ByName | minutes.ByKind
+
+// isJudged reports whether spans of a kind are judged as operations. Those of clients are as edges.
+func isJudged(kind int32) bool { return kind != kindClient && kind != kindProducer }
+
+func (f *finder) minutes(ctx context.Context, r *minutes.Request) ([]minutes.Series, error) {
+	a, err := f.source.Minutes(ctx, f.tenant, r)
+	if err != nil {
+		return nil, err
+	}
+	f.restsOn(&a.Completeness)
+	return a.Series, nil
+}
+
+func (f *finder) readFleet(ctx context.Context, line *timeline) (*fleet, error) {
+	operations, err := f.minutes(ctx, line.request(minutes.Operations, byOperation, 0))
+	if err != nil {
+		return nil, err
+	}
+	edges, err := f.minutes(ctx, line.request(minutes.Edges, minutes.ByClient|minutes.ByServer, 0))
+	if err != nil {
+		return nil, err
+	}
+	fl := &fleet{line: line, calls: map[string][]call{}, spans: make([]float64, line.steps)}
+	services := map[string]bool{}
+	for i := range operations {
+		s := &operations[i]
+		services[s.Service] = true
+		for j := range s.Points {
+			fl.spans[line.stepOf(s.Points[j].Minute)] += float64(s.Points[j].Calls)
+		}
+		if isJudged(s.Kind) {
+			fl.subjects = append(fl.subjects, &subject{service: s.Service, operation: s.Name, kind: s.Kind, points: s.Points})
+		}
+	}
+	fl.addEdges(edges, services)
+	return fl, nil
+}
+
+func (fl *fleet) addEdges(edges []minutes.Series, services map[string]bool) {
+	var unanswered []*subject
+	for i := range edges {
+		e := &edges[i]
+		if e.Client.Kind != minutes.Service {
+			continue
+		}
+		for j := range e.Points {
+			if p := &e.Points[j]; len(p.ClientDurations.Counts) > 0 {
+				p.Durations = p.ClientDurations
+			}
+		}
+		s := &subject{service: e.Client.Name, dependency: e.Server, address: e.Server.Name, points: e.Points}
+		if callee, ok := serviceAt(e.Server, services); ok {
+			s.dependency = callee
+			unanswered = append(unanswered, s)
+		} else if e.Server.Kind != minutes.Service {
+			fl.subjects = append(fl.subjects, s)
+		}
+		fl.calls[s.service] = append(fl.calls[s.service], call{s.dependency, e.Server.Kind == minutes.Service, e.Points})
+	}
+	for _, s := range unanswered {
+		s.points = slices.Clone(s.points)
+		for _, c := range fl.calls[s.service] {
+			if c.to == s.dependency && c.answered {
+				for _, p := range c.points {
+					p.Errors = 0
+					s.points = append(s.points, p)
+				}
+			}
+		}
+		fl.subjects = append(fl.subjects, s)
+	}
+}
+
+// serviceAt returns the service that an outside node is after all. Calls count towards their address while the
+// span of the server is on its way, and when there is none because the service is down.
+func serviceAt(n minutes.Node, services map[string]bool) (minutes.Node, bool) {
+	if n.Kind != minutes.External {
+		return n, false
+	}
+	name := n.Name
+	if !services[name] && (strings.Contains(name, ".svc") || strings.Count(name, ".") == 1) { // of Kubernetes
+		name, _, _ = strings.Cut(name, ".")
+	}
+	return minutes.Node{Name: name}, services[name]
+}
+
+// episodes returns those of all subjects.
+func (fl *fleet) episodes(ctx context.Context) (all []*episode, err error) {
+	least := evidenceFor(len(fl.subjects))
+	var steps []tally
+	var j judge
+	for _, s := range fl.subjects {
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+		steps = fl.line.tallies(steps, s.points)
+		for _, k := range []Kind{Slow, Errors} {
+			if k == Errors || s.dependency.Name == "" || s.dependency.Kind != minutes.Service {
+				all = append(all, j.whole(s, k, steps, least)...)
+			}
+		}
+	}
+	return all, nil
+}
+
+// evidenceFor is how much a change needs where so many subjects are judged. It keeps the false findings of a day
+// below one, whatever the size of the fleet.
+func evidenceFor(subjects int) float64 { return 11 + math.Log(float64(max(subjects, 20))) }

@@ -1,0 +1,129 @@
+package findings
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/clewtrace/clew/engine/minutes"
+)
+
+// mostNamed is how many suffering services a summary names.
+const mostNamed = 5
+
+var partWords = map[string]string{"service.version": " in version ", "cloud.region": " in ", "k8s.pod.name": " on pod ", "host.name": " on host "}
+
+func (p part) words() string { return partWords[p.key] + p.value }
+
+func title(f *Finding) string { return headline(f, cmp.Or(f.Dependency, f.Service)) }
+
+// headline says what is wrong with somebody.
+func headline(f *Finding, who string) string {
+	is, fail, where := "is", "fail", f.group.lead().part.words()
+	if f.Until != 0 {
+		is, fail = "was", "failed"
+	}
+	if f.Kind == Errors {
+		return fmt.Sprintf("%s of the calls to %s %s%s", percent(f.Now), who, fail, where)
+	}
+	factor := f.Now / f.Before
+	switch {
+	case factor >= 2.95:
+		return fmt.Sprintf("%s %s %.0f times slower%s", who, is, factor, where)
+	case factor >= 1.15:
+		return fmt.Sprintf("%s %s %g times slower%s", who, is, math.Round(10*factor)/10, where)
+	}
+	return fmt.Sprintf("%s %s slower at times%s", who, is, where)
+}
+
+// summary says all of a finding in sentences. Times that are not of the day of now have their date.
+func summary(f *Finding, now time.Time) string {
+	clock := func(ms int64) string {
+		t := time.UnixMilli(ms).UTC()
+		if t.Format(time.DateOnly) == now.UTC().Format(time.DateOnly) {
+			return t.Format("15:04")
+		}
+		return t.Format("2006-01-02 15:04")
+	}
+	lead := f.group.lead()
+	who, when, is := f.Service, "since "+clock(f.Since), "is"
+	switch {
+	case f.Dependency != "":
+		who = fmt.Sprintf("%s (%s of %s)", f.Dependency, roleOf(lead.dependency), f.Service)
+	case f.Operation != "":
+		who = fmt.Sprintf("%s (%s)", f.Service, f.Operation)
+	}
+	if f.Until != 0 {
+		when, is = "from "+clock(f.Since)+" to "+clock(f.Until), "was"
+	}
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s %s UTC", headline(f, who), when)
+	bad := "slow"
+	if f.Kind == Errors {
+		bad = "failed"
+		fmt.Fprintf(&b, ", of %d calls; before it was %s.", f.Calls, percent(f.Before))
+	} else {
+		fmt.Fprintf(&b, ": the %s of %d calls %s %s, and before it was %s.", f.Measure, f.Calls, is, durationText(f.Now), durationText(f.Before))
+	}
+	if f.Dependency != "" && lead.dependency.Kind == minutes.Service {
+		fmt.Fprintf(&b, " There are no spans of %s for them: they may not have reached it.", f.Dependency)
+	}
+	if n := len(f.group.own()); n > 1 {
+		fmt.Fprintf(&b, " It shows in %d operations, most clearly in %s.", n, lead.operation)
+	}
+	for _, c := range f.Causes {
+		if c.arrived {
+			fmt.Fprintf(&b, " %s of the calls since then have %s, and %s of those before.", percent(c.Affected), c.Condition, percent(c.Others))
+		} else {
+			fmt.Fprintf(&b, " %s of the %s calls have %s, and %s of the others.", percent(c.Affected), bad, c.Condition, percent(c.Others))
+		}
+	}
+	if f.Message != "" {
+		fmt.Fprintf(&b, " The most common error is %q.", f.Message)
+	}
+	if n := len(f.Suffering); n > 0 {
+		fmt.Fprintf(&b, " Callers that suffer from it: %s", strings.Join(f.Suffering[:min(n, mostNamed)], ", "))
+		if n > mostNamed {
+			fmt.Fprintf(&b, " and %d more", n-mostNamed)
+		}
+		b.WriteString(".")
+	}
+	return b.String()
+}
+
+func roleOf(n minutes.Node) string {
+	if n.Kind == minutes.Service || n.Kind == minutes.External {
+		return "a dependency"
+	}
+	return "a " + n.Kind.String()
+}
+
+// percent says 0 and 100 only of none and all.
+func percent(share float64) string {
+	switch p := 100 * share; {
+	case p > 0 && p < 0.1:
+		return "under 0.1 %"
+	case p > 99.5 && p < 100:
+		return "over 99 %"
+	case p < 3:
+		return strconv.FormatFloat(math.Round(10*p)/10, 'f', -1, 64) + " %"
+	default:
+		return fmt.Sprintf("%.0f %%", p)
+	}
+}
+
+// durationText has three digits, and is a duration of TraceQL.
+func durationText(seconds float64) string {
+	value, unit := seconds, "s"
+	switch {
+	case seconds < 1e-3:
+		value, unit = seconds*1e6, "us"
+	case seconds < 1:
+		value, unit = seconds*1e3, "ms"
+	}
+	value, _ = strconv.ParseFloat(strconv.FormatFloat(value, 'g', 3, 64), 64) // of its own text
+	return strconv.FormatFloat(value, 'f', -1, 64) + unit
+}
