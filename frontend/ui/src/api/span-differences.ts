@@ -34,7 +34,8 @@ export interface Differences {
 }
 
 /** How a selection of some spans differs from the rest of them. */
-export function getDifferences(spans: string, s: Selection, time: { from: number; to: number }, signal: AbortSignal): Promise<Answer<Differences>> {
+export async function getDifferences(spans: string, s: Selection, time: { from: number; to: number }, signal: AbortSignal): Promise<Answer<Differences>> {
+  if ((s.from ?? 0) >= time.to || (s.to ?? Infinity) <= (s.from ?? time.from)) return { value: { selected: 0, rest: 0, attributes: [] }, incomplete: null };
   const params: Record<string, string> = { q: spans, selection: s.spanset, ...rangeParams(time), limit: '50' };
   if (s.from !== null || s.to !== null) {
     const { start, end } = rangeParams({ from: s.from ?? time.from, to: s.to ?? time.to });

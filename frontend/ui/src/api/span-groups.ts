@@ -28,42 +28,44 @@ export interface Groups {
 
 export const mostGroups = 20;
 
-/** Tempo's API has the text "nil" for what a span lacks. */
-const lacking = (v: WireValue): boolean => v.stringValue === 'nil' || Object.keys(v).length === 0;
-
-function conditionOf(field: string, v: WireValue): string {
-  if (lacking(v)) return `${field} = nil`;
+/** v is undefined for spans that lack the field. */
+function conditionOf(field: string, v: WireValue | undefined): string {
+  if (!v) return `${field} = nil`;
   if (v.arrayValue) return (v.arrayValue.values ?? []).map((e) => conditionOf(field, e)).join(' && ') || `${field} != nil`;
   return `${field} = ${v.stringValue === undefined || isKeyword(field) || isDuration(field) ? valueText(v) : quote(v.stringValue)}`;
 }
 
-const valueOf = (s: Series): WireValue => s.labels[0]?.value ?? {};
+// Grouped by one field, Tempo's API gives spans that lack it the text "nil". Grouped by two it
+// leaves the label out, and only so are they told from spans that have this text.
+const nil: WireValue = { stringValue: 'nil' };
+
+const same = (a: WireValue | undefined, b: WireValue | undefined): boolean => JSON.stringify(a) === JSON.stringify(b);
 const total = (list: Series[]): number => sum(list.flatMap((s) => s.values.map((n) => n ?? 0)));
 
 /** The most frequent values of a field. They are found first, so that an ID with a million of them costs no more to show than a region. */
 export async function getGroups(spans: string, field: string, c: Columns, signal: AbortSignal): Promise<Answer<Groups>> {
   const top = await getTotals(`${spans} | count_over_time() by (${field}) | topk(${mostGroups + 1})`, c, signal);
-  const found = top.value.series.filter((s) => s.values[0]).sort((a, b) => b.values[0]! - a.values[0]!);
-  const values = found.slice(0, mostGroups).map(valueOf);
+  const found = top.value.series.filter((s) => s.values[0]).map((s) => s.labels[0].value);
+  const values = [...found.filter((v) => !same(v, nil)), ...(found.some((v) => same(v, nil)) ? [nil, undefined] : [])];
   const more = found.length > mostGroups;
   const theirs = more ? narrow(spans, spanset(values.map((v) => `(${conditionOf(field, v)})`).join(' || '))) : spans;
+  const byStatus = /^(span:)?status$/.test(field);
   const [counts, quantiles] = await Promise.all([
-    getSeries(`${theirs} | count_over_time() by (${field}${/^(span:)?status$/.test(field) ? '' : ', status'})`, c, signal),
+    getSeries(`${theirs} | count_over_time() by (${field}${byStatus ? '' : ', status'})`, c, signal),
     getTotals(`${theirs} | quantile_over_time(duration, .5, .95) by (${field})`, c, signal),
   ]);
   const groups = values.map((v): Group => {
-    const has = (s: Series): boolean => JSON.stringify(valueOf(s)) === JSON.stringify(v);
-    const own = counts.value.series.filter(has);
+    const own = counts.value.series.filter((s) => same(byStatus || s.labels.length > 1 ? s.labels[0].value : undefined, v));
     const quantile = (p: string): number | null => {
-      const seconds = quantiles.value.series.find((s) => has(s) && labelText(s.labels.slice(1), 'p') === p)?.values[0] ?? null;
-      return seconds === null ? null : seconds * 1e9;
+      const fitting = quantiles.value.series.filter((s) => same(s.labels[0].value, v ?? nil) && labelText(s.labels.slice(1), 'p') === p);
+      return fitting.length === 1 && fitting[0].values[0] !== null ? fitting[0].values[0] * 1e9 : null;
     };
     return {
-      value: lacking(v) ? null : valueText(v), condition: conditionOf(field, v), p50: quantile('0.5'), p95: quantile('0.95'),
+      value: v ? valueText(v) : null, condition: conditionOf(field, v), p50: quantile('0.5'), p95: quantile('0.95'),
       spans: total(own), failed: total(own.filter((s) => labelText(s.labels, 'status') === 'error')),
       line: Array.from({ length: c.count }, (_, i) => sum(own.map((s) => s.values[i] ?? 0))),
     };
-  });
+  }).filter((g) => g.spans > 0).sort((a, b) => b.spans - a.spans).slice(0, mostGroups);
   const all = [top, counts, quantiles];
   return { value: { groups, more, cut: all.find((a) => a.value.cut)?.value.cut ?? '' }, incomplete: all.find((a) => a.incomplete)?.incomplete ?? null };
 }

@@ -23,7 +23,9 @@ export function placeAt(text: string, cursor: number): Place | null {
   const all = tokenize(text);
   const under = all.find((t) => t.from < cursor && cursor <= t.to && t.kind !== 'bracket' && t.kind !== 'operator');
   if (under?.kind === 'comment' || under?.kind === 'other') return null;
-  const from = under?.from ?? cursor;
+  // People begin an attribute without its scope: `http.ro` is two tokens, and one name.
+  const head = under?.text.startsWith('.') && all.find((t) => t.to === under.from && /^\w+$/.test(t.text));
+  const from = (head || under)?.from ?? cursor;
   // A string without an end runs over all that follows, which is not part of it.
   const open = under?.kind === 'string' && !/^(".*"|`.*`)$/s.test(under.text);
   const to = under && !open ? under.to : cursor;

@@ -69,6 +69,7 @@ test('what is suggested at the cursor, and among which spans', () => {
   assert.equal(at('{ name = "G¦T" && .a = 1 && .b = }'), 'value|name|G|"GT"|{ .a = 1 }');
   assert.equal(at('{ name = "G¦ }'), 'value|name|G|"G|{ }');
   assert.equal(at('{ .a = 1 || name =¦ }'), 'value|name|||{ }');
+  assert.equal(at('{ http.ro¦ }'), 'field||http.ro|http.ro|{ }');
   assert.equal(at('{ name ¦}'), 'operator|name|||{ }');
   assert.equal(at('{ .a = 1 } | ra¦'), 'stage||ra|ra|{ .a = 1 }');
   assert.equal(at('{ .a = 1 } | rate() by (name, ¦)'), 'field||||{ .a = 1 }');

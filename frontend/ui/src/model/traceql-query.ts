@@ -103,7 +103,10 @@ export function fieldOf(typed: string): string {
 }
 
 /** A field without what is the same for most. */
-export const shortField = (field: string): string => (field === 'resource.service.name' ? 'service' : field.replace(/^(span|resource)?\./, ''));
+export function shortField(field: string): string {
+  const name = field === 'resource.service.name' ? 'service' : field.replace(/^(span|resource)?\./, '');
+  return /^".+"$/s.test(name) ? plainValue(name) : name;
+}
 
 /** The text of a string; any other value as it is. */
 export function plainValue(value: string): string {

@@ -47,8 +47,9 @@ export function DifferencesPanel({ scene, heat }: { scene: Scene; heat: Heat | n
           </Answered>
         </>
       ) : (
-        <p class="explore-note quiet">
-          Drag a box in the heatmap, or take the failed or the slowest spans. Every attribute is then ranked by how far these spans differ from the rest.
+        <p class="explore-nothing">
+          <strong>Drag a box in the heatmap,</strong>
+          or take the failed or the slowest spans. Every attribute is then ranked by how far these spans differ from the rest.
         </p>
       )}
     </Panel>
@@ -99,7 +100,7 @@ function Attribute({ scene, of }: { scene: Scene; of: Difference }) {
         {of.restates && <span class="quiet">says what was selected</span>}
         {field && <button type="button" class="explore-link" aria-label={`Group by ${name}`} onClick={() => change({ by: field })}>Group by</button>}
       </div>
-      {of.values.filter((_, i) => scene.all || i < 2 || i === of.values.length - 1).map((v) => (
+      {of.values.filter((v, i) => scene.all || (i < 3 && v.selected > v.rest) || i === of.values.length - 1).map((v) => (
         <div class="different-value" key={v.condition}>
           <button type="button" class="different-bar" title={`Only ${v.condition}`} onClick={() => filter(v.condition)}>
             <span class="sr-only">Only {name} </span>

@@ -59,7 +59,8 @@ function Table({ scene, of, marks }: { scene: Scene; of: Groups; marks: VersionM
           <thead>
             <tr>
               <th scope="col"><bdi>{name}</bdi></th><th scope="col" class="explore-wide">Spans over time</th>
-              {['Spans', 'Failed', 'p50', 'p95'].map((h) => <th scope="col" class="number" key={h}>{h}</th>)}
+              <th scope="col" class="number">Spans</th><th scope="col" class="number">Failed</th>
+              {['p50', 'p95'].map((h) => <th scope="col" class="number" key={h} title="Estimated from buckets of powers of two">{h}</th>)}
             </tr>
           </thead>
           <tbody>

@@ -1,4 +1,4 @@
-import { frame, type Layout, type Rect } from './heat-layout';
+import { clamp, frame, type Layout, type Rect } from './heat-layout';
 import type { VersionMark } from '../../api/versions';
 import { clockTime } from '../../model/figures';
 import { formatDuration } from '../../model/format';
@@ -44,13 +44,14 @@ export function HeatPicture({ heat, layout, marks }: { heat: Heat; layout: Layou
   const { from, to } = heat.columns;
   const { spans, failed, lane } = paths(heat, layout);
   const base = frame.bottom + 6 + frame.lane;
-  const decades = Array.from({ length: 17 }, (_, i) => 10 ** (i + 3)).filter((ns) => ns >= heat.bounds[0] && ns <= heat.bounds.at(-1)!);
-  const times = timeAxis([from, to], Math.max((layout.right - frame.left) / 80, 2)).ticks.filter((t) => t.value >= from && layout.x(t.value) < layout.right - 16);
+  const durations = Array.from({ length: 17 }, (_, i) => 10 ** (i + 3)).flatMap((ns) => (heat.spans.length <= 10 ? [ns, 3 * ns] : [ns]))
+    .filter((ns) => ns >= heat.bounds[0] && ns <= heat.bounds.at(-1)!);
+  const times = timeAxis([from, to], Math.max((layout.right - frame.left) / 70, 2)).ticks.filter((t) => t.value >= from && layout.x(t.value) < layout.right - 16);
   const oneService = marks.every((m) => m.service === marks[0].service);
-  let taken = 0; // up to where the labels of marks reach
+  let free = Infinity; // up to where there is room for the name of a version; the newest get it first
   return (
     <>
-      {decades.map((ns) => (
+      {durations.map((ns) => (
         <g key={ns}>
           <path class="heat-grid" d={`M${frame.left - 3} ${layout.y(ns) - 0.5}H${layout.right}`} />
           <text x={frame.left - 7} y={layout.y(ns) + 3} text-anchor="end">{formatDuration(ns)}</text>
@@ -62,18 +63,18 @@ export function HeatPicture({ heat, layout, marks }: { heat: Heat; layout: Layou
       <text x={frame.left - 7} y={base - 3} text-anchor="end">failed</text>
       <path class="heat-axis" d={`M${frame.left} ${base + 0.5}H${layout.right}${times.map((t) => `M${layout.x(t.value) + 0.5} ${base}v4`).join('')}`} />
       {times.map((t) => <text key={t.value} x={layout.x(t.value)} y={base + 16} text-anchor="middle">{t.label}</text>)}
-      {marks.filter((m) => m.at > from && m.at <= to).sort((a, b) => a.at - b.at).map((m) => {
+      {marks.filter((m) => m.at > from && m.at <= to).toReversed().map((m) => {
         const x = layout.x(m.at) + 0.5;
         const words = (oneService ? m.version : `${m.service} ${m.version}`).slice(0, 32);
-        const length = words.length * 6.5;
-        const start = x + 4 + length > layout.right ? x - 4 - length : x + 4;
-        const fits = start > taken;
-        if (fits) taken = start + length;
+        const half = words.length * 3.3;
+        const middle = clamp(x, half, layout.right - half);
+        const fits = middle + half <= free;
+        if (fits) free = middle - half - 6;
         return (
           <g class="heat-mark" key={`${m.service} ${m.version} ${m.at}`}>
             <title>{`${m.service} ${m.version} since ${clockTime(m.at)}`}</title>
-            <path d={`M${x} 4V${base}`} />
-            {fits && <text x={start > x ? start : x - 4} y={13} text-anchor={start > x ? 'start' : 'end'}>{words}</text>}
+            <path d={`M${x} ${frame.top - 4}V${base}`} />
+            {fits && <text x={middle} y={12} text-anchor="middle">{words}</text>}
           </g>
         );
       })}

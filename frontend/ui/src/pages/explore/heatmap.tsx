@@ -103,7 +103,7 @@ export function Heatmap({ heat, marks, selection, onBox }: Props) {
         </svg>
       </div>
       <div class="heat-foot quiet">
-        <p class="heat-words">{box ? boxWords(heat, box) : 'Drag a box around spans to see what is different about them.'}</p>
+        <p class="heat-words">{box ? boxWords(heat, box) : 'Drag a box around what looks wrong.'}</p>
         <p id="heat-keys">Arrows move, with Shift they draw a box, Enter selects it.</p>
         <p class="heat-legend" aria-hidden="true">1<span class="heat-ramp" />{plural(Math.max(...heat.spans.flat()), 'span')}<span class="swatch" />share that failed</p>
       </div>

@@ -19,7 +19,7 @@ interface Props {
 }
 
 const label = 'TraceQL query';
-const placeholder = '{ status = error && duration > 100ms }';
+const placeholder = 'All spans. Try { status = error }';
 
 /** The line for TraceQL. It is a plain field over coloured text until somebody comes near it and the editor has loaded. */
 export function QueryLine({ query, mistake, time, onRun, children }: Props) {

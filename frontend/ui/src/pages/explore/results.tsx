@@ -26,7 +26,7 @@ function OfSpans({ scene }: { scene: Scene }) {
   const marks = useVersionMarks(range, serviceOf(spans));
   useLive(scene.live, isBusy(heat) || isBusy(matches));
   return (
-    <div class="explore-panels">
+    <div class={`explore-panels ${scene.selection ? 'explore-ranked' : ''}`}>
       <HeatPanel scene={scene} of={heat} marks={marks} />
       <DifferencesPanel scene={scene} heat={heat.state === 'loaded' && !heat.outdated ? heat.answer.value.heat : null} />
       <GroupsPanel scene={scene} marks={marks} />
@@ -36,7 +36,9 @@ function OfSpans({ scene }: { scene: Scene }) {
 }
 
 function OfMetrics({ scene }: { scene: Scene }) {
-  const { query, parts, range, columns } = scene;
+  const { query, parts, range, columns: all } = scene;
+  // A column that is still filling would look like a drop.
+  const columns = range.lookback && all.count > 1 ? { ...all, to: all.to - all.step, count: all.count - 1 } : all;
   const series = useSteady(`explore series ${range.name} ${query}`, range.version, async (signal) => {
     const a = await getSeries(query, columns, signal);
     return { ...a, value: { ...a.value, query, columns } };
