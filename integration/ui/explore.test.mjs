@@ -148,7 +148,7 @@ test('the keyboard alone: completion, a mistake, chips, a box', async (t) => {
   assert.deepEqual(await page.evaluate(() => performance.getEntriesByType('resource').filter((r) => /editor/.test(r.name))), []);
   await look(page, 'all');
   const { keyboard } = page;
-  const offered = (name) => page.getByRole('option', { name, selected: true }).waitFor();
+  const offered = (name) => page.locator('.cm-tooltip:not(.cm-tooltip-autocomplete-disabled)').getByRole('option', { name, selected: true }).waitFor();
   // CodeMirror takes no choice in the moment in which it appears.
   const take = async (name) => {
     await offered(name);

@@ -16,7 +16,7 @@ const last = [
 /** The fields that every span has. */
 export const intrinsicFields = [...first, ...last];
 
-const mostValues = 500;
+export const mostValues = 500;
 
 // Each key that is pressed asks again, mostly for the same.
 const asked = new Map<string, Promise<unknown>>();

@@ -1,5 +1,5 @@
-import { pickedCompletion, startCompletion, type Completion, type CompletionSource } from '@codemirror/autocomplete';
-import { getFields, getValues, intrinsicFields } from '../../../api/span-fields';
+import { pickedCompletion, startCompletion, type Completion, type CompletionContext, type CompletionResult, type CompletionSource } from '@codemirror/autocomplete';
+import { getFields, getValues, intrinsicFields, mostValues } from '../../../api/span-fields';
 import { complete } from '../../../model/complete';
 import { placeAt, type Place } from '../../../model/traceql-complete';
 import { isDuration, isKeyword } from '../../../model/traceql-query';
@@ -35,14 +35,10 @@ function written(text: string, p: Place, after: string): { text: string; goesOn:
   return { text: goesOn ? `${text} ` : text, goesOn: goesOn || text.includes('¦)') };
 }
 
-/** Suggests names, operators, values and stages, from the spans that fit the rest of the query. */
-export const suggest = (time: () => { from: number; to: number }): CompletionSource => async (context) => {
-  const doc = context.state.doc.toString();
-  const p = placeAt(doc, context.pos);
-  if (!p || (p.wants === 'query' && !p.typed && !context.explicit)) return null;
-  const offers = await offersAt(p, time());
+function choices(offers: Offer[], p: Place, context: CompletionContext): CompletionResult | null {
   // Behind what is complete, Enter is to run the query.
-  if (!context.explicit && offers.some(([text]) => text === doc.slice(p.from, p.to))) return null;
+  const there = context.state.sliceDoc(p.from, p.to);
+  if (!context.explicit && offers.some(([text]) => text === there)) return null;
   const fromSpans = p.wants !== 'stage';
   const options = complete(offers.map(([value, detail]) => ({ value, detail })), p.typed).slice(0, 200).map(({ value, detail }): Completion => ({
     label: fromSpans ? value : value.replace('¦', '…'), detail,
@@ -56,5 +52,18 @@ export const suggest = (time: () => { from: number; to: number }): CompletionSou
       if (goesOn) startCompletion(view);
     },
   }));
-  return { from: p.from, to: p.to, options, filter: false };
+  // While a word grows the offers at hand will do, and a quick Enter finds them ready.
+  const update: CompletionResult['update'] = (_result, _from, _to, now) => {
+    const next = placeAt(now.state.doc.toString(), now.pos);
+    const all = p.wants !== 'value' || (offers.length < mostValues && !isDuration(p.field));
+    return all && next?.wants === p.wants && next.from === p.from && next.typed.startsWith(p.typed) ? choices(offers, next, now) : null;
+  };
+  return { from: p.from, to: p.to, options, filter: false, update };
+}
+
+/** Suggests names, operators, values and stages, from the spans that fit the rest of the query. */
+export const suggest = (time: () => { from: number; to: number }): CompletionSource => async (context) => {
+  const p = placeAt(context.state.doc.toString(), context.pos);
+  if (!p || (p.wants === 'query' && !p.typed && !context.explicit)) return null;
+  return choices(await offersAt(p, time()), p, context);
 };
