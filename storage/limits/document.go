@@ -158,7 +158,7 @@ func set(v reflect.Value, n *yaml.Node) error {
 	list := make([]string, 0, len(n.Content))
 	for _, e := range n.Content {
 		if e.Kind != yaml.ScalarNode || null(e) {
-			return errors.New("want a list of texts")
+			return errors.New("want a list of texts; put one with a colon or a brace in quotes")
 		}
 		list = append(list, e.Value)
 	}

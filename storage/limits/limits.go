@@ -21,6 +21,8 @@ type Limits struct {
 	Query Query `yaml:"query"`
 	// Metrics is about the series that are made of spans.
 	Metrics Metrics `yaml:"metrics"`
+	// Links lead from the web app to other tools.
+	Links Links `yaml:"links"`
 
 	rules *Rules // what Ingest says of single spans; nil: nothing
 }
@@ -101,6 +103,8 @@ type Config struct {
 	Query Query `yaml:"query"`
 	// Metrics is about the series that are made of spans.
 	Metrics Metrics `yaml:"metrics"`
+	// Links lead from the web app to other tools.
+	Links Links `yaml:"links"`
 }
 
 // DefaultConfig limits nothing, and looks for changes every 10 s.
@@ -114,6 +118,9 @@ func (c *Config) Check() (out []*setting.Violation) {
 		out = append(out, err)
 	}
 	if _, _, err := c.Metrics.dimensions(); err != nil {
+		out = append(out, err)
+	}
+	if err := c.Links.check(); err != nil {
 		out = append(out, err)
 	}
 	return out
@@ -143,6 +150,7 @@ func (l *Limits) strictest(o *Limits) {
 	q.MaxReadBytes = least(q.MaxReadBytes, r.MaxReadBytes)
 	l.Ingest.MaxTraceBytes = least(l.Ingest.MaxTraceBytes, o.Ingest.MaxTraceBytes)
 	l.Metrics.shared(&o.Metrics)
+	l.Links.shared(&o.Links)
 }
 
 // least is the smaller limit, where 0 is none.

@@ -152,7 +152,7 @@ func (s *Source) compute(e *entry) {
 
 // merged returns the limits for everyone with the changes of some documents, the last one last.
 func (s *Source) merged(documents ...document) (*Limits, error) {
-	l := &Limits{Ingest: s.cfg.Ingest, Query: s.cfg.Query, Metrics: s.cfg.Metrics}
+	l := &Limits{Ingest: s.cfg.Ingest, Query: s.cfg.Query, Metrics: s.cfg.Metrics, Links: s.cfg.Links}
 	for _, d := range documents {
 		if err := apply(l, d); err != nil {
 			return nil, err
@@ -163,6 +163,9 @@ func (s *Source) merged(documents ...document) (*Limits, error) {
 		return nil, bad
 	}
 	if _, _, bad := l.Metrics.dimensions(); bad != nil {
+		return nil, bad
+	}
+	if bad := l.Links.check(); bad != nil {
 		return nil, bad
 	}
 	l.rules = rules

@@ -1,0 +1,132 @@
+// Package linkpattern reads the patterns by which a trace or a span links to other tools: a text, then an
+// address, with placeholders as Jaeger's UI has them.
+//
+//	Logs of #{k8s.pod.name} https://logs.example.com/?pod=#{k8s.pod.name}&from=#{startTime | add -1m | iso}
+//
+// The web app puts the values in, and escapes them.
+package linkpattern
+
+import (
+	"errors"
+	"fmt"
+	"net/url"
+	"regexp"
+	"strings"
+)
+
+// Pattern is a link with placeholders.
+type Pattern struct {
+	Text    []Part `json:"text"`
+	Address []Part `json:"address"`
+}
+
+// Part is a text that stands as it is, or a placeholder.
+type Part struct {
+	Text string `json:"text,omitempty"`
+	// Name is that of an attribute, or one such as traceID.
+	Name  string `json:"name,omitempty"`
+	Steps []Step `json:"steps,omitempty"`
+	// Place says where a placeholder stands in an address: host, path, or query for all that follows.
+	Place string `json:"place,omitempty"`
+}
+
+// MaxBytes is the longest pattern.
+const MaxBytes = 4096
+
+const example = "Logs https://logs.example.com/?q=#{traceID}"
+
+var scheme = regexp.MustCompile(`(?:^|\s)(([A-Za-z][A-Za-z0-9+.-]*)://)`)
+
+// Parse reads a pattern. An error says what to write instead.
+func Parse(pattern string) (Pattern, error) {
+	if len(pattern) > MaxBytes {
+		return Pattern{}, fmt.Errorf("it has %d bytes: make it no longer than %d", len(pattern), MaxBytes)
+	}
+	at := scheme.FindStringSubmatchIndex(pattern)
+	if at == nil {
+		return Pattern{}, fmt.Errorf("want a text and then an address with http:// or https://, such as %q", example)
+	}
+	if s := strings.ToLower(pattern[at[4]:at[5]]); s != "http" && s != "https" {
+		return Pattern{}, fmt.Errorf("the address begins with %.20s://: only http:// and https:// are opened", s)
+	}
+	text := strings.TrimSuffix(strings.TrimSpace(pattern[:at[2]]), ":")
+	if text == "" {
+		return Pattern{}, fmt.Errorf("write the text of the link before its address, such as %q", example)
+	}
+	var p Pattern
+	var err error
+	if p.Text, err = parts(text); err != nil {
+		return Pattern{}, err
+	}
+	if p.Address, err = parts(strings.TrimSpace(pattern[at[2]:])); err != nil {
+		return Pattern{}, err
+	}
+	return p, place(p.Address)
+}
+
+// foreign are the placeholders of other programs, which would stay as they are.
+var foreign = regexp.MustCompile(`\$\{[\w.]+\}|\{\{ *[\w.]+ *\}\}`)
+
+func parts(s string) (out []Part, err error) {
+	for s != "" {
+		text, rest, found := strings.Cut(s, "#{")
+		if other := foreign.FindString(text); other != "" {
+			return nil, fmt.Errorf("%.80s is no placeholder: write #{NAME}, such as #{traceID} or #{k8s.pod.name}", other)
+		}
+		if text != "" {
+			out = append(out, Part{Text: text})
+		}
+		if !found {
+			break
+		}
+		inside, after, closed := strings.Cut(rest, "}")
+		if !closed || strings.Contains(inside, "#{") {
+			return nil, fmt.Errorf("#{%.40s lacks its }", inside)
+		}
+		p, err := placeholder(inside)
+		if err != nil {
+			return nil, fmt.Errorf("#{%.80s}: %w", inside, err)
+		}
+		out, s = append(out, p), after
+	}
+	return out, nil
+}
+
+// place notes where each placeholder of an address stands. Whoever sends spans chooses their
+// values, and must not choose by them where a link leads.
+func place(address []Part) error {
+	const mark = "\x00" // stands for a placeholder
+	var host string
+	where := "host"
+	for i := range address {
+		text := address[i].Text
+		if address[i].Name != "" {
+			address[i].Place, text = where, mark
+		} else if strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r == '\\' && where != "query" }) {
+			return errors.New("the address has a line break, a tab or a backslash: write it in one line, with slashes")
+		}
+		if i == 0 {
+			_, text, _ = strings.Cut(text, "://")
+		}
+		if where == "host" {
+			end := strings.IndexAny(text+"/", "/?#")
+			if host += text[:end]; end < len(text) {
+				where = "path"
+			}
+		}
+		if strings.ContainsAny(text, "?#") {
+			where = "query"
+		}
+	}
+	u, err := url.Parse("http://" + strings.ReplaceAll(host, mark, "x"))
+	switch {
+	case strings.Contains(host, "@"):
+		return errors.New("take the user and password out of the address: every reader would see them")
+	case err != nil || u.Hostname() == "":
+		return errors.New("the address has no host that can be read: want one such as logs.example.com")
+	}
+	if i := strings.LastIndex(host, mark); i >= 0 && strings.Count(strings.TrimRight(strings.Split(host[i:], ":")[0], "."), ".") < 2 {
+		return errors.New("a span would choose the host: let its last two parts be fixed, as in #{cluster}.example.com")
+	}
+	return nil
+}
