@@ -186,8 +186,8 @@ describe('details', () => {
     assert.equal(await f.page.evaluate(() => navigator.clipboard.readText()), '9223372036854775807');
     const filter = f.page.getByRole('link', { name: 'Search for traces with this url.path' });
     const to = new URL(await filter.getAttribute('href'));
-    assert.equal(to.pathname, '/search');
-    assert.deepEqual([to.searchParams.get('service'), to.searchParams.get('tags')], ['web', '{"url.path":"/checkout"}']);
+    assert.equal(to.pathname, '/explore');
+    assert.equal(to.searchParams.get('q'), '{ span.url.path = "/checkout" }');
     await f.page.getByRole('button', { name: 'cart: cart.Get' }).click(); // a link within the trace
     assert.match(await f.selected().innerText(), /cart\s*cart\.Get/);
   });

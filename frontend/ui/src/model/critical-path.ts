@@ -21,6 +21,10 @@ interface Frame {
   next: number;
 }
 
+/** A call still counts as before the next if no more than this share of it lies after that one's
+ * start: clocks are coarse, and spans are often ended after the next has begun. */
+const overlap = 0.25;
+
 /** Goes backwards from the end of each root: a span waited last for the child
  * that ended last before that moment; between children it was busy itself. A
  * child that outlives its parent counts up to the parent's end, since the parent
@@ -45,12 +49,12 @@ export function criticalPath(t: Trace): CriticalPath {
   while (stack.length > 0) {
     const f = stack[stack.length - 1];
     // At first every child that runs over the end is cut there; later, one that
-    // runs over this moment ran beside what is on the path already.
+    // runs far over this moment ran beside what is on the path already.
     const fresh = f.next === 0;
     let child = -1;
     while (f.next < f.children.length && child < 0) {
       const c = f.children[f.next++];
-      if ((fresh || t.end[c] <= f.now) && t.begin[c] < f.now && t.end[c] > f.begin) child = c;
+      if ((fresh || t.end[c] - f.now <= overlap * (t.end[c] - t.begin[c])) && t.begin[c] < f.now && t.end[c] > f.begin) child = c;
     }
     if (child < 0) {
       add(f.span, f.begin, f.now);

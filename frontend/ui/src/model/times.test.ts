@@ -41,6 +41,13 @@ test('it goes on before the last with one that had ended by then', () => {
     { a: [0, 5, 45, 50, 90, 100], b: [5, 45], c: [50, 90] });
 });
 
+test('a call that overlaps the next by a little stays on the path', () => {
+  for (const over of [1, 1000, 1e6]) {
+    assert.deepEqual(path([['a', '', 0, 100e6], ['b', 'a', 0, 50e6 + over], ['in b', 'b', 10e6, 50e6 + over], ['c', 'a', 50e6, 100e6]]),
+      { b: [0, 10e6], 'in b': [10e6, 50e6], c: [50e6, 100e6] });
+  }
+});
+
 test('a child that outlives its parent counts up to the end of the parent', () => {
   assert.deepEqual(path([['a', '', 0, 100], ['b', 'a', 20, 150], ['c', 'b', 120, 140]]),
     { a: [0, 20], b: [20, 100] });

@@ -1,18 +1,23 @@
-import { useEffect, useMemo } from 'preact/hooks';
+import { useEffect } from 'preact/hooks';
 import { getTrace } from '../../api/trace';
 import { APIError } from '../../api/http';
 import { useAnswer } from '../../api/use-answer';
 import { incompleteText } from '../../api/completeness';
-import { href } from '../../app/router';
+import { href, navigate } from '../../app/router';
 import type { PageProps } from '../../app/routes';
 import { IncompleteBanner } from '../../components/banner';
 import { Loading, Message } from '../../components/message';
-import { mainRoot, nameOf, serviceOf } from '../../model/trace';
 import { parseTraceID } from '../../model/ids';
-import { analyse } from './analysis';
 import { TraceView } from './trace-view';
 
 export default function TracePage({ params }: PageProps) {
+  // Jaeger's address of a comparison, in which either side may be empty.
+  const pair = params.id.includes('...') ? params.id.split('...', 2).flatMap((text) => parseTraceID(text) ?? []) : [];
+  useEffect(() => {
+    if (pair.length > 0) navigate(href('/compare', { a: pair[0], ...(pair[1] && { b: pair[1] }) }), { replace: true });
+  }, [params.id]);
+  if (pair.length > 0) return null;
+
   const id = parseTraceID(params.id);
   if (!id) {
     return (
@@ -27,21 +32,19 @@ export default function TracePage({ params }: PageProps) {
 
 function KnownTrace({ id }: { id: string }) {
   const loaded = useAnswer(id, (signal) => getTrace(id, signal));
-  const value = loaded.state === 'loaded' ? loaded.answer.value : null;
-  const analysis = useMemo(() => value && analyse(value.traces), [value]);
   useEffect(() => {
-    const t = analysis?.t;
-    document.title = t && t.count > 0 ? `${serviceOf(t, mainRoot(t))}: ${nameOf(t, mainRoot(t))} · Clew` : `Trace ${id.slice(0, 8)} · Clew`;
+    document.title = `Trace ${id.slice(0, 8)} · Clew`;
     return () => { document.title = 'Clew'; };
-  }, [analysis]);
+  }, []);
 
   if (loaded.state === 'loading') return <Loading what="trace" />;
   if (loaded.state === 'failed') return <Failed id={id} error={loaded.error} again={loaded.again} />;
-  if (analysis!.t.count === 0) return <Failed id={id} error={new APIError(404, '')} again={loaded.again} />;
+  const { value } = loaded.answer;
+  if (!value.traces.resourceSpans?.some((r) => r.scopeSpans?.some((s) => s.spans?.length))) return <Failed id={id} error={new APIError(404, '')} again={loaded.again} />;
   return (
     <>
       <IncompleteBanner of={loaded.answer.incomplete} onRetry={loaded.again} />
-      <TraceView id={id} analysis={analysis!} text={value!.text} />
+      <TraceView source={{ id, ...value }} />
     </>
   );
 }
@@ -51,6 +54,7 @@ function Failed({ id, error, again }: { id: string; error: APIError; again: () =
     <p class="actions">
       <button type="button" class="button primary" onClick={again}>Try again</button>
       <a class="button" href={href('/search')}>Search for traces</a>
+      <a class="button" href={href('/upload')}>Open a file</a>
     </p>
   );
   if (error.status === 404) {

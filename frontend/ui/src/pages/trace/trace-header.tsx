@@ -1,29 +1,53 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
+import { href } from '../../app/router';
 import { CopyButton } from '../../components/copy-button';
 import { Icon } from '../../components/icon';
 import { ServiceName } from '../../components/service-name';
+import type { Clock } from '../../model/clocks';
 import { formatAgo, formatDuration, formatTime, formatTimeExact, groupDigits, plural } from '../../model/format';
+import { patternLinks, type LinkPattern } from '../../model/link-patterns';
 import { mainRoot, nameOf, serviceOf } from '../../model/trace';
 import { countWarned } from '../../model/warnings';
 import type { Analysis } from './analysis';
+import { ClockHint, ClockNote } from './clock-note';
+import { OutsideLinks } from './outside-links';
+import type { Source } from './source';
+
+interface Props {
+  source: Source;
+  analysis: Analysis;
+  patterns: LinkPattern[];
+  /** Those that are wrong, and whether they are shown put right. */
+  clocks: Clock[];
+  aligned: boolean;
+  onAlign: (on: boolean) => void;
+  onErrors: () => void;
+  onWarnings: () => void;
+}
 
 /** What the trace is, in one glance. */
-export function TraceHeader({ id, analysis, onErrors, onWarnings }: { id: string; analysis: Analysis; onErrors: () => void; onWarnings: () => void }) {
+export function TraceHeader({ source: { id, file }, analysis, patterns, clocks, aligned, onAlign, onErrors, onWarnings }: Props) {
   const { t, warnings } = analysis;
   const warned = countWarned(warnings);
   const root = mainRoot(t);
+  const apart = clocks.reduce((most, c) => Math.max(most, Math.abs(c.shift)), 0);
   return (
     <header class="trace-head">
       <div class="trace-title">
         <h1>
           <ServiceName name={serviceOf(t, root)} />
-          <span class="trace-name">{nameOf(t, root)}</span>
+          <bdi class="trace-name" title={nameOf(t, root)}>{nameOf(t, root)}</bdi>
         </h1>
-        <span class="trace-id">
-          <code>{id}</code>
-          <CopyButton text={id} what="trace ID" />
-        </span>
+        <div class="trace-links">
+          <span class="trace-id">
+            <code>{id}</code>
+            <CopyButton text={id} what="trace ID" />
+          </span>
+          {file ? <a href={href('/upload')}>From a file, not stored</a> : <a href={href('/compare', { a: id })}>Compare with a typical one</a>}
+          {clocks.length > 0 && <button type="button" class="text-link" onClick={() => onAlign(!aligned)}>{aligned ? 'Show times as sent' : 'Align clocks'}</button>}
+          <OutsideLinks links={patternLinks(patterns, t, -1)} />
+        </div>
       </div>
       <dl class="facts">
         <Fact name="Duration"><strong>{formatDuration(t.duration)}</strong></Fact>
@@ -42,6 +66,7 @@ export function TraceHeader({ id, analysis, onErrors, onWarnings }: { id: string
           </Fact>
         )}
       </dl>
+      {aligned ? <ClockNote clocks={clocks} root={serviceOf(t, 0)} /> : apart > t.duration / 2 && <ClockHint apart={apart} />}
     </header>
   );
 }
@@ -72,7 +97,7 @@ export function WarningList({ analysis, onSpan }: { analysis: Analysis; onSpan: 
           <li key={i}>
             <Icon name="warning" />
             <span>
-              <button type="button" class="text-link" onClick={() => onSpan(i)}>{serviceOf(t, i)}: {nameOf(t, i)}</button>{' '}
+              <button type="button" class="text-link" onClick={() => onSpan(i)}><bdi>{serviceOf(t, i)}</bdi>: <bdi>{nameOf(t, i)}</bdi></button>{' '}
               {list.filter((w) => w.tone === 'warning').map((w) => w.text).join(' ')}
             </span>
           </li>

@@ -1,56 +1,71 @@
-import { useCallback, useEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { useCallback, useEffect, useMemo, useRef } from 'preact/hooks';
+import { getLinkPatterns } from '../../api/links';
+import { useKept } from '../../api/use-kept';
 import { useShortcuts } from '../../app/keyboard';
-import { currentLocation, setQuery } from '../../app/router';
+import { setQuery, useLocation } from '../../app/router';
 import { Splitter } from '../../components/splitter';
 import { Tabs, type Tab } from '../../components/tabs';
 import { useRemembered } from '../../components/use-remembered';
+import { alignClocks, wrongClocks } from '../../model/clocks';
+import type { LinkPatterns } from '../../model/link-patterns';
 import { matchingRows, reveal, visibleSpans } from '../../model/rows';
-import type { Analysis } from './analysis';
+import { mainRoot, nameOf, serviceOf } from '../../model/trace';
+import type { Shown } from './address';
+import { analyse } from './analysis';
 import { DetailPanel } from './detail/panel';
 import { FindBar } from './find-bar';
 import { FlameGraph } from './flame/flame-graph';
 import { JSONView } from './json/json-view';
+import { RelatedView } from './related/related-view';
+import type { Source } from './source';
 import { TableView } from './table/table-view';
 import { Timeline } from './timeline/timeline';
 import { TraceHeader, WarningList } from './trace-header';
 import { useFind } from './use-find';
+import { useShown } from './use-shown';
 
-type View = 'timeline' | 'flame' | 'table' | 'json';
-
-const tabs: Tab<View>[] = [
+const tabs: Tab<Shown['view']>[] = [
   { id: 'timeline', label: 'Timeline' },
   { id: 'flame', label: 'Flame graph' },
   { id: 'table', label: 'Table' },
   { id: 'json', label: 'JSON' },
+  { id: 'related', label: 'Related' },
 ];
 
-/** A trace that has been loaded. What is selected, found and folded is kept
- * here, so that it is the same in every tab. */
-export function TraceView({ id, analysis, text }: { id: string; analysis: Analysis; text: string }) {
+const noPatterns: LinkPatterns = { trace: [], span: [] };
+
+/** A trace with at least one span. What is selected, found and folded is kept
+ * here, so that it is the same in every tab, and in the address. */
+export function TraceView({ source }: { source: Source }) {
+  const sent = useMemo(() => analyse(source.traces), [source.traces]);
+  const clocks = useMemo(() => wrongClocks(sent.t), [sent]);
+  const aligned = useLocation().query.get('clocks') === 'aligned' && clocks.length > 0;
+  const analysis = useMemo(() => (aligned ? analyse(alignClocks(source.traces, clocks)) : sent), [sent, aligned]);
   const { t } = analysis;
-  const asked = useMemo(() => currentLocation().query, []);
-  const [view, setView] = useState<View>(() => tabs.find((x) => x.id === asked.get('view'))?.id ?? 'timeline');
-  const [folded, setFolded] = useState<Uint8Array>(() => new Uint8Array(t.count));
-  const linked = useMemo(() => t.spans.findIndex((s) => s.spanId === asked.get('span')?.toLowerCase()), [t]);
-  const [selected, setSelected] = useState(Math.max(0, linked));
-  const [open, setOpen] = useState(linked >= 0);
-  const [only, setOnly] = useState(false);
-  const [warnings, setWarnings] = useState(false);
+  const { shown, show, noteTop, write, visit } = useShown(t);
+  const { view, folded, open } = shown;
+  const selected = Math.max(0, shown.selected);
   const [panelWidth, setPanelWidth] = useRemembered('panel', 440);
-  const find = useFind(t, asked.get('uiFind') ?? '');
+  const find = useFind(t, shown.find, (text) => show({ find: text }));
   const input = useRef<HTMLInputElement>(null);
   const body = useRef<HTMLDivElement>(null);
 
-  const filtered = only && find.found.length > 0;
-  const rows = useMemo(() => (filtered ? matchingRows(t, find.found) : visibleSpans(t, folded)), [t, folded, filtered, find.found]);
+  // A trace is of use without them, so nothing is said if they cannot be had.
+  const links = useKept('links', source.id, getLinkPatterns);
+  const patterns = links.state === 'loaded' ? links.answer.value : noPatterns;
 
-  const select = useCallback((i: number, panel?: boolean) => {
-    setFolded((f) => reveal(t, f, i));
-    setSelected(i);
-    if (panel !== undefined) setOpen(panel);
+  useEffect(() => {
+    document.title = `${serviceOf(t, mainRoot(t))}: ${nameOf(t, mainRoot(t))} · Clew`;
+    return () => { document.title = 'Clew'; };
   }, [t]);
 
-  const position = find.marked?.[selected] ? find.found.indexOf(selected) : -1;
+  const filtered = shown.only && find.found.length > 0;
+  const rows = useMemo(() => (filtered ? matchingRows(t, find.found) : visibleSpans(t, folded)), [t, folded, filtered, find.found]);
+
+  const select = useCallback((i: number, panel?: boolean) => show((s) => ({ folded: reveal(t, s.folded, i), selected: i, open: panel ?? s.open })), [t]);
+  const details = (i: number): void => select(i, true);
+
+  const position = useMemo(() => find.found.indexOf(selected), [find.found, selected]);
   const step = (by: 1 | -1): void => {
     const { found } = find;
     if (found.length === 0) return;
@@ -58,21 +73,23 @@ export function TraceView({ id, analysis, text }: { id: string; analysis: Analys
     select(next ?? found[by > 0 ? 0 : found.length - 1]);
   };
 
-  // New results lead to the first of them; a link to one span opens it.
+  // New results lead to the first of them, unless the address that asked for them
+  // names a span; a link to one span opens it.
+  const settled = useMemo(() => ({ find: shown.selected >= 0 ? shown.find : null }), [visit]);
   useEffect(() => {
     const { found } = find;
-    if (found.length === 0 || find.marked?.[selected]) return;
+    if (find.text !== settled.find) settled.find = null;
+    if (found.length === 0 || find.marked?.[selected] || settled.find !== null) return;
     select(found[0], found.length === 1 && t.spans[found[0]].spanId === find.text.trim().toLowerCase() ? true : undefined);
   }, [find.found]);
 
-  useEffect(() => {
-    const timer = setTimeout(() => setQuery({ span: open ? t.spans[selected].spanId : '' }), 300);
-    return () => clearTimeout(timer);
-  }, [open, selected]);
-
-  const show = (v: View): void => {
-    setView(v);
-    setQuery({ view: v === 'timeline' ? '' : v });
+  const setView = (v: Shown['view']): void => {
+    if (v !== view) show({ view: v, top: -1 });
+    write();
+  };
+  const align = (on: boolean): void => {
+    write();
+    setQuery({ clocks: on ? 'aligned' : '', zoom: '' });
   };
   const leaveFind = (): void => {
     input.current?.blur();
@@ -82,38 +99,44 @@ export function TraceView({ id, analysis, text }: { id: string; analysis: Analys
     { keys: ['/'], what: 'Find in the trace', run: () => input.current?.select() },
     { keys: ['n'], what: 'Next match', run: () => step(1) },
     { keys: ['Shift+N'], what: 'Previous match', run: () => step(-1) },
-    { keys: ['1', '2', '3', '4'], what: 'Timeline, flame graph, table, JSON', run: (key) => show(tabs[Number(key) - 1].id) },
-    { keys: ['Escape'], what: 'Close the details', run: () => setOpen(false) },
+    { keys: ['1', '2', '3', '4', '5'], what: 'Timeline, flame graph, table, JSON, related traces', run: (key) => setView(tabs[Number(key) - 1].id) },
+    { keys: ['Escape'], what: 'Close the details', run: () => show({ open: false }) },
   ]);
 
-  const close = (): void => {
-    setOpen(false);
-    leaveFind();
-  };
+  // These are not made again at each step of a zoom.
+  const head = useMemo(() => (
+    <>
+      <TraceHeader source={source} analysis={analysis} patterns={patterns.trace} clocks={clocks} aligned={aligned} onAlign={align}
+        onErrors={() => show({ find: 'error=true' })} onWarnings={() => show((s) => ({ warnings: !s.warnings }))} />
+      {shown.warnings && <WarningList analysis={analysis} onSpan={details} />}
+    </>
+  ), [analysis, patterns, shown.warnings]);
+  const panel = useMemo(() => open && (
+    <DetailPanel source={source} analysis={analysis} span={selected} width={panelWidth} patterns={patterns.span}
+      clock={aligned ? clocks.find((c) => c.resources.includes(t.resource[selected])) : undefined}
+      filter={shown.filter} onFilter={(filter) => show({ filter })} onSpan={details} onClose={() => { show({ open: false }); leaveFind(); }} />
+  ), [analysis, open, selected, panelWidth, patterns, shown.filter]);
+
   return (
     <div class="trace">
-      <TraceHeader id={id} analysis={analysis} onErrors={() => find.setText('error=true')} onWarnings={() => setWarnings(!warnings)} />
-      {warnings && <WarningList analysis={analysis} onSpan={(i) => select(i, true)} />}
+      {head}
       <div class="trace-bar">
-        <Tabs label="Views of the trace" tabs={tabs} value={view} onChange={show} />
-        <FindBar find={find} input={input} position={position} only={only} onOnly={setOnly} onStep={step} onLeave={leaveFind} />
+        <Tabs label="Views of the trace" tabs={tabs} value={view} onChange={setView} />
+        <FindBar find={find} input={input} position={position} only={shown.only} onOnly={(only) => show({ only })} onStep={step} onLeave={leaveFind} />
       </div>
       <div ref={body} class="trace-body">
-        <div class="trace-content" id={`panel-${view}`} role="tabpanel" aria-labelledby={`tab-${view}`}>
+        <div key={visit} class="trace-content" id={`panel-${view}`} role="tabpanel" aria-labelledby={`tab-${view}`}>
           {view === 'timeline' && (
-            <Timeline analysis={analysis} rows={rows} folded={folded} onFolded={setFolded} filtered={filtered}
-              selected={selected} open={open} select={select} marked={find.marked} onFind={find.setText} />
+            <Timeline analysis={analysis} rows={rows} folded={folded} window={shown.window} show={show} top={shown.top} onTop={noteTop} busy={find.busy}
+              filtered={filtered} selected={selected} open={open} select={select} marked={find.marked} />
           )}
-          {view === 'flame' && <FlameGraph analysis={analysis} marked={find.marked} onSpan={(i) => select(i, true)} />}
-          {view === 'table' && <TableView analysis={analysis} marked={find.marked} selected={open ? selected : -1} onSpan={(i) => select(i, true)} />}
-          {view === 'json' && <JSONView id={id} text={text} />}
+          {view === 'flame' && <FlameGraph analysis={analysis} marked={find.marked} focus={shown.focus} onFocus={(focus) => show({ focus })} onSpan={details} />}
+          {view === 'table' && <TableView analysis={analysis} marked={find.marked} selected={open ? selected : -1} by={shown.by} sort={shown.sort} show={show} onSpan={details} />}
+          {view === 'json' && <JSONView source={source} form={shown.form} onForm={(form) => show({ form })} />}
+          {view === 'related' && <RelatedView source={source} t={t} reach={shown.reach} onReach={(reach) => show({ reach })} onSpan={details} />}
         </div>
-        {open && (
-          <>
-            <Splitter label="Width of the details" side="right" value={panelWidth} min={300} max={900} onChange={setPanelWidth} />
-            <DetailPanel analysis={analysis} span={selected} width={panelWidth} onSpan={(i) => select(i, true)} onClose={close} />
-          </>
-        )}
+        {open && <Splitter label="Width of the details" side="right" value={panelWidth} min={300} max={900} onChange={setPanelWidth} />}
+        {panel}
       </div>
     </div>
   );

@@ -1,6 +1,5 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { announce } from '../../app/announce';
-import { setQuery } from '../../app/router';
 import { Finder, parseQuery } from '../../model/find';
 import { plural } from '../../model/format';
 import type { Trace } from '../../model/trace';
@@ -16,19 +15,20 @@ export interface Find {
   busy: boolean;
 }
 
+const none: number[] = [];
+
 /** Finds in the trace while the text is typed, in slices that leave the browser
- * time for everything else. The address keeps the text as uiFind, so that the
- * page can be shared; the name is that of Jaeger's links. */
-export function useFind(t: Trace, initial: string): Find {
+ * time for everything else. */
+export function useFind(t: Trace, text: string, setText: (text: string) => void): Find {
   const finder = useMemo(() => new Finder(t), [t]);
-  const [text, setText] = useState(initial);
-  const [result, setResult] = useState<{ text: string; found: number[] }>({ text: '', found: [] });
+  const [last, setResult] = useState({ finder, text: '', found: none });
+  const result = last.finder === finder ? last : { text: '', found: none };
   const first = useRef(true);
 
   useEffect(() => {
     const query = parseQuery(text);
     if (!query) {
-      setResult({ text, found: [] });
+      setResult({ finder, text, found: none });
     } else {
       const run = finder.run(query);
       let timer = 0;
@@ -37,7 +37,7 @@ export function useFind(t: Trace, initial: string): Find {
         for (;;) {
           const step = run.next();
           if (step.done) {
-            setResult({ text, found: step.value });
+            setResult({ finder, text, found: step.value });
             announce(`${plural(step.value.length, 'span')} found`);
             return;
           }
@@ -51,14 +51,7 @@ export function useFind(t: Trace, initial: string): Find {
     return undefined;
   }, [text, finder]);
 
-  useEffect(() => {
-    if (first.current) {
-      first.current = false;
-      return undefined;
-    }
-    const timer = setTimeout(() => setQuery({ uiFind: text.trim() }), 400);
-    return () => clearTimeout(timer);
-  }, [text]);
+  useEffect(() => { first.current = false; }, []);
 
   const looking = parseQuery(text) !== null;
   const marked = useMemo(() => {
@@ -66,6 +59,6 @@ export function useFind(t: Trace, initial: string): Find {
     const m = new Uint8Array(t.count);
     for (const i of result.found) m[i] = 1;
     return m;
-  }, [result, looking, t]);
+  }, [result.found, looking, t]);
   return { text, setText, found: result.found, marked, busy: looking && result.text !== text };
 }

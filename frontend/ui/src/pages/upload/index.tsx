@@ -1,3 +1,92 @@
-export default function Page() {
-  return null; // TO BE BUILT
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
+import type { OTLPTraces } from '../../api/otlp';
+import { announce } from '../../app/announce';
+import { currentLocation, href, navigate, useLocation } from '../../app/router';
+import { useStore } from '../../app/store';
+import { Icon } from '../../components/icon';
+import { Loading } from '../../components/message';
+import { useTitle } from '../../components/use-title';
+import type { FileTrace, Read } from '../../model/files';
+import { maxBytes } from '../../model/files/limit';
+import { formatBytes, plural } from '../../model/format';
+import type { Source } from '../trace/source';
+import { TraceView } from '../trace/trace-view';
+import { opened, openFiles } from './opened';
+import { TraceList } from './trace-list';
+
+/** Traces from files, which the browser reads: the server gets nothing of them. */
+export default function UploadPage() {
+  const state = useStore(opened);
+  const read = state === 'reading' ? null : state;
+  const wanted = useLocation().query.get('trace');
+  const source = useMemo(() => read && sourceOf(read.traces, wanted), [read, wanted]);
+  const over = useDrop(open);
+  if (source) return <TraceView key={source.id} source={source} />;
+  return <Chooser read={read} reading={state === 'reading'} wanted={wanted} over={over} />;
+}
+
+/** A trace that is alone opens at once; so does the one that the address names, as the address says. */
+function open(files: File[]): void {
+  if (files.length === 0) return;
+  openFiles(files, ({ traces, problems }) => {
+    announce(`${plural(traces.length, 'trace')} read`);
+    const { path, query } = currentLocation();
+    if (path !== '/upload' || traces.length === 0 || traces.some((t) => t.id === query.get('trace'))) return;
+    if (traces.length === 1 && problems.length === 0) navigate(href('/upload', { trace: traces[0].id }));
+    else if (query.has('trace')) navigate(href('/upload'));
+  });
+}
+
+function sourceOf(all: FileTrace[], id: string | null): Source | null {
+  const trace = all.find((t) => t.id === id);
+  if (!trace) return null;
+  const linking = all.flatMap((t) => {
+    const links = t.links.filter((l) => l.trace === id);
+    return links.length > 0 ? [{ ...t, span: links[0].from, targets: links.map((l) => l.span) }] : [];
+  });
+  return { id: trace.id, text: trace.text, traces: JSON.parse(trace.text) as OTLPTraces, file: { traces: all.map((t) => ({ ...t, targets: [] })), linking } };
+}
+
+/** Takes files that are dropped anywhere on the page; returns whether some are held over it. */
+function useDrop(take: (files: File[]) => void): boolean {
+  const [over, setOver] = useState(false);
+  useEffect(() => {
+    const drag = (e: DragEvent): void => {
+      if (!e.dataTransfer?.types.includes('Files')) return;
+      e.preventDefault();
+      setOver(e.type === 'dragover');
+      if (e.type === 'drop') take([...e.dataTransfer.files]);
+    };
+    const events = ['dragover', 'dragleave', 'drop'] as const;
+    for (const name of events) addEventListener(name, drag);
+    return () => events.forEach((name) => removeEventListener(name, drag));
+  }, []);
+  return over;
+}
+
+function Chooser({ read, reading, wanted, over }: { read: Read | null; reading: boolean; wanted: string | null; over: boolean }) {
+  useTitle('Open a file');
+  const input = useRef<HTMLInputElement>(null);
+  const chosen = (): void => {
+    open([...(input.current!.files ?? [])]);
+    input.current!.value = ''; // so that the same file can be chosen again
+  };
+  const some = read !== null && read.traces.length > 0;
+  return (
+    <div class="page upload">
+      <div class="page-head"><h1>Open traces from a file</h1></div>
+      {wanted && !reading && (
+        <p class="callout"><Icon name="info" /><span>This address shows trace <code>{wanted}</code> from a file, and files are not stored. Choose the file to see it as it was.</span></p>
+      )}
+      <div class={`drop${over ? ' over' : ''}${some ? ' small' : ''}`}>
+        <button type="button" class="button primary" onClick={() => input.current!.click()}>Choose files</button>
+        <input ref={input} type="file" multiple hidden onChange={chosen} />
+        <p>or drop them here: JSON of OTLP, Jaeger or Zipkin, also in lines or packed with gzip, up to {formatBytes(maxBytes)}.</p>
+        <p>They are read in this browser. Nothing is sent or stored.</p>
+        {reading && <Loading what="the files" />}
+      </div>
+      {read?.problems.map((text, k) => <div key={k} class="failed" role="alert"><Icon name="error" /><p>{text}</p></div>)}
+      {some && <TraceList traces={read.traces} />}
+    </div>
+  );
 }

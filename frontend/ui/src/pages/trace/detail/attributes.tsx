@@ -1,38 +1,61 @@
-import { useState } from 'preact/hooks';
+import { createContext } from 'preact';
+import { useContext, useMemo, useState } from 'preact/hooks';
 import type { OTLPKeyValue, OTLPValue } from '../../../api/otlp';
 import { href } from '../../../app/router';
 import { CopyButton } from '../../../components/copy-button';
 import { Icon } from '../../../components/icon';
-import { sortedByKey, textOf, typeOf } from '../../../model/values';
+import { layOut } from '../../../model/layout';
+import type { PatternLink } from '../../../model/link-patterns';
+import { sortedByKey, textOf } from '../../../model/values';
+import { OutsideLinks } from '../outside-links';
+import { exploreQuery, type Scope } from './explore-link';
+import { LaidOutText } from './laid-out';
 import { Value } from './value';
+
+/** What attributes need to know of their span. */
+export const SpanContext = createContext<{
+  /** When it began, in milliseconds since 1970. */
+  at: number;
+  /** Its links to other tools, with the values of a list before its own. */
+  links: (near: OTLPKeyValue[]) => PatternLink[];
+}>({ at: 0, links: () => [] });
 
 /** Beyond this a list begins folded to its first entries. */
 const shownAtFirst = 60;
 
-/** Attributes with their types. Each can be copied, and searched for in all
- * traces of the service. */
-export function Attributes({ list, service }: { list: OTLPKeyValue[]; service?: string }) {
+/** Attributes with their types. Each can be copied, and searched for in all traces. */
+export function Attributes({ list, scope }: { list: OTLPKeyValue[]; scope: Scope }) {
   const [all, setAll] = useState(false);
+  const links = useContext(SpanContext).links(list);
   const sorted = sortedByKey(list);
   const shown = all ? sorted : sorted.slice(0, shownAtFirst);
   return (
     <>
       <dl class="attributes">
-        {shown.map((a, k) => (
-          <div key={`${a.key} ${k}`} class={isLong(a.value) ? 'long' : ''}>
-            <dt><Key name={a.key} /></dt>
-            <dd>
-              <Value value={a.value} />
-              <span class="actions">
-                <CopyButton what={`value of ${a.key}`} text={() => textOf(a.value)} />
-                {service && searchable(a.value) && <FilterBy name={a.key} value={a.value} service={service} />}
-              </span>
-            </dd>
-          </div>
-        ))}
+        {shown.map((a, k) => <Attribute key={`${a.key} ${k}`} a={a} scope={scope} links={links.filter((l) => l.attribute === a.key)} />)}
       </dl>
       {shown.length < sorted.length && <button type="button" class="text-link more" onClick={() => setAll(true)}>{sorted.length - shown.length} more</button>}
     </>
+  );
+}
+
+function Attribute({ a, scope, links }: { a: OTLPKeyValue; scope: Scope; links: PatternLink[] }) {
+  const text = a.value?.stringValue;
+  const laid = useMemo(() => (text ? layOut(a.key, text) : null), [a]);
+  const query = exploreQuery(scope, a, useContext(SpanContext).at, Date.now());
+  const label = `Search for traces with this ${a.key}`;
+  return (
+    <div class={laid || isLong(a.value) ? 'long' : ''}>
+      <dt><Key name={a.key} /></dt>
+      <dd>
+        {laid ? <LaidOutText laid={laid} sent={text!} /> : <Value value={a.value} />}
+        {links.length > 0 && <p class="outside-links"><OutsideLinks links={links} /></p>}
+        <span class="actions">
+          <CopyButton what={`value of ${a.key}`} text={() => textOf(a.value)} />
+          {query && <a class="icon-button" href={href('/explore', query)} aria-label={label} title={label}><Icon name="filter" /></a>}
+        </span>
+      </dd>
+    </div>
   );
 }
 
@@ -41,16 +64,8 @@ function Key({ name }: { name: string }) {
   return <>{name.split(/(?<=[./])/).flatMap((part, k) => (k > 0 ? [<wbr key={k} />, part] : [part]))}</>;
 }
 
-/** Text such as stack traces gets the whole width. */
+/** Long text gets the whole width. */
 function isLong(v: OTLPValue | undefined): boolean {
   const text = v?.stringValue;
   return text !== undefined && (text.length > 140 || text.includes('\n'));
-}
-
-const searchable = (v: OTLPValue | undefined): boolean => ['string', 'int', 'double', 'bool'].includes(typeOf(v));
-
-function FilterBy({ name, value, service }: { name: string; value: OTLPValue | undefined; service: string }) {
-  const to = href('/search', name === 'service.name' ? { service: textOf(value) } : { service, tags: JSON.stringify({ [name]: textOf(value) }) });
-  const label = `Search for traces with this ${name}`;
-  return <a class="icon-button" href={to} aria-label={label} title={label}><Icon name="filter" /></a>;
 }

@@ -18,7 +18,7 @@ export function Events({ list, traceStart, spanStart }: { list: OTLPEvent[]; tra
               </span>
               <strong>{e.name || '(no name)'}</strong>
             </p>
-            {e.attributes && e.attributes.length > 0 && <Attributes list={e.attributes} />}
+            {e.attributes && e.attributes.length > 0 && <Attributes list={e.attributes} scope="event" />}
             {!!e.droppedAttributesCount && <p class="of">{plural(e.droppedAttributesCount, 'attribute')} dropped</p>}
           </li>
         );

@@ -1,28 +1,45 @@
 import type { ComponentChildren } from 'preact';
+import type { OTLPKeyValue } from '../../../api/otlp';
+import { href } from '../../../app/router';
 import { CopyButton } from '../../../components/copy-button';
 import { Icon } from '../../../components/icon';
 import { IconButton } from '../../../components/icon-button';
 import { ServiceName } from '../../../components/service-name';
+import type { Clock } from '../../../model/clocks';
+import { patternLinks, type LinkPattern } from '../../../model/link-patterns';
 import { formatDuration, formatExact, formatShare, formatTimeExact, groupDigits, plural } from '../../../model/format';
 import { durationOf, kindOf, nameOf, serviceOf } from '../../../model/trace';
 import { namespaces } from '../../../app/login';
 import { isHidden, namespaceWords } from '../../../model/hidden';
 import type { Analysis } from '../analysis';
-import { Attributes } from './attributes';
+import { shiftWords } from '../clock-note';
+import { OutsideLinks } from '../outside-links';
+import type { Source } from '../source';
+import { Attributes, SpanContext } from './attributes';
 import { Events } from './events';
+import { filtered, filteredWithin } from './filter';
 import { Links } from './links';
 import { Section } from './section';
 
 interface Props {
+  source: Source;
   analysis: Analysis;
   span: number;
   width: number;
+  patterns: LinkPattern[];
+  /** The span's, if it is shown put right. */
+  clock: Clock | undefined;
+  filter: string;
+  onFilter: (filter: string) => void;
   onSpan: (i: number) => void;
   onClose: () => void;
 }
 
+/** A span with more attributes than this has a filter for them. */
+const few = 12;
+
 /** All that is known of one span. */
-export function DetailPanel({ analysis, span: i, width, onSpan, onClose }: Props) {
+export function DetailPanel({ source, analysis, span: i, width, patterns, clock, filter, onFilter, onSpan, onClose }: Props) {
   const { t, self, path, warnings } = analysis;
   const s = t.spans[i];
   const resource = t.resources[t.resource[i]];
@@ -31,13 +48,22 @@ export function DetailPanel({ analysis, span: i, width, onSpan, onClose }: Props
   const parent = t.parent[i];
   const duration = durationOf(t, i);
   const start = t.start + BigInt(Math.round(t.begin[i]));
-  const hidden = isHidden(namespaces, resource.attributes);
+  const hidden = !source.file && isHidden(namespaces, resource.attributes);
+  const links = (near: OTLPKeyValue[]) => patternLinks(patterns, t, i, near, clock?.shift);
+  const attributes = [s, resource, scope, ...(s.events ?? []), ...(s.links ?? [])].reduce((n, x) => n + (x.attributes?.length ?? 0), 0);
+  const [ofSpan, ofResource, ofScope] = [s, resource, scope].map((x) => filtered(x.attributes, filter));
+  const events = filteredWithin(s.events, filter);
+  const spanLinks = filteredWithin(s.links, filter);
   return (
     <aside class="detail" style={{ width: `${width}px` }} aria-label="Span details">
       <header class="detail-head">
         <div>
           <ServiceName name={serviceOf(t, i)} />
-          <h2>{nameOf(t, i)}</h2>
+          <h2><bdi>{nameOf(t, i)}</bdi></h2>
+          <p class="outside-links">
+            {!source.file && <a href={href('/compare', { a: source.id, span: s.spanId })}>Compare this span with a typical one</a>}
+            <OutsideLinks links={links([])} />
+          </p>
         </div>
         <IconButton icon="close" label="Close the details" onClick={onClose} />
       </header>
@@ -48,6 +74,7 @@ export function DetailPanel({ analysis, span: i, width, onSpan, onClose }: Props
         {(warnings.bySpan.get(i) ?? []).map((w) => (
           <p key={w.text} class={`callout ${w.tone}`}><Icon name={w.tone === 'warning' ? 'warning' : 'info'} /><span>{w.text}</span></p>
         ))}
+        {clock && <p class="callout"><Icon name="info" /><span>It is shown {shiftWords(clock)} than its clock said.</span></p>}
         {hidden && (
           <p class="callout">
             <Icon name="info" />
@@ -70,29 +97,38 @@ export function DetailPanel({ analysis, span: i, width, onSpan, onClose }: Props
           <Fact name="Span ID" wide><code>{s.spanId}</code><CopyButton text={s.spanId} what="span ID" /></Fact>
           {s.traceState && <Fact name="Trace state" wide><code>{s.traceState}</code></Fact>}
         </dl>
-        {!hidden && (
-          <>
-            <Section title="Attributes" count={s.attributes?.length ?? 0}>
-              <Attributes list={s.attributes ?? []} service={serviceOf(t, i)} />
-            </Section>
-            <Section title="Events" count={s.events?.length ?? 0}>
-              <Events list={s.events ?? []} traceStart={t.start} spanStart={start} />
-            </Section>
-            <Section title="Links" count={s.links?.length ?? 0}>
-              <Links list={s.links ?? []} trace={t} onSpan={onSpan} />
-            </Section>
-          </>
+        {(attributes > few || filter) && (
+          <div class="find detail-filter">
+            <Icon name="filter" />
+            <input type="search" value={filter} placeholder={`Filter ${plural(attributes, 'attribute')}`} aria-label="Filter attributes"
+              spellcheck={false} autocomplete="off" onInput={(e) => onFilter(e.currentTarget.value)} />
+          </div>
         )}
-        <Section title="Resource" count={resource.attributes.length}>
-          <Attributes list={resource.attributes} service={serviceOf(t, i)} />
-          {resource.schemaUrl && <p class="schema">Schema {resource.schemaUrl}</p>}
-        </Section>
-        {(scope.name || scope.attributes.length > 0) && (
-          <Section title="Scope" note={[scope.name, scope.version].filter(Boolean).join(' ')} count={scope.attributes.length}>
-            <Attributes list={scope.attributes} service={serviceOf(t, i)} />
-            {scope.schemaUrl && <p class="schema">Schema {scope.schemaUrl}</p>}
+        <SpanContext.Provider value={{ at: Number((start - BigInt(clock?.shift ?? 0)) / 1_000_000n), links }}>
+          {!hidden && (
+            <>
+              <Section title="Attributes" count={ofSpan.length} of={s.attributes?.length}>
+                <Attributes list={ofSpan} scope="span" />
+              </Section>
+              <Section title="Events" count={events.length} of={s.events?.length}>
+                <Events list={events} traceStart={t.start} spanStart={start} />
+              </Section>
+              <Section title="Links" count={spanLinks.length} of={s.links?.length}>
+                <Links list={spanLinks} source={source} trace={t} onSpan={onSpan} />
+              </Section>
+            </>
+          )}
+          <Section title="Resource" count={ofResource.length} of={resource.attributes.length}>
+            <Attributes list={ofResource} scope="resource" />
+            {resource.schemaUrl && <p class="schema">Schema {resource.schemaUrl}</p>}
           </Section>
-        )}
+          {(scope.name || scope.attributes.length > 0) && (
+            <Section title="Scope" note={[scope.name, scope.version].filter(Boolean).join(' ')} count={ofScope.length} of={scope.attributes.length}>
+              <Attributes list={ofScope} scope="instrumentation" />
+              {scope.schemaUrl && <p class="schema">Schema {scope.schemaUrl}</p>}
+            </Section>
+          )}
+        </SpanContext.Provider>
       </div>
     </aside>
   );

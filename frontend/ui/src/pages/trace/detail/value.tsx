@@ -41,7 +41,7 @@ function Content({ value }: { value: OTLPValue | undefined }) {
     case 'empty':
       return <span class="of">no value</span>;
     case 'string':
-      return value!.stringValue === '' ? <span class="of">empty text</span> : <Text text={value!.stringValue!} />;
+      return value!.stringValue === '' ? <span class="of">empty text</span> : <bdi><Text text={value!.stringValue!} /></bdi>;
     default:
       return <>{textOf(value)}</>;
   }

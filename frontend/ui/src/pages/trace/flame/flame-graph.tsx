@@ -3,7 +3,7 @@ import { announce } from '../../../app/announce';
 import { useShortcuts } from '../../../app/keyboard';
 import { useTheme } from '../../../app/theme';
 import { useSize } from '../../../components/use-size';
-import { buildFlame, type FlameNode } from '../../../model/flame';
+import { allNodes, buildFlame, type FlameNode } from '../../../model/flame';
 import { formatDuration, plural } from '../../../model/format';
 import { nameOf } from '../../../model/trace';
 import type { Analysis } from '../analysis';
@@ -14,15 +14,18 @@ import { FlameTip } from './tip';
 interface Props {
   analysis: Analysis;
   marked: Uint8Array | null;
+  /** The longest span of the box that is zoomed to; -1: none is. */
+  focus: number;
+  onFocus: (span: number) => void;
   onSpan: (i: number) => void;
 }
 
 /** Where the time goes: calls of the same operation from the same place in one
  * box, as wide as the own times in it. */
-export function FlameGraph({ analysis, marked, onSpan }: Props) {
+export function FlameGraph({ analysis, marked, focus: focused, onFocus, onSpan }: Props) {
   const { t, self } = analysis;
   const root = useMemo(() => buildFlame(t, self), [analysis]);
-  const [focus, setFocus] = useState(root);
+  const focus = useMemo(() => (focused >= 0 && allNodes(root).find((n) => n.span === focused)) || root, [root, focused]);
   const [current, setCurrent] = useState<FlameNode | null>(null);
   const [pointer, setPointer] = useState<{ x: number; y: number } | null>(null);
   const scroller = useRef<HTMLDivElement>(null);
@@ -37,7 +40,7 @@ export function FlameGraph({ analysis, marked, onSpan }: Props) {
   }, [boxes, width, height, current, focus, matches, theme]);
 
   const zoomTo = (n: FlameNode): void => {
-    setFocus(n);
+    onFocus(n.span);
     setPointer(null);
   };
   const out = (): void => zoomTo(focus === root ? root : (focus.parent ?? root));

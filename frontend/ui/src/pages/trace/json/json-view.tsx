@@ -1,4 +1,4 @@
-import { useMemo, useState } from 'preact/hooks';
+import { useMemo } from 'preact/hooks';
 import { getJaegerTrace } from '../../../api/trace';
 import { useAnswer } from '../../../api/use-answer';
 import { CopyButton } from '../../../components/copy-button';
@@ -6,16 +6,17 @@ import { Icon } from '../../../components/icon';
 import { Loading, Message } from '../../../components/message';
 import { VirtualList } from '../../../components/virtual-list';
 import { formatBytes, plural } from '../../../model/format';
+import type { Shown } from '../address';
+import type { Source } from '../source';
 import { traceDocument } from './document';
 
-type Form = 'otlp' | 'jaeger';
+type Form = Shown['form'];
 
 /** The trace as the API has it, to read, copy or keep. */
-export function JSONView({ id, text }: { id: string; text: string }) {
-  const [form, setForm] = useState<Form>('otlp');
+export function JSONView({ source: { id, text, file }, form, onForm }: { source: Source; form: Form; onForm: (f: Form) => void }) {
   return (
     <div class="json">
-      {form === 'otlp' ? <Document id={id} form={form} onForm={setForm} text={text} /> : <Jaeger id={id} onForm={setForm} />}
+      {form === 'otlp' || file ? <Document id={id} form="otlp" onForm={file ? undefined : onForm} text={text} /> : <Jaeger id={id} onForm={onForm} />}
     </div>
   );
 }
@@ -29,7 +30,7 @@ function Jaeger({ id, onForm }: { id: string; onForm: (f: Form) => void }) {
 
 const lineHeight = 18;
 
-function Document({ id, form, onForm, text }: { id: string; form: Form; onForm: (f: Form) => void; text: string }) {
+function Document({ id, form, onForm, text }: { id: string; form: Form; onForm?: (f: Form) => void; text: string }) {
   const doc = useMemo(() => traceDocument(text, form), [text, form]);
   const lines = useMemo(() => doc.split('\n'), [doc]);
   const save = (): void => {
@@ -43,10 +44,12 @@ function Document({ id, form, onForm, text }: { id: string; form: Form; onForm: 
   return (
     <>
       <div class="json-bar">
-        <div class="choice" role="group" aria-label="Form">
-          <button type="button" aria-pressed={form === 'otlp'} onClick={() => onForm('otlp')}>OTLP</button>
-          <button type="button" aria-pressed={form === 'jaeger'} onClick={() => onForm('jaeger')}>Jaeger</button>
-        </div>
+        {onForm ? (
+          <div class="choice" role="group" aria-label="Form">
+            <button type="button" aria-pressed={form === 'otlp'} onClick={() => onForm('otlp')}>OTLP</button>
+            <button type="button" aria-pressed={form === 'jaeger'} onClick={() => onForm('jaeger')}>Jaeger</button>
+          </div>
+        ) : 'OTLP'}
         <span class="of">{plural(lines.length, 'line')}, {formatBytes(doc.length)}</span>
         <CopyButton what="the document" text={doc} />
         <button type="button" class="button" onClick={save}><Icon name="download" />Download</button>

@@ -8,3 +8,12 @@ export interface Sort<K> {
 export function compare(a: number | string, b: number | string): number {
   return typeof a === 'number' && typeof b === 'number' ? a - b : String(a) < String(b) ? -1 : String(a) > String(b) ? 1 : 0;
 }
+
+/** A sort as the address has it: "name", or "-count" for the largest first. */
+export const writeSort = (s: Sort<string>): string => (s.down ? '-' : '') + s.by;
+
+/** What names no column is the largest of otherwise first. */
+export function readSort<K extends string>(text: string, columns: K[], otherwise: K): Sort<K> {
+  const by = columns.find((c) => c === text.replace(/^-/, ''));
+  return by ? { by, down: text.startsWith('-') } : { by: otherwise, down: true };
+}

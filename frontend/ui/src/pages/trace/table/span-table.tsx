@@ -1,11 +1,11 @@
-import { useMemo, useState } from 'preact/hooks';
+import { useMemo } from 'preact/hooks';
 import { ServiceName } from '../../../components/service-name';
 import { VirtualList } from '../../../components/virtual-list';
 import { formatDuration } from '../../../model/format';
 import { kindOf, nameOf, serviceOf } from '../../../model/trace';
 import type { Analysis } from '../analysis';
 import { HeadCell } from './head-cell';
-import { compare, type Sort } from './sort';
+import { compare, readSort, writeSort, type Sort } from './sort';
 
 type Column = 'service' | 'name' | 'kind' | 'status' | 'start' | 'duration' | 'self' | 'critical';
 
@@ -18,13 +18,15 @@ interface Props {
   analysis: Analysis;
   marked: Uint8Array | null;
   selected: number;
+  sort: string;
+  onSort: (sort: string) => void;
   onSpan: (i: number) => void;
 }
 
 /** Every span on a line, or those that were found. */
-export function SpanTable({ analysis, marked, selected, onSpan }: Props) {
+export function SpanTable({ analysis, marked, selected, sort: asked, onSort, onSpan }: Props) {
   const { t, self, path } = analysis;
-  const [sort, setSort] = useState<Sort<Column>>({ by: 'duration', down: true });
+  const sort = useMemo(() => readSort(asked, [...text, ...numbers].map(([id]) => id), 'duration'), [asked]);
   const value = (i: number): number | string => {
     switch (sort.by) {
       case 'service': return serviceOf(t, i);
@@ -41,7 +43,7 @@ export function SpanTable({ analysis, marked, selected, onSpan }: Props) {
     const list = Array.from({ length: t.count }, (_, i) => i).filter((i) => !marked || marked[i]);
     return list.sort((a, b) => (sort.down ? -1 : 1) * compare(value(a), value(b)) || a - b);
   }, [analysis, sort, marked]);
-  const head = { sort, onSort: setSort };
+  const head = { sort, onSort: (s: Sort<Column>) => onSort(writeSort(s)) };
   return (
     <div class="table spans" role="table" aria-label="Spans" aria-rowcount={sorted.length + 1}>
       <div class="table-head" role="row" aria-rowindex={1}>

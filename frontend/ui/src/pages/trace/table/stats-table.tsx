@@ -1,11 +1,11 @@
-import { useMemo, useState } from 'preact/hooks';
+import { useMemo } from 'preact/hooks';
 import { ServiceName } from '../../../components/service-name';
 import { VirtualList } from '../../../components/virtual-list';
 import { formatDuration, groupDigits } from '../../../model/format';
 import { statistics, type Grouping, type Stats } from '../../../model/stats';
 import type { Analysis } from '../analysis';
 import { HeadCell } from './head-cell';
-import { compare, type Sort } from './sort';
+import { compare, readSort, writeSort, type Sort } from './sort';
 
 type NumberColumn = 'count' | 'errors' | 'total' | 'self' | 'critical' | 'average' | 'p50' | 'p95' | 'max';
 type Column = 'service' | 'name' | NumberColumn;
@@ -24,14 +24,22 @@ const columns: [NumberColumn, string, string][] = [
 
 const rowHeight = 28;
 
+interface Props {
+  analysis: Analysis;
+  by: Grouping;
+  sort: string;
+  onSort: (sort: string) => void;
+  onSpan: (i: number) => void;
+}
+
 /** Spans in groups, with how they took their time. */
-export function StatsTable({ analysis, by, onSpan }: { analysis: Analysis; by: Grouping; onSpan: (i: number) => void }) {
+export function StatsTable({ analysis, by, sort: asked, onSort, onSpan }: Props) {
   const { t, self, path } = analysis;
-  const [sort, setSort] = useState<Sort<Column>>({ by: 'self', down: true });
+  const sort = useMemo(() => readSort<Column>(asked, ['service', 'name', ...columns.map(([id]) => id)], 'self'), [asked]);
   const groups = useMemo(() => statistics(t, self, path.time, by), [analysis, by]);
   const sorted = useMemo(() => [...groups].sort((a, b) => (sort.down ? -1 : 1) * compare(a[sort.by], b[sort.by]) || b.self - a.self), [groups, sort]);
-  const most = useMemo(() => Math.max(1, ...groups.map((g) => g.self)), [groups]);
-  const head = { sort, onSort: setSort };
+  const most = useMemo(() => groups.reduce((m, g) => Math.max(m, g.self), 1), [groups]);
+  const head = { sort, onSort: (s: Sort<Column>) => onSort(writeSort(s)) };
   return (
     <div class={`table stats by-${by}`} role="table" aria-label={by === 'service' ? 'Services' : 'Operations'} aria-rowcount={sorted.length + 1}>
       <div class="table-head" role="row" aria-rowindex={1}>

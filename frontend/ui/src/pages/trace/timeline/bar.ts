@@ -20,7 +20,11 @@ const margin = 0.05;
 /** More stretches than this cannot be told apart in a bar. */
 const maxStretches = 160;
 
-const maxEvents = 40;
+/** The least width of a cell that stands for several stretches. */
+const cellPixels = 6;
+
+/** Events nearer to each other than this share of a bar have one tick, if there are many. */
+const crowded = 1 / 80;
 
 /** How span i is drawn, or null if it lies outside the window. pixels is the
  * width of the window on the screen. */
@@ -30,17 +34,19 @@ export function barOf({ t, path }: Analysis, i: number, w: Window, pixels: numbe
   const from = Math.max(t.begin[i], w.from - margin * length);
   const to = Math.min(t.end[i], w.to + margin * length);
   const at = (x: number): number => round(((x - from) / (to - from)) * 100);
-  const least = (length / Math.max(1, pixels)) * 0.7; // what is too short to see
+  const cells = Math.max(1, Math.min(maxStretches, Math.round((((to - from) / length) * pixels) / cellPixels)));
+  const paint = (list: number[], ground: string, ink: string): string =>
+    list.length > 2 * maxStretches ? shades(list.map((x) => ((x - from) / (to - from)) * cells), cells, ground, ink) : gradient(list, at, ground, ink);
 
   let fill = '';
   if (t.children[i] > 0 && to > from) {
     const busy: number[] = [];
     busyChildren(t, i, (b, e) => void (e > from && b < to && busy.push(b, e)));
-    fill = gradient(merge(busy, least), at, 'var(--own)', 'var(--busy)');
+    fill = paint(busy, 'var(--own)', 'var(--busy)');
   }
   const stretches = path.stretches.get(i);
   const critical = stretches && to > from
-    ? gradient(merge(stretches.filter((_, k) => stretches[k | 1] > from && stretches[k & ~1] < to), least), at, 'transparent', 'var(--critical)')
+    ? paint(stretches.filter((_, k) => stretches[k | 1] > from && stretches[k & ~1] < to), 'transparent', 'var(--critical)')
     : '';
   return {
     left: round(((from - w.from) / length) * 100),
@@ -53,15 +59,21 @@ export function barOf({ t, path }: Analysis, i: number, w: Window, pixels: numbe
 
 const round = (x: number): number => Math.round(x * 1000) / 1000;
 
-/** Joins stretches with less than a gap between them. */
-function merge(list: number[], gap: number): number[] {
-  const out: number[] = [];
+/** Paints stretches that are too many to tell apart: each cell has as much ink as they
+ * cover of it. list counts in cells. */
+function shades(list: number[], cells: number, ground: string, ink: string): string {
+  const covered = new Float64Array(cells);
   for (let k = 0; k < list.length; k += 2) {
-    if (out.length > 0 && list[k] - out[out.length - 1] < gap) out[out.length - 1] = Math.max(out[out.length - 1], list[k + 1]);
-    else out.push(list[k], list[k + 1]);
-    if (out.length >= 2 * maxStretches) break;
+    for (let c = Math.max(0, Math.floor(list[k])); c < Math.min(cells, list[k + 1]); c++) covered[c] += Math.min(c + 1, list[k + 1]) - Math.max(c, list[k]);
   }
-  return out;
+  const percent = (c: number): number => Math.round(covered[c] * 20) * 5;
+  const stops: string[] = [];
+  for (let c = 0, first = 0; c < cells; c++) {
+    if (c + 1 < cells && percent(c + 1) === percent(c)) continue;
+    stops.push(`color-mix(in srgb,${ink} ${percent(c)}%,${ground}) ${round((first / cells) * 100)}% ${round(((c + 1) / cells) * 100)}%`);
+    first = c + 1;
+  }
+  return `linear-gradient(90deg,${stops.join(',')})`;
 }
 
 function gradient(list: number[], at: (x: number) => number, ground: string, ink: string): string {
@@ -83,9 +95,10 @@ function eventTicks(t: Analysis['t'], i: number, from: number, to: number, at: (
   const events = t.spans[i].events;
   if (!events || events.length === 0 || to <= from) return '';
   const seen = new Set<number>();
-  for (const e of events.slice(0, maxEvents)) {
+  const step = events.length * crowded > 1 ? 100 * crowded : 0.1;
+  for (const e of events) {
     const x = Number(BigInt(e.timeUnixNano ?? 0) - t.start);
-    if (x >= from && x <= to) seen.add(Math.round(at(x) * 10) / 10);
+    if (x >= from && x <= to) seen.add(round(Math.round(at(x) / step) * step));
   }
   return [...seen].map((p) => `linear-gradient(var(--tick),var(--tick)) ${p}% 0/2px 100% no-repeat`).join(',');
 }

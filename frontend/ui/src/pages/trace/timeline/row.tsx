@@ -38,10 +38,10 @@ export function Row({ analysis, span: i, row, window: w, pixels, indent, folded,
     <div role="row" id={`span-${i}`} data-span={i} class={`row${selected ? ' selected' : ''}${match === null ? '' : match ? ' match' : ' other'}`}
       aria-rowindex={row + 2} aria-level={t.depth[i] + 1} aria-selected={selected} aria-expanded={kids ? !folded : undefined}
       style={{ top: `${row * rowHeight}px`, '--color': color, '--indent': `${t.depth[i] * indent}px` }}>
-      <div role="gridcell" class="name">
+      <div role="gridcell" class="name" title={`${service}: ${nameOf(t, i)}`}>
         {kids ? <i class={folded ? 'toggle folded' : 'toggle'} /> : <i class="leaf" />}
         <b class={parent >= 0 && t.service[parent] === t.service[i] ? 'same' : ''}>{service}</b>
-        {nameOf(t, i)}
+        <bdi>{nameOf(t, i)}</bdi>
         {hidden > 0 && <span class="hidden-count" title={`${groupDigits(hidden)} spans below are folded`}>+{groupDigits(hidden)}</span>}
         {error && <span class="mark error" role="img" aria-label="error" title="Error" />}
         {hasWarning(warnings, i) && <span class="mark warn" role="img" aria-label="warning" title="Warning" />}

@@ -17,7 +17,7 @@ export function ServiceShares({ analysis, onFind }: { analysis: Analysis; onFind
           <li key={s.name}>
             <button type="button" title={`${s.name}: ${formatShare(s.share)} of own time, ${plural(s.spans, 'span')}`} onClick={() => onFind(pairQuery('service.name', s.name))}>
               <span class="swatch" style={{ background: serviceColor(s.name) }} />
-              <span class="share-name">{s.name}</span>
+              <bdi class="share-name">{s.name}</bdi>
               <span class="share">{formatShare(s.share)}</span>
             </button>
           </li>

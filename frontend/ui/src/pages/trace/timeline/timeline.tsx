@@ -1,8 +1,9 @@
-import { useMemo, useRef, useState } from 'preact/hooks';
+import { useMemo, useRef } from 'preact/hooks';
 import { Splitter } from '../../../components/splitter';
 import { useRemembered } from '../../../components/use-remembered';
 import { useSize } from '../../../components/use-size';
 import { foldBelow } from '../../../model/rows';
+import type { Show } from '../address';
 import type { Analysis } from '../analysis';
 import { Legend } from './legend';
 import { Levels } from './levels';
@@ -16,20 +17,25 @@ interface Props {
   analysis: Analysis;
   rows: Int32Array;
   folded: Uint8Array;
-  onFolded: (folded: Uint8Array) => void;
+  window: Window;
+  show: Show;
+  /** The span of the first row in sight; -1: wherever the selected one is seen. */
+  top: number;
+  onTop: (span: number) => void;
+  /** Spans are still being looked for, so the rows may change. */
+  busy: boolean;
   /** Only spans that were found have rows. */
   filtered: boolean;
   selected: number;
   open: boolean;
   select: (span: number, open?: boolean) => void;
   marked: Uint8Array | null;
-  onFind: (text: string) => void;
 }
 
 export function Timeline(p: Props) {
-  const { analysis, rows, folded, selected } = p;
+  const { analysis, rows, folded, selected, window, show } = p;
   const { t } = analysis;
-  const [window, setWindow] = useState<Window>({ from: 0, to: t.duration });
+  const setWindow = (w: Window): void => show({ window: w });
   const [nameWidth, setNameWidth] = useRemembered('names', 400);
   const scroller = useRef<HTMLDivElement>(null);
   const size = useSize(scroller);
@@ -39,20 +45,20 @@ export function Timeline(p: Props) {
   const toggle = (span: number): void => {
     const next = folded.slice();
     next[span] = folded[span] ? 0 : 1;
-    p.onFolded(next);
+    show({ folded: next });
   };
-  const setLevels = (n: number): void => p.onFolded(foldBelow(t, n >= t.levels ? 0 : Math.max(1, n)));
-  useRowKeys({ ...p, toggle, levels, setLevels, window, setWindow, scroller });
+  const setLevels = (n: number): void => show({ folded: foldBelow(t, n >= t.levels ? 0 : Math.max(1, n)) });
+  useRowKeys({ ...p, toggle, levels, setLevels, setWindow, scroller });
 
   return (
     <div class="timeline">
       <div class="overview" style={{ '--name': `${width}px` }}>
-        <ServiceShares analysis={analysis} onFind={p.onFind} />
+        <ServiceShares analysis={analysis} onFind={(find) => show({ find })} />
         <Minimap t={t} window={window} onWindow={setWindow} />
       </div>
       <div class="waterfall-frame" onWheel={wheel}>
         <Waterfall analysis={analysis} rows={rows} folded={folded} selected={selected} open={p.open} marked={p.marked} window={window}
-          nameWidth={width} width={size.width} height={size.height} scroller={scroller}
+          nameWidth={width} width={size.width} height={size.height} scroller={scroller} top={p.top} onTop={p.onTop} busy={p.busy}
           corner={<Levels levels={levels} all={t.levels} disabled={p.filtered} onLevels={setLevels} />}
           onWindow={setWindow} onToggle={toggle} onSelect={p.select} />
         <div class="name-splitter" style={{ left: `${width}px` }}>
@@ -70,7 +76,7 @@ export function Timeline(p: Props) {
     const box = scroller.current!.getBoundingClientRect();
     const share = (e.clientX - box.left - width) / Math.max(1, size.width - width - timePadding);
     if (share < 0) return;
-    setWindow((w) => zoom(w, w.from + share * (w.to - w.from), Math.exp(e.deltaY / 300), t.duration));
+    show(({ window: w }) => ({ window: zoom(w, w.from + share * (w.to - w.from), Math.exp(e.deltaY / 300), t.duration) }));
   }
 }
 

@@ -26,6 +26,11 @@ interface Props {
   width: number;
   height: number;
   scroller: RefObject<HTMLDivElement | null>;
+  /** The span to begin with at the top, or -1; and who is told when another is there. */
+  top: number;
+  onTop: (span: number) => void;
+  /** The rows may still change. */
+  busy: boolean;
   /** What stands in the corner above the names. */
   corner: ComponentChild;
   onWindow: (w: Window) => void;
@@ -64,9 +69,15 @@ export function Waterfall(p: Props) {
   if (made.size > 2000) made.clear();
 
   const active = rowOf(rows, selected);
-  useKeepInSight(p.scroller, rows, selected, visible);
+  const placed = useKeepInSight(p.scroller, rows, selected, visible, p.top, p.busy);
+  const scrolled = (): void => {
+    const y = p.scroller.current?.scrollTop ?? 0;
+    setTop(y);
+    const row = Math.round(y / rowHeight);
+    if (placed()) p.onTop(row > 0 ? (rows[row] ?? -1) : -1);
+  };
   // After a resize or fold the browser may have moved the content itself.
-  useEffect(() => setTop(p.scroller.current?.scrollTop ?? 0), [rows, p.height]);
+  useEffect(scrolled, [rows, p.height]);
 
   const click = (e: MouseEvent): void => {
     const target = e.target as Element;
@@ -80,7 +91,7 @@ export function Waterfall(p: Props) {
     <div ref={p.scroller} class="waterfall" role="treegrid" tabIndex={0} data-rest aria-label="Spans" aria-rowcount={rows.length + 1}
       aria-activedescendant={active >= first && active < last ? `span-${rows[active]}` : undefined}
       style={{ '--name': `${p.nameWidth}px`, '--step': `${indent}px` }}
-      onScroll={(e) => setTop(e.currentTarget.scrollTop)}>
+      onScroll={scrolled}>
       <Ruler window={w} duration={t.duration} marks={marks} corner={p.corner} onWindow={p.onWindow} />
       <div class="rows" role="rowgroup" style={{ height: `${rows.length * rowHeight}px` }} onClick={click}>
         <div class="grid-lines" aria-hidden="true">
@@ -95,14 +106,20 @@ export function Waterfall(p: Props) {
 /** Room at the right of the time column. */
 export const timePadding = 16;
 
-/** Scrolls to the selected span when it changes and is out of sight. */
-function useKeepInSight(scroller: RefObject<HTMLDivElement | null>, rows: Int32Array, selected: number, visible: number): void {
+/** Scrolls to the selected span when it changes and is out of sight; at first to top, if that
+ * is a span, once the rows are known. Returns whether the first place was taken. */
+function useKeepInSight(scroller: RefObject<HTMLDivElement | null>, rows: Int32Array, selected: number, visible: number, top: number, busy: boolean): () => boolean {
   const last = useRef(-1);
   useLayoutEffect(() => {
     const el = scroller.current;
     if (!el || visible <= 0 || last.current === selected) return;
     const initial = last.current < 0;
+    if (initial && top >= 0 && busy) return;
     last.current = selected;
+    if (initial && top >= 0) {
+      el.scrollTop = rowOf(rows, top) * rowHeight;
+      return;
+    }
     const y = rowOf(rows, selected) * rowHeight;
     const room = el.clientHeight - rulerHeight;
     const above = y < el.scrollTop;
@@ -112,4 +129,5 @@ function useKeepInSight(scroller: RefObject<HTMLDivElement | null>, rows: Int32A
     // A step goes as far as it must; a jump shows what is around it.
     el.scrollTop = near ? (above ? y : y + rowHeight - room) : y - room / 3;
   });
+  return () => last.current >= 0;
 }

@@ -1,0 +1,64 @@
+import { parseTraceID } from '../model/ids';
+import type { LinkPatterns } from '../model/link-patterns';
+import { rangeParams } from '../model/time-range';
+import { quote, spanset } from '../model/traceql';
+import { getJSON, type Answer } from './http';
+import type { OTLPKeyValue } from './otlp';
+
+/** The tenant's links to other tools. */
+export const getLinkPatterns = (signal: AbortSignal): Promise<Answer<LinkPatterns>> => getJSON('api/clew/links', {}, signal);
+
+/** A trace at the other end of links. */
+export interface RelatedTrace {
+  id: string;
+  service: string;
+  name: string;
+  /** Nanoseconds since 1970. */
+  start: bigint;
+  /** Nanoseconds. */
+  duration: number;
+  /** Its first span that links here. */
+  span?: string;
+  /** The spans that it links to, of any trace. */
+  targets: string[];
+}
+
+/** So many related traces are asked for. */
+export const mostRelated = 50;
+
+type Range = { from: number; to: number };
+
+/** The newest traces of a time with a link to this one. */
+export const getLinkingTraces = (id: string, range: Range, signal: AbortSignal): Promise<Answer<RelatedTrace[]>> =>
+  search(`${spanset(`link:traceID = ${quote(id)}`, `trace:id != ${quote(id)}`)} | select(link:spanID)`, range, signal);
+
+/** Those of some traces that are stored in a time. */
+export const getTracesOf = async (ids: string[], range: Range, signal: AbortSignal): Promise<Answer<RelatedTrace[]>> =>
+  ids.length === 0 ? { value: [], incomplete: null } : search(spanset(ids.map((id) => `trace:id = ${quote(id)}`).join(' || ')), range, signal);
+
+interface Found {
+  traceID: string;
+  rootServiceName?: string;
+  rootTraceName?: string;
+  startTimeUnixNano?: string;
+  durationMs?: number;
+  spanSet?: { spans?: { spanID: string; attributes?: OTLPKeyValue[] }[] };
+}
+
+async function search(q: string, range: Range, signal: AbortSignal): Promise<Answer<RelatedTrace[]>> {
+  const { value, incomplete } = await getJSON<{ traces?: Found[] }>('tempo/api/search', { q, limit: String(mostRelated), ...rangeParams(range) }, signal);
+  const traces = (value.traces ?? []).map((f) => {
+    const spans = f.spanSet?.spans ?? [];
+    const links = spans.flatMap((s) => s.attributes ?? []).filter((a) => a.key === 'link:spanID');
+    return {
+      id: parseTraceID(f.traceID) ?? f.traceID,
+      service: f.rootServiceName ?? '',
+      name: f.rootTraceName ?? '',
+      start: BigInt(f.startTimeUnixNano ?? 0),
+      duration: (f.durationMs ?? 0) * 1e6,
+      span: spans[0]?.spanID,
+      targets: links.flatMap((a) => a.value?.arrayValue?.values ?? [a.value]).map((v) => v?.stringValue ?? ''),
+    };
+  });
+  return { value: traces, incomplete };
+}

@@ -1,0 +1,102 @@
+import type { OTLPTraces } from '../api/otlp';
+import { durationOf, kindOf, type Resource, type Trace } from './trace';
+import { textOf } from './values';
+
+/** The clock of a process that disagrees with those before it in the trace. */
+export interface Clock {
+  service: string;
+  /** Its pod, host or instance; empty if the spans do not say. */
+  where: string;
+  /** Indexes into Trace.resources. */
+  resources: number[];
+  /** Nanoseconds to add to its times. */
+  shift: number;
+  /** What the shift rests on. middle: calls take as long there as back, which is wrong by no
+   * more than doubt. start: only that nothing starts before its cause. conflict: the same,
+   * as no one shift puts all calls into their callers. */
+  basis: 'middle' | 'start' | 'conflict';
+  doubt: number;
+}
+
+const places = ['k8s.pod.name', 'host.name', 'service.instance.id', 'host.id', 'hostname', 'ip'];
+
+const placesOf = (r: Resource): string[] => places.map((key) => textOf(r.attributes.find((a) => a.key === key)?.value));
+
+/** Whether the parent of span i waited for its end. A caller that failed may have given up. */
+function waited(t: Trace, i: number): boolean {
+  const p = t.parent[i];
+  const call = kindOf(t, p) === 'client' ? kindOf(t, i) !== 'consumer' : kindOf(t, i) === 'server' && kindOf(t, p) !== 'producer';
+  return call && !t.error[p] && durationOf(t, i) <= durationOf(t, p);
+}
+
+/** Finds the clocks that must be wrong, taking that of the first root as right. Each process
+ * has one clock. It is left alone if its spans can be where they are; else it is moved so that
+ * they start after their parents, and end before those that waited for them. */
+export function wrongClocks(t: Trace): Clock[] {
+  const numbers = new Map<string, number>();
+  const clocks: Clock[] = [];
+  const clockOf = new Int32Array(t.resources.length).fill(-1);
+  // The spans whose parent has another clock, by the later of the two.
+  const calls: number[][] = [];
+  for (let i = 0; i < t.count; i++) {
+    const r = t.resource[i];
+    if (clockOf[r] < 0) {
+      const { service } = t.resources[r];
+      const all = placesOf(t.resources[r]);
+      const key = [service, ...all].join('\0');
+      if (!numbers.has(key)) {
+        numbers.set(key, clocks.length);
+        clocks.push({ service, where: all.find(Boolean) ?? '', resources: [], shift: 0, basis: 'start', doubt: 0 });
+        calls.push([]);
+      }
+      clockOf[r] = numbers.get(key)!;
+      clocks[clockOf[r]].resources.push(r);
+    }
+    const p = t.parent[i];
+    if (p >= 0 && clockOf[t.resource[p]] !== clockOf[r] && timed(t, i) && timed(t, p)) calls[Math.max(clockOf[r], clockOf[t.resource[p]])].push(i);
+  }
+  clocks.forEach((clock, c) => {
+    let least = -Infinity;
+    let most = Infinity;
+    for (const i of calls[c]) {
+      const p = t.parent[i];
+      // The child's shift less the parent's lies between these.
+      const from = t.begin[p] - t.begin[i];
+      const to = waited(t, i) ? t.end[p] - t.end[i] : Infinity;
+      const called = clockOf[t.resource[i]] === c;
+      const other = clocks[clockOf[t.resource[called ? p : i]]].shift;
+      least = Math.max(least, called ? other + from : other - to);
+      most = Math.min(most, called ? other + to : other - from);
+    }
+    if (least <= 0 && most >= 0) return;
+    if (least > most) Object.assign(clock, { basis: 'conflict', shift: Math.max(0, least) });
+    else if (Number.isFinite(most - least)) Object.assign(clock, { basis: 'middle', shift: Math.round((least + most) / 2), doubt: (most - least) / 2 });
+    else clock.shift = least > 0 ? least : most;
+  });
+  return clocks.filter((c) => c.shift !== 0);
+}
+
+const given = (time: string | undefined): time is string => !!time && time !== '0';
+
+const timed = (t: Trace, i: number): boolean => given(t.spans[i].startTimeUnixNano) && given(t.spans[i].endTimeUnixNano);
+
+/** The same spans and events with their clocks put right. traces is what the clocks were found in, and stays as it is. */
+export function alignClocks(traces: OTLPTraces, clocks: Clock[]): OTLPTraces {
+  const resourceSpans = [...(traces.resourceSpans ?? [])];
+  for (const { resources, shift } of clocks) {
+    const move = (time: string | undefined): string | undefined => (given(time) ? String(BigInt(time) + BigInt(shift)) : time);
+    for (const r of resources) {
+      const scopeSpans = resourceSpans[r].scopeSpans?.map((ss) => ({
+        ...ss,
+        spans: ss.spans?.map((s) => ({
+          ...s,
+          startTimeUnixNano: move(s.startTimeUnixNano),
+          endTimeUnixNano: move(s.endTimeUnixNano),
+          events: s.events?.map((e) => ({ ...e, timeUnixNano: move(e.timeUnixNano) })),
+        })),
+      }));
+      resourceSpans[r] = { ...resourceSpans[r], scopeSpans };
+    }
+  }
+  return { resourceSpans };
+}

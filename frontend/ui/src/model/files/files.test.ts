@@ -1,0 +1,101 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { gzipSync } from 'node:zlib';
+import type { OTLPTraces } from '../../api/otlp';
+import { random, testTraces } from '../testing';
+import { buildTrace, kindOf, nameOf, serviceOf } from '../trace';
+import { readFiles } from './index';
+import { maxBytes } from './limit';
+
+const read = (...files: (string | Buffer)[]) => readFiles(files.map((f) => Object.assign(new Blob([f as BlobPart]), { name: 'f' })));
+
+/** The one trace of some files, a line for each span. */
+async function lines(...files: (string | Buffer)[]): Promise<string[]> {
+  const { traces, problems } = await read(...files);
+  assert.deepEqual([traces.length, problems], [1, []]);
+  const t = buildTrace(JSON.parse(traces[0].text) as OTLPTraces);
+  return t.spans.map((s, i) => `${t.depth[i]} ${serviceOf(t, i)} ${nameOf(t, i)} ${kindOf(t, i)} ${t.begin[i]}-${t.end[i]} ${t.error[i]} ${JSON.stringify(s.attributes ?? [])}`);
+}
+
+const otlp = testTraces([['a/x', '', 1, 90, { kind: 3 }], ['b/y', 'a/x', 4, 50, { kind: 2, status: { code: 2 }, attributes: [{ key: 'n', value: { intValue: '9223372036854775807' } }] }]]);
+const clean = JSON.stringify(otlp);
+const parts = otlp.resourceSpans!.map((rs) => JSON.stringify({ resourceSpans: [rs] }));
+
+test('OTLP is the same however it was saved', async () => {
+  const want = ['0 a a/x client 0-89 0 []', '1 b b/y server 3-49 1 [{"key":"n","value":{"intValue":"9223372036854775807"}}]'];
+  const tempo = clean.replace('resourceSpans', 'batches').replace('"kind":3', '"kind":"SPAN_KIND_CLIENT"').replace('"code":2', '"code":"STATUS_CODE_ERROR"')
+    .replace(/Id":"([0-9a-f]+)"/g, (_, hex: string) => `Id":"${Buffer.from(hex, 'hex').toString('base64')}"`);
+  const ways: Record<string, (string | Buffer)[]> = {
+    clean: [clean],
+    'BOM and CRLF': ['\ufeff' + JSON.stringify(otlp, null, 2).replaceAll('\n', '\r\n')],
+    'UTF-16': [Buffer.from('\ufeff' + clean, 'utf16le')],
+    gzip: [gzipSync(clean)],
+    'lines, between logs': [[parts[0], '{"resourceLogs":[]}', '', parts[1], parts[1]].join('\n')],
+    'two files': parts,
+    'from the API': [`{"result":${clean}}`],
+    tempo: [tempo],
+    'numbers without quotes': [clean.replace(/(Nano|intValue)":"(\d+)"/g, '$1":$2')],
+    'names of the .proto file': [clean.replace(/"\w+":/g, (k) => k.replace(/[A-Z]/g, (c) => `_${c.toLowerCase()}`))],
+    'upper-case IDs': [clean.replace(/Id":"(\w+)"/g, (_, hex: string) => `Id":"${hex.toUpperCase()}"`)],
+  };
+  for (const [way, files] of Object.entries(ways)) assert.deepEqual(await lines(...files), want, way);
+});
+
+const jaeger = JSON.stringify({
+  data: [{
+    traceID: 'abc',
+    processes: { p1: { serviceName: 'web', tags: [] }, p2: { serviceName: 'db' } },
+    spans: [
+      { traceID: 'abc', spanID: '1', operationName: 'GET', startTime: 1700000000000000, duration: 9, processID: 'p1', tags: [{ key: 'span.kind', type: 'string', value: 'server' }, { key: 'n', type: 'int64', value: 7 }] },
+      {
+        traceID: 'abc', spanID: '2', operationName: 'query', startTime: 1700000000000002, duration: 3, processID: 'p2', tags: [{ key: 'error', type: 'bool', value: true }],
+        references: [{ refType: 'FOLLOWS_FROM', traceID: 'def', spanID: '9' }, { refType: 'CHILD_OF', traceID: 'abc', spanID: '1' }],
+        logs: [{ timestamp: 1700000000000003, fields: [{ key: 'event', type: 'string', value: 'retry' }] }],
+      },
+    ],
+  }],
+});
+
+test('Jaeger', async () => {
+  assert.deepEqual(await lines(jaeger), ['0 web GET server 0-9000 0 [{"key":"n","value":{"intValue":"7"}}]', '1 db query  2000-5000 1 []']);
+  const [trace] = (await read(jaeger)).traces;
+  assert.deepEqual(trace.links, [{ from: '2'.padStart(16, '0'), trace: 'def'.padStart(32, '0'), span: '9'.padStart(16, '0') }]);
+  assert.match(trace.text, /"timeUnixNano":"1700000000000003000","name":"retry"/);
+});
+
+const zipkinSpan = (id: string, serviceName: string, at: number, more: object) => ({ traceId: 'abc', id, name: `op${id}`, timestamp: 1700000000000000 + at, duration: 1, localEndpoint: { serviceName }, ...more });
+const zipkin = JSON.stringify([[zipkinSpan('1', 'web', 0, { kind: 'CLIENT' }), zipkinSpan('1', 'cart', 1, { kind: 'SERVER', shared: true }), zipkinSpan('2', 'cart', 2, { parentId: '1', tags: { error: '' } })]]);
+
+test('Zipkin, where a server shares the ID of its call', async () => {
+  assert.deepEqual(await lines(zipkin), ['0 web op1 client 0-1000 0 []', '1 cart op1 server 1000-2000 0 []', '2 cart op2  2000-3000 1 []']);
+});
+
+test('what cannot be read is named, and the rest is kept', async () => {
+  const cases: [string | Buffer, RegExp, number][] = [
+    [' \n', /is empty/, 0],
+    ['\n<html>', /Line 2 is no JSON: it begins with “<html>”/, 0],
+    [Buffer.from([10, 200, 1, 10, 3, 0]), /binary/, 0],
+    ['{"a":1,}', /line 1 has a mistake/, 0],
+    ['{"data":[]}', /has no spans of OTLP/, 0],
+    ['{"resourceMetrics":[]}', /logs or metrics/, 0],
+    ['[{"traceId":"1","id":"1","binaryAnnotations":[]}]', /Zipkin v1/, 0],
+    [gzipSync(clean).subarray(0, 12).fill(255, 10), /damaged or cut off/, 0],
+    [`${parts[0]}\n${parts[1].slice(0, 80)}`, /line 2 does not end.*before it was read/, 1],
+    [clean.replace(/"spanId":"\w+"/, '"spanId":"?"'), /1 span left out/, 1],
+  ];
+  for (const [file, want, kept] of cases) {
+    const { traces, problems } = await read(file);
+    assert.match(problems.join(), want);
+    assert.equal(traces.length, kept, String(want));
+  }
+  assert.match((await readFiles([{ name: 'f', size: maxBytes + 1 } as File])).problems[0], /No more than 100 MB/);
+});
+
+test('a field of any other form breaks nothing', async () => {
+  const rnd = random(1);
+  const others = [null, -1, 1e300, 'x', '==', [], [null], {}, true];
+  for (let k = 0; k < 300; k++) {
+    const doc: unknown = JSON.parse([clean, jaeger, zipkin][k % 3], (key, v: unknown) => (key && rnd() < 0.06 ? others[Math.floor(rnd() * others.length)] : v));
+    assert.doesNotMatch((await read(JSON.stringify(doc))).problems.join(), /cannot be read/, JSON.stringify(doc));
+  }
+});

@@ -1,0 +1,2 @@
+/** The most that is read of files at once, unpacked. */
+export const maxBytes = 100e6;

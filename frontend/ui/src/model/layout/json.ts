@@ -1,0 +1,23 @@
+import { append, newLine, type Piece } from './piece';
+
+/** An object or a list, indented; null for anything else. Only white space changes, so
+ * long numbers and keys that are there twice stay as they were sent. */
+export function layOutJSON(text: string): Piece[] | null {
+  if (!/^\s*[{[]/.test(text)) return null;
+  try {
+    JSON.parse(text);
+  } catch {
+    return null;
+  }
+  const tokens = text.match(/"[^"\\]*(?:\\.[^"\\]*)*"|[{[]\s*[}\]]|[{}[\],:]|[^\s{}[\],:]+/g)!;
+  const out: Piece[] = [];
+  let depth = 0;
+  tokens.forEach((token, k) => {
+    if (token === '{' || token === '[') append(out, token + newLine(++depth));
+    else if (token === '}' || token === ']') append(out, newLine(--depth) + token);
+    else if (token === ',') append(out, token + newLine(depth));
+    else if (token === ':') append(out, ': ');
+    else append(out, token, tokens[k + 1] === ':' ? 'key' : /^["{[]/.test(token) ? undefined : 'literal');
+  });
+  return out;
+}

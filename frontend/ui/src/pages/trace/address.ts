@@ -1,0 +1,91 @@
+import { readFolds, writeFolds } from '../../model/folds';
+import type { Trace } from '../../model/trace';
+import { clampWindow, isWhole, type Window } from './timeline/window';
+
+// The first of each list is what an address means that says nothing.
+export const views = ['timeline', 'flame', 'table', 'json', 'related'] as const;
+export const groupings = ['operation', 'service', 'span'] as const;
+export const forms = ['otlp', 'jaeger'] as const;
+export const reaches = ['hour', 'day', 'week'] as const;
+
+/** All that a person sees of a trace. Spans are numbers of the Trace; -1 is none. */
+export interface Shown {
+  view: (typeof views)[number];
+  selected: number;
+  /** The details of the selected span. */
+  open: boolean;
+  /** What the details are filtered by. */
+  filter: string;
+  folded: Uint8Array;
+  window: Window;
+  /** The first row in sight. */
+  top: number;
+  find: string;
+  /** Only what was found has rows. */
+  only: boolean;
+  warnings: boolean;
+  by: (typeof groupings)[number];
+  /** A column of the table, with a minus for the largest first; empty: the table's own order. */
+  sort: string;
+  /** A span in the box that the flame graph is zoomed to. */
+  focus: number;
+  form: (typeof forms)[number];
+  /** How far before and after the trace those are looked for that link to it. */
+  reach: (typeof reaches)[number];
+}
+
+/** Changes some of what is shown. */
+export type Show = (change: Partial<Shown> | ((now: Shown) => Partial<Shown>)) => void;
+
+/** What cannot be read counts as not given. uiFind is the name in Jaeger's links. */
+export function readShown(t: Trace, q: URLSearchParams): Shown {
+  const text = (name: string): string => q.get(name) ?? '';
+  const oneOf = <T extends string>(name: string, all: readonly T[]): T => all.find((x) => x === text(name)) ?? all[0];
+  const span = (name: string): number => {
+    const id = text(name).trim().toLowerCase().padStart(16, '0');
+    return text(name) ? t.spans.findIndex((s) => s.spanId === id) : -1;
+  };
+  const opened = span('span');
+  const zoom = /^(\d{1,19})-(\d{1,19})$/.exec(text('zoom'));
+  return {
+    view: oneOf('view', views),
+    selected: opened >= 0 ? opened : span('at'),
+    open: opened >= 0,
+    filter: text('filter'),
+    folded: readFolds(t, text('fold')),
+    window: zoom ? clampWindow(Number(zoom[1]), Number(zoom[2]), t.duration) : { from: 0, to: t.duration },
+    top: span('top'),
+    find: text('uiFind'),
+    only: text('only') === 'matches',
+    warnings: text('warnings') === 'shown',
+    by: oneOf('by', groupings),
+    sort: text('sort'),
+    focus: span('focus'),
+    form: oneOf('form', forms),
+    reach: oneOf('reach', reaches),
+  };
+}
+
+/** The parameters for setQuery: empty where nothing need be said. */
+export function writeShown(t: Trace, s: Shown): Record<string, string> {
+  const id = (i: number): string => t.spans[i]?.spanId ?? '';
+  const unless = <T extends string>(all: readonly T[], value: T): string => (value === all[0] ? '' : value);
+  const find = s.find.trim();
+  return {
+    view: unless(views, s.view),
+    span: s.open ? id(Math.max(0, s.selected)) : '',
+    at: !s.open && (s.selected > 0 || find) ? id(s.selected) : '',
+    filter: s.open ? s.filter : '',
+    fold: writeFolds(t, s.folded),
+    zoom: isWhole(s.window, t.duration) ? '' : `${Math.round(s.window.from)}-${Math.round(s.window.to)}`,
+    top: id(s.top),
+    uiFind: find,
+    only: s.only && find ? 'matches' : '',
+    warnings: s.warnings ? 'shown' : '',
+    by: unless(groupings, s.by),
+    sort: s.sort,
+    focus: id(s.focus),
+    form: unless(forms, s.form),
+    reach: unless(reaches, s.reach),
+  };
+}

@@ -1,0 +1,32 @@
+import type { OTLPKeyValue, OTLPValue } from '../../../api/otlp';
+import { fixedRange, rangeQuery } from '../../../model/time-range';
+import { attribute, quote, spanset } from '../../../model/traceql';
+import { textOf, typeOf } from '../../../model/values';
+
+/** Where an attribute stands, as TraceQL says it. */
+export type Scope = 'span' | 'resource' | 'event' | 'link' | 'instrumentation';
+
+/** A value as TraceQL reads it, with its type; null if the language has no words for it. */
+function literal(v: OTLPValue | undefined): string | null {
+  const text = textOf(v);
+  switch (typeOf(v)) {
+    case 'string': return quote(text);
+    case 'int': case 'bool': return text;
+    case 'double': return /^-?\d+$/.test(text) ? `${text}.0` : /^-?[\d.]+(e[-+]\d+)?$/.test(text) ? text : null;
+    default: return null;
+  }
+}
+
+/** A longer value would make an address that proxies refuse. */
+const longest = 2000;
+
+const halfHour = 1800e3;
+
+/** The query of the Explore page for spans with this attribute, over a time that has
+ * the moment at in it (milliseconds); null if it cannot be asked for. */
+export function exploreQuery(scope: Scope, a: OTLPKeyValue, at: number, now: number): Record<string, string> | null {
+  const value = literal(a.value);
+  if (value === null || value.length > longest || !a.key) return null;
+  const q = spanset(`${attribute(scope, a.key)} = ${value}`);
+  return at <= now && now - at < halfHour ? { q } : { q, ...rangeQuery(fixedRange(Math.max(0, at - halfHour), at + halfHour)) };
+}

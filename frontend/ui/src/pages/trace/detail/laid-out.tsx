@@ -1,0 +1,35 @@
+import { useState } from 'preact/hooks';
+import { plural } from '../../../model/format';
+import { beginning, type LaidOut } from '../../../model/layout';
+import type { Piece } from '../../../model/layout/piece';
+
+/** So much is shown at first. */
+const firstLines = 16;
+const firstCharacters = 2000;
+
+/** More pieces than this get no colours. */
+const mostPieces = 3000;
+
+const textOf = (pieces: Piece[]): string => pieces.map((p) => p.text).join('');
+
+/** SQL, JSON or a stack trace, laid out or as it was sent. */
+export function LaidOutText({ laid, sent }: { laid: LaidOut; sent: string }) {
+  const [all, setAll] = useState(false);
+  const [raw, setRaw] = useState(false);
+  const pieces = raw ? [{ text: sent }] : laid.pieces;
+  const whole = textOf(pieces);
+  const first = beginning(pieces, firstLines, firstCharacters);
+  const shown = !all ? first : pieces.length > mostPieces ? [{ text: whole }] : pieces;
+  return (
+    <>
+      <pre class="laid-out" dir="ltr">{shown.map((p, k) => (p.kind ? <span key={k} class={`laid-${p.kind}`}>{p.text}</span> : p.text))}</pre>
+      <p class="laid-foot">
+        <span class="of">{laid.language}</span>
+        {textOf(first).length < whole.length && (
+          <button type="button" class="text-link" aria-expanded={all} onClick={() => setAll(!all)}>{all ? 'less' : `all of ${plural(whole.split('\n').length, 'line')}`}</button>
+        )}
+        {textOf(laid.pieces) !== sent.trimEnd() && <button type="button" class="text-link" onClick={() => setRaw(!raw)}>{raw ? 'laid out' : 'as sent'}</button>}
+      </p>
+    </>
+  );
+}

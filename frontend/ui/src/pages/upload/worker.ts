@@ -1,0 +1,7 @@
+// Reads files apart from the page, which stays usable meanwhile.
+import { readFiles } from '../../model/files';
+
+addEventListener('message', (e: MessageEvent<File[]>) => void readFiles(e.data).then(
+  (read) => postMessage(read),
+  (err: unknown) => postMessage({ traces: [], problems: [`The files cannot be read (${String(err)}).`] }),
+));
