@@ -163,7 +163,7 @@ test('clocks are aligned on request, with what was assumed', async () => {
   assert.equal(await page.evaluate(() => document.activeElement.textContent), 'Show times as sent');
   await open(`/trace/${ids.skew}?clocks=aligned&span=${spanID(3)}`);
   assert.equal(await duration(), '200 ms');
-  assert.match(await page.locator('.clock-note').innerText(), /clock of front is right[^]*back on back-7d9 is shown 1 h later: calls take as long there as back \(± 15 ms\)/);
+  assert.match(await page.locator('.clock-note').innerText(), /clock of front is right[^]*back on back-7d9 is shown 1 h later: a request and its answer travel equally long \(± 15 ms\)/);
   assert.match(await page.locator('.detail').innerText(), /shown 1 h later than its clock said[^]*Starts at\s+\+35 ms/);
   await inspect('clocks');
   await button('Show times as sent').click();
@@ -186,10 +186,11 @@ test('SQL, JSON and stack traces are laid out, and attributes filtered', async (
   const [json, sql, stack] = await page.locator('.laid-out').allInnerTexts();
   assert.match(json, /^{\n {2}"order": 9223372036854775807,\n/);
   assert.match(sql, /\nLEFT JOIN stock s .*\nWHERE i.shop = \$1\n {2}AND s.state = 'on {2}hand'\n/);
-  assert.doesNotMatch(stack, /Caused by/);
-  await button('all of 33 lines').press('Enter');
-  await page.locator('.laid-key', { hasText: 'Caused by: timeout' }).waitFor();
+  assert.match(stack, /Items.java:42\)\n.*\n\t… 29 more lines of libraries\nCaused by: timeout$/);
   await inspect('details');
+  await button('all of 33 lines').press('Enter');
+  await button('less').waitFor();
+  assert.equal((await page.locator('.laid-out').last().innerText()).split('\n').length, 33);
   await page.getByRole('searchbox', { name: 'Filter attributes' }).fill('flag canary');
   await addressHas('filter');
   await page.reload();
@@ -234,12 +235,13 @@ test('what the APIs of OTLP, Jaeger and Zipkin give opens from a file as it is s
   const rows = () => page.locator('.row').evaluateAll((all) => all.map((r) => `${r.ariaLevel} ${r.textContent} ${r.querySelectorAll('.mark.error').length}`.toLowerCase()));
   await open(`/trace/${ids.order}`);
   const stored = await rows();
-  for (const route of ['api/v3/traces', 'api/traces', 'tempo/api/traces', 'tempo/api/v2/traces', 'api/v2/trace']) {
+  for (const route of ['api/v3/traces', 'api/traces', 'tempo/api/traces', 'tempo/api/v2/traces', 'zipkin/api/v2/trace']) {
     const res = await fetch(`${clew.ui}/${route}/${ids.order}`, { headers: { Accept: 'application/json' } });
     await open('/upload', '.drop');
     await page.locator('input[type=file]').setInputFiles({ name: 'trace.json', mimeType: 'application/json', buffer: Buffer.from(await res.arrayBuffer()) });
     await page.locator('.row, .failed').first().waitFor();
     assert.deepEqual(await rows(), stored, route);
+    await page.waitForFunction(() => /^shop: POST/i.test(document.title));
   }
 });
 

@@ -20,3 +20,9 @@ export function layOutStack(text: string): Piece[] | null {
   });
   return out;
 }
+
+/** A stack trace without its long runs of libraries, so that its causes come into sight. */
+export const withoutLibraries = (pieces: Piece[]): Piece[] => pieces.map((p) => {
+  const lines = p.kind === 'faint' ? p.text.trimEnd().split('\n') : [];
+  return lines.length > 3 ? { ...p, text: `${lines[0]}\n\t… ${lines.length - 1} more lines of libraries${p.text.endsWith('\n') ? '\n' : ''}` } : p;
+});

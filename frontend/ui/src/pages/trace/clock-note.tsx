@@ -7,7 +7,7 @@ export const shiftWords = (c: Clock): string => `${formatDuration(Math.abs(c.shi
 
 function reason(c: Clock): string {
   switch (c.basis) {
-    case 'middle': return `calls take as long there as back (± ${formatDuration(c.doubt)})`;
+    case 'middle': return `a request and its answer travel equally long (± ${formatDuration(c.doubt)})`;
     case 'start': return 'the least by which nothing starts before its cause; it may be more';
     case 'conflict': return 'nothing starts before its cause; no one shift fits all its calls';
   }

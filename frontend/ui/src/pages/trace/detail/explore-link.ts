@@ -11,7 +11,8 @@ function literal(v: OTLPValue | undefined): string | null {
   const text = textOf(v);
   switch (typeOf(v)) {
     case 'string': return quote(text);
-    case 'int': case 'bool': return text;
+    case 'bool': return text;
+    case 'int': return text === '-9223372036854775808' ? 'minInt' : text;
     case 'double': return /^-?\d+$/.test(text) ? `${text}.0` : /^-?[\d.]+(e[-+]\d+)?$/.test(text) ? text : null;
     default: return null;
   }

@@ -2,6 +2,7 @@ import { useState } from 'preact/hooks';
 import { plural } from '../../../model/format';
 import { beginning, type LaidOut } from '../../../model/layout';
 import type { Piece } from '../../../model/layout/piece';
+import { withoutLibraries } from '../../../model/layout/stack';
 
 /** So much is shown at first. */
 const firstLines = 16;
@@ -18,14 +19,14 @@ export function LaidOutText({ laid, sent }: { laid: LaidOut; sent: string }) {
   const [raw, setRaw] = useState(false);
   const pieces = raw ? [{ text: sent }] : laid.pieces;
   const whole = textOf(pieces);
-  const first = beginning(pieces, firstLines, firstCharacters);
+  const first = beginning(laid.language === 'stack trace' ? withoutLibraries(pieces) : pieces, firstLines, firstCharacters);
   const shown = !all ? first : pieces.length > mostPieces ? [{ text: whole }] : pieces;
   return (
     <>
       <pre class="laid-out" dir="ltr">{shown.map((p, k) => (p.kind ? <span key={k} class={`laid-${p.kind}`}>{p.text}</span> : p.text))}</pre>
       <p class="laid-foot">
         <span class="of">{laid.language}</span>
-        {textOf(first).length < whole.length && (
+        {textOf(first) !== whole && (
           <button type="button" class="text-link" aria-expanded={all} onClick={() => setAll(!all)}>{all ? 'less' : `all of ${plural(whole.split('\n').length, 'line')}`}</button>
         )}
         {textOf(laid.pieces) !== sent.trimEnd() && <button type="button" class="text-link" onClick={() => setRaw(!raw)}>{raw ? 'laid out' : 'as sent'}</button>}

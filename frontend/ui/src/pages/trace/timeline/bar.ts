@@ -66,7 +66,8 @@ function shades(list: number[], cells: number, ground: string, ink: string): str
   for (let k = 0; k < list.length; k += 2) {
     for (let c = Math.max(0, Math.floor(list[k])); c < Math.min(cells, list[k + 1]); c++) covered[c] += Math.min(c + 1, list[k + 1]) - Math.max(c, list[k]);
   }
-  const percent = (c: number): number => Math.round(covered[c] * 20) * 5;
+  // With some of its neighbours', or regular calls would beat against the cells in stripes.
+  const percent = (c: number): number => Math.round(((covered[c - 1] ?? covered[c]) + 2 * covered[c] + (covered[c + 1] ?? covered[c])) * 5) * 5;
   const stops: string[] = [];
   for (let c = 0, first = 0; c < cells; c++) {
     if (c + 1 < cells && percent(c + 1) === percent(c)) continue;

@@ -73,7 +73,7 @@ export function Waterfall(p: Props) {
   const scrolled = (): void => {
     const y = p.scroller.current?.scrollTop ?? 0;
     setTop(y);
-    const row = Math.round(y / rowHeight);
+    const row = Math.ceil((y - 1) / rowHeight);
     if (placed()) p.onTop(row > 0 ? (rows[row] ?? -1) : -1);
   };
   // After a resize or fold the browser may have moved the content itself.
