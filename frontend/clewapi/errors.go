@@ -1,0 +1,54 @@
+package clewapi
+
+import (
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/errorgroups"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+func init() { routes["GET /api/clew/errors"] = (*api).errorGroups }
+
+// defaultErrorsBefore is how long an error must not have been seen to be new.
+const defaultErrorsBefore = 24 * time.Hour
+
+type errorsAnswer struct {
+	answer
+	*errorgroups.Answer
+}
+
+// errorGroups answers with the exceptions and failed spans of a time, grouped by what they are.
+func (a *api) errorGroups(r *http.Request, t tenant.ID) (answerer, error) {
+	v := r.URL.Query()
+	req := errorgroups.Request{Service: v.Get("service"), Group: strings.ToLower(strings.TrimSpace(v.Get("group")))}
+	var err error
+	if req.Start, req.End, err = a.timeRange(v); err != nil {
+		return nil, err
+	}
+	if req.Stacks, err = frontend.BoolParam(v, "stacks"); err != nil {
+		return nil, err
+	}
+	if req.Before, err = frontend.DurationParam(v, "before"); err != nil {
+		return nil, err
+	}
+	if v.Get("before") == "" {
+		req.Before = defaultErrorsBefore
+	}
+	var longest time.Duration
+	if longest, req.MaxTraces = a.fe.SearchLimits(t); longest > 0 {
+		req.Before = min(req.Before, longest)
+	}
+	found, err := errorgroups.Find(r.Context(), struct {
+		frontend.Querier
+		frontend.TraceQL
+	}{a.q, a.ql}, t, req)
+	if err != nil {
+		return nil, err
+	}
+	out := &errorsAnswer{Answer: found}
+	out.restsOn(&found.Completeness)
+	return out, nil
+}

@@ -1,0 +1,46 @@
+package clewapi
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/clewtrace/clew/frontend"
+	ft "github.com/clewtrace/clew/frontend/frontendtest"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// oneFailure has a failed span at the start of every search, and notes how long their times are.
+type oneFailure struct {
+	frontend.FullQuerier
+	asked []time.Duration
+}
+
+func (q *oneFailure) SearchTraceQL(_ context.Context, _ tenant.ID, r *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
+	q.asked = append(q.asked, time.Duration(r.End-r.Start))
+	span := traceql.SpanMatch{Name: "get", Start: r.Start, Attributes: []traceql.Attribute{{Name: "status", Value: traceql.Value{Type: traceql.Status, N: 2}}}}
+	return &traceql.SearchAnswer{Traces: []traceql.TraceMatch{{Spansets: []traceql.Spanset{{Matched: 1, Spans: []traceql.SpanMatch{span}}}}}, Completeness: ft.Partial()}, nil
+}
+
+func TestParametersOfErrors(t *testing.T) {
+	for query, want := range map[string]string{
+		"":                  `200 [1h0m0s 24h0m0s] "operation":"get","count":1`,
+		"before=7d":         `200 [1h0m0s 168h0m0s] "incomplete":"incomplete answer`,
+		"before=0s":         `200 [1h0m0s] "state":"unknown"`,
+		"service=a%22b":     `200 [1h0m0s 24h0m0s] { resource.service.name = \"a\\\"b\"`,
+		"group=none":        `200 [1h0m0s] "groups":[]`,
+		"start=0&end=60":    `200 [1m0s] "beforeStart":0`,
+		"before=yesterday":  `400 [] parameter before`,
+		"stacks=all":        `400 [] parameter stacks`,
+		"start=120&end=120": `400 [] parameter end`,
+	} {
+		q := &oneFailure{}
+		w := ft.Get(New(frontend.DefaultConfig(), q, frontend.Options{}), "/api/clew/errors?"+query)
+		if part, ok := strings.CutPrefix(want, fmt.Sprint(w.Code, " ", q.asked, " ")); !ok || !strings.Contains(w.Body.String(), part) {
+			t.Errorf("%q: %d %v %s, want %s", query, w.Code, q.asked, w.Body, want)
+		}
+	}
+}

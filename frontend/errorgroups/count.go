@@ -1,0 +1,105 @@
+package errorgroups
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// pageBytes is what a page is meant to take: the next one has as many traces as fit by the last.
+const pageBytes = 32 << 20
+
+// counter counts the errors of a request's time.
+type counter struct {
+	*finder
+	table *table
+	// until is when counting has to end, so that there is time for the rest; zero: never.
+	until time.Time
+	// pageOf has the page in which a trace was counted, of those since the time was last narrowed: a span that
+	// arrives meanwhile can move it to a later one.
+	pageOf map[trace.ID]int
+	pages  int
+
+	skipped, guessed, ungrouped int
+}
+
+// count reads the errors of the request's time into t, the newest first.
+//
+// A search that continues behind a key looks at all traces before that again. So the time is narrowed
+// instead: once a page has ended at a trace that starts at some moment, the spans from that moment on are
+// counted to the end, which are the few of older traces, and the next search ends there.
+func (f *finder) count(ctx context.Context, t *table) error {
+	c := &counter{finder: f, table: t, pageOf: map[trace.ID]int{}}
+	if deadline, ok := ctx.Deadline(); ok {
+		c.until = time.Now().Add(time.Until(deadline) / 2)
+	}
+	start := uint64(f.Start.UnixNano())
+	within, traces := storage.TimeRange{Start: start, End: uint64(f.End.UnixNano())}, f.firstPage
+	var after *traceql.Key
+	for {
+		p, err := f.read(ctx, anyError, within, after, traces)
+		if err != nil {
+			return err
+		}
+		c.add(p)
+		if p.traces > 0 && p.next != nil {
+			traces = min(max(int(int64(p.traces)*pageBytes/int64(p.bytes+1)), 1), f.largestPage)
+		}
+		if after == nil && p.next != nil && p.next.Start < within.End {
+			within.Start = max(start, p.next.Start)
+		}
+		if after = p.next; after == nil && within.Start == start {
+			break
+		}
+		if why := cmp.Or(p.truncated, c.exhausted()); why != "" {
+			f.out.CountedFrom = int64(within.Start / 1e6)
+			f.out.Cut = append(f.out.Cut, fmt.Sprintf("Only the newest %d spans with errors were counted: %s. Ask for less time, or for one service.", f.out.Spans, why))
+			break
+		}
+		if after == nil {
+			within = storage.TimeRange{Start: start, End: within.Start}
+			clear(c.pageOf)
+		}
+	}
+	f.cut(c.skipped, "%d spans with errors were not counted: of one trace the first %d are.", f.spansOfTrace)
+	f.cut(c.guessed, "%d spans have several exceptions, of which some lack type, message or stack trace. These may be in the wrong groups.")
+	f.cut(c.ungrouped, "%d errors are in no group: one answer tells %d kinds apart. Ask for less time, or for one service.", f.groups)
+	return nil
+}
+
+// exhausted says why no more is counted; empty: there is room and time.
+func (c *counter) exhausted() string {
+	switch {
+	case c.out.Spans >= c.spans:
+		return fmt.Sprintf("one answer reads about %d", c.spans)
+	case !c.until.IsZero() && time.Now().After(c.until):
+		return "more would take too long (frontend.query_timeout)"
+	}
+	return ""
+}
+
+func (c *counter) add(p *page) {
+	c.pages, c.skipped, c.guessed = c.pages+1, c.skipped+p.skipped, c.guessed+p.guessed
+	start, step := uint64(c.Start.UnixNano()), c.step()
+	points := int((c.End.Sub(c.Start)-1)/step) + 1
+	var last *span
+	for i := range p.errors {
+		o := &p.errors[i]
+		if cmp.Or(c.pageOf[o.trace], c.pages) != c.pages {
+			continue
+		}
+		if c.pageOf[o.trace] = c.pages; o.span != last {
+			c.out.Spans, last = c.out.Spans+1, o.span
+		}
+		if g := c.table.groupOf(o.kind, &c.bounds, points); g != nil {
+			g.add(o, int((o.start-start)/uint64(step)), c.Stacks)
+		} else {
+			c.ungrouped++
+		}
+	}
+}

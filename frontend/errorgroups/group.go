@@ -1,0 +1,165 @@
+package errorgroups
+
+import (
+	"cmp"
+	"encoding/hex"
+	"slices"
+	"strings"
+)
+
+// Group is the errors of one kind. Times are milliseconds since 1970, of the starts of spans.
+type Group struct {
+	ID string `json:"id"`
+	Kind
+	// Count is of spans: one that has the same exception twice counts once. Points has it by steps.
+	Count  int   `json:"count"`
+	Points []int `json:"points"`
+	First  int64 `json:"first"`
+	Last   int64 `json:"last"`
+
+	State State `json:"state"`
+	// Since is when it began, came back, or else First.
+	Since int64 `json:"since"`
+	// LastBefore is when it was last seen before Since; 0: it was not.
+	LastBefore int64 `json:"lastBefore,omitempty"`
+
+	// Each of these has the most frequent first. Where there are more than maxShares, or spans have no
+	// version, they add up to less than Count.
+	Services   []Share `json:"services"`
+	Operations []Share `json:"operations"`
+	Versions   []Share `json:"versions"`
+
+	// Example is the newest.
+	Example Example `json:"example"`
+	// Query is a spanset of TraceQL that finds all of them. It may find errors that look alike, too.
+	Query string `json:"query"`
+}
+
+// Share is the errors of a group in a service, or in an operation or a version of one.
+type Share struct {
+	Service string `json:"service"`
+	Name    string `json:"name,omitempty"`
+	Count   int    `json:"count"`
+	First   int64  `json:"first"`
+	Last    int64  `json:"last"`
+}
+
+// Example is one error of a group.
+type Example struct {
+	Trace   string `json:"trace"`
+	Span    string `json:"span"`
+	Message string `json:"message,omitempty"`
+	Stack   string `json:"stack,omitempty"`
+}
+
+const (
+	maxShares = 50
+	// Bytes of an example.
+	maxMessage, maxStack = 1000, 8 << 10
+)
+
+func (g *Group) add(o *occurrence, point int, stacks bool) {
+	at := int64(o.start / 1e6)
+	if g.Count == 0 || at > g.Last {
+		g.Last, g.Example = at, Example{Trace: hex.EncodeToString(o.trace[:]), Span: hex.EncodeToString(o.id[:]), Message: clip(o.message, maxMessage)}
+		if stacks {
+			g.Example.Stack = shortened(o.stack)
+		}
+	}
+	if g.Count == 0 || at < g.First {
+		g.First = at
+	}
+	g.Count++
+	g.Points[point]++
+	g.Services = addShare(g.Services, Share{o.service, "", 1, at, at})
+	g.Operations = addShare(g.Operations, Share{o.service, o.name, 1, at, at})
+	if o.version != "" {
+		g.Versions = addShare(g.Versions, Share{o.service, o.version, 1, at, at})
+	}
+}
+
+// shortened leaves out the middle of a long stack trace: languages differ in which end matters.
+func shortened(stack string) string {
+	if len(stack) > maxStack {
+		head, tail := stack[:maxStack*5/8], stack[len(stack)-maxStack*3/8:]
+		stack = head[:strings.LastIndexByte(head, '\n')+1] + "… (the trace has the rest)\n" + tail[strings.IndexByte(tail, '\n')+1:]
+	}
+	return strings.Clone(stack)
+}
+
+func addShare(all []Share, s Share) []Share {
+	if len(s.Service) > maxText || len(s.Name) > maxText {
+		s.Service, s.Name = clip(s.Service, maxText), clip(s.Name, maxText)
+	}
+	for i := range all {
+		if o := &all[i]; o.Service == s.Service && o.Name == s.Name {
+			o.Count, o.First, o.Last = o.Count+s.Count, min(o.First, s.First), max(o.Last, s.Last)
+			return all
+		}
+	}
+	if len(all) == maxShares {
+		return all
+	}
+	s.Service, s.Name = strings.Clone(s.Service), strings.Clone(s.Name)
+	return append(all, s)
+}
+
+// absorb adds the errors of another group, which no span has in common with g.
+func (g *Group) absorb(o *Group) {
+	if o.Last > g.Last {
+		g.Last, g.Example = o.Last, o.Example
+	}
+	g.Count, g.First = g.Count+o.Count, min(g.First, o.First)
+	for i, n := range o.Points {
+		g.Points[i] += n
+	}
+	for into, shares := range map[*[]Share][]Share{&g.Services: o.Services, &g.Operations: o.Operations, &g.Versions: o.Versions} {
+		for _, s := range shares {
+			*into = addShare(*into, s)
+		}
+	}
+}
+
+func (g *Group) sortShares() {
+	for _, shares := range [][]Share{g.Services, g.Operations, g.Versions} {
+		slices.SortFunc(shares, func(a, b Share) int {
+			return cmp.Or(b.Count-a.Count, strings.Compare(a.Service, b.Service), strings.Compare(a.Name, b.Name))
+		})
+	}
+}
+
+// table has the groups while errors are counted. A group that is there has all errors of its kind.
+type table struct {
+	groups   map[Kind]*Group
+	messages map[Kind]int // how many groups a family has
+}
+
+// groupOf returns the group for an error, nil if there is no room for it.
+func (t *table) groupOf(k Kind, b *bounds, points int) *Group {
+	if g := t.groups[k]; g != nil {
+		return g
+	}
+	family := k.family()
+	if k.Message != "" && t.messages[family] >= b.messages {
+		k = family
+	}
+	g := t.groups[k]
+	if g == nil && len(t.groups) < b.groups {
+		g = &Group{ID: k.id(), Kind: k, Points: make([]int, points), Versions: []Share{}}
+		if t.groups[k] = g; k.Message != "" {
+			t.messages[family]++
+		}
+	}
+	return g
+}
+
+// fold moves the messages that came once to the mixed group of their family, if it has one: they have
+// groups only since they were the first to be read.
+func (t *table) fold() {
+	for k, g := range t.groups {
+		if mixed := t.groups[k.family()]; mixed != nil && k.Message != "" && g.Count == 1 {
+			mixed.absorb(g)
+			delete(t.groups, k)
+		}
+	}
+}

@@ -1,0 +1,39 @@
+package errorgroups
+
+import (
+	"slices"
+	"strings"
+)
+
+// What tells the frames of runtimes and libraries from those of the application. A library that is missing
+// here is taken for the application: its errors are then one group, whoever called it.
+var (
+	// libraryNamespaces begin the methods of Java and .NET.
+	libraryNamespaces = strings.Fields(`java. javax. jakarta. jdk. sun. com.sun. kotlin. kotlinx. scala. groovy. clojure. android.
+		akka. ch.qos. feign. graphql. okhttp3. okio. oracle. reactor. redis. retrofit2.
+		com.amazonaws. com.azure. com.datastax. com.fasterxml. com.google. com.microsoft. com.mongodb. com.mysql. com.netflix.
+		com.rabbitmq. com.squareup. com.zaxxer. software.amazon.
+		io.github.resilience4j. io.grpc. io.ktor. io.lettuce. io.micrometer. io.micronaut. io.netty. io.opentelemetry. io.quarkus.
+		io.r2dbc. io.reactivex. io.smallrye. io.undertow. io.vertx.
+		org.apache. org.aspectj. org.codehaus. org.eclipse. org.elasticsearch. org.glassfish. org.h2. org.hibernate. org.jboss. org.jooq.
+		org.mariadb. org.mybatis. org.opensearch. org.postgresql. org.redisson. org.slf4j. org.springframework.
+		System. Microsoft. Amazon. Azure. Confluent. Dapper. Google. Grpc. MassTransit. MediatR. MongoDB. MySqlConnector.
+		Newtonsoft. Npgsql. OpenTelemetry. Polly. RabbitMQ. StackExchange.`)
+
+	// These are parts of paths.
+	pythonLibraries = []string{"site-packages", "dist-packages", "/lib/python", "/lib64/python", `\Lib\`}
+	rubyLibraries   = []string{"/gems/", "/lib/ruby/", "<internal:"}
+	goLibraries     = []string{"/pkg/mod/", "vendor/", "@v"}
+
+	// goStandard begin the packages of Go's standard library.
+	goStandard = setOf("archive bufio bytes compress container context crypto database encoding errors fmt hash html internal io " +
+		"iter log maps math mime net os path reflect regexp runtime slices sort strconv strings sync syscall testing text time")
+)
+
+func containsAny(s string, parts []string) bool {
+	return slices.ContainsFunc(parts, func(p string) bool { return strings.Contains(s, p) })
+}
+
+func hasAnyPrefix(s string, prefixes []string) bool {
+	return slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(s, p) })
+}

@@ -1,0 +1,171 @@
+package errorgroups
+
+import (
+	"regexp"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// Gap stands in a text for what differs from one time to the next, or was cut off.
+const Gap = "<*>"
+
+const (
+	maxText    = 240  // bytes of a message or a name that tell groups apart
+	maxScanned = 4096 // bytes of a message that are looked at
+)
+
+// terms have digits, and are no IDs.
+var terms = setOf("utf8 utf16 utf8mb4 http2 http3 h2 h2c ipv4 ipv6 tcp4 tcp6 s3 ec2 k8s base64 sha1 sha256 md5 x509 oauth2 " +
+	"int8 int16 int32 int64 uint8 uint16 uint32 uint64 float32 float64 sqlite3 psycopg2 urllib3")
+
+func setOf(words string) map[string]bool {
+	set := map[string]bool{}
+	for w := range strings.FieldsSeq(words) {
+		set[w] = true
+	}
+	return set
+}
+
+// template returns the first line of a message with a Gap for each number, ID and address, and for the rest.
+// The message is always the template with something, or nothing, in the place of each Gap.
+func template(message string) string {
+	line := message[:min(len(message), maxScanned)]
+	blank := len(line) - len(strings.TrimLeft(line, " \t\r\n"))
+	if end := strings.IndexAny(line[blank:], "\r\n"); end >= 0 {
+		line = line[:blank+end]
+	}
+	out := make([]byte, 0, min(len(line), maxText)+len(Gap))
+	gapEnd := -1 // in out
+	gap := func() {
+		if gapEnd >= 0 && joins(out[gapEnd:]) {
+			out = out[:gapEnd]
+			return
+		}
+		if n := len(out); n > 0 && out[n-1] == '-' && (n == 1 || strings.IndexByte(" =:([", out[n-2]) >= 0) { // a sign
+			out = out[:n-1]
+		}
+		out = append(out, Gap...)
+		gapEnd = len(out)
+	}
+	at := 0
+	for at < len(line) && len(out) < maxText {
+		n, varies := nextToken(line[at:], gapEnd >= 0 && string(out[gapEnd:]) == "-")
+		if varies {
+			gap()
+		} else {
+			out = append(out, line[at:at+n]...)
+		}
+		at += n
+	}
+	if at < len(message) {
+		gap()
+	}
+	return string(out)
+}
+
+// joins reports whether two gaps with this between them are one: parts of an address, a time, a list.
+func joins(between []byte) bool {
+	return len(between) <= 2 && strings.Trim(string(between), "-+.:/, ") == ""
+}
+
+// nextToken returns the length of the word or the sign that s begins with, and whether it varies.
+// suffix: it stands behind a Gap and a dash.
+func nextToken(s string, suffix bool) (n int, varies bool) {
+	n = wordLength(s)
+	if n == 0 {
+		r, size := utf8.DecodeRuneInString(s)
+		return size, r == utf8.RuneError || unicode.IsControl(r) && r != '\t' || unicode.IsDigit(r)
+	}
+	if isUUID(s) {
+		return 36, true
+	}
+	if address := emailLength(s); address > 0 {
+		return address, true
+	}
+	word := s[:n]
+	return n, n > maxWord || isID(word) || suffix && n == 5 && !strings.ContainsAny(word, "aeiouAEIOU") // as Kubernetes ends the names of pods
+}
+
+// maxWord is the length from which a word is data.
+const maxWord = 80
+
+// wordLength counts ASCII alone: where a script has no spaces, a number must not take the sentence with it.
+func wordLength(s string) (n int) {
+	for n < len(s) && (isDigit(s[n]) || s[n]|0x20 >= 'a' && s[n]|0x20 <= 'z' || s[n] == '_') {
+		n++
+	}
+	if n > 0 && isDigit(s[n-1]) && strings.HasPrefix(s[n:], "µs") {
+		n += len("µs")
+	}
+	return n
+}
+
+func isDigit(c byte) bool { return c >= '0' && c <= '9' }
+
+func isHex(s string) bool { return strings.Trim(s, "0123456789abcdefABCDEF") == "" }
+
+func isUUID(s string) bool {
+	return len(s) >= 36 && s[8] == '-' && s[13] == '-' && s[18] == '-' && s[23] == '-' && isHex(strings.ReplaceAll(s[:36], "-", ""))
+}
+
+// emailLength returns the length of the address that s begins with; 0: none.
+func emailLength(s string) int {
+	name := func(s string) int {
+		n := 0
+		for n < min(len(s), maxWord) {
+			if w := wordLength(s[n:]); w > 0 {
+				n += w
+			} else if strings.IndexByte(".+-", s[n]) >= 0 && wordLength(s[n+1:]) > 0 {
+				n++
+			} else {
+				break
+			}
+		}
+		return n
+	}
+	at := name(s)
+	if !strings.HasPrefix(s[at:], "@") {
+		return 0
+	}
+	if host := s[at+1:][:name(s[at+1:])]; strings.Contains(host, ".") {
+		return at + 1 + len(host)
+	}
+	return 0
+}
+
+// isID reports whether a word has digits, or is hexadecimal or of random letters and has none by chance.
+func isID(word string) bool {
+	if strings.ContainsAny(word, "0123456789") {
+		return !terms[strings.ToLower(word)]
+	}
+	word = word[strings.LastIndexByte(word, '_')+1:] // cus_…, req_…
+	upper := 0
+	for i := range len(word) {
+		if word[i] <= 'Z' {
+			upper++
+		}
+	}
+	return len(word) >= 6 && isHex(word) || len(word) >= 12 && upper < len(word) && 5*upper >= 2*len(word)
+}
+
+// clip returns a copy of a name that is valid UTF-8, and ends in a Gap after most bytes.
+func clip(s string, most int) string {
+	if len(s) <= most {
+		return strings.Clone(strings.ToValidUTF8(s, Gap))
+	}
+	return strings.TrimSuffix(strings.ToValidUTF8(s[:most], Gap), Gap) + Gap
+}
+
+// matches returns the condition of TraceQL that a field is a text, with anything in its gaps.
+func matches(field, text string) string {
+	if !strings.Contains(text, Gap) {
+		return field + " = " + strconv.Quote(text)
+	}
+	parts := strings.Split(text, Gap)
+	for i, p := range parts {
+		parts[i] = regexp.QuoteMeta(p)
+	}
+	return field + " =~ " + strconv.Quote(strings.Join(parts, ".*"))
+}

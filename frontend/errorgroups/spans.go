@@ -1,0 +1,228 @@
+package errorgroups
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"go.opentelemetry.io/collector/pdata/pcommon"
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// anyError holds for the spans that are grouped.
+const anyError = "status = error || " + hasException
+
+// selected are the fields of a span. Answers name them without their scope.
+const selected = `status, statusMessage, span.error.type, resource.service.name, resource.service.version,
+	event:name, event.exception.type, event.exception.message, event.exception.stacktrace,
+	span.code.function.name, span.code.function, span.code.namespace, span.code.file.path, span.code.filepath`
+
+// span is one that has failed, or has exceptions. Its texts lie in the memory of the query.
+type span struct {
+	trace                                                 trace.ID
+	id                                                    trace.SpanID
+	start                                                 uint64
+	name, service, version, statusMessage                 string
+	functionName, function, namespace, filePath, filepath string
+	errorType                                             traceql.Value
+	failed                                                bool
+	exceptions                                            []exception
+	// unpaired: some of the exceptions lack a field that others have. An answer does not say which.
+	unpaired bool
+}
+
+type exception struct{ typ, message, stack string }
+
+func spanOf(id trace.ID, m *traceql.SpanMatch) span {
+	s := span{trace: id, id: m.ID, start: m.Start, name: m.Name}
+	var events, types, messages, stacks int
+	next := func(n *int) *exception {
+		if *n++; *n > len(s.exceptions) {
+			s.exceptions = append(s.exceptions, exception{})
+		}
+		return &s.exceptions[*n-1]
+	}
+	for i := range m.Attributes {
+		switch v := &m.Attributes[i].Value; m.Attributes[i].Name {
+		case "status":
+			s.failed = v.N == int64(ptrace.StatusCodeError)
+		case "statusMessage":
+			s.statusMessage = v.S
+		case "error.type":
+			s.errorType = *v
+		case "service.name":
+			s.service = v.S
+		case "service.version":
+			if s.version = v.S; v.Type != traceql.String {
+				s.version = v.String()
+			}
+		case "event:name":
+			if v.S == "exception" {
+				events++
+			}
+		case "exception.type":
+			next(&types).typ = v.S
+		case "exception.message":
+			next(&messages).message = v.S
+		case "exception.stacktrace":
+			next(&stacks).stack = v.S
+		case "code.function.name":
+			s.functionName = v.S
+		case "code.function":
+			s.function = v.S
+		case "code.namespace":
+			s.namespace = v.S
+		case "code.file.path":
+			s.filePath = v.S
+		case "code.filepath":
+			s.filepath = v.S
+		}
+	}
+	if types+messages == 0 {
+		s.exceptions = nil
+		return s
+	}
+	s.unpaired = slices.ContainsFunc([]int{types, messages, stacks}, func(n int) bool { return n > 0 && n < max(events, len(s.exceptions)) })
+	return s
+}
+
+// occurrence is an error of a span.
+type occurrence struct {
+	*span
+	kind           Kind
+	message, stack string
+}
+
+// attributeBytes is about what a field of a span takes beside its text, in the answer and here.
+const attributeBytes = 200
+
+// page is the errors of some traces.
+type page struct {
+	errors []occurrence
+	spans  int
+	// bytes is about what they take, traces how many they are of.
+	bytes, traces int
+	// next continues behind them; nil: there are no more.
+	next *traceql.Key
+	// truncated says which limit of queries ended the page.
+	truncated string
+	// skipped are spans beyond bounds.spansOfTrace, guessed those beyond bounds.wholeTraces.
+	skipped, guessed int
+}
+
+// read returns the errors of the newest traces behind after that have spans for which where holds. A span has one
+// for each kind of its exceptions.
+func (f *finder) read(ctx context.Context, where string, within storage.TimeRange, after *traceql.Key, traces int) (*page, error) {
+	found, err := f.search(ctx, fmt.Sprintf("{ %s } | select(%s)", f.narrowed("("+where+")"), selected), within, after, traces)
+	if err != nil {
+		return nil, err
+	}
+	p := &page{traces: len(found.Traces), next: found.Next, truncated: found.Truncated}
+	var spans []span
+	for i := range found.Traces {
+		for _, set := range found.Traces[i].Spansets {
+			p.skipped += set.Matched - len(set.Spans)
+			for k := range set.Spans {
+				spans = append(spans, spanOf(found.Traces[i].ID, &set.Spans[k]))
+				for a := range set.Spans[k].Attributes {
+					p.bytes += attributeBytes + len(set.Spans[k].Attributes[a].Value.S)
+				}
+			}
+		}
+	}
+	p.spans = len(spans)
+	if err := f.pair(ctx, spans); err != nil {
+		return nil, err
+	}
+	places, lastWith := kinds{}, map[Kind]*span{}
+	for i := range spans {
+		s := &spans[i]
+		if s.unpaired {
+			p.guessed++
+		}
+		if len(s.exceptions) == 0 && s.failed {
+			p.errors = append(p.errors, occurrence{s, ofFailure(s), s.statusMessage, ""})
+		}
+		for k := range s.exceptions {
+			e := &s.exceptions[k]
+			if kind := places.ofException(s, e); lastWith[kind] != s {
+				lastWith[kind] = s
+				p.errors = append(p.errors, occurrence{s, kind, e.message, e.stack})
+			}
+		}
+	}
+	return p, nil
+}
+
+// search asks for fewer traces where their spans are too many for one answer.
+func (f *finder) search(ctx context.Context, text string, within storage.TimeRange, after *traceql.Key, traces int) (*traceql.SearchAnswer, error) {
+	query, err := traceql.Parse(text)
+	if err != nil {
+		return nil, fmt.Errorf("make the query for errors: %w", err)
+	}
+	if f.MaxTraces > 0 {
+		traces = min(traces, f.MaxTraces)
+	}
+	for ; ; traces /= 4 {
+		found, err := f.q.SearchTraceQL(ctx, f.tenant, &traceql.SearchRequest{Query: query, Start: within.Start, End: within.End, Limit: traces, SpansPerSpanset: f.spansOfTrace, After: after})
+		if err == nil {
+			f.restsOn(&found.Completeness.Completeness)
+		}
+		if traces < 4 || !errors.As(err, new(*traceql.MemoryError)) {
+			return found, err
+		}
+	}
+}
+
+// pair reads the exceptions of unpaired spans out of their traces, one trace at a time.
+func (f *finder) pair(ctx context.Context, spans []span) error {
+	var whole *trace.Trace
+	for i := range spans {
+		s := &spans[i]
+		if s.unpaired && (whole == nil || whole.ID != s.trace) && f.wholeTraces > 0 {
+			f.wholeTraces--
+			t, c, err := f.q.Trace(ctx, f.tenant, s.trace, storage.TimeRange{})
+			if err != nil {
+				return err
+			}
+			whole = t
+			f.restsOn(&c)
+		}
+		if s.unpaired && whole != nil && whole.ID == s.trace {
+			s.pairBy(whole)
+		}
+	}
+	return nil
+}
+
+func (s *span) pairBy(t *trace.Trace) {
+	at := slices.IndexFunc(t.Spans, func(o trace.Span) bool { return o.ID == s.id && o.Start == s.start })
+	if at < 0 {
+		return
+	}
+	one := trace.Trace{Resources: []trace.Resource{{End: 1}}, Scopes: []trace.Scope{{End: 1}}, Spans: t.Spans[at : at+1]}
+	data, err := (&ptrace.ProtoUnmarshaler{}).UnmarshalTraces(one.Wire())
+	if err != nil {
+		return // it stays unpaired, which the answer says
+	}
+	s.exceptions, s.unpaired = nil, false
+	for _, event := range data.ResourceSpans().At(0).ScopeSpans().At(0).Spans().At(0).Events().All() {
+		text := func(name string) (string, bool) {
+			v, ok := event.Attributes().Get(name)
+			if !ok || v.Type() != pcommon.ValueTypeStr {
+				return "", ok
+			}
+			return v.Str(), true
+		}
+		typ, typed := text("exception.type")
+		message, told := text("exception.message")
+		if stack, _ := text("exception.stacktrace"); typed || told {
+			s.exceptions = append(s.exceptions, exception{typ, message, stack})
+		}
+	}
+}

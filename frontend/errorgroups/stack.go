@@ -1,0 +1,170 @@
+package errorgroups
+
+import (
+	"regexp"
+	"strings"
+)
+
+// Place is where in the code an error arose, without the line: that moves from one version to the next.
+type Place struct {
+	Function string `json:"function,omitempty"`
+	File     string `json:"file,omitempty"` // without folders
+	// where is the condition of TraceQL for it.
+	where string
+}
+
+// frame is a line of a stack trace.
+type frame struct {
+	function, path string
+	library        bool
+	// pathFirst: the line names the file before the function.
+	pathFirst bool
+}
+
+// placeIn returns the innermost frame of the application in a stack trace of Java, Go, Python, Node, .NET or
+// Ruby; the zero Place if it has none.
+func placeIn(stack string) Place {
+	if _, below, ok := strings.Cut(stack, "\npanic("); ok { // above it is who recovered
+		stack = below
+	}
+	var found frame
+	previous := ""
+	for line := range strings.Lines(stack) {
+		line = strings.TrimSpace(line)
+		if f, ok := pythonFrame(line); ok {
+			if !f.library {
+				found = f // the innermost comes last
+			}
+		} else if f, ok := otherFrame(line, previous); ok && !f.library && found == (frame{}) {
+			return f.place()
+		}
+		previous = line
+	}
+	return found.place()
+}
+
+func otherFrame(line, previous string) (frame, bool) {
+	if call, ok := strings.CutPrefix(line, "at "); ok {
+		if f, ok := methodFrame(call); ok {
+			return f, true
+		}
+		return nodeFrame(call)
+	}
+	if f, ok := rubyFrame(line); ok {
+		return f, true
+	}
+	return goFrame(line, previous)
+}
+
+var (
+	// generated are the numbers that compilers give to closures: lambda$run$0, func1.2, d__12.
+	generated = regexp.MustCompile(`(\$|\.func|\.gowrap|__|DisplayClass)\d+([._]\d+)*`)
+	// hashed is what bundlers put into the names of files.
+	hashed = regexp.MustCompile(`([.-])[0-9a-f]{8,}\.`)
+)
+
+func (f frame) place() Place {
+	if f == (frame{}) {
+		return Place{}
+	}
+	p := Place{Function: clip(f.function, maxText), File: clip(baseName(f.path), maxText)}
+	if strings.ContainsAny(p.Function, "0123456789") {
+		p.Function = generated.ReplaceAllString(p.Function, "${1}"+Gap)
+	}
+	if strings.HasSuffix(p.File, "js") {
+		p.File = hashed.ReplaceAllString(p.File, "${1}"+Gap+".")
+	}
+	first, second := p.Function, p.File
+	if f.pathFirst {
+		first, second = second, first
+	}
+	p.where = matches("event.exception.stacktrace", strings.ReplaceAll(Gap+first+Gap+second+Gap, Gap+Gap, Gap))
+	return p
+}
+
+func baseName(path string) string { return path[strings.LastIndexAny(path, `/\`)+1:] }
+
+// withoutLine cuts ":12" or ":12:7" off a path; ok is false if it has neither.
+func withoutLine(s string) (path string, ok bool) {
+	for range 2 {
+		rest := strings.TrimRight(s, "0123456789")
+		if len(rest) == len(s) || !strings.HasSuffix(rest, ":") {
+			break
+		}
+		s, ok = rest[:len(rest)-1], true
+	}
+	return s, ok
+}
+
+// pythonFrame reads: File "/app/cart.py", line 12, in add
+func pythonFrame(line string) (frame, bool) {
+	rest, ok := strings.CutPrefix(strings.TrimLeft(line, "| "), `File "`) // groups of exceptions have a margin
+	if !ok {
+		return frame{}, false
+	}
+	path, rest, ok := strings.Cut(rest, `", line `)
+	_, function, _ := strings.Cut(rest, ", in ")
+	return frame{function, path, strings.HasPrefix(path, "<") || containsAny(path, pythonLibraries), true}, ok
+}
+
+// methodFrame reads what follows "at" in Java and .NET:
+//
+//	java.base/com.shop.Cart.add(Cart.java:12) ~[cart.jar:1.0]
+//	Shop.Cart.Add(Item item) in C:\src\Cart.cs:line 12
+func methodFrame(call string) (frame, bool) {
+	function, rest, _ := strings.Cut(call, "(")
+	inside, rest, ok := strings.Cut(rest, ")")
+	if !ok || strings.Contains(function, " ") || !strings.Contains(function, ".") {
+		return frame{}, false
+	}
+	proxy := strings.Contains(function, "$$") || strings.Contains(function, "$Proxy")
+	f := frame{function: function[strings.LastIndexByte(function, '/')+1:]}
+	if _, source, ok := strings.Cut(rest, " in "); ok {
+		f.path, _, _ = strings.Cut(source, ":line ")
+	} else if path, ok := withoutLine(inside); ok {
+		f.path = path
+	}
+	f.library = proxy || hasAnyPrefix(f.function, libraryNamespaces)
+	return f, true
+}
+
+// nodeFrame reads what follows "at": async Cart.add (/app/cart.js:12:7), or the path alone.
+func nodeFrame(call string) (frame, bool) {
+	call = strings.TrimSuffix(strings.TrimPrefix(call, "async "), " {") // fields of the error follow
+	function, source, named := strings.Cut(call, " (")
+	if !named {
+		function, source = "", call
+	}
+	path, ok := withoutLine(strings.TrimSuffix(source, ")"))
+	library := strings.Contains(path, "node_modules") || hasAnyPrefix(path, []string{"node:", "internal/", "<anonymous>"})
+	return frame{function: function, path: path, library: library}, ok
+}
+
+// rubyFrame reads: from /app/cart.rb:12:in 'Cart#add'. Before Ruby 3.4 the first quote is a backtick.
+func rubyFrame(line string) (frame, bool) {
+	source, rest, ok := strings.Cut(strings.TrimPrefix(line, "from "), ":in ")
+	path, numbered := withoutLine(source)
+	if !ok || !numbered || !hasAnyPrefix(rest, []string{"'", "`"}) {
+		return frame{}, false
+	}
+	function, _, _ := strings.Cut(rest[1:], "'")
+	return frame{function, path, containsAny(path, rubyLibraries), true}, true
+}
+
+// goFrame reads "/src/cart.go:12 +0x1d" below "shop/cart.(*Cart).Add(0xc0001, {0x1, 0x2})".
+func goFrame(line, function string) (frame, bool) {
+	source, _, _ := strings.Cut(line, " +0x")
+	path, ok := withoutLine(source)
+	if !ok || !strings.HasSuffix(path, ".go") {
+		return frame{}, false
+	}
+	if open := strings.LastIndexByte(function, '('); open >= 0 && strings.HasSuffix(function, ")") {
+		function = function[:open]
+	}
+	end := strings.IndexAny(function, "./")
+	if end < 0 || strings.Contains(function, " ") { // "created by", or no frame
+		return frame{}, false
+	}
+	standard := goStandard[function[:end]] && (function[end] == '/' || !strings.Contains(function, "/")) // go.example.com/… is not
+	return frame{function: function, path: path, library: standard || containsAny(path, goLibraries)}, true
+}
