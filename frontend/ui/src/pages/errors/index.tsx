@@ -1,3 +1,62 @@
-export default function Page() {
-  return null; // TO BE BUILT
+import { getErrors, type ErrorGroups } from '../../api/errors';
+import { useKept } from '../../api/use-kept';
+import { useRange, type ShownRange } from '../../app/range';
+import { useLocation } from '../../app/router';
+import { Answered } from '../../components/answered';
+import { Banner } from '../../components/banner';
+import { clockTime } from '../../model/figures';
+import { rangeWords } from '../../model/time-range';
+import { GroupView } from './group';
+import { GroupList, ListHead } from './list';
+import { groupHref } from './parts';
+
+const useErrors = (range: ShownRange, service: string, group: string) =>
+  useKept(`errors ${JSON.stringify([range.name, service, group])}`, range.version, (signal) => getErrors(range, service, group, signal));
+
+/** Exceptions and failed spans, grouped by what they are: the list, or the group of the address. */
+export default function ErrorsPage() {
+  const { query } = useLocation();
+  const range = useRange();
+  const service = query.get('service') ?? '';
+  const id = query.get('group')?.trim().toLowerCase() ?? '';
+  const got = useErrors(range, service, '');
+  const loaded = got.state === 'loaded' ? got.answer.value : undefined;
+  return (
+    <div class="page errors">
+      {id ? <a class="errors-back" href={groupHref('')}>‹ All errors{service && <> of <bdi>{service}</bdi></>}</a> : <ListHead all={loaded} service={service} />}
+      {id && !loaded && <h1 class="sr-only">Errors</h1>}
+      <Answered of={got} what="errors">
+        {(all) => {
+          if (!id) return <><Cuts of={all} /><GroupList all={all} service={service} range={range} /></>;
+          const unlisted = all.cut && !all.groups.some((g) => g.id === id);
+          return unlisted ? <Unlisted id={id} service={service} range={range} /> : <Opened all={all} id={id} range={range} />;
+        }}
+      </Answered>
+    </div>
+  );
+}
+
+/** A group that a list with too many may have left out. */
+function Unlisted({ id, service, range }: { id: string; service: string; range: ShownRange }) {
+  return <Answered of={useErrors(range, service, id)} what="the group">{(all) => <Opened all={all} id={id} range={range} />}</Answered>;
+}
+
+function Opened({ all, id, range }: { all: ErrorGroups; id: string; range: ShownRange }) {
+  const group = all.groups.find((g) => g.id === id);
+  return (
+    <>
+      <Cuts of={all} />
+      {group ? <GroupView key={id} group={group} all={all} range={range} /> : (
+        <section class="panel errors-none">
+          <h1>No errors of this group</h1>
+          <p class="quiet">None was found in this time ({rangeWords(range)}). It may have ended: choose a longer time.</p>
+        </section>
+      )}
+    </>
+  );
+}
+
+function Cuts({ of }: { of: ErrorGroups }) {
+  if (!of.cut) return null;
+  return <Banner>{of.countedFrom && <strong>Counts begin at {clockTime(of.countedFrom)}. </strong>}{of.cut.join(' ')}</Banner>;
 }

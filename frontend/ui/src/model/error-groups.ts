@@ -1,0 +1,51 @@
+import type { ErrorGroup, ErrorGroups } from '../api/errors';
+import { clockTime } from './figures';
+import { ofService, quote, spanset } from './traceql';
+
+/** Stands in a text for what varies, or was cut off. */
+export const gap = '<*>';
+
+/** What a group is called; its message stands beside that. */
+export const titleOf = (g: ErrorGroup): string => g.type || (g.exception ? 'Exception' : g.message || g.mixed ? 'Failed' : `${g.operation || 'A span'} failed`);
+
+export const placeOf = ({ place }: ErrorGroup): string => [place?.function, place?.file].filter(Boolean).join(' in ');
+
+/** Whether each word of a filter is somewhere in the group. */
+export function fits(g: ErrorGroup, filter: string): boolean {
+  const shares = [...g.operations, ...g.versions].map((s) => `${s.service} ${s.name ?? ''}`);
+  const text = [titleOf(g), g.message, g.example.message, placeOf(g), ...shares].join(' ').toLowerCase();
+  return filter.toLowerCase().split(/[\s"“”]+/).every((word) => text.includes(word));
+}
+
+/** A spanset has so many alternatives at most. */
+const few = 6;
+
+/** The spans that a group is compared with: those of its operations, else of its services. */
+export function peersOf(g: ErrorGroup): string {
+  const choices = [
+    g.operations.map((o) => `(${ofService(o.service)} && name = ${quote(o.name ?? '')})`),
+    g.services.map((s) => ofService(s.service)),
+  ];
+  const list = choices.find((c) => c.length <= few && !c.some((text) => text.includes(gap))) ?? [];
+  return spanset(list.length === 1 ? list[0].replace(/^\((.*)\)$/s, '$1') : list.join(' || '));
+}
+
+/** The points of a group; null where not all spans were counted. */
+export const countedPoints = (g: ErrorGroup, a: ErrorGroups): (number | null)[] =>
+  g.points.map((n, i) => (a.start + i * a.step * 1000 < (a.countedFrom ?? 0) ? null : n));
+
+/** Says since when a group is there, and what that rests on. */
+export function historyOf(g: ErrorGroup, a: ErrorGroups): string {
+  const since = clockTime(g.since);
+  switch (g.state) {
+    case 'new':
+      if (a.countedFrom) return `New: not seen from ${clockTime(a.beforeStart)} to ${clockTime(a.start)}, and there since ${since} or longer.`;
+      return a.nothingBefore ? `New since ${since}, well after the first errors of others.` : `New since ${since}: not seen from ${clockTime(a.beforeStart)} until then.`;
+    case 'returned':
+      return `Back since ${since}, after it was last seen at ${clockTime(g.lastBefore ?? 0)}.`;
+    case 'ongoing':
+      return `It was there before this time, last at ${clockTime(g.lastBefore ?? 0)}.`;
+    default:
+      return `First seen at ${since} in this time. Whether it is new is not known.`;
+  }
+}

@@ -1,0 +1,114 @@
+import { useEffect, useRef } from 'preact/hooks';
+import type { ErrorGroup, ErrorGroups, ErrorShare } from '../../api/errors';
+import { useVersionMarks } from '../../api/versions';
+import { rangeHref, type ShownRange } from '../../app/range';
+import { href } from '../../app/router';
+import { CopyButton } from '../../components/copy-button';
+import { ServiceName } from '../../components/service-name';
+import { TimeChart } from '../../components/time-chart';
+import { useTitle } from '../../components/use-title';
+import { countedPoints, gap, historyOf, peersOf, placeOf, titleOf } from '../../model/error-groups';
+import { clockTime } from '../../model/figures';
+import { formatDuration, groupDigits, plural } from '../../model/format';
+import { Gapped, GroupMessage, StateBadge } from './parts';
+
+/** One group: how it went over time, where it is, and an example. */
+export function GroupView({ group: g, all, range }: { group: ErrorGroup; all: ErrorGroups; range: ShownRange }) {
+  useTitle(titleOf(g));
+  const head = useRef<HTMLHeadingElement>(null);
+  useEffect(() => {
+    if (document.activeElement === document.body) head.current?.focus(); // the link that led here is gone
+  }, []);
+  const marks = useVersionMarks(range).filter((m) => g.services.some((s) => s.service === m.service));
+  const each = `Spans in ${formatDuration(all.step * 1e9)}`;
+  return (
+    <>
+      <div class="error-head">
+        <div>
+          <h1 ref={head} tabIndex={-1}><StateBadge state={g.state} /> <Gapped text={titleOf(g)} /></h1>
+          <p class="error-message"><GroupMessage group={g} /></p>
+          {g.place && <p class="quiet"><code><Gapped text={placeOf(g)} /></code></p>}
+        </div>
+        <div class="error-actions">
+          <a class="button primary" href={rangeHref('/explore', { q: peersOf(g), diff: g.query })}>What do they share?</a>
+          <a class="button" href={href(`/trace/${g.example.trace}`, { span: g.example.span })}>Example trace</a>
+          <a class="button" href={rangeHref('/explore', { q: g.query })}>Find them</a>
+        </div>
+      </div>
+      <section class="panel error-chart">
+        <div class="panel-head"><h2>{plural(g.count, 'span')}</h2><p class="quiet">{historyOf(g, all)} The latest was at {clockTime(g.last)}.</p></div>
+        <TimeChart label={`${each}, over time`} start={all.start} step={all.step * 1000} marks={marks} format={(n) => (Number.isInteger(n) ? groupDigits(n) : '')}
+          lines={[{ name: each, values: countedPoints(g, all), color: 'var(--error)', filled: true }]} />
+      </section>
+      <div class="error-columns">
+        <div>
+          <Example group={g} />
+          <section class="panel">
+            <div class="panel-head"><h2>TraceQL</h2><CopyButton text={g.query} what="the query" /></div>
+            <pre class="error-text">{g.query}</pre>
+          </section>
+        </div>
+        <div>
+          <Shares title="Versions" shares={g.versions} of={g} rest="without a version, or in others" to={(s) => ({ name: s.service })} />
+          <Shares title="Operations" shares={g.operations} of={g} rest="in others" to={(s) => ({ name: s.service, operation: s.name ?? '' })} />
+        </div>
+      </div>
+    </>
+  );
+}
+
+/** Whether a line of a stack trace is the place of the group. */
+function isPlace(line: string, { place }: ErrorGroup): boolean {
+  const name = place?.function || place?.file;
+  return name !== undefined && name.split(gap).every((part) => line.includes(part));
+}
+
+function Example({ group: g }: { group: ErrorGroup }) {
+  const { message, stack } = g.example;
+  const lines = stack?.trimEnd().split(/\r?\n/) ?? [];
+  const place = stack?.includes('(most recent call last)') ? lines.findLastIndex((l) => isPlace(l, g) && l.includes('File "')) : lines.findIndex((l) => isPlace(l, g));
+  return (
+    <section class="panel">
+      <div class="panel-head"><h2>The latest</h2>{stack && <CopyButton text={stack} what="the stack trace" />}</div>
+      {message && <p class="error-text" dir="auto">{message}</p>}
+      {stack ? (
+        <pre class="error-text error-stack">
+          {place < 0 ? lines.join('\n') : <>{lines.slice(0, place).join('\n')}<mark>{lines[place]}</mark>{lines.slice(place + 1).join('\n')}</>}
+        </pre>
+      ) : <p class="error-text quiet">{g.exception ? 'The exception has no stack trace.' : 'The span failed without an exception.'}</p>}
+    </section>
+  );
+}
+
+interface SharesProps {
+  title: string;
+  shares: ErrorShare[];
+  of: ErrorGroup;
+  /** Where the spans are that no share has. */
+  rest: string;
+  /** The parameters of the service's page. */
+  to: (s: ErrorShare) => Record<string, string>;
+}
+
+function Shares({ title, shares, of, rest, to }: SharesProps) {
+  const left = of.count - shares.reduce((n, s) => n + s.count, 0);
+  return (
+    <section class="panel" aria-label={title}>
+      <div class="panel-head"><h2>{title}</h2></div>
+      {shares.length > 0 && (
+        <table class="figures error-shares">
+          <thead><tr><th scope="col">Name</th><th scope="col" class="number">Spans</th><th scope="col" class="number">First</th><th scope="col" class="number">Last</th></tr></thead>
+          <tbody>
+            {shares.map((s) => (
+              <tr key={`${s.service}\n${s.name}`}>
+                <th scope="row"><ServiceName name={s.service} /> <a href={rangeHref('/service', to(s))}><bdi>{s.name || '(no name)'}</bdi></a></th>
+                <td class="number">{groupDigits(s.count)}</td><td class="quiet error-when">{clockTime(s.first)}</td><td class="quiet error-when">{clockTime(s.last)}</td>
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      )}
+      {left > 0 && <p class="error-text quiet">{plural(left, 'span')} {rest}.</p>}
+    </section>
+  );
+}

@@ -1,0 +1,110 @@
+import { useRef, useState } from 'preact/hooks';
+import type { ErrorGroup, ErrorGroups, ErrorShare } from '../../api/errors';
+import { useVersionMarks, type VersionMark } from '../../api/versions';
+import { useShortcuts } from '../../app/keyboard';
+import type { ShownRange } from '../../app/range';
+import { setQuery, useLocation } from '../../app/router';
+import { ServiceName } from '../../components/service-name';
+import { Sparkline } from '../../components/sparkline';
+import { useTitle } from '../../components/use-title';
+import { countedPoints, fits, historyOf, placeOf, titleOf } from '../../model/error-groups';
+import { clockTime } from '../../model/figures';
+import { groupDigits, plural } from '../../model/format';
+import { rangeWords } from '../../model/time-range';
+import { Gapped, groupHref, GroupMessage, StateBadge } from './parts';
+
+/** So many rows are drawn at once. */
+const batch = 30;
+
+export function ListHead({ all, service }: { all?: ErrorGroups; service: string }) {
+  useTitle(service ? `Errors of ${service}` : 'Errors');
+  const filter = useLocation().query.get('filter') ?? '';
+  const box = useRef<HTMLInputElement>(null);
+  useShortcuts('Errors', [{ keys: ['f'], what: 'Filter the errors', run: () => box.current?.focus() }]);
+  const groups = all?.groups ?? [];
+  const services = [...new Set([service, ...groups.flatMap((g) => g.services.map((s) => s.service))])].filter(Boolean).sort();
+  const [fresh, back] = ['new', 'returned'].map((state) => groups.filter((g) => g.state === state).length);
+  return (
+    <div class="page-head">
+      <h1>Errors</h1>
+      <p class="errors-sum">
+        {all && all.spans > 0 && <span class="quiet">{plural(all.spans, 'span')} in {plural(groups.length, 'group')}</span>}
+        {fresh > 0 && <span class="bad">{fresh} new</span>}
+        {back > 0 && <span class="errors-returned">{back} back</span>}
+      </p>
+      <select class="select" aria-label="Service" value={service} onChange={(e) => setQuery({ service: e.currentTarget.value })}>
+        <option value="">All services</option>
+        {services.map((s) => <option key={s} value={s}>{s}</option>)}
+      </select>
+      <input ref={box} type="search" class="select" aria-label="Filter the errors" placeholder="Filter: type, message, place…" dir="auto" value={filter}
+        onInput={(e) => setQuery({ filter: e.currentTarget.value })} />
+    </div>
+  );
+}
+
+export function GroupList({ all, service, range }: { all: ErrorGroups; service: string; range: ShownRange }) {
+  const filter = useLocation().query.get('filter') ?? '';
+  const marks = useVersionMarks(range);
+  const [shown, setShown] = useState(batch);
+  const groups = all.groups.filter((g) => fits(g, filter));
+  if (groups.length === 0) {
+    return (
+      <section class="panel errors-none" role="status">
+        {all.groups.length > 0
+          ? <><h2>No group fits the filter</h2><button type="button" class="button" onClick={() => setQuery({ filter: '' })}>Show all {all.groups.length}</button></>
+          : <><h2>No errors</h2><p class="quiet">No span{service && <> of <bdi>{service}</bdi></>} was found that failed or has an exception ({rangeWords(range)}).</p></>}
+      </section>
+    );
+  }
+  return (
+    <section class="panel">
+      <table class="figures errors-list">
+        <thead>
+          <tr>
+            <th scope="col">Error</th><th scope="col" class="wide errors-where">Services and versions</th><th scope="col" class="wide errors-line">Over time</th>
+            <th scope="col" class="number errors-count">Spans</th><th scope="col" class="number wide errors-since">Since</th><th scope="col" class="number wide errors-last">Last</th>
+          </tr>
+        </thead>
+        <tbody>{groups.slice(0, shown).map((g) => <Row key={g.id} group={g} all={all} marks={marks} />)}</tbody>
+      </table>
+      <div class="errors-foot">
+        {groups.length > shown && <button type="button" class="button" onClick={() => setShown(shown + batch)}>Show more of {groups.length}</button>}
+        <p class="quiet">
+          {all.nothingBefore
+            ? `There are no spans from ${clockTime(all.beforeStart)} to ${clockTime(all.start)}, so only errors that began well after the first ones are marked as new.`
+            : `New: not seen since ${clockTime(all.beforeStart)}. Back: there again after an hour or more.`}
+        </p>
+      </div>
+    </section>
+  );
+}
+
+const more = (shares: ErrorShare[], shown: number): string => (shares.length > shown ? ` +${shares.length - shown}` : '');
+
+function Row({ group: g, all, marks }: { group: ErrorGroup; all: ErrorGroups; marks: readonly VersionMark[] }) {
+  const main = g.services[0].service;
+  const versions = g.versions.filter((v) => v.service === main);
+  const own = marks.filter((m) => g.services.some((s) => s.service === m.service)).map((m) => (m.at - all.start) / (all.end - all.start));
+  const marked = g.state === 'new' || g.state === 'returned';
+  return (
+    <tr>
+      <th scope="row">
+        <a class="errors-what" href={groupHref(g.id)}>
+          <StateBadge state={g.state} /> <strong><Gapped text={titleOf(g)} /></strong> <GroupMessage group={g} />
+        </a>
+        <div class="errors-below">
+          <bdi class="narrow">{main}{more(g.services, 1)} · </bdi>
+          {g.place ? <code><Gapped text={placeOf(g)} /></code> : <bdi>{g.operations[0].name}{more(g.operations, 1)}</bdi>}
+        </div>
+      </th>
+      <td class="wide" title={g.services.map((s) => s.service).join(', ')}>
+        <div class="errors-service"><ServiceName name={main} /><span class="quiet">{more(g.services, 1)}</span></div>
+        <div class="errors-below"><bdi>{versions.slice(0, 2).map((v) => v.name).join(', ')}{more(versions, 2)}</bdi></div>
+      </td>
+      <td class="wide"><Sparkline values={countedPoints(g, all)} tone={marked ? 'bad' : 'quiet'} marks={own} least={3} /></td>
+      <td class="number">{groupDigits(g.count)}</td>
+      <td class={`number wide ${marked ? '' : 'quiet'}`} title={historyOf(g, all)}>{g.state === 'ongoing' ? 'earlier' : clockTime(g.since)}</td>
+      <td class="number wide quiet">{clockTime(g.last)}</td>
+    </tr>
+  );
+}

@@ -1,0 +1,26 @@
+import type { ErrorGroup } from '../../api/errors';
+import { rangeHref } from '../../app/range';
+import { currentLocation } from '../../app/router';
+import { gap } from '../../model/error-groups';
+
+/** This page with the same service and filter, and another group or none. */
+export function groupHref(group: string): string {
+  const { query } = currentLocation();
+  const all = { service: query.get('service'), filter: query.get('filter'), group };
+  return rangeHref('/errors', Object.fromEntries(Object.entries(all).filter((e): e is [string, string] => Boolean(e[1]))));
+}
+
+/** A text with a mark for each part that varies. */
+export function Gapped({ text }: { text: string }) {
+  return <bdi>{text.split(gap).map((part, i) => <>{i > 0 && <span class="error-gap" title="Differs from one error to the next">*</span>}{part}</>)}</bdi>;
+}
+
+export function GroupMessage({ group }: { group: ErrorGroup }) {
+  if (group.message) return <Gapped text={group.message} />;
+  return <span class="quiet">{group.mixed ? 'many different messages' : 'no message'}</span>;
+}
+
+export function StateBadge({ state }: { state: ErrorGroup['state'] }) {
+  if (state !== 'new' && state !== 'returned') return null;
+  return <span class={`error-state ${state}`}>{state === 'new' ? 'New' : 'Back'}</span>;
+}
