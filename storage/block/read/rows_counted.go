@@ -86,9 +86,9 @@ func (r *columnReader) attributeTable(of storage.FieldOf) *storage.AttributeTabl
 	each := func(n int, attributes func(i int)) {
 		t.Groups = make([][]storage.GroupAttribute, n)
 		for i := range t.Groups {
-			list = nil
+			list = list[:0]
 			attributes(i)
-			t.Groups[i] = list
+			t.Groups[i] = slices.Clone(list)
 		}
 	}
 	tables := &r.x.Tables
