@@ -29,6 +29,7 @@ import (
 // which has one tenant. "first" is a querier that knows which spans its blocks share, and has
 // nothing of them in its cache; "indexed" has their indexes there; "again" has just given the same
 // answer, and "moved" that of a window that began a minute earlier.
+// "plain-" is without exemplars, so that indexes may answer.
 // The checksum of the answer tells whether a change has changed it.
 func BenchmarkStore(b *testing.B) {
 	dir := os.Getenv("CLEW_BENCH_DATA")
