@@ -17,7 +17,7 @@ type readableTenant struct {
 // readableTenants returns where a browser gets in without another login.
 func (g *Gateway) readableTenants(r *http.Request, p *access.Grant) (out []readableTenant) {
 	for _, name := range g.access.Readable(r, p) {
-		out = append(out, readableTenant{name, g.base + tenantPrefix + name + "/search"})
+		out = append(out, readableTenant{name, g.base + tenantPrefix + name + startPage})
 	}
 	return out
 }

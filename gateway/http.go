@@ -55,7 +55,7 @@ func (g *Gateway) serveTenant(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if rest == "" && r.Method == http.MethodGet { // Jaeger's UI would take /trace… in this path for its page of a trace
-		http.Redirect(w, r, (&url.URL{Path: g.base + at + "/search"}).EscapedPath(), http.StatusFound) // the name may be anything
+		http.Redirect(w, r, (&url.URL{Path: g.base + at + startPage}).EscapedPath(), http.StatusFound) // the name may be anything
 		return
 	}
 	to, ok := routeOf(r.Method, "/"+rest)
@@ -149,7 +149,7 @@ func (g *Gateway) serveRoot(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	} else if r.Method == http.MethodGet && g.access.Tenant(first) != nil {
-		http.Redirect(w, r, g.base+tenantPrefix+first+"/search", http.StatusMovedPermanently)
+		http.Redirect(w, r, g.base+tenantPrefix+first+startPage, http.StatusMovedPermanently)
 		return
 	}
 	g.refusePath(w, r, "", http.StatusNotFound, "not found: tenants are below "+tenantPrefix)

@@ -48,7 +48,7 @@ func (g *Gateway) logout(w http.ResponseWriter, r *http.Request, t *access.Tenan
 	if len(left) > 0 {
 		p.Text = append(p.Text, "You are still logged in to "+strings.Join(left, ", ")+".")
 	}
-	again := page.Action{Label: "Log in again", URL: g.base + tenantPrefix + t.Name + "/search", Primary: true}
+	again := page.Action{Label: "Log in again", URL: g.base + tenantPrefix + t.Name + startPage, Primary: true}
 	if all {
 		addProviderLogouts(w, r, &p, from)
 	} else if name := l.Provider(); name != "" || len(left) > 0 {

@@ -16,6 +16,9 @@ const tenantPrefix = "/api/traces/v1/"
 // queriesPath is where the team's saved queries are, and queriesRoute the name of their route.
 const queriesPath, queriesRoute = "/api/clew/queries", "queries"
 
+// startPage is where people come to in a tenant. Where Jaeger's UI is served, it leads on to the search.
+const startPage = "/services"
+
 // route says what a request needs and where it goes.
 type route struct {
 	permission authz.Permission

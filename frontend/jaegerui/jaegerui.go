@@ -132,7 +132,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.Method != http.MethodGet && r.Method != http.MethodHead:
 		w.Header().Set("Allow", "GET, HEAD")
 		http.Error(w, "method not allowed", http.StatusMethodNotAllowed)
-	case p == "" || p == "/":
+	case p == "" || p == "/" || p == "/services": // the start page of Clew's own, to which a gateway leads
 		// The UI finds its base in the address, and would take the "trace" of a
 		// prefix such as /api/traces/v1/TENANT/ for its own.
 		frontend.RedirectBelow(w, r, "search", http.StatusFound)

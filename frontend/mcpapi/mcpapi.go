@@ -1,6 +1,6 @@
 // Package mcpapi serves the Model Context Protocol (modelcontextprotocol.io, streamable HTTP) for language
-// models. Package tempoapi mounts it at /api/mcp. A tool call becomes a request to Tempo's API with the
-// headers of the client, so that permissions and limits are the same.
+// models. Package tempoapi mounts it at /api/mcp. A tool call becomes a request to Tempo's API, or to
+// Clew's own beside it, with the headers of the client, so that permissions and limits are the same.
 package mcpapi
 
 import (
@@ -30,7 +30,7 @@ func New(tempo http.Handler, version string, maxQuery int) http.Handler {
 	server := func(r *http.Request) *mcp.Server {
 		s := mcp.NewServer(&mcp.Implementation{Name: "clew", Version: version}, &mcp.ServerOptions{
 			Capabilities: &mcp.ServerCapabilities{Tools: &mcp.ToolCapabilities{}},
-			Instructions: "Clew keeps the traces of services. Read docs-traceql before the first query.",
+			Instructions: "Clew keeps the traces of services. To learn what is wrong, begin with get-findings. Read docs-traceql before the first query.",
 		})
 		for i, d := range described {
 			s.AddTool(d, func(_ context.Context, call *mcp.CallToolRequest) (*mcp.CallToolResult, error) {

@@ -4,13 +4,14 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/url"
+	"slices"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
 	"github.com/clewtrace/clew/docs"
 )
 
-// tool is a request to Tempo's API, described for a model. Names are those of Tempo's own MCP server.
+// tool is a request to Tempo's API or Clew's own, described for a model.
 type tool struct {
 	name, description string
 	arguments         []argument
@@ -32,7 +33,10 @@ var (
 	endArgument   = argument{name: "end", description: "Only spans that start before this time: RFC 3339. Without it, now."}
 )
 
-var tools = []tool{{
+var tools = slices.Concat(tempoTools, onCall)
+
+// tempoTools have the names of Tempo's own MCP server.
+var tempoTools = []tool{{
 	name:        "traceql-search",
 	description: "Finds traces with a TraceQL query, the newest first, at most 20. Each comes with its duration, its services and the first spans that match. The field next of the answer, given back, gets those behind the last one.",
 	arguments:   []argument{{"query", "What to select, as in { resource.service.name = \"checkout\" && status = error }", true}, startArgument, endArgument, {name: "next", description: "The field next of the last answer to the same query."}},

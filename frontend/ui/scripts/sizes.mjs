@@ -1,28 +1,30 @@
-// Prints what a visit downloads, and fails if all scripts together are over the
-// budget for those that a first page needs.
+// Prints the scripts that a first visit of each page downloads, and fails if a
+// page is over its budget, or all scripts together are over theirs.
 import { readFileSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 
-const budget = 150_000;
+const budgets = { page: 150_000, all: 350_000 };
 const dist = new URL('../dist/', import.meta.url).pathname;
 const html = readFileSync(join(dist, 'index.html'), 'utf8');
-const kB = (n) => (n / 1000).toFixed(1).padStart(7) + ' kB';
+const scripts = new Map(readdirSync(join(dist, 'assets')).filter((name) => name.endsWith('.js')).sort().map((name) => {
+  const text = readFileSync(join(dist, 'assets', name), 'utf8');
+  const named = (pattern) => [...text.matchAll(pattern)].map((m) => m[1]);
+  return [name, { packed: gzipSync(text, { level: 9 }).length, needs: named(/(?:from|import)"\.\/([^"]+\.js)"/g), later: named(/import\("\.\/([^"]+\.js)"\)/g) }];
+}));
 
-let initial = 0;
-let all = 0;
-for (const name of readdirSync(join(dist, 'assets')).sort()) {
-  const bytes = readFileSync(join(dist, 'assets', name));
-  const packed = gzipSync(bytes, { level: 9 }).length;
-  const first = html.includes(name);
-  if (name.endsWith('.js')) {
-    all += packed;
-    if (first) initial += packed;
+function check(what, names, budget) {
+  const all = new Set(names);
+  for (const name of all) scripts.get(name).needs.forEach((n) => all.add(n));
+  const bytes = [...all].reduce((sum, name) => sum + scripts.get(name).packed, 0);
+  console.log(`${(bytes / 1000).toFixed(1).padStart(6)} kB of ${budget / 1000} with gzip: ${what}`);
+  if (bytes > budget) {
+    console.error(`${what}: over its budget`);
+    process.exitCode = 1;
   }
-  console.log(`${kB(bytes.length)} ${kB(packed)} gzip  ${first ? 'at once ' : 'by page '} ${name}`);
 }
-console.log(`JavaScript with gzip: ${kB(initial).trim()} at once, ${kB(all).trim()} for all pages, of ${kB(budget).trim()}`);
-if (all > budget) {
-  console.error('the JavaScript is over its budget');
-  process.exit(1);
-}
+
+const frame = [...scripts.keys()].find((name) => html.includes(name));
+if (scripts.get(frame).later.length === 0) throw new Error('no pages were found in the build');
+for (const page of scripts.get(frame).later) check(page, [frame, page], budgets.page);
+check('all pages and the editor', scripts.keys(), budgets.all);

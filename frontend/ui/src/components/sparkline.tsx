@@ -23,7 +23,7 @@ export function Sparkline({ values, before, tone = 'quiet', label, marks = [], l
     <svg class={`sparkline ${tone}`} viewBox={`0 0 ${width} ${height}`} preserveAspectRatio="none"
       role={label ? 'img' : undefined} aria-label={label} aria-hidden={label ? undefined : true}>
       {before && <path class="before" d={linePath(before, top, width, height)} />}
-      {marks.length > 0 && <path class="mark" d={marks.map((m) => `M${(m * width).toFixed(1)} -1V${height + 1}`).join('')} />}
+      {marks.length > 0 && <path class="arrival" d={marks.map((m) => `M${(m * width).toFixed(1)} -1V${height + 1}`).join('')} />}
       <path d={linePath(values, top, width, height)} />
     </svg>
   );

@@ -1,3 +1,96 @@
-export default function Page() {
-  return null; // TO BE BUILT
+import { useMemo } from 'preact/hooks';
+import { getServices } from '../../api/catalog';
+import { getOverview, type Overview } from '../../api/services';
+import { useKept } from '../../api/use-kept';
+import { useVersionMarks, type VersionMark } from '../../api/versions';
+import { rangeHref, refresh, useRange, type ShownRange } from '../../app/range';
+import { setQuery, useLocation } from '../../app/router';
+import { Answered } from '../../components/answered';
+import { Loading, Message } from '../../components/message';
+import { NoSpansYet, onlyClew } from '../../components/no-spans';
+import { Budget, useObjectives } from '../../components/overview/budget';
+import { Findings } from '../../components/overview/findings';
+import { RowsTable } from '../../components/overview/rows-table';
+import { ServiceName } from '../../components/service-name';
+import { useRefreshing } from '../../components/use-refreshing';
+import { useTitle } from '../../components/use-title';
+import { clockTime } from '../../model/figures';
+import { plural } from '../../model/format';
+import { fixedRange, rangeWords } from '../../model/time-range';
+
+/** The start page: what is wrong, and how each service does. */
+export default function ServicesPage() {
+  const range = useRange();
+  const overview = useKept(`services ${range.name}`, range.version, (signal) => getOverview(range, undefined, signal));
+  const marks = useVersionMarks(range);
+  const empty = overview.state === 'loaded' && !overview.answer.incomplete && onlyClew(overview.answer.value.services.map((s) => s.name));
+  useTitle('Services');
+  useRefreshing(!range.lookback || overview.stale ? 0 : empty ? 2000 : 30_000);
+  if (empty) return <Nothing range={range} />;
+  return (
+    <div class="page">
+      <h1 class="sr-only">Services</h1>
+      <Findings range={range} marks={marks} />
+      <Answered of={overview} what="services">{(o) => <List overview={o} range={range} marks={marks} />}</Answered>
+    </div>
+  );
+}
+
+function List({ overview, range, marks }: { overview: Overview; range: ShownRange; marks: VersionMark[] }) {
+  const filter = useLocation().query.get('filter') ?? '';
+  const objectives = useObjectives(range);
+  const rows = useMemo(() => overview.services.filter((s) => s.name.toLowerCase().includes(filter.trim().toLowerCase())), [overview, filter]);
+  const marksOf = (service: string) => marks.filter((m) => m.service === service);
+  const tightest = (service: string) => objectives.filter((o) => o.service === service).sort((a, b) => (a.budgetLeft ?? 1) - (b.budgetLeft ?? 1))[0];
+  const compared = overview.services.some((s) => s.before);
+  return (
+    <section class="panel" aria-label="Services">
+      <div class="panel-head">
+        <h2>{plural(overview.services.length + (overview.omitted ?? 0), 'service')}</h2>
+        <p class="quiet">
+          {compared ? 'Against the time before, which is the pale line.' : 'The time before has no spans to compare with.'}
+          {overview.shortened && ` Since ${clockTime(overview.start)}: you may not ask for more time.`}
+          {overview.omitted ? ` The ${overview.omitted} with the fewest calls are left out.` : ''}
+        </p>
+        <input class="select filter" type="search" aria-label="Filter services" placeholder="Filter" value={filter} onInput={(e) => setQuery({ filter: e.currentTarget.value })} />
+      </div>
+      <RowsTable of="Service" rows={rows} points={overview} marks={(s) => marksOf(s.name)} deps={[marks, objectives, range]}
+        name={(s) => {
+          const newest = marksOf(s.name).at(-1);
+          return (
+            <div class="row-name">
+              <a href={rangeHref('/service', { name: s.name })}><ServiceName name={s.name} /></a>
+              {newest && <span class="tag"><bdi>{newest.version}</bdi> since {clockTime(newest.at)}</span>}
+            </div>
+          );
+        }}
+        more={objectives.length === 0 ? undefined : { title: 'Budget', cell: (s) => tightest(s.name) && <Budget of={tightest(s.name)} /> }} />
+      {rows.length === 0 && <p class="nothing">No service has “<bdi>{filter}</bdi>” in its name.</p>}
+    </section>
+  );
+}
+
+/** Nobody has sent spans, or not in this time. */
+function Nothing({ range }: { range: ShownRange }) {
+  const all = useKept('all services', range.version, getServices);
+  if (all.state === 'loading') return <Loading what="services" />;
+  if (all.state === 'loaded' && onlyClew(all.answer.value)) {
+    return (
+      <>
+        <NoSpansYet again={refresh} />
+        {all.answer.value.length > 0 && <p class="nothing">Clew traces itself: <a href={rangeHref('/service', { name: 'clew' })}>see how it does</a>.</p>}
+      </>
+    );
+  }
+  return (
+    <Message title="No spans in this time">
+      No service has sent any that start in it: {rangeWords(range)}.
+      <div class="actions">
+        {['24h', '14d'].filter((l) => l !== range.lookback).map((lookback) => {
+          const wider = { ...fixedRange(0, 0), lookback };
+          return <a key={lookback} class="button" href={rangeHref('/services', {}, wider)}>Show the {rangeWords(wider)}</a>;
+        })}
+      </div>
+    </Message>
+  );
 }

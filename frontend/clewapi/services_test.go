@@ -1,0 +1,202 @@
+package clewapi
+
+import (
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"go.opentelemetry.io/collector/pdata/pcommon"
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/frontend"
+	ft "github.com/clewtrace/clew/frontend/frontendtest"
+	"github.com/clewtrace/clew/frontend/servicemap"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// fleetStart is a whole minute. The fleet has spans from 20 minutes before it to 20 minutes after.
+var fleetStart = time.Unix(1_700_000_040, 0)
+
+type fleetSpan struct {
+	service, name, version string
+	kind                   ptrace.SpanKind
+	at                     time.Time
+	took                   time.Duration
+	failed                 bool
+}
+
+// fleet has a service for each way to change at fleetStart, named after it.
+func fleet() (spans []fleetSpan) {
+	r := rand.New(rand.NewPCG(1, 2))
+	for _, service := range []string{"calm", "slower", "faster", "failing", "busier", "gone", "new", "thin", "job", "deployed"} {
+		for second := -1200; second < 1200; second += 2 {
+			after := second >= 0
+			s := fleetSpan{service, []string{"get", "put"}[r.IntN(2)], "1", ptrace.SpanKindServer, fleetStart.Add(time.Duration(second) * time.Second), time.Duration(1e7 + r.IntN(2e7)), r.IntN(100) == 0}
+			switch {
+			case service == "slower" && after, service == "faster" && !after:
+				s.took *= 4
+			case service == "failing" && after:
+				s.failed = r.IntN(4) == 0
+			case service == "busier" && !after && second%6 != 0, service == "gone" && after, service == "new" && !after, service == "thin" && second%400 != 0:
+				continue
+			case service == "thin": // three calls before and three after say nothing, however they differ
+				s.took, s.failed = time.Duration(1300+second)*time.Millisecond, second == 400
+			case service == "job":
+				s.kind = ptrace.SpanKindInternal
+			case service == "calm" && second%10 == 0: // no call of the service
+				s.kind, s.took, s.failed = ptrace.SpanKindClient, time.Second, after
+			case service == "deployed" && second >= 1080 && r.IntN(2) == 0:
+				if s.version = "2"; s.name == "put" {
+					s.took *= 8
+				}
+			}
+			spans = append(spans, s)
+		}
+	}
+	return spans
+}
+
+func serveFleet(t *testing.T, spans []fleetSpan, now time.Time) http.Handler {
+	td := ptrace.NewTraces()
+	for i, f := range spans {
+		rs := td.ResourceSpans().AppendEmpty()
+		rs.Resource().Attributes().PutStr("service.name", f.service)
+		rs.Resource().Attributes().PutStr("service.version", f.version)
+		s := rs.ScopeSpans().AppendEmpty().Spans().AppendEmpty()
+		var id [16]byte
+		binary.BigEndian.PutUint32(id[:], uint32(i+1))
+		s.SetTraceID(id)
+		s.SetSpanID([8]byte{1})
+		s.SetName(f.name)
+		s.SetKind(f.kind)
+		s.SetStartTimestamp(pcommon.NewTimestampFromTime(f.at))
+		s.SetEndTimestamp(pcommon.NewTimestampFromTime(f.at.Add(f.took)))
+		if f.failed {
+			s.Status().SetCode(ptrace.StatusCodeError)
+		}
+	}
+	wire, err := (&ptrace.ProtoMarshaler{}).MarshalTraces(td)
+	if err != nil {
+		t.Fatal(err)
+	}
+	traces, err := trace.AssembleAll(wire)
+	if err != nil {
+		t.Fatal(err)
+	}
+	cfg := frontend.DefaultConfig()
+	a := &api{cfg: cfg, fe: frontend.New(cfg, frontend.Options{MaxMetricsRange: 3 * time.Hour}), ql: &ft.TraceQL{Counted: traces}, now: func() time.Time { return now }}
+	return a.handler(nil)
+}
+
+// askFleet asks about the time from so many minutes after fleetStart to 20 after it.
+func askFleet[A any](t *testing.T, h http.Handler, route string, from int64) (got A) {
+	t.Helper()
+	w := ft.Get(h, fmt.Sprintf("%s&start=%d&end=%d", route, fleetStart.Unix()+60*from, fleetStart.Unix()+1200))
+	if err := json.Unmarshal(w.Body.Bytes(), &got); err != nil || w.Code != http.StatusOK {
+		t.Fatalf("%s: %d %.200s: %v", route, w.Code, w.Body, err)
+	}
+	return got
+}
+
+func changeText(c *servicemap.Change) string {
+	if c == nil {
+		return "-"
+	}
+	return c.Of + map[bool]string{true: " worse"}[c.Worse]
+}
+
+func TestServices(t *testing.T) {
+	spans := fleet()
+	h := serveFleet(t, spans, fleetStart.Add(time.Hour))
+	got := askFleet[servicesAnswer](t, h, "/api/clew/services?", 0)
+
+	var changes []string
+	for _, row := range got.Services {
+		changes = append(changes, row.Name+" "+changeText(row.Change))
+		// The figures and each point, by brute force.
+		var calls, failed [20]float64
+		var took []time.Duration
+		for _, s := range spans {
+			if s.service == row.Name && s.kind != ptrace.SpanKindClient && !s.at.Before(fleetStart) {
+				minute := s.at.Sub(fleetStart) / time.Minute
+				calls[minute]++
+				if took = append(took, s.took); s.failed {
+					failed[minute]++
+				}
+			}
+		}
+		near := func(got servicemap.Value, want float64) bool { return math.Abs(float64(got)-want) <= want/1000 }
+		for i, n := range calls {
+			if !near(row.Lines.Rate[i], n/60) || n > 0 && !near(row.Lines.Errors[i], failed[i]/n) {
+				t.Errorf("%s, minute %d: rate %v and errors %v, want %v calls of which %v failed", row.Name, i, row.Lines.Rate[i], row.Lines.Errors[i], n, failed[i])
+			}
+		}
+		if int(row.Now.Calls) != len(took) || !near(servicemap.Value(row.Now.Rate), float64(len(took))/1200) || row.New != (row.Name == "new") || row.Incoming == (row.Name == "job") {
+			t.Errorf("%s: %+v, want %d calls", row.Name, row.Health, len(took))
+		}
+		if slices.Sort(took); len(took) > 0 {
+			if p95 := took[(len(took)*95+99)/100-1].Seconds(); row.Now.P95 < p95/2 || row.Now.P95 > p95*2 {
+				t.Errorf("%s: p95 %v, want about %v", row.Name, row.Now.P95, p95)
+			}
+		}
+	}
+	want := "gone rate worse, failing errors worse, slower p95 worse, faster p95, busier rate, deployed -, job -, new -, calm -, thin -"
+	if text := strings.Join(changes, ", "); text != want {
+		t.Errorf("changes:\n%s, want\n%s", text, want)
+	}
+
+	one := askFleet[servicesAnswer](t, h, "/api/clew/services?service=calm", 0)
+	if len(one.Services) != 1 || one.Services[0].Change != nil || len(one.Operations) != 4 || one.Operations[0].Kind != "client" || changeText(one.Operations[0].Change) != "errors worse" {
+		t.Errorf("one service: %+v", one)
+	}
+
+	// Where spans begin within the time before, its rate is of the time since then.
+	for _, row := range askFleet[servicesAnswer](t, h, "/api/clew/services?", -10).Services {
+		if row.Name == "job" && (row.Change != nil || row.Before.Rate != .5) {
+			t.Errorf("before the first span: %+v, %+v", row.Change, row.Before)
+		}
+	}
+}
+
+func TestRateOfAMinuteThatIsNotOver(t *testing.T) {
+	now := fleetStart.Add(1170 * time.Second)
+	h := serveFleet(t, slices.DeleteFunc(fleet(), func(s fleetSpan) bool { return s.service != "job" || !s.at.Before(now) }), now)
+	row := askFleet[struct {
+		Services []struct {
+			Now   servicemap.Figures
+			Lines struct{ Rate, P95 []*float64 }
+		}
+	}](t, h, "/api/clew/services?", 0).Services[0]
+	if row.Now.Rate != .5 || row.Lines.Rate[18] == nil || row.Lines.Rate[19] != nil || row.Lines.P95[19] == nil {
+		t.Errorf("%+v", row)
+	}
+}
+
+func TestVersions(t *testing.T) {
+	h := serveFleet(t, fleet(), fleetStart.Add(time.Hour))
+	want := []servicemap.Mark{{Service: "deployed", Version: "2", At: fleetStart.Add(18 * time.Minute).UnixMilli()}}
+	for from, marks := range map[int64][]servicemap.Mark{0: want, 18: want, 19: nil} {
+		if got := askFleet[deploymentsAnswer](t, h, "/api/clew/deployments?", from); !slices.Equal(got.Marks, marks) || got.Shortened {
+			t.Errorf("from minute %d: %+v, want %+v", from, got, marks)
+		}
+	}
+	if got := askFleet[deploymentsAnswer](t, h, "/api/clew/deployments?service=deployed", -1000); !got.Shortened || got.End-got.Start > 3*3600e3 || !slices.Equal(got.Marks, want) {
+		t.Errorf("more time than spans are read for: %+v", got)
+	}
+
+	got := askFleet[versionsAnswer](t, h, "/api/clew/versions?service=deployed", 0).Versions
+	if len(got) != 2 || got[0].Name != "1" || got[0].Against != nil || got[0].Calls+got[1].Calls != 600 || got[1].First != want[0].At || *got[1].Against != "1" ||
+		len(got[1].Differences) != 1 || got[1].Differences[0].Name != "put" || changeText(got[1].Differences[0].Change) != "p95 worse" {
+		t.Errorf("versions: %+v", got)
+	}
+	if w := ft.Get(h, "/api/clew/versions"); w.Code != http.StatusBadRequest || !strings.Contains(w.Body.String(), "service") {
+		t.Errorf("without a service: %d %s", w.Code, w.Body)
+	}
+}

@@ -1,0 +1,60 @@
+package mcpapi
+
+import (
+	"maps"
+	"net/url"
+)
+
+// onCall are the jobs of the web app's pages. Each is a route of package clewapi, whose parameters have the
+// names of the arguments.
+var onCall = []tool{{
+	name:        "get-findings",
+	description: "Says what is wrong: services that are slower or fail more than before, since when, and what the affected calls share, with an example trace. The cause comes first. Nothing is wrong if the list is empty. To be asked first.",
+	arguments:   []argument{{name: "service", description: "Only findings of this service."}, startArgument, endArgument},
+	request:     own("findings", nil),
+}, {
+	name:        "get-differences",
+	description: "Says what some spans share: the attributes in which a selection differs most from the other spans of a query. selected and rest are the shares of each that have a value; condition is TraceQL for it.",
+	arguments: []argument{
+		{"q", "All spans in question, as in { resource.service.name = \"checkout\" && kind = server }", true},
+		{"selection", "Those of them to explain, as in { status = error } or { duration > 300ms }", true}, startArgument, endArgument,
+	},
+	request: own("differences", url.Values{"limit": {"10"}}),
+}, {
+	name:        "get-service-graph",
+	description: "Says who calls whom, also databases and queues: calls a second, errors and durations in seconds, now and in as much time before, and which of them are in trouble.",
+	arguments:   []argument{{name: "service", description: "Only its callers and callees; all without it."}, {name: "depth", description: "So many steps away from the service; 1 without it."}, startArgument, endArgument},
+	request:     own("graph", nil),
+}, {
+	name:        "compare-traces",
+	description: "Says how a trace differs from another, or from a typical one of its operation: calls that only one has, what took longer, which attributes differ.",
+	arguments: []argument{
+		{"a", "The ID of the trace to explain, in hexadecimal digits", true}, {name: "b", description: "The ID of the other one; a typical one without it."},
+		{name: "span", description: "The ID of a span of a: only what is below it is compared."},
+	},
+	request: own("compare", url.Values{"rows": {"30"}}),
+}, {
+	name:        "get-errors",
+	description: "Lists exceptions grouped by what they are: how many, since when, in which versions, whether new, with an example trace.",
+	arguments:   []argument{{name: "service", description: "Only those of this service."}, startArgument, endArgument},
+	request:     own("errors", nil),
+}, {
+	name:        "find-traces-by-value",
+	description: "Finds the traces that have an ID or a value anywhere, whatever its key: that of a user, an order, a request, a span or a trace.",
+	arguments:   []argument{{"text", "The ID or value", true}, startArgument, endArgument},
+	request:     own("find", nil),
+}}
+
+// own asks a route of Clew's own API with the arguments that were given, and more parameters.
+func own(route string, more url.Values) func(map[string]string) (string, url.Values) {
+	return func(a map[string]string) (string, url.Values) {
+		v := url.Values{}
+		maps.Copy(v, more)
+		for name, value := range a {
+			if value != "" {
+				v.Set(name, value)
+			}
+		}
+		return "/api/clew/" + route, v
+	}
+}

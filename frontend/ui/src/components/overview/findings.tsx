@@ -1,0 +1,95 @@
+import { useState } from 'preact/hooks';
+import { getFindings, type Cause, type Finding } from '../../api/findings';
+import { useKept } from '../../api/use-kept';
+import type { VersionMark } from '../../api/versions';
+import { rangeHref, type ShownRange } from '../../app/range';
+import { href } from '../../app/router';
+import { serviceColor } from '../../app/service-colors';
+import { changeValues, clockTime, formatFigure, formatPercent } from '../../model/figures';
+import { fixedRange } from '../../model/time-range';
+import { Answered } from '../answered';
+import { IncompleteBanner } from '../banner';
+import { TimeChart } from '../time-chart';
+
+interface Props {
+  range: ShownRange;
+  marks: readonly VersionMark[];
+  /** Only those in which this service is the cause, or suffers. */
+  service?: string;
+}
+
+/** So many stand open; the others come on request. */
+const first = 3;
+
+/** What is wrong. Nothing where nothing is. */
+export function Findings({ range, marks, service }: Props) {
+  const [all, setAll] = useState(false);
+  // What is wrong is known at once; what the calls share takes reading spans.
+  const quick = useKept(`findings ${range.name}`, range.version, (signal) => getFindings(range, false, signal));
+  const whole = useKept(`causes ${range.name}`, range.version, (signal) => getFindings(range, true, signal));
+  const best = whole.state === 'loaded' || quick.state === 'failed' ? whole : quick;
+  if (best.state === 'loading') return null;
+  if (best.state === 'failed') return <Answered of={best} what="findings">{() => null}</Answered>;
+  const list = best.answer.value.findings.filter((f) => service === undefined || f.service === service || f.suffering?.includes(service));
+  const pending = whole.state === 'loading' ? 'Looking for what these calls share…' : whole.state === 'failed' ? `What these calls share is not known. ${whole.error.message}` : '';
+  if (list.length === 0) return <IncompleteBanner of={best.answer.incomplete} onRetry={best.again} />;
+  return (
+    <section class="findings" aria-label="Findings">
+      <IncompleteBanner of={best.answer.incomplete} onRetry={best.again} />
+      <div class="finding-cards">
+        {(all ? list : list.slice(0, first)).map((f) => <Card key={f.id} finding={f} marks={marks.filter((m) => m.service === f.service)} pending={pending} range={range} />)}
+      </div>
+      {list.length > first && (
+        <button type="button" class="button" aria-expanded={all} onClick={() => setAll(!all)}>{all ? 'Fewer findings' : `${list.length - first} more`}</button>
+      )}
+    </section>
+  );
+}
+
+function Card({ finding: f, marks, pending, range }: { finding: Finding; marks: VersionMark[]; pending: string; range: ShownRange }) {
+  const slow = f.kind === 'slow';
+  const word = slow ? 'slow' : 'failed';
+  const measure = slow ? f.measure : 'errors';
+  // Explore shows the fault with as much time before it.
+  const to = f.until ?? range.to;
+  const around = fixedRange(f.since - Math.max(to - f.since, 5 * 60e3), to);
+  return (
+    <article class={`finding ${f.until ? 'over' : ''}`}>
+      <div class="finding-words">
+        <h2>
+          <span class="swatch" style={{ background: serviceColor(f.service) }} />
+          <a href={rangeHref('/service', { name: f.service })}>
+            <bdi>{f.until ? f.title.replace(/ is /, ' was ').replace(/ fails /, ' failed ') : f.title}</bdi> {f.until ? `from ${clockTime(f.since)} to ${clockTime(f.until)}` : `since ${clockTime(f.since)}`}
+          </a>
+        </h2>
+        <p>
+          {slow ? measure : 'Errors'}{f.operation && <> of <b><bdi>{f.operation}</bdi></b></>}{f.dependency && <> in <b><bdi>{f.dependency}</bdi></b></>}:{' '}
+          {changeValues({ ...f, of: measure })}.{f.message && <> Mostly <q><bdi>{f.message}</bdi></q>.</>}
+        </p>
+        {f.causes?.length ? <ul class="causes">{f.causes.slice(0, 2).map((c) => <Shared key={c.condition} cause={c} word={word} />)}</ul>
+          : <p class="quiet">{pending || `No attribute tells the ${word} calls from the others.`}</p>}
+        {f.suffering?.length ? <p class="quiet">Felt by <bdi>{f.suffering.slice(0, 4).join(', ')}</bdi>{f.suffering.length > 4 && ` and ${f.suffering.length - 4} more`}.</p> : null}
+      </div>
+      <TimeChart bare label={`${measure} over time`} height={104} start={f.series.start} step={f.series.step} marks={marks}
+        lines={[{ name: measure, values: f.series.values, color: f.until ? 'var(--warn)' : 'var(--error)', filled: true }]} format={(v) => formatFigure(measure, v)} />
+      <div class="next-steps">
+        <a href={rangeHref('/explore', { q: f.query, diff: f.selection }, around)}>{slow ? 'What is different?' : 'What do they share?'}</a>
+        {!slow && <a href={rangeHref('/errors', { service: f.service })}>The errors</a>}
+        {f.example && <a href={href('/trace/' + f.example.traceId, { span: f.example.spanId })}>A {word} trace</a>}
+        {f.example && <a href={href('/compare', { a: f.example.traceId, span: f.example.spanId, ...(f.normal && { b: f.normal.traceId }) })}>Beside a normal one</a>}
+        <a href={rangeHref('/map', { service: f.service })}>Map</a>
+      </div>
+    </article>
+  );
+}
+
+function Shared({ cause: c, word }: { cause: Cause; word: string }) {
+  return (
+    <li>
+      <span class="cause-bars" aria-hidden="true"><i style={{ width: `${c.affected * 100}%` }} /><i style={{ width: `${c.others * 100}%` }} /></span>
+      <span>
+        {formatPercent(c.affected)} of the {word} calls have <b><bdi>{c.attribute.replace(/^(resource|span|event)\./, '')}</bdi> <bdi>{c.value}</bdi></b>, others {formatPercent(c.others)}.
+      </span>
+    </li>
+  );
+}

@@ -1,0 +1,41 @@
+import type { ComponentChildren } from 'preact';
+import type { Lines, Points, Row } from '../../api/services';
+import type { VersionMark } from '../../api/versions';
+import { rangeHref } from '../../app/range';
+import { TimeChart, type ChartLine } from '../../components/time-chart';
+import { roundDuration } from '../../model/durations';
+import { formatNumber, formatPercent, formatSeconds } from '../../model/figures';
+import { ofService, quote, spanset } from '../../model/traceql';
+
+/** The spans that a row counts, in TraceQL. */
+export function callsOf(service: string, row?: Pick<Row, 'name' | 'kind' | 'incoming'>): string {
+  if (row?.kind) return spanset(ofService(service), `name = ${quote(row.name)}`, `kind = ${row.kind}`);
+  return spanset(ofService(service), row?.incoming ? '(kind = server || kind = consumer)' : '');
+}
+
+/** Rate, errors and durations over time, each beside the time before. */
+export function Charts({ service, row, points, marks }: { service: string; row: Row; points: Points; marks: VersionMark[] }) {
+  const { now } = row;
+  const lines = (of: keyof Lines, name: string, color: string): ChartLine[] => [
+    ...(row.linesBefore ? [{ name: 'the time before', values: row.linesBefore[of], color: 'var(--ink-3)', dashed: true }] : []),
+    { name, values: row.lines[of], color, filled: of !== 'p95' },
+  ];
+  const chart = (title: string, figure: string, drawn: ChartLine[], format: (v: number) => string, next?: ComponentChildren) => (
+    <section class="panel" aria-label={title}>
+      <div class="panel-head"><h2>{title}</h2><p class="headline">{figure}</p>{next}</div>
+      <TimeChart label={`${title} over time`} start={points.start} step={points.step} lines={drawn} format={format} marks={marks} />
+    </section>
+  );
+  const different = (diff: string, text: string) => <a class="next" href={rangeHref('/explore', { q: callsOf(service, row), diff })}>{text}</a>;
+  // Slow is what was rare before; if nothing has changed, what is rare now.
+  const slow = Math.min(row.before?.p95 ?? Infinity, now.p95) * 1e9;
+  return (
+    <div class="charts">
+      {chart('Calls', `${formatNumber(now.rate)} a second`, lines('rate', 'calls a second', 'var(--accent)'), formatNumber)}
+      {chart('Errors', now.calls > 0 ? formatPercent(now.errors / now.calls) : '', lines('errors', 'errors', 'var(--error)'), formatPercent,
+        now.errors > 0 && different('{ status = error }', 'What do they share?'))}
+      {chart('Duration', now.calls > 0 ? `p95 ${formatSeconds(now.p95)}` : '', [...lines('p95', 'p95', 'var(--warn)'), { name: 'p50', values: row.lines.p50, color: 'var(--accent)' }], formatSeconds,
+        now.calls > 0 && different(`{ duration > ${roundDuration(slow, 'floor')} }`, 'What do slow ones share?'))}
+    </div>
+  );
+}

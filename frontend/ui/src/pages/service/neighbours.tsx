@@ -1,0 +1,54 @@
+import { getGraph, type Graph, type GraphEdge } from '../../api/graph';
+import { useKept } from '../../api/use-kept';
+import { rangeHref, type ShownRange } from '../../app/range';
+import { Answered } from '../../components/answered';
+import { ServiceName } from '../../components/service-name';
+import { useGrowing } from '../../components/use-growing';
+import { formatNumber, formatPercent, formatSeconds } from '../../model/figures';
+
+/** Who calls the service, and whom it calls. */
+export function Neighbours({ service, range }: { service: string; range: ShownRange }) {
+  const graph = useKept(`neighbours ${range.name} ${service}`, range.version, (signal) => getGraph(range, service, signal));
+  return (
+    <>
+      {([['Callers', 'to', 'from'], ['Callees', 'from', 'to']] as const).map(([title, own, other]) => (
+        <section key={title} class="panel" aria-label={title}>
+          <div class="panel-head"><h2>{title}</h2></div>
+          <Answered of={graph} what={title.toLowerCase()}>{(g) => <Edges graph={g} edges={g.edges.filter((e) => e[own] === service)} other={other} />}</Answered>
+        </section>
+      ))}
+    </>
+  );
+}
+
+function Edges({ graph, edges, other }: { graph: Graph; edges: GraphEdge[]; other: 'from' | 'to' }) {
+  const shown = useGrowing(edges.length);
+  if (edges.length === 0) return <p class="nothing">None in this time.</p>;
+  const kinds = new Map(graph.nodes.map((n) => [n.name, n.kind]));
+  const sorted = edges.toSorted((a, b) => (b.trouble?.length ?? 0) - (a.trouble?.length ?? 0) || b.now.calls - a.now.calls);
+  return (
+    <div class="figures-frame">
+      <table class="figures">
+        <thead><tr><th scope="col">Name</th><th scope="col" class="number">Calls/s</th><th scope="col" class="number">Errors</th><th scope="col" class="number">p95</th></tr></thead>
+        <tbody>
+          {sorted.slice(0, shown).map(({ [other]: name, now, before, trouble }) => (
+            <tr key={name}>
+              <th scope="row">
+                {kinds.get(name) === 'service' ? <div class="row-name"><a href={rangeHref('/service', { name })}><ServiceName name={name} /></a></div>
+                  : <div class="row-name"><a class="cut" href={rangeHref('/map', { service: name })}><bdi>{name}</bdi></a><span class="quiet kind">{kinds.get(name)}</span></div>}
+              </th>
+              <Figure now={formatNumber(now.rate)} was={trouble?.includes('gone') && before && formatNumber(before.rate)} />
+              <Figure now={now.calls > 0 ? formatPercent(now.errors / now.calls) : '–'} was={trouble?.includes('failing') && (before ? formatPercent(before.errors / before.calls) : '')} />
+              <Figure now={now.calls > 0 ? formatSeconds(now.p95) : '–'} was={trouble?.includes('slower') && before && formatSeconds(before.p95)} />
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </div>
+  );
+}
+
+/** was is a text where the figure is trouble: that of the time before, if there is one. */
+function Figure({ now, was }: { now: string; was?: string | false }) {
+  return <td class="number">{was && <span class="quiet">{was} → </span>}<span class={typeof was === 'string' ? 'bad' : ''}>{now}</span></td>;
+}

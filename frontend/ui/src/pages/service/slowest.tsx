@@ -1,0 +1,46 @@
+import { getSlowest } from '../../api/slowest';
+import { useKept } from '../../api/use-kept';
+import { rangeHref, type ShownRange } from '../../app/range';
+import { href } from '../../app/router';
+import { Answered } from '../../components/answered';
+import { clockTime } from '../../model/figures';
+import { formatDuration, plural } from '../../model/format';
+import { traceHref } from '../search/trace-href';
+
+/** The slowest of all traces that pass through a service. */
+export function Slowest({ service, operation, range }: { service: string; operation?: string; range: ShownRange }) {
+  const got = useKept(`slowest ${range.name} ${JSON.stringify([service, operation])}`, range.version, (signal) =>
+    getSlowest({ service, operation, from: range.from, to: range.to, limit: 5 }, signal));
+  return (
+    <section class="panel" aria-label="Slowest traces">
+      <div class="panel-head">
+        <h2>Slowest traces</h2>
+        {got.state === 'loaded' && <a class="next" href={rangeHref('/search', { service, ...(operation && { operation }), sort: 'slowest' })}>More</a>}
+      </div>
+      <Answered of={got} what="traces">
+        {(traces) => traces.length === 0 ? <p class="nothing">None in this time.</p> : (
+          <div class="figures-frame">
+            <table class="figures">
+              <thead><tr><th scope="col">Trace</th><th scope="col" class="number">Duration</th><th scope="col" class="number">Start</th><td /></tr></thead>
+              <tbody>
+                {traces.map((t) => (
+                  <tr key={t.traceId}>
+                    <th scope="row">
+                      <div class="row-name">
+                        <a class="cut" href={traceHref(t)}><bdi>{t.rootOperation || t.traceId}</bdi></a>
+                        {t.errors > 0 && <span class="bad kind">{plural(t.errors, 'error')}</span>}
+                      </div>
+                    </th>
+                    <td class="number">{formatDuration(t.duration)}</td>
+                    <td class="number">{clockTime(Number(t.start / 1_000_000n), true)}</td>
+                    <td class="number"><a href={href('/compare', { a: t.traceId })}>Compare</a></td>
+                  </tr>
+                ))}
+              </tbody>
+            </table>
+          </div>
+        )}
+      </Answered>
+    </section>
+  );
+}

@@ -1,0 +1,62 @@
+import { useKept } from '../../api/use-kept';
+import { getVersions, type Version, type Versions } from '../../api/versions';
+import { rangeHref, type ShownRange } from '../../app/range';
+import { Answered } from '../../components/answered';
+import { Changed } from '../../components/overview/rows-table';
+import { clockTime, formatNumber, formatPercent, formatSeconds } from '../../model/figures';
+import { quote, spanset } from '../../model/traceql';
+import { callsOf } from './charts';
+
+/** The versions of a service, and where they differ. */
+export function VersionsPanel({ service, range }: { service: string; range: ShownRange }) {
+  const got = useKept(`versions ${range.name} ${service}`, range.version, (signal) => getVersions(range, service, signal));
+  return (
+    <section class="panel" aria-label="Versions">
+      <div class="panel-head"><h2>Versions</h2></div>
+      <Answered of={got} what="versions">{(all) => <List service={service} all={all} />}</Answered>
+    </section>
+  );
+}
+
+const named = (version: string): string => version || 'none';
+
+function List({ service, all }: { service: string; all: Versions }) {
+  if (all.versions.every((v) => v.name === '')) return <p class="nothing">No spans with <code>service.version</code> in this time.</p>;
+  const seen = (v: Version): string =>
+    [v.first > all.start + 2 * all.step && `since ${clockTime(v.first)}`, v.last < all.end - 4 * all.step && `until ${clockTime(v.last + all.step)}`].filter(Boolean).join(' ');
+  return (
+    <div class="figures-frame">
+      <table class="figures versions">
+        <thead><tr><th scope="col">Version</th>{['Calls/s', 'Errors', 'p50', 'p95'].map((t) => <th key={t} scope="col" class="number">{t}</th>)}</tr></thead>
+        {all.versions.toReversed().map((v) => (
+          <tbody key={v.name}>
+            <tr>
+              <th scope="row">
+                <div class="row-name">
+                  <a class="cut" href={rangeHref('/explore', { q: callsOf(service), diff: spanset(`resource.service.version = ${v.name ? quote(v.name) : 'nil'}`) })}><bdi>{named(v.name)}</bdi></a>
+                  <span class="quiet kind">{seen(v)}</span>
+                </div>
+              </th>
+              {[formatNumber(v.rate), formatPercent(v.errors / v.calls), formatSeconds(v.p50), formatSeconds(v.p95)].map((f, i) => <td key={i} class="number">{f}</td>)}
+            </tr>
+            {v.against !== undefined && (
+              <tr class="differences">
+                <td colSpan={5}>
+                  <span class="quiet">Beside <bdi>{named(v.against)}</bdi>{v.differences.length === 0 ? ', no operation differs beyond chance.' : ':'}</span>
+                  <ul>
+                    {v.differences.map((d) => (
+                      <li key={d.kind + d.name}><a href={rangeHref('/service', { name: service, operation: d.name, kind: d.kind })}><bdi>{d.name}</bdi></a> <Changed change={d} /></li>
+                    ))}
+                  </ul>
+                </td>
+              </tr>
+            )}
+          </tbody>
+        ))}
+      </table>
+      {(all.shortened || all.omitted) && (
+        <p class="nothing">{all.shortened && `Since ${clockTime(all.start)}: spans are not read for more time. `}{all.omitted ? `${all.omitted} versions between are left out.` : ''}</p>
+      )}
+    </div>
+  );
+}

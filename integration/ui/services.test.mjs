@@ -1,0 +1,205 @@
+// The start page and the page of a service, as somebody on call uses them.
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { axe } from './lib/axe.mjs';
+import { newPage, startBrowser } from './lib/browser.mjs';
+import { basePath, startClew } from './lib/clew.mjs';
+import { longestTasks } from './lib/tasks.mjs';
+
+const odd = 'خدمة <b>"a b"</b> \\ ' + 'long'.repeat(30);
+const dir = mkdtempSync(join(tmpdir(), 'clew-rules-'));
+let clew;
+let browser;
+
+before(async () => {
+  writeFileSync(join(dir, 'slo.yaml'), 'objectives:\n  - {name: quick, service: catalog, target: 99%, faster_than: 2s}\n');
+  clew = await startClew({ 'self_tracing.enabled': true, 'ruler.path': join(dir, 'slo.yaml'), 'ruler.evaluation_interval': '2s' });
+  browser = await startBrowser();
+});
+after(async () => {
+  await browser?.close();
+  await clew?.stop();
+  rmSync(dir, { recursive: true });
+});
+
+async function open(t, path, options) {
+  const { page, complaints, close } = await newPage(browser, clew.ui, options);
+  t.after(async () => {
+    await close();
+    assert.deepEqual(complaints.filter((c) => !/status of 503/.test(c)), []);
+  });
+  await page.goto(clew.ui + path);
+  return page;
+}
+
+const panel = (page, name) => page.getByRole('region', { name, exact: true });
+const names = (page, of = 'Services') => panel(page, of).locator('tbody th a').allInnerTexts();
+const card = (page, text) => page.locator('.finding', { hasText: text });
+const query = (page) => Object.fromEntries(new URL(page.url()).searchParams);
+const api = async (route) => (await fetch(`${clew.ui}/api/${route}`)).json();
+
+/** One span of each of some services, so long ago. */
+function spansOf(services, ago) {
+  const start = BigInt(Date.now() - ago) * 1_000_000n;
+  const id = (i) => (ago + i + 1).toString(16);
+  return {
+    resourceSpans: services.map((name, i) => ({
+      resource: { attributes: [{ key: 'service.name', value: { stringValue: name } }] },
+      scopeSpans: [{ spans: [{ traceId: id(i).padStart(32, 'a'), spanId: id(i).padStart(16, '0'), name, kind: 2, startTimeUnixNano: String(start), endTimeUnixNano: String(start + 5_000_000n) }] }],
+    })),
+  };
+}
+
+describe('services', () => {
+  test('while only Clew reports it says how to send spans, and turns into the list with the first', async (t) => {
+    while (!(await api('v3/services')).services?.includes('clew')) await new Promise((r) => setTimeout(r, 100));
+    const page = await open(t, '/');
+    await page.getByRole('heading', { name: 'No spans yet' }).waitFor();
+    assert.equal(new URL(page.url()).pathname, '/services');
+    assert.match(await page.locator('main').innerText(), /OTEL_EXPORTER_OTLP_ENDPOINT=http:\/\/127.0.0.1:4318/);
+    assert.deepEqual(await axe(page), []);
+    await clew.push(spansOf([odd], 1000));
+    await panel(page, 'Services').getByRole('link', { name: odd }).waitFor();
+    assert.equal(await page.locator('.findings').count(), 0);
+  });
+
+  test('"checkout is slow since ten minutes": the operation, and what the slow ones share, without a click', async (t) => {
+    clew.load(300_000, '--window', '1h',
+      '--fault', 'slow service=checkout operation=PlaceOrder version=5.2.0 factor=6 from=-10m',
+      '--fault', 'errors service=payment region=us-east-1 share=0.8 from=-15m exception=CardGatewayError message="card gateway refused the connection"');
+    const page = await open(t, `${basePath}/services?lookback=30m`);
+    const slow = card(page, /checkout is .* slower since \d\d:\d\d/);
+    await slow.getByText(/of the slow calls have service.version 5.2.0/).waitFor();
+    assert.match(await slow.innerText(), /PlaceOrder/);
+    await slow.getByRole('img', { name: /checkout 5.2.0 arrived at/ }).waitFor();
+    await card(page, 'payment').getByText(/of the failed calls have cloud.region us-east-1/).waitFor();
+    assert.equal(await page.locator('.finding').count(), 2);
+
+    // What changed stands first, with the figures of the API.
+    const { services } = await api(`clew/services?start=${Date.now() - 1800e3}`);
+    const worse = services.filter((s) => s.change?.worse).map((s) => s.name);
+    assert.ok(worse.includes('payment'), `worse: ${worse}`);
+    assert.deepEqual((await names(page)).slice(0, worse.length).sort(), worse.sort());
+    await panel(page, 'Services').locator('tr', { hasText: 'checkout' }).getByText(/5.2.0 since \d\d:\d\d/).waitFor();
+
+    await slow.getByRole('link', { name: 'What is different?' }).click();
+    await page.getByText('5.2.0').first().waitFor();
+    assert.equal(new URL(page.url()).pathname, `${basePath}/explore`);
+    await page.goBack();
+    await slow.getByRole('link', { name: 'A slow trace' }).click();
+    await page.locator('.row.selected', { hasText: 'PlaceOrder' }).waitFor();
+  });
+
+  test('one click gives operations, callers, callees, versions and the slowest traces', async (t) => {
+    const page = await open(t, '/services?lookback=30m');
+    await panel(page, 'Services').getByRole('link', { name: 'checkout', exact: true }).click();
+    await panel(page, 'Operations').getByRole('link', { name: 'shop.v1.Checkout/PlaceOrder' }).waitFor();
+    assert.deepEqual(query(page), { name: 'checkout', lookback: '30m' });
+    await panel(page, 'Callers').getByRole('link', { name: 'storefront' }).waitFor();
+    await panel(page, 'Callees').getByRole('link', { name: 'payment' }).waitFor();
+    await panel(page, 'Versions').locator('.differences li', { hasText: /PlaceOrder (p95|mean) [\d.]+×/ }).waitFor();
+    await panel(page, 'Slowest traces').getByRole('link').first().waitFor();
+    for (const title of ['Calls', 'Errors', 'Duration']) await panel(page, title).getByRole('img', { name: /5.2.0 arrived/ }).waitFor();
+
+    // The keys read a chart, and dragging in it chooses the time for all pages.
+    const chart = panel(page, 'Duration').locator('.plot');
+    await chart.locator('canvas').waitFor();
+    await chart.press('End');
+    await chart.press('ArrowLeft');
+    await panel(page, 'Duration').locator('figcaption', { hasText: /p95 [\d.]+ m?s/ }).waitFor();
+    const box = await chart.boundingBox();
+    await page.mouse.move(box.x + box.width * 0.4, box.y + 50);
+    await page.mouse.down();
+    await page.mouse.move(box.x + box.width * 0.8, box.y + 50, { steps: 3 });
+    await page.mouse.up();
+    await page.waitForURL(/start=\d+/);
+    const { start, end } = query(page);
+    assert.ok(end - start > 10 * 60e6 && end - start < 20 * 60e6, `${start} to ${end}`);
+    await page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name: 'Map' }).click();
+    assert.deepEqual([query(page).start, query(page).end], [start, end]);
+  });
+
+  test('objectives show their budget', async (t) => {
+    while ((await (await fetch(`${clew.ui}/prometheus/api/v1/objectives`)).json()).data.objectives[0].budgetLeft === undefined) await new Promise((r) => setTimeout(r, 200));
+    const page = await open(t, '/services');
+    const row = panel(page, 'Services').locator('tr', { hasText: 'catalog' });
+    await row.getByText(/% left|used up/).waitFor();
+    await row.getByRole('link').click();
+    assert.match(await panel(page, 'Objectives').innerText(), /quick\s+99 % good and within 2 s over 30d/);
+  });
+
+  test('by keyboard: order, filter and range stand in the address, and names stay text', async (t) => {
+    const page = await open(t, '/search');
+    await page.locator('.trace-row').first().waitFor();
+    await page.keyboard.press('g');
+    await page.keyboard.press('v');
+    await panel(page, 'Services').getByRole('button', { name: 'Calls/s' }).press('Enter');
+    await page.waitForURL(/sort=rate/);
+    await page.getByLabel('Time range').selectOption('custom');
+    await page.getByRole('dialog').getByLabel('To', { exact: true }).fill('2001-01-01T00:00');
+    await page.keyboard.press('Enter');
+    await page.getByText('The end is not after the start.').waitFor();
+    await page.keyboard.press('Escape');
+    await page.getByLabel('Time range').selectOption('3h');
+    await page.getByLabel('Filter services').fill(' <B>');
+    assert.deepEqual(query(page), { sort: 'rate', lookback: '3h', filter: ' <B>' });
+    await page.reload();
+    await panel(page, 'Services').getByRole('link', { name: odd }).waitFor();
+    assert.deepEqual(await names(page), [odd]);
+    await page.getByRole('link', { name: odd }).press('Enter');
+    await panel(page, 'Operations').getByRole('link', { name: odd }).press('Enter');
+    await page.waitForURL(/operation=/);
+    await panel(page, 'Duration').waitFor();
+    const q = new URL(await page.locator('.page-links').getByRole('link', { name: 'Explore' }).getAttribute('href')).searchParams.get('q');
+    assert.equal((await (await fetch(`${clew.ui}/tempo/api/search?${new URLSearchParams({ q })}`)).json()).traces.length, 1);
+  });
+
+  test('answers stay between pages; what fails or is missing is said', async (t) => {
+    const page = await open(t, '/services?start=1000000000000000&end=1000003600000000');
+    await page.getByRole('heading', { name: 'No spans in this time' }).waitFor();
+    await page.route('**/api/clew/services?*', (r) => r.fulfill({ status: 503, json: { error: 'no querier answers' } }), { times: 1 });
+    await page.getByRole('link', { name: 'Show the last 24 hours' }).click();
+    await page.getByRole('alert').getByText('No querier answers.').waitFor();
+    await page.route('**/api/clew/services?*', async (r) => r.fulfill({ response: await r.fetch(), headers: { 'Clew-Completeness': 'incomplete; planned=4; failed=1' } }), { times: 1 });
+    await page.getByRole('button', { name: 'Try again' }).click();
+    await page.getByText('1 of 4 places').waitFor();
+    await page.getByRole('button', { name: 'Try again' }).click();
+    await page.getByText('1 of 4 places').waitFor({ state: 'detached' });
+
+    await panel(page, 'Services').getByRole('link', { name: 'payment' }).click();
+    await panel(page, 'Operations').waitFor();
+    await page.route('**/api/clew/**', () => {}); // never answered
+    await page.goBack();
+    await panel(page, 'Services').getByRole('link', { name: 'checkout', exact: true }).waitFor();
+  });
+
+  for (const [name, options] of Object.entries({
+    light: {}, dark: { colorScheme: 'dark' }, 'on a phone': { viewport: { width: 390, height: 780 } }, 'at 200 %': { viewport: { width: 720, height: 450 }, deviceScaleFactor: 2 },
+  })) {
+    test(`clean in axe and no wider than the window: ${name}`, async (t) => {
+      const page = await open(t, '/services?lookback=30m', options);
+      for (const next of ['checkout', null]) {
+        await page.locator('.causes').first().waitFor();
+        await page.waitForFunction(() => !document.querySelector('.loading') && document.querySelector('.tag, .versions'));
+        if (process.env.PICTURES) await page.screenshot({ path: `${process.env.PICTURES}/services-${name}-${next}.png`, fullPage: true });
+        assert.deepEqual(await axe(page), []);
+        assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), 'the page scrolls sideways');
+        if (next) await panel(page, 'Services').getByRole('link', { name: next, exact: true }).click();
+      }
+    });
+  }
+
+  test('300 services do not hold the page up', async (t) => {
+    await clew.push(spansOf(Array.from({ length: 300 }, (_, i) => `service-${i}`), 120_000));
+    const page = await open(t, '/upload');
+    const { cpu } = await longestTasks(browser, page, async () => {
+      await page.getByRole('link', { name: 'Services' }).click();
+      await page.locator('.health tbody tr:nth-child(300)').waitFor();
+    });
+    t.diagnostic(`longest task: ${cpu[0].toFixed(0)} ms of CPU`);
+    assert.ok(cpu[0] < 250, `a task of ${cpu[0]} ms`); // all rows at once take more; make bench has the figure
+  });
+});
