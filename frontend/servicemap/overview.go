@@ -98,7 +98,7 @@ func byService(series []minutes.Series) (parts [][]minutes.Series) {
 	return parts
 }
 
-// Services returns at most so many, what changed most first, and how many more there are.
+// Services returns at most so many, what changed most first, then those in trouble, and how many more there are.
 func (o *Overview) Services(most int) (rows []Row, omitted int) {
 	var all []draft
 	for _, part := range byService(o.series) {
@@ -153,7 +153,7 @@ func (o *Overview) draft(r Row, series []minutes.Series) draft {
 
 func (o *Overview) finish(all []draft, most int) (rows []Row, omitted int) {
 	slices.SortStableFunc(all, func(a, b draft) int {
-		return cmp.Or(cmp.Compare(b.Change.weight(), a.Change.weight()), cmp.Compare(b.Now.Calls, a.Now.Calls))
+		return cmp.Or(cmp.Compare(b.Change.weight(), a.Change.weight()), cmp.Compare(len(b.Trouble), len(a.Trouble)), cmp.Compare(b.Now.Calls, a.Now.Calls))
 	})
 	rows = []Row{}
 	for _, d := range all[:min(len(all), most)] {

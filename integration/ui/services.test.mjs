@@ -81,7 +81,7 @@ describe('services', () => {
     // What changed stands first, with the figures of the API.
     const { services } = await api(`clew/services?start=${Date.now() - 1800e3}`);
     const worse = services.filter((s) => s.change?.worse).map((s) => s.name);
-    assert.ok(worse.includes('payment'), `worse: ${worse}`);
+    assert.ok(worse.includes('checkout'), `worse: ${worse}`);
     assert.deepEqual((await names(page)).slice(0, worse.length).sort(), worse.sort());
     await panel(page, 'Services').locator('tr', { hasText: 'checkout' }).getByText(/5.2.0 since \d\d:\d\d/).waitFor();
 
@@ -197,7 +197,7 @@ describe('services', () => {
     const page = await open(t, '/upload');
     const { cpu } = await longestTasks(browser, page, async () => {
       await page.getByRole('link', { name: 'Services' }).click();
-      await page.locator('.health tbody tr:nth-child(300)').waitFor();
+      await page.waitForFunction(() => (scrollBy(0, 600), document.querySelector('.health tbody tr:nth-child(300)')));
     });
     t.diagnostic(`longest task: ${cpu[0].toFixed(0)} ms of CPU`);
     assert.ok(cpu[0] < 250, `a task of ${cpu[0]} ms`); // all rows at once take more; make bench has the figure

@@ -10,6 +10,8 @@ export interface Route {
   pattern: string;
   /** Entry in the main navigation, if it has one. */
   nav?: string;
+  /** The entry in the navigation that it belongs to, if that is another's. */
+  within?: string;
   /** The key that leads there after g. */
   key?: string;
   /** Whether the frame has the choice of the time range above it. */
@@ -20,7 +22,7 @@ export interface Route {
 
 export const routes: Route[] = [
   { pattern: '/services', nav: 'Services', key: 'v', timed: true, load: () => import('../pages/services') },
-  { pattern: '/service', timed: true, load: () => import('../pages/service') },
+  { pattern: '/service', within: '/services', timed: true, load: () => import('../pages/service') },
   { pattern: '/errors', nav: 'Errors', key: 'e', timed: true, load: () => import('../pages/errors') },
   { pattern: '/explore', nav: 'Explore', key: 'x', timed: true, load: () => import('../pages/explore') },
   { pattern: '/map', nav: 'Map', key: 'm', timed: true, load: () => import('../pages/map') },

@@ -19,7 +19,7 @@ export function Shell({ children }: { children: ComponentChildren }) {
   const { path } = useLocation();
   const theme = useTheme();
   const [help, setHelp] = useState(false);
-  const timed = routes.some((r) => r.timed && match(r.pattern, path));
+  const { timed = false, within } = routes.find((r) => match(r.pattern, path)) ?? {};
   useShortcuts('Everywhere', [
     ...routes.filter((r) => r.nav).map((r) => ({ keys: [`g ${r.key}`], what: `Go to ${r.nav}`, run: () => navigate(rangeHref(r.pattern)) })),
     { keys: ['g r'], what: 'Refresh', run: refresh, when: () => timed },
@@ -36,7 +36,7 @@ export function Shell({ children }: { children: ComponentChildren }) {
         </a>
         <nav aria-label="Main">
           {routes.filter((r) => r.nav).map((r) => (
-            <a key={r.pattern} href={rangeHref(r.pattern)} aria-current={match(r.pattern, path) ? 'page' : undefined}>{r.nav}</a>
+            <a key={r.pattern} href={rangeHref(r.pattern)} aria-current={match(r.pattern, path) ? 'page' : r.pattern === within || undefined}>{r.nav}</a>
           ))}
         </nav>
         {timed && <RangePicker />}

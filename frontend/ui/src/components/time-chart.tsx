@@ -27,13 +27,15 @@ interface Props {
   lines: readonly ChartLine[];
   format: (value: number) => string;
   marks?: readonly VersionMark[];
+  /** The scale ends here at most, so that one outlier does not flatten the rest. */
+  top?: number;
   height?: number;
   /** Without names and values under it. */
   bare?: boolean;
 }
 
 /** Lines over time. The pointer or the arrow keys read a point; dragging shows the page for that time. */
-export function TimeChart({ label, start, step, lines, format, marks = [], height = 150, bare }: Props) {
+export function TimeChart({ label, start, step, lines, format, marks = [], top, height = 150, bare }: Props) {
   const box = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | null>(null);
   const { width } = useSize(box);
@@ -41,14 +43,14 @@ export function TimeChart({ label, start, step, lines, format, marks = [], heigh
   const [at, setAt] = useState<number | null>(null);
   const count = Math.max(0, ...lines.map((l) => l.values.length));
   // Callers make their lines anew at each render.
-  const drawn = JSON.stringify([start, step, lines, marks]);
+  const drawn = JSON.stringify([start, step, lines, marks, top]);
 
   useEffect(() => {
     if (width === 0) return undefined;
     // A task of its own for each chart: several together would hold the page up.
     const timer = setTimeout(() => {
       const times = Array.from({ length: count }, (_, i) => start + i * step);
-      plot.current = new uPlot(options(box.current!, { width, height, step, lines, format, marks, onPoint: setAt }), [times, ...lines.map((l) => [...l.values])], box.current!);
+      plot.current = new uPlot(options(box.current!, { width, height, step, lines, format, marks, top, onPoint: setAt }), [times, ...lines.map((l) => [...l.values])], box.current!);
     });
     return () => {
       clearTimeout(timer);
@@ -84,7 +86,7 @@ export function TimeChart({ label, start, step, lines, format, marks = [], heigh
   );
 }
 
-interface Drawing extends Pick<Props, 'step' | 'lines' | 'format'> {
+interface Drawing extends Pick<Props, 'step' | 'lines' | 'format' | 'top'> {
   width: number;
   height: number;
   marks: readonly VersionMark[];
@@ -99,7 +101,7 @@ function options(el: HTMLElement, d: Drawing): uPlot.Options {
   return {
     width: d.width, height: d.height, ms: 1, padding: [d.marks.length > 0 ? 16 : 8, 12, 0, 0], legend: { show: false },
     cursor: { y: false, drag: { x: true, y: false, setScale: false }, points: { size: 6 } },
-    scales: { y: { range: (_u, low, high) => [Math.min(low ?? 0, 0), high > 0 ? high * 1.05 : 1] } },
+    scales: { y: { range: (_u, low, high) => [Math.min(low ?? 0, 0), high > 0 ? Math.min(high * 1.05, d.top ?? Infinity) : 1] } },
     axes: [
       { ...axis, size: 20, space: 64, grid: { show: false }, values: (_u, at) => at.map((t) => clockTime(t, d.step < 60e3)) },
       { ...axis, size: 52, space: 28, grid: { stroke: color('var(--grid)'), width: 1 }, values: (_u, at) => at.map((v) => (v === 0 ? '0' : d.format(v))) },

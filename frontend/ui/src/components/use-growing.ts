@@ -1,13 +1,16 @@
-import { useEffect, useState } from 'preact/hooks';
+import type { RefObject } from 'preact';
+import { useEffect, useRef, useState } from 'preact/hooks';
 
-/** How many of so many rows to draw now: a screenful first, and more with each
- * frame, so that a long table never holds the page up. */
-export function useGrowing(total: number, each = 24): number {
+/** How many of so many rows to draw: a few at a time, while the element behind
+ * them, which gets the reference, is near the window. A long table costs what is seen of it. */
+export function useGrowing(total: number, each = 12): [number, RefObject<HTMLDivElement>] {
   const [shown, setShown] = useState(each);
+  const end = useRef<HTMLDivElement>(null!);
   useEffect(() => {
     if (shown >= total) return undefined;
-    const timer = setTimeout(() => setShown(shown + each), 16);
-    return () => clearTimeout(timer);
+    const observer = new IntersectionObserver((seen) => seen.some((s) => s.isIntersecting) && setShown(shown + each), { rootMargin: '600px' });
+    observer.observe(end.current);
+    return () => observer.disconnect();
   }, [shown, total]);
-  return Math.min(shown, total);
+  return [Math.min(shown, total), end];
 }

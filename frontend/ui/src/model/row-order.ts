@@ -1,3 +1,4 @@
+import type { Health } from '../api/graph';
 import type { Row } from '../api/services';
 
 const figures = {
@@ -17,3 +18,7 @@ export function sortRows(rows: readonly Row[], by: Order): readonly Row[] {
   if (by === 'name') return rows.toSorted((a, b) => a.name.localeCompare(b.name));
   return rows.toSorted((a, b) => figures[by](b) - figures[by](a));
 }
+
+/** Whether many calls fail, and more than before: what always fails is no news. */
+export const failsMore = ({ now, before, trouble }: Health): boolean =>
+  Boolean(trouble?.includes('failing')) && (!before || now.errors / now.calls >= (1.5 * before.errors) / before.calls);

@@ -59,7 +59,7 @@ function Card({ finding: f, marks, pending, range }: { finding: Finding; marks: 
         <h2>
           <span class="swatch" style={{ background: serviceColor(f.service) }} />
           <a href={rangeHref('/service', { name: f.service })}>
-            <bdi>{f.until ? f.title.replace(/ is /, ' was ').replace(/ fails /, ' failed ') : f.title}</bdi> {f.until ? `from ${clockTime(f.since)} to ${clockTime(f.until)}` : `since ${clockTime(f.since)}`}
+            <bdi>{f.title}</bdi> {f.until ? `from ${clockTime(f.since)} to ${clockTime(f.until)}` : `since ${clockTime(f.since)}`}
           </a>
         </h2>
         <p>
@@ -70,7 +70,7 @@ function Card({ finding: f, marks, pending, range }: { finding: Finding; marks: 
           : <p class="quiet">{pending || `No attribute tells the ${word} calls from the others.`}</p>}
         {f.suffering?.length ? <p class="quiet">Felt by <bdi>{f.suffering.slice(0, 4).join(', ')}</bdi>{f.suffering.length > 4 && ` and ${f.suffering.length - 4} more`}.</p> : null}
       </div>
-      <TimeChart bare label={`${measure} over time`} height={104} start={f.series.start} step={f.series.step} marks={marks}
+      <TimeChart bare label={`${measure} over time`} height={104} start={f.series.start} step={f.series.step} marks={marks} top={slow ? 2 * f.now : undefined}
         lines={[{ name: measure, values: f.series.values, color: f.until ? 'var(--warn)' : 'var(--error)', filled: true }]} format={(v) => formatFigure(measure, v)} />
       <div class="next-steps">
         <a href={rangeHref('/explore', { q: f.query, diff: f.selection }, around)}>{slow ? 'What is different?' : 'What do they share?'}</a>

@@ -4,7 +4,7 @@ import type { Change, Points, Row } from '../../api/services';
 import type { VersionMark } from '../../api/versions';
 import { setQuery, useLocation } from '../../app/router';
 import { changeValues, changeWords, formatNumber, formatPercent, formatSeconds } from '../../model/figures';
-import { readOrder, sortRows, type Order } from '../../model/row-order';
+import { failsMore, readOrder, sortRows, type Order } from '../../model/row-order';
 import { Sparkline } from '../sparkline';
 import { useGrowing } from '../use-growing';
 
@@ -25,11 +25,11 @@ interface Props {
 export function RowsTable(props: Props) {
   const order = readOrder(useLocation().query.get('sort'));
   const sorted = useMemo(() => sortRows(props.rows, order), [props.rows, order]);
-  const shown = useGrowing(sorted.length);
+  const [shown, end] = useGrowing(sorted.length);
   // A row that is the same element as before is not drawn again.
   const lines = useMemo(() => sorted.map((row) => <Line key={`${row.kind} ${row.name}`} row={row} table={props} />), [sorted, ...props.deps]);
   const head = (by: Order, title: string, number = true) => (
-    <th scope="col" class={`${by} ${number ? 'number' : ''}`} aria-sort={by !== order ? undefined : by === 'name' ? 'ascending' : 'descending'}>
+    <th scope="col" class={`of-${by} ${number ? 'number' : ''}`} aria-sort={by !== order ? undefined : by === 'name' ? 'ascending' : 'descending'}>
       <button type="button" onClick={() => setQuery({ sort: by === 'change' ? '' : by })}>{title}</button>
     </th>
   );
@@ -39,11 +39,12 @@ export function RowsTable(props: Props) {
         <thead>
           <tr>
             {head('name', props.of, false)}{head('change', 'Changed most', false)}{head('rate', 'Calls/s')}{head('errors', 'Errors')}{head('p50', 'p50')}{head('p95', 'p95')}
-            {props.more && <th scope="col">{props.more.title}</th>}
+            {props.more && <th scope="col" class="of-more">{props.more.title}</th>}
           </tr>
         </thead>
         <tbody>{lines.slice(0, shown)}</tbody>
       </table>
+      <div ref={end} />
     </div>
   );
 }
@@ -53,9 +54,9 @@ function Line({ row, table }: { row: Row; table: Props }) {
   const marks = table.marks(row).map((m) => (m.at - start) / Math.max(end - start - step, 1)).filter((x) => x >= 0).map((x) => Math.min(x, 1));
   const { now, change } = row;
   const cell = (of: keyof Row['lines'], text: string, least?: number) => {
-    const bad = (change?.worse && (change.of === of || (change.of === 'mean' && of === 'p95'))) || (of === 'errors' && row.trouble?.includes('failing'));
+    const bad = (change?.worse && (change.of === of || (change.of === 'mean' && of === 'p95'))) || (of === 'errors' && failsMore(row));
     return (
-      <td class={`number ${of}`}>
+      <td class={`number of-${of}`}>
         <div class="figure">
           <span class={bad ? 'bad' : ''}>{now.calls > 0 || of === 'rate' ? text : '–'}</span>
           <Sparkline values={row.lines[of]} before={row.linesBefore?.[of]} tone={bad ? 'bad' : 'quiet'} marks={marks} least={least} />
@@ -66,12 +67,12 @@ function Line({ row, table }: { row: Row; table: Props }) {
   return (
     <tr>
       <th scope="row">{table.name(row)}</th>
-      <td class="change">{change ? <Changed change={change} /> : <span class="quiet">{row.new ? 'new' : '–'}</span>}</td>
+      <td class="of-change">{change ? <Changed change={change} /> : <span class="quiet">{row.new ? 'new' : '–'}</span>}</td>
       {cell('rate', formatNumber(now.rate))}
       {cell('errors', formatPercent(now.errors / now.calls), 0.05)}
       {cell('p50', formatSeconds(now.p50))}
       {cell('p95', formatSeconds(now.p95))}
-      {table.more && <td>{table.more.cell(row)}</td>}
+      {table.more && <td class="of-more">{table.more.cell(row)}</td>}
     </tr>
   );
 }

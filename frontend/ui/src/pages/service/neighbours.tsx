@@ -5,6 +5,7 @@ import { Answered } from '../../components/answered';
 import { ServiceName } from '../../components/service-name';
 import { useGrowing } from '../../components/use-growing';
 import { formatNumber, formatPercent, formatSeconds } from '../../model/figures';
+import { failsMore } from '../../model/row-order';
 
 /** Who calls the service, and whom it calls. */
 export function Neighbours({ service, range }: { service: string; range: ShownRange }) {
@@ -22,7 +23,7 @@ export function Neighbours({ service, range }: { service: string; range: ShownRa
 }
 
 function Edges({ graph, edges, other }: { graph: Graph; edges: GraphEdge[]; other: 'from' | 'to' }) {
-  const shown = useGrowing(edges.length);
+  const [shown, end] = useGrowing(edges.length);
   if (edges.length === 0) return <p class="nothing">None in this time.</p>;
   const kinds = new Map(graph.nodes.map((n) => [n.name, n.kind]));
   const sorted = edges.toSorted((a, b) => (b.trouble?.length ?? 0) - (a.trouble?.length ?? 0) || b.now.calls - a.now.calls);
@@ -38,12 +39,13 @@ function Edges({ graph, edges, other }: { graph: Graph; edges: GraphEdge[]; othe
                   : <div class="row-name"><a class="cut" href={rangeHref('/map', { service: name })}><bdi>{name}</bdi></a><span class="quiet kind">{kinds.get(name)}</span></div>}
               </th>
               <Figure now={formatNumber(now.rate)} was={trouble?.includes('gone') && before && formatNumber(before.rate)} />
-              <Figure now={now.calls > 0 ? formatPercent(now.errors / now.calls) : '–'} was={trouble?.includes('failing') && (before ? formatPercent(before.errors / before.calls) : '')} />
+              <Figure now={now.calls > 0 ? formatPercent(now.errors / now.calls) : '–'} was={failsMore({ now, before, trouble }) && (before ? formatPercent(before.errors / before.calls) : '')} />
               <Figure now={now.calls > 0 ? formatSeconds(now.p95) : '–'} was={trouble?.includes('slower') && before && formatSeconds(before.p95)} />
             </tr>
           ))}
         </tbody>
       </table>
+      <div ref={end} />
     </div>
   );
 }
