@@ -55,6 +55,7 @@ const counted = (page, words) => page.locator('.explore-heat:not([aria-busy=true
 
 async function ranking(page) {
   await page.locator('.explore-differences:not([aria-busy=true]) .different-list > li').first().waitFor();
+  await settled(page);
   return texts(page, '.different-list > li');
 }
 

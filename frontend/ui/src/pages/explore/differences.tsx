@@ -1,6 +1,9 @@
+import type { VNode } from 'preact';
+import { useMemo } from 'preact/hooks';
 import { change, clearSelection, select } from './address';
 import { Cut, focusPanel, Panel } from './panel';
 import type { Scene } from './scene';
+import { useGrowing } from './use-growing';
 import { getDifferences, type Difference, type Differences } from '../../api/span-differences';
 import { useKept } from '../../api/use-kept';
 import { setQuery } from '../../app/router';
@@ -71,9 +74,7 @@ function Ranking({ scene, of }: { scene: Scene; of: Differences }) {
       </p>
       {Math.min(of.selected, of.rest) < few && <p class="explore-note quiet">With so few spans, a difference may be chance.</p>}
       {first.length === 0 && <p class="explore-note">No attribute sets these spans apart. The cause may be in what they call: open one of them.</p>}
-      <ol class="different-list">
-        {[...first, ...(scene.all ? others : [])].map((a) => <Attribute key={a.attribute} scene={scene} of={a} />)}
-      </ol>
+      <Attributes scene={scene} of={scene.all ? [...first, ...others] : first} />
       {scene.all && of.more ? <p class="explore-note quiet">{plural(of.more, 'attribute')} that differ less are left out.</p> : null}
       {others.length > 0 && (
         <p class="explore-note different-more">
@@ -84,6 +85,14 @@ function Ranking({ scene, of }: { scene: Scene; of: Differences }) {
       )}
     </>
   );
+}
+
+function Attributes({ scene, of }: { scene: Scene; of: Difference[] }) {
+  const shown = useGrowing(of.length, 4);
+  // The same elements again are not rendered again.
+  const made = useMemo(() => new WeakMap<Difference, VNode>(), [scene.query]);
+  const item = (a: Difference): VNode => made.get(a) ?? made.set(a, <Attribute key={a.attribute} scene={scene} of={a} />).get(a)!;
+  return <ol class="different-list" aria-busy={shown < of.length}>{of.slice(0, shown).map(item)}</ol>;
 }
 
 function Attribute({ scene, of }: { scene: Scene; of: Difference }) {
@@ -100,7 +109,7 @@ function Attribute({ scene, of }: { scene: Scene; of: Difference }) {
         {of.restates && <span class="quiet">says what was selected</span>}
         {field && <button type="button" class="explore-link" aria-label={`Group by ${name}`} onClick={() => change({ by: field })}>Group by</button>}
       </div>
-      {of.values.filter((v, i) => scene.all || (i < 3 && v.selected > v.rest) || i === of.values.length - 1).map((v) => (
+      {of.values.filter((v, i) => (i < 3 && v.selected > v.rest) || i === of.values.length - 1).map((v) => (
         <div class="different-value" key={v.condition}>
           <button type="button" class="different-bar" title={`Only ${v.condition}`} onClick={() => filter(v.condition)}>
             <span class="sr-only">Only {name} </span>

@@ -1,4 +1,4 @@
-import { useState } from 'preact/hooks';
+import { useMemo, useState } from 'preact/hooks';
 import { change } from './address';
 import { FieldChoice } from './field-choice';
 import { Cut, focusPanel, Panel } from './panel';
@@ -24,6 +24,8 @@ export function GroupsPanel({ scene, marks }: { scene: Scene; marks: VersionMark
     setTyped('');
     if (field.trim()) change({ by: fieldOf(field) });
   };
+  const groups = answer.state === 'loaded' ? answer.answer.value : null;
+  const table = useMemo(() => groups && <Table scene={scene} of={groups} marks={marks} />, [groups, marks, scene.query]);
   const head = (
     <div class="explore-choices">
       {[...new Set([...usual, by])].filter(Boolean).map((field) => (
@@ -39,7 +41,7 @@ export function GroupsPanel({ scene, marks }: { scene: Scene; marks: VersionMark
   );
   return (
     <Panel name="groups" title="Group by" head={head} of={answer}>
-      {by && <Answered of={answer} what="the groups">{(g) => g && <Table scene={scene} of={g} marks={marks} />}</Answered>}
+      {by && <Answered of={answer} what="the groups">{() => table}</Answered>}
     </Panel>
   );
 }
@@ -74,7 +76,7 @@ function Table({ scene, of, marks }: { scene: Scene; of: Groups; marks: VersionM
                 <td class="explore-wide group-line"><Sparkline values={g.line} tone="accent" marks={arrivals} label="Spans over time" /></td>
                 <td class="number">{groupDigits(g.spans)}</td>
                 <td class="number">
-                  {g.failed > 0 ? <><span class="quiet">{formatPercent(g.failed / g.spans)} · </span><span class="bad">{groupDigits(g.failed)}</span></> : <span class="quiet">0</span>}
+                  {g.failed > 0 ? <><span class="quiet explore-wide">{formatPercent(g.failed / g.spans)} · </span><span class="bad">{groupDigits(g.failed)}</span></> : <span class="quiet">0</span>}
                 </td>
                 <td class="number">{duration(g.p50)}</td>
                 <td class="number">{duration(g.p95)}</td>

@@ -1,7 +1,8 @@
-import { useRef, useState } from 'preact/hooks';
+import { useMemo, useRef, useState } from 'preact/hooks';
 import { mostRows, rowsAtOnce } from './address';
 import { Panel } from './panel';
 import type { Scene } from './scene';
+import { useGrowing } from './use-growing';
 import { useSteady, type Steady } from './use-steady';
 import { getMatches, type Match } from '../../api/span-matches';
 import { href, setQuery } from '../../app/router';
@@ -45,7 +46,7 @@ export function MatchesPanel({ scene, of }: { scene: Scene; of: Steady<Match[]> 
                     <th scope="col" class="number explore-wide">Matching</th><th scope="col" class="number">Start</th>
                   </tr>
                 </thead>
-                <tbody>{(held.current ?? found).map((m) => <Row key={m.traceId} of={m} />)}</tbody>
+                <Rows of={held.current ?? found} />
               </table>
             </div>
             {(found.length >= rows || of.outdated) && (
@@ -60,6 +61,12 @@ export function MatchesPanel({ scene, of }: { scene: Scene; of: Steady<Match[]> 
       </Answered>
     </Panel>
   );
+}
+
+function Rows({ of }: { of: Match[] }) {
+  const shown = useGrowing(of.length, 13);
+  const rows = useMemo(() => of.map((m) => <Row key={m.traceId} of={m} />), [of]);
+  return <tbody aria-busy={shown < of.length}>{rows.slice(0, shown)}</tbody>;
 }
 
 const timeOf = (ms: number): string => formatTime(BigInt(ms) * 1_000_000n);

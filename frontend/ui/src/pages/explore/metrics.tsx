@@ -33,8 +33,10 @@ export function MetricsPanel({ scene, of, marks }: { scene: Scene; of: Steady<Dr
 }
 
 function nameOf(s: Series): string {
+  const compared = s.labels[0]?.key === '__meta_type';
   const parts = s.labels.map(({ key, value }) => {
     const text = valueText(value);
+    if (compared && !key.startsWith('__')) return `${key} = ${text}`;
     return key === 'p' ? `p${Number((Number(text) * 100).toFixed(3))}` : key === '__bucket' ? `up to ${Number(Number(text).toPrecision(3))}` : text || '""';
   });
   return parts.join(' · ') || 'value';
