@@ -47,6 +47,7 @@ export function placeAt(text: string, cursor: number): Place | null {
     const takesFields = before[call - 1]?.kind === 'word' && !/^(with|topk|bottomk|compare|rate|count|count_over_time|coalesce)$/.test(before[call - 1].text);
     return takesFields && (last.text === '(' || (last.text === ',' && before[call - 1].text !== 'quantile_over_time')) ? place('field') : null;
   }
+  if (last.text === '(' && before.at(-2)!.kind === 'word') return null; // has() and tag() take text
   if (['{', '(', '&&', '||', '!'].includes(last.text)) return place('field');
   const second = before.at(-2)!;
   if (comparisons.includes(last.text)) return second.kind === 'field' ? place('value', second.text) : null;

@@ -26,6 +26,7 @@ test('a query is its spans and what follows them', () => {
 
 test('chips are the conditions that must all hold', () => {
   assert.deepEqual(conditionsOf('{}'), []);
+  assert.deepEqual(conditionsOf('{ has("a") && tag("b", "c") }'), ['has("a")', 'tag("b", "c")']);
   assert.deepEqual(conditionsOf('{ .a="x && y" && (.b=1 || .c=2) }'), ['.a="x && y"', '(.b=1 || .c=2)']);
   assert.deepEqual(conditionsOf('{ .a=1 && .b=2 || .c=3 }'), ['(.a=1 && .b=2 || .c=3)']);
   for (const q of ['', '{} && {}', '{ .a=1 && }', '{} | count() > 1', '{ .a=1']) assert.equal(conditionsOf(q), null, q);
@@ -73,5 +74,5 @@ test('what is suggested at the cursor, and among which spans', () => {
   assert.equal(at('{ name ¦}'), 'operator|name|||{ }');
   assert.equal(at('{ .a = 1 } | ra¦'), 'stage||ra|ra|{ .a = 1 }');
   assert.equal(at('{ .a = 1 } | rate() by (name, ¦)'), 'field||||{ .a = 1 }');
-  for (const q of ['{ name = "a"¦ }', '{ name = "a" ¦}', '{ }¦', '{ } // a¦', '{ } | topk(¦)']) assert.equal(at(q), null, q);
+  for (const q of ['{ name = "a"¦ }', '{ name = "a" ¦}', '{ }¦', '{ } // a¦', '{ } | topk(¦)', '{ has("na¦") }']) assert.equal(at(q), null, q);
 });
