@@ -36,6 +36,13 @@ const (
 	longestGap = 2
 )
 
+// bar is the evidence, and the bad calls, that an episode takes.
+type bar struct{ evidence, bad float64 }
+
+// barFor returns that where so many subjects are judged. It keeps the false findings of a day below one,
+// whatever the size of the fleet.
+func barFor(subjects int) bar { return bar{11 + math.Log(float64(max(subjects, 20))), leastBadCalls} }
+
 // episode is a time in which a subject is slower, or fails more, than before.
 type episode struct {
 	*subject
@@ -67,7 +74,7 @@ type judge struct {
 }
 
 // whole returns the episodes of a subject. After it, part judges parts of that subject.
-func (j *judge) whole(s *subject, k Kind, steps []tally, least float64) (found []*episode) {
+func (j *judge) whole(s *subject, k Kind, steps []tally, least bar) (found []*episode) {
 	j.kind, j.steps, j.calm, j.usual, j.known = k, steps, j.calm[:0], j.usual[:0], j.known[:0]
 	var usual tally
 	for now, after := 0, 0; now < len(steps); now++ {
@@ -90,7 +97,7 @@ func (j *judge) whole(s *subject, k Kind, steps []tally, least float64) (found [
 }
 
 // part returns the episodes of some of the calls of the last whole subject, from a step on.
-func (j *judge) part(s *subject, steps []tally, after int, least float64) (found []*episode) {
+func (j *judge) part(s *subject, steps []tally, after int, least bar) (found []*episode) {
 	for now := after; now < len(steps); now++ {
 		if e := j.detect(s, steps, after, now, least); e != nil {
 			found, after, now = join(found, e, steps), e.to, e.to-1
@@ -122,15 +129,15 @@ func (j *judge) calmBefore(step int) []int {
 }
 
 // detect returns the episode that is plain by the step now, and began at after or later; nil if there is none.
-func (j *judge) detect(s *subject, steps []tally, after, now int, least float64) (best *episode) {
+func (j *judge) detect(s *subject, steps []tally, after, now int, least bar) (best *episode) {
 	for t, end := j.tests(); t < end && steps[now].bad[t] > 0; t++ {
-		from, sure := j.onset(steps, t, after, now, least)
-		if sure < least || best != nil && sure <= best.evidence {
+		from, sure := j.onset(steps, t, after, now, least.evidence)
+		if sure < least.evidence || best != nil && sure <= best.evidence {
 			continue
 		}
 		e := &episode{subject: s, from: from, to: now + 1, test: t, usual: j.usual[from], during: sum(steps[from : now+1])}
 		e.evidence = sure / j.restlessness(t, from)
-		if e.evidence >= least && matters(t, &e.usual, &e.during) && (best == nil || e.evidence > best.evidence) {
+		if e.evidence >= least.evidence && e.during.bad[t] >= least.bad && matters(t, &e.usual, &e.during) && (best == nil || e.evidence > best.evidence) {
 			best = e
 		}
 	}
@@ -143,22 +150,23 @@ func (j *judge) detect(s *subject, steps []tally, after, now int, least float64)
 
 // onset returns since which step it is surest that more calls are bad, up to the step now, and how sure.
 func (j *judge) onset(steps []tally, t test, after, now int, least float64) (from int, sure float64) {
-	var bad, calls float64
+	var worse, bad, calls float64
 	for s := now; s >= max(after, now+1-longestOnset); s-- {
 		usual := &j.usual[s]
 		if j.known[s] < leastUsualSteps || usual.calls < leastUsualCalls {
 			break
 		}
 		bad, calls = bad+steps[s].bad[t], calls+steps[s].calls
+		worse += steps[s].worse(t)
 		p := usual.bad[t] / usual.calls
 		if bad <= 1.2*p*calls {
 			break // which is soon where all is calm
 		}
-		// Pearson's statistic is never less than the evidence, and takes no logarithms.
+		// Pearson's statistic is about twice the evidence or more, and takes no logarithms.
 		if more := bad - p*calls; steps[s].bad[t] == 0 || more*more < least*p*(1-p)*calls {
 			continue
 		}
-		if e := evidence(bad, calls, usual.bad[t], usual.calls); e > sure {
+		if e := usual.against(t, worse, bad, calls); e > sure {
 			from, sure = s, e
 		}
 	}
@@ -184,10 +192,7 @@ func (j *judge) restlessness(t test, step int) float64 {
 // matters reports whether a change is large enough to tell somebody.
 func matters(t test, usual, during *tally) bool {
 	before, now := usual.share(t), during.share(t)
-	switch {
-	case during.bad[t] < leastBadCalls:
-		return false
-	case t == failed:
+	if t == failed {
 		return now-before >= leastErrorShare && (now >= 2*before || now-before >= muchErrorShare)
 	}
 	q := 1 - now/2 // the middle of the slow calls
@@ -216,5 +221,6 @@ func (j *judge) follow(e *episode, steps []tally) {
 			e.test = t
 		}
 	}
-	e.evidence = max(e.evidence, sure(e.test)/j.restlessness(e.test, e.from))
+	all := e.usual.against(e.test, e.during.worse(e.test), e.during.bad[e.test], e.during.calls)
+	e.evidence = max(e.evidence, all/j.restlessness(e.test, e.from))
 }

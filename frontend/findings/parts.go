@@ -41,12 +41,11 @@ func (f *finder) partEpisodes(ctx context.Context, fl *fleet, whole []*episode) 
 	if err != nil {
 		return nil, err
 	}
-	least := evidenceFor(parts.count)
+	least := barFor(parts.count)
 	suspects, err := parts.episodes(ctx, fl, whole, least, false)
 	if len(suspects) == 0 || err != nil {
 		return nil, err
 	}
-	slices.SortStableFunc(suspects, func(a, b *episode) int { return cmp.Compare(b.evidence, a.evidence) })
 	var services []string
 	for _, e := range suspects {
 		if slices.Contains(services, e.service) {
@@ -116,15 +115,22 @@ func (f *finder) readParts(ctx context.Context, fl *fleet, from int, services []
 	return all, nil
 }
 
+// hint is what an episode takes to count together with those of the same part in other operations of its service.
+// Each further one adds its evidence less hintCost.
+var hint = bar{evidence: 6, bad: 2}
+
+const hintCost = 4
+
 // episodes returns, for each operation and kind, the clearest one of a part. With changed, the part must
 // have been better before.
-func (p *parts) episodes(ctx context.Context, fl *fleet, whole []*episode, least float64, changed bool) (all []*episode, err error) {
+func (p *parts) episodes(ctx context.Context, fl *fleet, whole []*episode, least bar, changed bool) ([]*episode, error) {
 	ofWhole := map[*subject][]*episode{}
 	for _, e := range whole {
 		ofWhole[e.subject] = append(ofWhole[e.subject], e)
 	}
+	var sure, hints []*episode
 	var steps, partSteps []tally
-	judges := map[Kind]*judge{Slow: {}, Errors: {}}
+	judges := []*judge{{kind: Slow}, {kind: Errors}}
 	for _, s := range fl.subjects {
 		parts := p.of[minutes.Key{Service: s.service, Name: s.operation, Kind: s.kind}]
 		if len(parts) == 0 || s.dependency.Name != "" {
@@ -134,28 +140,67 @@ func (p *parts) episodes(ctx context.Context, fl *fleet, whole []*episode, least
 			return nil, err
 		}
 		steps = fl.line.tallies(steps, s.points)
-		for k, j := range judges {
-			j.whole(s, k, steps, evidenceFor(len(fl.subjects)))
+		for _, j := range judges {
+			j.whole(s, j.kind, steps, barFor(len(fl.subjects)))
 		}
-		clearest := map[Kind]*episode{}
 		for _, one := range parts {
 			partSteps = fl.line.tallies(partSteps, one.points)
-			for k, j := range judges {
-				for _, e := range j.part(one, partSteps, p.from, least) {
-					told := slices.ContainsFunc(ofWhole[s], func(w *episode) bool { return w.what() == k && w.overlaps(e) && (w.ongoing || !e.ongoing) })
-					if !told && (!changed || e.isNew(partSteps, p.from)) && (clearest[k] == nil || e.evidence > clearest[k].evidence) {
-						clearest[k] = e
-					}
+			known := func(e *episode) bool {
+				told := func(w *episode) bool { return w.what() == e.what() && w.overlaps(e) && (w.ongoing || !e.ongoing) }
+				return slices.ContainsFunc(ofWhole[s], told) || changed && !e.isNew(partSteps, p.from)
+			}
+			for _, j := range judges {
+				if found := j.part(one, partSteps, p.from, least); len(found) > 0 {
+					sure = append(sure, slices.DeleteFunc(found, known)...)
+				} else if s.isEntry() { // inner operations are no second witness
+					hints = append(hints, slices.DeleteFunc(j.part(one, partSteps, p.from, hint), known)...)
 				}
 			}
 		}
-		for _, k := range []Kind{Slow, Errors} {
-			if e := clearest[k]; e != nil {
-				all = append(all, e)
+	}
+	return clearestOfEach(append(sure, together(hints, least)...)), nil
+}
+
+// together returns the hints that meet a bar with others of the same service, part and time.
+func together(hints []*episode, least bar) (sure []*episode) {
+	type key struct {
+		service string
+		part    part
+		kind    Kind
+	}
+	alike := map[key][]*episode{}
+	for _, e := range hints {
+		k := key{e.service, e.part, e.what()}
+		alike[k] = append(alike[k], e)
+	}
+	for _, e := range hints {
+		all := bar{evidence: hintCost}
+		for _, o := range alike[key{e.service, e.part, e.what()}] {
+			if o.from < e.to && e.from < o.to {
+				all.evidence, all.bad = all.evidence+o.evidence-hintCost, all.bad+o.during.bad[o.test]
 			}
 		}
+		if all.evidence >= least.evidence && all.bad >= least.bad {
+			sure = append(sure, e)
+		}
 	}
-	return all, nil
+	return sure
+}
+
+// clearestOfEach leaves one episode for each operation and kind. Of equals it is the first.
+func clearestOfEach(episodes []*episode) []*episode {
+	type key struct {
+		minutes.Key
+		kind Kind
+	}
+	slices.SortStableFunc(episodes, func(a, b *episode) int { return cmp.Compare(b.evidence, a.evidence) })
+	seen := map[key]bool{}
+	return slices.DeleteFunc(episodes, func(e *episode) bool {
+		k := key{minutes.Key{Service: e.service, Name: e.operation, Kind: e.kind}, e.what()}
+		was := seen[k]
+		seen[k] = true
+		return was
+	})
 }
 
 // isNew reports whether a part was better before its episode, or not there. One region may always be slower

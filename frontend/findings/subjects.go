@@ -2,7 +2,6 @@ package findings
 
 import (
 	"context"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -175,7 +174,7 @@ func serviceAt(n minutes.Node, services map[string]bool) (minutes.Node, bool) {
 
 // episodes returns those of all subjects.
 func (fl *fleet) episodes(ctx context.Context) (all []*episode, err error) {
-	least := evidenceFor(len(fl.subjects))
+	least := barFor(len(fl.subjects))
 	var steps []tally
 	var j judge
 	for _, s := range fl.subjects {
@@ -191,7 +190,3 @@ func (fl *fleet) episodes(ctx context.Context) (all []*episode, err error) {
 	}
 	return all, nil
 }
-
-// evidenceFor is how much a change needs where so many subjects are judged. It keeps the false findings of a day
-// below one, whatever the size of the fleet.
-func evidenceFor(subjects int) float64 { return 11 + math.Log(float64(max(subjects, 20))) }

@@ -66,6 +66,20 @@ func sum(steps []tally) (all tally) {
 
 func (t *tally) share(of test) float64 { return t.bad[of] / max(t.calls, 1) }
 
+// worse counts the bad calls that take twice as long as they would have to.
+func (t *tally) worse(of test) float64 {
+	if of+1 >= bounds {
+		return 0
+	}
+	return t.bad[of+1]
+}
+
+// against returns the evidence that more of some calls are bad than of these, and more of the bad ones worse.
+// The second look costs what chance gives it.
+func (t *tally) against(of test, worse, bad, calls float64) float64 {
+	return evidence(bad, calls, t.bad[of], t.calls) + max(evidence(worse, bad, t.worse(of), t.bad[of])-1, 0)
+}
+
 // quantile is in seconds, and lies in the right bucket.
 func (t *tally) quantile(q float64) float64 {
 	longer, inOrAbove := (1-q)*t.calls, t.calls

@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -164,39 +165,53 @@ func TestFindingsOfRandomFaults(t *testing.T) {
 	}
 }
 
-// A new version that does no harm arrives each hour.
+// The day is asked every minute, in two halves at the same time.
 func TestFindingsOfCalmDay(t *testing.T) {
-	hours, seed := time.Duration(envInt("CLEW_FINDINGS_HOURS", 0)), envInt("CLEW_FINDINGS_SEED", 1)
+	hours := envInt("CLEW_FINDINGS_HOURS", 0)
 	if hours == 0 {
 		t.Skip("takes minutes: set CLEW_FINDINGS_HOURS=24")
 	}
-	cfg := shopConfig(seed, envInt("CLEW_FINDINGS_RATE", 1000), time.Date(2026, 3, 2, 0, 0, 0, 0, time.UTC))
+	var found atomic.Int64
+	half := time.Duration(hours) * time.Hour / 2
+	t.Run("halves", func(t *testing.T) {
+		for n := range int64(2) {
+			t.Run(fmt.Sprint(n), func(t *testing.T) {
+				t.Parallel()
+				from := time.Date(2026, 3, 2, 0, 0, 0, 0, time.UTC).Add(time.Duration(n) * half)
+				found.Add(calmFindings(t, shopConfig(2*envInt("CLEW_FINDINGS_SEED", 1)+n, envInt("CLEW_FINDINGS_RATE", 1000), from), half))
+			})
+		}
+	})
+	if t.Logf("%d false findings in %d hours", found.Load(), hours); found.Load() > (hours+23)/24 {
+		t.Error("that is more than one a day")
+	}
+}
+
+// calmFindings counts those of traffic with the daily curve, to which a harmless new version comes each hour.
+func calmFindings(t *testing.T, cfg loadgen.Config, length time.Duration) int64 {
 	cfg.Daily = true
-	rng := rand.New(rand.NewPCG(uint64(seed), 1))
-	for h := range hours {
-		f, _ := randomFault(rng, 1, false)
-		cfg.Faults = append(cfg.Faults, loadgen.Fault{Kind: loadgen.Deploy, Service: f.Service, Version: fmt.Sprintf("9.%d.0", h), Pods: f.Pods, From: cfg.Origin.Add(h*time.Hour + 17*time.Minute)})
+	rng := rand.New(rand.NewPCG(cfg.Seed, 1))
+	for at := 17 * time.Minute; at < length; at += time.Hour {
+		f, _ := randomFault(rng, slices.Index(faultShapes, "version"), false)
+		cfg.Faults = append(cfg.Faults, loadgen.Fault{Kind: loadgen.Deploy, Service: f.Service, Version: fmt.Sprintf("9.%d.0", at/time.Hour), Pods: f.Pods, From: cfg.Origin.Add(at)})
 	}
 	w := newShopWorld(t)
 	traffic, seen := w.traffic(cfg), map[string]bool{}
-	var costs []time.Duration
-	for passed := time.Minute; passed <= hours*time.Hour; passed += time.Minute {
-		now := cfg.Origin.Add(passed + time.Duration(rng.IntN(60))*time.Second)
+	for passed := time.Minute; passed <= length; passed += time.Minute {
+		now := cfg.Origin.Add(passed - time.Duration(rng.IntN(60))*time.Second)
 		w.push(traffic, now)
-		used := cpuTime()
 		for _, f := range w.ask(now, true) {
 			if key := fmt.Sprint(f.ID, f.Since); !seen[key] {
 				seen[key] = true
 				t.Logf("at %s: %s", now.Format(time.TimeOnly), f.Summary)
 			}
 		}
-		if costs = append(costs, cpuTime()-used); passed%blockTime == 0 {
+		if passed%blockTime == 0 {
 			w.cut(int(2*time.Hour/blockTime) + 1)
 		}
+		if passed%time.Hour == 0 {
+			t.Logf("%v, %d spans", passed, traffic.Stats().Spans)
+		}
 	}
-	slices.Sort(costs)
-	t.Logf("%d false findings in %d hours with %d spans; CPU of an answer: median %v, most %v", len(seen), hours, traffic.Stats().Spans, costs[len(costs)/2], costs[len(costs)-1])
-	if len(seen) > int(hours+23)/24 {
-		t.Error("that is more than one a day")
-	}
+	return int64(len(seen))
 }
