@@ -215,3 +215,38 @@ func calmFindings(t *testing.T, cfg loadgen.Config, length time.Duration) int64 
 	}
 	return int64(len(seen))
 }
+
+// TestFindingsOfFaults has plain faults of each shape, in little traffic.
+func TestFindingsOfFaults(t *testing.T) {
+	faults := []string{
+		"slow service=catalog operation=GetProduct version=9.0.0 factor=6",
+		"errors service=pricing version=9.0.0 pods=all share=0.5",
+		"errors service=cart region=us-east-1 share=0.9",
+		"slow service=identity pod=3 factor=10",
+		"slow dependency=pg-inventory.data.svc service=inventory factor=10",
+	}
+	if testing.Short() {
+		faults = faults[:1]
+	}
+	w, cfg := calmWorld(t, 1, 100, 2*blockTime)
+	now := cfg.Origin.Add(foundWithin)
+	w.sequel(cfg, now)
+	if found := w.ask(now, true); len(found) > 0 {
+		t.Errorf("all is calm:%s", summaries(found))
+	}
+	for _, text := range faults {
+		f, err := loadgen.ParseFault(text+" from=now", cfg.Origin)
+		if err != nil {
+			t.Fatal(err)
+		}
+		g := w.sequel(cfg, now, f)
+		found := w.ask(now, true)
+		if f.Operation != "" {
+			f.Operation = "shop.v1.Catalog/" + f.Operation
+		}
+		if why := misjudged(&f, g, found); why != "" || len(found) != 1 || found[0].Example == nil || found[0].Normal == nil {
+			t.Errorf("%s: %s, want one finding with examples:%s", text, why, summaries(found))
+		}
+		t.Log(summaries(found))
+	}
+}

@@ -1,0 +1,192 @@
+package findings
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// now is midnight. Minutes of flows count from it: -1 is the last.
+var now = time.Unix(1_700_006_400, 0)
+
+// flow is the calls of an operation, or of an edge. Each takes about ms, or exactly if it is below 0.
+type flow struct {
+	minutes.Key
+	region string
+	at     func(minute int) (calls int, failing, ms float64)
+}
+
+func operation(service, name string) minutes.Key {
+	return minutes.Key{Service: service, Name: name, Kind: kindServer}
+}
+
+func edge(from, to string, kind minutes.NodeKind) minutes.Key {
+	return minutes.Key{Client: minutes.Node{Name: from}, Server: minutes.Node{Name: to, Kind: kind}}
+}
+
+// change has 100 calls a minute of 10 ms, and others from one minute up to another.
+func change(from, to int, failing, ms float64) func(int) (int, float64, float64) {
+	return func(m int) (int, float64, float64) {
+		if m >= from && m < to {
+			return 100, failing, ms
+		}
+		return 100, 0.002, 10
+	}
+}
+
+// flows has minutes, and no spans.
+type flows struct {
+	frontend.TraceQL
+	list []flow
+}
+
+func (flows) QueryMetrics(context.Context, tenant.ID, *traceql.MetricsRequest) (*traceql.MetricsAnswer, error) {
+	return nil, errors.New("a secret block is damaged")
+}
+
+func (s flows) Minutes(_ context.Context, _ tenant.ID, r *minutes.Request) (*minutes.Answer, error) {
+	if err := r.Check(); err != nil {
+		return nil, err
+	}
+	a := new(minutes.Answer)
+	for n, f := range s.list {
+		if (f.Service == "") != (r.Subject == minutes.Edges) {
+			continue
+		}
+		if len(r.Attributes) > 0 {
+			f.Attributes = minutes.JoinAttributes("", f.region, "", "")
+		}
+		i := slices.IndexFunc(a.Series, func(s minutes.Series) bool { return s.Key == f.Key })
+		if i < 0 {
+			i, a.Series = len(a.Series), append(a.Series, minutes.Series{Key: f.Key})
+		}
+		for m := r.From; m < min(r.To, minutes.Of(now)); m++ {
+			rng := rand.New(rand.NewPCG(uint64(n), uint64(m)))
+			calls, failing, ms := f.at(int(m) - int(minutes.Of(now)))
+			p := minutes.Point{Minute: m - (m-r.From)%minutes.Minute(r.Step), Calls: uint64(calls)}
+			for range calls {
+				if rng.Float64() < failing {
+					p.Errors++
+				}
+				if ms < 0 {
+					p.Durations.Observe(int64(-ms * 1e6))
+				} else {
+					p.Durations.Observe(int64(ms * 1e6 * math.Exp(rng.NormFloat64()/2)))
+				}
+			}
+			a.Series[i].Points = append(a.Series[i].Points, p)
+		}
+	}
+	return a, nil
+}
+
+func TestFind(t *testing.T) {
+	pay, web := operation("pay", "charge"), operation("web", "GET /")
+	regions := func(odd func(int) (int, float64, float64)) (list []flow) {
+		for i := range 9 {
+			list = append(list, flow{pay, fmt.Sprint("r", i), func(int) (int, float64, float64) { return 300, 0.002, 10 }})
+		}
+		return append(list, flow{pay, "far", odd})
+	}
+	for name, c := range map[string]struct {
+		flows []flow
+		back  time.Duration
+		want  string // kind, who, minutes, the suffering
+	}{
+		"nothing at all":         {},
+		"calm":                   {flows: []flow{{Key: pay, at: change(0, 0, 0, 0)}}},
+		"slow":                   {flows: []flow{{Key: pay, at: change(-7, 0, 0, 40)}}, want: "slow pay charge -7.. []"},
+		"faster":                 {flows: []flow{{Key: pay, at: change(-7, 0, 0, 2)}}},
+		"a little slower":        {flows: []flow{{Key: pay, at: change(-30, 0, 0, 12.5)}}},
+		"over":                   {flows: []flow{{Key: pay, at: change(-30, -20, 0.3, 10)}}, want: "errors pay charge -30..-20 []"},
+		"over before the start":  {flows: []flow{{Key: pay, at: change(-30, -20, 0.3, 10)}}, back: 15 * time.Minute},
+		"since before the start": {flows: []flow{{Key: pay, at: change(-40, 0, 0.3, 10)}}, back: 15 * time.Minute, want: "errors pay charge -40.. []"},
+		"in a day, hours ago and just now": {back: 24 * time.Hour, want: "slow web GET / -2.. []; errors pay charge -600..-480 []",
+			flows: []flow{{Key: pay, at: change(-600, -480, 0.3, 10)}, {Key: web, at: change(-2, 0, 0, 40)}}},
+		"just over the bound of a bucket": {flows: []flow{{Key: pay, at: func(m int) (int, float64, float64) {
+			return 100, 0, map[bool]float64{false: -16.5, true: -17}[m >= -10]
+		}}}},
+		"thin, with a few bad calls": {flows: []flow{{Key: pay, at: func(m int) (int, float64, float64) {
+			_, failing, ms := change(-3, 0, 1, 900)(m)
+			return 1, failing, ms
+		}}}},
+		"always up and down": {flows: []flow{{Key: pay, at: func(m int) (int, float64, float64) {
+			return 1000, []float64{0.01, 0.05, 0.02, 0.09, 0.01}[-m%5], 10
+		}}}},
+		"a database before its callers": {want: "slow pay pg -5.. [web]", flows: []flow{
+			{Key: web, at: change(-5, 0, 0, 50)}, {Key: edge("web", "pay", minutes.Service), at: change(-5, 0, 0, 50)},
+			{Key: pay, at: change(-5, 0, 0, 50)}, {Key: edge("pay", "pg", minutes.Database), at: change(-5, 0, 0, 50)}}},
+		"a caller with a fault of its own": {want: "slow pay charge -5.. []; slow web GET / -5.. []", flows: []flow{
+			{Key: web, at: change(-5, 0, 0, 500)}, {Key: edge("web", "pay", minutes.Service), at: change(-5, 0, 0, 30)}, {Key: pay, at: change(-5, 0, 0, 30)}}},
+		"services that call each other": {want: "errors pay charge -5.. [web]", flows: []flow{
+			{Key: web, at: change(-5, 0, 0.5, 10)}, {Key: edge("web", "pay", minutes.Service), at: change(-5, 0, 0.8, 10)},
+			{Key: pay, at: change(-5, 0, 0.8, 10)}, {Key: edge("pay", "web", minutes.Service), at: change(-5, 0, 0.5, 10)}}},
+		"a service that is down": {want: "errors web pay -5.. []", flows: func() []flow {
+			up := func(m int) (int, float64, float64) { return 100 * min(max(-5-m, 0), 1), 0, 10 }
+			return []flow{{Key: web, at: change(-5, 0, 1, 10)}, {Key: pay, at: up}, {Key: edge("web", "pay", minutes.Service), at: up},
+				{Key: edge("web", "pay.shop.svc", minutes.External), at: func(m int) (int, float64, float64) { n, _, _ := up(m); return 100 - n, 1, 1 }}}
+		}()},
+		"an inner operation": {want: "slow pay sign -5.. []", flows: []flow{
+			{Key: pay, at: change(-5, 0, 0, 50)}, {Key: minutes.Key{Service: "pay", Name: "sign", Kind: 1}, at: change(-5, 0, 0, 50)}}},
+		"a whole service":               {want: "slow pay  -5.. []", flows: []flow{{Key: pay, at: change(-5, 0, 0, 50)}, {Key: operation("pay", "refund"), at: change(-5, 0, 0, 50)}}},
+		"a small region":                {flows: regions(change(-25, 0, 0.2, 10)), want: `errors pay charge -25.. [] resource.cloud.region = "far"`},
+		"a region that always was slow": {flows: regions(change(-1000, 0, 0, 60))},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if c.back == 0 {
+				c.back = time.Hour
+			}
+			a, err := Find(t.Context(), flows{list: c.flows}, tenant.Single, Request{Start: now.Add(-c.back), End: now, Causes: true})
+			if err != nil {
+				t.Fatal(err)
+			}
+			var got []string
+			for _, f := range a.Findings {
+				until := ""
+				if f.Until != 0 {
+					until = fmt.Sprint((f.Until - now.UnixMilli()) / 60e3)
+				}
+				got = append(got, strings.TrimSpace(fmt.Sprintf("%s %s %s %d..%s %v %s", f.Kind, f.Service, f.Operation+f.Dependency, (f.Since-now.UnixMilli())/60e3, until, f.Suffering, f.Only)))
+				for _, q := range []string{f.Query, f.Selection} {
+					if _, err := traceql.Parse(q); err != nil {
+						t.Errorf("%s: %v", q, err)
+					}
+				}
+			}
+			if got := strings.Join(got, "; "); got != c.want {
+				t.Errorf("got %q, want %q", got, c.want)
+			}
+			if want := "causes or examples are missing: spans could not be read"; len(got) > 0 && !slices.Equal(a.Lacks, []string{want}) {
+				t.Errorf("lacks %q", a.Lacks)
+			}
+		})
+	}
+}
+
+func TestMuchIsWrong(t *testing.T) {
+	var all flows
+	for i := range mostEpisodes + 1 {
+		all.list = append(all.list, flow{Key: operation(fmt.Sprint("s", i), "x"), at: func(m int) (int, float64, float64) {
+			return 10 * min(max(m+16, 0), 1), float64(min(max(m+4, 0), 1)), -1
+		}})
+	}
+	a, err := Find(t.Context(), all, tenant.Single, Request{Start: now.Add(-time.Minute), End: now, Causes: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	lacks := strings.Join(a.Lacks, "; ")
+	if len(a.Findings) != mostFindings || !strings.Contains(lacks, "500 clearest") || !strings.Contains(lacks, "these 20") || !strings.Contains(lacks, "first 5") {
+		t.Errorf("%d findings; %s", len(a.Findings), lacks)
+	}
+}
