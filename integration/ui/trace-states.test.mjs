@@ -83,13 +83,13 @@ describe('paths', () => {
         await f.open(`/trace/${odd}?uiFind=process`, {}, proxy.url);
         await f.page.locator('.row.match').waitFor();
         await f.page.locator('.brand').click();
-        await f.page.waitForURL(`${proxy.url}/search`);
+        await f.page.waitForURL(`${proxy.url}/services`);
         await f.page.locator('.open-trace input').fill(big);
         await f.page.keyboard.press('Enter');
         await f.page.waitForURL(`${proxy.url}/trace/${big}`);
         await f.page.locator('.facts', { hasText: /10\s000/ }).waitFor();
         await f.page.goto(proxy.url); // without its slash
-        await f.page.waitForURL(`${proxy.url}/search`);
+        await f.page.waitForURL(`${proxy.url}/services`);
       } finally {
         await f.leave(); // or its last requests would find no proxy
         await proxy.stop();

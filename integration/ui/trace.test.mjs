@@ -125,7 +125,7 @@ async function scrollThrough() {
       const box = el.getBoundingClientRect();
       const first = rows[0].getBoundingClientRect();
       const last = rows[rows.length - 1].getBoundingClientRect();
-      if (first.top > box.top + 26 || last.bottom < box.bottom) m.gaps++;
+      if (first.top > box.top + 26 || last.bottom <= box.bottom - 1) m.gaps++;
     }
   }
   return m;

@@ -25,8 +25,11 @@ test('what can be right is left alone', () => {
 
 test('what cannot be known exactly is said so', () => {
   assert.deepEqual(clocks([['a/send', '', 500, 600, producer], ['b/get', 'a/send', 0, 50, consumer]]), [['b', 500, 'start', 0]]);
-  assert.deepEqual(clocks([['a/r', '', 0, 900], ['a/1', 'a/r', 100, 200, client], ['b/1', 'a/1', 50, 140, server], ['a/2', 'a/r', 300, 400, client], ['b/2', 'a/2', 305, 395, server]]),
-    [['b', 50, 'conflict', 0]]);
+  const answered = (...at: number[]): Row[] => [['a/r', '', 0, 900], ...at.flatMap((from, k): Row[] => [
+    [`a/${k}`, 'a/r', k * 200, k * 200 + 100, client], [`b/${k}`, `a/${k}`, k * 200 + from, k * 200 + from + 90, server],
+  ])];
+  assert.deepEqual(clocks(answered(-50, -50, 5)), [['b', 55, 'conflict', 5]]);
+  assert.deepEqual(clocks(answered(5, -300, 5)), [], 'one odd call does not move the others out of place');
 });
 
 test('random calls with random clocks: every answer comes to lie in its call', () => {

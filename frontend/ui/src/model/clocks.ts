@@ -12,8 +12,8 @@ export interface Clock {
   /** Nanoseconds to add to its times. */
   shift: number;
   /** What the shift rests on. middle: calls take as long there as back, which is wrong by no
-   * more than doubt. start: only that nothing starts before its cause. conflict: the same,
-   * as no one shift puts all calls into their callers. */
+   * more than doubt. start: only that nothing starts before its cause. conflict: it fits
+   * the most calls, as none fits all. */
   basis: 'middle' | 'start' | 'conflict';
   doubt: number;
 }
@@ -56,24 +56,35 @@ export function wrongClocks(t: Trace): Clock[] {
     if (p >= 0 && clockOf[t.resource[p]] !== clockOf[r] && timed(t, i) && timed(t, p)) calls[Math.max(clockOf[r], clockOf[t.resource[p]])].push(i);
   }
   clocks.forEach((clock, c) => {
-    let least = -Infinity;
-    let most = Infinity;
-    for (const i of calls[c]) {
+    const [least, most, fitting] = bestShifts(calls[c].map((i) => {
       const p = t.parent[i];
       // The child's shift less the parent's lies between these.
       const from = t.begin[p] - t.begin[i];
       const to = waited(t, i) ? t.end[p] - t.end[i] : Infinity;
       const called = clockOf[t.resource[i]] === c;
       const other = clocks[clockOf[t.resource[called ? p : i]]].shift;
-      least = Math.max(least, called ? other + from : other - to);
-      most = Math.min(most, called ? other + to : other - from);
-    }
+      return called ? [other + from, other + to] : [other - to, other - from];
+    }));
     if (least <= 0 && most >= 0) return;
-    if (least > most) Object.assign(clock, { basis: 'conflict', shift: Math.max(0, least) });
-    else if (Number.isFinite(most - least)) Object.assign(clock, { basis: 'middle', shift: Math.round((least + most) / 2), doubt: (most - least) / 2 });
-    else clock.shift = least > 0 ? least : most;
+    const bounded = Number.isFinite(most - least);
+    clock.shift = bounded ? Math.round((least + most) / 2) : least > 0 ? least : most;
+    clock.doubt = bounded ? (most - least) / 2 : 0;
+    clock.basis = fitting < calls[c].length ? 'conflict' : bounded ? 'middle' : 'start';
   });
   return clocks.filter((c) => c.shift !== 0);
+}
+
+/** The shifts that lie in the most of some ranges, and in how many; of several such the nearest to none. */
+function bestShifts(ranges: [from: number, to: number][]): [least: number, most: number, fitting: number] {
+  const [starts, ends] = [0, 1].map((side) => Float64Array.from(ranges, (r) => r[side]).sort());
+  const away = ([least, most]: number[]): number => Math.max(0, least, -most);
+  let best: [number, number, number] = [-Infinity, Infinity, 0];
+  for (let begun = 1, ended = 0; begun <= starts.length; begun++) {
+    while (ends[ended] < starts[begun - 1]) ended++;
+    const here: typeof best = [starts[begun - 1], ends[ended], begun - ended];
+    if (here[2] > best[2] || (here[2] === best[2] && away(here) < away(best))) best = here;
+  }
+  return best;
 }
 
 const given = (time: string | undefined): time is string => !!time && time !== '0';

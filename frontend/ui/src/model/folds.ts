@@ -20,7 +20,15 @@ function hash(id: string): number {
   return (h ^ (h >>> 13)) >>> 2;
 }
 
-const cut = (h: number, width: number): number => h % 64 ** width;
+const hashes = new WeakMap<Trace, Int32Array>();
+
+/** The hash of a span's ID, worked out once. */
+function hashOf(t: Trace, i: number): number {
+  if (!hashes.has(t)) hashes.set(t, new Int32Array(t.count));
+  return (hashes.get(t)![i] ||= hash(t.spans[i].spanId));
+}
+
+const cut = (h: number, width: number): number => h & ((1 << (6 * width)) - 1);
 
 const spell = (h: number, width: number): string => Array.from({ length: width }, (_, k) => digits[(h >> (6 * k)) & 63]).join('');
 
@@ -42,8 +50,8 @@ export function writeFolds(t: Trace, folded: Uint8Array): string {
   const odd = seen.filter((i) => (folded[i] === 1) !== (levels > 0 && t.depth[i] >= levels - 1)).slice(0, most);
   if (odd.length === 0) return levels > 0 ? String(levels) : '';
 
-  const named = new Set(odd.map((i) => hash(t.spans[i].spanId)));
-  const others = seen.map((i) => hash(t.spans[i].spanId)).filter((h) => !named.has(h));
+  const named = new Set(odd.map((i) => hashOf(t, i)));
+  const others = seen.map((i) => hashOf(t, i)).filter((h) => !named.has(h));
   let width = 3; // leaves room for spans to come
   for (; width < widest; width++) {
     const short = new Set([...named].map((h) => cut(h, width)));
@@ -61,7 +69,7 @@ export function readFolds(t: Trace, text: string): Uint8Array {
   const named = new Set<number>();
   for (let at = 0; at + width <= names.length; at += width) named.add([...names.slice(at, at + width)].reduceRight((h, c) => h * 64 + digits.indexOf(c), 0));
   for (let i = 0; i < t.count; i += folded[i] ? t.size[i] : 1) {
-    if (t.children[i] > 0 && named.has(cut(hash(t.spans[i].spanId), width))) folded[i] ^= 1;
+    if (t.children[i] > 0 && named.has(cut(hashOf(t, i), width))) folded[i] ^= 1;
   }
   return folded;
 }

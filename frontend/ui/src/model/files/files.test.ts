@@ -64,9 +64,10 @@ test('Jaeger', async () => {
 });
 
 const zipkinSpan = (id: string, serviceName: string, at: number, more: object) => ({ traceId: 'abc', id, name: `op${id}`, timestamp: 1700000000000000 + at, duration: 1, localEndpoint: { serviceName }, ...more });
-const zipkin = JSON.stringify([[zipkinSpan('1', 'web', 0, { kind: 'CLIENT' }), zipkinSpan('1', 'cart', 1, { kind: 'SERVER', shared: true }), zipkinSpan('2', 'cart', 2, { parentId: '1', tags: { error: '' } })]]);
+const zipkin = JSON.stringify([[zipkinSpan('1', 'web', 0, { kind: 'CLIENT' }), zipkinSpan('1', 'cart', 1, { kind: 'SERVER', shared: true }), zipkinSpan('2', 'cart', 2, { parentId: '1' }),
+  zipkinSpan('2', 'cart', 0, { timestamp: undefined, tags: { error: '' } })]]);
 
-test('Zipkin, where a server shares the ID of its call', async () => {
+test('Zipkin, where a server shares the ID of its call and a tag comes late', async () => {
   assert.deepEqual(await lines(zipkin), ['0 web op1 client 0-1000 0 []', '1 cart op1 server 1000-2000 0 []', '2 cart op2  2000-3000 1 []']);
 });
 

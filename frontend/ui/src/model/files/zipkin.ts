@@ -4,38 +4,56 @@ import { Batches, stringPair } from './tags';
 
 export const isZipkin = (doc: Fields): boolean => 'traceId' in doc && 'id' in doc;
 
+const service = (s: Fields): string => text(fields(s.localEndpoint).serviceName);
+const address = (s: Fields): string => text(fields(s.localEndpoint).ipv4 ?? fields(s.localEndpoint).ipv6);
+const process = (s: Fields): string => `${service(s)}\0${address(s)}`;
+const key = (s: Fields, span: unknown): string => `${id(s.traceId, 16)} ${id(span, 8)}`;
+
+/** A process may report more of a span later, without its time. That becomes a part of it. */
+function joined(spans: Fields[]): Fields[] {
+  const place = (s: Fields): string => `${key(s, s.id)} ${process(s)} ${s.shared === true}`;
+  const whole = spans.filter((s) => s.timestamp).map((s) => ({ ...s }));
+  const byPlace = new Map(whole.map((s) => [place(s), s]));
+  for (const part of spans.filter((s) => !s.timestamp)) {
+    const s = byPlace.get(place(part));
+    if (!s) whole.push(part);
+    else Object.assign(s, { ...part, ...s, tags: { ...fields(s.tags), ...fields(part.tags) }, annotations: [...objects(s.annotations), ...objects(part.annotations)] });
+  }
+  return whole;
+}
+
 /** Spans of Zipkin's API v2. Times are microseconds there. */
-export function fromZipkin(spans: Fields[]): OTLPResourceSpans[] {
-  if (spans.some((s) => 'binaryAnnotations' in s || objects(s.annotations).some((a) => 'endpoint' in a))) {
+export function fromZipkin(reported: Fields[]): OTLPResourceSpans[] {
+  if (reported.some((s) => 'binaryAnnotations' in s || objects(s.annotations).some((a) => 'endpoint' in a))) {
     throw new Unreadable('These are spans of Zipkin v1: export them from /api/v2, or send them to Clew, which takes both.');
   }
-  const service = (s: Fields): string => text(fields(s.localEndpoint).serviceName);
-  const key = (s: Fields, span: unknown): string => `${id(s.traceId, 16)} ${id(span, 8)}`;
+  const spans = joined(reported);
 
-  // A server may share the ID of the call that it answers. It gets one of its own, below
-  // the call; what names that ID as its parent is the server's work.
+  // Servers may share the ID of the call that they answer. Each gets one of its own, below
+  // the call; what names that ID as its parent in a server's process is that one's work.
   const clients = new Set(spans.filter((s) => kind(s.kind) === 3).map((s) => key(s, s.id)));
   const shares = (s: Fields): boolean => (s.shared === true || kind(s.kind) === 2) && kind(s.kind) !== 3 && clients.has(key(s, s.id));
-  const servers = new Set(spans.filter(shares).map((s) => `${key(s, s.id)} ${service(s)}`));
-  const serverID = (span: string): string => span && (BigInt(`0x${span}`) ^ 0x5a5a5a5a5a5a5a5an).toString(16).padStart(16, '0');
+  const servers = new Map<string, string>();
+  for (const s of spans.filter(shares)) {
+    const own = id(s.id, 8);
+    const place = `${key(s, own)} ${process(s)}`;
+    if (own && !servers.has(place)) servers.set(place, (BigInt(`0x${own}`) ^ (0x5a5a5a5a00000000n + (BigInt(servers.size) << 32n))).toString(16).padStart(16, '0'));
+  }
+  const inServer = (s: Fields, span: string): string => servers.get(`${key(s, span)} ${process(s)}`) ?? span;
 
   const resources = new Map<string, OTLPKeyValue[]>();
   const batches = new Batches();
   for (const s of spans) {
-    const local = fields(s.localEndpoint);
     const remote = fields(s.remoteEndpoint);
-    const ip = text(local.ipv4 ?? local.ipv6);
-    const process = `${service(s)}\0${ip}`;
-    if (!resources.has(process)) resources.set(process, [stringPair('service.name', service(s)), ...(ip ? [stringPair('ip', ip)] : [])]);
+    if (!resources.has(process(s))) resources.set(process(s), [stringPair('service.name', service(s)), ...(address(s) ? [stringPair('ip', address(s))] : [])]);
     const own = id(s.id, 8);
-    const parent = id(s.parentId, 8);
     const start = nanos(s.timestamp, 1000);
     const peer = { 'peer.service': remote.serviceName, 'network.peer.address': remote.ipv4 ?? remote.ipv6, 'network.peer.port': remote.port };
     const tags = { ...Object.fromEntries(Object.entries(peer).filter(([, v]) => v)), ...fields(s.tags) };
-    batches.add(resources.get(process)!, {
+    batches.add(resources.get(process(s))!, {
       traceId: id(s.traceId, 16),
-      spanId: shares(s) ? serverID(own) : own,
-      parentSpanId: shares(s) ? own : servers.has(`${key(s, parent)} ${service(s)}`) ? serverID(parent) : parent,
+      spanId: shares(s) ? inServer(s, own) : own,
+      parentSpanId: shares(s) ? own : inServer(s, id(s.parentId, 8)),
       name: text(s.name),
       kind: kind(s.kind),
       startTimeUnixNano: String(start),

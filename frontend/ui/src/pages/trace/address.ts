@@ -66,17 +66,21 @@ export function readShown(t: Trace, q: URLSearchParams): Shown {
   };
 }
 
+/** Folds change far less often than the rest, and take a walk through the trace. */
+const foldTexts = new WeakMap<Uint8Array, string>();
+
 /** The parameters for setQuery: empty where nothing need be said. */
 export function writeShown(t: Trace, s: Shown): Record<string, string> {
   const id = (i: number): string => t.spans[i]?.spanId ?? '';
   const unless = <T extends string>(all: readonly T[], value: T): string => (value === all[0] ? '' : value);
   const find = s.find.trim();
+  if (!foldTexts.has(s.folded)) foldTexts.set(s.folded, writeFolds(t, s.folded));
   return {
     view: unless(views, s.view),
     span: s.open ? id(Math.max(0, s.selected)) : '',
     at: !s.open && (s.selected > 0 || find) ? id(s.selected) : '',
     filter: s.open ? s.filter : '',
-    fold: writeFolds(t, s.folded),
+    fold: foldTexts.get(s.folded)!,
     zoom: isWhole(s.window, t.duration) ? '' : `${Math.round(s.window.from)}-${Math.round(s.window.to)}`,
     top: id(s.top),
     uiFind: find,

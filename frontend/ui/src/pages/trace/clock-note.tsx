@@ -9,7 +9,7 @@ function reason(c: Clock): string {
   switch (c.basis) {
     case 'middle': return `a request and its answer travel equally long (± ${formatDuration(c.doubt)})`;
     case 'start': return 'the least by which nothing starts before its cause; it may be more';
-    case 'conflict': return 'nothing starts before its cause; no one shift fits all its calls';
+    case 'conflict': return 'this fits the most of its calls; no one shift fits all';
   }
 }
 
