@@ -137,7 +137,24 @@ func hiddenRequests(at time.Time, spans *told) map[string][]string {
 		prometheus(route, "")
 	}
 
+	own := func(route string, parameters ...string) {
+		for _, p := range parameters {
+			to("frontend/clewapi")("GET /api/clew/"+route, "/api/clew/"+route+"?"+seconds+"&"+p)
+		}
+	}
+	for _, route := range []string{"services", "deployments", "graph", "findings", "errors"} {
+		own(route, "", "service=service-1")
+	}
+	own("versions", "service=service-1", "service=service-2")
+	own("errors", "stacks=true")
+	own("links", "")
+	own("queries", "")
+	own("differences", "selection="+q("{ status = error }"), "q="+q("{ .http.route != nil }")+"&selection="+q("{ duration > 100ms }"))
+	own("find", "text=value-1", "text=2&sort=slowest", "text="+q("http.route=value-1"), "text="+spans.ids[0], "text=op-1&limit=3")
+	own("search", "sort=slowest&limit=5", "service=service-1&tags="+q(`{"error":"true"}`), "value=value-2")
+
 	for _, id := range append(spans.ids[:5:5], "abc", "none") {
+		own("compare", "a="+id, "a="+id+"&b="+spans.ids[6])
 		jaeger("GET /api/traces/{id}", "/api/traces/"+id, "/api/traces/"+id+"?raw=true&prettyPrint=true")
 		jaeger("GET /api/v3/traces/{id}", "/api/v3/traces/"+id)
 		zipkin("GET /api/v2/trace/{id}", "/api/v2/trace/"+id)
@@ -154,6 +171,12 @@ func hiddenModels(at time.Time, spans *told) map[string][]string {
 		"get-attribute-names":  {`{}`, `{"scope":"span"}`},
 		"get-attribute-values": {`{"name":"span.http.route"}`, `{"name":"resource.service.name","filter-query":"{ .user.id != nil }"}`},
 		"docs-traceql":         {`{}`},
+		"get-findings":         {"{" + within + "}"},
+		"get-errors":           {"{" + within + "}"},
+		"get-service-graph":    {`{"service":"service-1",` + within + "}"},
+		"get-differences":      {`{"q":"{}","selection":"{ status = error }",` + within + "}"},
+		"find-traces-by-value": {`{"text":"value-1",` + within + "}"},
+		"compare-traces":       {`{"a":"` + spans.ids[0] + `"}`},
 	}
 	add := func(tool, format string, values ...any) {
 		out[tool] = append(out[tool], fmt.Sprintf(format, values...))

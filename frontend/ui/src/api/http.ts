@@ -74,7 +74,7 @@ function errorText(body: string): string {
     if (typeof e.error === 'string') return sentence(e.error);
     return e.error?.message ?? e.errors?.[0]?.msg ?? '';
   } catch {
-    return body.length < 500 && !body.includes('<') ? body.trim() : '';
+    return body.length < 500 && !/^\s*</.test(body) ? body.trim() : '';
   }
 }
 
