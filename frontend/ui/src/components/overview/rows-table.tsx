@@ -6,7 +6,7 @@ import { setQuery, useLocation } from '../../app/router';
 import { changeValues, changeWords, formatNumber, formatPercent, formatSeconds } from '../../model/figures';
 import { failsMore, readOrder, sortRows, type Order } from '../../model/row-order';
 import { Sparkline } from '../sparkline';
-import { useGrowing } from '../use-growing';
+import { useRowsInSight } from '../use-rows-in-sight';
 
 interface Props {
   /** "Service": what a row is. */
@@ -25,7 +25,7 @@ interface Props {
 export function RowsTable(props: Props) {
   const order = readOrder(useLocation().query.get('sort'));
   const sorted = useMemo(() => sortRows(props.rows, order), [props.rows, order]);
-  const [shown, end] = useGrowing(sorted.length);
+  const [shown, end] = useRowsInSight(sorted.length);
   // A row that is the same element as before is not drawn again.
   const lines = useMemo(() => sorted.map((row) => <Line key={`${row.kind} ${row.name}`} row={row} table={props} />), [sorted, ...props.deps]);
   const head = (by: Order, title: string, number = true) => (

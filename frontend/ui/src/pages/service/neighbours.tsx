@@ -3,7 +3,7 @@ import { useKept } from '../../api/use-kept';
 import { rangeHref, type ShownRange } from '../../app/range';
 import { Answered } from '../../components/answered';
 import { ServiceName } from '../../components/service-name';
-import { useGrowing } from '../../components/use-growing';
+import { useRowsInSight } from '../../components/use-rows-in-sight';
 import { formatNumber, formatPercent, formatSeconds } from '../../model/figures';
 import { failsMore } from '../../model/row-order';
 
@@ -23,7 +23,7 @@ export function Neighbours({ service, range }: { service: string; range: ShownRa
 }
 
 function Edges({ graph, edges, other }: { graph: Graph; edges: GraphEdge[]; other: 'from' | 'to' }) {
-  const [shown, end] = useGrowing(edges.length);
+  const [shown, end] = useRowsInSight(edges.length);
   if (edges.length === 0) return <p class="nothing">None in this time.</p>;
   const kinds = new Map(graph.nodes.map((n) => [n.name, n.kind]));
   const sorted = edges.toSorted((a, b) => (b.trouble?.length ?? 0) - (a.trouble?.length ?? 0) || b.now.calls - a.now.calls);
