@@ -59,7 +59,7 @@ test('a person logs in, goes to another tenant, and logs out', async () => {
   await page.locator('input[name=username]').fill('alice');
   await page.locator('input[name=password]').fill('verysecure');
   await page.locator('button[type=submit]').click();
-  await page.waitForURL(`${base}/api/traces/v1/shop/search`);
+  await page.waitForURL(`${base}/api/traces/v1/shop/services`);
   const menu = page.locator('.account summary');
   await menu.click();
   assert.match(await page.locator('.account-menu').innerText(), /^alice/);
@@ -74,7 +74,7 @@ test('a person logs in, goes to another tenant, and logs out', async () => {
     await page.locator('input[name=password]').fill('verysecure');
     await page.locator('button[type=submit]').click();
   }
-  await page.waitForURL(`${base}/api/traces/v1/bank/search`);
+  await page.waitForURL(`${base}/api/traces/v1/bank/services`);
   await page.locator('.account summary').click();
   await page.getByRole('button', { name: 'Log out' }).click();
   await page.getByText('You are logged out').waitFor();

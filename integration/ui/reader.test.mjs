@@ -14,6 +14,7 @@ before(async () => {
   const role = (name, permission, more) => ({ name, resources: ['traces'], tenants: ['shop'], permissions: [permission], ...more });
   const binding = (role, name) => ({ name: role, roles: [role], subjects: [{ kind: 'user', name }] });
   gateway = await startGateway({
+    prefix: '/team/clew', settings: { 'gateway.base_path': '/team/clew' },
     tenants: () => [{ name: 'shop', users: [withPassword('ann'), withPassword('tim')], tokens: [{ subject: 'app', sha256: createHash('sha256').update('hush').digest('hex') }] }],
     rbac: {
       roles: [role('read', 'read'), role('some', 'read', { namespaces: ['cart'] }), role('write', 'write')],
@@ -43,7 +44,7 @@ const picture = async (page, name) => { if (process.env.PICTURES) await page.scr
 
 test('an empty tenant says how it gets spans, which is true', async (t) => {
   const page = await open(t, 'ann', '/search');
-  const said = page.locator('.example');
+  const said = page.locator('.lines-to-copy pre');
   await said.waitFor();
   assert.deepEqual(await axe(page), []);
   await picture(page, 'no-spans');
@@ -72,4 +73,22 @@ test('a reader of one namespace is told what is hidden', async (t) => {
   await picture(page, 'hidden');
   await page.goto(`${gateway.base}/api/traces/v1/shop/search?tags=${encodeURIComponent('{"secret":"bank"}')}`);
   await page.getByText('Tags are hidden from you but for those of the namespace cart.').waitFor();
+});
+
+test('every page works behind the login and a prefix, and shows such a reader nothing more', async (t) => {
+  const page = await open(t, 'tim', '/upload');
+  await page.locator('.account').waitFor();
+  const wrong = [];
+  page.on('pageerror', (e) => wrong.push(e.message));
+  page.on('response', (r) => { if (r.status() >= 400 || !r.url().startsWith(gateway.base)) wrong.push(`${r.status()} ${r.url()}`); });
+  for (const [path, shown] of [
+    ['/services', '.health tbody tr'], ['/service?name=cart', '[aria-label="Slowest traces"] tbody a'], ['/errors', '.errors-none'], ['/explore?by=span.secret', '.match-span'],
+    ['/map?service=bank', '.map-box'], [`/compare?a=${trace}&b=${trace}`, '.compare-summary'], ['/search?find=cart', '.trace-row .trace-duration'],
+  ]) {
+    await page.goto(`${gateway.base}/api/traces/v1/shop${path}`);
+    await page.locator(shown).first().waitFor();
+    await page.waitForFunction(() => !document.querySelector('.loading, [aria-busy=true]'));
+    assert.doesNotMatch(await page.locator('main').innerText(), /money/, path); // the namespace of the other
+    assert.deepEqual(wrong, [], path);
+  }
 });

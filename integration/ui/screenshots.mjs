@@ -9,12 +9,14 @@ mkdirSync(out, { recursive: true });
 
 // Every picture makes the repository larger: the page in both themes, and each
 // view once.
-const pictures = ['search-light', 'search-dark', 'trace-light', 'trace-dark', 'trace-details-light', 'trace-flame-dark'];
+const pictures = ['services-light', 'services-dark', 'explore-light', 'map-light', 'compare-light', 'search-light', 'trace-light', 'trace-dark', 'trace-details-light', 'trace-flame-dark'];
 
 const clew = await startClew();
 const browser = await startBrowser();
 try {
-  clew.load(20_000, '--window', '40m');
+  clew.load(1_200_000, '--window', '1h',
+    '--fault', 'slow service=checkout operation=PlaceOrder version=5.2.0 factor=4 from=-10m',
+    '--fault', 'errors service=payment region=us-east-1 share=0.9 from=-16m exception=CertificateError message="certificate has expired"');
   const found = await clew.summaries(1000);
   const trace = found.filter((s) => s.rootOperationName === 'GET /checkout' && s.errorSpanCount > 0).sort((a, b) => b.spanCount - a.spanCount)[0]
     ?? found.sort((a, b) => b.spanCount - a.spanCount)[0];
@@ -27,6 +29,20 @@ try {
       await page.screenshot({ path: `${out}${name}-${colorScheme}.png` });
       console.log(`docs/images/${name}-${colorScheme}.png`);
     };
+    const next = async (link, shown, name) => {
+      await page.goto(`${clew.ui}/services?lookback=30m`);
+      await page.locator('.causes').nth(1).waitFor();
+      await page.locator('.health .tag').waitFor();
+      if (link) await page.locator('.finding', { hasText: 'times slower' }).getByRole('link', { name: link }).click();
+      await page.locator(shown).first().waitFor();
+      await page.waitForLoadState('networkidle');
+      await page.mouse.move(0, 0);
+      await shoot(name);
+    };
+    await next(null, '.finding canvas', 'services');
+    await next('What is different?', '.different-list li', 'explore');
+    await next('Map', '.map-box', 'map');
+    await next('Beside a normal one', '.compare-rows', 'compare');
     await page.goto(`${clew.ui}/search?limit=400`);
     await page.locator('.trace-row .trace-duration').first().waitFor();
     await shoot('search');

@@ -26,6 +26,7 @@ var parts = []part{
 	{"scale-copies", "counting 100 million spans, of which some came twice", onDay((*day).copies)},
 	{"scale-memory", "resident memory after heavy queries on 100 million spans", onDay((*day).memory)},
 	{"duties", "CPU that remote write and rules add to ingest, ten minutes", dutiesCPU},
+	{"ui", "pages of the web app in Chromium, on 400,000 spans", uiPart},
 }
 
 // named returns the parts that -run names. An empty regexp names none.

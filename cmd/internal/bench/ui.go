@@ -1,0 +1,17 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"os/exec"
+)
+
+// uiPart has a browser measure the web app. The script starts a server of its own, built from this tree.
+func uiPart(l *lab, out io.Writer) error {
+	cmd := exec.CommandContext(l.ctx, "node", "integration/ui/bench.mjs")
+	cmd.Stdout, cmd.Stderr = out, l.log
+	if err := cmd.Run(); err != nil {
+		return fmt.Errorf("%w (it runs at the root of the repository, and needs what make test-ui installs)", err)
+	}
+	return nil
+}
