@@ -113,7 +113,7 @@ func join(found []*episode, e *episode, steps []tally) []*episode {
 	}
 	last := found[len(found)-1]
 	last.to, last.ongoing, last.during = e.to, e.ongoing, sum(steps[last.from:e.to])
-	last.evidence += e.evidence
+	last.evidence = max(last.evidence, e.evidence) // a sum would make one sure thing of two accidents
 	return found
 }
 

@@ -20,6 +20,8 @@ const (
 	leastCause, usualSuspect = 9, 4
 	// A cause has so much of the calls that are bad beyond the usual, and so much more of the bad calls than of others.
 	leastCovered, leastApart = 0.4, 0.15
+	// Calls with it have become so many times as much worse as those without.
+	leastContrast = 3
 	// mostMessage is in bytes.
 	mostMessage = 300
 )
@@ -152,8 +154,10 @@ func (d *Differences) cause(usual float64) (best Cause, ok bool) {
 		if slices.Contains(broadest, a.Attribute) {
 			sure += usualSuspect
 		}
-		covered := v.Selected*bad - usual*(v.Selected*bad+v.Rest*others)
-		if mayCause(a.Attribute) && sure >= leastCause && sure > most+0.01 && v.Selected-v.Rest >= leastApart && covered >= leastCovered*(bad-usual*(bad+others)) {
+		with := v.Selected*bad + v.Rest*others
+		added, covered := bad-usual*(bad+others), v.Selected*bad-usual*with
+		explains := covered >= leastCovered*added && covered*(bad+others-with) >= leastContrast*(added-covered)*with
+		if mayCause(a.Attribute) && sure >= leastCause && sure > most+0.01 && v.Selected-v.Rest >= leastApart && explains {
 			best, most, ok = Cause{Attribute: a.Attribute, Value: v.Value, Condition: v.Condition, Affected: v.Selected, Others: v.Rest}, sure, true
 		}
 	}
@@ -172,11 +176,12 @@ func (d *Differences) causeOf(attribute, value string) Cause {
 	return c
 }
 
-// arrived returns the value of resources that most selected calls have, and hardly any before; if there is one.
+// arrived returns the version or image that most selected calls have, and hardly any before; if there is one.
 func (d *Differences) arrived() []Cause {
 	for _, a := range d.Attributes {
-		// Another region or node is rather where a few large traces happened to be.
-		if v := a.Values[0]; strings.HasPrefix(a.Attribute, "resource.") && mayCause(a.Attribute) && v.Selected >= 0.6 && v.Rest <= 0.1*v.Selected {
+		// Another region or pod is rather where a few large traces happened to be.
+		release := strings.HasPrefix(a.Attribute, "resource.") && (strings.Contains(a.Attribute, "version") || strings.Contains(a.Attribute, "image"))
+		if v := a.Values[0]; release && v.Selected >= 0.6 && v.Rest <= 0.1*v.Selected {
 			return []Cause{{a.Attribute, v.Value, v.Condition, v.Selected, v.Rest, true}}
 		}
 	}

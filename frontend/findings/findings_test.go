@@ -137,6 +137,8 @@ func TestFind(t *testing.T) {
 			return []flow{{Key: web, at: change(-5, 0, 1, 10)}, {Key: pay, at: up}, {Key: edge("web", "pay", minutes.Service), at: up},
 				{Key: edge("web", "pay.shop.svc", minutes.External), at: func(m int) (int, float64, float64) { n, _, _ := up(m); return 100 - n, 1, 1 }}}
 		}()},
+		"late spans of a callee": {flows: []flow{{Key: pay, at: change(0, 0, 0, 0)}, {Key: edge("web", "pay", minutes.Service), at: change(0, 0, 0, 0)},
+			{Key: edge("web", "pay", minutes.External), at: func(m int) (int, float64, float64) { return 200 * min(max(m+3, 0), 1), 0.1, 10 }}}},
 		"an inner operation": {want: "slow pay sign -5.. []", flows: []flow{
 			{Key: pay, at: change(-5, 0, 0, 50)}, {Key: minutes.Key{Service: "pay", Name: "sign", Kind: 1}, at: change(-5, 0, 0, 50)}}},
 		"a whole service":               {want: "slow pay  -5.. []", flows: []flow{{Key: pay, at: change(-5, 0, 0, 50)}, {Key: operation("pay", "refund"), at: change(-5, 0, 0, 50)}}},
@@ -175,6 +177,9 @@ func TestFind(t *testing.T) {
 }
 
 func TestMuchIsWrong(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds under the race detector")
+	}
 	var all flows
 	for i := range mostEpisodes + 1 {
 		all.list = append(all.list, flow{Key: operation(fmt.Sprint("s", i), "x"), at: func(m int) (int, float64, float64) {

@@ -147,6 +147,12 @@ func (fl *fleet) addEdges(edges []minutes.Series, services map[string]bool) {
 	}
 	for _, s := range unanswered {
 		s.points = slices.Clone(s.points)
+		for i := range s.points {
+			// Where most went well, the spans of the server are only late, and its errors with them.
+			if p := &s.points[i]; 2*p.Errors <= p.Calls {
+				p.Errors = 0
+			}
+		}
 		for _, c := range fl.calls[s.service] {
 			if c.to == s.dependency && c.answered {
 				for _, p := range c.points {

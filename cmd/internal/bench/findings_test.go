@@ -138,10 +138,13 @@ func TestFindingsOfRandomFaults(t *testing.T) {
 		t.Skip("takes minutes: set CLEW_FINDINGS_FAULTS=200")
 	}
 	weak := os.Getenv("CLEW_FINDINGS_WEAK") != ""
-	w, cfg := calmWorld(t, seed, rate, time.Hour)
+	w, cfg := calmWorld(t, seed, rate, 30*time.Minute)
 	rng := rand.New(rand.NewPCG(uint64(seed), 0))
 	right, wrong, all, alone := map[string]int{}, map[string]int{}, 0, 0
 	for n := range faults {
+		if n > 0 && n%20 == 0 {
+			t.Logf("%d of the first %d right", all, n)
+		}
 		f, shape := randomFault(rng, n, weak)
 		f.From = cfg.Origin.Add(time.Duration(rng.Int64N(int64(time.Minute))))
 		now := f.From.Add(foundWithin)
