@@ -42,7 +42,7 @@ type Request struct {
 	MaxTraces int
 }
 
-// Answer is the groups: the new ones, those that have returned, then the others, each by their counts. Times are
+// Answer is the groups: those that are new or have returned, then the others, the most frequent first. Times are
 // milliseconds since 1970.
 type Answer struct {
 	Groups []*Group `json:"groups"`

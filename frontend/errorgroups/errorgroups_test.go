@@ -172,10 +172,10 @@ func TestStates(t *testing.T) {
 		change    func(*finder)
 		want, cut string
 	}{
-		{func(f *finder) { f.firstPage = 10 }, "fresh new, back returned, always ongoing, rare ongoing", ""},
+		{func(f *finder) { f.firstPage = 10 }, "back returned, fresh new, always ongoing, rare ongoing", ""},
 		{func(f *finder) { f.Before = 26 * time.Hour }, "back returned, fresh returned, always ongoing, rare ongoing", ""},
 		{func(f *finder) { f.Start, f.Before = f.Start.Add(-4*time.Hour), time.Hour }, "back new, fresh new, fresh new, rare new, always ongoing", ""},
-		{func(f *finder) { f.Start = f.Start.Add(-210 * time.Minute) }, "fresh new, back returned, fresh returned, always ongoing, rare ongoing", ""},
+		{func(f *finder) { f.Start = f.Start.Add(-210 * time.Minute) }, "back returned, fresh returned, fresh new, always ongoing, rare ongoing", ""},
 		{func(f *finder) { f.Before = 0 }, "always unknown, back unknown, fresh unknown, rare unknown", ""},
 		{func(f *finder) { f.firstPage, f.rounds = 10, 2 }, "always ongoing, back unknown, fresh unknown, rare unknown", "Of 3 groups it is not known"},
 		{func(f *finder) { f.q = refusing{f.q, f.Start} }, "always unknown, back unknown, fresh unknown, rare unknown", "Of 4 groups it is not known"},
@@ -185,7 +185,7 @@ func TestStates(t *testing.T) {
 			t.Errorf("%s; %s\nwant %s; %s", states(a), cut, c.want, c.cut)
 		}
 	}
-	if g := l.find(t.Context(), nil).Groups[1]; g.LastBefore != l.start.Add(-201*time.Minute).UnixMilli() || g.Since != l.start.Add(40*time.Minute).UnixMilli() {
+	if g := l.find(t.Context(), nil).Groups[0]; g.LastBefore != l.start.Add(-201*time.Minute).UnixMilli() || g.Since != l.start.Add(40*time.Minute).UnixMilli() {
 		t.Errorf("away from %d to %d", g.LastBefore, g.Since)
 	}
 }

@@ -29,14 +29,10 @@ const (
 )
 
 func (s State) rank() int {
-	switch s {
-	case New:
+	if s == New || s == Returned {
 		return 0
-	case Returned:
-		return 1
-	default:
-		return 2
 	}
+	return 1
 }
 
 const (

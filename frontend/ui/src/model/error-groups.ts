@@ -20,14 +20,14 @@ export function fits(g: ErrorGroup, filter: string): boolean {
 /** A spanset has so many alternatives at most. */
 const few = 6;
 
-/** The spans that a group is compared with: those of its operations, else of its services. */
+/** The spans that a group is compared with: those of its services and operations, as far as these are few. */
 export function peersOf(g: ErrorGroup): string {
-  const choices = [
-    g.operations.map((o) => `(${ofService(o.service)} && name = ${quote(o.name ?? '')})`),
-    g.services.map((s) => ofService(s.service)),
-  ];
-  const list = choices.find((c) => c.length <= few && !c.some((text) => text.includes(gap))) ?? [];
-  return spanset(list.length === 1 ? list[0].replace(/^\((.*)\)$/s, '$1') : list.join(' || '));
+  const anyOf = (conditions: string[]): string => {
+    const all = [...new Set(conditions)];
+    if (all.length > few || all.some((c) => c.includes(gap))) return '';
+    return all.length > 1 ? `(${all.join(' || ')})` : all.join('');
+  };
+  return spanset(anyOf(g.services.map((s) => ofService(s.service))), anyOf(g.operations.map((o) => `name = ${quote(o.name ?? '')}`)));
 }
 
 /** The points of a group; null where not all spans were counted. */
