@@ -77,7 +77,7 @@ type bounds struct {
 	rounds       int // searches of the time before
 }
 
-var defaultBounds = bounds{spans: 200_000, firstPage: 2000, largestPage: 20_000, spansOfTrace: 2000, wholeTraces: 200, groups: 3000, messages: 200, listed: 300, rounds: 20}
+var defaultBounds = bounds{spans: 200_000, firstPage: 5000, largestPage: 20_000, spansOfTrace: 2000, wholeTraces: 200, groups: 3000, messages: 200, listed: 300, rounds: 20}
 
 const maxPoints = 60
 
