@@ -39,7 +39,8 @@ type DurationCount struct {
 	Spans uint32
 }
 
-// Calls are the edges, callers and peers of FORMAT.md.
+// Calls are the edges, callers and peers of FORMAT.md. Where the queues of all calls of CONSUMER spans are
+// known, these calls are no Edges: both their ends are among the Peers.
 type Calls struct {
 	Edges []EdgeMinutes
 	Peers []PeerMinutes
@@ -76,14 +77,14 @@ const (
 	PeerAddress
 )
 
-// UnindexedPeer is the newer name of peer.service, which Zipkin's remote endpoints get. Indexes do not
-// know it, so they do not tell the calls of blocks that have it.
-const UnindexedPeer = "service.peer.name"
+// NewerPeerService is the newer name of peer.service, which Zipkin's remote endpoints get. Early indexes do
+// not know it, so they do not tell the calls of blocks that have it.
+const NewerPeerService = "service.peer.name"
 
 // PeerAttributes has, for each of PeerNames, the attributes that say it. The first counts that is a
-// text and not empty. But for UnindexedPeer they are part of the format of blocks.
+// text and not empty. They are part of the format of blocks.
 var PeerAttributes = [...][]string{
-	PeerService:     {"peer.service", UnindexedPeer},
+	PeerService:     {"peer.service", NewerPeerService},
 	PeerDatabase:    {"db.namespace", "db.name", "db.instance"},
 	PeerSystem:      {"db.system.name", "db.system", "db.type", "messaging.system", "rpc.system"},
 	PeerDestination: {"messaging.destination.name", "messaging.destination", "message_bus.destination"},

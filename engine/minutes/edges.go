@@ -10,7 +10,7 @@ import (
 // A span calls its child if that has another service, or if a CLIENT or PRODUCER has a SERVER or
 // CONSUMER under it. A call is an edge, or two if it goes through a queue. A span that speaks with
 // somebody who has no span makes an edge with its peer. The indexes of blocks go by the same rules
-// (storage/block/indexer), but know nothing of the queues of calls.
+// (storage/block/indexer); early ones know nothing of the queues of calls.
 
 func isCaller(kind int32) bool { return kind == kindClient || kind == kindProducer }
 

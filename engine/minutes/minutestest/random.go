@@ -84,8 +84,8 @@ func randomSpan(rng *rand.Rand, td ptrace.Traces, start time.Time) ptrace.Span {
 	if rng.IntN(30) == 0 {
 		s.SetEndTimestamp(pick[pcommon.Timestamp](rng, 0, 0, 1<<63-1)) // never ended, or much too late
 	}
-	if rng.IntN(100) == 0 { // rare, as no index answers for a block that has it
-		s.Attributes().PutStr("service.peer.name", "mysql")
+	if rng.IntN(8) == 0 {
+		s.Attributes().PutStr("service.peer.name", pick(rng, "mysql", "b", ""))
 	}
 	for _, a := range randomAttributes {
 		if rng.IntN(6) == 0 {

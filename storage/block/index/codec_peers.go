@@ -145,3 +145,29 @@ func parsePeers(p *Parser) []PeerStats {
 	}
 	return out
 }
+
+// AppendMorePeers encodes SectionMorePeers from two results of PeerEncoder; nil: that list is not whole.
+//
+//	per list: 0, or 1 and the form of SectionPeers
+func AppendMorePeers(e *Encoder, queued, renamed []byte) {
+	for _, list := range [][]byte{queued, renamed} {
+		e.byte(byte(min(len(list), 1)))
+		e.Raw(list)
+	}
+}
+
+func parseMorePeers(p *Parser) (m MorePeers) {
+	list := func() ([]PeerStats, bool) {
+		switch p.byte() {
+		case 0:
+		case 1:
+			return parsePeers(p), true
+		default:
+			p.Fail()
+		}
+		return nil, false
+	}
+	m.Queued, m.AllQueued = list()
+	m.Renamed, m.AllRenamed = list()
+	return m
+}

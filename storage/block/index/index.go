@@ -39,6 +39,8 @@ type Index struct {
 	States  []StateStats  // by (operation, state)
 	Callers []CallerStats // by edge
 	Peers   []PeerStats   // by (service, kind, names)
+	// MorePeers is the zero value where a block lacks it.
+	MorePeers MorePeers
 }
 
 // Tables are what rows refer to by number. They stand in `index`, once more in

@@ -24,8 +24,9 @@ const (
 	SectionStates     Section = 13 // from format 3 on, as the following
 	SectionCallers    Section = 14
 	SectionPeers      Section = 15
+	SectionMorePeers  Section = 16 // early blocks of format 3 lack it
 
-	LastSection = SectionPeers
+	LastSection = SectionMorePeers
 )
 
 // sectionInfo is how a section is called and decoded.
@@ -62,6 +63,7 @@ var sections = [LastSection + 1]sectionInfo{
 	SectionStates:     {name: "states", needs: []Section{SectionOperations}, optional: true, decode: func(p *Parser, x *Index) { x.States = parseStates(p, len(x.Operations)) }},
 	SectionCallers:    {name: "callers", needs: []Section{SectionEdges}, optional: true, decode: func(p *Parser, x *Index) { x.Callers = parseCallers(p, len(x.Edges)) }},
 	SectionPeers:      {name: "peers", optional: true, decode: func(p *Parser, x *Index) { x.Peers = parsePeers(p) }},
+	SectionMorePeers:  {name: "more_peers", optional: true, decode: func(p *Parser, x *Index) { x.MorePeers = parseMorePeers(p) }},
 }
 
 // SectionSet is a set of sections; the zero value means all of them.

@@ -88,6 +88,16 @@ type PeerStats struct {
 	Minutes []MinuteStats     // sorted by Minute
 }
 
+// MorePeers is what the service graph needs beside Edges and Peers. A list that is not whole is empty.
+type MorePeers struct {
+	// Queued are the two ends of the calls of CONSUMER spans, with the queue as PeerDestination: each
+	// child as a CONSUMER, and its parent as a PRODUCER, once for each queue.
+	Queued []PeerStats
+	// Renamed are those of Peers that lack peer.service and have service.peer.name, with that as PeerService.
+	Renamed               []PeerStats
+	AllQueued, AllRenamed bool
+}
+
 // Edge is RED by minute for calls from Client to Server: pairs of a span and its child in
 // another service, or a CLIENT/PRODUCER span with a SERVER/CONSUMER child.
 type Edge struct {

@@ -13,15 +13,18 @@ var peerAttributes = [...]struct {
 	key  string
 	name index.PeerName
 }{
-	{"peer.service", index.PeerService},
+	{"peer.service", index.PeerService}, {"service.peer.name", newerService},
 	{"db.namespace", index.PeerDatabase}, {"db.name", index.PeerDatabase}, {"db.instance", index.PeerDatabase},
 	{"db.system.name", index.PeerSystem}, {"db.system", index.PeerSystem}, {"db.type", index.PeerSystem}, {"messaging.system", index.PeerSystem}, {"rpc.system", index.PeerSystem},
 	{"messaging.destination.name", index.PeerDestination}, {"messaging.destination", index.PeerDestination}, {"message_bus.destination", index.PeerDestination},
 	{"server.address", index.PeerAddress}, {"net.peer.name", index.PeerAddress}, {"peer.hostname", index.PeerAddress},
 }
 
+// newerService is a name that SectionPeers does not know, see index.MorePeers.
+const newerService index.PeerName = index.PeerNames
+
 // nameNumbers are names by their numbers in peerNames; 0: none.
-type nameNumbers [index.PeerNames]uint32
+type nameNumbers [newerService + 1]uint32
 
 // peerNames reads the names of peers.
 type peerNames struct {
@@ -32,7 +35,7 @@ type peerNames struct {
 	shapes  []*peerShape             // by number in the tables; nil: not looked at
 
 	byRow  []nameNumbers // of the rows that were read
-	rank   [][index.PeerNames]uint8
+	rank   [][newerService + 1]uint8
 	codes  []uint32 // by code of a dictionary: number of its text, or 0
 	inRow  []uint16 // peerShape.columns
 	before []uint32 // values of a column before each 64 rows

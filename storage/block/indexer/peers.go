@@ -4,23 +4,36 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/index"
+	"github.com/clewtrace/clew/storage/columns"
 )
 
 // peerTable counts spans that speak with somebody who has no span there: index.PeerStats.
 type peerTable struct {
-	l      *Layout
-	counts minuteTable
-	number map[peerKey]uint32
-	keys   []peerKey // by number
-	names  peerNames
+	l *Layout
+	peerCounts
+	queued, renamed peerCounts // index.MorePeers
+	names           peerNames
 
 	first uint32 // position of the row group
 	// By row of the row group: it has called another span, or was called by one.
 	calls, called []bool
 	// Spans of the current trace that may still call others, as it was cut, by position.
 	open map[uint32]peerSpan
-	rows []uint32 // scratch of add
+
+	// Scratch of add: the rows whose names are read, and consumers that were called.
+	named     []bool
+	rows      []uint32
+	consumers []uint32
+}
+
+// peerCounts is a list of index.PeerStats while it is counted.
+type peerCounts struct {
+	counts  minuteTable
+	number  map[peerKey]uint32
+	keys    []peerKey // by number
+	partial bool      // some are left out
 }
 
 // peerKey is what peers are counted by: a number of Layout.Services, a kind and names.
@@ -32,14 +45,15 @@ type peerKey struct {
 
 // peerSpan is a span that counts unless it calls another one.
 type peerSpan struct {
-	number   uint32
+	key      peerKey
+	number   uint32 // of the key in SectionPeers
 	start    uint64
 	duration int64
 	failed   bool
 }
 
 func newPeerTable(l *Layout) peerTable {
-	return peerTable{l: l, number: map[peerKey]uint32{}, open: map[uint32]peerSpan{}, names: newPeerNames(l)}
+	return peerTable{l: l, open: map[uint32]peerSpan{}, names: newPeerNames(l)}
 }
 
 func (t *peerTable) begin(g *RowGroup) {
@@ -68,16 +82,20 @@ func (t *peerTable) endTrace() {
 
 func (t *peerTable) count(s peerSpan) {
 	t.counts.add(s.number, s.start, durationBucket(s.duration), s.failed, s.duration)
+	if names := &s.key.names; names[index.PeerService] == 0 && names[newerService] != 0 {
+		names[index.PeerService], names[newerService] = names[newerService], 0
+		t.renamed.add(&s)
+	}
+}
+
+// spanOf returns a row with some names.
+func (t *peerTable) spanOf(r *columns.Row, kind int32, names nameNumbers) peerSpan {
+	return peerSpan{key: peerKey{t.l.OpService[r.Op], kind, names}, start: r.Start, duration: r.Duration(), failed: r.Status == storage.StatusError}
 }
 
 // add counts the spans of a row group.
 func (t *peerTable) add(g *RowGroup) error {
-	t.rows = t.rows[:0]
-	for i := range g.Rows {
-		if t.speaksAlone(g, i) {
-			t.rows = append(t.rows, uint32(i))
-		}
-	}
+	t.findRows(g)
 	if len(t.rows) == 0 {
 		return nil
 	}
@@ -86,16 +104,40 @@ func (t *peerTable) add(g *RowGroup) error {
 	}
 	goesOn := t.pathToLast(g)
 	for k, i := range t.rows {
-		r := &g.Rows[i]
-		a := AncestorOf(r)
-		s := peerSpan{t.numberOf(peerKey{t.l.OpService[r.Op], t.l.OpKind[r.Op], t.names.byRow[k]}), r.Start, a.Duration, a.Failed}
-		if kind := t.l.OpKind[r.Op]; goesOn[i] && (kind == kindClient || kind == kindProducer) {
+		if !t.speaksAlone(g, int(i)) {
+			continue
+		}
+		kind := t.l.OpKind[g.Rows[i].Op]
+		s := t.spanOf(&g.Rows[i], kind, t.names.byRow[k])
+		if s.number = t.numberOf(s.key); goesOn[i] && (kind == kindClient || kind == kindProducer) {
 			t.open[t.first+i] = s
 		} else {
 			t.count(s)
 		}
 	}
+	t.addQueued(g)
 	return nil
+}
+
+// findRows sets rows and consumers.
+func (t *peerTable) findRows(g *RowGroup) {
+	t.named, t.rows, t.consumers = slices.Grow(t.named[:0], len(g.Rows))[:len(g.Rows)], t.rows[:0], t.consumers[:0]
+	for i := range g.Rows {
+		t.named[i] = t.speaksAlone(g, i)
+		if !t.called[i] || t.l.OpKind[g.Rows[i].Op] != kindConsumer {
+			continue
+		}
+		if g.Parents[i] <= t.first { // of the parent's row group nothing is left
+			t.queued.partial = true
+			continue
+		}
+		t.named[i], t.named[g.Parents[i]-1-t.first], t.consumers = true, true, append(t.consumers, uint32(i))
+	}
+	for i, named := range t.named {
+		if named {
+			t.rows = append(t.rows, uint32(i))
+		}
+	}
 }
 
 // speaksAlone reports whether a row counts, as far as its trace is known.
@@ -133,8 +175,8 @@ func (t *peerTable) pathToLast(g *RowGroup) map[uint32]bool {
 const maxPeers = 1 << 14
 
 func (t *peerTable) numberOf(k peerKey) uint32 {
-	n, ok := t.number[k]
-	if ok {
+	k.names[newerService] = 0
+	if n, ok := t.number[k]; ok {
 		return n
 	}
 	if len(t.keys) >= maxPeers {
@@ -147,16 +189,26 @@ func (t *peerTable) numberOf(k peerKey) uint32 {
 			return t.numberOf(k)
 		}
 	}
-	n = uint32(len(t.keys))
+	return t.newKey(k)
+}
+
+func (t *peerCounts) newKey(k peerKey) uint32 {
+	if t.number == nil {
+		t.number = map[peerKey]uint32{}
+	}
+	n := uint32(len(t.keys))
 	t.number[k] = n
 	t.keys = append(t.keys, k)
 	return n
 }
 
-// finish encodes SectionPeers.
-func (t *peerTable) finish() []byte {
+// encode returns the form of SectionPeers; nil if the list is partial.
+func (t *peerCounts) encode(names *peerNames) []byte {
+	if t.partial {
+		return nil
+	}
 	var out index.PeerEncoder
-	text := t.names.text
+	text := names.text
 	t.counts.each(func(a, b uint32) int { // services are numbered by name
 		x, y := &t.keys[a], &t.keys[b]
 		c := cmp.Or(cmp.Compare(x.service, y.service), cmp.Compare(x.kind, y.kind))
@@ -166,11 +218,11 @@ func (t *peerTable) finish() []byte {
 		return c
 	}, func(n uint32, minutes []index.MinuteStats) {
 		k := &t.keys[n]
-		var names [index.PeerNames]string
-		for i, number := range k.names {
-			names[i] = text(number)
+		var texts [index.PeerNames]string
+		for i := range texts {
+			texts[i] = text(k.names[i])
 		}
-		out.Add(t.l.Services[k.service], k.kind, &names, minutes)
+		out.Add(names.l.Services[k.service], k.kind, &texts, minutes)
 	})
 	return out.Finish()
 }

@@ -110,7 +110,7 @@ func (m *moreStats) endTrace() { m.peers.endTrace() }
 // addPeers counts the spans of a row group whose traces have been collected.
 func (m *moreStats) addPeers(g *RowGroup) error { return m.peers.add(g) }
 
-func (m *moreStats) finishPeers() []byte { return m.peers.finish() }
+func (m *moreStats) finishPeers() []byte { return m.peers.encode(&m.peers.names) }
 
 // finishStates encodes SectionStates. Operations must be encoded before.
 func (m *moreStats) finishStates() []byte {

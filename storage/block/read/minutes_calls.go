@@ -1,7 +1,9 @@
 package read
 
 import (
+	"cmp"
 	"context"
+	"slices"
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/index"
@@ -15,12 +17,12 @@ func (p *Part) Calls(ctx context.Context) (calls *storage.Calls, ok bool, err er
 	if ok, err := p.counts(ctx, index.SectionPeers); !ok {
 		return nil, false, err
 	}
-	want := index.Sections(index.SectionCallers, index.SectionPeers, index.SectionNames)
+	want := index.Sections(index.SectionCallers, index.SectionPeers, index.SectionMorePeers, index.SectionNames)
 	raw, err := p.b.Sections(ctx, want)
 	if err == nil {
 		err = withSlot(ctx, func() error {
 			x, err := raw.Decode(want)
-			if err == nil && !x.Named(index.ScopeSpan, storage.UnindexedPeer) {
+			if err == nil && (x.MorePeers.AllRenamed || !x.Named(index.ScopeSpan, storage.NewerPeerService)) {
 				calls, ok = callsOf(x)
 			}
 			return err
@@ -44,8 +46,30 @@ func callsOf(x *index.Index) (calls *storage.Calls, ok bool) {
 	for _, c := range x.Callers {
 		calls.Edges[c.Edge].Callers = minutes(c.Minutes)
 	}
-	for _, p := range x.Peers {
+	if x.MorePeers.AllQueued {
+		calls.Edges = slices.DeleteFunc(calls.Edges, func(e storage.EdgeMinutes) bool { return e.Kind == kindConsumer })
+	}
+	for _, p := range slices.Concat(x.Peers, x.MorePeers.Renamed, x.MorePeers.Queued) {
 		calls.Peers = append(calls.Peers, storage.PeerMinutes{Service: p.Service, Kind: p.Kind, Names: p.Names, Minutes: minutes(p.Minutes)})
 	}
-	return calls, ok
+	if !ok || !takeOutRenamed(calls.Peers[:len(x.Peers)], calls.Peers[len(x.Peers):][:len(x.MorePeers.Renamed)]) {
+		return nil, false
+	}
+	return calls, true
+}
+
+const kindConsumer = 5 // as OTLP numbers it
+
+// takeOutRenamed has the peers lose the spans that count under another name. It reports whether they had these.
+func takeOutRenamed(peers, renamed []storage.PeerMinutes) bool {
+	for _, p := range renamed {
+		p.Names[storage.PeerService] = ""
+		at, found := slices.BinarySearchFunc(peers, p, func(a, b storage.PeerMinutes) int {
+			return cmp.Or(cmp.Compare(a.Service, b.Service), cmp.Compare(a.Kind, b.Kind), slices.Compare(a.Names[:], b.Names[:]))
+		})
+		if !found || !subtract(peers[at].Minutes, p.Minutes) {
+			return false
+		}
+	}
+	return true
 }

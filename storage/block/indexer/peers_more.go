@@ -1,0 +1,58 @@
+package indexer
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/clewtrace/clew/storage/block/index"
+)
+
+// addQueued counts the calls of the consumers of a row group, whose names have been read:
+// index.MorePeers.Queued.
+func (t *peerTable) addQueued(g *RowGroup) {
+	if t.queued.partial {
+		return
+	}
+	queueOf := func(row uint32) uint32 {
+		k, _ := slices.BinarySearch(t.rows, row)
+		n := &t.names.byRow[k]
+		return cmp.Or(n[index.PeerDestination], n[index.PeerService], n[newerService], n[index.PeerSystem], n[index.PeerAddress])
+	}
+	sent := map[[2]uint32]bool{} // by row and queue
+	for _, row := range t.consumers {
+		sender, queue := g.Parents[row]-1-t.first, uint32(0)
+		if t.l.OpKind[g.Rows[sender].Op] == kindProducer {
+			queue = queueOf(sender)
+		}
+		if queue = cmp.Or(queue, queueOf(row)); queue == 0 { // a call with two ends
+			t.queued.partial = true
+			return
+		}
+		names := nameNumbers{index.PeerDestination: queue}
+		s := t.spanOf(&g.Rows[row], kindConsumer, names)
+		t.queued.add(&s)
+		if message := [2]uint32{sender, queue}; !sent[message] {
+			sent[message], s = true, t.spanOf(&g.Rows[sender], kindProducer, names)
+			t.queued.add(&s)
+		}
+	}
+}
+
+// add counts a span under its key. With more than maxPeers of these the list is partial.
+func (t *peerCounts) add(s *peerSpan) {
+	n, ok := t.number[s.key]
+	if t.partial = t.partial || !ok && len(t.keys) >= maxPeers; t.partial {
+		return
+	}
+	if !ok {
+		n = t.newKey(s.key)
+	}
+	t.counts.add(n, s.start, durationBucket(s.duration), s.failed, s.duration)
+}
+
+// finishMore encodes SectionMorePeers.
+func (t *peerTable) finishMore() []byte {
+	var e index.Encoder
+	index.AppendMorePeers(&e, t.queued.encode(&t.names), t.renamed.encode(&t.names))
+	return e.B
+}
