@@ -87,7 +87,7 @@ func FieldsOf(ctx context.Context) []Field {
 type rowByRowKey struct{}
 
 // WithRowByRow tells batches that their columns are asked for one row after the other, and maybe for few.
-// Then values may have the numbers of their rows, and durations may lack Ints.
+// Then values may have the numbers of their rows, and some may be of no row.
 func WithRowByRow(ctx context.Context) context.Context {
 	return context.WithValue(ctx, rowByRowKey{}, true)
 }

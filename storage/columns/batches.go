@@ -15,17 +15,27 @@ func (p *Part) Batches(ctx context.Context) ([]storage.Batch, error) {
 	if err != nil {
 		return nil, err
 	}
-	var out []storage.Batch
 	odd := p.tracesOutOfWindow(s.traces.n)
 	if odd == nil && p.outOfWindow {
 		return nil, nil
 	}
-	for _, r := range p.runsOfPart(s, odd) {
+	out := s.batches(s.runsOfPart(odd, p.outOfWindow))
+	if !p.outOfWindow && odd.fewOf(s.traces.n) {
+		for i, b := range out {
+			out[i] = &growingBatch{*b.(*batch), odd}
+		}
+	}
+	return out, nil
+}
+
+// batches returns those of runs that have rows.
+func (s *snapshot) batches(runs []*run) (out []storage.Batch) {
+	for _, r := range runs {
 		if len(r.rows) > 0 {
 			out = append(out, &batch{s, r})
 		}
 	}
-	return out, nil
+	return out
 }
 
 // tracesOutOfWindow returns which of the first n traces are out of window as the part sees it, nil if
@@ -47,8 +57,8 @@ func (p *Part) tracesOutOfWindow(n int) (odd traceBits) {
 	return odd
 }
 
-// runsOfPart returns runs of the traces that are of this part.
-func (p *Part) runsOfPart(s *snapshot, odd traceBits) []*run {
+// runsOfPart returns runs of the traces out of window, which odd has, or of the others.
+func (s *snapshot) runsOfPart(odd traceBits, outOfWindow bool) []*run {
 	if odd == nil {
 		return s.runs
 	}
@@ -59,7 +69,7 @@ func (p *Part) runsOfPart(s *snapshot, odd traceBits) []*run {
 	for _, r := range s.runs {
 		n := 0
 		for i := range r.traces.IDs {
-			if odd.has(r.traces.Ordinal+uint32(i)) == p.outOfWindow {
+			if odd.has(r.traces.Ordinal+uint32(i)) == outOfWindow {
 				n++
 			}
 		}
@@ -69,13 +79,13 @@ func (p *Part) runsOfPart(s *snapshot, odd traceBits) []*run {
 		}
 		if n > 0 { // a trace that turns has grown, and its run has another mark
 			some := uint64(n) << 1
-			if p.outOfWindow {
+			if outOfWindow {
 				some++
 			}
 			mark = bits.RotateLeft64(mark, 1) ^ (r.traces.Mark + some)
 		}
 		for i := 0; i < len(r.traces.IDs) && n > 0; i++ {
-			if odd.has(r.traces.Ordinal+uint32(i)) == p.outOfWindow {
+			if odd.has(r.traces.Ordinal+uint32(i)) == outOfWindow {
 				some.take(r, i)
 				n--
 			}
@@ -93,7 +103,7 @@ func (p *Part) runsOfPart(s *snapshot, odd traceBits) []*run {
 
 // take appends trace i of another run, with its number.
 func (r *run) take(from *run, i int) {
-	r.keep(from, i)
+	r.keep(from, i, i+1)
 	r.traces.Ordinals = append(r.traces.Ordinals, from.traces.Ordinal+uint32(i))
 }
 

@@ -11,52 +11,47 @@ import (
 // Column implements storage.Batch. It goes through the rows of the batch, some
 // nanoseconds each.
 func (b *batch) Column(ctx context.Context, f storage.Field) (storage.Column, error) {
-	if storage.RowByRow(ctx) {
-		if c := b.lazyColumn(f); c != nil {
-			return c, nil
-		}
-	}
 	switch f.Of {
 	case storage.OfStart:
 		return integers(b.r.starts), nil
 	case storage.OfDuration:
-		return b.durations(), nil
+		return integers(b.r.durations), nil
 	case storage.OfService, storage.OfName, storage.OfKind:
-		return b.operations(f), nil
+		return b.things(f, b.r.ops, b.r.opsIn), nil
 	case storage.OfResource:
-		return b.interned(f, func(r *Row) uint32 { return r.Resource }), nil
+		return b.things(f, b.r.resources, b.r.resourcesIn), nil
 	case storage.OfScope, storage.OfScopeName, storage.OfScopeVersion:
 		return b.interned(f, func(r *Row) uint32 { return r.Scope }), nil
 	case storage.OfSpan:
+		if storage.RowByRow(ctx) {
+			return b.lazyAttribute(f.Key), nil
+		}
 		return b.attribute(f.Key), nil
 	case storage.OfSpanID:
 		return b.ids(func(r *Row) *trace.SpanID { return &r.SpanID }), nil
 	case storage.OfParentID:
 		return b.ids(func(r *Row) *trace.SpanID { return &r.Parent }), nil
 	case storage.OfStatus:
-		return b.numbered(func(r *Row) (uint64, bool) { return uint64(r.Status), true },
-			func(n uint64) storage.Value { return storage.Value{Type: storage.Int, Num: n} }), nil
+		return b.statuses(), nil
 	}
 	return b.listed(f), nil
 }
 
-func (b *batch) durations() storage.Column {
-	out := make(integers, len(b.r.rows))
-	for i, r := range b.r.rows {
-		out[i] = b.s.Row(r).Duration()
-	}
-	return out
-}
-
-// operations reads a field that the operation of a span tells.
-func (b *batch) operations(f storage.Field) storage.Column {
+// things reads a field that the operation or the resource of a span tells. in has those of the rows.
+func (b *batch) things(f storage.Field, rows, in []uint32) storage.Column {
 	t := b.s.table(f)
-	c := &coded{byRow: make([]int32, len(b.r.ops)), values: make([]storage.Value, 0, len(b.r.opsIn))}
+	if len(t.values) <= 4*len(rows) { // else a number for each would cost more than the rows do
+		return newTabled(rows, in, t)
+	}
+	c := &coded{byRow: make([]int32, len(rows)), values: make([]storage.Value, 0, len(in))}
 	var m memo
-	for i, op := range b.r.ops {
-		n, known := m.number(uint64(op), len(c.values))
+	for i, thing := range rows {
+		if c.byRow[i] = -1; !t.has[thing] {
+			continue
+		}
+		n, known := m.number(uint64(thing), len(c.values))
 		if !known {
-			c.values = append(c.values, t.values[op])
+			c.values = append(c.values, t.values[thing])
 		}
 		c.byRow[i] = n
 	}
@@ -161,27 +156,29 @@ func (b *batch) attribute(key string) storage.Column {
 func (b *batch) listed(f storage.Field) storage.Column {
 	c := &coded{byRow: make([]int32, len(b.r.rows))}
 	var lists Lists
-	for i, r := range b.r.rows {
-		row := b.s.Row(r)
-		var v storage.Value
-		ok := false
-		if row.Extra.Len() > 0 {
-			events, links, _, message := SplitExtra(b.s.ExtraOf(row))
-			switch f.Of {
-			case storage.OfStatusMessage:
-				v, ok = storage.Value{Type: storage.Text, Text: aliasOf(message)}, len(message) > 0
-			case storage.OfEvent, storage.OfEventName, storage.OfEventTime:
-				v, ok = lists.Of(f, events, row.Start)
-			default:
-				v, ok = lists.Of(f, links, row.Start)
-			}
-		}
-		if !ok {
-			c.byRow[i] = -1
+	needs := hasExtra
+	if f.Of == storage.OfLink || f.Of == storage.OfLinkTrace || f.Of == storage.OfLinkSpan {
+		needs = hasLinks
+	}
+	for i, flags := range b.r.flags {
+		if c.byRow[i] = -1; flags&needs == 0 {
 			continue
 		}
-		c.byRow[i] = int32(len(c.values))
-		c.values = append(c.values, v)
+		row := b.s.Row(b.r.rows[i])
+		var v storage.Value
+		ok := false
+		events, links, _, message := SplitExtra(b.s.ExtraOf(row))
+		switch f.Of {
+		case storage.OfStatusMessage:
+			v, ok = storage.Value{Type: storage.Text, Text: aliasOf(message)}, len(message) > 0
+		case storage.OfEvent, storage.OfEventName, storage.OfEventTime:
+			v, ok = lists.Of(f, events, row.Start)
+		default:
+			v, ok = lists.Of(f, links, row.Start)
+		}
+		if ok {
+			c.byRow[i], c.values = int32(len(c.values)), append(c.values, v)
+		}
 	}
 	return c
 }

@@ -2,54 +2,71 @@ package columns
 
 import "github.com/clewtrace/clew/storage"
 
-// lazyColumn returns a column that looks at a row when it is asked for, see storage.WithRowByRow; nil
-// for fields whose columns cost little anyway. Rows lie in the order of their arrival, so each that is
-// looked at is waited for: once for all fields here, and once for each field in other columns.
-func (b *batch) lazyColumn(f storage.Field) storage.Column {
-	row := func(i int) *Row { return b.s.Row(b.r.rows[i]) }
-	c := &lazy{values: len(b.r.rows), has: func(int) bool { return true }}
-	switch f.Of {
-	case storage.OfDuration:
-		c.value = func(i int) storage.Value { return storage.Value{Type: storage.Int, Num: uint64(row(i).Duration())} }
-	case storage.OfStatus:
-		c.value = func(i int) storage.Value { return storage.Value{Type: storage.Int, Num: uint64(row(i).Status)} }
-	case storage.OfSpan:
-		places := b.placesIn(f.Key)
-		if places == nil {
-			c.values = 0
-		}
-		c.has = func(i int) bool { return places != nil && places[b.r.shapes[i]].slot != 0 }
-		c.value = func(i int) storage.Value {
-			p := places[b.r.shapes[i]]
-			if p.slot == 0 {
-				return storage.Value{}
+// lazyAttribute returns a column that looks at a row when it is asked for, see storage.WithRowByRow. Rows
+// lie in the order of their arrival, so each that is looked at is waited for.
+func (b *batch) lazyAttribute(key string) storage.Column {
+	c := &lazy{batch: b, places: b.placesIn(key)}
+	if c.places == nil {
+		return c
+	}
+	for _, shape := range b.r.shapesIn {
+		if p := c.places[shape]; p.slot != 0 {
+			if a := b.s.attrs[p.attr]; !a.Type.HasDict() || c.coded != nil && c.coded != a {
+				c.coded = nil
+				return c
 			}
-			a := b.s.attrs[p.attr]
-			bits, val := a.value(b.s.SlotsOf(row(i)), int(p.slot-1))
-			return ValueOf(a.Type, bits, val)
+			c.coded = b.s.attrs[p.attr]
 		}
-	default:
-		return nil
 	}
 	return c
 }
 
-// lazy is a storage.Column whose values have the numbers of their rows.
+// lazy is a storage.Column of an attribute. Values have the numbers of their rows, or their codes if
+// all are in one dictionary.
 type lazy struct {
-	values int
-	has    func(row int) bool
-	value  func(row int) storage.Value
+	*batch
+	places []place // nil: no row has it
+	coded  *Attr
 }
 
-func (c *lazy) Values() int               { return c.values }
-func (c *lazy) Value(i int) storage.Value { return c.value(i) }
-func (c *lazy) Ints() []int64             { return nil }
+func (c *lazy) Ints() []int64 { return nil }
+
+func (c *lazy) Values() int {
+	switch {
+	case c.places == nil:
+		return 0
+	case c.coded != nil:
+		return c.coded.Dict.Len()
+	}
+	return len(c.r.rows)
+}
+
+func (c *lazy) slots(row int) []uint32 { return c.s.SlotsOf(c.s.Row(c.r.rows[row])) }
+
+func (c *lazy) Value(i int) storage.Value {
+	if c.coded != nil {
+		return ValueOf(c.coded.Type, 0, c.coded.Dict.Value(uint32(i)))
+	}
+	p := c.places[c.r.shapes[i]]
+	if p.slot == 0 {
+		return storage.Value{}
+	}
+	a := c.s.attrs[p.attr]
+	bits, val := a.value(c.slots(i), int(p.slot-1))
+	return ValueOf(a.Type, bits, val)
+}
 
 func (c *lazy) Number(row int) int {
-	if c.has(row) {
-		return row
+	if c.places == nil {
+		return -1
 	}
-	return -1
+	switch p := c.places[c.r.shapes[row]]; {
+	case p.slot == 0:
+		return -1
+	case c.coded != nil:
+		return int(c.slots(row)[p.slot-1])
+	}
+	return row
 }
 
 func (c *lazy) Numbers(dst []int32) {
@@ -60,7 +77,7 @@ func (c *lazy) Numbers(dst []int32) {
 
 func (c *lazy) Select(set []uint8, in, out storage.Bitmap) {
 	for row := range in.Each {
-		if c.has(row) && set[row] != 0 {
+		if n := c.Number(row); n >= 0 && set[n] != 0 {
 			out.Set(row)
 		}
 	}

@@ -115,8 +115,8 @@ type Set struct {
 	orderMu  sync.Mutex
 	ordering *Order // guarded by orderMu; set once the Set is sealed
 
-	snapshotting  chan struct{} // holds one for who makes lastSnapshot
-	lastSnapshot  *snapshot     // the last one; its runs make the next cheap
+	snapshotting  chan struct{}            // holds one for who makes lastSnapshot
+	lastSnapshot  atomic.Pointer[snapshot] // the last one; its runs make the next cheap
 	snapshotBytes atomic.Int64
 }
 

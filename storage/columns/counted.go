@@ -18,9 +18,7 @@ func (b *batch) Groups(ctx context.Context, of storage.FieldOf, room []uint32) (
 	var attributes func(thing uint32)
 	switch of {
 	case storage.OfResource:
-		for i, r := range b.r.rows {
-			byRow[i] = b.s.Row(r).Resource
-		}
+		copy(byRow, b.r.resources)
 		things, attributes = b.s.NumResources(), func(i uint32) { ResourceAttributes(b.s.Resource(i), t.add) }
 	case storage.OfScope:
 		for i, r := range b.r.rows {

@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"sort"
 
 	"github.com/clewtrace/clew/storage/ctxsort"
 	"github.com/clewtrace/clew/storage/trace"
@@ -44,7 +45,7 @@ type orderer struct {
 }
 
 // Order computes the block order of a sealed Set. It takes about 0.2 µs a
-// span and keeps the result: later calls return the same. Queries go on
+// span, less for traces that queries have put in order, and keeps the result: later calls return the same. Queries go on
 // meanwhile: what is sealed does not change.
 func (s *Set) Order() *Order {
 	s.mu.RLock()
@@ -66,15 +67,27 @@ func (s *Set) Order() *Order {
 	}
 	w := &orderer{s: s}
 	traces := s.tracesByID()
-	s.rowsByTrace(traces, o.Rows)
+	var runs []*run
+	if known := s.lastSnapshot.Load(); known != nil && known.nrows > s.nrows/2 {
+		runs = known.runs
+	} else {
+		s.rowsByTrace(traces, o.Rows)
+	}
 	from, at := uint32(0), uint32(0) // rows of the next trace, where they go: never behind from
 	for _, t := range traces {
 		tr := s.traces.at(t)
 		if !tr.OutOfWindow {
 			o.Normal++
 		}
-		w.rows = append(w.rows[:0], o.Rows[from:from+tr.Rows]...)
-		n := w.add(o, at)
+		n := o.addKnown(runs, t, tr.Last, at)
+		if n == 0 {
+			if runs == nil {
+				w.rows = append(w.rows[:0], o.Rows[from:from+tr.Rows]...)
+			} else {
+				w.follow(tr.Last)
+			}
+			n = w.add(o, at)
+		}
 		o.Traces = append(o.Traces, OrderedTrace{Trace: t, First: at, Rows: n})
 		from, at = from+tr.Rows, at+n
 	}
@@ -82,6 +95,33 @@ func (s *Set) Order() *Order {
 	o.Rows, o.Parent, o.Subtree = o.Rows[:at], o.Parent[:at], o.Subtree[:at]
 	s.ordering = o
 	return o
+}
+
+// addKnown puts trace t to position first if one of the runs has all of it, up to row last-1. It returns
+// how many rows that are; 0: none has.
+func (o *Order) addKnown(runs []*run, t, last, first uint32) uint32 {
+	k := sort.Search(len(runs), func(k int) bool { return runs[k].end() > t })
+	if k == len(runs) || runs[k].last[t-runs[k].traces.Ordinal] != last {
+		return 0
+	}
+	r := runs[k]
+	from, to := r.trace(int(t - r.traces.Ordinal))
+	copy(o.Rows[first:], r.rows[from:to])
+	copy(o.Subtree[first:], r.tree.Subtree[from:to])
+	for i, up := range r.tree.Parent[from:to] {
+		if at := first + uint32(i); up != 0 {
+			o.Parent[at] = at + 1 - up
+		}
+	}
+	return to - from
+}
+
+// follow sets rows to those of the trace whose newest row is last-1.
+func (w *orderer) follow(last uint32) {
+	for w.rows = w.rows[:0]; last != 0; last = w.s.Row(last - 1).Prev {
+		w.rows = append(w.rows, last-1)
+	}
+	slices.Reverse(w.rows)
 }
 
 // tracesByID returns the traces in the order of a block.

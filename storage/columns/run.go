@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/trace"
 )
 
 // runRows is how many rows a run has at least, unless there are no more, and about
@@ -20,10 +19,15 @@ type run struct {
 	rows []uint32 // of the Set
 	// What most queries ask of rows stands here in their order: in the Set they lie in that of
 	// their arrival, and each would be waited for.
-	starts      []int64
-	ops, shapes []uint32
-	// opsIn and shapesIn are the operations and shapes that rows have, each once.
-	opsIn, shapesIn []uint32
+	starts, durations      []int64
+	ops, shapes, resources []uint32
+	flags                  []uint8
+	// What rows have of these, each once; a bit for each status code.
+	opsIn, shapesIn, resourcesIn []uint32
+	statusesIn                   uint8
+
+	last   []uint32 // by trace: 1 + its newest row
+	newest uint32   // the largest of them
 
 	traces storage.TraceRows
 	tree   storage.Tree
@@ -34,7 +38,7 @@ type run struct {
 func (r *run) end() uint32 { return r.traces.Ordinal + uint32(len(r.traces.IDs)) }
 
 func (r *run) bytes() int64 {
-	return int64(28*cap(r.rows) + 36*cap(r.traces.IDs) + 4*cap(r.opsIn) + 4*cap(r.shapesIn))
+	return int64(41*cap(r.rows) + 40*cap(r.traces.IDs) + 4*(cap(r.opsIn)+cap(r.shapesIn)+cap(r.resourcesIn)))
 }
 
 // trace returns the rows [from, to) of the run that trace i of it has.
@@ -47,7 +51,9 @@ type runBuilder struct {
 	s     *Set // sealed
 	grown []traceGrowth
 	w     orderer
-	seen  []bool // scratch of distinct
+	// Scratch of distinct.
+	seen  []bool
+	found []uint32
 }
 
 // runs orders the traces of a segment that have grown. The others stay as they are.
@@ -57,66 +63,70 @@ func (m *runBuilder) runs(g segment) (out []*run) {
 	}
 	pieces := max(1, g.rows/runRows)
 	size := (g.rows + pieces - 1) / pieces
-	r := m.start(g.first, min(g.rows, size+size/8))
+	room := min(g.rows, size+size/32)
+	r := m.start(g.first, room)
+	r.reserve(int(g.end-g.first)/pieces + 16*(pieces-1))
 	for t := g.first; t < g.end; t++ {
 		if len(r.rows) >= size {
 			out = append(out, m.finish(r))
-			r = m.start(t, size+size/8)
+			r = m.start(t, room)
 		}
-		if m.grown[t].last == 0 {
-			r.keep(g.old, int(t-g.old.traces.Ordinal))
-		} else {
+		if m.grown[t].last != 0 {
 			m.order(r, t, m.grown[t].last)
+			continue
 		}
+		from, rows := int(t-g.old.traces.Ordinal), len(r.rows)
+		to := from + 1
+		for ; t+1 < g.end && m.grown[t+1].last == 0 && rows+int(g.old.traces.First[to]-g.old.traces.First[from]) < size; t++ {
+			to++
+		}
+		r.keep(g.old, from, to)
 	}
 	return append(out, m.finish(r))
 }
 
 // start returns a run that begins with trace t, with room for rows.
 func (m *runBuilder) start(t uint32, rows int) *run {
-	return &run{rows: make([]uint32, 0, rows), starts: make([]int64, 0, rows), ops: make([]uint32, 0, rows), shapes: make([]uint32, 0, rows),
-		traces: storage.TraceRows{Ordinal: t, Source: m.s.mark}, tree: storage.Tree{Parent: make([]uint32, 0, rows), Subtree: make([]uint32, 0, rows)},
-		times: storage.Times{MinStart: math.MaxUint64, MinDuration: math.MaxInt64, MaxDuration: math.MinInt64}}
+	numbers := func() []uint32 { return make([]uint32, 0, rows) }
+	return &run{rows: numbers(), starts: make([]int64, 0, rows), durations: make([]int64, 0, rows), ops: numbers(), shapes: numbers(), resources: numbers(), flags: make([]uint8, 0, rows),
+		traces: storage.TraceRows{Ordinal: t, Source: m.s.mark}, tree: storage.Tree{Parent: numbers(), Subtree: numbers()}}
 }
 
-// keep appends trace i of another run as it is there.
-func (r *run) keep(from *run, i int) {
-	a, b := from.trace(i)
-	r.begin(from.traces.IDs[i], from.traces.Start[i], from.traces.End[i])
-	r.rows = append(r.rows, from.rows[a:b]...)
-	r.starts, r.ops, r.shapes = append(r.starts, from.starts[a:b]...), append(r.ops, from.ops[a:b]...), append(r.shapes, from.shapes[a:b]...)
+// reserve makes room for traces.
+func (r *run) reserve(n int) {
+	t := &r.traces
+	t.IDs, t.First, t.Start, t.End, r.last = slices.Grow(t.IDs, n), slices.Grow(t.First, n+1), slices.Grow(t.Start, n), slices.Grow(t.End, n), slices.Grow(r.last, n)
+}
+
+// keep appends the traces [i, j) of another run as they are there.
+func (r *run) keep(from *run, i, j int) {
+	t, a, b := &r.traces, from.traces.First[i], from.traces.First[j]
+	for _, first := range from.traces.First[i:j] {
+		t.First = append(t.First, first-a+uint32(len(r.rows)))
+	}
+	t.IDs, t.Start, t.End = append(t.IDs, from.traces.IDs[i:j]...), append(t.Start, from.traces.Start[i:j]...), append(t.End, from.traces.End[i:j]...)
+	r.last, r.rows, r.flags = append(r.last, from.last[i:j]...), append(r.rows, from.rows[a:b]...), append(r.flags, from.flags[a:b]...)
+	r.starts, r.durations = append(r.starts, from.starts[a:b]...), append(r.durations, from.durations[a:b]...)
+	r.ops, r.shapes, r.resources = append(r.ops, from.ops[a:b]...), append(r.shapes, from.shapes[a:b]...), append(r.resources, from.resources[a:b]...)
 	r.tree.Parent = append(r.tree.Parent, from.tree.Parent[a:b]...)
 	r.tree.Subtree = append(r.tree.Subtree, from.tree.Subtree[a:b]...)
-	// Those of the trace itself would have to be looked for.
-	r.times.MinDuration, r.times.MaxDuration = min(r.times.MinDuration, from.times.MinDuration), max(r.times.MaxDuration, from.times.MaxDuration)
-}
-
-// begin adds a trace, whose rows come next.
-func (r *run) begin(id trace.ID, start, end uint64) {
-	t := &r.traces
-	t.IDs, t.First = append(t.IDs, id), append(t.First, uint32(len(r.rows)))
-	t.Start, t.End = append(t.Start, start), append(t.End, end)
 }
 
 // order appends trace t, whose newest row is last-1.
 func (m *runBuilder) order(r *run, t, last uint32) {
 	w := &m.w
-	w.s, w.rows = m.s, w.rows[:0]
-	for ; last != 0; last = m.s.Row(last - 1).Prev {
-		w.rows = append(w.rows, last-1)
-	}
-	slices.Reverse(w.rows)
-	if w.build(m.ctx) != nil {
+	w.s = m.s
+	if w.follow(last); w.build(m.ctx) != nil {
 		return
 	}
-	r.begin(m.s.traces.at(t).ID, 0, 0)
+	first := uint32(len(r.rows))
 	start, end := uint64(math.MaxUint64), uint64(0)
 	for k, i := range w.tree.Order {
 		row := m.s.Row(w.rows[i])
-		r.rows, r.starts = append(r.rows, w.rows[i]), append(r.starts, int64(row.Start))
-		r.ops, r.shapes = append(r.ops, row.Op), append(r.shapes, row.Shape)
+		r.rows, r.starts, r.durations = append(r.rows, w.rows[i]), append(r.starts, int64(row.Start)), append(r.durations, row.Duration())
+		r.ops, r.shapes, r.resources = append(r.ops, row.Op), append(r.shapes, row.Shape), append(r.resources, row.Resource)
+		r.flags = append(r.flags, m.s.flagsOf(row))
 		start, end = min(start, row.Start), max(end, row.EffectiveEnd())
-		r.times.MinDuration, r.times.MaxDuration = min(r.times.MinDuration, row.Duration()), max(r.times.MaxDuration, row.Duration())
 		up := w.tree.Parent[k]
 		if up != 0 {
 			up = uint32(k) + 1 - up
@@ -124,36 +134,44 @@ func (m *runBuilder) order(r *run, t, last uint32) {
 		r.tree.Parent = append(r.tree.Parent, up)
 	}
 	r.tree.Subtree = append(r.tree.Subtree, w.tree.Subtree...)
-	n := len(r.traces.IDs) - 1
-	r.traces.Start[n], r.traces.End[n] = start, end
+	all := &r.traces
+	all.IDs, all.First, r.last = append(all.IDs, m.s.traces.at(t).ID), append(all.First, first), append(r.last, last)
+	all.Start, all.End = append(all.Start, start), append(all.End, end)
 }
 
 // finish ends the run behind its last trace.
 func (m *runBuilder) finish(r *run) *run {
 	r.traces.First = append(r.traces.First, uint32(len(r.rows)))
 	r.traces.Mark = rand.Uint64()
-	for _, start := range r.starts {
-		r.times.MinStart, r.times.MaxStart = min(r.times.MinStart, uint64(start)), max(r.times.MaxStart, uint64(start))
+	times := storage.Times{MinStart: math.MaxUint64, MinDuration: math.MaxInt64, MaxDuration: math.MinInt64}
+	durations, flags, statuses := r.durations[:len(r.starts)], r.flags[:len(r.starts)], uint8(0)
+	for i, start := range r.starts {
+		times.MinStart, times.MaxStart = min(times.MinStart, uint64(start)), max(times.MaxStart, uint64(start))
+		times.MinDuration, times.MaxDuration = min(times.MinDuration, durations[i]), max(times.MaxDuration, durations[i])
+		statuses |= 1 << (flags[i] & otherStatus)
 	}
-	r.opsIn, r.shapesIn = m.distinct(r.ops, len(m.s.ops)), m.distinct(r.shapes, len(m.s.shapes))
+	for _, last := range r.last {
+		r.newest = max(r.newest, last)
+	}
+	r.times, r.statusesIn = times, statuses
+	r.opsIn, r.shapesIn, r.resourcesIn = m.distinct(r.ops, len(m.s.ops)), m.distinct(r.shapes, len(m.s.shapes)), m.distinct(r.resources, m.s.NumResources())
 	return r
 }
 
 // distinct returns the numbers of a list, each once. All are below n.
-func (m *runBuilder) distinct(list []uint32, n int) (out []uint32) {
+func (m *runBuilder) distinct(list []uint32, n int) []uint32 {
 	if len(m.seen) < n {
 		m.seen = make([]bool, n)
 	}
-	last := none
+	seen, found := m.seen, m.found[:0]
 	for _, i := range list {
-		if i != last && !m.seen[i] {
-			m.seen[i] = true
-			out = append(out, i)
+		if !seen[i] {
+			seen[i], found = true, append(found, i)
 		}
-		last = i
 	}
-	for _, i := range out {
-		m.seen[i] = false
+	for _, i := range found {
+		seen[i] = false
 	}
-	return out
+	m.found = found
+	return slices.Clone(found)
 }

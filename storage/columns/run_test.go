@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"testing"
 
@@ -22,8 +23,8 @@ func TestRunsGrow(t *testing.T) {
 	kept := 0
 	for step := range 8 {
 		var before []*run
-		if s.lastSnapshot != nil {
-			before = s.lastSnapshot.runs
+		if last := s.lastSnapshot.Load(); last != nil {
+			before = last.runs
 		}
 		// Most spans are of new traces, some of one before.
 		appendSpans(t, s, rng, 20_000, step*1000)
@@ -45,7 +46,8 @@ func TestRunsGrow(t *testing.T) {
 			for t := next; t < r.end(); t++ {
 				m.order(want, t, m.grown[t].last)
 			}
-			if !slices.Equal(r.rows, want.rows) || !slices.Equal(r.starts, want.starts) || !slices.Equal(r.ops, want.ops) || !slices.Equal(r.shapes, want.shapes) || !slices.Equal(r.tree.Parent, want.tree.Parent) || !slices.Equal(r.tree.Subtree, want.tree.Subtree) ||
+			if !slices.Equal(r.durations, want.durations) || !slices.Equal(r.resources, want.resources) || !slices.Equal(r.flags, want.flags) || !slices.Equal(r.last, want.last) ||
+				!slices.Equal(r.traces.IDs, want.traces.IDs) || !slices.Equal(r.rows, want.rows) || !slices.Equal(r.starts, want.starts) || !slices.Equal(r.ops, want.ops) || !slices.Equal(r.shapes, want.shapes) || !slices.Equal(r.tree.Parent, want.tree.Parent) || !slices.Equal(r.tree.Subtree, want.tree.Subtree) ||
 				!slices.Equal(r.traces.First, append(want.traces.First, uint32(len(want.rows)))) {
 				t.Fatalf("step %d: run %d differs from one that is made at once", step, i)
 			}
@@ -57,6 +59,27 @@ func TestRunsGrow(t *testing.T) {
 	}
 	if kept == 0 {
 		t.Error("no run was kept")
+	}
+}
+
+// TestOrderFromRuns has a block get the same order whether or not queries have made most of it.
+func TestOrderFromRuns(t *testing.T) {
+	seed := testseed.New(t)
+	var orders [2]*Order
+	for asked := range orders {
+		s, rng := New("ordered", Options{}), rand.New(rand.NewPCG(seed, 1))
+		for step := range 4 {
+			if appendSpans(t, s, rng, 14_000, step*1000); asked == 1 && step < 3 {
+				if _, err := s.snapshot(t.Context()); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+		s.Seal()
+		orders[asked] = s.Order()
+	}
+	if !reflect.DeepEqual(orders[0], orders[1]) {
+		t.Error("the orders differ")
 	}
 }
 

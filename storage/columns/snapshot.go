@@ -40,8 +40,8 @@ func (s *Set) freeze() *Set {
 }
 
 // snapshot returns the Set as it is now. It puts the traces in order that have grown
-// since the last time, about 0.2 µs a span, and keeps the result: 28 bytes a span and
-// 36 a trace. Appends go on meanwhile.
+// since the last time, about 0.2 µs a span, and keeps the result: 41 bytes a span and
+// 40 a trace. Appends go on meanwhile.
 func (s *Set) snapshot(ctx context.Context) (*snapshot, error) {
 	select {
 	case s.snapshotting <- struct{}{}:
@@ -49,12 +49,10 @@ func (s *Set) snapshot(ctx context.Context) (*snapshot, error) {
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	old := s.lastSnapshot
+	old, now := s.lastSnapshot.Load(), &snapshot{Set: s.freeze()}
 	if old == nil {
 		old = &snapshot{Set: &Set{}}
-	}
-	now := &snapshot{Set: s.freeze()}
-	if s.lastSnapshot != nil && now.nrows == old.nrows {
+	} else if now.nrows == old.nrows {
 		return old, nil
 	}
 	grown := now.grown(old.nrows)
@@ -87,7 +85,7 @@ func (s *Set) snapshot(ctx context.Context) (*snapshot, error) {
 			bytes += r.bytes()
 		}
 	}
-	s.lastSnapshot = now
+	s.lastSnapshot.Store(now)
 	s.snapshotBytes.Store(bytes)
 	return now, nil
 }

@@ -1,0 +1,78 @@
+package columns
+
+import (
+	"context"
+	"math/bits"
+
+	"github.com/clewtrace/clew/storage"
+)
+
+// growingBatch is a batch of the traces of normal times, where these are nearly all.
+type growingBatch struct {
+	batch
+	odd traceBits // those out of window; may be nil
+}
+
+var _ storage.Growing = (*growingBatch)(nil)
+
+// fewOf reports whether the traces that are set are few among n.
+func (b traceBits) fewOf(n int) bool {
+	set := 0
+	for _, w := range b {
+		set += bits.OnesCount64(w)
+	}
+	return set <= 16+n/16
+}
+
+// Growth implements storage.Growing.
+func (b *growingBatch) Growth() storage.Growth {
+	return storage.Growth{Source: b.s.mark, Rows: b.s.nrows, Traces: uint32(b.s.traces.n), Operations: uint32(len(b.s.ops))}
+}
+
+// Others implements storage.Growing.
+func (b *growingBatch) Others() []storage.Batch {
+	if b.odd == nil {
+		return nil
+	}
+	return b.s.batches(b.s.runsOfPart(b.odd, true))
+}
+
+// Since implements storage.Growing. It costs what has changed: runs of new traces are not copied.
+func (b *growingBatch) Since(ctx context.Context, earlier storage.Growth) (then, now []storage.Batch, err error) {
+	m := runBuilder{ctx: ctx, s: b.s.Set}
+	was, is := []*run{m.start(0, 0)}, []*run{m.start(0, 0)} // the last ones are not finished
+	var whole []*run
+	for _, r := range b.s.runs {
+		switch {
+		case r.newest <= earlier.Rows:
+			continue
+		case r.traces.Ordinal >= earlier.Traces:
+			whole = append(whole, r)
+			continue
+		}
+		for i, last := range r.last {
+			if last <= earlier.Rows {
+				continue
+			}
+			is[len(is)-1].take(r, i)
+			for last > earlier.Rows {
+				last = b.s.Row(last - 1).Prev
+			}
+			if t, to := r.traces.Ordinal+uint32(i), was[len(was)-1]; last > 0 {
+				m.order(to, t, last)
+				to.traces.Ordinals = append(to.traces.Ordinals, t)
+			}
+		}
+		if err := ctx.Err(); err != nil {
+			return nil, nil, err
+		}
+		if len(is[len(is)-1].rows) >= runRows {
+			was, is = append(was, m.start(0, 0)), append(is, m.start(0, 0))
+		}
+	}
+	for i := range is {
+		m.finish(was[i])
+		m.finish(is[i])
+	}
+	return b.s.batches(was), b.s.batches(append(is, whole...)), nil
+}
