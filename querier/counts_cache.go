@@ -19,6 +19,8 @@ type countsCache struct {
 	hits, misses prometheus.Counter
 	held         prometheus.Gauge
 
+	growing [16]sync.Mutex // by source: queries at the same time count what is new once
+
 	mu      sync.Mutex
 	entries map[countsKey]*keptCounts
 	list    []*keptCounts // the same
@@ -41,6 +43,7 @@ type keptCounts struct {
 	counts        *engine.SourceCounts
 	compared      *engine.ComparedSource // in place of counts, see comparedSources
 	packed        minutes.Packed         // or of a piece
+	grown         []grownTo              // the steps of packed, for live columns
 	spans, traces int64                  // that were looked at
 
 	bytes int64 // when it was used last

@@ -29,6 +29,7 @@ const (
 	splitPiece                      // traces whose last fragment they have, less their fragments
 	linksPiece                      // calls that their links tell of
 	noLinksPiece                    // there if they have no links at all
+	grownPiece                      // all spans of live columns, see minutes_live.go
 )
 
 // pieces are those that one request finds and leaves. A piece is kept twice: as it was counted, which
@@ -37,6 +38,7 @@ type pieces struct {
 	cache  *countsCache
 	tenant tenant.ID
 	fine   namedView // in which spans are counted
+	finest namedView // the same with the names of operations
 	// The view of the request, and the same for pieces that lie within one step: those serve any step.
 	stepped, whole namedView
 }
@@ -72,7 +74,7 @@ func newPieces(p *plan, req *minutes.Request) pieces {
 	}
 	whole := req.View()
 	whole.Step, whole.Phase = 0, 0
-	return pieces{p.querier.counts, p.tenant, named(fine), named(req.View()), named(whole)}
+	return pieces{p.querier.counts, p.tenant, named(fine), named(minutes.Finest), named(req.View()), named(whole)}
 }
 
 var digestSeed = maphash.MakeSeed()

@@ -53,7 +53,14 @@ func (c *minuteCount) addSources(ctx context.Context) error {
 
 // countSource returns the pieces of a source that have spans of the time of the request.
 func (c *minuteCount) countSource(ctx context.Context, i int32, s storage.Source) (out []viewed, err error) {
-	for _, set := range c.setsInRange(i) {
+	sets := c.setsInRange(i)
+	if len(sets) > 0 && sets[0].live() && c.cache != nil {
+		if g, ok := c.scan.opened(i).all[0].(storage.Growing); ok {
+			v, err := c.fromGrowing(ctx, s, g)
+			return []viewed{v}, err
+		}
+	}
+	for _, set := range sets {
 		v, ok := c.find(piece{set: set.Key}, set.starts)
 		if !ok {
 			if v, ok, err = c.fromIndex(ctx, set, s); err != nil {
@@ -141,24 +148,27 @@ func (c *minuteCount) fromSpans(ctx context.Context, set *spanSet, s storage.Sou
 	case consumers:
 		step, fields, count = "count consumers", minutes.SpanFields, minutes.CountConsumers
 	}
-	return t, c.eachBatch(ctx, step, set, s, fields, t, func(ctx context.Context, _ int, b storage.Batch) error {
-		if c.req.Subject == minutes.Operations {
-			rows, err := c.keptRows(ctx, b)
-			if err != nil {
-				return err
-			}
-			return t.CountOperations(ctx, b, rows, c.req.Attributes)
-		}
-		traces, err := storage.TraceIDsOf(ctx, b)
+	return t, c.eachBatch(ctx, step, set, s, fields, t, func(ctx context.Context, _ int, b storage.Batch) error { return c.countBatch(ctx, b, t, count) })
+}
+
+// countBatch counts the operations of a batch, or has its edges counted.
+func (c *minuteCount) countBatch(ctx context.Context, b storage.Batch, t *minutes.Table, edges func(context.Context, storage.Batch, func(int) *minutes.Table) error) error {
+	if c.req.Subject == minutes.Operations {
+		rows, err := c.keptRows(ctx, b)
 		if err != nil {
 			return err
 		}
-		return count(ctx, b, func(at int) *minutes.Table {
-			if c.plan.excludes(&traces.IDs[at]) {
-				return nil
-			}
-			return t
-		})
+		return t.CountOperations(ctx, b, rows, c.req.Attributes)
+	}
+	traces, err := storage.TraceIDsOf(ctx, b)
+	if err != nil {
+		return err
+	}
+	return edges(ctx, b, func(at int) *minutes.Table {
+		if c.plan.excludes(&traces.IDs[at]) {
+			return nil
+		}
+		return t
 	})
 }
 

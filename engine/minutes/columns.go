@@ -22,10 +22,11 @@ type columns struct {
 	batch storage.Batch
 	err   error
 
-	service, kind, status, durations storage.Column
-	starts                           []int64
-	others                           map[storage.Field]storage.Column
-	peers                            *[len(storage.PeerAttributes)][]storage.Column
+	service, kind, status storage.Column
+	starts, durations     []int64
+	parentIDs             storage.Column
+	others                map[storage.Field]storage.Column
+	peers                 [len(storage.PeerAttributes)][]storage.Column
 }
 
 // SpanFields are read of every batch that is counted.
@@ -35,12 +36,11 @@ var SpanFields = []storage.Field{{Of: storage.OfStart}, {Of: storage.OfDuration}
 func readColumns(ctx context.Context, b storage.Batch, more ...storage.Field) (*columns, error) {
 	c := &columns{ctx: storage.WithFields(ctx, slices.Concat(SpanFields, more)), batch: b, others: map[storage.Field]storage.Column{}}
 	c.service, c.kind, c.status = c.column(storage.Field{Of: storage.OfService}), c.column(storage.Field{Of: storage.OfKind}), c.column(storage.Field{Of: storage.OfStatus})
-	starts := c.column(storage.Field{Of: storage.OfStart})
-	c.durations = c.column(storage.Field{Of: storage.OfDuration})
+	starts, durations := c.column(storage.Field{Of: storage.OfStart}), c.column(storage.Field{Of: storage.OfDuration})
 	if c.err != nil {
 		return nil, c.err
 	}
-	c.starts = starts.Ints()
+	c.starts, c.durations = starts.Ints(), durations.Ints()
 	return c, nil
 }
 
@@ -78,13 +78,16 @@ type span struct {
 func (c *columns) span(row int) span {
 	return span{
 		service: valueAt(c.service, row).Text, kind: int32(valueAt(c.kind, row).Num), failed: valueAt(c.status, row).Num == storage.StatusError,
-		start: uint64(c.starts[row]), duration: int64(valueAt(c.durations, row).Num),
+		start: uint64(c.starts[row]), duration: c.durations[row],
 	}
 }
 
 // namesParent reports whether a span has a parent ID.
 func (c *columns) namesParent(row int) bool {
-	return valueAt(c.column(storage.Field{Of: storage.OfParentID}), row).Type != storage.None
+	if c.parentIDs == nil {
+		c.parentIDs = c.column(storage.Field{Of: storage.OfParentID})
+	}
+	return c.parentIDs != nil && c.parentIDs.Number(row) >= 0
 }
 
 // peerFields are the attributes in storage.PeerAttributes.
@@ -95,11 +98,8 @@ var peerFields = func() (out []storage.Field) {
 	return out
 }()
 
-// peerName returns one of the storage.PeerNames of a span.
-func (c *columns) peerName(row, name int) string {
-	if c.peers == nil {
-		c.peers = new([len(storage.PeerAttributes)][]storage.Column)
-	}
+// peerColumns returns those that may have one of the storage.PeerNames.
+func (c *columns) peerColumns(name int) []storage.Column {
 	if c.peers[name] == nil {
 		c.peers[name] = []storage.Column{}
 		for _, key := range storage.PeerAttributes[name] {
@@ -108,7 +108,12 @@ func (c *columns) peerName(row, name int) string {
 			}
 		}
 	}
-	for _, col := range c.peers[name] {
+	return c.peers[name]
+}
+
+// peerName returns one of the storage.PeerNames of a span.
+func (c *columns) peerName(row, name int) string {
+	for _, col := range c.peerColumns(name) {
 		if v := valueAt(col, row); v.Type == storage.Text && v.Text != "" {
 			return v.Text
 		}

@@ -15,7 +15,11 @@ import (
 func isCaller(kind int32) bool { return kind == kindClient || kind == kindProducer }
 
 func isCall(parent, child *span) bool {
-	return parent.service != child.service || isCaller(parent.kind) && (child.kind == kindServer || child.kind == kindConsumer)
+	return parent.service != child.service || kindsCall(parent.kind, child.kind)
+}
+
+func kindsCall(parent, child int32) bool {
+	return isCaller(parent) && (child == kindServer || child == kindConsumer)
 }
 
 // EdgeFields are what CountEdges may read.
@@ -59,6 +63,8 @@ func countEdges(ctx context.Context, b storage.Batch, into func(int) *Table, con
 	var consumers storage.Bitmap
 	if consumersAlone {
 		consumers = c.ofKind(kindConsumer)
+	} else {
+		e.numberValues()
 	}
 	check := storage.NewCancelCheck(ctx)
 	for at := range traces.IDs {
@@ -102,9 +108,18 @@ type edgeCounter struct {
 	table   *Table
 	sent    map[sentMessage]bool
 
-	// By span of the trace.
-	spans         []span
-	calls, called []bool
+	// By the number of a value: that of a service among the distinct ones, a kind, 1 for an error.
+	services, kinds, errors numbered
+
+	nodes []node // the spans of the trace
+	edges memo[edgeOf, *row]
+	peers memo[peerEdgeOf, *row]
+}
+
+// node is what it takes to know of a span whether it is an end of an edge.
+type node struct {
+	service, kind int32
+	calls, called bool
 }
 
 // sentMessage is a row that has put a message into a queue, which counts once however many take it.
@@ -114,36 +129,36 @@ type sentMessage struct {
 }
 
 func (e *edgeCounter) countTrace(from, to int) {
-	n := to - from
-	e.spans, e.calls, e.called = slices.Grow(e.spans[:0], n)[:n], slices.Grow(e.calls[:0], n)[:n], slices.Grow(e.called[:0], n)[:n]
-	clear(e.calls)
-	clear(e.called)
-	for i := range e.spans { // parents come first
-		e.spans[i] = e.span(from + i)
-		if up := int(e.parents[from+i]); up != 0 && isCall(&e.spans[i-up], &e.spans[i]) {
-			e.calls[i-up], e.called[i] = true, true
-			e.countCall(from+i, &e.spans[i-up], &e.spans[i])
+	e.nodes = slices.Grow(e.nodes[:0], to-from)[:to-from]
+	nodes := e.nodes
+	for i, up := range e.parents[from:to] { // parents come first
+		n := &nodes[i]
+		*n = node{service: e.services.at(from + i), kind: e.kinds.at(from + i)}
+		if up == 0 {
+			continue
+		}
+		if p := &nodes[i-int(up)]; p.service != n.service || kindsCall(p.kind, n.kind) {
+			p.calls, n.called = true, true
+			e.countNodes(from+i-int(up), from+i, p, n)
 		}
 	}
-	for i := range e.spans {
-		if s := &e.spans[i]; e.speaksAlone(from+i, i) {
-			if k, ok := peerEdge(s.service, s.kind, e.peerOf(from+i)); ok {
-				e.table.countOneEnd(k, s)
-			}
+	for i := range nodes {
+		if e.speaksAlone(from+i, &nodes[i]) {
+			e.countPeer(from+i, &nodes[i])
 		}
 	}
 }
 
 // speaksAlone reports whether the other end of a span has no span. That of one which misses its parent
 // may still come.
-func (e *edgeCounter) speaksAlone(row, i int) bool {
-	switch e.spans[i].kind {
+func (e *edgeCounter) speaksAlone(row int, n *node) bool {
+	switch n.kind {
 	case kindClient, kindProducer:
-		return !e.calls[i]
+		return !n.calls
 	case kindConsumer:
-		return !e.called[i] && (e.parents[row] != 0 || !e.namesParent(row))
+		return !n.called && (e.parents[row] != 0 || !e.namesParent(row))
 	case kindServer:
-		return !e.called[i] && !e.namesParent(row)
+		return !n.called && !e.namesParent(row)
 	}
 	return false
 }
@@ -162,7 +177,7 @@ func (e *edgeCounter) countConsumers(from, to int, consumers storage.Bitmap) {
 func (e *edgeCounter) countCall(row int, parent, child *span) {
 	client, server := Node{Name: parent.service}, Node{Name: child.service}
 	if child.kind != kindConsumer {
-		e.table.countBothEnds(Key{Client: client, Server: server}, parent, child)
+		e.table.row(Key{Client: client, Server: server}).countBothEnds(parent, child)
 		return
 	}
 	// The producer's name of the queue comes first: its edge is then the same before the consumer came.
@@ -174,24 +189,24 @@ func (e *edgeCounter) countCall(row int, parent, child *span) {
 		queue = queueOf(e.peerOf(row))
 	}
 	if queue.Name == "" {
-		e.table.countBothEnds(Key{Client: client, Server: server, Connection: MessagingSystem}, parent, child)
+		e.table.row(Key{Client: client, Server: server, Connection: MessagingSystem}).countBothEnds(parent, child)
 		return
 	}
-	e.table.countOneEnd(Key{Client: queue, Server: server, Connection: MessagingSystem}, child)
+	e.table.row(Key{Client: queue, Server: server, Connection: MessagingSystem}).countOneEnd(child)
 	if m := (sentMessage{sender, queue.Name}); !e.sent[m] {
 		e.sent[m] = true
-		e.table.countOneEnd(Key{Client: client, Server: queue, Connection: MessagingSystem}, parent)
+		e.table.row(Key{Client: client, Server: queue, Connection: MessagingSystem}).countOneEnd(parent)
 	}
 }
 
 // countBothEnds counts a call in the minute of the span that was called.
-func (t *Table) countBothEnds(k Key, caller, called *span) {
-	p := t.row(k).point(OfNanos(called.start))
+func (r *row) countBothEnds(caller, called *span) {
+	p := r.point(OfNanos(called.start))
 	if p == nil {
 		return
 	}
 	p.count(called.failed || caller.failed && isCaller(caller.kind))
-	if t.view.Durations {
+	if r.table.view.Durations {
 		p.Durations.Observe(called.duration)
 		if isCaller(caller.kind) {
 			p.ClientDurations.Observe(caller.duration)
@@ -200,9 +215,9 @@ func (t *Table) countBothEnds(k Key, caller, called *span) {
 }
 
 // countOneEnd counts a call of which one span tells.
-func (t *Table) countOneEnd(k Key, s *span) {
-	if p := t.row(k).point(OfNanos(s.start)); p != nil {
-		if p.count(s.failed); t.view.Durations {
+func (r *row) countOneEnd(s *span) {
+	if p := r.point(OfNanos(s.start)); p != nil {
+		if p.count(s.failed); r.table.view.Durations {
 			p.Durations.Observe(s.duration)
 			p.ClientDurations.Observe(s.duration)
 		}

@@ -89,11 +89,9 @@ func (l *Links) Gather(ctx context.Context, n int, b storage.Batch, rows storage
 	if err != nil {
 		return err
 	}
-	at := 0
-	for row := range rows.Each {
-		if traces.Number(row) < 0 {
-			continue
-		}
+	at, linking := 0, storage.NewBitmap(b.Rows())
+	traces.Select(bytes.Repeat([]uint8{1}, traces.Values()), rows, linking)
+	for row := range linking.Each {
 		for int(own.First[at+1]) <= row {
 			at++
 		}
@@ -210,11 +208,11 @@ func (l *Links) Count() {
 		}
 		switch to.queue {
 		case "":
-			l.links[i].table.countBothEnds(k, &to.span, &own.span)
+			l.links[i].table.row(k).countBothEnds(&to.span, &own.span)
 		case own.queue:
 		default:
 			k.Client = Node{to.queue, Queue}
-			l.links[i].table.countOneEnd(k, &own.span)
+			l.links[i].table.row(k).countOneEnd(&own.span)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/hex"
 	"math"
+	"math/bits"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,9 +19,13 @@ func OperationFields(attributes []storage.Field) []storage.Field {
 
 // operation is a point of a Key, by the numbers that values have in the columns of a batch.
 type operation struct {
-	values [4]int32 // service, name, kind, status
-	others int32    // of the attributes together
-	minute Minute
+	service, name, kind, status int32
+	others                      int32 // of the attributes together
+	minute                      Minute
+}
+
+func (o *operation) hash() uint64 {
+	return mix(mix(mix(0, o.service, o.name), o.kind, o.status), o.others, int32(o.minute))
 }
 
 // CountOperations counts some rows of a batch. After an error the table has a part.
@@ -44,29 +49,34 @@ func (t *Table) CountOperations(ctx context.Context, b storage.Batch, rows stora
 		*Point
 		failed bool
 	}
-	durations := c.durations.Ints()
-	counters, check := map[operation]counter{}, storage.NewCancelCheck(ctx)
-	for row := range rows.Each {
-		if err := check.Step(1); err != nil {
+	var counters memo[operation, counter]
+	check := storage.NewCancelCheck(ctx)
+	for w, word := range rows {
+		if err := check.Step(64); err != nil {
 			return err
 		}
-		o := operation{[4]int32{int32(c.service.Number(row)), 0, int32(c.kind.Number(row)), int32(c.status.Number(row))}, others.of(row), OfNanos(uint64(c.starts[row]))}
-		if names != nil {
-			o.values[1] = int32(names.Number(row))
-		}
-		to, ok := counters[o]
-		if !ok {
-			s := c.span(row)
-			k := Key{Service: s.service, Name: valueAt(names, row).Text, Kind: s.kind, Attributes: others.text(row)}
-			if status := valueAt(c.status, row).Num; status <= storage.StatusError {
-				k.Status = int32(status)
+		for ; word != 0; word &= word - 1 {
+			row := w<<6 | bits.TrailingZeros64(word)
+			o := operation{service: int32(c.service.Number(row)), kind: int32(c.kind.Number(row)), status: int32(c.status.Number(row)), minute: OfNanos(uint64(c.starts[row]))}
+			if names != nil {
+				o.name = int32(names.Number(row))
 			}
-			to = counter{t.row(k).point(o.minute), s.failed}
-			counters[o] = to
-		}
-		if to.Point != nil {
-			if to.count(to.failed); t.view.Durations {
-				to.Durations.Observe(durations[row])
+			if len(attributes) > 0 {
+				o.others = others.of(row)
+			}
+			to, known := counters.of(o, o.hash())
+			if !known {
+				s := c.span(row)
+				k := Key{Service: s.service, Name: valueAt(names, row).Text, Kind: s.kind, Attributes: others.text(row)}
+				if status := valueAt(c.status, row).Num; status <= storage.StatusError {
+					k.Status = int32(status)
+				}
+				*to = counter{t.row(k).point(o.minute), s.failed}
+			}
+			if to.Point != nil {
+				if to.count(to.failed); t.view.Durations {
+					to.Durations.Observe(c.durations[row])
+				}
 			}
 		}
 	}

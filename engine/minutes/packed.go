@@ -14,7 +14,7 @@ func (t *Table) Pack() Packed {
 	var out, key, points []byte
 	for k, r := range t.rows {
 		points = points[:0]
-		for _, p := range r.points {
+		for p := range r.each {
 			if p.trim() {
 				points = p.appendTo(points)
 			}

@@ -2,6 +2,7 @@ package minutes
 
 import (
 	"cmp"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"unsafe"
@@ -28,6 +29,8 @@ func (r *Request) View() View {
 // StepOf returns the first minute of the step that a minute is in; ok is false before the first one.
 func (v *View) StepOf(m Minute) (first Minute, ok bool) {
 	switch {
+	case v.Step == 1:
+		return m, true
 	case v.Step == 0:
 		return 0, true
 	case uint32(m) < v.Phase:
@@ -44,17 +47,19 @@ type Table struct {
 	rows     map[Key]*row
 	byPacked map[string]*row // the same, and nil for keys that are left out
 	bytes    int64
+	hash     uint64 // random
 }
 
 // row is a series while it is counted.
 type row struct {
 	table  *Table
-	points map[Minute]*Point
+	points map[Minute]*Point // nil while last is the only one
+	last   *Point            // the one that was asked for
 }
 
 // NewTable returns an empty table.
 func NewTable(v View) *Table {
-	t := &Table{view: v, rows: map[Key]*row{}}
+	t := &Table{view: v, rows: map[Key]*row{}, hash: rand.Uint64()}
 	if len(v.Services) > 0 {
 		t.services = make(map[string]bool, len(v.Services))
 		for _, name := range v.Services {
@@ -86,7 +91,7 @@ func (t *Table) row(k Key) *row {
 			*s = strings.Clone(*s) // or a page of a block stays in memory
 			t.bytes += int64(len(*s))
 		}
-		r = &row{t, map[Minute]*Point{}}
+		r = &row{table: t}
 		t.rows[k] = r
 		t.bytes += rowBytes + int64(len(k.Attributes))
 	}
@@ -109,23 +114,44 @@ func (r *row) point(m Minute) *Point {
 	if !ok {
 		return nil
 	}
+	if r.last != nil && r.last.Minute == m {
+		return r.last
+	}
 	p := r.points[m]
 	if p == nil {
 		p = &Point{Minute: m}
-		r.points[m] = p
+		if r.last != nil {
+			if r.points == nil {
+				r.points = map[Minute]*Point{r.last.Minute: r.last}
+			}
+			r.points[m] = p
+		}
 		if r.table.bytes += pointBytes; r.table.view.Durations {
 			r.table.bytes += bucketsBytes
 		}
 	}
+	r.last = p
 	return p
+}
+
+// each yields the points, in no order.
+func (r *row) each(yield func(*Point) bool) {
+	if r.points == nil && r.last != nil {
+		yield(r.last)
+	}
+	for _, p := range r.points {
+		if !yield(p) {
+			return
+		}
+	}
 }
 
 // Series returns what was counted, sorted, without points at which all is 0. The table is not used again.
 func (t *Table) Series() []Series {
 	out := make([]Series, 0, len(t.rows))
 	for k, r := range t.rows {
-		points := make([]Point, 0, len(r.points))
-		for _, p := range r.points {
+		points := make([]Point, 0, max(1, len(r.points)))
+		for p := range r.each {
 			if p.trim() {
 				points = append(points, *p)
 			}
