@@ -118,12 +118,26 @@ func encodeV2(samples []sample, extra []label) []byte {
 		}
 		return n
 	}
-	var out, series, part, refs []byte
+	// A series mostly has the texts of the one before, at the same places.
+	type known struct {
+		text   string
+		symbol uint64
+	}
+	var before [64]known
+	again := func(place int, s string) uint64 {
+		k := &before[place%len(before)]
+		if k.text != s {
+			*k = known{s, symbol(s)}
+		}
+		return k.symbol
+	}
+	out := make([]byte, 0, 64*len(samples))
+	var series, part, refs []byte
 	var all []label
 	appendLabels := func(b []byte, labels []label) []byte {
 		refs = refs[:0]
-		for _, l := range labels {
-			refs = protowire.AppendVarint(protowire.AppendVarint(refs, symbol(l.name)), symbol(l.value))
+		for i, l := range labels {
+			refs = protowire.AppendVarint(protowire.AppendVarint(refs, again(2+2*i, l.name)), again(3+2*i, l.value))
 		}
 		return appendBytes(b, 1, refs)
 	}
@@ -137,7 +151,7 @@ func encodeV2(samples []sample, extra []label) []byte {
 			series = appendBytes(series, 4, part)
 		}
 		if f := s.family; f != nil {
-			part = appendVarint(appendVarint(appendVarint(part[:0], 1, f.kind), 3, symbol(f.help)), 4, symbol(f.unit))
+			part = appendVarint(appendVarint(appendVarint(part[:0], 1, f.kind), 3, again(0, f.help)), 4, again(1, f.unit))
 			series = appendBytes(series, 5, part)
 		}
 		out = appendBytes(out, 5, series)
