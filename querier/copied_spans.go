@@ -262,7 +262,16 @@ func (scan *columnScan) openSet(ctx context.Context, set *spanSet, s storage.Sou
 
 // compareTraces compares the traces that two sets share, and remembers what comes out.
 func (scan *columnScan) compareTraces(ctx context.Context, earlier, later *spanSet, shared []copies.Shared) error {
-	var found *copies.Copies
+	found, ok, err := scan.copiesIn(ctx, earlier, later, shared)
+	if ok {
+		scan.plan.querier.copies.Put(earlier.Key, later.Key, found)
+		scan.noteCopies(earlier, later, found)
+	}
+	return err
+}
+
+// copiesIn compares some traces that two sets share. ok is false if one of these has failed.
+func (scan *columnScan) copiesIn(ctx context.Context, earlier, later *spanSet, shared []copies.Shared) (found *copies.Copies, ok bool, err error) {
 	ctx, done := memory.Step(ctx)
 	defer done()
 	if len(shared) > 0 {
@@ -277,12 +286,11 @@ func (scan *columnScan) compareTraces(ctx context.Context, earlier, later *spanS
 				return err
 			})
 			if err != nil || *side.spans == nil {
-				return err
+				return nil, false, err
 			}
 		}
 		step, cancel := withHalfTheTime(ctx)
 		defer cancel()
-		var err error
 		if found, err = c.Run(step, shared); err != nil {
 			set := later
 			if side := new(copies.SideError); errors.As(err, &side) && !side.Later {
@@ -291,10 +299,8 @@ func (scan *columnScan) compareTraces(ctx context.Context, earlier, later *spanS
 			if step.Err() != nil && ctx.Err() == nil {
 				err = fmt.Errorf("given up, so that there is time for an answer: %w", err)
 			}
-			return scan.plan.sourceError(ctx, &scan.plan.sources[set.source], err)
+			return nil, false, scan.plan.sourceError(ctx, &scan.plan.sources[set.source], err)
 		}
 	}
-	scan.plan.querier.copies.Put(earlier.Key, later.Key, found)
-	scan.noteCopies(earlier, later, found)
-	return nil
+	return found, true, nil
 }

@@ -54,20 +54,14 @@ func (c *minuteCount) followLinks(ctx context.Context, wave []*linking) error {
 		return err
 	}
 	var all minutes.Links
-	var sources []int32
-	for _, l := range wave {
-		if !slices.Contains(sources, l.of.source) {
-			sources = append(sources, l.of.source)
-		}
-	}
-	if err := c.findCopies(ctx, sources); err != nil {
-		return err
-	}
 	tables := make([]*minutes.Table, len(wave))
 	for k, l := range wave {
 		tables[k] = minutes.NewTable(c.fine.View)
-		err := c.scan.readSet(ctx, l.of, func(ctx context.Context, s storage.Source) error {
-			from, _ := c.copiesOf(l.of)
+		from, err := c.copiedLinks(ctx, l)
+		if err != nil {
+			return err
+		}
+		err = c.scan.readSet(ctx, l.of, func(ctx context.Context, s storage.Source) error {
 			if len(from) == 0 {
 				all.Take(&l.links, nil, tables[k])
 				return nil

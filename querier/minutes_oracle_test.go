@@ -217,7 +217,7 @@ func TestMinutesOracle(t *testing.T) {
 			}
 		}
 	}
-	for _, step := range []string{"count", "count from the index", "count from memory", "count consumers", "count copies", "count traces of several sources", "read links"} {
+	for _, step := range []string{"count", "count from the index", "count from memory", "count copies", "count traces of several sources", "read links"} {
 		if steps[step] == 0 && !testing.Short() {
 			t.Errorf("no query has taken the step %q: %v", step, steps)
 		}

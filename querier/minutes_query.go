@@ -17,7 +17,7 @@ import (
 // Minutes implements minutes.Source. An answer is a sum of pieces, each of which depends on a few
 // sources alone and is remembered for as long as these are there (minutes_pieces.go):
 //
-//	operations = what each source counts − its copies of earlier ones             minutes_sources.go
+//	operations = what each source counts − its copies of earlier ones             minutes_sources.go, minutes_copies.go
 //	edges      = what each source counts
 //	           + traces in several sources as a whole − their fragments           minutes_split.go
 //	           + calls that only links tell of                                    minutes_links.go

@@ -33,8 +33,9 @@ func LinkReach(from, to uint64) (first, last uint64) {
 // Links are those of some spans, and what they lead to: Gather or Take them, Find their spans, Count.
 // Traces and Find are safe for concurrent use.
 type Links struct {
-	links  []link
-	wanted map[linkTarget]struct{} // by Take
+	links   []link
+	linking []trace.ID              // by Gather
+	wanted  map[linkTarget]struct{} // by Take
 
 	mu      sync.Mutex
 	targets map[linkTarget][]linkEnd // those that were found: several spans may have one ID
@@ -97,6 +98,7 @@ func (l *Links) Gather(ctx context.Context, n int, b storage.Batch, rows storage
 		}
 		if targets := c.targets(row, valueAt(traces, row).List, own.IDs[at]); len(targets) > 0 {
 			from := c.linkEnd(row, kindConsumer)
+			l.linking = append(l.linking, own.IDs[at])
 			for _, to := range targets {
 				l.links = append(l.links, link{linkTarget: to, from: from, batch: int32(n), row: int32(row)})
 			}
@@ -104,6 +106,9 @@ func (l *Links) Gather(ctx context.Context, n int, b storage.Batch, rows storage
 	}
 	return c.err
 }
+
+// Linking returns the trace of each span whose links were gathered.
+func (l *Links) Linking() []trace.ID { return l.linking }
 
 // Take takes over the links that others have gathered, to be counted in a table. without has, by batch,
 // rows whose links are left out; it and its bitmaps may be nil.

@@ -41,7 +41,7 @@ func (b *growingBatch) Others() []storage.Batch {
 func (b *growingBatch) Since(ctx context.Context, earlier storage.Growth) (then, now []storage.Batch, err error) {
 	m := runBuilder{ctx: ctx, s: b.s.Set}
 	was, is := []*run{m.start(0, 0)}, []*run{m.start(0, 0)} // the last ones are not finished
-	var whole []*run
+	var whole []*run                                        // of new traces
 	for _, r := range b.s.runs {
 		switch {
 		case r.newest <= earlier.Rows:
@@ -50,7 +50,8 @@ func (b *growingBatch) Since(ctx context.Context, earlier storage.Growth) (then,
 			whole = append(whole, r)
 			continue
 		}
-		for i, last := range r.last {
+		old := min(len(r.last), int(earlier.Traces-r.traces.Ordinal))
+		for i, last := range r.last[:old] {
 			if last <= earlier.Rows {
 				continue
 			}
@@ -58,10 +59,14 @@ func (b *growingBatch) Since(ctx context.Context, earlier storage.Growth) (then,
 			for last > earlier.Rows {
 				last = b.s.Row(last - 1).Prev
 			}
-			if t, to := r.traces.Ordinal+uint32(i), was[len(was)-1]; last > 0 {
-				m.order(to, t, last)
-				to.traces.Ordinals = append(to.traces.Ordinals, t)
-			}
+			t, to := r.traces.Ordinal+uint32(i), was[len(was)-1]
+			m.order(to, t, last)
+			to.traces.Ordinals = append(to.traces.Ordinals, t)
+		}
+		if old < len(r.last) {
+			rest := m.start(earlier.Traces, len(r.rows)-int(r.traces.First[old]))
+			rest.keep(r, old, len(r.last))
+			whole = append(whole, m.finish(rest))
 		}
 		if err := ctx.Err(); err != nil {
 			return nil, nil, err
