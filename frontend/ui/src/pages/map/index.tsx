@@ -1,3 +1,96 @@
-export default function Page() {
-  return null; // TO BE BUILT
+import { useEffect, useMemo, useRef } from 'preact/hooks';
+import { getGraph, type Graph } from '../../api/graph';
+import { useKept } from '../../api/use-kept';
+import { announce } from '../../app/announce';
+import { useShortcuts } from '../../app/keyboard';
+import { rangeHref, useRange, type ShownRange } from '../../app/range';
+import { navigate, setQuery, useLocation } from '../../app/router';
+import { Answered } from '../../components/answered';
+import { Banner } from '../../components/banner';
+import { Icon } from '../../components/icon';
+import { useTitle } from '../../components/use-title';
+import { clockTime } from '../../model/figures';
+import { plural } from '../../model/format';
+import { Around } from './around';
+import { CallsTable } from './calls-table';
+import { findNodes } from './fleet';
+import { FleetView } from './fleet-view';
+import { useLinks, type Links } from './links';
+import { byUrgency } from './words';
+
+export default function MapPage() {
+  const { query } = useLocation();
+  const range = useRange();
+  const [service, namespace, find] = ['service', 'namespace', 'find'].map((name) => query.get(name) ?? '');
+  useTitle(service || namespace ? `${service || namespace} · Map` : 'Map');
+  // One answer serves all views, so going from node to node asks nothing.
+  const loaded = useKept(`graph ${range.name}`, range.version, (signal) => getGraph(range, undefined, signal));
+  const graph = loaded.state === 'loaded' ? loaded.answer.value : null;
+
+  const input = useRef<HTMLInputElement>(null);
+  useShortcuts('Services of the map', [{ keys: ['f'], what: 'Find a node', run: () => input.current!.select() }]);
+  // The link that led here is gone, and the keyboard would begin at the top of the page again.
+  const heading = useRef<HTMLHeadingElement>(null);
+  const shown = useRef(service + namespace);
+  useEffect(() => {
+    if (shown.current !== service + namespace && document.activeElement !== input.current) heading.current!.focus();
+    shown.current = service + namespace;
+  }, [service, namespace]);
+
+  const type = (text: string): void => (service ? navigate(rangeHref('/map', { find: text })) : setQuery({ find: text, view: '' }));
+  const open = (e: Event): void => {
+    e.preventDefault();
+    const [best] = graph ? findNodes(graph, find) : [];
+    if (best) navigate(rangeHref('/map', { service: best.name }));
+    announce(best ? `${best.name} is in the middle` : 'Nothing has such a name');
+  };
+  return (
+    <div class="page map">
+      <div class="page-head">
+        <h1 ref={heading} tabIndex={-1}>Map{(service || namespace) && <> of <bdi>{service || namespace}</bdi></>}</h1>
+        {(service || namespace) && <a class="button" href={rangeHref('/map')}>Whole fleet</a>}
+        <form class="map-find" role="search" aria-label="Find on the map" onSubmit={open}>
+          <Icon name="search" />
+          <input ref={input} type="search" value={find} placeholder="Find a service" aria-label="Find a service" spellcheck={false} autocomplete="off"
+            onInput={(e) => type(e.currentTarget.value)} />
+        </form>
+        {graph && <p class="quiet map-times">{clockTime(graph.start)} to {clockTime(graph.end)}; before: from {clockTime(graph.beforeStart)}</p>}
+      </div>
+      <Answered of={loaded} what="the map">
+        {(g) => (service && g.omittedEdges ? <OwnGraph service={service} range={range} /> : <Shown graph={g} service={service} range={range} />)}
+      </Answered>
+    </div>
+  );
+}
+
+/** For a fleet too large for one answer. */
+function OwnGraph({ service, range }: { service: string; range: ShownRange }) {
+  const loaded = useKept(`graph ${range.name} of ${service}`, range.version, (signal) => getGraph(range, service, signal));
+  return <Answered of={loaded} what="the map">{(g) => <Shown graph={g} service={service} range={range} />}</Answered>;
+}
+
+function Shown({ graph, service, range }: { graph: Graph; service: string; range: ShownRange }) {
+  const links = useLinks(graph, range);
+  return (
+    <>
+      {graph.shortened && <Banner>This tenant may not ask for so much time. The map begins at {clockTime(graph.start)}.</Banner>}
+      {graph.omittedEdges && <Banner>{plural(graph.omittedEdges, 'quiet edge is', 'quiet edges are')} left out.{!service && ' The map of one service has all of its own.'}</Banner>}
+      {graph.namespacesMissing && !service && <Banner>The namespaces of some services could not be read in time. Refresh to read on.</Banner>}
+      {service ? <OneNode key={service} graph={graph} name={service} links={links} />
+        : graph.edges.length > 0 ? <FleetView graph={graph} links={links} />
+          : <p class="panel map-none">No calls in this time. The map is made of spans that call others, or name a database, a queue or a peer. Choose a longer time, or see <a href={rangeHref('/services')}>which services send spans</a>.</p>}
+    </>
+  );
+}
+
+function OneNode({ graph, name, links }: { graph: Graph; name: string; links: Links }) {
+  const edges = useMemo(() => graph.edges.filter((e) => e.from === name || e.to === name).sort(byUrgency), [graph, name]);
+  if (edges.length > 0) return <><Around node={links.node(name)} edges={edges} links={links} /><CallsTable edges={edges} links={links} /></>;
+  const [alike] = findNodes(graph, name);
+  return (
+    <p class="panel map-none">
+      Nobody calls <bdi>{name}</bdi> in this time, and it calls nobody.
+      {alike && <> Did you mean <a href={links.centre(alike.name)}><bdi>{alike.name}</bdi></a>?</>}
+    </p>
+  );
 }

@@ -1,0 +1,11 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { pastedTrace } from './pasted';
+
+test('a trace is found in what people paste', () => {
+  const id = '4bf92f3577b34da6a3ce929d0e0e4736';
+  for (const text of [
+    id, `\ufeff "${id.toUpperCase()}",\r\n`, `traceparent: 00-${id}-00f067aa0ba902b7-01`, `<https://example.com/clew/trace/${id}?span=1>`, '4bf92f35-77b3-4da6-a3ce-929d0e0e4736',
+  ]) assert.equal(pastedTrace(text), id, text);
+  for (const text of ['', 'checkout', id + '0', `/trace/${id}0`]) assert.equal(pastedTrace(text), null, text);
+});

@@ -1,0 +1,108 @@
+import type { ComponentChildren } from 'preact';
+import { useMemo } from 'preact/hooks';
+import type { Calls, Diff, DiffRow, Side } from '../../api/compare';
+import { setQuery, useLocation } from '../../app/router';
+import { serviceColor } from '../../app/service-colors';
+import { Segmented } from '../../components/segmented';
+import { useGradual } from '../../components/use-gradual';
+import { formatSeconds } from '../../model/figures';
+import { groupDigits, plural } from '../../model/format';
+import { spanHref } from './sides';
+
+const views = [
+  { value: 'differences', label: 'Differences', what: 'The call paths that differ, with those above them' },
+  { value: 'largest', label: 'Largest first', what: 'All call paths, by how far their own times differ' },
+  { value: 'all', label: 'All', what: 'All call paths' },
+];
+
+/** Deeper rows move no further to the right, and say their depth. */
+const mostIndent = 12;
+
+const moreOwn = (r: DiffRow): number => (r.a?.own ?? 0) - (r.b?.own ?? 0);
+
+/** The places of the rows that a view has. */
+function rowsOf(rows: DiffRow[], view: string): number[] {
+  const all = [...rows.keys()];
+  if (view === 'largest') return all.sort((a, b) => Math.abs(moreOwn(rows[b])) - Math.abs(moreOwn(rows[a])));
+  if (view === 'all') return all;
+  const shown = rows.map((r) => !!(r.differs || r.cause));
+  for (let i = rows.length - 1; i >= 0; i--) if (shown[i] && rows[i].parent >= 0) shown[rows[i].parent] = true;
+  return all.filter((i) => shown[i]);
+}
+
+/** Both traces as one tree of call paths. */
+export function Rows({ diff }: { diff: Diff }) {
+  const wanted = useLocation().query.get('rows');
+  const view = views.find((v) => v.value === wanted)?.value ?? 'differences';
+  const rows = useMemo(() => {
+    const most = Math.max(...diff.rows.map((r) => Math.abs(moreOwn(r))));
+    return rowsOf(diff.rows, view).map((i) => <Row key={`${view} ${i}`} diff={diff} row={diff.rows[i]} most={most} flat={view === 'largest'} />);
+  }, [diff, view]);
+  const drawn = useGradual(rows, 20);
+  const alike = diff.rows.length - rows.length;
+  return (
+    <section class="panel" aria-labelledby="compare-rows">
+      <div class="panel-head">
+        <h2 id="compare-rows">Call paths</h2>
+        <span class="quiet">Own time is that in which a span waited for none of its children.</span>
+        <Segmented label="Which call paths" value={view} choices={views} onChange={(v) => setQuery({ rows: v === 'differences' ? '' : v })} />
+      </div>
+      {rows.length > 0 && (
+        <div class="figures-frame">
+          <table class="figures compare-rows" aria-labelledby="compare-rows">
+            <thead>
+              <tr>
+                <th scope="col">Service and operation</th>
+                {['Calls', 'Total', 'Own'].flatMap((name) => ['A', 'B'].map((side) => (
+                  <th key={name + side} scope="col" class={`number of-${side} ${name === 'Calls' ? 'count' : ''}`}>{name} {side}</th>
+                )))}
+                <th scope="col" class="compare-more">Own time, A − B</th>
+              </tr>
+            </thead>
+            <tbody>{drawn}</tbody>
+          </table>
+        </div>
+      )}
+      {(alike > 0 || diff.omittedRows) && (
+        <p class="compare-note quiet">
+          {alike > 0 && `${plural(alike, 'call path is', 'call paths are')} alike in both. `}
+          {diff.omittedRows && `${plural(diff.omittedRows, 'call path', 'call paths')} that differ least are left out.`}
+        </p>
+      )}
+    </section>
+  );
+}
+
+function Row({ diff, row: r, most, flat }: { diff: Diff; row: DiffRow; most: number; flat: boolean }) {
+  const parent: DiffRow | undefined = diff.rows[r.parent];
+  const more = moreOwn(r);
+  const only = !r.b ? 'A' : !r.a ? 'B' : '';
+  const pair = (cell: (c: Calls, side: Side, letter: string) => ComponentChildren, stress = '') => (['A', 'B'] as const).map((letter) => {
+    const [calls, side] = letter === 'A' ? [r.a, diff.a] : [r.b, diff.b];
+    return <td key={letter} class={`number of-${letter} ${stress}`}>{calls ? cell(calls, side, letter) : <span class="quiet">–</span>}</td>;
+  });
+  return (
+    <tr class={r.cause ? 'cause' : r.differs ? '' : 'alike'}>
+      <th scope="row">
+        <div class="compare-path" style={{ paddingLeft: `${flat ? 0 : Math.min(r.depth, mostIndent) * 10}px` }}
+          title={`${r.service}: ${r.name}${parent ? `\nbelow ${parent.service}: ${parent.name}` : ''}`}>
+          {!flat && (r.depth > mostIndent || r.depth > (parent?.depth ?? -1) + 1 ? <span class="compare-depth">level {groupDigits(r.depth + 1)}</span> : <span class="sr-only">level {r.depth + 1}</span>)}
+          <span class="swatch" style={{ background: serviceColor(r.service) }} />
+          <span class="compare-names"><bdi class="quiet">{r.service}</bdi> <bdi>{r.name}</bdi></span>
+          {only && <span class={`compare-tag side-${only}`}>only in {only}</span>}
+          {(r.a?.errors || r.b?.errors) && <span class="compare-tag fails">fails in {r.a?.errors && r.b?.errors ? 'both' : r.a?.errors ? 'A' : 'B'}</span>}
+          {r.cause && <span class="sr-only">named in the summary</span>}
+        </div>
+      </th>
+      {pair((c) => groupDigits(c.count), r.a && r.b && r.a.count !== r.b.count ? 'stress' : '')}
+      {pair((c) => formatSeconds(c.total))}
+      {pair((c, side, letter) => <a href={spanHref(side, c.span)} title={`Open ${c.count > 1 ? (c.errors ? 'a failed' : 'the longest') : 'the'} span in trace ${letter}`}>{formatSeconds(c.own)}</a>)}
+      <td class="compare-more">
+        <div>
+          <span>{more > 0 ? '+' : ''}{more === 0 ? '0' : formatSeconds(more)}</span>
+          <span class="compare-bar"><span class={more > 0 ? 'side-A' : 'side-B'} style={{ width: `${most > 0 ? (100 * Math.abs(more)) / most : 0}%` }} /></span>
+        </div>
+      </td>
+    </tr>
+  );
+}

@@ -1,0 +1,73 @@
+import { useState } from 'preact/hooks';
+import { diffQuery, type Diff, type DiffRequest, type Side } from '../../api/compare';
+import { href, navigate } from '../../app/router';
+import { serviceColor } from '../../app/service-colors';
+import { clockTime, formatSeconds } from '../../model/figures';
+import { plural } from '../../model/format';
+import { pastedTrace } from './pasted';
+
+export const compareHref = (r: Partial<DiffRequest>): string => href('/compare', diffQuery(r));
+
+export const spanHref = (side: Side, span: string): string => href(`/trace/${side.trace}`, { span });
+
+/** The two traces, each with a field for another one. */
+export function Sides({ request, diff }: { request: DiffRequest; diff: Diff | null }) {
+  const longest = diff ? Math.max(diff.a.duration, diff.b.duration) : 0;
+  return (
+    <div class="compare-sides">
+      <Card key={'a' + request.a} letter="A" id={request.a} side={diff?.a} longest={longest} empty="Paste a trace ID"
+        choose={(a) => ({ a, b: request.b })} />
+      <Card key={'b' + (request.b || diff?.b.trace)} letter="B" id={request.b || (diff?.b.trace ?? '')} side={diff?.b} longest={longest} typical={!!diff?.typical}
+        empty="Paste a trace ID, or none for a typical one" choose={(b) => ({ a: request.a, span: request.span, b })} />
+    </div>
+  );
+}
+
+interface CardProps {
+  letter: 'A' | 'B';
+  id: string;
+  side?: Side;
+  longest: number;
+  typical?: boolean;
+  empty: string;
+  choose: (id: string) => Partial<DiffRequest>;
+}
+
+function Card({ letter, id, side, longest, typical, empty, choose }: CardProps) {
+  const [text, setText] = useState(id);
+  const [wrong, setWrong] = useState(false);
+  const submit = (e: Event): void => {
+    e.preventDefault();
+    const chosen = letter === 'B' && !text.trim() ? '' : pastedTrace(text);
+    setWrong(chosen === null);
+    if (chosen !== null) navigate(compareHref(choose(chosen)));
+  };
+  const said = `compare-said-${letter}`;
+  return (
+    <section class={`panel compare-side side-${letter}`} aria-label={`Trace ${letter}`}>
+      <form class="field" onSubmit={submit}>
+        <span class="compare-letter" aria-hidden="true">{letter}</span>
+        <input class="mono" type="text" value={text} placeholder={empty} aria-label={`ID of trace ${letter}`} spellcheck={false} autocomplete="off"
+          aria-invalid={wrong || undefined} aria-describedby={wrong ? said : undefined}
+          onFocus={(e) => e.currentTarget.select()} onInput={(e) => { setText(e.currentTarget.value); setWrong(false); }} />
+        {text !== id && <button type="submit" class="button primary">Compare</button>}
+        {text === id && typical && <span class="compare-tag">typical</span>}
+      </form>
+      {wrong && <p class="bad" id={said} role="alert">A trace ID has 1 to 32 hexadecimal digits.</p>}
+      {side && (
+        <>
+          <p class="compare-root">
+            <span class="swatch" style={{ background: serviceColor(side.service) }} />
+            <a href={side.whole ? href(`/trace/${side.trace}`) : spanHref(side, side.span)} title={`${side.service}: ${side.name}`}><bdi>{side.service}</bdi>: <bdi>{side.name}</bdi></a>
+            <strong>{formatSeconds(side.duration)}</strong>
+          </p>
+          <div class="compare-length"><div style={{ width: `${longest > 0 ? (100 * side.duration) / longest : 0}%` }} /></div>
+          <p class="quiet">
+            {clockTime(side.start, true)} · {plural(side.spans, 'span')}{!side.whole && ' of a larger trace'}
+            {side.errors > 0 && <> · <span class="bad">{plural(side.errors, 'error')}</span></>}
+          </p>
+        </>
+      )}
+    </section>
+  );
+}

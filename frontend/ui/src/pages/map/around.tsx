@@ -1,0 +1,101 @@
+import { useState } from 'preact/hooks';
+import type { GraphEdge, GraphNode } from '../../api/graph';
+import { rangeHref } from '../../app/range';
+import { ofService, spanset } from '../../model/traceql';
+import type { Links } from './links';
+import { MainFigures, NodeName } from './node-name';
+import { figures, healthWords, kindWords, mainFigures, toneOf, toneOfFigure } from './words';
+
+/** So many callers or callees are shown at first, and so many more at each request. */
+const atOnce = 12;
+
+interface Props {
+  node: GraphNode;
+  /** Those with the node at an end, the most urgent first. */
+  edges: GraphEdge[];
+  links: Links;
+}
+
+/** One node in the middle, its callers left and its callees right. */
+export function Around({ node, edges, links }: Props) {
+  return (
+    <div class="panel map-around">
+      <Centre node={node} links={links} />
+      <Side side="callers" title="Called by" none="No calls to it are known." edges={edges.filter((e) => e.to === node.name)} links={links} />
+      <Side side="callees" title="Calls" none="It calls nobody." edges={edges.filter((e) => e.from === node.name)} links={links} />
+      <p class="quiet map-around-key">On each edge: calls a second, errors and p95; below the line, the time before.</p>
+    </div>
+  );
+}
+
+function Centre({ node, links }: { node: GraphNode; links: Links }) {
+  const service = node.name;
+  return (
+    <section class={`map-centre ${toneOf(node)}`} aria-labelledby="map-centre">
+      <h2 id="map-centre" title={node.name}><NodeName node={node} /></h2>
+      <p class="quiet">
+        {kindWords[node.kind]}
+        {node.namespace && <> in <a href={links.namespace(node.namespace)}><bdi>{node.namespace}</bdi></a></>}
+        {node.trouble?.map((t) => <span key={t} class={`map-state ${t}`}>{t}</span>)}
+      </p>
+      {(node.now.calls > 0 || node.before) && (
+        <table>
+          <thead><tr><td /><th scope="col">now</th><th scope="col">before</th></tr></thead>
+          <tbody>
+            {figures.map((f) => (
+              <tr key={f.name}>
+                <th scope="row">{f.name}</th>
+                <td class={toneOfFigure(node, f)}>{f.of(node.now)}</td>
+                <td class="quiet">{node.before ? f.of(node.before) : '–'}</td>
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      )}
+      {node.kind === 'service' && (
+        <div class="map-centre-links">
+          <a href={rangeHref('/service', { name: service })}>Operations</a>
+          <a href={rangeHref('/explore', { q: spanset(ofService(service)) })}>Spans</a>
+          <a href={rangeHref('/errors', { service })}>Errors</a>
+        </div>
+      )}
+    </section>
+  );
+}
+
+function Side({ side, title, none, edges, links }: { side: 'callers' | 'callees'; title: string; none: string; edges: GraphEdge[]; links: Links }) {
+  const [most, setMost] = useState(atOnce);
+  const shown = edges.slice(0, most);
+  return (
+    <section class={`map-side ${side}`} aria-labelledby={`map-${side}`}>
+      <h2 id={`map-${side}`}>{title}</h2>
+      {edges.length === 0 ? <p class="quiet">{none}</p> : (
+        <div class="map-fan">
+          <ul>
+            {shown.map((e) => {
+              const other = links.node(side === 'callers' ? e.from : e.to);
+              return (
+                <li key={other.name} class={toneOf(e)}>
+                  <a class={`map-box ${other.kind} ${toneOf(other)}`} href={links.centre(other.name)} title={`${other.name}: ${healthWords(other)}`}>
+                    <NodeName node={other} />
+                    <bdi class="quiet" aria-hidden={!other.namespace}>{other.namespace ?? kindWords[other.kind]}</bdi>
+                  </a>
+                  <a class="map-wire" href={links.calls(e)} title="Explore these calls" aria-label={`Explore the calls from ${e.from} to ${e.to}: ${healthWords(e)}`}>
+                    <MainFigures of={e} />
+                    <span class="map-figures quiet">
+                      {e.before ? mainFigures.map((f) => <span key={f.name}>{f.of(e.before!)}</span>) : e.new && <span class="map-state">new</span>}
+                    </span>
+                  </a>
+                </li>
+              );
+            })}
+          </ul>
+          <svg viewBox={`0 0 1 ${shown.length}`} preserveAspectRatio="none" aria-hidden="true">
+            {shown.map((e, i) => <path key={i} class={toneOf(e)} d={`M0 ${i + 0.5}C.6 ${i + 0.5} .3 ${shown.length / 2} 1 ${shown.length / 2}`} />).reverse()}
+          </svg>
+        </div>
+      )}
+      {edges.length > most && <button type="button" class="button" onClick={() => setMost(most + 2 * atOnce)}>More of the {edges.length} {side}</button>}
+    </section>
+  );
+}

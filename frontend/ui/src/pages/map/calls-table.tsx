@@ -1,0 +1,68 @@
+import { Fragment } from 'preact';
+import { useMemo, useState } from 'preact/hooks';
+import type { GraphEdge } from '../../api/graph';
+import { useGradual } from '../../components/use-gradual';
+import { groupDigits } from '../../model/format';
+import type { Links } from './links';
+import { NodeName } from './node-name';
+import { figures, toneOfFigure } from './words';
+
+const atOnce = 30;
+
+/** The edges of the map as a table, in their order. */
+export function CallsTable({ edges, links }: { edges: GraphEdge[]; links: Links }) {
+  const [most, setMost] = useState(atOnce);
+  const rows = useMemo(() => edges.slice(0, most).map((e) => <Row key={`${e.from}\n${e.to}`} edge={e} links={links} />), [edges, links, most]);
+  return (
+    <section class="panel" aria-labelledby="map-calls">
+      <div class="panel-head">
+        <h2 id="map-calls">Who calls whom</h2>
+        <span class="quiet">Trouble first, then the busiest. Times are what the caller waited.</span>
+      </div>
+      <div class="figures-frame">
+        <table class="figures map-table" aria-labelledby="map-calls">
+          <thead>
+            <tr>
+              <th scope="col">Caller</th><th scope="col">Callee</th><th scope="col">State</th>
+              {figures.map((f) => (
+                <Fragment key={f.name}>
+                  <th scope="col" class="number">{f.name}</th>
+                  <th scope="col" class="before"><span class="sr-only">{f.name} </span>before</th>
+                </Fragment>
+              ))}
+              <th scope="col"><span class="sr-only">Links</span></th>
+            </tr>
+          </thead>
+          <tbody>{useGradual(rows, 8, 'always')}</tbody>
+        </table>
+      </div>
+      {edges.length > most && (
+        <p class="map-more">
+          <button type="button" class="button" onClick={() => setMost(most + 100)}>Show more</button>
+          <span class="quiet">{groupDigits(most)} of {groupDigits(edges.length)}</span>
+        </p>
+      )}
+    </section>
+  );
+}
+
+function Row({ edge: e, links }: { edge: GraphEdge; links: Links }) {
+  const end = (name: string) => <a href={links.centre(name)} title={name}><NodeName node={links.node(name)} /></a>;
+  return (
+    <tr>
+      <td>{end(e.from)}</td>
+      <td>{end(e.to)}</td>
+      <td>{e.trouble?.map((t) => <span key={t} class={`map-state ${t}`}>{t}</span>)}{e.new && <span class="map-state">new</span>}</td>
+      {figures.map((f) => (
+        <Fragment key={f.name}>
+          <td class={`number ${toneOfFigure(e, f) ?? ''}`}>{f.of(e.now)}</td>
+          <td class="before">{e.before ? f.of(e.before) : '–'}</td>
+        </Fragment>
+      ))}
+      <td class="map-row-links">
+        <a href={links.calls(e)} aria-label={`Calls from ${e.from} to ${e.to}`}>Calls</a>
+        {e.now.errors > 0 && <a href={links.errors(e)} aria-label={`Errors from ${e.from} to ${e.to}`}>Errors</a>}
+      </td>
+    </tr>
+  );
+}

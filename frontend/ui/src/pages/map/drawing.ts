@@ -1,0 +1,90 @@
+// From layers to pixels: where boxes and labels are, and the paths of lines.
+import type { Fleet, Line } from './fleet';
+import { layers, nodeHeight, nodeWidth, type Layers } from './layers';
+import { toneOf } from './words';
+
+const margin = 16;
+
+/** Between columns there is room for a label, at least. */
+const leastGap = 62;
+const mostGap = 170;
+
+export interface Point {
+  x: number;
+  y: number;
+}
+
+export interface Drawing {
+  width: number;
+  height: number;
+  /** The top left corner of each box. */
+  boxes: Point[];
+  /** The path of each line. */
+  paths: string[];
+  /** Where a line may have its label: before the box that it leads to, and behind that from which. */
+  labels: [Point, Point][];
+}
+
+export const layOut = (f: Fleet): Layers => layers(f.boxes.length, f.lines.map((l) => [l.from, l.to]));
+
+/** Spreads the columns over a width, as far as they fit. */
+export function draw(l: Layers, room: number): Drawing {
+  const gap = Math.round(Math.max(leastGap, Math.min(mostGap, (room - 2 * margin - l.columns * nodeWidth) / Math.max(l.columns - 1, 1))));
+  const left = (column: number): number => margin + column * (nodeWidth + gap);
+  const arrow = (x: number, y: number, way: number): string => `M${x - 5 * way} ${y - 3}L${x} ${y}L${x - 5 * way} ${y + 3}`;
+  const paths: string[] = [];
+  const labels: Drawing['labels'] = [];
+  for (const { back, column, ys } of l.routes) {
+    // A line against the flow runs a little lower, beside the one that goes with it.
+    const y = (i: number): number => margin + ys[i] + (back ? 4 : 0);
+    const [start, last] = [left(column) + nodeWidth, ys.length - 1];
+    const end = left(column + last);
+    let d = `M${start} ${y(0)}`;
+    for (let i = 1; i <= last; i++) {
+      const x = left(column + i);
+      d += `C${x - gap / 2} ${y(i - 1)} ${x - gap / 2} ${y(i)} ${x - 6} ${y(i)}H${i < last ? x + nodeWidth : x}`;
+    }
+    if (last === 0) d = `M${start} ${y(0) - 12}c26 -4 26 28 0 24${arrow(start, y(0) + 12, -1)}`;
+    else d += back ? arrow(start, y(0), -1) : arrow(end, y(last), 1);
+    paths.push(d);
+    const behind = { x: start + leastGap / 2, y: margin + ys[0] };
+    const before = last === 0 ? behind : { x: end - leastGap / 2 - 2, y: margin + ys[last] };
+    labels.push(back ? [behind, before] : [before, behind]);
+  }
+  const loopAtEnd = l.routes.some((r) => r.ys.length === 1 && r.column === l.columns - 1);
+  return {
+    width: left(l.columns - 1) + nodeWidth + margin + (loopAtEnd ? leastGap : 0),
+    height: l.height + 2 * margin,
+    boxes: l.column.map((c, n) => ({ x: left(c), y: margin + l.y[n] - nodeHeight / 2 })),
+    paths,
+    labels,
+  };
+}
+
+/** Some lines as a few paths, one for each look; trouble lies on top. */
+export function strokes(lines: Line[], d: Drawing, which: number[]): { look: string; d: string }[] {
+  const busiest = lines[0]?.now.calls ?? 0;
+  const looks = new Map<string, string>();
+  for (const i of [...which].sort((a, b) => Number(!!lines[a].trouble) - Number(!!lines[b].trouble))) {
+    const share = lines[i].now.calls / busiest;
+    const look = `${toneOf(lines[i])} ${share > 0.3 ? 'busy' : share > 0.03 ? 'usual' : 'rare'}`;
+    looks.set(look, (looks.get(look) ?? '') + d.paths[i]);
+  }
+  return [...looks].map(([look, path]) => ({ look, d: path }));
+}
+
+/** Labels beyond these are left to the table. */
+const mostLabels = 40;
+
+/** Places for the labels of some lines, as far as they cover no other. Those of the
+ * lines of one box stand at their far ends, where each has a row of its own. */
+export function placeLabels(lines: Line[], d: Drawing, which: number[], of = -1): (Point & { line: number })[] {
+  const placed: (Point & { line: number })[] = [];
+  for (const line of which) {
+    if (placed.length === mostLabels) break;
+    const wishes = lines[line].to === of ? [...d.labels[line]].reverse() : d.labels[line];
+    const free = wishes.find((p) => placed.every((q) => Math.abs(p.x - q.x) >= leastGap - 8 || Math.abs(p.y - q.y) >= nodeHeight));
+    if (free) placed.push({ ...free, line });
+  }
+  return placed;
+}

@@ -1,0 +1,106 @@
+// What the map of the whole fleet shows of a graph: all, what is found, what is in
+// trouble, or namespaces in place of their services.
+import type { Figures, Graph, GraphEdge, GraphNode, Health } from '../../api/graph';
+import { byUrgency } from './words';
+
+export interface FleetChoice {
+  find: string;
+  onlyTrouble: boolean;
+  grouped: boolean;
+  /** The one whose services are shown, between the namespaces that they speak with. */
+  namespace: string;
+}
+
+/** A node, or a namespace with its nodes. */
+export type Box = { id: string; node: GraphNode; found: boolean } | { id: string; namespace: string; members: GraphNode[] };
+
+/** The calls between two boxes. Those of several edges have no durations. */
+export interface Line extends Health {
+  from: number;
+  to: number;
+  edges: GraphEdge[];
+}
+
+export interface Fleet {
+  boxes: Box[];
+  /** The busiest first. */
+  lines: Line[];
+  /** All that the choice leaves, also those within a namespace; the most urgent first. */
+  edges: GraphEdge[];
+}
+
+/** Stands for the namespace of services that name none. */
+export const noNamespace = '(no namespace)';
+
+/** More nodes than this are grouped, unless the address says otherwise. */
+export const manyNodes = 60;
+
+/** By name of node. What has no spans belongs to the namespace of those who speak with it, if that is one. */
+export function namespacesOf(g: Graph): Map<string, string> {
+  const own = new Map(g.nodes.filter((n) => n.kind === 'service').map((n) => [n.name, n.namespace ?? noNamespace]));
+  const users = new Set(g.nodes.filter((n) => n.kind === 'user').map((n) => n.name));
+  const lent = new Map<string, string | null>();
+  for (const e of g.edges) {
+    for (const [peer, service] of [[e.from, e.to], [e.to, e.from]]) {
+      const namespace = own.get(service);
+      if (namespace && !own.has(peer) && !users.has(peer)) lent.set(peer, !lent.has(peer) || lent.get(peer) === namespace ? namespace : null);
+    }
+  }
+  for (const [peer, namespace] of lent) if (namespace) own.set(peer, namespace);
+  return own;
+}
+
+/** The nodes whose name or namespace holds a text, the best first. */
+export function findNodes(g: Graph, text: string): GraphNode[] {
+  const want = text.trim().replace(/^(["'`])(.+)\1$/, '$2').toLowerCase();
+  const fit = (n: GraphNode): number => {
+    const name = n.name.toLowerCase();
+    return [name === want, name.startsWith(want), name.includes(want), n.namespace?.toLowerCase().includes(want)].indexOf(true);
+  };
+  return want ? g.nodes.filter((n) => fit(n) >= 0).sort((a, b) => fit(a) - fit(b) || a.name.length - b.name.length) : [];
+}
+
+export function fleetOf(g: Graph, namespaces: Map<string, string>, c: FleetChoice): Fleet {
+  const nodes = new Map(g.nodes.map((n) => [n.name, n]));
+  const found = new Set(findNodes(g, c.find).map((n) => n.name));
+  const inside = (name: string): boolean => namespaces.get(name) === c.namespace;
+  // A node can be in trouble by the sum of its calls, though none of its edges is.
+  const explained = new Set(g.edges.filter((e) => e.trouble).map((e) => e.to));
+  const edges = g.edges.filter((e) => (!c.find.trim() || found.has(e.from) || found.has(e.to))
+    && (!c.onlyTrouble || e.trouble || (nodes.get(e.to)!.trouble && !explained.has(e.to)))
+    && (!c.namespace || inside(e.from) || inside(e.to))).sort(byUrgency);
+
+  const members = new Map<string, GraphNode[]>();
+  for (const [name, namespace] of namespaces) members.set(namespace, [...members.get(namespace) ?? [], nodes.get(name)!]);
+  const boxes: Box[] = [];
+  const places = new Map<string, number>();
+  const boxOf = (name: string, end: string): number => {
+    const namespace = c.grouped && !found.has(name) && !inside(name) && !(c.onlyTrouble && nodes.get(name)!.trouble) ? namespaces.get(name) : undefined;
+    // Around an open namespace another one stands on both sides, as a caller and as a callee.
+    const id = namespace === undefined ? `node ${name}` : `${c.namespace ? end : 'namespace'} ${namespace}`;
+    if (!places.has(id)) {
+      places.set(id, boxes.push(namespace === undefined ? { id, node: nodes.get(name)!, found: found.has(name) } : { id, namespace, members: members.get(namespace)! }) - 1);
+    }
+    return places.get(id)!;
+  };
+  const between = new Map<number, Line>();
+  // By name, so that boxes keep their places when figures change.
+  const chosen = new Set(edges);
+  for (const e of g.edges.filter((x) => chosen.has(x))) {
+    const [from, to] = [boxOf(e.from, 'from'), boxOf(e.to, 'to')];
+    if (from === to && !('node' in boxes[from])) continue;
+    const key = from * 2 * g.nodes.length + to;
+    const had = between.get(key);
+    if (had) had.edges.push(e);
+    between.set(key, { ...(had ? sum(had, e) : { now: e.now, before: e.before, trouble: e.trouble }), from, to, edges: had?.edges ?? [e] });
+  }
+  return { boxes, lines: [...between.values()].sort((a, b) => b.now.calls - a.now.calls), edges };
+}
+
+function sum(a: Health, b: Health): Health {
+  const add = (x?: Figures, y?: Figures): Figures => ({
+    calls: (x?.calls ?? 0) + (y?.calls ?? 0), errors: (x?.errors ?? 0) + (y?.errors ?? 0), rate: (x?.rate ?? 0) + (y?.rate ?? 0), mean: 0, p50: 0, p95: 0,
+  });
+  const trouble = (['failing', 'slower', 'gone'] as const).filter((t) => a.trouble?.includes(t) || b.trouble?.includes(t));
+  return { now: add(a.now, b.now), before: (a.before ?? b.before) && add(a.before, b.before), trouble: trouble.length > 0 ? trouble : undefined };
+}

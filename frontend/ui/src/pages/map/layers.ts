@@ -1,0 +1,139 @@
+// A layered layout: callers left of those they call. Cycles are broken, nodes get
+// columns, edges over several columns get lanes between the nodes there, and the
+// columns are sorted so that few edges cross.
+
+export const nodeWidth = 148;
+export const nodeHeight = 40;
+const nodeGap = 10;
+const laneHeight = 8;
+const sweeps = 6;
+
+export interface Route {
+  /** It leads from right to left, against a cycle. */
+  back: boolean;
+  /** The column of its left end, and its y in each column from there to its right end. */
+  column: number;
+  ys: number[];
+}
+
+export interface Layers {
+  /** By node: its column, and the y of its middle. */
+  column: number[];
+  y: number[];
+  /** By edge. One from a node to itself has a single y. */
+  routes: Route[];
+  columns: number;
+  height: number;
+}
+
+/** Lays out count nodes. Edges name them by number; earlier ones rather lead forward than later ones. */
+export function layers(count: number, edges: [number, number][]): Layers {
+  const rank = flowOrder(count, edges);
+  const forward = edges.map(([a, b]): [number, number] => (rank[a] <= rank[b] ? [a, b] : [b, a]));
+  const column = columnsOf(rank, forward);
+
+  // Lanes are nodes too. Edges to the same node share them, which bundles these.
+  const left: number[][] = column.map(() => []);
+  const right: number[][] = column.map(() => []);
+  const lanes = new Map<number, number>();
+  const chains = forward.map(([from, to]) => {
+    const chain = [from];
+    let known = false;
+    for (let c = column[from] + 1; c <= column[to]; c++) {
+      let next = c === column[to] ? to : lanes.get(c * count + to);
+      const fresh = next === undefined;
+      if (next === undefined) {
+        lanes.set(c * count + to, (next = column.push(c) - 1));
+        left.push([]);
+        right.push([]);
+      }
+      if (!known) {
+        right[chain.at(-1)!].push(next);
+        left[next].push(chain.at(-1)!);
+      }
+      known = !fresh;
+      chain.push(next);
+    }
+    return chain;
+  });
+
+  const columns: number[][] = [];
+  column.forEach((c, n) => (columns[c] ??= []).push(n));
+  const size = (n: number): number => (n < count ? nodeHeight + nodeGap : laneHeight);
+  const y = column.map(() => 0);
+  const wish = [...y];
+  for (const list of columns) stack(list, wish, size, y);
+  for (let sweep = 0; sweep < sweeps; sweep++) {
+    const sides = sweep >= sweeps - 2 ? [left, right] : sweep % 2 ? [right] : [left];
+    for (const list of sweep % 2 ? [...columns].reverse() : columns) {
+      for (const n of list) {
+        let sum = 0;
+        let neighbours = 0;
+        for (const side of sides) for (const other of side[n]) { sum += y[other]; neighbours++; }
+        wish[n] = neighbours ? sum / neighbours : y[n];
+      }
+      stack(list.sort((a, b) => wish[a] - wish[b]), wish, size, y);
+    }
+  }
+
+  const top = y.reduce((least, at, n) => Math.min(least, at - size(n) / 2), Infinity);
+  const placed = y.map((at) => Math.round(at - top));
+  return {
+    column: column.slice(0, count),
+    y: placed.slice(0, count),
+    routes: chains.map((chain, i) => ({ back: forward[i][0] !== edges[i][0], column: column[chain[0]], ys: chain.map((n) => placed[n]) })),
+    columns: columns.length,
+    height: placed.reduce((most, at, n) => Math.max(most, at + size(n) / 2), 0),
+  };
+}
+
+/** A place for each node such that all edges lead forward but those that close a cycle. */
+function flowOrder(count: number, edges: [number, number][]): number[] {
+  const out: number[][] = Array.from({ length: count }, () => []);
+  const called = new Array<number>(count).fill(0);
+  for (const [a, b] of edges) if (a !== b) { out[a].push(b); called[b]++; }
+  const rank = new Array<number>(count).fill(-1);
+  const next = new Array<number>(count).fill(-1);
+  let place = count;
+  for (const first of [...called.keys()].sort((a, b) => called[a] - called[b])) {
+    if (next[first] >= 0) continue;
+    next[first] = 0;
+    for (const path = [first]; path.length > 0;) {
+      const n = path.at(-1)!;
+      const to = out[n][next[n]++];
+      if (to === undefined) rank[path.pop()!] = --place;
+      else if (next[to] < 0) { next[to] = 0; path.push(to); }
+    }
+  }
+  return rank;
+}
+
+function columnsOf(rank: number[], forward: [number, number][]): number[] {
+  const column = rank.map(() => 0);
+  const proper = forward.filter(([a, b]) => a !== b);
+  for (const [a, b] of proper.sort((p, q) => rank[p[0]] - rank[q[0]])) column[b] = Math.max(column[b], column[a] + 1);
+  // What nobody calls moves up to the first that it calls.
+  const first = new Map<number, number>();
+  for (const [a, b] of proper) if (column[a] === 0) first.set(a, Math.min(first.get(a) ?? Infinity, column[b] - 1));
+  for (const [n, c] of first) column[n] = c;
+  return column;
+}
+
+/** Puts the nodes of a column below each other, as near to their wishes as they fit:
+ * those that would overlap become a block around the mean of their wishes. */
+function stack(list: number[], wish: number[], size: (n: number) => number, y: number[]): void {
+  const blocks: { end: number; count: number; sum: number }[] = [];
+  let offset = 0;
+  list.forEach((n, i) => {
+    y[n] = offset + size(n) / 2;
+    offset += size(n);
+    const block = { end: i + 1, count: 1, sum: wish[n] - y[n] };
+    for (let last = blocks.at(-1); last && last.sum / last.count > block.sum / block.count; last = blocks.at(-1)) {
+      block.count += last.count;
+      block.sum += last.sum;
+      blocks.pop();
+    }
+    blocks.push(block);
+  });
+  for (const b of blocks) for (let i = b.end - b.count; i < b.end; i++) y[list[i]] += b.sum / b.count;
+}

@@ -1,0 +1,39 @@
+import { useMemo } from 'preact/hooks';
+import type { Graph, GraphEdge, GraphNode } from '../../api/graph';
+import { getJSON } from '../../api/http';
+import { useKept } from '../../api/use-kept';
+import { rangeHref, type ShownRange } from '../../app/range';
+import { fixedRange, rangeParams } from '../../model/time-range';
+import { callsQuery, troubleQuery } from './calls';
+
+/** The nodes of a graph, and where links lead from it. */
+export interface Links {
+  node: (name: string) => GraphNode;
+  centre: (name: string) => string;
+  namespace: (name: string) => string;
+  calls: (e: GraphEdge) => string;
+  errors: (e: GraphEdge) => string;
+}
+
+export function useLinks(g: Graph, range: ShownRange): Links {
+  // Links work without these, and are shorter with them.
+  const tags = useKept(`map tags ${range.name}`, '1', (signal) =>
+    getJSON<{ scopes?: { tags?: string[] }[] }>('tempo/api/v2/search/tags', { ...rangeParams(range), scope: 'span' }, signal));
+  const scopes = tags.state === 'loaded' && !tags.answer.incomplete ? tags.answer.value.scopes : undefined;
+  return useMemo(() => {
+    const nodes = new Map(g.nodes.map((n) => [n.name, n]));
+    const node = (name: string): GraphNode => nodes.get(name)!;
+    const inUse = scopes && new Set(scopes.flatMap((s) => s.tags ?? []));
+    return {
+      node,
+      centre: (service) => rangeHref('/map', { service }, range),
+      namespace: (namespace) => rangeHref('/map', { namespace }, range),
+      calls: (e) => {
+        const diff = troubleQuery(e);
+        const when = e.now.calls > 0 ? range : fixedRange(g.beforeStart, g.start);
+        return rangeHref('/explore', { q: callsQuery(node(e.from), node(e.to), inUse), ...(diff && { diff }) }, when);
+      },
+      errors: (e) => rangeHref('/errors', { service: node(e.to).kind === 'service' ? e.to : e.from }, range),
+    };
+  }, [g, scopes, range.name]);
+}

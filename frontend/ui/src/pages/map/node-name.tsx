@@ -1,0 +1,31 @@
+import type { GraphNode, Health, NodeKind } from '../../api/graph';
+import { serviceColor } from '../../app/service-colors';
+import { kindWords, mainFigures, toneOfFigure } from './words';
+
+// Drawn as icons are: on a grid of 16, with one stroke.
+const shapes: Record<Exclude<NodeKind, 'service'> | 'namespace', string> = {
+  database: 'M3 4c0-2.4 10-2.4 10 0S3 6.4 3 4v8c0 2.4 10 2.4 10 0V4M3 8c0 2.4 10 2.4 10 0',
+  cache: 'M9 1.8 3.5 9h4L7 14.2 12.5 7h-4z',
+  queue: 'M1.5 4.5h13v7h-13zM5 4.5v7M8.3 4.5v7M11.5 4.5v7',
+  external: 'M4.5 12.5a3 3 0 0 1-.3-6 4 4 0 0 1 7.7.4 2.8 2.8 0 0 1-.2 5.6z',
+  user: 'M8 2.2a2.7 2.7 0 1 0 0 5.4 2.7 2.7 0 0 0 0-5.4M2.8 13.8c.6-5 9.8-5 10.4 0',
+  namespace: 'M2.5 2.5h4.5v4.5h-4.5zM9 2.5h4.5v4.5H9zM2.5 9h4.5v4.5h-4.5zM9 9h4.5v4.5H9z',
+};
+
+export const KindIcon = ({ kind }: { kind: keyof typeof shapes }) => <svg class="icon" viewBox="0 0 16 16" aria-hidden="true"><path d={shapes[kind]} /></svg>;
+
+/** A service in its colour, anything else with the sign of its kind. */
+export function NodeName({ node }: { node: GraphNode }) {
+  return (
+    <span class="map-name">
+      {node.kind === 'service' ? <span class="swatch" style={{ background: serviceColor(node.name) }} /> : <KindIcon kind={node.kind} />}
+      <bdi>{node.name}</bdi>
+      {node.kind !== 'service' && <span class="sr-only">, {kindWords[node.kind]}</span>}
+    </span>
+  );
+}
+
+/** Rate, errors and p95 in a line; what is trouble stands out. */
+export function MainFigures({ of }: { of: Health }) {
+  return <span class="map-figures">{mainFigures.map((f) => <span key={f.name} class={toneOfFigure(of, f)}>{f.of(of.now)}</span>)}</span>;
+}

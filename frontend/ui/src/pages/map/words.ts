@@ -1,0 +1,50 @@
+import type { Figures, Health, NodeKind } from '../../api/graph';
+import { formatNumber, formatPercent, formatSeconds } from '../../model/figures';
+
+export const kindWords: Record<NodeKind, string> = {
+  service: 'service', database: 'database', cache: 'cache', queue: 'queue', external: 'outside service', user: 'callers from outside',
+};
+
+/** The figures of calls, each with its name and the trouble that it shows. */
+export const figures = [
+  { name: 'Calls', trouble: 'gone', of: (f: Figures) => `${formatNumber(f.rate)}/s` },
+  { name: 'Errors', trouble: 'failing', of: (f: Figures) => (f.calls ? formatPercent(f.errors / f.calls) : '–') },
+  { name: 'p50', trouble: null, of: (f: Figures) => (f.p50 ? formatSeconds(f.p50) : '–') },
+  { name: 'p95', trouble: 'slower', of: (f: Figures) => (f.p95 ? formatSeconds(f.p95) : '–') },
+] as const;
+
+const [rate, errors, , p95] = figures;
+
+/** Those that a drawing has room for. */
+export const mainFigures = [rate, errors, p95];
+
+/** The class that colours something by its health. */
+export function toneOf(h: Health): 'failing' | 'slower' | 'gone' | 'idle' | 'healthy' {
+  return h.trouble?.[0] ?? (h.now.calls === 0 && h.before ? 'idle' : 'healthy');
+}
+
+/** The class of one figure. */
+export const toneOfFigure = (h: Health, f: (typeof figures)[number]): string | undefined => h.trouble?.find((t) => t === f.trouble);
+
+/** "errors 0.2 % → 6.1 %, p95 84 ms → 347 ms"; empty for the healthy. */
+export function troubleWords({ trouble = [], now, before }: Health): string {
+  const change = (name: string, of: (f: Figures) => string): string => `${name} ${before ? of(before) + ' → ' : ''}${of(now)}`;
+  return trouble.map((t) => {
+    if (t === 'gone') return 'no calls any more';
+    if (t === 'failing') return change('errors', errors.of);
+    // A few very slow calls raise the mean alone.
+    return before && now.p95 < 1.2 * before.p95 ? change('mean', (f) => formatSeconds(f.mean)) : change('p95', p95.of);
+  }).join(', ');
+}
+
+/** For tips and screen readers: "Calls 12/s, Errors 0.2 %, p95 84 ms; before: …". */
+export function healthWords(h: Health): string {
+  const all = (f: Figures): string => mainFigures.map((x) => `${x.name} ${x.of(f)}`).join(', ');
+  return [h.trouble?.join(' and '), all(h.now), h.before && `before: ${all(h.before)}`].filter(Boolean).join('; ');
+}
+
+const weights = { failing: 4, slower: 2, gone: 1 };
+const weight = (h: Health): number => h.trouble?.reduce((sum, t) => sum + weights[t], 0) ?? 0;
+
+/** Trouble first, then the busiest. */
+export const byUrgency = (a: Health, b: Health): number => weight(b) - weight(a) || b.now.calls - a.now.calls;

@@ -1,0 +1,204 @@
+// The map: who calls whom, in the shop of `clew load` and in a fleet of 200 services.
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import { axe } from './lib/axe.mjs';
+import { newPage, startBrowser } from './lib/browser.mjs';
+import { basePath, startClew } from './lib/clew.mjs';
+import { largeFleet, oddNames } from './lib/fleet.mjs';
+import { longestTasks } from './lib/tasks.mjs';
+
+// The fleet's time is long before that of the shop.
+const then = Math.floor(Date.now() / 60e3) * 60e3 - 3 * 3600e3;
+const between = (from, to) => `lookback=custom&start=${from}000&end=${to}000`;
+const fleetTime = between(then, then + 300e3);
+const shopTime = 'lookback=15m';
+
+let clew, browser, page, complaints, base;
+before(async () => {
+  [clew, browser] = await Promise.all([startClew(), startBrowser()]);
+  clew.load(40_000, '--window', '32m', '--fault', 'errors service=payment share=0.5 from=-14m');
+  await clew.push(largeFleet(then));
+  base = clew.ui + basePath;
+  ({ page, complaints } = await newPage(browser, clew.ui));
+});
+after(async () => {
+  await browser?.close();
+  await clew?.stop();
+});
+
+const picture = (name) => process.env.PICTURES && page.screenshot({ path: `${process.env.PICTURES}/map-${name}.png` });
+const region = (name) => page.getByRole('region', { name, exact: true });
+const namesIn = async (within) => (await within.locator('.map-box .map-name bdi').allTextContents()).sort();
+const boxes = () => page.locator('.map-drawing .map-box');
+const drawn = (count) => page.waitForFunction((n) => document.querySelectorAll('.map-drawing .map-box').length === n, count);
+const param = (name) => new URL(page.url()).searchParams.get(name);
+
+/** Looks at the page in both themes, on a phone, and at 200 %. */
+async function looksRight(name) {
+  await picture(name);
+  for (const colorScheme of ['dark', 'light']) {
+    await page.emulateMedia({ colorScheme });
+    assert.deepEqual(await axe(page), [], colorScheme);
+    if (colorScheme === 'dark') await picture(`${name}-dark`);
+  }
+  for (const [width, height] of [[720, 450], [390, 800], [1440, 900]]) {
+    await page.setViewportSize({ width, height });
+    assert.equal(await page.evaluate(() => document.documentElement.scrollWidth - document.documentElement.clientWidth), 0, `${width} px`);
+    if (width === 390) await picture(`${name}-phone`);
+  }
+}
+
+test('who calls payment, whom does it call, and how does it do: one step', async () => {
+  await page.goto(`${base}/map?${shopTime}`);
+  const troubled = page.getByRole('list', { name: 'In trouble' }).getByRole('link', { name: /^payment errors .+ → \d\d %/ });
+  await troubled.waitFor();
+  await page.locator('.map-table tbody tr').nth(29).waitFor();
+  await looksRight('shop');
+  await troubled.click();
+
+  await page.getByRole('heading', { name: 'Map of payment' }).waitFor();
+  assert.equal(param('lookback'), '15m');
+  const { data } = await (await fetch(`${clew.ui}/api/dependencies?details=true&lookback=${1800e3}&service=payment`)).json();
+  assert.deepEqual(await namesIn(region('Called by')), ['checkout']);
+  assert.deepEqual(await namesIn(region('Calls')), data.filter((e) => e.parent === 'payment').map((e) => e.child).sort());
+  assert.match(await region('payment').innerText(), /failing[^]*Calls\s+[\d.]+\/s\s+[\d.]+\/s\s+Errors\s+\d\d %\s+[\d.]+ %[^]*p95\s+[\d.]+ m?s\s+[\d.]+ m?s/);
+  assert.equal(await page.getByRole('link', { name: 'Operations' }).getAttribute('href'), `${base}/service?name=payment&${shopTime}`);
+  assert.equal(await region('payment').getByRole('link', { name: 'Errors' }).getAttribute('href'), `${base}/errors?service=payment&${shopTime}`);
+  const calls = new URL(await page.getByRole('link', { name: /^Explore the calls from checkout to payment: failing/ }).getAttribute('href'));
+  assert.equal(calls.searchParams.get('diff'), '{ status = error }');
+  await looksRight('payment');
+
+  await region('Called by').getByRole('link', { name: /^checkout/ }).click();
+  await page.getByRole('heading', { name: 'Map of checkout' }).waitFor();
+  assert.ok((await namesIn(region('Calls'))).includes('payment'));
+  await picture('checkout');
+});
+
+test('the link of each edge selects as many spans as the edge has calls', async () => {
+  const to = Math.floor(Date.now() / 60e3) * 60e3 - 120e3;
+  const time = { start: (to - 600e3) / 1000, end: to / 1000 };
+  const { edges, nodes } = await (await fetch(`${clew.ui}/api/clew/graph?${new URLSearchParams(time)}`)).json();
+  assert.deepEqual([...new Set(nodes.map((n) => n.kind))].sort(), ['cache', 'database', 'external', 'queue', 'service', 'user']);
+  await page.goto(`${base}/map?${between(to - 600e3, to)}`);
+  await page.getByRole('button', { name: 'Show more' }).click();
+  await page.locator('.map-table tbody tr').nth(edges.length - 1).waitFor();
+  const links = new Map(await page.locator('.map-row-links a:first-child').evaluateAll((all) => all.map((a) => [a.ariaLabel, a.href])));
+  for (const e of edges) {
+    const q = new URL(links.get(`Calls from ${e.from} to ${e.to}`)).searchParams.get('q');
+    const { series = [] } = await (await fetch(`${clew.ui}/tempo/api/metrics/query?${new URLSearchParams({ ...time, q: `${q} | count_over_time()` })}`)).json();
+    // A message counts in the minute in which it is taken, which may be the next.
+    assert.ok(Math.abs((series[0]?.value ?? 0) - e.now.calls) <= 2, `${q}: ${series[0]?.value} spans, ${e.now.calls} calls`);
+  }
+});
+
+test('200 services: by namespace, one namespace, only trouble, found, all', async () => {
+  const step = () => page.evaluate(() => performance.mark('step'));
+  const rowsDrawn = () => page.locator('.map-table tbody tr').nth(29).waitFor();
+  await page.goto(`${base}/map?${between(then - 7200e3, then - 3600e3)}`);
+  await page.getByText('No calls in this time.').waitFor();
+  const { cpu } = await longestTasks(browser, page, async () => {
+    await page.evaluate((to) => { history.pushState(null, '', to); dispatchEvent(new PopStateEvent('popstate')); }, `${base}/map?${fleetTime}`);
+    await drawn(20);
+    await rowsDrawn();
+    await step();
+    await page.locator('.map-bar input').first().click();
+    await drawn(240);
+    await rowsDrawn();
+    await step();
+    await page.locator('.map-drawing .map-box[tabindex="0"]').hover();
+    await page.keyboard.press('0');
+    await page.waitForURL(/view=/);
+    await step();
+    await page.keyboard.press('f');
+    await page.keyboard.type('ledger-3');
+    await page.locator('.map-box.found').first().waitFor();
+  });
+  console.log(`longest tasks with 200 services, ms of CPU: ${cpu.map(Math.round).join(', ')} (open, ungroup, point and zoom, find)`);
+  assert.ok(Math.max(...cpu) < 200, 'a task is several times longer than the 50 ms that it may take');
+  assert.deepEqual(await page.locator('.found .map-name').allTextContents(), ['ledger-3']);
+  assert.ok((await namesIn(page)).includes('ledger-0'));
+
+  await page.goto(`${base}/map?${fleetTime}`);
+  await drawn(20);
+  assert.deepEqual(await page.locator('.map-troubled .map-name').allTextContents(), ['ledger-3', 'search-5']);
+  await picture('grouped');
+  await boxes().filter({ hasText: 'ledger10 services, 1 in trouble' }).click();
+  await page.getByRole('heading', { name: 'Map of ledger' }).waitFor();
+  await page.locator('.map-box.failing', { hasText: 'ledger-3' }).waitFor();
+  assert.ok((await namesIn(page)).includes('pg-ledger-8'));
+  await picture('namespace');
+
+  await page.getByRole('link', { name: 'Whole fleet' }).click();
+  await page.getByLabel('Hide the healthy').check();
+  await drawn(6);
+  assert.deepEqual(await namesIn(page), ['ledger-0', 'ledger-3', 'mail-0', oddNames[0], 'search-1', 'search-5']);
+  await page.locator('.map-table tbody tr').nth(2).waitFor();
+  assert.deepEqual(await page.locator('.map-table .map-state').allTextContents(), ['failing', 'slower', 'gone']);
+  await picture('trouble');
+});
+
+test('zoom and pan are in the address', async () => {
+  await page.goto(`${base}/map?${fleetTime}&group=none`);
+  await drawn(240);
+  await picture('all');
+  await page.getByRole('button', { name: 'Zoom in' }).click();
+  await page.waitForURL(/view=0.875/);
+  const zoomed = page.url();
+  const box = page.locator('.map-box.failing');
+  const { x, y, width } = await box.boundingBox();
+  await page.mouse.move(x + width / 2, y - 3);
+  await page.mouse.down();
+  await page.mouse.move(x + width / 2 + 100, y + 57, { steps: 2 });
+  await page.mouse.up();
+  await page.waitForURL((url) => url.href !== zoomed);
+  const moved = await box.boundingBox();
+  assert.ok(moved.x > x + 40, `from ${x} to ${moved.x}`);
+  await page.waitForFunction(() => new Promise((done) => { const was = location.href; setTimeout(() => done(was === location.href), 400); }));
+  await page.reload();
+  await drawn(240);
+  const again = await box.boundingBox();
+  assert.ok(Math.abs(again.x - moved.x) <= 2 && Math.abs(again.y - moved.y) <= 2, JSON.stringify([moved, again]));
+});
+
+test('by keyboard alone, and with odd names', async () => {
+  await page.goto(`${base}/map?${fleetTime}&healthy=hide`);
+  await drawn(6);
+  await page.getByLabel('Hide the healthy').focus();
+  await page.keyboard.press('Tab');
+  const focused = () => page.evaluate(() => document.activeElement.ariaLabel ?? document.activeElement.textContent);
+  assert.match(await focused(), /^ledger-3, service: failing; Calls 0.13\/s, Errors 50 %, p95 .*; before: /);
+  await page.keyboard.press('ArrowLeft');
+  await page.keyboard.press('Enter');
+  await page.getByRole('heading', { name: 'Map of ledger-0' }).waitFor();
+  await page.waitForFunction(() => document.activeElement.tagName === 'H1');
+
+  await page.keyboard.press('f');
+  await page.keyboard.type('EDGE-2');
+  await page.keyboard.press('Enter');
+  await page.getByRole('heading', { name: 'Map of edge-2' }).waitFor();
+  const callees = await namesIn(region('Calls'));
+  for (const name of oddNames) assert.ok(callees.includes(name), name);
+  await looksRight('odd');
+  const q = new URL(await page.getByRole('link', { name: `Calls from edge-2 to ${oddNames[0]}`, exact: true }).getAttribute('href')).searchParams.get('q');
+  const { traces } = await (await fetch(`${clew.ui}/tempo/api/search?${new URLSearchParams({ q, start: then / 1000, end: then / 1000 + 300 })}`)).json();
+  assert.equal(traces.length, 2);
+});
+
+test('unknown, loading, failed, incomplete', async () => {
+  await page.goto(`${base}/map?${shopTime}&service=Paym`);
+  await page.getByText('Nobody calls Paym in this time, and it calls nobody. Did you mean payment?').waitFor();
+  assert.deepEqual(complaints, []);
+
+  const held = new Promise((resolve) => { page.route('**/api/clew/graph?*', resolve, { times: 1 }); });
+  await page.goto(`${base}/map?${shopTime}`);
+  await page.getByText('Loading the map…').waitFor();
+  await (await held).fulfill({ status: 503, json: { error: 'the store is away' } });
+  await page.getByRole('alert').getByText('The store is away.').waitFor();
+  await page.route('**/api/clew/graph?*', async (route) => {
+    const response = await route.fetch();
+    await route.fulfill({ response, headers: { ...response.headers(), 'Clew-Completeness': 'incomplete; planned=5; failed=1' } });
+  });
+  await page.getByRole('button', { name: 'Try again' }).click();
+  await page.getByText('This answer is incomplete.').waitFor();
+  await boxes().first().waitFor();
+});
