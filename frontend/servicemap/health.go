@@ -41,15 +41,17 @@ type Figures struct {
 const (
 	// sure is the standard deviations by which two shares must differ.
 	sure = 4
-	// manyCalls are not absent by chance.
-	manyCalls = 20
+	// manyCalls are not absent by chance, if they come one by one; beyondBurst are not even if one
+	// request makes dozens.
+	manyCalls, beyondBurst = 20, 100
 	// fewestErrors make a share worth telling.
 	fewestErrors = 3
-	// alwaysFailing is a share of errors that is trouble whatever was before.
-	alwaysFailing = 0.05
-	moreErrors    = 2     // times
-	moreTime      = 1.5   // times
-	noticeable    = 0.001 // seconds
+	// Of 100 calls, alwaysFailing errors are trouble whatever was before, and newlyFailing if nothing was.
+	alwaysFailing, newlyFailing = 25, 5
+
+	moreErrors = 2     // times
+	moreTime   = 1.5   // times
+	noticeable = 0.001 // seconds
 )
 
 func healthOf(c *counts, periods [2]Period) Health {
@@ -59,14 +61,14 @@ func healthOf(c *counts, periods [2]Period) Health {
 		f := figuresOf(before, periods[1].Length)
 		h.Before = &f
 	}
-	h.New = before.Calls == 0 && now.Calls >= manyCalls && len(periods[1].Edges) > 0
+	h.New = before.Calls == 0 && now.Calls >= beyondBurst && len(periods[1].Edges) > 0
 	if failing(now, before) {
 		h.Trouble = append(h.Trouble, Failing)
 	}
 	if h.Before != nil && (grew(h.Now.P95, h.Before.P95) || grew(h.Now.Mean, h.Before.Mean)) && shifted(&now.Durations, &before.Durations) {
 		h.Trouble = append(h.Trouble, Slower)
 	}
-	if now.Calls == 0 && h.Before != nil && h.Before.Rate*periods[0].Length.Seconds() >= manyCalls {
+	if now.Calls == 0 && h.Before != nil && h.Before.Rate*periods[0].Length.Seconds() >= beyondBurst {
 		h.Trouble = append(h.Trouble, Gone)
 	}
 	return h
@@ -93,9 +95,12 @@ func failing(now, before *minutes.Point) bool {
 	if now.Errors < fewestErrors {
 		return false
 	}
-	share := float64(now.Errors) / float64(now.Calls)
-	return share >= alwaysFailing ||
-		larger(now.Errors, now.Calls, before.Errors, before.Calls) && share >= moreErrors*float64(before.Errors)/float64(before.Calls)
+	above := func(percent uint64) bool { return larger(now.Errors, now.Calls, percent*1e10, 1e12) }
+	if before.Calls == 0 {
+		return above(newlyFailing)
+	}
+	return above(alwaysFailing) ||
+		larger(now.Errors, now.Calls, before.Errors, before.Calls) && float64(now.Errors)/float64(now.Calls) >= moreErrors*float64(before.Errors)/float64(before.Calls)
 }
 
 func grew(now, before float64) bool { return now >= moreTime*before && now-before >= noticeable }

@@ -47,18 +47,18 @@ func TestNodesAndEdges(t *testing.T) {
 		return New(minute(
 			calls(service("edge"), web, 7, 0, always(50)),
 			calls(web, orders, 60, 0, always(10)),
-			calls(web, minutes.Node{Name: "orders", Kind: minutes.External}, 60, 6, always(10)), // its spans are lost
+			calls(web, minutes.Node{Name: "orders", Kind: minutes.External}, 60, 30, always(10)), // its spans are lost
 			calls(report, orders, 30, 0, always(40)),
 			calls(orders, db, 5, 0, always(1)),
 			calls(report, db, 4, 0, always(1)),
 			calls(orders, minutes.Node{Name: "orders", Kind: minutes.Cache}, 3, 0, always(1)),
-		), minute(calls(web, service("legacy"), 90, 0, always(1))))
+		), minute(calls(web, service("legacy"), 900, 0, always(1))))
 	}
 	m := shop()
 	if got, want := edgesOf(m), "edge>web 7, orders>orders (cache) 3, orders>orders (database) 5, report>orders 30, report>orders (database) 4, web>legacy 0, web>orders 120"; got != want {
 		t.Fatalf("edges %s, want %s", got, want)
 	}
-	if n := m.Nodes[2]; len(m.Nodes) != 7 || n.Kind != "service" || n.Now.Calls != 150 || n.Now.Errors != 6 || n.Now.Rate != 2.5 || n.Now.Mean != 0.016 {
+	if n := m.Nodes[2]; len(m.Nodes) != 7 || n.Kind != "service" || n.Now.Calls != 150 || n.Now.Errors != 30 || n.Now.Rate != 2.5 || n.Now.Mean != 0.016 {
 		t.Errorf("nodes %+v", m.Nodes)
 	}
 	if n := m.Nodes[4]; n.Peer != "orders" || n.Kind != "database" {
@@ -105,10 +105,14 @@ func TestTrouble(t *testing.T) {
 	alarms := 0
 	for range 1000 {
 		n := 1 << rnd.IntN(10)
-		alarms += len(New(draw(n, 0.002, 0.01), draw(n, 0.002, 0.01)).Edges[0].Trouble)
+		failing := []float64{0.002, 0.1}[rnd.IntN(2)]
+		alarms += len(New(draw(n, failing, 0.01), draw(n, failing, 0.01)).Edges[0].Trouble)
 	}
 	if alarms > 3 {
 		t.Errorf("%d of 1000 calm edges are in trouble", alarms)
+	}
+	if New(draw(500, 0.6, 0), draw(500, 0.6, 0)).Edges[0].Trouble == nil {
+		t.Error("an edge on which most calls have long been failing is healthy")
 	}
 	for want, now := range map[string]Period{Failing: draw(5000, 0.03, 0), Slower: draw(5000, 0.002, 0.15), Gone: minute()} {
 		if got := New(now, draw(5000, 0.002, 0)).Edges[0].Trouble; !slices.Equal(got, []string{want}) {

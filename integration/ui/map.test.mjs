@@ -38,7 +38,7 @@ async function looksRight(name) {
   await picture(name);
   for (const colorScheme of ['dark', 'light']) {
     await page.emulateMedia({ colorScheme });
-    assert.deepEqual(await axe(page), [], colorScheme);
+    assert.deepEqual((await axe(page)).slice(0, 5), [], colorScheme);
     if (colorScheme === 'dark') await picture(`${name}-dark`);
   }
   for (const [width, height] of [[720, 450], [390, 800], [1440, 900]]) {
@@ -59,7 +59,7 @@ test('who calls payment, whom does it call, and how does it do: one step', async
   await page.getByRole('heading', { name: 'Map of payment' }).waitFor();
   assert.equal(param('lookback'), '15m');
   const { data } = await (await fetch(`${clew.ui}/api/dependencies?details=true&lookback=${1800e3}&service=payment`)).json();
-  assert.deepEqual(await namesIn(region('Called by')), ['checkout']);
+  assert.deepEqual(await namesIn(region('Called by')), ['billing', 'checkout']);
   assert.deepEqual(await namesIn(region('Calls')), data.filter((e) => e.parent === 'payment').map((e) => e.child).sort());
   assert.match(await region('payment').innerText(), /failing[^]*Calls\s+[\d.]+\/s\s+[\d.]+\/s\s+Errors\s+\d\d %\s+[\d.]+ %[^]*p95\s+[\d.]+ m?s\s+[\d.]+ m?s/);
   assert.equal(await page.getByRole('link', { name: 'Operations' }).getAttribute('href'), `${base}/service?name=payment&${shopTime}`);
@@ -83,12 +83,16 @@ test('the link of each edge selects as many spans as the edge has calls', async 
   await page.getByRole('button', { name: 'Show more' }).click();
   await page.locator('.map-table tbody tr').nth(edges.length - 1).waitFor();
   const links = new Map(await page.locator('.map-row-links a:first-child').evaluateAll((all) => all.map((a) => [a.ariaLabel, a.href])));
+  const wrong = [];
   for (const e of edges) {
     const q = new URL(links.get(`Calls from ${e.from} to ${e.to}`)).searchParams.get('q');
     const { series = [] } = await (await fetch(`${clew.ui}/tempo/api/metrics/query?${new URLSearchParams({ ...time, q: `${q} | count_over_time()` })}`)).json();
-    // A message counts in the minute in which it is taken, which may be the next.
-    assert.ok(Math.abs((series[0]?.value ?? 0) - e.now.calls) <= 2, `${q}: ${series[0]?.value} spans, ${e.now.calls} calls`);
+    // A message counts in the minute in which it is taken, which may be the next; and one span may take many.
+    const found = series[0]?.value ?? 0;
+    const least = nodes.find((n) => n.name === e.from).kind === 'queue' ? 1 : e.now.calls - 2;
+    if (found < least || found > e.now.calls + 2) wrong.push(`${found} spans, ${e.now.calls} calls: ${q}`);
   }
+  assert.deepEqual(wrong, []);
 });
 
 test('200 services: by namespace, one namespace, only trouble, found, all', async () => {
@@ -122,7 +126,7 @@ test('200 services: by namespace, one namespace, only trouble, found, all', asyn
   await drawn(20);
   assert.deepEqual(await page.locator('.map-troubled .map-name').allTextContents(), ['ledger-3', 'search-5']);
   await picture('grouped');
-  await boxes().filter({ hasText: 'ledger10 services, 1 in trouble' }).click();
+  await boxes().filter({ hasText: 'ledger1 in trouble' }).click();
   await page.getByRole('heading', { name: 'Map of ledger' }).waitFor();
   await page.locator('.map-box.failing', { hasText: 'ledger-3' }).waitFor();
   assert.ok((await namesIn(page)).includes('pg-ledger-8'));
@@ -142,7 +146,7 @@ test('zoom and pan are in the address', async () => {
   await drawn(240);
   await picture('all');
   await page.getByRole('button', { name: 'Zoom in' }).click();
-  await page.waitForURL(/view=0.875/);
+  await page.waitForURL(/view=0.938/);
   const zoomed = page.url();
   const box = page.locator('.map-box.failing');
   const { x, y, width } = await box.boundingBox();
@@ -165,8 +169,8 @@ test('by keyboard alone, and with odd names', async () => {
   await drawn(6);
   await page.getByLabel('Hide the healthy').focus();
   await page.keyboard.press('Tab');
-  const focused = () => page.evaluate(() => document.activeElement.ariaLabel ?? document.activeElement.textContent);
-  assert.match(await focused(), /^ledger-3, service: failing; Calls 0.13\/s, Errors 50 %, p95 .*; before: /);
+  const focused = () => page.evaluate(() => document.activeElement.textContent);
+  assert.match(await focused(), /^ledger-3: failing; Calls 0.4\/s, Errors 50 %, p95 .*; before: /);
   await page.keyboard.press('ArrowLeft');
   await page.keyboard.press('Enter');
   await page.getByRole('heading', { name: 'Map of ledger-0' }).waitFor();

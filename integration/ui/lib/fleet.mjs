@@ -55,7 +55,7 @@ export function largeFleet(from) {
     for (const [caller, callee] of edges) {
       const [fails, slow, gone] = [callee.service === 'ledger-3', callee.service === 'search-5', caller.service === oddNames[0] && callee.service === 'mail-0'];
       if (gone && now) continue;
-      for (let n = 0; n < (fails || slow || gone ? 40 : 2); n++) {
+      for (let n = 0; n < (fails || slow || gone ? 120 : 2); n++) {
         const took = (10 + 5 * rnd()) * (slow && now ? 8 : 1);
         const tags = callee.service ? {} : { 'db.system.name': 'postgresql', 'server.address': callee };
         const parent = out.add({ ...caller, trace: traceID('f1', ++traces), kind: 3, at: from - (now ? 0 : 300e3) + 290e3 * rnd(), took: took + 1, tags });

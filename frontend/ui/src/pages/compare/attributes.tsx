@@ -12,7 +12,7 @@ const atFirst = 8;
 export function Attributes({ diff }: { diff: Diff }) {
   const all = useLocation().query.get('attributes') === 'all';
   const rows = useMemo(() => (all ? diff.attributes : diff.attributes.filter((a) => !a.incidental).slice(0, atFirst))
-    .map((a, i) => <Row key={i} diff={diff} attribute={a} />), [diff, all]);
+    .map((a) => <Row diff={diff} attribute={a} />), [diff, all]);
   const drawn = useGradual(rows, 20);
   const rest = diff.attributes.length - rows.length;
   return (

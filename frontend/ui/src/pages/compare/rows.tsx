@@ -36,7 +36,7 @@ export function Rows({ diff }: { diff: Diff }) {
   const view = views.find((v) => v.value === wanted)?.value ?? 'differences';
   const rows = useMemo(() => {
     const most = Math.max(...diff.rows.map((r) => Math.abs(moreOwn(r))));
-    return rowsOf(diff.rows, view).map((i) => <Row key={`${view} ${i}`} diff={diff} row={diff.rows[i]} most={most} flat={view === 'largest'} />);
+    return rowsOf(diff.rows, view).map((i) => <Row diff={diff} row={diff.rows[i]} most={most} flat={view === 'largest'} />);
   }, [diff, view]);
   const drawn = useGradual(rows, 20);
   const alike = diff.rows.length - rows.length;

@@ -80,9 +80,10 @@ function Side({ side, title, none, edges, links }: { side: 'callers' | 'callees'
                     <NodeName node={other} />
                     <bdi class="quiet" aria-hidden={!other.namespace}>{other.namespace ?? kindWords[other.kind]}</bdi>
                   </a>
-                  <a class="map-wire" href={links.calls(e)} title="Explore these calls" aria-label={`Explore the calls from ${e.from} to ${e.to}: ${healthWords(e)}`}>
+                  <a class="map-wire" href={links.calls(e)} title="Explore these calls">
+                    <span class="sr-only">Explore the calls from {e.from} to {e.to}: {healthWords(e)}</span>
                     <MainFigures of={e} />
-                    <span class="map-figures quiet">
+                    <span class="map-figures quiet" aria-hidden="true">
                       {e.before ? mainFigures.map((f) => <span key={f.name}>{f.of(e.before!)}</span>) : e.new && <span class="map-state">new</span>}
                     </span>
                   </a>

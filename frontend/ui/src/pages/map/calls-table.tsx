@@ -12,7 +12,7 @@ const atOnce = 30;
 /** The edges of the map as a table, in their order. */
 export function CallsTable({ edges, links }: { edges: GraphEdge[]; links: Links }) {
   const [most, setMost] = useState(atOnce);
-  const rows = useMemo(() => edges.slice(0, most).map((e) => <Row key={`${e.from}\n${e.to}`} edge={e} links={links} />), [edges, links, most]);
+  const rows = useMemo(() => edges.slice(0, most).map((e) => <Row edge={e} links={links} />), [edges, links, most]);
   return (
     <section class="panel" aria-labelledby="map-calls">
       <div class="panel-head">
@@ -33,7 +33,7 @@ export function CallsTable({ edges, links }: { edges: GraphEdge[]; links: Links 
               <th scope="col"><span class="sr-only">Links</span></th>
             </tr>
           </thead>
-          <tbody>{useGradual(rows, 8, 'always')}</tbody>
+          <tbody>{useGradual(rows, 10)}</tbody>
         </table>
       </div>
       {edges.length > most && (

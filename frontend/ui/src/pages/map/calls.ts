@@ -6,10 +6,11 @@ import { ofService, quote, spanset } from '../../model/traceql';
 const service = ['peer.service', 'service.peer.name'];
 const address = ['server.address', 'net.peer.name', 'peer.hostname'];
 const system = ['db.system.name', 'db.system', 'db.type'];
+const destination = ['messaging.destination.name', 'messaging.destination', 'message_bus.destination'];
 const naming = {
   database: [...service, ...address, 'db.namespace', 'db.name', 'db.instance', ...system],
   cache: [...service, ...address, ...system],
-  queue: ['messaging.destination.name', 'messaging.destination', 'message_bus.destination', ...service, 'messaging.system', ...address],
+  queue: [...destination, ...service, 'messaging.system', ...address],
   external: [...service, ...address],
   user: [],
   service: [],
@@ -17,9 +18,10 @@ const naming = {
 
 /** inUse has the names of the attributes that spans have, if these are known: others only make a query long. */
 export function callsQuery(from: GraphNode, to: GraphNode, inUse?: ReadonlySet<string>): string {
-  const names = (peer: GraphNode, all: string[], scopes = ['span']): string => {
+  const names = (peer: GraphNode, all: string[], ofParent: string[] = []): string => {
     const used = all.filter((key) => inUse?.has(key));
-    const terms = (used.length > 0 ? used : all).flatMap((key) => scopes.map((scope) => `${scope}.${key} = ${quote(peer.peer ?? peer.name)}`));
+    const terms = (used.length > 0 ? used : all).flatMap((key) => (ofParent.includes(key) ? [`span.${key}`, `parent.span.${key}`] : [`span.${key}`]))
+      .map((field) => `${field} = ${quote(peer.peer ?? peer.name)}`);
     return terms.length > 1 ? `(${terms.join(' || ')})` : terms[0] ?? '';
   };
   if (to.kind !== 'service') {
@@ -27,7 +29,7 @@ export function callsQuery(from: GraphNode, to: GraphNode, inUse?: ReadonlySet<s
   }
   switch (from.kind) {
     case 'service': return spanset(ofService(to.name), `parent.${ofService(from.name)}`, from === to ? '(kind = server || kind = consumer)' : '');
-    case 'queue': return spanset(ofService(to.name), 'kind = consumer', names(from, naming.queue, ['span', 'parent.span']));
+    case 'queue': return spanset(ofService(to.name), 'kind = consumer', names(from, naming.queue, destination));
     default: return spanset(ofService(to.name), 'kind = server', 'nestedSetParent < 0', from.kind === 'user' ? '' : names(from, service));
   }
 }

@@ -6,7 +6,7 @@ import { toneOf } from './words';
 const margin = 16;
 
 /** Between columns there is room for a label, at least. */
-const leastGap = 62;
+const leastGap = 48;
 const mostGap = 170;
 
 export interface Point {
@@ -27,11 +27,14 @@ export interface Drawing {
 
 export const layOut = (f: Fleet): Layers => layers(f.boxes.length, f.lines.map((l) => [l.from, l.to]));
 
-/** Spreads the columns over a width, as far as they fit. */
-export function draw(l: Layers, room: number): Drawing {
-  const gap = Math.round(Math.max(leastGap, Math.min(mostGap, (room - 2 * margin - l.columns * nodeWidth) / Math.max(l.columns - 1, 1))));
+/** What spreads the columns over a width, as far as they fit. */
+export const gapFor = (l: Layers, room: number): number =>
+  Math.floor(Math.max(leastGap, Math.min(mostGap, (room - 2 * margin - 2 - l.columns * nodeWidth) / Math.max(l.columns - 1, 1))));
+
+export function draw(l: Layers, gap: number): Drawing {
   const left = (column: number): number => margin + column * (nodeWidth + gap);
   const arrow = (x: number, y: number, way: number): string => `M${x - 5 * way} ${y - 3}L${x} ${y}L${x - 5 * way} ${y + 3}`;
+  const inset = Math.min(gap / 2, 38);
   const paths: string[] = [];
   const labels: Drawing['labels'] = [];
   for (const { back, column, ys } of l.routes) {
@@ -47,8 +50,8 @@ export function draw(l: Layers, room: number): Drawing {
     if (last === 0) d = `M${start} ${y(0) - 12}c26 -4 26 28 0 24${arrow(start, y(0) + 12, -1)}`;
     else d += back ? arrow(start, y(0), -1) : arrow(end, y(last), 1);
     paths.push(d);
-    const behind = { x: start + leastGap / 2, y: margin + ys[0] };
-    const before = last === 0 ? behind : { x: end - leastGap / 2 - 2, y: margin + ys[last] };
+    const behind = { x: start + inset, y: margin + ys[0] };
+    const before = last === 0 ? behind : { x: end - inset, y: margin + ys[last] };
     labels.push(back ? [behind, before] : [before, behind]);
   }
   const loopAtEnd = l.routes.some((r) => r.ys.length === 1 && r.column === l.columns - 1);
@@ -61,13 +64,16 @@ export function draw(l: Layers, room: number): Drawing {
   };
 }
 
+/** More lines than this are drawn thinner. */
+const crowded = 70;
+
 /** Some lines as a few paths, one for each look; trouble lies on top. */
 export function strokes(lines: Line[], d: Drawing, which: number[]): { look: string; d: string }[] {
   const busiest = lines[0]?.now.calls ?? 0;
   const looks = new Map<string, string>();
   for (const i of [...which].sort((a, b) => Number(!!lines[a].trouble) - Number(!!lines[b].trouble))) {
     const share = lines[i].now.calls / busiest;
-    const look = `${toneOf(lines[i])} ${share > 0.3 ? 'busy' : share > 0.03 ? 'usual' : 'rare'}`;
+    const look = `${toneOf(lines[i])} ${lines.length > crowded ? (share > 0.3 ? 'usual' : 'rare') : share > 0.3 ? 'busy' : share > 0.03 ? 'usual' : 'rare'}`;
     looks.set(look, (looks.get(look) ?? '') + d.paths[i]);
   }
   return [...looks].map(([look, path]) => ({ look, d: path }));

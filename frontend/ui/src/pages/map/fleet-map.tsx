@@ -1,19 +1,22 @@
+import type { VNode } from 'preact';
 import { useMemo, useRef, useState } from 'preact/hooks';
 import { useShortcuts } from '../../app/keyboard';
 import { IconButton } from '../../components/icon-button';
 import { useGradual } from '../../components/use-gradual';
 import { useSize } from '../../components/use-size';
 import { plural } from '../../model/format';
-import { draw, layOut, placeLabels, strokes, type Point } from './drawing';
+import { draw, gapFor, layOut, placeLabels, strokes, type Point } from './drawing';
 import type { Box, Fleet } from './fleet';
 import { nodeHeight, nodeWidth } from './layers';
 import type { Links } from './links';
 import { KindIcon, MainFigures, NodeName } from './node-name';
-import { useView } from './use-view';
+import { readable, useView } from './use-view';
 import { byUrgency, healthWords, kindWords, toneOf } from './words';
 
 /** With no more lines than this, all have their figures. Otherwise those in trouble, or those of the box that is pointed at. */
 const fewLines = 16;
+
+const boxesAtOnce = 24;
 
 const arrows: Record<string, Point> = { ArrowLeft: { x: -1, y: 0 }, ArrowRight: { x: 1, y: 0 }, ArrowUp: { x: 0, y: -1 }, ArrowDown: { x: 0, y: 1 } };
 
@@ -23,7 +26,8 @@ export function FleetMap({ fleet, links }: { fleet: Fleet; links: Links }) {
   const frame = useRef<HTMLDivElement>(null);
   const room = useSize(frame);
   const laid = useMemo(() => layOut(fleet), [fleet]);
-  const drawing = useMemo(() => draw(laid, room.width), [laid, room.width]);
+  const gap = gapFor(laid, room.width);
+  const drawing = useMemo(() => draw(laid, gap), [laid, gap]);
   const first = useMemo(() => firstBox(boxes, drawing.boxes), [drawing]);
   const view = useView(frame, room, drawing, { x: drawing.boxes[first].x + nodeWidth / 2, y: drawing.boxes[first].y + nodeHeight / 2 });
   const [pointed, setPointed] = useState(-1);
@@ -34,9 +38,11 @@ export function FleetMap({ fleet, links }: { fleet: Fleet; links: Links }) {
   ]);
 
   const paths = (which: number[]) => strokes(lines, drawing, which).map((s) => <path key={s.look} class={s.look} d={s.d} />);
-  const allPaths = useMemo(() => paths([...lines.keys()]), [drawing]);
-  const elements = useMemo(() => boxes.map((b, i) => <BoxLink key={b.id} box={b} place={i} at={drawing.boxes[i]} first={i === first} links={links} />), [drawing, links]);
-  const shown = useGradual(elements, 30, 'always');
+  // A large layout has a task to itself, and so have its lines.
+  const [, allPaths, allBoxes] = useGradual(useMemo(() => [
+    null, <>{paths([...lines.keys()])}</>,
+    <Gradual items={boxes.map((b, i) => <BoxLink box={b} place={i} at={drawing.boxes[i]} first={i === first} links={links} />)} />,
+  ], [drawing, links.centre]), boxes.length > 2 * boxesAtOnce ? 1 : 3);
   const urgent = useMemo(() => [...lines.keys()].sort((a, b) => byUrgency(lines[a], lines[b])), [lines]);
   const lit = urgent.filter((i) => lines[i].from === pointed || lines[i].to === pointed);
   const labelled = lit.length > 0 ? lit : urgent.filter((i) => lines[i].trouble || lines.length <= fewLines);
@@ -50,14 +56,14 @@ export function FleetMap({ fleet, links }: { fleet: Fleet; links: Links }) {
   const px = (n: number): string => `${n}px`;
   return (
     <section class="panel map-fleet" aria-label="Drawing of the map">
-      <div ref={frame} class="map-frame" style={{ height: px(drawing.height + 18) }} {...view.events} onKeyDown={onKeyDown}
+      <div ref={frame} class="map-frame" style={{ height: px(drawing.height * Math.max(readable, Math.min(1, room.width / drawing.width)) + 18) }} {...view.events} onKeyDown={onKeyDown}
         onMouseOver={(e) => { if (!(e.target as Element).closest('.map-label')) setPointed(placeOf(e)); }} onMouseLeave={() => setPointed(-1)}
         onFocusIn={(e) => setPointed(placeOf(e))} onFocusOut={() => setPointed(-1)}>
         <div class="map-space" style={{ width: px(drawing.width * view.zoom), height: px(drawing.height * view.zoom) }}>
           <div class="map-drawing" style={{ width: px(drawing.width), height: px(drawing.height), transform: `scale(${view.zoom})` }}>
             <svg class={lit.length > 0 ? 'dim' : ''} aria-hidden="true">{allPaths}</svg>
             <svg class="lit" aria-hidden="true">{paths(lit)}</svg>
-            <div>{shown}</div>
+            <div>{allBoxes}</div>
             <div aria-hidden="true">
               {placeLabels(lines, drawing, labelled, pointed).map(({ line, x, y }) => {
                 const l = lines[line];
@@ -72,7 +78,7 @@ export function FleetMap({ fleet, links }: { fleet: Fleet; links: Links }) {
         </div>
       </div>
       <div class="map-foot">
-        <p class="quiet">Calls a second, errors, p95. Point at a node for its edges; arrow keys go from node to node.</p>
+        <p class="quiet">Nodes have errors and p95. Point at one for its edges: calls a second, errors, p95. Arrow keys go from node to node.</p>
         <IconButton icon="minus" label="Zoom out" onClick={() => view.zoomBy(0.8)} />
         <span class="map-zoom">{Math.round(view.zoom * 100)} %</span>
         <IconButton icon="plus" label="Zoom in" onClick={() => view.zoomBy(1.25)} />
@@ -82,6 +88,8 @@ export function FleetMap({ fleet, links }: { fleet: Fleet; links: Links }) {
   );
 }
 
+const Gradual = ({ items }: { items: VNode[] }) => <>{useGradual(items, boxesAtOnce)}</>;
+
 function BoxLink({ box, place, at, first, links }: { box: Box; place: number; at: Point; first: boolean; links: Links }) {
   const common = { 'data-box': place, tabIndex: first ? 0 : -1, style: { left: `${at.x}px`, top: `${at.y}px` } };
   if ('node' in box) {
@@ -89,9 +97,10 @@ function BoxLink({ box, place, at, first, links }: { box: Box; place: number; at
     const called = n.now.calls > 0 || n.before;
     const words = `${n.name}, ${kindWords[n.kind]}${called ? ': ' + healthWords(n) : ''}`;
     return (
-      <a {...common} class={`map-box ${n.kind} ${toneOf(n)} ${box.found ? 'found' : ''}`} href={links.centre(n.name)} title={words} aria-label={words}>
+      <a {...common} class={`map-box ${n.kind} ${toneOf(n)} ${box.found ? 'found' : ''}`} href={links.centre(n.name)} title={words}>
         <NodeName node={n} />
-        {called ? <MainFigures of={n} /> : <span class="quiet">{kindWords[n.kind]}</span>}
+        {called && <span class="sr-only">: {healthWords(n)}</span>}
+        {called ? <MainFigures of={n} brief /> : <span class="quiet" aria-hidden="true">{kindWords[n.kind]}</span>}
       </a>
     );
   }
@@ -99,9 +108,9 @@ function BoxLink({ box, place, at, first, links }: { box: Box; place: number; at
   const services = plural(box.members.filter((n) => n.kind === 'service').length, 'service');
   const tone = troubled.length > 0 ? toneOf(troubled[0]) : '';
   return (
-    <a {...common} class={`map-box namespace ${tone}`} href={links.namespace(box.namespace)} title={`Open the namespace ${box.namespace}`}>
+    <a {...common} class={`map-box namespace ${tone}`} href={links.namespace(box.namespace)} title={`Open the namespace ${box.namespace}: ${services}`}>
       <span class="map-name"><KindIcon kind="namespace" /><bdi>{box.namespace}</bdi></span>
-      <span class="quiet">{services}{tone && <span class={tone}>, {troubled.length} in trouble</span>}</span>
+      <span>{tone ? <span class={tone}>{troubled.length} in trouble</span> : services}</span>
     </a>
   );
 }

@@ -57,7 +57,8 @@ export function findNodes(g: Graph, text: string): GraphNode[] {
     const name = n.name.toLowerCase();
     return [name === want, name.startsWith(want), name.includes(want), n.namespace?.toLowerCase().includes(want)].indexOf(true);
   };
-  return want ? g.nodes.filter((n) => fit(n) >= 0).sort((a, b) => fit(a) - fit(b) || a.name.length - b.name.length) : [];
+  if (!want) return [];
+  return g.nodes.map((n) => ({ n, fit: fit(n) })).filter((x) => x.fit >= 0).sort((a, b) => a.fit - b.fit || a.n.name.length - b.n.name.length).map((x) => x.n);
 }
 
 export function fleetOf(g: Graph, namespaces: Map<string, string>, c: FleetChoice): Fleet {
@@ -71,7 +72,8 @@ export function fleetOf(g: Graph, namespaces: Map<string, string>, c: FleetChoic
     && (!c.namespace || inside(e.from) || inside(e.to))).sort(byUrgency);
 
   const members = new Map<string, GraphNode[]>();
-  for (const [name, namespace] of namespaces) members.set(namespace, [...members.get(namespace) ?? [], nodes.get(name)!]);
+  for (const namespace of namespaces.values()) members.set(namespace, []);
+  for (const [name, namespace] of namespaces) members.get(namespace)!.push(nodes.get(name)!);
   const boxes: Box[] = [];
   const places = new Map<string, number>();
   const boxOf = (name: string, end: string): number => {

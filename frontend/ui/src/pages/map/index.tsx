@@ -54,13 +54,18 @@ export default function MapPage() {
           <input ref={input} type="search" value={find} placeholder="Find a service" aria-label="Find a service" spellcheck={false} autocomplete="off"
             onInput={(e) => type(e.currentTarget.value)} />
         </form>
-        {graph && <p class="quiet map-times">{clockTime(graph.start)} to {clockTime(graph.end)}; before: from {clockTime(graph.beforeStart)}</p>}
+        {graph && <p class="quiet map-times">{timeWords(graph)}</p>}
       </div>
       <Answered of={loaded} what="the map">
         {(g) => (service && g.omittedEdges ? <OwnGraph service={service} range={range} /> : <Shown graph={g} service={service} range={range} />)}
       </Answered>
     </div>
   );
+}
+
+function timeWords(g: Graph): string {
+  const before = g.edges.some((e) => e.before) ? `beside ${clockTime(g.beforeStart)} to ${clockTime(g.start)}` : 'with no calls in the time before';
+  return `${clockTime(g.start)} to ${clockTime(g.end)}, ${before}`;
 }
 
 /** For a fleet too large for one answer. */

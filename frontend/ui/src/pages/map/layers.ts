@@ -2,9 +2,9 @@
 // columns, edges over several columns get lanes between the nodes there, and the
 // columns are sorted so that few edges cross.
 
-export const nodeWidth = 148;
+export const nodeWidth = 132;
 export const nodeHeight = 40;
-const nodeGap = 10;
+const nodeGap = 14;
 const laneHeight = 8;
 const sweeps = 6;
 
@@ -26,7 +26,7 @@ export interface Layers {
   height: number;
 }
 
-/** Lays out count nodes. Edges name them by number; earlier ones rather lead forward than later ones. */
+/** Lays out count nodes. Edges name them by number. */
 export function layers(count: number, edges: [number, number][]): Layers {
   const rank = flowOrder(count, edges);
   const forward = edges.map(([a, b]): [number, number] => (rank[a] <= rank[b] ? [a, b] : [b, a]));
@@ -87,23 +87,22 @@ export function layers(count: number, edges: [number, number][]): Layers {
   };
 }
 
-/** A place for each node such that all edges lead forward but those that close a cycle. */
+/** A place for each node such that few edges lead back, and none if there is no cycle. What calls
+ * nobody goes to the end, what nobody calls to the front; where only cycles are left, the node
+ * that calls most and is called least comes next (Eades, Lin and Smyth). */
 function flowOrder(count: number, edges: [number, number][]): number[] {
-  const out: number[][] = Array.from({ length: count }, () => []);
-  const called = new Array<number>(count).fill(0);
-  for (const [a, b] of edges) if (a !== b) { out[a].push(b); called[b]++; }
+  const callees: number[][] = Array.from({ length: count }, () => []);
+  const callers: number[][] = Array.from({ length: count }, () => []);
+  for (const [a, b] of edges) if (a !== b) { callees[a].push(b); callers[b].push(a); }
+  const [calls, called] = [callees, callers].map((lists) => lists.map((list) => list.length));
   const rank = new Array<number>(count).fill(-1);
-  const next = new Array<number>(count).fill(-1);
-  let place = count;
-  for (const first of [...called.keys()].sort((a, b) => called[a] - called[b])) {
-    if (next[first] >= 0) continue;
-    next[first] = 0;
-    for (const path = [first]; path.length > 0;) {
-      const n = path.at(-1)!;
-      const to = out[n][next[n]++];
-      if (to === undefined) rank[path.pop()!] = --place;
-      else if (next[to] < 0) { next[to] = 0; path.push(to); }
-    }
+  const ready = [...rank.keys()].filter((n) => calls[n] === 0 || called[n] === 0);
+  for (let front = 0, end = count; front < end;) {
+    const n = ready.pop() ?? rank.reduce((best, r, i) => (r < 0 && (best < 0 || calls[i] - called[i] > calls[best] - called[best]) ? i : best), -1);
+    if (rank[n] >= 0) continue;
+    rank[n] = calls[n] === 0 ? --end : front++;
+    for (const other of callees[n]) if (--called[other] === 0) ready.push(other);
+    for (const other of callers[n]) if (--calls[other] === 0) ready.push(other);
   }
   return rank;
 }

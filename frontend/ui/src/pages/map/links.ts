@@ -20,14 +20,17 @@ export function useLinks(g: Graph, range: ShownRange): Links {
   const tags = useKept(`map tags ${range.name}`, '1', (signal) =>
     getJSON<{ scopes?: { tags?: string[] }[] }>('tempo/api/v2/search/tags', { ...rangeParams(range), scope: 'span' }, signal));
   const scopes = tags.state === 'loaded' && !tags.answer.incomplete ? tags.answer.value.scopes : undefined;
+  const inside = useMemo(() => ({
+    centre: (service: string) => rangeHref('/map', { service }, range),
+    namespace: (namespace: string) => rangeHref('/map', { namespace }, range),
+  }), [range.name]);
   return useMemo(() => {
     const nodes = new Map(g.nodes.map((n) => [n.name, n]));
     const node = (name: string): GraphNode => nodes.get(name)!;
     const inUse = scopes && new Set(scopes.flatMap((s) => s.tags ?? []));
     return {
       node,
-      centre: (service) => rangeHref('/map', { service }, range),
-      namespace: (namespace) => rangeHref('/map', { namespace }, range),
+      ...inside,
       calls: (e) => {
         const diff = troubleQuery(e);
         const when = e.now.calls > 0 ? range : fixedRange(g.beforeStart, g.start);

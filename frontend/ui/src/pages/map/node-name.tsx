@@ -1,6 +1,6 @@
 import type { GraphNode, Health, NodeKind } from '../../api/graph';
 import { serviceColor } from '../../app/service-colors';
-import { kindWords, mainFigures, toneOfFigure } from './words';
+import { kindWords, mainFigures, toneOf, toneOfFigure } from './words';
 
 // Drawn as icons are: on a grid of 16, with one stroke.
 const shapes: Record<Exclude<NodeKind, 'service'> | 'namespace', string> = {
@@ -25,7 +25,12 @@ export function NodeName({ node }: { node: GraphNode }) {
   );
 }
 
-/** Rate, errors and p95 in a line; what is trouble stands out. */
-export function MainFigures({ of }: { of: Health }) {
-  return <span class="map-figures">{mainFigures.map((f) => <span key={f.name} class={toneOfFigure(of, f)}>{f.of(of.now)}</span>)}</span>;
+/** Rate, errors and p95, for the eye; what is trouble stands out. With brief there is no rate. */
+export function MainFigures({ of, brief }: { of: Health; brief?: boolean }) {
+  return (
+    <span class="map-figures" aria-hidden="true">
+      {of.now.calls === 0 ? <span class={toneOf(of)}>no calls</span>
+        : mainFigures.slice(brief ? 1 : 0).filter((f) => f.of(of.now) !== '–').map((f) => <span key={f.name} class={toneOfFigure(of, f)}>{f.of(of.now)}</span>)}
+    </span>
+  );
 }

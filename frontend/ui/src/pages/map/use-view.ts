@@ -6,7 +6,7 @@ const leastZoom = 0.05;
 const mostZoom = 2;
 
 /** A map opens no smaller than this, though it then does not fit: below it names cannot be read. */
-const readable = 0.7;
+export const readable = 0.75;
 
 interface Size {
   width: number;

@@ -40,11 +40,17 @@ export function troubleWords({ trouble = [], now, before }: Health): string {
 /** For tips and screen readers: "Calls 12/s, Errors 0.2 %, p95 84 ms; before: …". */
 export function healthWords(h: Health): string {
   const all = (f: Figures): string => mainFigures.map((x) => `${x.name} ${x.of(f)}`).join(', ');
-  return [h.trouble?.join(' and '), all(h.now), h.before && `before: ${all(h.before)}`].filter(Boolean).join('; ');
+  return [h.trouble?.join(' and '), h.new && 'new', all(h.now), h.before && `before: ${all(h.before)}`].filter(Boolean).join('; ');
 }
 
 const weights = { failing: 4, slower: 2, gone: 1 };
 const weight = (h: Health): number => h.trouble?.reduce((sum, t) => sum + weights[t], 0) ?? 0;
 
-/** Trouble first, then the busiest. */
-export const byUrgency = (a: Health, b: Health): number => weight(b) - weight(a) || b.now.calls - a.now.calls;
+/** How bad its worst trouble is, among those of its kind. */
+function extent({ trouble, now, before }: Health): number {
+  if (trouble?.[0] === 'failing') return now.errors / now.calls - (before ? before.errors / before.calls : 0);
+  return trouble?.[0] === 'slower' ? now.mean / (before?.mean || now.mean) : 0;
+}
+
+/** The worst trouble first, then the busiest. */
+export const byUrgency = (a: Health, b: Health): number => weight(b) - weight(a) || extent(b) - extent(a) || b.now.calls - a.now.calls;
