@@ -72,9 +72,14 @@ func (a *api) graph(r *http.Request, t tenant.ID) (answerer, error) {
 	if err != nil {
 		return nil, err
 	}
-	before, err := count(earlier, from)
-	if err != nil {
-		return nil, err
+	middle := earlier + (from-earlier)/2
+	before := servicemap.Period{Halves: middle > earlier}
+	for _, half := range [][2]minutes.Minute{{earlier, middle}, {middle, from}} {
+		p, err := count(half[0], half[1])
+		if err != nil {
+			return nil, err
+		}
+		before.Edges, before.Length = append(before.Edges, p.Edges...), before.Length+p.Length
 	}
 	out.Map = servicemap.New(current, before)
 	if around.Service != "" {

@@ -43,6 +43,8 @@ type Edge struct {
 type Period struct {
 	Edges  []minutes.Series
 	Length time.Duration
+	// Halves says that Edges are those of its first half, and then those of its second.
+	Halves bool
 }
 
 // counts are the calls now and before.
@@ -59,6 +61,15 @@ func New(now, before Period) *Map {
 	periods := [2]Period{now, before}
 	nodes := nameNodes(periods)
 	toNode, overEdge := map[string]*counts{}, map[[2]string]*counts{}
+	// A job that runs now and then is not gone: only what had calls in both halves of the time before is.
+	first, steady := map[*counts]minutes.Minute{}, map[*counts]bool{}
+	health := func(c *counts) Health {
+		h := healthOf(c, periods)
+		if before.Halves && !steady[c] && slices.Contains(h.Trouble, Gone) {
+			h.Trouble = nil
+		}
+		return h
+	}
 	for i, period := range periods {
 		for j := range period.Edges {
 			s := &period.Edges[j]
@@ -67,19 +78,30 @@ func New(now, before Period) *Map {
 			if s.Connection != minutes.MessagingSystem && p.ClientDurations.Count() == p.Calls {
 				waited = &p.ClientDurations
 			}
-			entry(overEdge, [2]string{from, to}).add(i, &p, waited)
-			entry(toNode, to).add(i, &p, &p.Durations)
+			edge, node := entry(overEdge, [2]string{from, to}), entry(toNode, to)
+			edge.add(i, &p, waited)
+			node.add(i, &p, &p.Durations)
+			if i == 0 {
+				continue
+			}
+			for _, c := range []*counts{edge, node} {
+				if at, seen := first[c]; !seen {
+					first[c] = s.Points[0].Minute
+				} else if at != s.Points[0].Minute {
+					steady[c] = true
+				}
+			}
 		}
 	}
 	m := &Map{Nodes: make([]Node, 0, len(nodes)), Edges: make([]Edge, 0, len(overEdge))}
 	for _, n := range nodes {
-		n.Health = healthOf(entry(toNode, n.Name), periods)
+		n.Health = health(entry(toNode, n.Name))
 		m.Nodes = append(m.Nodes, n)
 	}
 	slices.SortFunc(m.Nodes, func(a, b Node) int { return cmp.Compare(a.Name, b.Name) })
 	m.Nodes = slices.CompactFunc(m.Nodes, func(a, b Node) bool { return a.Name == b.Name })
 	for ends, c := range overEdge {
-		m.Edges = append(m.Edges, Edge{ends[0], ends[1], healthOf(c, periods)})
+		m.Edges = append(m.Edges, Edge{ends[0], ends[1], health(c)})
 	}
 	slices.SortFunc(m.Edges, byEnds)
 	return m

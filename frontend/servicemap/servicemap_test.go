@@ -30,7 +30,7 @@ func always(ms time.Duration) func() time.Duration {
 	return func() time.Duration { return ms * time.Millisecond }
 }
 
-func minute(edges ...minutes.Series) Period { return Period{edges, time.Minute} }
+func minute(edges ...minutes.Series) Period { return Period{Edges: edges, Length: time.Minute} }
 
 func edgesOf(m *Map) string {
 	var all []string
@@ -81,6 +81,14 @@ func TestNodesAndEdges(t *testing.T) {
 		if c.change(m); edgesOf(m) != c.want || len(m.Nodes) != c.nodes {
 			t.Errorf("%s with %d nodes, want %s with %d", edgesOf(m), len(m.Nodes), c.want, c.nodes)
 		}
+	}
+}
+
+func TestAJobIsNotGone(t *testing.T) {
+	before := minute(calls(service("job"), service("db"), 900, 0, always(1)), calls(service("web"), service("db"), 450, 0, always(1)), calls(service("web"), service("db"), 450, 0, always(1)))
+	before.Halves, before.Edges[2].Points[0].Minute = true, 1
+	if m := New(minute(), before); m.Edges[0].Trouble != nil || !slices.Equal(m.Edges[1].Trouble, []string{Gone}) {
+		t.Errorf("%+v", m.Edges)
 	}
 }
 

@@ -188,8 +188,11 @@ func (m *merged) shapes() string {
 }
 
 func times(n int32) string {
-	if n == 1 {
+	switch n {
+	case 1:
 		return "once"
+	case 2:
+		return "twice"
 	}
 	return fmt.Sprintf("%d times", n)
 }

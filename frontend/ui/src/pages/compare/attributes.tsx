@@ -13,7 +13,7 @@ export function Attributes({ diff }: { diff: Diff }) {
   const all = useLocation().query.get('attributes') === 'all';
   const rows = useMemo(() => (all ? diff.attributes : diff.attributes.filter((a) => !a.incidental).slice(0, atFirst))
     .map((a) => <Row diff={diff} attribute={a} />), [diff, all]);
-  const drawn = useGradual(rows, 20);
+  const drawn = useGradual(rows, 10);
   const rest = diff.attributes.length - rows.length;
   return (
     <section class="panel" aria-labelledby="compare-attributes">

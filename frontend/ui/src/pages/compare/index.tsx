@@ -62,4 +62,4 @@ function Summary({ diff: { summary, typical } }: { diff: Diff }) {
   );
 }
 
-const Details = ({ diff }: { diff: Diff }) => <>{useGradual([<Rows key="rows" diff={diff} />, <Attributes key="attributes" diff={diff} />], 1, diff)}</>;
+const Details = ({ diff }: { diff: Diff }) => <>{useGradual([null, <Rows key="rows" diff={diff} />, <Attributes key="attributes" diff={diff} />], 1, diff)}</>;

@@ -38,7 +38,7 @@ export function Rows({ diff }: { diff: Diff }) {
     const most = Math.max(...diff.rows.map((r) => Math.abs(moreOwn(r))));
     return rowsOf(diff.rows, view).map((i) => <Row diff={diff} row={diff.rows[i]} most={most} flat={view === 'largest'} />);
   }, [diff, view]);
-  const drawn = useGradual(rows, 20);
+  const drawn = useGradual(rows, 10);
   const alike = diff.rows.length - rows.length;
   return (
     <section class="panel" aria-labelledby="compare-rows">
@@ -84,7 +84,7 @@ function Row({ diff, row: r, most, flat }: { diff: Diff; row: DiffRow; most: num
   return (
     <tr class={r.cause ? 'cause' : r.differs ? '' : 'alike'}>
       <th scope="row">
-        <div class="compare-path" style={{ paddingLeft: `${flat ? 0 : Math.min(r.depth, mostIndent) * 10}px` }}
+        <div class="compare-path" style={{ paddingLeft: `${flat ? 0 : Math.min(r.depth, mostIndent) * 12}px` }}
           title={`${r.service}: ${r.name}${parent ? `\nbelow ${parent.service}: ${parent.name}` : ''}`}>
           {!flat && (r.depth > mostIndent || r.depth > (parent?.depth ?? -1) + 1 ? <span class="compare-depth">level {groupDigits(r.depth + 1)}</span> : <span class="sr-only">level {r.depth + 1}</span>)}
           <span class="swatch" style={{ background: serviceColor(r.service) }} />

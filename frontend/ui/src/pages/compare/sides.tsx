@@ -1,4 +1,4 @@
-import { useState } from 'preact/hooks';
+import { useLayoutEffect, useState } from 'preact/hooks';
 import { diffQuery, type Diff, type DiffRequest, type Side } from '../../api/compare';
 import { href, navigate } from '../../app/router';
 import { serviceColor } from '../../app/service-colors';
@@ -15,9 +15,9 @@ export function Sides({ request, diff }: { request: DiffRequest; diff: Diff | nu
   const longest = diff ? Math.max(diff.a.duration, diff.b.duration) : 0;
   return (
     <div class="compare-sides">
-      <Card key={'a' + request.a} letter="A" id={request.a} side={diff?.a} longest={longest} empty="Paste a trace ID"
+      <Card letter="A" id={request.a} side={diff?.a} longest={longest} empty="Paste a trace ID"
         choose={(a) => ({ a, b: request.b })} />
-      <Card key={'b' + (request.b || diff?.b.trace)} letter="B" id={request.b || (diff?.b.trace ?? '')} side={diff?.b} longest={longest} typical={!!diff?.typical}
+      <Card letter="B" id={request.b || (diff?.b.trace ?? '')} side={diff?.b} longest={longest} typical={!!diff?.typical}
         empty="Paste a trace ID, or none for a typical one" choose={(b) => ({ a: request.a, span: request.span, b })} />
     </div>
   );
@@ -36,11 +36,14 @@ interface CardProps {
 function Card({ letter, id, side, longest, typical, empty, choose }: CardProps) {
   const [text, setText] = useState(id);
   const [wrong, setWrong] = useState(false);
+  useLayoutEffect(() => { setText(id); setWrong(false); }, [id]);
   const submit = (e: Event): void => {
     e.preventDefault();
     const chosen = letter === 'B' && !text.trim() ? '' : pastedTrace(text);
     setWrong(chosen === null);
-    if (chosen !== null) navigate(compareHref(choose(chosen)));
+    if (chosen === null) return;
+    setText(chosen || id);
+    navigate(compareHref(choose(chosen)));
   };
   const said = `compare-said-${letter}`;
   return (

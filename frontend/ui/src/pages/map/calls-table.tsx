@@ -33,7 +33,7 @@ export function CallsTable({ edges, links }: { edges: GraphEdge[]; links: Links 
               <th scope="col"><span class="sr-only">Links</span></th>
             </tr>
           </thead>
-          <tbody>{useGradual(rows, 10)}</tbody>
+          <tbody>{useGradual(rows, 6)}</tbody>
         </table>
       </div>
       {edges.length > most && (

@@ -16,7 +16,7 @@ import { byUrgency, healthWords, kindWords, toneOf } from './words';
 /** With no more lines than this, all have their figures. Otherwise those in trouble, or those of the box that is pointed at. */
 const fewLines = 16;
 
-const boxesAtOnce = 24;
+const boxesAtOnce = 16;
 
 const arrows: Record<string, Point> = { ArrowLeft: { x: -1, y: 0 }, ArrowRight: { x: 1, y: 0 }, ArrowUp: { x: 0, y: -1 }, ArrowDown: { x: 0, y: 1 } };
 
@@ -42,7 +42,7 @@ export function FleetMap({ fleet, links }: { fleet: Fleet; links: Links }) {
   const [, allPaths, allBoxes] = useGradual(useMemo(() => [
     null, <>{paths([...lines.keys()])}</>,
     <Gradual items={boxes.map((b, i) => <BoxLink box={b} place={i} at={drawing.boxes[i]} first={i === first} links={links} />)} />,
-  ], [drawing, links.centre]), boxes.length > 2 * boxesAtOnce ? 1 : 3);
+  ], [drawing, links.centre]), boxes.length > boxesAtOnce ? 1 : 3);
   const urgent = useMemo(() => [...lines.keys()].sort((a, b) => byUrgency(lines[a], lines[b])), [lines]);
   const lit = urgent.filter((i) => lines[i].from === pointed || lines[i].to === pointed);
   const labelled = lit.length > 0 ? lit : urgent.filter((i) => lines[i].trouble || lines.length <= fewLines);

@@ -30,7 +30,8 @@ export function FleetView({ graph, links }: { graph: Graph; links: Links }) {
     navigate(href('/map', q), { replace: true });
   };
   const choice = JSON.stringify([find, namespace, onlyTrouble, grouped]);
-  const parts = useGradual([<FleetMap key={choice} fleet={fleet} links={links} />, <CallsTable key={'table' + choice} edges={fleet.edges} links={links} />], 1, choice);
+  // Choosing, drawing and the table have a frame each.
+  const parts = useGradual([null, <FleetMap key={choice} fleet={fleet} links={links} />, <CallsTable key={'table' + choice} edges={fleet.edges} links={links} />], 1, choice);
   return (
     <>
       <div class="map-bar">
