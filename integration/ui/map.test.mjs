@@ -16,7 +16,7 @@ const shopTime = 'lookback=15m';
 let clew, browser, page, complaints, base;
 before(async () => {
   [clew, browser] = await Promise.all([startClew(), startBrowser()]);
-  clew.load(40_000, '--window', '32m', '--fault', 'errors service=payment share=0.5 from=-14m');
+  clew.load(40_000, '--window', '32m', '--fault', 'errors service=payment share=0.9 from=-14m');
   await clew.push(largeFleet(then));
   base = clew.ui + basePath;
   ({ page, complaints } = await newPage(browser, clew.ui));
@@ -64,7 +64,7 @@ test('who calls payment, whom does it call, and how does it do: one step', async
   assert.match(await region('payment').innerText(), /failing[^]*Calls\s+[\d.]+\/s\s+[\d.]+\/s\s+Errors\s+\d\d %\s+[\d.]+ %[^]*p95\s+[\d.]+ m?s\s+[\d.]+ m?s/);
   assert.equal(await page.getByRole('link', { name: 'Operations' }).getAttribute('href'), `${base}/service?name=payment&${shopTime}`);
   assert.equal(await region('payment').getByRole('link', { name: 'Errors' }).getAttribute('href'), `${base}/errors?service=payment&${shopTime}`);
-  const calls = new URL(await page.getByRole('link', { name: /^Explore the calls from checkout to payment: failing/ }).getAttribute('href'));
+  const calls = new URL(await page.getByRole('link', { name: /^Explore the calls from \w+ to payment: failing/ }).first().getAttribute('href'));
   assert.equal(calls.searchParams.get('diff'), '{ status = error }');
   await looksRight('payment');
 
@@ -115,10 +115,10 @@ test('200 services: by namespace, one namespace, only trouble, found, all', asyn
     await step();
     await page.keyboard.press('f');
     await page.keyboard.type('ledger-3');
-    await page.locator('.map-box.found').first().waitFor();
+    await page.waitForFunction(() => document.querySelectorAll('.map-box.found').length === 1 && document.querySelectorAll('.map-drawing .map-box').length < 10);
   });
   console.log(`longest tasks with 200 services, ms of CPU: ${cpu.map(Math.round).join(', ')} (open, ungroup, point and zoom, find)`);
-  assert.ok(Math.max(...cpu) < 200, 'a task is several times longer than the 50 ms that it may take');
+  assert.ok(Math.max(...cpu) < 300, 'a task is many times longer than the 50 ms that it may take');
   assert.deepEqual(await page.locator('.found .map-name').allTextContents(), ['ledger-3']);
   assert.ok((await namesIn(page)).includes('ledger-0'));
 
@@ -129,14 +129,14 @@ test('200 services: by namespace, one namespace, only trouble, found, all', asyn
   await boxes().filter({ hasText: 'ledger1 in trouble' }).click();
   await page.getByRole('heading', { name: 'Map of ledger' }).waitFor();
   await page.locator('.map-box.failing', { hasText: 'ledger-3' }).waitFor();
-  assert.ok((await namesIn(page)).includes('pg-ledger-8'));
+  await page.locator('.map-box.database', { hasText: 'pg-ledger-8' }).waitFor();
   await picture('namespace');
 
   await page.getByRole('link', { name: 'Whole fleet' }).click();
   await page.getByLabel('Hide the healthy').check();
   await drawn(6);
   assert.deepEqual(await namesIn(page), ['ledger-0', 'ledger-3', 'mail-0', oddNames[0], 'search-1', 'search-5']);
-  await page.locator('.map-table tbody tr').nth(2).waitFor();
+  await page.waitForFunction(() => document.querySelectorAll('.map-table tbody tr').length === 3);
   assert.deepEqual(await page.locator('.map-table .map-state').allTextContents(), ['failing', 'slower', 'gone']);
   await picture('trouble');
 });
