@@ -64,6 +64,7 @@ func TestExplain(t *testing.T) {
 		`{ name = "get" } && { name = "put" } | select(span.user)`,
 		`{ } | count() > 7`,
 		`{ duration > 999ms } | order by duration desc`,
+		`{ duration > 999ms } | order by errors`,
 		`{ span.user != nil } | rate() by (resource.service.name)`,
 		`{ name = "get" } && { name = "put" } | rate()`,
 	} {

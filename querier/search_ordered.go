@@ -2,15 +2,17 @@ package querier
 
 import (
 	"context"
+	"fmt"
 	"math"
 	"slices"
 
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/ctxsort"
+	"github.com/clewtrace/clew/storage/reasons"
 )
 
-// noLimit is a limit that no search reaches.
-const noLimit = math.MaxInt32
+// orderedBytes is about what a trace takes in memory until all that match are found.
+const orderedBytes = 128
 
 // orderedAtOnce is how many traces are summed up at once while they are put in order.
 const orderedAtOnce = 4096
@@ -25,13 +27,19 @@ type orderedTrace struct {
 // the query asks for; those that are equal in it come newest first. Some of them would
 // tell nothing: they are refused.
 func (s *traceSearch) findInOrder(ctx context.Context, out *traceql.SearchAnswer) ([]candidate, error) {
-	s.search.newest = &newestTraces{limit: noLimit}
+	room := s.plan.querier.cfg.MaxMemoryBytes
+	most := int(min(room/orderedBytes, math.MaxInt32))
+	s.search.newest = &newestTraces{limit: most}
 	all, err := s.search.run(ctx, s.within)
 	if err != nil {
 		return nil, err
 	}
 	if s.search.truncated != "" {
 		return nil, &traceql.RequestError{Field: "q", Reason: s.search.truncated}
+	}
+	if len(all) == most {
+		s.plan.querier.report.overLimit(s.plan.tenant, reasons.QueryMemory, "querier.max_memory_bytes")
+		return nil, &traceql.RequestError{Field: "q", Reason: fmt.Sprintf("more traces match than can be put in order in %s (querier.max_memory_bytes); ask for less time, or for a minimum duration", room)}
 	}
 	out.Completeness = s.completeness()
 	var after traceql.Key
@@ -74,22 +82,15 @@ func (s *traceSearch) firstInOrder(ctx context.Context, all []candidate, limit i
 		last = orderedTrace{candidate{id: k.ID, start: k.Start}, k.By}
 	}
 	for chunk := range slices.Chunk(all, orderedAtOnce) {
-		if by.Key == traceql.ByDuration && more && limit > 0 {
-			// How long a trace in one source took is known without summing it up.
-			chunk = slices.DeleteFunc(chunk, func(c candidate) bool {
-				return c.split == nil && order(orderedTrace{c, c.end - c.start}, first[limit-1]) > 0
-			})
-		}
-		sums, err := s.plan.summarize(ctx, chunk)
+		keyed, err := s.withKeys(ctx, chunk, by)
 		if err != nil {
 			return nil, false, err
 		}
-		k := 0 // a trace may have lost its source: then it has no summary
-		for i := range sums {
-			for chunk[k].id != sums[i].ID {
-				k++
-			}
-			if t := (orderedTrace{chunk[k], by.KeyOf(&sums[i])}); s.req.After == nil || order(t, last) > 0 {
+		for _, t := range keyed {
+			switch {
+			case s.req.After != nil && order(t, last) <= 0:
+			case more && limit > 0 && order(t, first[limit-1]) > 0: // behind those of earlier chunks
+			default:
 				first = append(first, t)
 			}
 		}
@@ -100,4 +101,20 @@ func (s *traceSearch) firstInOrder(ctx context.Context, all []candidate, limit i
 		first = first[:min(limit, len(first))]
 	}
 	return first, more, nil
+}
+
+// withKeys returns traces with what they are ordered by.
+func (s *traceSearch) withKeys(ctx context.Context, list []candidate, by *traceql.OrderBy) ([]orderedTrace, error) {
+	if by.Key == traceql.ByDuration {
+		return s.plan.durations(ctx, list)
+	}
+	sums, err := s.plan.summarize(ctx, list)
+	out, k := make([]orderedTrace, len(sums)), 0 // a trace may have lost its source: then it has no summary
+	for i := range sums {
+		for list[k].id != sums[i].ID {
+			k++
+		}
+		out[i] = orderedTrace{list[k], by.KeyOf(&sums[i])}
+	}
+	return out, err
 }

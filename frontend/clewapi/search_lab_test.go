@@ -36,6 +36,7 @@ import (
 type searchLab struct {
 	t       *testing.T
 	querier *querier.Querier
+	with    func(querier.Config) *querier.Querier
 	apis    map[string]http.Handler
 }
 
@@ -78,8 +79,9 @@ func newSearchLab(t *testing.T, set traceqltest.Set, cut func() bool) *searchLab
 	divided := dispatch.DefaultConfig()
 	divided.ShardSpans = 1
 	cluster := dispatch.New(divided, func() []dispatch.Worker { return workers }, dispatch.Options{Metrics: cfg.MetricsOptions(), Logger: slog.New(slog.DiscardHandler)})
-	one := querier.New(cfg, live, in.Blocks, querier.Options{})
-	return &searchLab{t, one, map[string]http.Handler{
+	with := func(cfg querier.Config) *querier.Querier { return querier.New(cfg, live, in.Blocks, querier.Options{}) }
+	one := with(cfg)
+	return &searchLab{t, one, with, map[string]http.Handler{
 		"one process": clewapi.New(frontend.DefaultConfig(), one, frontend.Options{}),
 		"cluster":     clewapi.New(frontend.DefaultConfig(), cluster, frontend.Options{}),
 	}}

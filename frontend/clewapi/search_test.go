@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/traceqltest"
 	"github.com/clewtrace/clew/storage"
@@ -241,6 +242,24 @@ func TestSearchOracle(t *testing.T) {
 				}
 				checkListed(t, fmt.Sprint(api, v), got, want, limit)
 			}
+		}
+	}
+}
+
+// TestSlowestInLittleMemory: the slowest of some of the traces would be a wrong answer.
+func TestSlowestInLittleMemory(t *testing.T) {
+	set := searchedSpans(rand.New(rand.NewPCG(testseed.New(t), 0)), 400)
+	cfg := querier.DefaultConfig()
+	cfg.MaxMemoryBytes = 16 << 10
+	small := newSearchLab(t, set, func() bool { return false }).with(cfg)
+	for text, refused := range map[string]bool{"{ }": true, "{ duration > 950ms }": false} {
+		q, err := traceql.Parse(text + " | order by duration")
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = small.SearchTraceQL(t.Context(), tenant.Single, &traceql.SearchRequest{Query: q, Limit: 1, SpansPerSpanset: 1})
+		if (err != nil) != refused || refused && !strings.Contains(err.Error(), "querier.max_memory_bytes") {
+			t.Errorf("%s: %v, want it refused: %t", text, err, refused)
 		}
 	}
 }
