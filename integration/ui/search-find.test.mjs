@@ -7,14 +7,15 @@ import { fixture } from './lib/fixture.mjs';
 import { one } from './lib/search-traces.mjs';
 
 const [order, old, odd, arabic] = ['0de1', '01d0', '0dd1', 'a2ab'].map((id) => id.padEnd(32, '7'));
-const charge = 'c4a26e0000000002';
+const spanOf = (trace, n) => `${trace.slice(0, 4)}c4a26e00000${n}`;
+const charge = spanOf(order, 2);
 const uuid = '123e4567-e89b-12d3-a456-426614174abc';
 const long = 'odd-' + 'very-long-service-name-'.repeat(8);
 const text = (key, stringValue) => ({ key, value: { stringValue } });
 
 const f = fixture(async (clew) => {
-  clew.load(4000, '--window', '40m');
-  const span = (trace, service, n, name, more = {}) => clew.push(one(trace, service, { id: `c4a26e000000000${n}`, parent: n > 1 ? 'c4a26e0000000001' : '', name, ago: 60_000 - 100 * n, ms: 900 / n, ...more }));
+  clew.load(4000, '--window', '40m', '--fault', 'slow service=cart version=9.9.9 from=-10m');
+  const span = (trace, service, n, name, more = {}) => clew.push(one(trace, service, { id: spanOf(trace, n), parent: n > 1 ? spanOf(trace, 1) : '', name, ago: 60_000 - 100 * n, ms: 900 / n, ...more }));
   await span(order, 'till', 1, 'POST /order');
   await span(order, 'cards', 2, 'Charge', { attributes: [text('request.id', uuid), { key: 'order.id', value: { intValue: '90210471' } }, text('user name', 'a b'), text('a=b', 'c')] });
   await span(old, 'till', 1, 'POST /refund', { ago: 3 * 86400e3, attributes: [text('refund', 'ref-88')] });
@@ -30,7 +31,7 @@ async function open(path, options) {
   page = f.page;
 }
 
-const box = () => page.getByLabel('Trace ID');
+const box = () => page.getByRole('combobox', { name: 'Trace ID' });
 const tags = () => page.getByLabel('Tags', { exact: true });
 const onlyRows = (...want) => page.waitForFunction((w) => [...document.querySelectorAll('.results:not(.stale) a.trace-row')].map((e) => e.dataset.trace).sort().join() === w, want.sort().join());
 const words = async (selector) => (await page.locator(selector).innerText()).replace(/\s+/g, ' ');
@@ -147,11 +148,17 @@ test('the form takes values alone and odd keys, and Explore gets the same search
     await onlyRows(...want);
     const q = new URL(await page.getByRole('link', { name: 'Open in Explore' }).getAttribute('href')).searchParams.get('q');
     const there = await (await fetch(`${f.clew.ui}/tempo/api/search?${new URLSearchParams({ q })}`)).json();
-    assert.deepEqual(there.traces.map((t) => t.traceID.padStart(32, '0')).sort(), want, q);
+    assert.deepEqual(there.traces.map((t) => t.traceID.padStart(32, '0')).sort(), want.toSorted(), q);
   }
   await page.goto(`${f.clew.ui}/search?service=cards&operation=Charge`);
   assert.equal(await page.locator('a.trace-row').getAttribute('href'), `${f.clew.ui}/trace/${order}?span=${charge}`);
   assert.equal(await page.getByRole('link', { name: 'Upload it' }).getAttribute('href'), `${f.clew.ui}/upload`);
+});
+
+test('the plot marks where a version arrived', async () => {
+  await open('/search?service=cart&sort=slowest');
+  await page.locator('.scatter-plot .version', { hasText: '9.9.9' }).waitFor();
+  await picture('slowest');
 });
 
 /** Parts of rows that lie over their neighbour, or outside their column. */

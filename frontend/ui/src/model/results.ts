@@ -47,8 +47,8 @@ export function servicesOf(s: TraceSummary): TraceSummary['services'] {
 /** "checkout: POST /order", or what stands for it without a root span. */
 export const titleOf = (s: TraceSummary): string => (s.rootService ? `${isolated(s.rootService)}: ${isolated(s.rootOperation || 'no name')}` : 'No root span');
 
-/** The span that a trace was found by, unless that is just its root, where it opens anyway. */
+/** The span that a trace was found by, unless that is its root. */
 export function matchToShow(s: TraceSummary): Match | undefined {
   const m = s.match;
-  return m && (m.found?.length || m.start !== s.start || m.service !== s.rootService || m.name !== s.rootOperation) ? m : undefined;
+  return m && (m.start !== s.start || m.service !== s.rootService || m.name !== s.rootOperation) ? m : undefined;
 }

@@ -121,8 +121,10 @@ export function Results({ address, search, every, setEvery, onView, onSearch, li
         ? <NothingFound found={found} byID={byID} link={link} />
         : (
           <>
-            <Scatter list={list} area={area} onArea={setArea} scale={address.scale} onScale={(scale) => onView({ ...address, scale })}
-              pointed={pointed} onPoint={setPointed} spans={address.spans} />
+            {(!found.pasted || list.length >= worthAPlot) && (
+              <Scatter list={list} area={area} onArea={setArea} scale={address.scale} onScale={(scale) => onView({ ...address, scale })}
+                pointed={pointed} onPoint={setPointed} spans={address.spans} service={found.form.service} />
+            )}
             <TraceList key={found.key} list={shown} slowest={slowest} spans={address.spans} pointed={pointed} onPoint={setPointed} />
           </>
         )}
@@ -131,6 +133,9 @@ export function Results({ address, search, every, setEvery, onView, onSearch, li
 }
 
 const none: never[] = [];
+
+/** With fewer traces of a pasted text, a plot only stands between it and them. */
+const worthAPlot = 5;
 
 /** Searches again so many seconds after the last search, but not in a tab that
  * nobody looks at. */

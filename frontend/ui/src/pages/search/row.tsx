@@ -18,6 +18,9 @@ interface Props {
 
 const mostChips = 8;
 
+/** Traces older than this have their date. */
+const day = 86_400_000;
+
 /** One trace. The whole row is a link, so that it opens in tabs as links do. */
 export function TraceRow({ trace: t, slowest, now, span, pointed, onPoint, onOpen }: Props) {
   const services = servicesOf(t);
@@ -52,7 +55,7 @@ export function TraceRow({ trace: t, slowest, now, span, pointed, onPoint, onOpe
         </span>
         <span class="trace-start" title={time}>
           {formatAgo(t.start, now)}
-          <span class="clock">{time.slice(11)}</span>
+          <span class="clock">{now - Number(t.start / 1_000_000n) < day ? time.slice(11) : time.slice(0, 16)}</span>
         </span>
       </a>
     </li>

@@ -20,6 +20,8 @@ export interface Layout {
   places: Place[];
   rows: { y: number; label: string }[];
   columns: { x: number; label: string }[];
+  /** Where a time in milliseconds lies; null outside the plot. */
+  xOf(ms: number): number | null;
   areaOf(box: { x0: number; x1: number; y0: number; y1: number }): Area;
   boxOf(area: Area): { x0: number; x1: number; y0: number; y1: number };
 }
@@ -44,6 +46,7 @@ export function layOut(list: TraceSummary[], scale: Scale, width: number): Layou
       .sort((a, b) => Number(a.trace.errors > 0) - Number(b.trace.errors > 0) || b.r - a.r),
     rows: durations.ticks.map((t) => ({ y: Math.round(y(t.value)) + 0.5, label: t.label })),
     columns: times.ticks.map((t) => ({ x: Math.round(x(t.value)) + 0.5, label: t.label })),
+    xOf: (at) => (times.at(at) >= 0 && times.at(at) <= 1 ? Math.round(x(at)) + 0.5 : null),
     areaOf: (b) => ({ from: moment(b.x0), to: moment(b.x1), longest: duration(b.y0), shortest: duration(b.y1) }),
     boxOf: (a) => {
       const inside = (v: number, lo: number, hi: number): number => Math.min(hi, Math.max(lo, v));

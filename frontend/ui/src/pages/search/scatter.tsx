@@ -1,12 +1,14 @@
 import { useMemo, useRef, useState } from 'preact/hooks';
 import type { TraceSummary } from '../../api/summaries';
+import { useVersionMarks, type VersionMark } from '../../api/versions';
+import { useRange } from '../../app/range';
 import { navigate } from '../../app/router';
 import { Segmented } from '../../components/segmented';
 import { useSize } from '../../components/use-size';
 import { formatDuration, formatTime, plural } from '../../model/format';
 import { inArea, titleOf, type Area } from '../../model/results';
 import type { Scale } from '../../model/search-address';
-import { layOut, nearest, pathOf, plot, type Place } from './scatter-layout';
+import { layOut, nearest, pathOf, plot, type Layout, type Place } from './scatter-layout';
 import { traceHref } from './trace-href';
 
 interface Props {
@@ -19,13 +21,16 @@ interface Props {
   pointed: string | null;
   onPoint: (id: string | null) => void;
   spans: Record<string, string>;
+  /** Whose new versions are marked; empty: those of all. */
+  service: string;
 }
 
 interface Box { x0: number; y0: number; x1: number; y1: number }
 
 /** Traces as points, duration over time. Dragging selects an area, a click opens
  * a trace. All of it is in the list too, for those who do not see or point. */
-export function Scatter({ list, area, onArea, scale, onScale, pointed, onPoint, spans }: Props) {
+export function Scatter({ list, area, onArea, scale, onScale, pointed, onPoint, spans, service }: Props) {
+  const marks = useVersionMarks(useRange(), service || undefined);
   const frame = useRef<HTMLDivElement>(null);
   const width = useSize(frame).width;
   const [drag, setDrag] = useState<Box | null>(null);
@@ -93,7 +98,8 @@ export function Scatter({ list, area, onArea, scale, onScale, pointed, onPoint, 
         {width > 0 && (
           <svg width={width} height={plot.height} role="img" aria-label={describe(list, errors)}>
             {layout.rows.map((r) => <g key={r.label}><path class="grid" d={`M${plot.left} ${r.y}H${width - plot.right}`} /><text x={plot.left - 8} y={r.y + 4} text-anchor="end">{r.label}</text></g>)}
-            {layout.columns.map((c) => <g key={c.label}><path class="grid" d={`M${c.x} ${plot.top}V${plot.height - plot.bottom}`} /><text x={Math.min(c.x, width - 32)} y={plot.height - 5} text-anchor="middle">{c.label}</text></g>)}
+            {layout.columns.map((c) => <g key={c.label}><path class="grid" d={`M${c.x} ${plot.top}V${plot.height - plot.bottom}`} /><text x={Math.min(c.x, width - 4 - 3.2 * c.label.length)} y={plot.height - 5} text-anchor="middle">{c.label}</text></g>)}
+            <Versions marks={marks} layout={layout} width={width} named={!service} />
             {points}
             {box && <rect class="area" x={box.x0} y={box.y0} width={box.x1 - box.x0} height={box.y1 - box.y0} />}
             {at && <path d={pathOf(at)} class={`point pointed ${at.trace.errors ? 'error' : ''}`} />}
@@ -102,6 +108,28 @@ export function Scatter({ list, area, onArea, scale, onScale, pointed, onPoint, 
         {at && <Tip place={at} width={width} />}
       </div>
     </figure>
+  );
+}
+
+/** A line where a version arrived. Where there is no room for all names, the newest has its own. */
+function Versions({ marks, layout, width, named }: { marks: VersionMark[]; layout: Layout; width: number; named: boolean }) {
+  let free = width;
+  return (
+    <>
+      {marks.toReversed().map((m) => {
+        const x = layout.xOf(m.at);
+        if (x === null) return null;
+        const label = (named ? `${m.service} ${m.version}` : m.version).slice(0, 32);
+        const fits = x < free && x > 7 * label.length;
+        if (fits) free = x - 7 * label.length - 8;
+        return (
+          <g class="version" key={`${m.service} ${m.version} ${m.at}`}>
+            <path d={`M${x} 0V${plot.height - plot.bottom}`} />
+            {fits && <text x={x - 4} y={7} text-anchor="end">{label}</text>}
+          </g>
+        );
+      })}
+    </>
   );
 }
 
