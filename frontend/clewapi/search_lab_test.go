@@ -135,7 +135,7 @@ func searchedSpans(rng *rand.Rand, plain int) traceqltest.Set {
 				Start:    traceqltest.Now + rng.Uint64N(4e9),
 				Resource: attrs{{Key: "service.name", Value: "s1"}, {Key: "k8s.namespace.name", Value: []string{"shop", "pay"}[n%2]}, {Key: "pod", Value: fmt.Sprint("pod-", n%6)}},
 				Attributes: attrs{{Key: "order", Value: fmt.Sprint("Ord-", n)}, {Key: "user name", Value: fmt.Sprint("Ärger-", n%300)}, {Key: "n", Value: int64(1e6 + n)},
-					{Key: "ratio", Value: float64(n) + 0.5}, {Key: "raw", Value: []byte{0xcd, byte(n), byte(n >> 8)}}}}
+					{Key: "code", Value: int64(500 + n%3)}, {Key: "ratio", Value: float64(n) + 0.5}, {Key: "raw", Value: []byte{0xcd, byte(n), byte(n >> 8)}}}}
 			s.End = s.Start + rng.Uint64N(1e9)
 			if n%5 == 0 {
 				s.Attributes = append(s.Attributes, traceqltest.Attribute{Key: fmt.Sprint("rare=", n), Value: []any{fmt.Sprint("Ord-", n+1), int64(1e6 + n + 2), []any{"z", fmt.Sprint("Ord-", n+3)}}[n/5%3]})
