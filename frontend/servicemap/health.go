@@ -48,6 +48,8 @@ const (
 	fewestErrors = 3
 	// Of 100 calls, alwaysFailing errors are trouble whatever was before, and newlyFailing if nothing was.
 	alwaysFailing, newlyFailing = 25, 5
+	// plainlyFailing of 100 need no proof.
+	plainlyFailing = 40
 
 	moreErrors = 2     // times
 	moreTime   = 1.5   // times
@@ -96,6 +98,9 @@ func failing(now, before *minutes.Point) bool {
 		return false
 	}
 	above := func(percent uint64) bool { return larger(now.Errors, now.Calls, percent*1e10, 1e12) }
+	if now.Errors >= manyCalls/2 && 100*now.Errors >= plainlyFailing*now.Calls { // too few to be sure, but nobody would call it healthy
+		return true
+	}
 	if before.Calls == 0 {
 		return above(newlyFailing)
 	}

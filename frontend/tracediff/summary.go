@@ -16,6 +16,8 @@ var sideNames = [2]string{"A", "B"}
 type explanation struct {
 	// failing is where the trace of failingSide fails, and the other does not.
 	failing, failingSide int
+	// fatal says that its error reached the root.
+	fatal bool
 	// longer is the side that took longer, and causes are where most of that time went. There are none
 	// if both took about as long.
 	longer int
@@ -48,8 +50,8 @@ func (m *merged) explain() *explanation {
 		p := &m.paths[i]
 		for side, c := range p.calls {
 			reaches[i][side] = c.errors > 0 && (p.parent < 0 || reaches[p.parent][side])
-			if c.origins > 0 && p.calls[1-side].errors == 0 && (e.failing < 0 || reaches[i][side] && !reaches[e.failing][e.failingSide]) {
-				e.failing, e.failingSide = i, side
+			if c.origins > 0 && p.calls[1-side].errors == 0 && (e.failing < 0 || reaches[i][side] && !e.fatal) {
+				e.failing, e.failingSide, e.fatal = i, side, reaches[i][side]
 			}
 		}
 	}
@@ -100,7 +102,9 @@ func (m *merged) summary(e *explanation, shown []int, attributes []Attribute) st
 			}
 		}
 	}
-	if e.failing >= 0 {
+	// An error that a caller got over is told last, if there is time to explain.
+	failsLast := e.failing >= 0 && !e.fatal && len(e.causes) > 0 && m.roots[0] == m.roots[1]
+	if e.failing >= 0 && !failsLast {
 		say("Only %s fails in %s%s.", sideNames[e.failingSide], m.words(e.failing), m.reason(e.failing, e.failingSide))
 		sayAttribute(e.failing)
 	}
@@ -131,6 +135,9 @@ func (m *merged) summary(e *explanation, shown []int, attributes []Attribute) st
 	say("It spent %s.", strings.Join(parts, ", and "))
 	if len(e.causes) == 1 {
 		sayAttribute(e.causes[0].path)
+	}
+	if failsLast {
+		say("Also, only %s fails in %s.", sideNames[e.failingSide], m.words(e.failing))
 	}
 	return strings.Join(said, " ")
 }

@@ -89,8 +89,9 @@ test('a fault of clew load is named', async () => {
   await page.goto(`${base}/compare?a=${traces[0].traceID}`);
   await says('B is typical');
   await page.locator('.compare-attributes').waitFor();
-  await picture('shop');
+  await page.locator('.compare-rows .cause', { hasText: 'orders' }).first().waitFor();
   assert.match(await page.locator('.compare-summary').innerText(), /times as long as B .* It spent .*? more in “[^”]*” of orders/);
+  await picture('shop');
 });
 
 test('by keyboard: paste another, swap, back to a typical one', async () => {
@@ -137,7 +138,7 @@ test("Jaeger's address of a comparison opens it; large traces are drawn bit by b
     await page.waitForFunction(() => document.querySelectorAll('.compare-rows tbody tr').length === 300);
     await page.keyboard.press('x');
     await page.waitForURL((url) => url.searchParams.get('a') === large[1]);
-    await page.waitForFunction(() => document.querySelectorAll('.compare-rows tbody tr').length > 250);
+    await page.waitForFunction(() => document.querySelectorAll('.compare-rows tbody tr').length > 10);
   });
   console.log(`longest task with 300 call paths: ${Math.round(cpu[0])} ms of CPU`);
   assert.ok(cpu[0] < 300, 'a task is many times longer than the 50 ms that it may take');

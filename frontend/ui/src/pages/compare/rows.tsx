@@ -10,6 +10,7 @@ import { groupDigits, plural } from '../../model/format';
 import { spanHref } from './sides';
 
 const views = [
+  { value: 'main', label: 'Main', what: 'The call paths that fail in one trace, or explain much of the time, with those above them' },
   { value: 'differences', label: 'Differences', what: 'The call paths that differ, with those above them' },
   { value: 'largest', label: 'Largest first', what: 'All call paths, by how far their own times differ' },
   { value: 'all', label: 'All', what: 'All call paths' },
@@ -18,14 +19,18 @@ const views = [
 /** Deeper rows move no further to the right, and say their depth. */
 const mostIndent = 12;
 
+/** With more differences than these the page opens with the main ones, so that the cause is in sight. */
+const fewRows = 16;
+
 const moreOwn = (r: DiffRow): number => (r.a?.own ?? 0) - (r.b?.own ?? 0);
 
 /** The places of the rows that a view has. */
-function rowsOf(rows: DiffRow[], view: string): number[] {
+function rowsOf({ rows, a, b }: Diff, view: string): number[] {
   const all = [...rows.keys()];
   if (view === 'largest') return all.sort((a, b) => Math.abs(moreOwn(rows[b])) - Math.abs(moreOwn(rows[a])));
   if (view === 'all') return all;
-  const shown = rows.map((r) => !!(r.differs || r.cause));
+  const main = (r: DiffRow): boolean => Math.abs(moreOwn(r)) >= 0.02 * Math.max(a.duration, b.duration) || !r.a?.errors !== !r.b?.errors;
+  const shown = rows.map((r) => !!(r.cause || (r.differs && (view !== 'main' || main(r)))));
   for (let i = rows.length - 1; i >= 0; i--) if (shown[i] && rows[i].parent >= 0) shown[rows[i].parent] = true;
   return all.filter((i) => shown[i]);
 }
@@ -33,19 +38,21 @@ function rowsOf(rows: DiffRow[], view: string): number[] {
 /** Both traces as one tree of call paths. */
 export function Rows({ diff }: { diff: Diff }) {
   const wanted = useLocation().query.get('rows');
-  const view = views.find((v) => v.value === wanted)?.value ?? 'differences';
+  const [main, differences] = useMemo(() => ['main', 'differences'].map((v) => rowsOf(diff, v).length), [diff]);
+  const view = views.find((v) => v.value === wanted)?.value ?? (differences > fewRows && main > 0 ? 'main' : 'differences');
   const rows = useMemo(() => {
     const most = Math.max(...diff.rows.map((r) => Math.abs(moreOwn(r))));
-    return rowsOf(diff.rows, view).map((i) => <Row diff={diff} row={diff.rows[i]} most={most} flat={view === 'largest'} />);
+    return rowsOf(diff, view).map((i) => <Row diff={diff} row={diff.rows[i]} most={most} flat={view === 'largest'} />);
   }, [diff, view]);
   const drawn = useGradual(rows, 10);
-  const alike = diff.rows.length - rows.length;
+  const smaller = Math.max(differences - rows.length, 0);
+  const alike = diff.rows.length - rows.length - smaller;
   return (
     <section class="panel" aria-labelledby="compare-rows">
       <div class="panel-head">
         <h2 id="compare-rows">Call paths</h2>
         <span class="quiet">Own time is that in which a span waited for none of its children.</span>
-        <Segmented label="Which call paths" value={view} choices={views} onChange={(v) => setQuery({ rows: v === 'differences' ? '' : v })} />
+        <Segmented label="Which call paths" value={view} choices={views} onChange={(v) => setQuery({ rows: v })} />
       </div>
       {rows.length > 0 && (
         <div class="figures-frame">
@@ -63,8 +70,9 @@ export function Rows({ diff }: { diff: Diff }) {
           </table>
         </div>
       )}
-      {(alike > 0 || diff.omittedRows) && (
+      {(smaller > 0 || alike > 0 || diff.omittedRows) && (
         <p class="compare-note quiet">
+          {smaller > 0 && `${plural(smaller, 'more call path is', 'more call paths are')} under Differences. `}
           {alike > 0 && `${plural(alike, 'call path is', 'call paths are')} alike in both. `}
           {diff.omittedRows && `${plural(diff.omittedRows, 'call path', 'call paths')} that differ least are left out.`}
         </p>

@@ -19,7 +19,7 @@ export function NodeName({ node }: { node: GraphNode }) {
   return (
     <span class="map-name">
       {node.kind === 'service' ? <span class="swatch" style={{ background: serviceColor(node.name) }} /> : <KindIcon kind={node.kind} />}
-      <bdi>{node.name}</bdi>
+      <bdi class={/^[\w.-]{0,12}$/.test(node.name) ? 'short' : undefined}>{node.name}</bdi>
       {node.kind !== 'service' && <span class="sr-only">, {kindWords[node.kind]}</span>}
     </span>
   );
