@@ -71,6 +71,14 @@ test('Zipkin, where a server shares the ID of its call and a tag comes late', as
   assert.deepEqual(await lines(zipkin), ['0 web op1 client 0-1000 0 []', '1 cart op1 server 1000-2000 0 []', '2 cart op2  2000-3000 1 []']);
 });
 
+test('Zipkin, where several servers answer a call that was not reported', async () => {
+  const answer = (service: string) => zipkinSpan('2', service, 1, { parentId: '1', kind: 'SERVER', shared: true });
+  const spans = [zipkinSpan('1', 'web', 0, {}), answer('a'), answer('b'), zipkinSpan('3', 'b', 2, { parentId: '2' })];
+  const got = (await lines(JSON.stringify(spans))).map((l) => l.slice(0, 7));
+  assert.deepEqual([...got].sort(), ['0 web o', '1 a op2', '1 b op2', '2 b op3']);
+  assert.equal(got[got.indexOf('2 b op3') - 1], '1 b op2');
+});
+
 test('what cannot be read is named, and the rest is kept', async () => {
   const cases: [string | Buffer, RegExp, number][] = [
     [' \n', /is empty/, 0],

@@ -11,7 +11,7 @@ const key = (s: Fields, span: unknown): string => `${id(s.traceId, 16)} ${id(spa
 
 /** A process may report more of a span later, without its time. That becomes a part of it. */
 function joined(spans: Fields[]): Fields[] {
-  const place = (s: Fields): string => `${key(s, s.id)} ${process(s)} ${s.shared === true}`;
+  const place = (s: Fields): string => `${key(s, s.id)} ${process(s)}`;
   const whole = spans.filter((s) => s.timestamp).map((s) => ({ ...s }));
   const byPlace = new Map(whole.map((s) => [place(s), s]));
   for (const part of spans.filter((s) => !s.timestamp)) {
@@ -30,9 +30,11 @@ export function fromZipkin(reported: Fields[]): OTLPResourceSpans[] {
   const spans = joined(reported);
 
   // Servers may share the ID of the call that they answer. Each gets one of its own, below
-  // the call; what names that ID as its parent in a server's process is that one's work.
-  const clients = new Set(spans.filter((s) => kind(s.kind) === 3).map((s) => key(s, s.id)));
-  const shares = (s: Fields): boolean => (s.shared === true || kind(s.kind) === 2) && kind(s.kind) !== 3 && clients.has(key(s, s.id));
+  // the call if that was reported; what names that ID as its parent in a server's process is that one's work.
+  const uses = new Map<string, number>();
+  for (const s of spans) uses.set(key(s, s.id), (uses.get(key(s, s.id)) ?? 0) + 1);
+  const shares = (s: Fields): boolean => (s.shared === true || kind(s.kind) === 2) && kind(s.kind) !== 3 && uses.get(key(s, s.id))! > 1;
+  const calls = new Set(spans.filter((s) => !shares(s)).map((s) => key(s, s.id)));
   const servers = new Map<string, string>();
   for (const s of spans.filter(shares)) {
     const own = id(s.id, 8);
@@ -53,7 +55,7 @@ export function fromZipkin(reported: Fields[]): OTLPResourceSpans[] {
     batches.add(resources.get(process(s))!, {
       traceId: id(s.traceId, 16),
       spanId: shares(s) ? inServer(s, own) : own,
-      parentSpanId: shares(s) ? own : inServer(s, id(s.parentId, 8)),
+      parentSpanId: shares(s) && calls.has(key(s, own)) ? own : inServer(s, id(s.parentId, 8)),
       name: text(s.name),
       kind: kind(s.kind),
       startTimeUnixNano: String(start),
