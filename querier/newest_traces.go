@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"math"
+	"math/rand/v2"
 	"slices"
 
 	"github.com/clewtrace/clew/storage"
@@ -112,8 +113,12 @@ func sortNewest(ctx context.Context, list []candidate) ([]candidate, error) {
 
 // selectNewest moves the n candidates with the largest starts to the front.
 func selectNewest(m []candidate, n int) {
+	// Traces come in runs that are sorted by time, where pivots from fixed places are bad ones again and
+	// again. The seed is fixed, so that the same of equal starts are kept each time.
+	random := rand.NewPCG(1, 2)
 	for lo, hi := 0, len(m); hi-lo > 1; {
-		a, b, c := m[lo].start, m[lo+(hi-lo)/2].start, m[hi-1].start
+		some := func() uint64 { return m[lo+int(random.Uint64()%uint64(hi-lo))].start }
+		a, b, c := some(), some(), some()
 		pivot := max(min(a, b), min(max(a, b), c)) // their median
 		i, j := lo, hi-1
 		for i <= j {
