@@ -38,7 +38,7 @@ var (
 )
 
 // apis are the packages that answer queries, and where the gateway has them below a tenant.
-var apis = map[string]string{"frontend/jaegerapi": "", "frontend/promapi": "", "frontend/tempoapi": "/tempo", "frontend/zipkinapi": "/zipkin"}
+var apis = map[string]string{"frontend/clewapi": "", "frontend/jaegerapi": "", "frontend/promapi": "", "frontend/tempoapi": "/tempo", "frontend/zipkinapi": "/zipkin"}
 
 // hiddenRequests are what is asked of each route, by package and route: paths below a tenant
 // of the gateway. spans start within a minute after at.
@@ -251,7 +251,8 @@ func TestHiddenRequests(t *testing.T) {
 	asked := hiddenRequests(time.Now(), spans)
 	for api := range apis {
 		for route := range registeredRoutes(t, api) {
-			if len(asked[api+" "+route]) == 0 && route != "GET /health" { // which the gateway does not pass on
+			changes := strings.HasPrefix(route, "PUT ") || strings.HasPrefix(route, "DELETE ") // refused to such readers: TestSavedQueries
+			if len(asked[api+" "+route]) == 0 && !changes && route != "GET /health" { // which the gateway does not pass on
 				t.Errorf("no request of TestHidden for %s of %s: add some to hiddenRequests", route, api)
 			}
 		}

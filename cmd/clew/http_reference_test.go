@@ -13,7 +13,7 @@ import (
 var (
 	routeRow = regexp.MustCompile("(?m)^\\| `((?:GET|POST|PUT|PATCH|DELETE) /[^`]*)` \\|")
 	// routes of the APIs, as their packages register them
-	registered = regexp.MustCompile(`(?m)^\s*(?:mux\.Handle(?:Func)?\()?"((?:GET|POST|PUT|PATCH|DELETE) )?(/[^"]+)"[:,]`)
+	registered = regexp.MustCompile(`(?m)^\s*(?:mux\.Handle(?:Func)?\(|\{)?"((?:GET|POST|PUT|PATCH|DELETE) )?(/[^"]+)"[:,]`)
 )
 
 // TestHTTPReference holds docs/http-api.md to the routes that there are.
@@ -36,7 +36,7 @@ func TestHTTPReference(t *testing.T) {
 	for _, p := range o.pages(time.Now()) {
 		there[strings.TrimSuffix("GET /status/"+p.Name, "/")] = true
 	}
-	maps.Copy(there, registeredRoutes(t, "distributor", "distributor/sampling", "frontend/jaegerapi", "frontend/promapi", "frontend/tempoapi", "frontend/zipkinapi"))
+	maps.Copy(there, registeredRoutes(t, "distributor", "distributor/sampling", "frontend/clewapi", "frontend/jaegerapi", "frontend/promapi", "frontend/tempoapi", "frontend/zipkinapi"))
 	for pattern := range o.rulerRoutes() {
 		there[pattern] = true
 	}

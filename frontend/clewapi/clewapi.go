@@ -34,7 +34,19 @@ type api struct {
 type endpoint func(a *api, r *http.Request, t tenant.ID) (answerer, error)
 
 // routes are the endpoints by their patterns for http.ServeMux.
-var routes = map[string]endpoint{}
+var routes = map[string]endpoint{
+	"GET /api/clew/compare":     (*api).compareTraces,
+	"GET /api/clew/deployments": (*api).deployments,
+	"GET /api/clew/differences": (*api).differences,
+	"GET /api/clew/errors":      (*api).errorGroups,
+	"GET /api/clew/find":        (*api).find,
+	"GET /api/clew/findings":    (*api).findings,
+	"GET /api/clew/graph":       (*api).graph,
+	"GET /api/clew/links":       (*api).links,
+	"GET /api/clew/search":      (*api).search,
+	"GET /api/clew/services":    (*api).services,
+	"GET /api/clew/versions":    (*api).versions,
+}
 
 // Route is a route that needs more than queries: the process brings its handler.
 // What it returns is answered as for an endpoint.

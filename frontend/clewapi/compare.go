@@ -16,8 +16,6 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-func init() { routes["GET /api/clew/compare"] = (*api).compareTraces }
-
 const (
 	defaultDiffRows = 300
 	maxDiffRows     = 2000

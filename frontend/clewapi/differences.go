@@ -14,8 +14,6 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-func init() { routes["GET /api/clew/differences"] = (*api).differences }
-
 // How many attributes an answer has.
 const (
 	defaultDifferences = 20

@@ -10,8 +10,6 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-func init() { routes["GET /api/clew/errors"] = (*api).errorGroups }
-
 // defaultErrorsBefore is how long an error must not have been seen to be new.
 const defaultErrorsBefore = 24 * time.Hour
 

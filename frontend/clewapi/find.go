@@ -11,8 +11,6 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-func init() { routes["GET /api/clew/find"] = (*api).find }
-
 // maxPastedBytes leaves room for an address of Grafana's, or a line of a log.
 const maxPastedBytes = 8 << 10
 

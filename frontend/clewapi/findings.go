@@ -9,8 +9,6 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-func init() { routes["GET /api/clew/findings"] = (*api).findings }
-
 type findingsAnswer struct {
 	Findings []*findings.Finding `json:"findings"`
 	notedAnswer

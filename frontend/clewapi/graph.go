@@ -12,8 +12,6 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-func init() { routes["GET /api/clew/graph"] = (*api).graph }
-
 const (
 	// maxGraphEdges bounds an answer to about a megabyte.
 	maxGraphEdges = 4000

@@ -7,8 +7,6 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-func init() { routes["GET /api/clew/links"] = (*api).links }
-
 // linksAnswer has the patterns of limits.links.
 type linksAnswer struct {
 	answer

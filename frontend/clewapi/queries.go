@@ -35,9 +35,9 @@ type teamQueries struct {
 func SavedQueries(open func() (*savedqueries.Store, error), log *slog.Logger) []Route {
 	q := teamQueries{open, log}
 	return []Route{
-		{"GET " + Prefix + "/queries", q.list},
-		{"PUT " + Prefix + "/queries", q.save},
-		{"DELETE " + Prefix + "/queries/{id}", q.remove},
+		{"GET /api/clew/queries", q.list},
+		{"PUT /api/clew/queries", q.save},
+		{"DELETE /api/clew/queries/{id}", q.remove},
 	}
 }
 

@@ -15,8 +15,6 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-func init() { routes["GET /api/clew/search"] = (*api).search }
-
 // Bounds of a search: each value is looked for in all attributes.
 const (
 	maxSearchValues = 8

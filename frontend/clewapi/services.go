@@ -10,8 +10,6 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-func init() { routes["GET /api/clew/services"] = (*api).services }
-
 // These bound an answer to about two megabytes.
 const (
 	maxServices, servicePoints     = 1000, 30

@@ -11,11 +11,6 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-func init() {
-	routes["GET /api/clew/deployments"] = (*api).deployments
-	routes["GET /api/clew/versions"] = (*api).versions
-}
-
 const (
 	maxMarks, markPoints       = 500, 360
 	maxVersions, versionPoints = 20, 60
