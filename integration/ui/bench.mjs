@@ -10,7 +10,7 @@ const clew = await startClew();
 const browser = await startBrowser();
 let seed = 100;
 
-const median = (list) => list.toSorted((a, b) => a - b)[list.length >> 1];
+const median = (list) => [...list].sort((a, b) => a - b)[list.length >> 1];
 const row = (what, list, reach) => console.log(`| ${what} | ${median(list).toFixed(0)} ms | ${list[0].toFixed(0)} ms | ${Math.max(...list).toFixed(0)} ms | ${reach} |`);
 
 /** Does something in each of some visits, which begin on a page that asks for nothing. */

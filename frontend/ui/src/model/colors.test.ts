@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { serviceColors, slotOfName } from './colors';
+import { serviceColors, slotOfName, slotsApart } from './colors';
 
 // The colours must be told apart by people who see fewer of them, and must
 // stand out from the background. Distances are in OKLab, where 0.02 is about
@@ -77,4 +77,17 @@ test('slots are spread over names', () => {
   const counts = new Array<number>(serviceColors).fill(0);
   for (let i = 0; i < 1600; i++) counts[slotOfName(`service-${i}`)]++;
   assert.ok(Math.min(...counts) > 60 && Math.max(...counts) < 140, counts.join(' '));
+});
+
+test('services that are seen together share no colour, in any order', () => {
+  const alike = ['pricing', 'profile', 'shipping', 'cart'];
+  assert.equal(new Set(alike.map(slotOfName)).size, 1);
+  for (let n = 0; n < 40; n++) {
+    const names = [...alike, ...Array.from({ length: n }, (_, i) => `service-${i}`)];
+    const slots = slotsApart(names);
+    assert.equal(new Set(slots.values()).size, Math.min(names.length, serviceColors));
+    assert.deepEqual(slotsApart([...names].reverse()), slots);
+    const alone = names.filter((a) => names.every((b) => a === b || slotOfName(a) !== slotOfName(b)));
+    for (const name of alone) assert.equal(slots.get(name), slotOfName(name));
+  }
 });

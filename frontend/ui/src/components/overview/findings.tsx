@@ -53,6 +53,9 @@ function Card({ finding: f, marks, pending, range }: { finding: Finding; marks: 
   // Explore shows the fault with as much time before it.
   const to = f.until ?? range.to;
   const around = fixedRange(f.since - Math.max(to - f.since, 5 * 60e3), to);
+  // The selection repeats the query, which Explore has in its line already.
+  const repeated = f.query.replace(/ }$/, ' && ');
+  const diff = f.selection.startsWith(repeated) ? `{ ${f.selection.slice(repeated.length)}` : f.selection;
   return (
     <article class={`finding ${f.until ? 'over' : ''}`}>
       <div class="finding-words">
@@ -73,10 +76,10 @@ function Card({ finding: f, marks, pending, range }: { finding: Finding; marks: 
       <TimeChart bare label={`${measure} over time`} height={104} start={f.series.start} step={f.series.step} marks={marks} top={slow ? 2 * f.now : undefined}
         lines={[{ name: measure, values: f.series.values, color: f.until ? 'var(--warn)' : 'var(--error)', filled: true }]} format={(v) => formatFigure(measure, v)} />
       <div class="next-steps">
-        <a href={rangeHref('/explore', { q: f.query, diff: f.selection }, around)}>{slow ? 'What is different?' : 'What do they share?'}</a>
+        <a href={rangeHref('/explore', { q: f.query, diff }, around)}>{slow ? 'What is different?' : 'What do they share?'}</a>
         {!slow && <a href={rangeHref('/errors', { service: f.service })}>The errors</a>}
         {f.example && <a href={href('/trace/' + f.example.traceId, { span: f.example.spanId })}>A {word} trace</a>}
-        {f.example && <a href={href('/compare', { a: f.example.traceId, span: f.example.spanId, ...(f.normal && { b: f.normal.traceId }) })}>Beside a normal one</a>}
+        {f.example && <a href={href('/compare', { a: f.example.traceId, span: f.example.spanId, ...(f.normal && { b: f.normal.traceId, bSpan: f.normal.spanId }) })}>Beside a normal one</a>}
         <a href={rangeHref('/map', { service: f.service })}>Map</a>
       </div>
     </article>
