@@ -252,7 +252,7 @@ func TestHiddenRequests(t *testing.T) {
 	for api := range apis {
 		for route := range registeredRoutes(t, api) {
 			changes := strings.HasPrefix(route, "PUT ") || strings.HasPrefix(route, "DELETE ") // refused to such readers: TestSavedQueries
-			if len(asked[api+" "+route]) == 0 && !changes && route != "GET /health" { // which the gateway does not pass on
+			if len(asked[api+" "+route]) == 0 && !changes && route != "GET /health" {          // which the gateway does not pass on
 				t.Errorf("no request of TestHidden for %s of %s: add some to hiddenRequests", route, api)
 			}
 		}

@@ -1,4 +1,4 @@
-import { useEffect, useState } from 'preact/hooks';
+import { useLayoutEffect, useState } from 'preact/hooks';
 import { APIError, type Answer } from './http';
 
 export type Loaded<T> =
@@ -12,7 +12,8 @@ export function useAnswer<T>(key: string, get: (signal: AbortSignal) => Promise<
   const [attempt, setAttempt] = useState(0);
   const [result, setResult] = useState<{ key: string; loaded: Loaded<T> } | null>(null);
   const wanted = `${attempt} ${key}`;
-  useEffect(() => {
+  // Not useEffect, which would wait for a frame before it asks.
+  useLayoutEffect(() => {
     const abort = new AbortController();
     get(abort.signal).then(
       (answer) => setResult({ key: wanted, loaded: { state: 'loaded', answer } }),

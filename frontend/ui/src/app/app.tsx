@@ -17,6 +17,15 @@ export function App() {
 
 const loaded = new Map<Route, ComponentType<PageProps>>();
 
+/** Fetches the pages that people go to first, once the browser has nothing to do. */
+function loadAhead(): void {
+  const next = routes.find((r) => r.ahead && !loaded.has(r));
+  if (!next) return;
+  const load = () => next.load().then((m) => { loaded.set(next, m.default); loadAhead(); }, () => undefined); // a visit says what is wrong
+  if ('requestIdleCallback' in globalThis) requestIdleCallback(load);
+  else setTimeout(load, 500);
+}
+
 function Outlet() {
   const { path } = useLocation();
   const [, render] = useState({});
@@ -24,6 +33,7 @@ function Outlet() {
 
   const found = routes.map((route) => ({ route, params: match(route.pattern, path) })).find((m) => m.params);
   const route = found?.route;
+  const Page = route && loaded.get(route);
   useMemo(refreshIfStale, [path]); // before the page asks
   useEffect(() => {
     if (path !== '/') return;
@@ -32,10 +42,10 @@ function Outlet() {
     navigate(href([...query.keys()].every((name) => rangeNames.includes(name)) ? '/services' : '/search', query), { replace: true });
   }, [path]);
   useEffect(() => {
-    if (!route || loaded.has(route)) return;
+    if (!route || Page) return;
     let current = true;
     route.load().then(
-      (m) => { loaded.set(route, m.default); if (current) render({}); },
+      (m) => { loaded.set(route, m.default); if (current) render({}); loadAhead(); },
       () => { if (current) setFailed(route); },
     );
     return () => { current = false; };
@@ -49,7 +59,6 @@ function Outlet() {
       </Message>
     );
   }
-  const Page = loaded.get(found.route);
   if (Page) return <Page params={found.params!} />;
   if (failed === found.route) {
     return (

@@ -16,16 +16,18 @@ export interface Route {
   key?: string;
   /** Whether the frame has the choice of the time range above it. */
   timed?: boolean;
+  /** Whether it is loaded before it is opened. */
+  ahead?: boolean;
   /** Pages are loaded when they are first opened. */
   load: () => Promise<{ default: ComponentType<PageProps> }>;
 }
 
 export const routes: Route[] = [
-  { pattern: '/services', nav: 'Services', key: 'v', timed: true, load: () => import('../pages/services') },
+  { pattern: '/services', nav: 'Services', key: 'v', ahead: true, timed: true, load: () => import('../pages/services') },
   { pattern: '/service', within: '/services', timed: true, load: () => import('../pages/service') },
   { pattern: '/errors', nav: 'Errors', key: 'e', timed: true, load: () => import('../pages/errors') },
-  { pattern: '/explore', nav: 'Explore', key: 'x', timed: true, load: () => import('../pages/explore') },
-  { pattern: '/map', nav: 'Map', key: 'm', timed: true, load: () => import('../pages/map') },
+  { pattern: '/explore', nav: 'Explore', key: 'x', ahead: true, timed: true, load: () => import('../pages/explore') },
+  { pattern: '/map', nav: 'Map', key: 'm', ahead: true, timed: true, load: () => import('../pages/map') },
   { pattern: '/compare', load: () => import('../pages/compare') },
   { pattern: '/upload', load: () => import('../pages/upload') },
   { pattern: '/search', nav: 'Search', key: 's', load: () => import('../pages/search') },

@@ -26,7 +26,9 @@ export function Findings({ range, marks, service }: Props) {
   const [all, setAll] = useState(false);
   // What is wrong is known at once; what the calls share takes reading spans.
   const quick = useKept(`findings ${range.name}`, range.version, (signal) => getFindings(range, false, signal));
-  const whole = useKept(`causes ${range.name}`, range.version, (signal) => getFindings(range, true, signal));
+  // That waits its turn, so that it does not take the processors from what comes first.
+  const waits = quick.state === 'loading' || quick.stale;
+  const whole = useKept(`causes ${range.name}`, waits ? 'waits' : range.version, (signal) => (waits ? new Promise<never>(() => undefined) : getFindings(range, true, signal)));
   const best = whole.state === 'loaded' || quick.state === 'failed' ? whole : quick;
   if (best.state === 'loading') return null;
   if (best.state === 'failed') return <Answered of={best} what="findings">{() => null}</Answered>;
