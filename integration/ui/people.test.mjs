@@ -51,7 +51,8 @@ test('who has no role reads which name was seen, and gets in as somebody else', 
   // The role is taken away while the page is open.
   gateway.write('rbac_file', readers(['vault', 'bank'], { kind: 'group', name: 'shop' }));
   const said = page.getByText('No role allows "alice" to read here.').first();
-  while (!(await said.isVisible())) {
+  for (let tries = 0; !(await said.isVisible()); tries++) {
+    assert.ok(tries < 120, `the page does not say that the role is gone: ${await page.locator('main').innerText()}`);
     await page.getByRole('button', { name: /^(Find|Search)/ }).first().click();
     await page.waitForTimeout(1000);
   }
