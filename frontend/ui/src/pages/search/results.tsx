@@ -82,7 +82,7 @@ export function Results({ address, search, every, setEvery, onView, onSearch, li
   }
   const further = search.further && `Nothing in the range (${rangeWords(address.form)}). Looking further: ${rangeWords({ ...address.form, ...search.further })}…`;
   if (!found || named || (further && !current)) return <Skeleton said={further} />;
-  if (noSpans) {
+  if (noSpans && !error) {
     return (
       <section class="results" aria-label="Results" aria-busy={running}>
         <NoSpansYet again={again} />
