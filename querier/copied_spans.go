@@ -201,7 +201,7 @@ func (scan *columnScan) compareSets(ctx context.Context, set *spanSet, others []
 		if err != nil {
 			return err
 		}
-		if shared[k] = own.In(h.List); set.Compare(others[k].Key) > 0 {
+		if shared[k] = own.In(h); set.Compare(others[k].Key) > 0 {
 			for i, t := range shared[k] {
 				shared[k][i] = copies.Shared{Earlier: t.Later, Later: t.Earlier}
 			}

@@ -150,7 +150,7 @@ func (c *minuteCount) copiesAmong(ctx context.Context, earlier, later *spanSet, 
 			return nil, err
 		}
 	}
-	shared := slices.DeleteFunc(hashes[0].In(hashes[1].List), func(s copies.Shared) bool { return !wanted[hashes[1].List[s.Later]] })
+	shared := slices.DeleteFunc(hashes[0].In(hashes[1]), func(s copies.Shared) bool { return !wanted[hashes[1].List[s.Later]] })
 	found, _, err := c.scan.copiesIn(ctx, earlier, later, shared)
 	return found, err
 }

@@ -91,7 +91,7 @@ func Between(ctx context.Context, earlier, later storage.Scanner) (*Copies, erro
 		}
 	}
 	c := Comparison{Earlier: sides[0], Later: sides[1], MaxSpans: math.MaxInt}
-	return c.Run(ctx, NewHashes(hashes[0]).In(hashes[1]))
+	return c.Run(ctx, NewHashes(hashes[0]).In(NewHashes(hashes[1])))
 }
 
 // Len returns how many traces have copies.

@@ -42,7 +42,7 @@ type Index struct {
 func NewIndex(bytes int) *Index {
 	return &Index{
 		pairs:     generations[pair, *Copies]{most: bytes / 4, cost: func(c *Copies) int { return c.bytes() + 150 }},
-		hashes:    generations[Key, *Hashes]{most: bytes / 2, cost: func(h *Hashes) int { return 8*len(h.List) + 8*len(h.filter.bits) + 100 }},
+		hashes:    generations[Key, *Hashes]{most: bytes / 2, cost: (*Hashes).bytes},
 		fragments: generations[fragmentPair, []uint32]{most: bytes / 4, cost: func(s []uint32) int { return 4*len(s) + 120 }},
 	}
 }
