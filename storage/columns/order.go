@@ -42,6 +42,16 @@ type orderer struct {
 	s    *Set
 	rows []uint32 // of the trace, in the order of arrival
 	tree Tree
+	came chains // may be empty
+
+	touched byte // see Set.Touch
+}
+
+// chains has Row.Prev of the rows from one on, close together: in the rows each would be waited for
+// before the next is known.
+type chains struct {
+	from uint32
+	prev []uint32
 }
 
 // Order computes the block order of a sealed Set. It takes about 0.2 µs a
@@ -118,10 +128,16 @@ func (o *Order) addKnown(runs []*run, t, last, first uint32) uint32 {
 
 // follow sets rows to those of the trace whose newest row is last-1.
 func (w *orderer) follow(last uint32) {
-	for w.rows = w.rows[:0]; last != 0; last = w.s.Row(last - 1).Prev {
-		w.rows = append(w.rows, last-1)
+	rows := w.rows[:0]
+	for ; last > w.came.from && w.came.prev != nil; last = w.came.prev[last-1-w.came.from] {
+		rows = append(rows, last-1)
 	}
-	slices.Reverse(w.rows)
+	w.touched += w.s.Touch(rows)
+	for ; last != 0; last = w.s.Row(last - 1).Prev {
+		rows = append(rows, last-1)
+	}
+	slices.Reverse(rows)
+	w.rows = rows
 }
 
 // tracesByID returns the traces in the order of a block.

@@ -121,22 +121,34 @@ func (m *runBuilder) order(r *run, t, last uint32) {
 	}
 	first := uint32(len(r.rows))
 	start, end := uint64(math.MaxUint64), uint64(0)
+	n := len(w.tree.Order)
+	rows, starts, durations, flags := extend(&r.rows, n), extend(&r.starts, n), extend(&r.durations, n), extend(&r.flags, n)
+	ops, shapes, resources, parents := extend(&r.ops, n), extend(&r.shapes, n), extend(&r.resources, n), extend(&r.tree.Parent, n)
 	for k, i := range w.tree.Order {
 		row := m.s.Row(w.rows[i])
-		r.rows, r.starts, r.durations = append(r.rows, w.rows[i]), append(r.starts, int64(row.Start)), append(r.durations, row.Duration())
-		r.ops, r.shapes, r.resources = append(r.ops, row.Op), append(r.shapes, row.Shape), append(r.resources, row.Resource)
-		r.flags = append(r.flags, m.s.flagsOf(row))
+		rows[k], starts[k], durations[k], flags[k] = w.rows[i], int64(row.Start), row.Duration(), m.s.flagsOf(row)
+		ops[k], shapes[k], resources[k] = row.Op, row.Shape, row.Resource
 		start, end = min(start, row.Start), max(end, row.EffectiveEnd())
 		up := w.tree.Parent[k]
 		if up != 0 {
 			up = uint32(k) + 1 - up
 		}
-		r.tree.Parent = append(r.tree.Parent, up)
+		parents[k] = up
 	}
 	r.tree.Subtree = append(r.tree.Subtree, w.tree.Subtree...)
 	all := &r.traces
 	all.IDs, all.First, r.last = append(all.IDs, m.s.traces.at(t).ID), append(all.First, first), append(r.last, last)
 	all.Start, all.End = append(all.Start, start), append(all.End, end)
+}
+
+// extend makes a list longer by n elements, and returns these.
+func extend[T any](list *[]T, n int) []T {
+	had := len(*list)
+	if had+n > cap(*list) {
+		*list = slices.Grow(*list, n)
+	}
+	*list = (*list)[:had+n]
+	return (*list)[had:][:n]
 }
 
 // finish ends the run behind its last trace.

@@ -33,7 +33,8 @@ func TestRunsGrow(t *testing.T) {
 			t.Fatal(err)
 		}
 		fresh := &snapshot{Set: s.freeze()}
-		m := runBuilder{ctx: t.Context(), s: fresh.Set, grown: fresh.grown(0)}
+		grown, _ := fresh.grown(0)
+		m := runBuilder{ctx: t.Context(), s: fresh.Set, grown: grown}
 		next, rows := uint32(0), 0
 		for i, r := range now.runs {
 			if slices.Contains(before, r) {

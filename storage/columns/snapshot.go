@@ -55,12 +55,12 @@ func (s *Set) snapshot(ctx context.Context) (*snapshot, error) {
 	} else if now.nrows == old.nrows {
 		return old, nil
 	}
-	grown := now.grown(old.nrows)
+	grown, came := now.grown(old.nrows)
 	segments := segmentsOf(old.runs, grown)
 	made := make([][]*run, len(segments))
 	var next atomic.Int64
 	work := func() {
-		m := runBuilder{ctx: ctx, s: now.Set, grown: grown}
+		m := runBuilder{ctx: ctx, s: now.Set, grown: grown, w: orderer{came: came}}
 		for ctx.Err() == nil {
 			i := int(next.Add(1)) - 1
 			if i >= len(segments) {
@@ -93,15 +93,16 @@ func (s *Set) snapshot(ctx context.Context) (*snapshot, error) {
 // traceGrowth is what has come to a trace since it was put in order.
 type traceGrowth struct{ last, rows uint32 } // 1 + the newest row, or 0; rows that came
 
-// grown returns what the rows from the given one on have added, by trace.
-func (s *snapshot) grown(from uint32) []traceGrowth {
-	out := make([]traceGrowth, s.traces.n)
+// grown returns what the rows from the given one on have added, by trace, and their chains.
+func (s *snapshot) grown(from uint32) ([]traceGrowth, chains) {
+	out, came := make([]traceGrowth, s.traces.n), chains{from, make([]uint32, s.nrows-from)}
 	for r := from; r < s.nrows; r++ {
-		g := &out[s.Row(r).Trace]
-		g.last = r + 1
+		row := s.Row(r)
+		g := &out[row.Trace]
+		g.last, came.prev[r-from] = r+1, row.Prev
 		g.rows++
 	}
-	return out
+	return out, came
 }
 
 // segment is consecutive traces: those of an old run, new ones, or both.
