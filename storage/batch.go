@@ -2,6 +2,7 @@ package storage
 
 import (
 	"context"
+	"slices"
 
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -148,6 +149,26 @@ type Column interface {
 	// Select adds to out the rows of in whose value is in set, which has a byte other
 	// than 0 for those values that are.
 	Select(set []uint8, in, out Bitmap)
+}
+
+// Picker is a Column that tells the numbers of many rows for less than one by one. Columns may be one.
+type Picker interface {
+	Column
+	// Pick fills dst, which is as long as rows, as Number does.
+	Pick(rows, dst []int32)
+}
+
+// Pick returns the numbers of the values of some rows, in the memory of dst if that is large enough.
+func Pick(c Column, rows, dst []int32) []int32 {
+	dst = slices.Grow(dst[:0], len(rows))[:len(rows)]
+	if p, ok := c.(Picker); ok {
+		p.Pick(rows, dst)
+		return dst
+	}
+	for i, row := range rows {
+		dst[i] = int32(c.Number(int(row)))
+	}
+	return dst
 }
 
 // Finder is a Column of texts that finds one without looking at each value in turn.

@@ -15,6 +15,9 @@ const (
 	kindConsumer = 5
 )
 
+// pickedRows is about how many rows are asked of a column at once, see storage.Pick.
+const pickedRows = 1024
+
 // columns are those of a batch that all counting needs. Others are read when a row asks for them.
 // After an error, which stays in err, all values are empty.
 type columns struct {

@@ -81,9 +81,10 @@ func countEdges(ctx context.Context, b storage.Batch, into func(int) *Table, con
 		if consumersAlone {
 			e.countConsumers(from, to, consumers)
 		} else {
-			e.countTrace(from, to)
+			e.addTrace(from, to)
 		}
 	}
+	e.countWaiting()
 	return c.err
 }
 
@@ -111,15 +112,26 @@ type edgeCounter struct {
 	// By the number of a value: that of a service among the distinct ones, a kind, 1 for an error.
 	services, kinds, errors numbered
 
-	nodes []node // the spans of the trace
+	waiting []waitingTrace
+	rows    []int32 // of these
+	nodes   []node  // the same
+	alone   []alone // those of them that speak alone
+	picked  [1 + maxPeerColumns][]int32
+
 	edges memo[edgeOf, *row]
 	peers memo[peerEdgeOf, *row]
 }
 
+// waitingTrace is one that is counted with the next ones.
+type waitingTrace struct {
+	table *Table
+	rows  int
+}
+
 // node is what it takes to know of a span whether it is an end of an edge.
 type node struct {
-	service, kind int32
-	calls, called bool
+	service, kind         int32
+	failed, calls, called bool
 }
 
 // sentMessage is a row that has put a message into a queue, which counts once however many take it.
@@ -128,23 +140,50 @@ type sentMessage struct {
 	queue string
 }
 
-func (e *edgeCounter) countTrace(from, to int) {
-	e.nodes = slices.Grow(e.nodes[:0], to-from)[:to-from]
-	nodes := e.nodes
-	for i, up := range e.parents[from:to] { // parents come first
-		n := &nodes[i]
-		*n = node{service: e.services.at(from + i), kind: e.kinds.at(from + i)}
+// addTrace has the rows of a trace counted in e.table, at the latest by countWaiting.
+func (e *edgeCounter) addTrace(from, to int) {
+	e.waiting = append(e.waiting, waitingTrace{e.table, to - from})
+	rows := e.rows
+	for row := from; row < to; row++ {
+		rows = append(rows, int32(row))
+	}
+	if e.rows = rows; len(rows) >= pickedRows {
+		e.countWaiting()
+	}
+}
+
+func (e *edgeCounter) countWaiting() {
+	if len(e.rows) == 0 {
+		return
+	}
+	e.readNodes()
+	at := 0
+	for _, t := range e.waiting {
+		e.table = t.table
+		e.countTrace(int(e.rows[at]), e.nodes[at:at+t.rows])
+		at += t.rows
+	}
+	e.countPeers()
+	e.waiting, e.rows = e.waiting[:0], e.rows[:0]
+}
+
+// countTrace counts the trace that begins at a row.
+func (e *edgeCounter) countTrace(from int, nodes []node) {
+	for i, up := range e.parents[from:][:len(nodes)] {
 		if up == 0 {
 			continue
 		}
-		if p := &nodes[i-int(up)]; p.service != n.service || kindsCall(p.kind, n.kind) {
+		if p, n := &nodes[i-int(up)], &nodes[i]; p.service != n.service || kindsCall(p.kind, n.kind) {
 			p.calls, n.called = true, true
 			e.countNodes(from+i-int(up), from+i, p, n)
 		}
 	}
 	for i := range nodes {
-		if e.speaksAlone(from+i, &nodes[i]) {
-			e.countPeer(from+i, &nodes[i])
+		if !e.speaksAlone(from+i, &nodes[i]) {
+			continue
+		}
+		if e.alone = append(e.alone, alone{e.table, int32(from + i), nodes[i]}); len(e.alone) >= pickedRows {
+			e.countPeers()
 		}
 	}
 }

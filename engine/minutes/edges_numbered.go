@@ -1,6 +1,11 @@
 package minutes
 
-import "github.com/clewtrace/clew/storage"
+import (
+	"math/rand/v2"
+	"slices"
+
+	"github.com/clewtrace/clew/storage"
+)
 
 // Most spans are no end of an edge, and most edges were met before. Both is told by the numbers that
 // values have in their columns, without looking at texts.
@@ -16,12 +21,17 @@ func newNumbered(c storage.Column, of func(storage.Value) int32) numbered {
 	return numbered{c, make([]int64, c.Values()+1), of}
 }
 
-func (n *numbered) at(row int) int32 {
-	known := &n.known[n.column.Number(row)+1]
-	if *known == 0 {
-		*known = int64(n.of(valueAt(n.column, row)))<<1 | 1
+// pick returns the numbers of some rows, as storage.Pick does.
+func (n *numbered) pick(rows, dst []int32) []int32 {
+	dst = storage.Pick(n.column, rows, dst)
+	for i, value := range dst {
+		known := &n.known[value+1]
+		if *known == 0 {
+			*known = int64(n.of(valueAt(n.column, int(rows[i]))))<<1 | 1
+		}
+		dst[i] = int32(*known >> 1)
 	}
-	return int32(*known >> 1)
+	return dst
 }
 
 func (e *edgeCounter) numberValues() {
@@ -43,9 +53,21 @@ func (e *edgeCounter) numberValues() {
 	})
 }
 
+// readNodes sets the nodes of the rows that wait.
+func (e *edgeCounter) readNodes() {
+	e.nodes = slices.Grow(e.nodes[:0], len(e.rows))[:len(e.rows)]
+	for from := 0; from < len(e.rows); from += 2 * pickedRows { // a trace may have millions
+		rows, p := e.rows[from:min(from+2*pickedRows, len(e.rows))], &e.picked
+		p[0], p[1], p[2] = e.services.pick(rows, p[0]), e.kinds.pick(rows, p[1]), e.errors.pick(rows, p[2])
+		for i := range rows {
+			e.nodes[from+i] = node{service: p[0][i], kind: p[1][i], failed: p[2][i] != 0}
+		}
+	}
+}
+
 // end returns a span without its service.
 func (e *edgeCounter) end(row int, n *node) span {
-	return span{kind: n.kind, failed: e.errors.at(row) != 0, start: uint64(e.starts[row]), duration: e.durations[row]}
+	return span{kind: n.kind, failed: n.failed, start: uint64(e.starts[row]), duration: e.durations[row]}
 }
 
 // edgeOf is a direct edge in a table.
@@ -73,36 +95,79 @@ func (e *edgeCounter) countNodes(from, to int, parent, child *node) {
 type peerEdgeOf struct {
 	table         *Table
 	service, kind int32
-	values        [16]int32 // of the columns of storage.PeerAttributes
+	values        [maxPeerColumns]int32 // 1 + their numbers
+}
+
+// maxPeerColumns is how many keys storage.PeerAttributes may have.
+const maxPeerColumns = 16
+
+// alone is a span whose other end has no span.
+type alone struct {
+	table *Table
+	row   int32
+	node
 }
 
 // maxPeersMet bounds edgeCounter.peers: in some columns each row has a number of its own.
 const maxPeersMet = 2048
 
-// countPeer counts a span that speaks alone.
-func (e *edgeCounter) countPeer(at int, n *node) {
-	k, hash, names, i := peerEdgeOf{table: e.table, service: n.service, kind: n.kind}, mix(e.table.hash, n.service, n.kind), len(storage.PeerAttributes), 0
-	if n.kind == kindServer {
-		names = storage.PeerService + 1
+// countPeers counts the spans that speak alone.
+func (e *edgeCounter) countPeers() {
+	if len(e.alone) == 0 {
+		return
 	}
+	rows, names := e.picked[0][:0], storage.PeerService+1 // a server has no other
+	for i := range e.alone {
+		if rows = append(rows, e.alone[i].row); e.alone[i].kind != kindServer {
+			names = len(storage.PeerAttributes)
+		}
+	}
+	e.picked[0] = rows
+	values, ofServers := e.picked[1:1], 0
 	for name := range names {
 		for _, c := range e.peerColumns(name) {
-			if k.values[i] = int32(c.Number(at)); k.values[i] >= 0 {
-				hash = mix(hash, int32(i), k.values[i])
-			}
-			i++
+			values = values[:len(values)+1]
+			values[len(values)-1] = storage.Pick(c, rows, values[len(values)-1])
 		}
+		if name == storage.PeerService {
+			ofServers = len(values)
+		}
+	}
+	for i := range e.alone {
+		if a := &e.alone[i]; a.kind == kindServer {
+			e.countPeer(a, values[:ofServers], i)
+		} else {
+			e.countPeer(a, values, i)
+		}
+	}
+	e.alone = e.alone[:0]
+}
+
+// countPeer counts a span whose peer has the values at place i.
+func (e *edgeCounter) countPeer(a *alone, values [][]int32, i int) {
+	k, sum := peerEdgeOf{table: a.table, service: a.service, kind: a.kind}, uint64(0)
+	for n, column := range values {
+		k.values[n] = column[i] + 1
+		sum += uint64(column[i]+1) * factors[n]
 	}
 	if len(e.peers.entries) >= maxPeersMet {
 		e.peers.entries = e.peers.entries[:0]
 		clear(e.peers.slots)
 	}
-	r, known := e.peers.of(k, hash)
+	r, known := e.peers.of(k, mix(a.table.hash+sum, a.service, a.kind))
 	if !known {
-		if edge, ok := peerEdge(valueAt(e.service, at).Text, n.kind, e.peerOf(at)); ok {
-			*r = e.table.row(edge)
+		if edge, ok := peerEdge(valueAt(e.service, int(a.row)).Text, a.kind, e.peerOf(int(a.row))); ok {
+			*r = a.table.row(edge)
 		}
 	}
-	s := e.end(at, n)
+	s := e.end(int(a.row), &a.node)
 	(*r).countOneEnd(&s)
 }
+
+// factors make one number of those of a peer. They are random as mixer is.
+var factors = func() (out [maxPeerColumns]uint64) {
+	for i := range out {
+		out[i] = rand.Uint64() | 1
+	}
+	return out
+}()

@@ -25,7 +25,7 @@ type operation struct {
 }
 
 func (o *operation) hash() uint64 {
-	return mix(mix(mix(0, o.service, o.name), o.kind, o.status), o.others, int32(o.minute))
+	return mix(mix(0, o.service^o.kind<<16, o.name^o.status<<24), o.others, int32(o.minute))
 }
 
 // CountOperations counts some rows of a batch. After an error the table has a part.
@@ -50,25 +50,35 @@ func (t *Table) CountOperations(ctx context.Context, b storage.Batch, rows stora
 		failed bool
 	}
 	var counters memo[operation, counter]
+	var some, services, kinds, statuses, named []int32
 	check := storage.NewCancelCheck(ctx)
-	for w, word := range rows {
-		if err := check.Step(64); err != nil {
+	for first := 0; first < len(rows); first += pickedRows / 64 {
+		if err := check.Step(pickedRows); err != nil {
 			return err
 		}
-		for ; word != 0; word &= word - 1 {
-			row := w<<6 | bits.TrailingZeros64(word)
-			o := operation{service: int32(c.service.Number(row)), kind: int32(c.kind.Number(row)), status: int32(c.status.Number(row)), minute: OfNanos(uint64(c.starts[row]))}
+		some = some[:0]
+		for w := first; w < min(first+pickedRows/64, len(rows)); w++ {
+			for word := rows[w]; word != 0; word &= word - 1 {
+				some = append(some, int32(w<<6|bits.TrailingZeros64(word)))
+			}
+		}
+		services, kinds, statuses = storage.Pick(c.service, some, services), storage.Pick(c.kind, some, kinds), storage.Pick(c.status, some, statuses)
+		if names != nil {
+			named = storage.Pick(names, some, named)
+		}
+		for i, row := range some {
+			o := operation{service: services[i], kind: kinds[i], status: statuses[i], minute: OfNanos(uint64(c.starts[row]))}
 			if names != nil {
-				o.name = int32(names.Number(row))
+				o.name = named[i]
 			}
 			if len(attributes) > 0 {
-				o.others = others.of(row)
+				o.others = others.of(int(row))
 			}
 			to, known := counters.of(o, o.hash())
 			if !known {
-				s := c.span(row)
-				k := Key{Service: s.service, Name: valueAt(names, row).Text, Kind: s.kind, Attributes: others.text(row)}
-				if status := valueAt(c.status, row).Num; status <= storage.StatusError {
+				s := c.span(int(row))
+				k := Key{Service: s.service, Name: valueAt(names, int(row)).Text, Kind: s.kind, Attributes: others.text(int(row))}
+				if status := valueAt(c.status, int(row)).Num; status <= storage.StatusError {
 					k.Status = int32(status)
 				}
 				*to = counter{t.row(k).point(o.minute), s.failed}

@@ -69,6 +69,33 @@ func (c *lazy) Number(row int) int {
 	return row
 }
 
+// Pick implements storage.Picker. Each loop does so little that the processor waits for many rows at once.
+func (c *lazy) Pick(rows, dst []int32) {
+	if c.coded == nil {
+		for i, row := range rows {
+			dst[i] = int32(c.Number(int(row)))
+		}
+		return
+	}
+	const atOnce = 256
+	var has, slot [atOnce]uint32 // places in rows; 1 + the place among the slots of the row
+	for ; len(rows) > 0; rows, dst = rows[min(atOnce, len(rows)):], dst[min(atOnce, len(rows)):] {
+		n := 0
+		for i, row := range rows[:min(atOnce, len(rows))] {
+			p := uint32(c.places[c.r.shapes[row]].slot)
+			has[n], slot[n], dst[i] = uint32(i), p, -1
+			n += int(min(p, 1))
+		}
+		var addresses [atOnce]uint32
+		for k, i := range has[:n] {
+			addresses[k] = c.s.Row(c.r.rows[rows[i]]).Slots
+		}
+		for k, i := range has[:n] {
+			dst[i] = int32(c.s.slots.get(addresses[k], int(slot[k]))[slot[k]-1])
+		}
+	}
+}
+
 func (c *lazy) Numbers(dst []int32) {
 	for row := range dst {
 		dst[row] = int32(c.Number(row))

@@ -38,6 +38,13 @@ func (c *tabled[T]) Numbers(dst []int32) {
 	}
 }
 
+func (c *tabled[T]) Pick(rows, dst []int32) {
+	numbers, things := c.numbers, c.rows
+	for i, row := range rows {
+		dst[i] = numbers[things[row]]
+	}
+}
+
 func (c *tabled[T]) Select(set []uint8, in, out storage.Bitmap) {
 	for i, w := range in {
 		for ; w != 0; w &= w - 1 {
