@@ -44,6 +44,7 @@ type keptCounts struct {
 	compared      *engine.ComparedSource // in place of counts, see comparedSources
 	packed        minutes.Packed         // or of a piece
 	grown         []grownTo              // the steps of packed, for live columns
+	links         *minutes.Links         // or those of a block
 	spans, traces int64                  // that were looked at
 
 	bytes int64 // when it was used last
@@ -98,6 +99,14 @@ func (c *countsCache) put(e *keptCounts) {
 	c.makeRoom(e)
 }
 
+func (c *countsCache) forget(k countsKey) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if e := c.entries[k]; e != nil {
+		c.remove(e)
+	}
+}
+
 // resize counts what an entry takes now: it grows as its exemplars are read.
 func (c *countsCache) resize(e *keptCounts) {
 	n := int64(keptCountsBytes + len(e.copies) + cap(e.packed))
@@ -106,6 +115,9 @@ func (c *countsCache) resize(e *keptCounts) {
 	}
 	if e.compared != nil {
 		n += e.compared.Bytes()
+	}
+	if e.links != nil {
+		n += e.links.Bytes()
 	}
 	c.bytes += n - e.bytes
 	e.bytes = n

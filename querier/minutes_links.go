@@ -11,13 +11,19 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/trace"
+	"github.com/clewtrace/clew/storage/traceindex"
 )
+
+// Most links lead to a trace that lies in the same source, and nowhere else. So a block is searched for its
+// own links first, and what is live before the blocks: only the few that are left are looked for in all that
+// are within reach. While live spans are, the piece of a block changes with each of them, and its links are
+// remembered.
 
 // linking is a set whose links are followed. What they lead to depends on the sets within their reach.
 type linking struct {
 	piece
 	of    *spanSet
-	links minutes.Links
+	links *minutes.Links // those of a block with what they lead to within it
 }
 
 // addLinks adds the calls that only links tell of.
@@ -63,21 +69,28 @@ func (c *minuteCount) followLinks(ctx context.Context, wave []*linking) error {
 		}
 		err = c.scan.readSet(ctx, l.of, func(ctx context.Context, s storage.Source) error {
 			if len(from) == 0 {
-				all.Take(&l.links, nil, tables[k])
+				all.Take(l.links, nil, tables[k])
 				return nil
 			}
 			copied, err := c.copiedRows(ctx, l.of, s, from)
-			all.Take(&l.links, copied, tables[k])
+			all.Take(l.links, copied, tables[k])
 			return err
 		})
 		if err != nil {
 			return err
 		}
 	}
-	if err := c.findLinked(ctx, &all); err != nil {
+	split := func(id *trace.ID) bool { return c.plan.split.has(traceindex.Hash(id)) }
+	all.Count(split)
+	all.Sort()
+	if err := c.findLinked(ctx, &all, true); err != nil {
 		return err
 	}
-	all.Count()
+	all.Count(split)
+	if err := c.findLinked(ctx, &all, false); err != nil {
+		return err
+	}
+	all.Count(nil)
 	for k, l := range wave {
 		if err := c.add(ctx, c.finish(l.piece, l.of.starts, tables[k], failed == c.plan.failures && tooLarge == c.plan.tooLargeTraces)); err != nil {
 			return err
@@ -88,35 +101,83 @@ func (c *minuteCount) followLinks(ctx context.Context, wave []*linking) error {
 
 // gatherLinks reads the links of sets, and returns those that have some. Their memory is charged to ctx.
 func (c *minuteCount) gatherLinks(ctx context.Context, wave []*linking) ([]*linking, error) {
-	sources := make([]int32, len(wave))
-	for k, l := range wave {
-		sources[k] = l.of.source
-	}
+	var unknown []*linking
+	var sources []int32
 	held := memory.Of(ctx)
+	for _, l := range wave {
+		if l.links = c.rememberedLinks(l.of); l.links == nil {
+			l.links, unknown, sources = new(minutes.Links), append(unknown, l), append(sources, l.of.source)
+		} else if err := held.Charge(l.links.Bytes()); err != nil { // they are copied
+			return nil, err
+		}
+	}
+	defer c.plan.forgetTraces(ctx, sources...)
 	err := c.plan.readSources(ctx, sources, func(ctx context.Context, k int, s storage.Source) error {
-		l := wave[k]
-		err := c.eachBatch(memory.With(ctx, held), "read links", l.of, s, minutes.LinkFields, &l.links, func(ctx context.Context, n int, b storage.Batch) error {
+		l := unknown[k]
+		err := c.eachBatch(memory.With(ctx, held), "read links", l.of, s, minutes.LinkFields, l.links, func(ctx context.Context, n int, b storage.Batch) error {
 			rows, err := c.keptRows(ctx, b)
 			if err != nil {
 				return err
 			}
 			return l.links.Gather(ctx, n, b, rows)
 		})
-		if err == nil && l.links.Bytes() == 0 {
+		switch {
+		case err != nil:
+			return err
+		case l.links.Bytes() == 0:
 			c.keepCounted(piece{set: l.of.Key, kind: noLinksPiece}, nil)
+		case !l.of.live():
+			l.links.Sort()
+			if err := c.findIn(ctx, l.links, l.of.source, s, l.of.starts); err != nil {
+				return err
+			}
+			if c.cache != nil && l.links.Bytes() <= c.cache.largest() && c.reachesLive(l.of) {
+				c.cache.put(&keptCounts{key: c.linksKey(l.of), links: l.links})
+			}
 		}
-		return err
+		return nil
 	})
 	return slices.DeleteFunc(slices.Clone(wave), func(l *linking) bool { return l.links.Bytes() == 0 }), err
 }
 
-// findLinked looks for the spans that links lead to, in all sources within their reach.
-func (c *minuteCount) findLinked(ctx context.Context, links *minutes.Links) error {
+func (c *minuteCount) linksKey(set *spanSet) countsKey {
+	return countsKey{tenant: c.tenant, query: c.fine.name, piece: piece{set: set.Key, kind: ownLinksPiece}}
+}
+
+// rememberedLinks returns those of a block; nil if they are not known. They are forgotten when they are
+// needed for the last time.
+func (c *minuteCount) rememberedLinks(set *spanSet) *minutes.Links {
+	if c.cache == nil || set.live() {
+		return nil
+	}
+	e := c.cache.get(c.linksKey(set))
+	if e == nil {
+		return nil
+	}
+	if !c.reachesLive(set) {
+		c.cache.forget(e.key)
+	}
+	return e.links
+}
+
+// reachesLive reports whether the links of a set may lead to live spans.
+func (c *minuteCount) reachesLive(set *spanSet) bool {
+	var reach extent
+	reach.from, reach.to = minutes.LinkReach(set.starts.from, set.starts.to)
+	return slices.ContainsFunc(c.scan.allSets, func(o *spanSet) bool { return o.live() && o.starts.overlaps(reach) })
+}
+
+// findLinked looks for the spans that links lead to, in all sources within their reach that are live, or in
+// all others.
+func (c *minuteCount) findLinked(ctx context.Context, links *minutes.Links, live bool) error {
+	if links.Bytes() == 0 {
+		return nil
+	}
 	var reach extent
 	reach.from, reach.to = links.Reach()
 	starts := map[int32]extent{} // by their sets, not their bounds: what is live has grown since those
 	for _, set := range c.scan.allSets {
-		if !c.plan.sources[set.source].failed && set.starts.overlaps(reach) {
+		if set.live() == live && !c.plan.sources[set.source].failed && set.starts.overlaps(reach) {
 			if known, ok := starts[set.source]; ok {
 				starts[set.source] = known.with(set.starts)
 			} else {
@@ -127,24 +188,28 @@ func (c *minuteCount) findLinked(ctx context.Context, links *minutes.Links) erro
 	sources := slices.Sorted(maps.Keys(starts))
 	defer c.plan.forgetTraces(ctx, sources...)
 	return c.plan.readSources(ctx, sources, func(ctx context.Context, k int, s storage.Source) error {
-		of := starts[sources[k]]
-		ids := slices.DeleteFunc(links.Traces(of.from, of.to), func(id trace.ID) bool { return c.plan.excludes(&id) })
-		if len(ids) == 0 {
-			return nil
+		return c.findIn(ctx, links, sources[k], s, starts[sources[k]])
+	})
+}
+
+// findIn looks for the spans that links lead to in source i, whose spans start within an extent.
+func (c *minuteCount) findIn(ctx context.Context, links *minutes.Links, i int32, s storage.Source, starts extent) error {
+	ids := slices.DeleteFunc(links.Traces(starts.from, starts.to), func(id trace.ID) bool { return c.plan.excludes(&id) })
+	if len(ids) == 0 {
+		return nil
+	}
+	places, err := s.Locate(ctx, ids)
+	var ordinals []uint32
+	for _, at := range places {
+		if at.Found {
+			ordinals = append(ordinals, at.Ordinal)
 		}
-		places, err := s.Locate(ctx, ids)
-		var ordinals []uint32
-		for _, at := range places {
-			if at.Found {
-				ordinals = append(ordinals, at.Ordinal)
-			}
-		}
-		if err != nil || len(ordinals) == 0 {
-			return err
-		}
-		return c.eachPlace(ctx, sources[k], s, ordinals, minutes.TargetFields, func(ctx context.Context, b storage.Batch, places []uint32) error {
-			return links.Find(ctx, b, places)
-		})
+	}
+	if err != nil || len(ordinals) == 0 {
+		return err
+	}
+	return c.eachPlace(ctx, i, s, ordinals, minutes.TargetFields, func(ctx context.Context, b storage.Batch, places []uint32) error {
+		return links.Find(ctx, b, places)
 	})
 }
 

@@ -29,6 +29,7 @@ const (
 	splitPiece                      // traces whose last fragment they have, less their fragments
 	linksPiece                      // calls that their links tell of
 	noLinksPiece                    // there if they have no links at all
+	ownLinksPiece                   // their links, and what these lead to among them: not counts
 	grownPiece                      // all spans of live columns, see minutes_live.go
 )
 

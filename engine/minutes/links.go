@@ -6,6 +6,7 @@ import (
 	"context"
 	"math"
 	"slices"
+	"sort"
 	"strings"
 	"sync"
 	"time"
@@ -30,15 +31,13 @@ func LinkReach(from, to uint64) (first, last uint64) {
 	return from - min(from, uint64(LinkBefore)), max(to, to+uint64(LinkAfter))
 }
 
-// Links are those of some spans, and what they lead to: Gather or Take them, Find their spans, Count.
-// Traces and Find are safe for concurrent use.
+// Links are those of some spans, and what they lead to: Gather or Take them, Sort them, Find their spans,
+// Count. Traces and Find are safe for concurrent use, and so is to be taken by others.
 type Links struct {
 	links   []link
-	linking []trace.ID              // by Gather
-	wanted  map[linkTarget]struct{} // by Take
+	linking []trace.ID // by Gather
 
-	mu      sync.Mutex
-	targets map[linkTarget][]linkEnd // those that were found: several spans may have one ID
+	mu sync.Mutex // guards link.to
 }
 
 type linkTarget struct {
@@ -46,9 +45,16 @@ type linkTarget struct {
 	span  trace.SpanID
 }
 
+func (t *linkTarget) compare(o *linkTarget) int {
+	if c := bytes.Compare(t.trace[:], o.trace[:]); c != 0 {
+		return c
+	}
+	return bytes.Compare(t.span[:], o.span[:])
+}
+
 type link struct {
 	linkTarget
-	from       linkEnd
+	from, to   *linkEnd // to is nil until it is found
 	batch, row int32
 	table      *Table
 }
@@ -100,7 +106,7 @@ func (l *Links) Gather(ctx context.Context, n int, b storage.Batch, rows storage
 			from := c.linkEnd(row, kindConsumer)
 			l.linking = append(l.linking, own.IDs[at])
 			for _, to := range targets {
-				l.links = append(l.links, link{linkTarget: to, from: from, batch: int32(n), row: int32(row)})
+				l.links = append(l.links, link{linkTarget: to, from: &from, batch: int32(n), row: int32(row)})
 			}
 		}
 	}
@@ -110,19 +116,21 @@ func (l *Links) Gather(ctx context.Context, n int, b storage.Batch, rows storage
 // Linking returns the trace of each span whose links were gathered.
 func (l *Links) Linking() []trace.ID { return l.linking }
 
-// Take takes over the links that others have gathered, to be counted in a table. without has, by batch,
-// rows whose links are left out; it and its bitmaps may be nil.
+// Take adds the links that others have gathered, with what they have found, to be counted in a table. without
+// has, by batch, rows whose links are left out; it and its bitmaps may be nil.
 func (l *Links) Take(from *Links, without []storage.Bitmap, into *Table) {
-	if l.wanted == nil {
-		l.wanted, l.targets = map[linkTarget]struct{}{}, map[linkTarget][]linkEnd{}
-	}
+	l.links = slices.Grow(l.links, len(from.links))
 	for _, k := range from.links {
 		if without == nil || without[k.batch] == nil || !without[k.batch].Has(int(k.row)) {
 			k.table = into
-			l.links, l.wanted[k.linkTarget] = append(l.links, k), struct{}{}
+			l.links = append(l.links, k)
 		}
 	}
-	from.links = nil
+}
+
+// Sort makes the links ready for Traces and Find.
+func (l *Links) Sort() {
+	slices.SortFunc(l.links, func(a, b link) int { return a.compare(&b.linkTarget) })
 }
 
 // Reach returns when spans start that the links may lead to.
@@ -148,9 +156,7 @@ func (c *columns) targets(row int, traces []storage.Value, own trace.ID) (out []
 			out = append(out, to)
 		}
 	}
-	slices.SortFunc(out, func(a, b linkTarget) int {
-		return cmp.Or(bytes.Compare(a.trace[:], b.trace[:]), bytes.Compare(a.span[:], b.span[:]))
-	})
+	slices.SortFunc(out, func(a, b linkTarget) int { return a.compare(&b) })
 	return slices.Compact(out)
 }
 
@@ -170,7 +176,6 @@ func (l *Links) Traces(from, to uint64) (ids []trace.ID) {
 			ids = append(ids, l.links[i].trace)
 		}
 	}
-	slices.SortFunc(ids, func(a, b trace.ID) int { return bytes.Compare(a[:], b[:]) })
 	return slices.Compact(ids)
 }
 
@@ -186,53 +191,78 @@ func (l *Links) Find(ctx context.Context, b storage.Batch, places []uint32) erro
 	}
 	ids := c.column(storage.Field{Of: storage.OfSpanID})
 	for _, at := range places {
+		wanted := l.into(&traces.IDs[at])
 		for row := int(traces.First[at]); row < int(traces.First[at+1]); row++ {
-			to := linkTarget{trace: traces.IDs[at]}
-			copy(to.span[:], valueAt(ids, row).Text)
-			if _, ok := l.wanted[to]; ok {
+			var id trace.SpanID
+			copy(id[:], valueAt(ids, row).Text)
+			from := sort.Search(len(wanted), func(i int) bool { return bytes.Compare(wanted[i].span[:], id[:]) >= 0 })
+			to := from
+			for to < len(wanted) && wanted[to].span == id {
+				to++
+			}
+			if from < to {
 				found := c.linkEnd(row, kindProducer)
-				l.mu.Lock()
-				l.targets[to] = append(l.targets[to], found)
-				l.mu.Unlock()
+				l.leadTo(wanted[from:to], &found)
 			}
 		}
 	}
 	return c.err
 }
 
-// Count counts the links whose spans were found.
-func (l *Links) Count() {
-	for i := range l.links {
-		own, to := &l.links[i].from, l.sender(&l.links[i])
-		if to == nil || !isCall(&to.span, &own.span) {
-			continue
-		}
-		k := Key{Client: Node{Name: to.service}, Server: Node{Name: own.service}}
-		if to.kind == kindProducer || own.kind == kindConsumer {
-			k.Connection = MessagingSystem
-		}
-		switch to.queue {
-		case "":
-			l.links[i].table.row(k).countBothEnds(&to.span, &own.span)
-		case own.queue:
-		default:
-			k.Client = Node{to.queue, Queue}
-			l.links[i].table.row(k).countOneEnd(&own.span)
+// into returns the links that lead into a trace.
+func (l *Links) into(id *trace.ID) []link {
+	from := sort.Search(len(l.links), func(i int) bool { return bytes.Compare(l.links[i].trace[:], id[:]) >= 0 })
+	to := from
+	for to < len(l.links) && l.links[to].trace == *id {
+		to++
+	}
+	return l.links[from:to]
+}
+
+// leadTo notes a span that has the ID which some links name. Of several they lead to the first by what these
+// say, so that it does not matter where they lie.
+func (l *Links) leadTo(list []link, e *linkEnd) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for i := range list {
+		k := &list[i]
+		if first, last := LinkReach(k.from.start, k.from.start); e.start >= first && e.start <= last && (k.to == nil || e.before(k.to)) {
+			k.to = e
 		}
 	}
 }
 
-// sender returns the span that a link leads to; nil if there is none. Of several it is the first by what
-// they say, so that it does not matter where they lie.
-func (l *Links) sender(k *link) (best *linkEnd) {
-	first, last := LinkReach(k.from.start, k.from.start)
-	found := l.targets[k.linkTarget]
-	for i := range found {
-		if e := &found[i]; e.start >= first && e.start <= last && (best == nil || e.before(best)) {
-			best = e
+// Count counts the links whose spans were found, and takes them out. Those stay of whose traces more may be
+// found; nil: of none.
+func (l *Links) Count(more func(*trace.ID) bool) {
+	left := l.links[:0]
+	for i := range l.links {
+		if k := &l.links[i]; k.to == nil || more != nil && more(&k.trace) {
+			left = append(left, *k)
+		} else {
+			k.count()
 		}
 	}
-	return best
+	l.links = left
+}
+
+func (l *link) count() {
+	own, to := l.from, l.to
+	if !isCall(&to.span, &own.span) {
+		return
+	}
+	k := Key{Client: Node{Name: to.service}, Server: Node{Name: own.service}}
+	if to.kind == kindProducer || own.kind == kindConsumer {
+		k.Connection = MessagingSystem
+	}
+	switch to.queue {
+	case "":
+		l.table.row(k).countBothEnds(&to.span, &own.span)
+	case own.queue:
+	default:
+		k.Client = Node{to.queue, Queue}
+		l.table.row(k).countOneEnd(&own.span)
+	}
 }
 
 func (e *linkEnd) before(o *linkEnd) bool {

@@ -36,17 +36,21 @@ func (r *columnReader) listField(ctx context.Context, g *rowGroup, col int, f st
 	defer slots.Release()
 	rows, out := make([]int32, g.group.Rows), make([]storage.Value, 0, v.N)
 	var lists columns.Lists
-	for row := range rows {
-		if row%4096 == 0 && ctx.Err() != nil {
+	vector.Absent(rows)
+	present, i := v.Present, 0
+	if present == nil {
+		present = storage.NewBitmap(len(rows))
+		present.SetRange(0, len(rows))
+	}
+	for row := range present.Each {
+		if i%4096 == 0 && ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
-		rows[row] = -1
-		if i, ok := v.Index(row); ok {
-			if val, ok := lists.Of(f, v.Bytes(i), start(row)); ok {
-				rows[row] = int32(len(out))
-				out = append(out, val)
-			}
+		if val, ok := lists.Of(f, v.Bytes(i), start(row)); ok {
+			rows[row] = int32(len(out))
+			out = append(out, val)
 		}
+		i++
 	}
 	return columns.NewColumn(rows, out), nil
 }
