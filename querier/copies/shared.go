@@ -90,15 +90,15 @@ func (b *buckets) of(hash uint64) []uint32 {
 	return b.places[b.first[n]:b.first[n+1]]
 }
 
-// filter is a set of hashes of which one in 40 is taken for another.
+// filter is a set of hashes of which one in 20 is taken for another.
 type filter struct {
-	bits  []uint64 // 32 for each hash, or up to twice as many
+	bits  []uint64 // 16 for each hash, or up to twice as many
 	shift uint
 }
 
 func newFilter(n int) filter {
 	f, words := filter{shift: 58}, 1
-	for words < n/2 {
+	for words < n/4 {
 		words *= 2
 		f.shift--
 	}
