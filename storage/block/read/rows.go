@@ -126,7 +126,7 @@ func (b *batch) Traces(ctx context.Context) (*storage.TraceRows, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := &storage.TraceRows{IDs: h.IDs[from:to:to], First: b.firstRows(h.FirstRow[from : to+1]), Start: h.Start[from:to:to], End: over, Ordinal: uint32(from)}
+	out := &storage.TraceRows{IDs: h.IDs[from:to:to], First: t.firsts.of(b, h.FirstRow[from:to+1]), Start: h.Start[from:to:to], End: over, Ordinal: uint32(from)}
 	b.traces.Store(out)
 	return out, nil
 }

@@ -3,6 +3,7 @@ package read
 import (
 	"context"
 	"slices"
+	"sync"
 	"weak"
 
 	"github.com/clewtrace/clew/storage"
@@ -125,4 +126,22 @@ func (b *batch) firstRows(ofBlock []uint32) []uint32 {
 		out[i] = row - b.first
 	}
 	return out
+}
+
+// batchRows remembers firstRows by batch: a new block is opened for each live batch that shares a trace with it.
+type batchRows struct {
+	mu    sync.Mutex
+	known map[uint32][]uint32 // by batch.first
+}
+
+func (r *batchRows) of(b *batch, ofBlock []uint32) []uint32 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.known == nil {
+		r.known = map[uint32][]uint32{}
+	}
+	if r.known[b.first] == nil {
+		r.known[b.first] = b.firstRows(ofBlock)
+	}
+	return r.known[b.first]
 }

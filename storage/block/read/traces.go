@@ -20,6 +20,7 @@ import (
 type traces struct {
 	table   index.TraceTable // Normal, IDs, FirstRow, Start, End and Strings are set
 	section index.TraceSection
+	firsts  batchRows
 
 	once      sync.Once
 	positions []index.TracePosition // of every positionEvery-th trace
@@ -92,7 +93,7 @@ func (b *Block) traces(ctx context.Context) (*traces, error) {
 		if h := &t.table; uint64(h.FirstRow[len(ids)]) != b.meta.Rows || uint64(h.Normal) != b.meta.Normal.Traces {
 			return nil, 0, b.IndexError(object.Corruptf("%d rows, %d normal traces: %s says %d, %d", h.FirstRow[len(ids)], h.Normal, object.Meta, b.meta.Rows, b.meta.Normal.Traces))
 		}
-		return t, int64(len(ids))*(20+40/positionEvery) + int64(len(raw[index.SectionTraces])), nil
+		return t, int64(len(ids))*(24+40/positionEvery) + int64(len(raw[index.SectionTraces])), nil
 	})
 	return t, err
 }
