@@ -75,3 +75,11 @@ func (a *slotArena) get(addr uint32, n int) []uint32 {
 	off := int(addr & (slotChunk - 1))
 	return a.chunks[addr>>slotChunkBits][off : off+n]
 }
+
+// peek returns slot i behind an address; 0 if there is none, as a value of some types has no slot.
+func (a *slotArena) peek(addr, i uint32) uint32 {
+	if chunk, off := int(addr>>slotChunkBits), int(addr&(slotChunk-1)+i); chunk < len(a.chunks) && off < len(a.chunks[chunk]) {
+		return a.chunks[chunk][off]
+	}
+	return 0
+}

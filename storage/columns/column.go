@@ -115,14 +115,21 @@ func (b *batch) placesIn(key string) []place {
 func (b *batch) attribute(key string) storage.Column {
 	c := &coded{byRow: make([]int32, len(b.r.rows))}
 	places := b.placesIn(key)
+	if places == nil {
+		for i := range c.byRow {
+			c.byRow[i] = -1
+		}
+		return c
+	}
 	memos := map[uint32]*memo{} // by attribute column
 	var m *memo
 	last := none
+	var ahead slotsAhead
 	for i, shape := range b.r.shapes {
-		var p place
-		if places != nil {
-			p = places[shape]
+		if i%rowsAhead == 0 {
+			ahead.touch(b, places, i)
 		}
+		p := places[shape]
 		if p.slot == 0 {
 			c.byRow[i] = -1
 			continue
@@ -150,6 +157,32 @@ func (b *batch) attribute(key string) storage.Column {
 		c.byRow[i] = n
 	}
 	return c
+}
+
+// rowsAhead is for how many rows the processor is told at once what they will need.
+const rowsAhead = 256
+
+// slotsAhead fetches the slots of an attribute as Set.Touch does rows.
+type slotsAhead struct {
+	rows, slots [rowsAhead]uint32
+	sum         uint32
+}
+
+// touch fetches those of the rows from one on.
+func (a *slotsAhead) touch(b *batch, places []place, from int) {
+	n := 0
+	for i := from; i < min(from+rowsAhead, len(b.r.rows)); i++ {
+		slot := places[b.r.shapes[i]].slot
+		a.rows[n], a.slots[n] = b.r.rows[i], slot
+		n += int(min(slot, 1))
+	}
+	for k, r := range a.rows[:n] {
+		row := b.s.Row(r)
+		a.rows[k], a.sum = row.Slots, a.sum+row.Shape
+	}
+	for k, address := range a.rows[:n] {
+		a.sum += b.s.slots.peek(address, a.slots[k]-1)
+	}
 }
 
 // listed reads what stands in the rest of a span.
