@@ -29,19 +29,21 @@ func (q *Querier) Minutes(ctx context.Context, id tenant.ID, req *minutes.Reques
 	if req.From == req.To {
 		return out, nil
 	}
-	if len(req.Attributes) > 0 { // then all spans are read
+	if len(req.Attributes) > 0 || req.Exemplars > 0 { // then all spans are read
 		if err := q.checkRange(id, req.Within(), false); err != nil {
 			return nil, err
 		}
 	}
 	var err error
-	out.Completeness, err = q.withPlan(ctx, id, "minutes", func(ctx context.Context, p *plan) error {
+	out.Completeness, err = q.withPlan(ctx, id, "minutes", func(ctx context.Context, p *plan) (err error) {
 		c := newMinuteCount(p, req)
-		if err := c.run(ctx); err != nil {
-			return err
+		if req.Exemplars > 0 {
+			out.Exemplars, err = c.exemplars(ctx)
+		} else if err = c.run(ctx); err == nil {
+			out.Series = c.total.Series()
 		}
-		out.Series, out.Plan = c.total.Series(), c.scan.steps.list
-		return nil
+		out.Plan = c.scan.steps.list
+		return err
 	})
 	if err != nil {
 		return nil, err
@@ -85,12 +87,16 @@ func (c *minuteCount) run(ctx context.Context) error {
 			break
 		}
 	}
+	c.noteSourcesRead()
+	return ctx.Err()
+}
+
+func (c *minuteCount) noteSourcesRead() {
 	for _, i := range c.order {
 		if !c.plan.sources[i].failed {
 			c.plan.completeness.SourcesRead++
 		}
 	}
-	return ctx.Err()
 }
 
 // prepare lists the sets of the sources, once, and for edges finds out which traces they share.

@@ -51,8 +51,8 @@ func (c *counter) ask(ctx context.Context, r *minutes.Request) (a *minutes.Answe
 	return a, gap, nil
 }
 
-// read returns a table for each step of some minutes. Unless they are complete, gap says why.
-func (c *counter) read(ctx context.Context, s minutes.Subject, from, to, step minutes.Minute) (out []table, gap, err error) {
+// request returns that for all labels of a subject.
+func (c *counter) request(s minutes.Subject, from, to, step minutes.Minute) *minutes.Request {
 	r := &minutes.Request{Subject: s, From: from, To: to, Step: uint32(step), Durations: true}
 	for _, l := range s.Labels() {
 		r.By |= l.Field
@@ -60,7 +60,12 @@ func (c *counter) read(ctx context.Context, s minutes.Subject, from, to, step mi
 	if s == minutes.Operations {
 		r.Attributes = c.fields
 	}
-	a, gap, err := c.ask(ctx, r)
+	return r
+}
+
+// read returns a table for each step of some minutes. Unless they are complete, gap says why.
+func (c *counter) read(ctx context.Context, s minutes.Subject, from, to, step minutes.Minute) (out []table, gap, err error) {
+	a, gap, err := c.ask(ctx, c.request(s, from, to, step))
 	if isRefusal(err) && to-from > 1 {
 		return c.readHalves(ctx, s, from, to, step)
 	}

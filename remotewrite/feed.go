@@ -186,7 +186,7 @@ func (f *feed) countOnce(ctx context.Context, at time.Time) (shown map[*entry]*e
 	note(&f.late, "late", f.lookBack(ctx, f.rounds, f.w.latenessOf(f.tenant)))
 	f.rounds++
 	if wanted := target.Exemplars == nil || *target.Exemplars; wanted && to > last && f.spans(lastMinute) > 0 && f.isFresh(at.UnixMilli()) {
-		shown, err = f.exemplars(ctx, f.w.o.Source, to-1)
+		shown, err = f.exemplars(ctx, to-1)
 		note(&f.unshown, "exemplars", err)
 	}
 	return shown, nil

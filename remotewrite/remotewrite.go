@@ -26,7 +26,6 @@ import (
 
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/engine/minutes"
-	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/limits"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -38,16 +37,9 @@ const (
 	countingAtOnce = 4
 )
 
-// Source has the numbers, and by TraceQL the exemplars.
-type Source interface {
-	minutes.Source
-	SearchTraceQL(context.Context, tenant.ID, *traceql.SearchRequest) (*traceql.SearchAnswer, error)
-	QueryMetrics(context.Context, tenant.ID, *traceql.MetricsRequest) (*traceql.MetricsAnswer, error)
-}
-
 // Options are what a Writer is made with beside its configuration.
 type Options struct {
-	Source Source
+	Source minutes.Source
 	Duties *duty.Runner
 	Limits func(tenant.ID) *limits.Limits
 	// Retention is how long the spans of a tenant are kept; 0, or nil: for ever.

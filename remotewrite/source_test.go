@@ -75,6 +75,10 @@ func (s *source) Minutes(_ context.Context, id tenant.ID, r *minutes.Request) (*
 		if len(r.Attributes) > 0 {
 			k.Attributes = minutes.JoinAttributes(c.route)
 		}
+		if r.Exemplars > 0 {
+			a.Exemplars = append(a.Exemplars, minutes.Exemplar{Key: k, Trace: trace.ID{15: 7}, Start: uint64(c.start.UnixNano()), Duration: int64(c.duration)})
+			continue
+		}
 		m -= (m - r.From) % minutes.Minute(r.Step)
 		if points[k] == nil {
 			points[k] = map[minutes.Minute]*minutes.Point{}
@@ -100,25 +104,4 @@ func (s *source) Minutes(_ context.Context, id tenant.ID, r *minutes.Request) (*
 	}
 	slices.SortFunc(a.Series, func(a, b minutes.Series) int { return a.Compare(&b.Key) })
 	return a, nil
-}
-
-func (s *source) QueryMetrics(_ context.Context, id tenant.ID, r *traceql.MetricsRequest) (*traceql.MetricsAnswer, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	a := &traceql.MetricsAnswer{}
-	for _, c := range s.calls {
-		if at := uint64(c.start.UnixNano()); c.subject == minutes.Operations && c.of(id) && at > r.Start-r.Step && at <= r.End {
-			a.Series = append(a.Series, traceql.Series{
-				Labels: []traceql.Attribute{{Name: "resource.service.name", Value: traceql.Value{S: c.key.Service}}, {Name: "name", Value: traceql.Value{S: c.key.Name}},
-					{Name: "kind", Value: traceql.Value{N: int64(c.key.Kind)}}, {Name: "status", Value: traceql.Value{N: int64(c.key.Status)}}},
-				Exemplars: []traceql.Exemplar{{Trace: trace.ID{15: 7}, Time: c.start.UnixMilli(), Value: c.duration.Seconds()}},
-			})
-		}
-	}
-	return a, nil
-}
-
-// SearchTraceQL is asked with two attributes or more: TestRemoteWrite of package integration has these.
-func (s *source) SearchTraceQL(context.Context, tenant.ID, *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
-	return nil, errors.ErrUnsupported
 }

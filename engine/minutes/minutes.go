@@ -68,12 +68,16 @@ type Request struct {
 	Attributes []storage.Field
 	// Durations asks for Point.Durations and Point.ClientDurations.
 	Durations bool
+	// Exemplars, if it is not 0, asks for a span of each operation in place of the series: of up to so many,
+	// and one for all steps. Spans are read for them.
+	Exemplars int
 	Explain   bool
 }
 
 // Answer has the series that have calls in the time of a Request, sorted by their keys.
 type Answer struct {
 	Series       []Series
+	Exemplars    []Exemplar // for Request.Exemplars, sorted too
 	Completeness storage.Completeness
 	Plan         []traceql.PlanStep // for Request.Explain
 }

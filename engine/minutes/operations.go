@@ -28,69 +28,100 @@ func (o *operation) hash() uint64 {
 	return mix(mix(0, o.service^o.kind<<16, o.name^o.status<<24), o.others, int32(o.minute))
 }
 
-// CountOperations counts some rows of a batch. After an error the table has a part.
-func (t *Table) CountOperations(ctx context.Context, b storage.Batch, rows storage.Bitmap, attributes []storage.Field) error {
+// operations are those of a batch, numbered from 0 as they are met.
+type operations struct {
+	*columns
+	names  storage.Column // nil: they are not told apart
+	others attributeSets
+	met    memo[operation, int32]
+}
+
+func readOperations(ctx context.Context, b storage.Batch, by Fields, attributes []storage.Field) (*operations, error) {
 	c, err := readColumns(ctx, b, OperationFields(attributes)[len(SpanFields):]...)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	var names storage.Column
-	if t.view.By&ByName != 0 {
-		names = c.column(storage.Field{Of: storage.OfName})
+	o := &operations{columns: c, others: attributeSets{numbers: map[[2]int32]int32{}}}
+	if by&ByName != 0 {
+		o.names = c.column(storage.Field{Of: storage.OfName})
 	}
-	others := attributeSets{numbers: map[[2]int32]int32{}}
 	for _, f := range attributes {
-		others.columns = append(others.columns, c.column(f))
+		o.others.columns = append(o.others.columns, c.column(f))
 	}
-	if c.err != nil {
-		return c.err
+	return o, c.err
+}
+
+// each yields the rows of a set, some at a time, with the numbers of their operations. Before that it tells
+// first of a row of each one that is new.
+func (o *operations) each(set storage.Bitmap, first func(row int32), yield func(rows, numbers []int32)) error {
+	var rows, services, kinds, statuses, names []int32
+	check := storage.NewCancelCheck(o.ctx)
+	for w := 0; w < len(set); {
+		if err := check.Step(pickedRows); err != nil {
+			return err
+		}
+		for rows = slices.Grow(rows[:0], min(pickedRows, 64*len(set))); w < len(set) && len(rows)+64 <= pickedRows; w++ {
+			for word := set[w]; word != 0; word &= word - 1 {
+				rows = append(rows, int32(w<<6|bits.TrailingZeros64(word)))
+			}
+		}
+		services, kinds, statuses = storage.Pick(o.service, rows, services), storage.Pick(o.kind, rows, kinds), storage.Pick(o.status, rows, statuses)
+		if o.names != nil {
+			names = storage.Pick(o.names, rows, names)
+		}
+		numbers := services // each is read before it is written
+		for i, row := range rows {
+			k := operation{service: services[i], kind: kinds[i], status: statuses[i], minute: OfNanos(uint64(o.starts[row]))}
+			if o.names != nil {
+				k.name = names[i]
+			}
+			if len(o.others.columns) > 0 {
+				k.others = o.others.of(int(row))
+			}
+			n, known := o.met.of(k, k.hash())
+			if !known {
+				*n = int32(len(o.met.entries) - 1)
+				first(row)
+			}
+			numbers[i] = *n
+		}
+		yield(rows, numbers)
+	}
+	return nil
+}
+
+// key returns that of a row.
+func (o *operations) key(row int) Key {
+	k := Key{Service: valueAt(o.service, row).Text, Name: valueAt(o.names, row).Text, Kind: int32(valueAt(o.kind, row).Num), Attributes: o.others.text(row)}
+	if status := valueAt(o.status, row).Num; status <= storage.StatusError {
+		k.Status = int32(status)
+	}
+	return k
+}
+
+// CountOperations counts some rows of a batch. After an error the table has a part.
+func (t *Table) CountOperations(ctx context.Context, b storage.Batch, rows storage.Bitmap, attributes []storage.Field) error {
+	o, err := readOperations(ctx, b, t.view.By, attributes)
+	if err != nil {
+		return err
 	}
 	type counter struct {
 		*Point
 		failed bool
 	}
-	var counters memo[operation, counter]
-	var some, services, kinds, statuses, named []int32
-	check := storage.NewCancelCheck(ctx)
-	for first := 0; first < len(rows); first += pickedRows / 64 {
-		if err := check.Step(pickedRows); err != nil {
-			return err
-		}
-		some = some[:0]
-		for w := first; w < min(first+pickedRows/64, len(rows)); w++ {
-			for word := rows[w]; word != 0; word &= word - 1 {
-				some = append(some, int32(w<<6|bits.TrailingZeros64(word)))
-			}
-		}
-		services, kinds, statuses = storage.Pick(c.service, some, services), storage.Pick(c.kind, some, kinds), storage.Pick(c.status, some, statuses)
-		if names != nil {
-			named = storage.Pick(names, some, named)
-		}
-		for i, row := range some {
-			o := operation{service: services[i], kind: kinds[i], status: statuses[i], minute: OfNanos(uint64(c.starts[row]))}
-			if names != nil {
-				o.name = named[i]
-			}
-			if len(attributes) > 0 {
-				o.others = others.of(int(row))
-			}
-			to, known := counters.of(o, o.hash())
-			if !known {
-				s := c.span(int(row))
-				k := Key{Service: s.service, Name: valueAt(names, int(row)).Text, Kind: s.kind, Attributes: others.text(int(row))}
-				if status := valueAt(c.status, int(row)).Num; status <= storage.StatusError {
-					k.Status = int32(status)
-				}
-				*to = counter{t.row(k).point(o.minute), s.failed}
-			}
-			if to.Point != nil {
+	var counters []counter
+	return o.each(rows, func(row int32) {
+		k := o.key(int(row))
+		counters = append(counters, counter{t.row(k).point(OfNanos(uint64(o.starts[row]))), k.Status == storage.StatusError})
+	}, func(rows, numbers []int32) {
+		for i, row := range rows {
+			if to := counters[numbers[i]]; to.Point != nil {
 				if to.count(to.failed); t.view.Durations {
-					to.Durations.Observe(c.durations[row])
+					to.Durations.Observe(o.durations[row])
 				}
 			}
 		}
-	}
-	return nil
+	})
 }
 
 // attributeSets numbers the values that attributes have together.

@@ -26,6 +26,8 @@ func (r *Request) Check() error {
 		return bad("end", "must be a whole number of steps behind start")
 	case len(r.Attributes) > MaxAttributes:
 		return bad("attributes", "are %d, and at most %d tell spans apart", len(r.Attributes), MaxAttributes)
+	case r.Exemplars < 0 || r.Exemplars > MaxExemplars || r.Exemplars > 0 && r.Subject != Operations:
+		return bad("exemplars", "are %d: only operations have some, and at most %d", r.Exemplars, MaxExemplars)
 	}
 	for _, f := range r.Attributes {
 		if r.Subject != Operations || f.Of != storage.OfSpan && f.Of != storage.OfResource {

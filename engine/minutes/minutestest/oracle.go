@@ -39,11 +39,14 @@ func (all Traces) Minutes(ctx context.Context, _ tenant.ID, req *minutes.Request
 	for _, t := range all {
 		spans = append(spans, spansOf(t, redact.FromContext(ctx))...)
 	}
-	sum := &sum{req, map[minutes.Key]map[minutes.Minute]*minutes.Point{}}
+	sum := &sum{req, map[minutes.Key]map[minutes.Minute]*minutes.Point{}, nil}
 	if req.Subject == minutes.Edges {
 		sum.edges(spans)
 	} else {
 		sum.operations(spans)
+	}
+	if req.Exemplars > 0 {
+		return &minutes.Answer{Exemplars: sum.longest()}, nil
 	}
 	return &minutes.Answer{Series: sum.series()}, nil
 }
@@ -100,6 +103,7 @@ func (s *span) label(f storage.Field) string {
 type sum struct {
 	req    *minutes.Request
 	points map[minutes.Key]map[minutes.Minute]*minutes.Point
+	spans  []minutes.Exemplar // all that count, if some are asked for
 }
 
 // count counts a call in the minute of a span, with the durations of a caller unless that is nil.
@@ -112,6 +116,9 @@ func (t *sum) count(k minutes.Key, s, caller *span, failed bool) {
 		return
 	}
 	k, at = k.Only(r.By), at-(at-r.From)%minutes.Minute(r.Step)
+	if r.Exemplars > 0 {
+		t.spans = append(t.spans, minutes.Exemplar{Key: k, Trace: trace.ID(s.TraceID()), Start: uint64(s.StartTimestamp()), Duration: max(s.duration(), 0)})
+	}
 	if t.points[k] == nil {
 		t.points[k] = map[minutes.Minute]*minutes.Point{}
 	}
@@ -154,4 +161,12 @@ func (t *sum) series() []minutes.Series {
 	}
 	slices.SortFunc(out, func(a, b minutes.Series) int { return a.Compare(&b.Key) })
 	return out
+}
+
+// longest returns the exemplars of all operations, however many these are.
+func (t *sum) longest() []minutes.Exemplar {
+	slices.SortFunc(t.spans, func(a, b minutes.Exemplar) int {
+		return cmp.Or(a.Compare(&b.Key), cmp.Compare(b.Duration, a.Duration), slices.Compare(a.Trace[:], b.Trace[:]), cmp.Compare(a.Start, b.Start))
+	})
+	return slices.CompactFunc(t.spans, func(a, b minutes.Exemplar) bool { return a.Key == b.Key })
 }

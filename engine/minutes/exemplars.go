@@ -1,0 +1,122 @@
+package minutes
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// MaxExemplars is the most that Request.Exemplars may be.
+const MaxExemplars = 10_000
+
+// Exemplar is the longest span of an operation; of several the one with the smallest trace ID, then start.
+type Exemplar struct {
+	Key
+	Trace    trace.ID
+	Start    uint64 // nanoseconds since the Unix epoch
+	Duration int64  // nanoseconds
+}
+
+func (e *Exemplar) before(o *Exemplar) bool {
+	return cmp.Or(cmp.Compare(o.Duration, e.Duration), bytes.Compare(e.Trace[:], o.Trace[:]), cmp.Compare(e.Start, o.Start)) < 0
+}
+
+// Exemplars are those of a Request while they are looked for. One goroutine at a time may use them.
+type Exemplars struct {
+	req   *Request
+	found map[Key]*Exemplar
+	bytes int64
+}
+
+// NewExemplars returns some of which none is found yet.
+func NewExemplars(r *Request) *Exemplars { return &Exemplars{req: r, found: map[Key]*Exemplar{}} }
+
+// Bytes estimates the memory that they take.
+func (x *Exemplars) Bytes() int64 { return x.bytes }
+
+// Find looks among some rows of a batch, and takes those out of rows that are of another time.
+func (x *Exemplars) Find(ctx context.Context, b storage.Batch, rows storage.Bitmap) error {
+	within, times := x.req.Within(), b.Times()
+	if times.MaxStart < within.Start || times.MinStart >= within.End {
+		return nil
+	}
+	o, err := readOperations(ctx, b, x.req.By, x.req.Attributes)
+	if err != nil {
+		return err
+	}
+	traces, err := storage.TraceIDsOf(ctx, b)
+	if err != nil {
+		return err
+	}
+	if times.MinStart < within.Start || times.MaxStart >= within.End {
+		keepWithin(rows, o.starts, within)
+	}
+	at := func(row int32) Exemplar {
+		behind, _ := slices.BinarySearch(traces.First, uint32(row)+1)
+		return Exemplar{Trace: traces.IDs[behind-1], Start: uint64(o.starts[row]), Duration: o.durations[row]}
+	}
+	var best []int32 // rows, by the number of an operation
+	err = o.each(rows, func(row int32) { best = append(best, row) }, func(rows, numbers []int32) {
+		for i, row := range rows {
+			has := &best[numbers[i]]
+			if d, longest := o.durations[row], o.durations[*has]; d > longest {
+				*has = row
+			} else if d == longest {
+				if own, other := at(row), at(*has); own.before(&other) {
+					*has = row
+				}
+			}
+		}
+	})
+	for i := 0; err == nil && i < len(best); i++ {
+		x.note(o.key(int(best[i])), at(best[i]))
+	}
+	return err
+}
+
+// keepWithin leaves in a set the rows that start within a time.
+func keepWithin(rows storage.Bitmap, starts []int64, within storage.TimeRange) {
+	for w := range rows {
+		var keep uint64
+		for k, start := range starts[w<<6 : min(w<<6+64, len(starts))] {
+			var in uint64
+			if uint64(start)-within.Start < within.End-within.Start {
+				in = 1
+			}
+			keep |= in << (k & 63)
+		}
+		rows[w] &= keep
+	}
+}
+
+func (x *Exemplars) note(k Key, e Exemplar) {
+	if len(x.req.Services) > 0 && !slices.Contains(x.req.Services, k.Service) {
+		return
+	}
+	k = k.Only(x.req.By)
+	switch has := x.found[k]; {
+	case has == nil && len(x.found) < x.req.Exemplars:
+		k.Service, k.Name = strings.Clone(k.Service), strings.Clone(k.Name) // or a page of a block stays in memory
+		own := e
+		own.Key = k
+		x.found[k] = &own
+		x.bytes += rowBytes + int64(len(k.Service)+len(k.Name)+len(k.Attributes))
+	case has != nil && e.before(has):
+		has.Trace, has.Start, has.Duration = e.Trace, e.Start, e.Duration
+	}
+}
+
+// List returns those that were found, sorted by their keys.
+func (x *Exemplars) List() []Exemplar {
+	out := make([]Exemplar, 0, len(x.found))
+	for _, e := range x.found {
+		out = append(out, *e)
+	}
+	slices.SortFunc(out, func(a, b Exemplar) int { return a.Compare(&b.Key) })
+	return out
+}

@@ -1,0 +1,46 @@
+package querier_test
+
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/minutes/minutestest"
+	"github.com/clewtrace/clew/storage/redact"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/testseed"
+)
+
+// TestMinutesExemplars wants the longest span of each operation, wherever it lies, and of no more operations
+// than were asked for.
+func TestMinutesExemplars(t *testing.T) {
+	seed, found := testseed.New(t), 0
+	for round := range 6 {
+		rng := rand.New(rand.NewPCG(seed, uint64(round)))
+		f := newFleet(t, rng)
+		for change := range 25 {
+			f.change()
+			ctx, req := t.Context(), minutestest.RandomRequest(rng, minutesBegin)
+			if req.Subject, req.Exemplars = minutes.Operations, pick(rng, 2, 1000, 1000); rng.IntN(5) == 0 {
+				ctx = redact.NewContext(ctx, redact.Parse("n1"))
+			}
+			got, err := f.querier.Minutes(ctx, tenant.Single, req)
+			if err != nil || !got.Completeness.Complete() {
+				t.Fatalf("round %d, change %d: %v, %+v", round, change, err, got)
+			}
+			want, err := f.traces(nil).Minutes(ctx, tenant.Single, req)
+			if err != nil {
+				t.Fatal(err)
+			}
+			wrong := slices.ContainsFunc(got.Exemplars, func(e minutes.Exemplar) bool { return !slices.Contains(want.Exemplars, e) })
+			if wrong || len(got.Exemplars) != min(len(want.Exemplars), req.Exemplars) {
+				t.Fatalf("round %d, change %d, %+v:\ngot  %v\nwant %v", round, change, req, got.Exemplars, want.Exemplars)
+			}
+			found += len(got.Exemplars)
+		}
+	}
+	if found == 0 {
+		t.Error("no request had any")
+	}
+}

@@ -1,0 +1,75 @@
+package querier_test
+
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"go.opentelemetry.io/collector/pdata/pcommon"
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/testseed"
+)
+
+// linkingSpan returns the only span of a trace that has ID 1, with links to those of other traces.
+func linkingSpan(t *testing.T, service string, id byte, second uint64, to ...byte) []byte {
+	td := ptrace.NewTraces()
+	rs := td.ResourceSpans().AppendEmpty()
+	rs.Resource().Attributes().PutStr("service.name", service)
+	span := rs.ScopeSpans().AppendEmpty().Spans().AppendEmpty()
+	span.SetTraceID(pcommon.TraceID{id})
+	span.SetSpanID(pcommon.SpanID{1})
+	span.SetStartTimestamp(pcommon.Timestamp(base + second*1e9))
+	span.SetEndTimestamp(span.StartTimestamp() + 1000)
+	for _, id := range to {
+		l := span.Links().AppendEmpty()
+		l.SetTraceID(pcommon.TraceID{id})
+		l.SetSpanID(pcommon.SpanID{1})
+	}
+	raw, err := (&ptrace.ProtoMarshaler{}).MarshalTraces(td)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return raw
+}
+
+// TestMinutesOfLinksToLiveSpans has spans come that change what the links of a block lead to, and the other
+// way round. The links of the block are read once.
+func TestMinutesOfLinksToLiveSpans(t *testing.T) {
+	f := newFleet(t, rand.New(rand.NewPCG(testseed.New(t), 0)))
+	q := newRemembering(f.live, f.blocks, 64<<20)
+	f.inBlock[nil] = [][]byte{linkingSpan(t, "mail", 1, 30, 2, 3, 4), linkingSpan(t, "shop", 2, 20), linkingSpan(t, "stock", 3, 20), linkingSpan(t, "first", 5, 10)}
+	f.blocks.writeGroups(t, f.rng, setOf(t, slices.Concat(f.inBlock[nil]...)), 100, 0)
+	for n, step := range []struct {
+		comes   []byte
+		callers []string
+	}{
+		{linkingSpan(t, "other", 9, 40), []string{"shop", "stock"}},
+		{linkingSpan(t, "late", 4, 20), []string{"late", "shop", "stock"}},
+		{linkingSpan(t, "earlier", 2, 10), []string{"earlier", "late", "stock"}},
+		{slices.Concat(linkingSpan(t, "second", 5, 20), linkingSpan(t, "audit", 6, 40, 5)), []string{"earlier", "first", "late", "stock"}},
+	} {
+		if _, err := f.live.sets[0].Append(step.comes, base); err != nil {
+			t.Fatal(err)
+		}
+		got, err := q.Minutes(t.Context(), tenant.Single, allMinutes(minutes.Edges))
+		if err != nil {
+			t.Fatal(err)
+		}
+		var callers []string
+		for _, s := range got.Series {
+			callers = append(callers, s.Client.Name)
+		}
+		read := 0
+		for _, s := range got.Plan {
+			if s.Step == "read links" {
+				read++
+			}
+		}
+		if want := 2 - min(n, 1); !slices.Equal(callers, step.callers) || read != want {
+			t.Errorf("step %d: %v call, want %v; the links of %d sources were read, want %d", n, callers, step.callers, read, want)
+		}
+	}
+}
