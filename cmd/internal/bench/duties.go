@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 )
 
@@ -78,40 +79,51 @@ func (l *lab) sideBySide(settings ...[]string) (cpu []float64, last map[string]f
 		}
 		servers = append(servers, s)
 	}
-	cpu = make([]float64, len(servers))
-	failed := make(chan error)
-	for i, s := range servers {
-		go func() {
-			var err error
-			cpu[i], err = l.cpuUnder(s)
-			failed <- err
-		}()
-	}
-	for range servers {
-		err = errors.Join(err, <-failed)
-	}
+	// Each phase begins for all at once: else they drift apart, and the machine is another for each.
+	end := time.Now()
+	err = together(servers, func(_ int, s *server) error {
+		if _, err := l.send(l.ctx, traffic{to: []*server{s}, seed: l.seed + 2, spans: int64(dutiesRate * dutiesPast.Seconds()), window: dutiesPast, end: end}); err != nil {
+			return err
+		}
+		return s.build(l.ctx)
+	})
 	if err != nil {
 		return nil, nil, err
+	}
+	cpu = make([]float64, len(servers))
+	for phase, d := range []time.Duration{dutiesBefore, dutiesWindow} { // the last one counts
+		err := together(servers, func(i int, s *server) (err error) {
+			cpu[i], err = l.cpuUnder(s, l.seed+uint64(phase), d)
+			return err
+		})
+		if err != nil {
+			return nil, nil, err
+		}
 	}
 	last, err = servers[len(servers)-1].metrics()
 	return cpu, last, err
 }
 
-func (l *lab) cpuUnder(s *server) (seconds float64, err error) {
-	if _, err := l.send(l.ctx, traffic{to: []*server{s}, seed: l.seed + 2, spans: int64(dutiesRate * dutiesPast.Seconds()), window: dutiesPast, end: time.Now()}); err != nil {
+// together does something with all servers at the same time.
+func together(servers []*server, do func(i int, s *server) error) error {
+	errs := make([]error, len(servers))
+	var wg sync.WaitGroup
+	for i, s := range servers {
+		wg.Go(func() { errs[i] = do(i, s) })
+	}
+	wg.Wait()
+	return errors.Join(errs...)
+}
+
+// cpuUnder returns what a server takes while it gets spans for some time.
+func (l *lab) cpuUnder(s *server, seed uint64, d time.Duration) (seconds float64, err error) {
+	before, err := procCPU(s.pid())
+	if err != nil {
 		return 0, err
 	}
-	if err := s.build(l.ctx); err != nil {
+	if _, err := l.send(l.ctx, traffic{to: []*server{s}, seed: seed, spans: int64(dutiesRate * d.Seconds()), rate: dutiesRate}); err != nil {
 		return 0, err
 	}
-	var cpu [2]time.Duration
-	for i, d := range []time.Duration{dutiesBefore, dutiesWindow} {
-		if _, err := l.send(l.ctx, traffic{to: []*server{s}, seed: l.seed + uint64(i), spans: int64(dutiesRate * d.Seconds()), rate: dutiesRate}); err != nil {
-			return 0, err
-		}
-		if cpu[i], err = procCPU(s.pid()); err != nil {
-			return 0, err
-		}
-	}
-	return (cpu[1] - cpu[0]).Seconds(), nil
+	after, err := procCPU(s.pid())
+	return (after - before).Seconds(), err
 }
