@@ -30,6 +30,11 @@ func (s *Server) Recent(m *peerpb.RecentRequest, stream grpc.ServerStreamingServ
 	if ask.Asked, err = toIdentities(m.GetAsked()); err != nil {
 		return invalidArgument(err)
 	}
+	done, err := s.admit()
+	if err != nil {
+		return err
+	}
+	defer done()
 	r, err := s.peer.Recent(ctx, ask)
 	if err != nil {
 		return err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"math/rand/v2"
 	"reflect"
+	"sync"
 	"testing"
 	"time"
 
@@ -21,6 +22,7 @@ type searched struct {
 	ask    *peer.RecentRequest
 	answer peer.Recent
 	open   chan int // changes of how many sources are in use
+	asked  func()   // if not nil, is called before each answer
 }
 
 type counted struct {
@@ -32,6 +34,9 @@ func (c counted) Release() { c.open <- -1 }
 
 func (s *searched) Recent(_ context.Context, ask *peer.RecentRequest) (*peer.Recent, error) {
 	s.ask = ask
+	if s.asked != nil {
+		s.asked()
+	}
 	r := s.answer
 	r.Sources = nil
 	for _, src := range s.answer.Sources {
@@ -58,12 +63,17 @@ func (s *searched) released(t *testing.T) {
 	}
 }
 
-func TestRecent(t *testing.T) {
+func liveSources(t *testing.T) []storage.Source {
+	t.Helper()
 	set := columns.New("live", columns.DefaultOptions())
 	if _, err := set.Append(tracetest.New(rand.New(rand.NewPCG(1, 2)), tracetest.Config{Traces: 5, Now: 1e18}).Request(), 1e18); err != nil {
 		t.Fatal(err)
 	}
 	parts := set.Parts()
+	return parts[:]
+}
+
+func TestRecent(t *testing.T) {
 	s := &searched{open: make(chan int, 100)}
 	s.answer.Owners, s.answer.Roster = []portion.Identity{anyIdentity("o")}, 8
 	s.answer.Replaying, s.answer.Failed = true, []storage.FailedSource{{Name: "log", Reason: "damaged \xff"}}
@@ -79,7 +89,7 @@ func TestRecent(t *testing.T) {
 		t.Errorf("got %+v, %v; want %+v\nasked %+v, want %+v", r, err, want, s.ask, ask)
 	}
 
-	s.answer.Sources = parts[:]
+	s.answer.Sources = liveSources(t)
 	for _, end := range []struct {
 		what string
 		how  func(r *peer.Recent, cancel func())
@@ -106,4 +116,52 @@ func TestRecent(t *testing.T) {
 			s.released(t)
 		})
 	}
+}
+
+// TestStopKeepsWhatWasAnswered stops an ingester while it answers a query. The others leave out
+// what it has answered for, so that must stay readable; who comes later is refused, and asks them.
+func TestStopKeepsWhatWasAnswered(t *testing.T) {
+	asked, answer := make(chan struct{}), make(chan struct{})
+	s := &searched{open: make(chan int, 100), asked: sync.OnceFunc(func() { close(asked); <-answer })}
+	s.answer.Sources = liveSources(t)
+	n := newNet()
+	p := serve(t, n, anyIdentity("ingester-0"), "", s)
+	c, ask := dial(t, n, p), &peer.RecentRequest{Tenant: tenant.Single}
+
+	var r *peer.Recent
+	answered := make(chan error)
+	go func() {
+		var err error
+		r, err = c.Recent(t.Context(), ask)
+		answered <- err
+	}()
+	<-asked
+	over, cancel := context.WithCancel(t.Context())
+	cancel()
+	if p.server.Drain(over) == nil {
+		t.Error("drained while a query is being answered")
+	}
+	drained := make(chan error)
+	go func() {
+		err := p.server.Drain(t.Context())
+		p.server.Stop()
+		drained <- err
+	}()
+	close(answer)
+	if err := <-answered; err != nil {
+		t.Fatal(err)
+	}
+	if late, err := c.Recent(t.Context(), ask); err == nil {
+		t.Fatalf("a query that came after the stop began has %d sources", len(late.Sources))
+	}
+	if found, err := r.Sources[0].Search(t.Context(), &storage.Query{}); err != nil || len(found) == 0 {
+		t.Errorf("found %v, %v", found, err)
+	}
+	for _, src := range r.Sources {
+		src.Release()
+	}
+	if err := <-drained; err != nil {
+		t.Error(err)
+	}
+	s.released(t)
 }

@@ -2,6 +2,7 @@ package peergrpc
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"time"
 
@@ -30,6 +31,10 @@ type Server struct {
 	sources *remote.Server
 	memory  *semaphore.Weighted // of maxReceived
 
+	mu       sync.Mutex
+	queries  int // calls of Recent under way
+	draining bool
+
 	stop     chan struct{} // closed when streams are to end
 	stopOnce sync.Once
 }
@@ -46,11 +51,41 @@ func (s *Server) Register(to *grpc.Server) {
 	s.sources.Register(to)
 }
 
-// Drain returns when no query has spans of this ingester open, or ctx ends.
-func (s *Server) Drain(ctx context.Context) {
-	for s.sources.Sessions() > 0 && ctx.Err() == nil {
-		time.Sleep(10 * time.Millisecond)
+// Drain refuses new queries, and returns when those before have ended, or with the error of ctx.
+// A query that is refused asks the other ingesters in place of this one. One that was answered
+// cannot: it lacks what it has not read by Stop.
+func (s *Server) Drain(ctx context.Context) error {
+	s.mu.Lock()
+	s.draining = true
+	s.mu.Unlock()
+	for {
+		s.mu.Lock()
+		left := s.queries
+		s.mu.Unlock()
+		if left == 0 {
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return fmt.Errorf("%d queries still read this ingester: %w", left, context.Cause(ctx))
+		case <-time.After(10 * time.Millisecond):
+		}
 	}
+}
+
+// admit counts a query until done is called, unless the server is drained.
+func (s *Server) admit() (done func(), err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.draining {
+		return nil, errStopping
+	}
+	s.queries++
+	return func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.queries--
+	}, nil
 }
 
 // Stop ends all streams when what they brought so far is answered. gRPC's GracefulStop

@@ -95,7 +95,9 @@ func (p *process) joinCluster(context.Context) error {
 		stop := d.stop
 		d.stop = func(ctx context.Context) {
 			queries, over := context.WithTimeout(ctx, queryGrace)
-			s.Drain(queries)
+			if err := s.Drain(queries); err != nil {
+				p.log.Warn("stopping before all queries have ended; their answers say what they lack", "err", err)
+			}
 			over()
 			s.Stop()
 			stop(ctx)
