@@ -39,6 +39,8 @@ func TestBackup(t *testing.T) {
 	}
 	cmd := exec.Command("sh", "-e", "-c", strings.ReplaceAll(script, "localhost:3200", p.tempo))
 	cmd.Dir = work
+	// Whenever the merge ends: GNU tar sees the folder of the blocks change while it reads it.
+	cmd.Env = append(os.Environ(), "TAR_OPTIONS=--checkpoint=1 --checkpoint-action='exec=sleep 0.01; touch "+work+"/clew-data/store/single-tenant/blocks'")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("backup: %v\n%s", err, out)
 	}
