@@ -342,7 +342,11 @@ func (w *witness) ends() {
 		open, wrongs, lacking = w.askFor(open)
 		// A process that got no processor for seconds is taken for dead, and answers say so.
 		// That is one more fault, after which they must be whole.
-		if len(wrongs) > 0 || len(lacking) == 0 || calm(w.since()) || try == 5 {
+		a := w.since()
+		for _, why := range a.whys {
+			w.t.Log(why)
+		}
+		if len(wrongs) > 0 || len(lacking) == 0 || calm(a) || try == 5 {
 			wrongs = append(wrongs, lacking...)
 			break
 		}

@@ -234,6 +234,9 @@ func (w *witness) note(f *member, whole bool, err error) {
 	}
 }
 
+// incomplete finds what an answer says of what it lacks, in JSON and in protobuf.
+var incomplete = regexp.MustCompile(`incomplete answer: [ -~]+`)
+
 // get reads an answer. whole is false if it says that something may be missing.
 func (w *witness) get(ctx context.Context, url, accept string) (body []byte, whole bool, err error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
@@ -250,9 +253,9 @@ func (w *witness) get(ctx context.Context, url, accept string) (body []byte, who
 		err = fmt.Errorf("%w: %s %s", errStatus, res.Status, body)
 	}
 	lacks := res.Header.Get("Clew-Completeness")
-	if lacks != "" {
+	if lacks != "" { // the header has numbers, and the body the reasons
 		w.mu.Lock()
-		w.seen.because("query: %s: %s", req.URL.Host, lacks)
+		w.seen.because("query: %s%s: %s; %s", req.URL.Host, req.URL.Path, lacks, incomplete.Find(body))
 		w.mu.Unlock()
 	}
 	return body, lacks == "", err
