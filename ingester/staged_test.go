@@ -10,6 +10,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/ingester/ingestertest"
+	"github.com/clewtrace/clew/ingester/live"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/block"
@@ -117,6 +118,7 @@ func TestStoreDown(t *testing.T) {
 		for _, m := range in.Metas("a") {
 			rows += m.Rows
 		}
+		time.Sleep(time.Minute)                      // for queries that have begun
 		left, _ := fs.ReadDir("data/store/a/blocks") // goes when it is empty
 		if st := in.Stats(); rows != 600 || st.Log.LiveBytes != 0 || len(left) != 0 {
 			t.Errorf("%d rows in the store, %d bytes needed of the log, on the disk %v; want 600, none, none", rows, st.Log.LiveBytes, left)
@@ -218,4 +220,83 @@ func builtAgain(t *testing.T, restart bool, spoil func(*testing.T, *vfs.Memory, 
 		t.Errorf("%d bytes needed of the log", n)
 	}
 	in.Stop()
+}
+
+// TestListedIsReadLocally reads a block that has just come into the list, as a query does that was
+// planned before. It is read as a file, page by page, which would be many requests for each trace.
+func TestListedIsReadLocally(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		var requests atomic.Int64
+		store := &backendtest.Memory{Around: func(op, _ string, do func() error) error {
+			if op == "ReadRange" {
+				requests.Add(1)
+			}
+			return do()
+		}}
+		fs := vfs.NewMemory()
+		in := openOn(t, fs, store)
+		const traces = 20
+		cl := newClient(in, "a")
+		addBlock := func(first uint64) {
+			for k := range uint64(traces) {
+				if err := cl.push(t, in, payload(first+k, 0, 20), 20); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if err := in.Flush(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		onDisk := func() []string {
+			left, _ := fs.ReadDir("data/store/a/blocks") // goes when it is empty
+			return left
+		}
+		before := in.List("a").Version
+		in.Live("a", before) // from the first query on it knows what it has dropped
+		addBlock(0)
+		time.Sleep(live.ServedAfterListed - time.Second)
+		sources := in.Live("a", before).Sources
+		readAll := func() int64 {
+			requests.Store(0)
+			found := 0
+			for k := range uint64(traces) {
+				for _, s := range sources {
+					if _, ok, err := s.Fragment(t.Context(), nil, traceID(k)); err != nil {
+						t.Fatal(err)
+					} else if ok {
+						found++
+					}
+				}
+			}
+			if found != traces {
+				t.Fatalf("%d of %d traces", found, traces)
+			}
+			return requests.Load()
+		}
+		time.Sleep(29 * time.Second) // as long as a query may take
+		if n := readAll(); n > 0 {
+			t.Errorf("%d requests to the store for %d traces", n, traces)
+		}
+		time.Sleep(5 * time.Second)
+		if left := onDisk(); len(left) > 0 {
+			t.Errorf("left on the disk: %v", left)
+		}
+		if readAll() == 0 {
+			t.Error("a query that takes longer does not read the store")
+		}
+
+		// What a crash leaves is not added again: it may have been merged and forgotten by then.
+		addBlock(traces)
+		crashed := fs.Crash(nil)
+		in.Stop()
+		if left := onDisk(); len(left) > 0 {
+			t.Errorf("left on the disk after a stop: %v", left)
+		}
+		fs = crashed
+		in = openOn(t, fs, store)
+		if left := onDisk(); len(left) > 0 {
+			t.Errorf("left on the disk after a crash: %v", left)
+		}
+		in.Stop()
+	})
 }

@@ -46,9 +46,6 @@ func TestOnS3(t *testing.T) {
 		}
 	}
 	p.flush(t)
-	if left, _ := filepath.Glob(filepath.Join(dir, "stage", "*", "blocks", "*")); len(left) > 0 {
-		t.Errorf("left on the disk: %v", left)
-	}
 	check := func() {
 		t.Helper()
 		for k := range 20 - parts {
@@ -59,6 +56,9 @@ func TestOnS3(t *testing.T) {
 	}
 	check()
 	p.stop(t, syscall.SIGTERM)
+	if left, _ := filepath.Glob(filepath.Join(dir, "stage", "*", "blocks", "*")); len(left) > 0 {
+		t.Errorf("left on the disk: %v", left)
+	}
 	p = start(t, t.TempDir(), onS3(server)...)
 	p.awaitReplay(t)
 	began := time.Now()

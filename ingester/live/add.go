@@ -13,7 +13,7 @@ import (
 )
 
 // add puts a staged block into the store and the list. Then its log records are
-// dropped, and so is the local copy.
+// dropped, and a little later the local copy.
 func (s *Spans) add(ctx context.Context, b *stagedBlock) error {
 	if remoteStore := s.stage != s.blocks.Store(); remoteStore {
 		opened, err := s.blocks.BeginBlock(ctx, b.tenant.id)
@@ -49,7 +49,7 @@ func (s *Spans) listed(b *stagedBlock, version uint64) {
 	b.listedIn.Store(version)
 	b.tenant.mu.Unlock()
 	s.dropBuilt(b.tenant.id, b.meta.Coverage, b.close())
-	s.discardLocalCopy(b)
+	s.keepLocalCopy(b.meta)
 }
 
 // rebuild puts the portions of a block that cannot be added into an open head again, from
@@ -79,17 +79,7 @@ func (s *Spans) rebuild(ctx context.Context, b *stagedBlock, why error) error {
 	}
 	b.tenant.removeStaged(b)
 	b.close()
-	s.discardLocalCopy(b)
+	s.discardLocalCopy(b.meta)
 	s.rebuilt.Add(1)
 	return nil
-}
-
-func (s *Spans) discardLocalCopy(b *stagedBlock) {
-	if s.stage == s.blocks.Store() {
-		return
-	}
-	failpoint.Reach("discard")
-	if err := s.blocks.Discard(s.stage, b.tenant.id, b.meta.Block); err != nil {
-		s.logger.Warn("local copy of a block is left behind until the next start", "tenant", b.tenant.id, "block", b.meta.Block, "err", err)
-	}
 }

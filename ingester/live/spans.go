@@ -91,6 +91,7 @@ type Spans struct {
 	adds        *queue[*stagedBlock]
 	quarantines *queue[*poisonPortion]
 	rebuilt     atomic.Int64 // staged blocks that had to be built again
+	copies      localCopies
 }
 
 // Open returns the live spans of an ingester with its files below dir: those of staged blocks.
@@ -117,7 +118,10 @@ func Open(fs vfs.FS, dir string, o Options) (*Spans, error) {
 }
 
 // Close closes files. Nothing else may be called any more.
-func (s *Spans) Close() error { return s.attempts.file.Close() }
+func (s *Spans) Close() error {
+	s.discardLocalCopies(0)
+	return s.attempts.file.Close()
+}
 
 // addWorkers is how many blocks are put into the store at once: requests take
 // time, not processors.
@@ -128,6 +132,9 @@ func (s *Spans) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { s.cutByTime(ctx) })
+	if s.stage != s.blocks.Store() {
+		wg.Go(func() { s.expireLocalCopies(ctx) })
+	}
 	wg.Go(func() { s.builds.work(ctx, s.replayComesFirst, s.build) })
 	for range addWorkers {
 		wg.Go(func() { s.adds.work(ctx, never, s.add) })

@@ -80,8 +80,8 @@ func (s *Spans) openStaged(b *stagedBlock, m *block.Meta) error {
 	return err
 }
 
-// movingBlock reads a block whose local copy is deleted once it is in the store: a
-// query may have begun before.
+// movingBlock reads a block whose local copy is deleted some time after it is in the store: a
+// query may take longer.
 type movingBlock struct{ local, store block.Objects }
 
 // ReadRange implements block.Objects.
