@@ -134,6 +134,10 @@ func (s *Server) batch(at *remotepb.BatchAt) (b storage.Batch, o *session, err e
 
 func bad(err error) error { return status.Error(codes.InvalidArgument, err.Error()) }
 
+// marked is a batch of a block. By its mark a querier remembers what it has compared: that takes
+// long, as each trace with copies is fetched.
+type marked interface{ Mark() uint64 }
+
 // Batches implements remotepb.SourcesServer.
 func (s *Server) Batches(ctx context.Context, at *remotepb.At) (*remotepb.BatchesResponse, error) {
 	src, o, err := s.source(at)
@@ -157,7 +161,8 @@ func (s *Server) Batches(ctx context.Context, at *remotepb.At) (*remotepb.Batche
 	for i, b := range batches {
 		t := b.Times()
 		out.Batches[i] = &remotepb.Batch{Number: uint32(first + i), Rows: uint32(b.Rows()), MinStart: t.MinStart, MaxStart: t.MaxStart, MinDuration: t.MinDuration, MaxDuration: t.MaxDuration}
-		if b.Bytes(storage.Field{Of: storage.OfSpanID}) > 0 {
+		if m, ok := b.(marked); ok {
+			out.Batches[i].Traces = m.Mark()
 			continue // traces of files are not read before they are asked for
 		}
 		traces, err := b.Traces(ctx)

@@ -2,11 +2,14 @@ package read
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"weak"
+
+	"github.com/cespare/xxhash/v2"
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/index"
@@ -95,6 +98,12 @@ type batch struct {
 
 // Rows implements storage.Batch.
 func (b *batch) Rows() int { return b.rows }
+
+// Mark names the batch for other processes, as storage.TraceRows.Mark names live ones. It reads
+// nothing.
+func (b *batch) Mark() uint64 {
+	return xxhash.Sum64(binary.BigEndian.AppendUint32(b.b.id.Bytes(), b.first)) | 1
+}
 
 // Times implements storage.Batch.
 func (b *batch) Times() storage.Times {
