@@ -78,7 +78,7 @@ func (b *batch) Traces(ctx context.Context) (*storage.TraceRows, error) {
 
 // toTraces reads the traces of a batch, and checks that they are in its rows.
 func toTraces(r *remotepb.TracesResponse, rows int) (t *storage.TraceRows, err error) {
-	t = &storage.TraceRows{Ordinal: r.GetOrdinal()}
+	t = &storage.TraceRows{Ordinal: r.GetOrdinal(), Source: r.GetSource()}
 	if t.IDs, err = getTraces(r.GetIds()); err != nil {
 		return nil, err
 	}

@@ -22,7 +22,11 @@ func (s *Server) Traces(ctx context.Context, at *remotepb.BatchAt) (*remotepb.Tr
 	if err != nil {
 		return nil, err
 	}
-	return &remotepb.TracesResponse{Ids: putTraces(t.IDs), First: put32(t.First), Starts: put64(t.Start), Ends: put64(t.End), Ordinal: t.Ordinal, Ordinals: put32(t.Ordinals)}, nil
+	out := &remotepb.TracesResponse{Ids: putTraces(t.IDs), First: put32(t.First), Starts: put64(t.Start), Ends: put64(t.End), Ordinal: t.Ordinal, Ordinals: put32(t.Ordinals), Source: t.Source}
+	if m, ok := b.(marked); ok { // to a querier it is live columns that do not grow
+		out.Source = m.Mark()
+	}
+	return out, nil
 }
 
 // Tree implements remotepb.SourcesServer.

@@ -1377,6 +1377,7 @@ type TracesResponse struct {
 	Ends          []byte                 `protobuf:"bytes,4,opt,name=ends,proto3" json:"ends,omitempty"`     // 8 bytes each
 	Ordinal       uint32                 `protobuf:"varint,5,opt,name=ordinal,proto3" json:"ordinal,omitempty"`
 	Ordinals      []byte                 `protobuf:"bytes,6,opt,name=ordinals,proto3" json:"ordinals,omitempty"` // 4 bytes each, or none
+	Source        uint64                 `protobuf:"fixed64,7,opt,name=source,proto3" json:"source,omitempty"`   // storage.TraceRows.Source
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1451,6 +1452,13 @@ func (x *TracesResponse) GetOrdinals() []byte {
 		return x.Ordinals
 	}
 	return nil
+}
+
+func (x *TracesResponse) GetSource() uint64 {
+	if x != nil {
+		return x.Source
+	}
+	return 0
 }
 
 type TreeResponse struct {
@@ -2081,14 +2089,15 @@ const file_storage_remote_remotepb_remote_proto_rawDesc = "" +
 	"\x06traces\x18\a \x01(\x06R\x06traces\"9\n" +
 	"\aBatchAt\x12\x18\n" +
 	"\asession\x18\x01 \x01(\x06R\asession\x12\x14\n" +
-	"\x05batch\x18\x02 \x01(\rR\x05batch\"\x9a\x01\n" +
+	"\x05batch\x18\x02 \x01(\rR\x05batch\"\xb2\x01\n" +
 	"\x0eTracesResponse\x12\x10\n" +
 	"\x03ids\x18\x01 \x01(\fR\x03ids\x12\x14\n" +
 	"\x05first\x18\x02 \x01(\fR\x05first\x12\x16\n" +
 	"\x06starts\x18\x03 \x01(\fR\x06starts\x12\x12\n" +
 	"\x04ends\x18\x04 \x01(\fR\x04ends\x12\x18\n" +
 	"\aordinal\x18\x05 \x01(\rR\aordinal\x12\x1a\n" +
-	"\bordinals\x18\x06 \x01(\fR\bordinals\"D\n" +
+	"\bordinals\x18\x06 \x01(\fR\bordinals\x12\x16\n" +
+	"\x06source\x18\a \x01(\x06R\x06source\"D\n" +
 	"\fTreeResponse\x12\x18\n" +
 	"\aparents\x18\x01 \x01(\fR\aparents\x12\x1a\n" +
 	"\bsubtrees\x18\x02 \x01(\fR\bsubtrees\"Z\n" +
