@@ -55,12 +55,12 @@ ONLY_IN_TESTS = github.com/apache/arrow-go github.com/goccy github.com/bufbuild 
 ONLY_IN_MODULES = k8s.io sigs.k8s.io helm.sh github.com/cert-manager github.com/openshift github.com/prometheus-operator \
 	go.opentelemetry.io/collector/exporter github.com/uber github.com/google/go-tpm github.com/felixge github.com/stretchr
 hasty = $(foreach p,$(1),'-gcflags=$(p)/...=-l -dwarf=false')
-lint test-race: export GOFLAGS := $(GOFLAGS) $(call hasty,$(ONLY_IN_TESTS))
+lint: export GOFLAGS := $(GOFLAGS) $(call hasty,$(ONLY_IN_TESTS))
 
 # Compilers and linkers end soon, so they collect no garbage below 2 GiB. What tests build is
 # linked without symbols for debuggers, in half of the time.
 TOOLS = env GOGC=off GOMEMLIMIT=2GiB
-test: export GOFLAGS := $(GOFLAGS) $(call hasty,$(ONLY_IN_TESTS)) -ldflags=-s '-toolexec=$(TOOLS)'
+test test-race: export GOFLAGS := $(GOFLAGS) $(call hasty,$(ONLY_IN_TESTS)) -ldflags=-s '-toolexec=$(TOOLS)'
 
 # Tests collect garbage less often: a fifth less of CPU, for more memory.
 test steady: export GOGC ?= 400
@@ -102,9 +102,10 @@ test-fuzzers:
 test-modules:
 	@for m in $$(find integration -mindepth 2 -name go.mod -not -path '*/clientgotest/*' -not -path '*/ringdskit/*' -not -path '*/mesh/*' -exec dirname {} \;); do $(TEST) -C $$m -- $(BESIDE) $(call hasty,$(ONLY_IN_MODULES)) ./... || exit 1; done
 
+# Those that take longest begin first.
 test-race: ## the tests under the race detector, on less data
 	@rm -f build/tests/race.json
-	@CGO_ENABLED=1 $(RERUN) -to build/tests/race.json -- -race -short -timeout=40m ./...
+	@CGO_ENABLED=1 $(RERUN) -to build/tests/race.json -- -race -short -vet=off -timeout=40m ./cmd/clew ./querier ./integration $(filter-out ./cmd/clew ./querier ./integration,$(PACKAGES))
 	@CGO_ENABLED=1 $(RERUN) -again build/tests/race.json
 
 test-released: ## from the last release to this one and back, on the same data (needs the history in git)

@@ -18,7 +18,10 @@ import (
 // store is asked for that one, and seldom for all others, whether it is told of blocks or not.
 func TestQuietTenants(t *testing.T) {
 	testwait.Bubble(t, func(t *testing.T) {
-		const tenants = 300
+		tenants := 300
+		if testing.Short() {
+			tenants = 30
+		}
 		store := &backendtest.Memory{}
 		l := newLab(t, store, 31)
 		var requests atomic.Int64
@@ -74,7 +77,7 @@ func TestQuietTenants(t *testing.T) {
 			l.add(name(2), 1)
 		}
 		only, _ := l.build(name(3), 1)
-		time.Sleep(tenants*quietSweepInterval + orphanAge + 8*time.Hour)
+		time.Sleep(time.Duration(tenants)*quietSweepInterval + orphanAge + 8*time.Hour)
 		if n := len(l.blocks(name(2))); n > 2 {
 			t.Errorf("%d blocks are left of %d of which nobody told", n, youngInputs)
 		}

@@ -27,12 +27,16 @@ func liveBatches(t *testing.T, s *columns.Set) []storage.Batch {
 // TestCounted asks blocks and live columns by groups of rows and by column: answers are the same, exemplars too.
 func TestCounted(t *testing.T) {
 	ctx, rng := t.Context(), rand.New(rand.NewPCG(testseed.New(t), 0))
-	rest := partsOf(t, traceqltest.ManySpans(t, 20_000, epoch), block.WriteOptions{Promotion: block.Promotion{MaxColumns: 1, MinShare: 2, OperationShare: 2, OperationKeyShare: 2, ConventionShare: 2}})[0]
-	lists := [][]storage.Batch{batchesOf(t, blockOf(t, traceqltest.ManySpans(t, 20_000, epoch))), batchesOf(t, rest)}
-	paged := partsOf(t, traceqltest.ManySpans(t, 3000, epoch), block.WriteOptions{PageRows: 10})[0] // attributes are in few of many pages
-	lists = append(lists, batchesOf(t, paged), liveBatches(t, traceqltest.ManySpans(t, 3000, epoch)))
+	many, paging, random := 20_000, 3000, 10
+	if testing.Short() {
+		many, paging, random = 2000, 500, 3
+	}
+	rest := partsOf(t, traceqltest.ManySpans(t, many, epoch), block.WriteOptions{Promotion: block.Promotion{MaxColumns: 1, MinShare: 2, OperationShare: 2, OperationKeyShare: 2, ConventionShare: 2}})[0]
+	lists := [][]storage.Batch{batchesOf(t, blockOf(t, traceqltest.ManySpans(t, many, epoch))), batchesOf(t, rest)}
+	paged := partsOf(t, traceqltest.ManySpans(t, paging, epoch), block.WriteOptions{PageRows: 10})[0] // attributes are in few of many pages
+	lists = append(lists, batchesOf(t, paged), liveBatches(t, traceqltest.ManySpans(t, paging, epoch)))
 	start := []uint64{epoch, epoch, epoch, epoch}
-	for range 10 {
+	for range random {
 		pushes, live := traceqltest.RandomSet(rng).OTLP(), columns.New("test", columns.DefaultOptions())
 		for _, push := range pushes {
 			if _, err := live.Append(push, traceqltest.Now); err != nil {

@@ -86,6 +86,9 @@ func TestPowerCutInTakeover(t *testing.T) {
 // them are in blocks, and the logs are empty.
 func TestFaults(t *testing.T) {
 	rounds := 10
+	if testing.Short() {
+		rounds = 3
+	}
 	if s := os.Getenv("CLEW_CRASH_ROUNDS"); s != "" {
 		n, err := strconv.Atoi(s)
 		if err != nil {

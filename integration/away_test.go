@@ -19,6 +19,7 @@ import (
 // recent spans are found; answers say what could not be read; blocks wait on the disk
 // and are uploaded when it is back.
 func TestS3Away(t *testing.T) {
+	inOtherProcesses(t)
 	t.Parallel()
 	long := 3 * time.Second
 	if s := os.Getenv("CLEW_AWAY_TIME"); s != "" {

@@ -13,9 +13,7 @@ import (
 // TestChart runs what the chart of deploy/helm/clew gives, as integration/chart has it in
 // testdata, and then what helm test runs.
 func TestChart(t *testing.T) {
-	if testing.Short() {
-		t.Skip("the race detector sees nothing of other processes")
-	}
+	inOtherProcesses(t)
 	for _, name := range []string{"single", "cluster"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel() // an ingester that leaves waits for half a minute

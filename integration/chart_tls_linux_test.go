@@ -24,9 +24,7 @@ import (
 // TestChartTLS runs the chart with TLS everywhere. Traces are written and read by a component,
 // and by somebody who logs in at the gateway.
 func TestChartTLS(t *testing.T) {
-	if testing.Short() {
-		t.Skip("the race detector sees nothing of other processes")
-	}
+	inOtherProcesses(t)
 	t.Parallel()
 	rendered, err := os.ReadFile("chart/testdata/gateway.yaml")
 	if err != nil {

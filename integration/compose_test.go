@@ -18,6 +18,7 @@ import (
 // their commands, their environment and their configuration, on a real S3 server. What
 // stands between them is left out.
 func TestCompose(t *testing.T) {
+	inOtherProcesses(t)
 	t.Parallel()
 	text, err := os.ReadFile("../deploy/compose/compose.yaml")
 	if err != nil {

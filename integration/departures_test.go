@@ -73,9 +73,7 @@ func (c *cluster) end(t *testing.T, name string, s syscall.Signal, meanwhile fun
 // they had. One that leaves is not missing; one that loses its disk is, until it is given up.
 // The S3 server is killed too, and is back with its data.
 func TestDepartures(t *testing.T) {
-	if testing.Short() {
-		t.Skip("the race detector sees nothing of other processes")
-	}
+	inOtherProcesses(t)
 	t.Parallel() // it waits most of the time
 	c := up(t, "127.77.2.1", "-restart-after", "5s", "-set", "ring.replication_factor=1")
 	load := func() { c.run(t, "load", "--replay", "--spans", "5000", "--quiet") }

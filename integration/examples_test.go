@@ -110,9 +110,7 @@ func readPage(name, text string) page {
 // clew that has nothing yet. A command that fails, an answer that is an error, or one without
 // what the page shows, is a mistake in the page.
 func TestPages(t *testing.T) {
-	if testing.Short() {
-		t.Skip("all of it happens in other processes: the race detector would see nothing of it")
-	}
+	inOtherProcesses(t)
 	t.Parallel()
 	if _, err := clew(); err != nil {
 		t.Fatal(err)
@@ -231,6 +229,7 @@ func (p *process) examplePorts(t *testing.T) (replace []string) {
 // TestDocumentedCommands has clew read each command of its own that the documentation names,
 // whether or not TestPages can run it.
 func TestDocumentedCommands(t *testing.T) {
+	inOtherProcesses(t)
 	t.Parallel()
 	bin, err := clew()
 	if err != nil {

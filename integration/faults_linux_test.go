@@ -251,12 +251,10 @@ func (c *fleet) faults() []fault {
 // and queries asked without pause. No acknowledged span is lost, and an answer that
 // lacks one says that it is incomplete. CLEW_FAULT, a regular expression, chooses some.
 func TestFaults(t *testing.T) {
+	inOtherProcesses(t)
 	t.Parallel()
 	c := newFleet(t)
 	long, some := 3*time.Second, slices.Concat(bucketFaults[:1], faults[:5])
-	if testing.Short() {
-		some = some[:2]
-	}
 	if s := os.Getenv("CLEW_FAULT_TIME"); s != "" {
 		var err error
 		if long, err = time.ParseDuration(s); err != nil {

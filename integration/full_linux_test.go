@@ -49,6 +49,7 @@ func fill(t *testing.T, dir string, leave int64) (file string) {
 // kept free. Pushes are refused with the reason, queries are answered, and pushes go
 // on when there is room.
 func TestDiskFull(t *testing.T) {
+	inOtherProcesses(t)
 	t.Parallel()
 	for _, c := range []struct {
 		name   string

@@ -146,6 +146,7 @@ func (o *idleCluster) everywhere(at *process, of string, hours int) {
 // TestIdleCostsNothing has processes that know many tenants which do nothing: they ask next
 // to nothing of the store, and hear of new limits all the same.
 func TestIdleCostsNothing(t *testing.T) {
+	inOtherProcesses(t)
 	t.Parallel() // it waits most of the time
 	bin, err := clew()
 	if err != nil {

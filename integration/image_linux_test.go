@@ -215,9 +215,7 @@ func checkRelease(t *testing.T, root string) {
 // TestImage makes the container image twice, which must give the same bytes, and runs it
 // as an engine does: nothing but its files, its user, its environment, its entrypoint.
 func TestImage(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds programs of its own: the race detector would see nothing of them")
-	}
+	inOtherProcesses(t)
 	t.Parallel()
 	if os.Geteuid() != 0 && os.Getenv("CI") == "" {
 		t.Skip("changes its root and its user: run it as root")

@@ -19,6 +19,7 @@ import (
 // TestKiali asks as Kiali's pages do, with each of its providers, about the services of a mesh,
 // and reads of the answers what Kiali does.
 func TestKiali(t *testing.T) {
+	inOtherProcesses(t)
 	t.Parallel()
 	p := start(t, t.TempDir())
 	m := &mesh{began: time.Now().Add(-time.Minute), spans: map[string][]*tracepb.Span{}, traces: map[string]int{}, failed: map[string]int{}}

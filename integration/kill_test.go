@@ -69,6 +69,7 @@ type tally struct {
 // on the same data. Every acknowledged span must be there once: while another
 // process goes on with the data, and at the end.
 func TestKills(t *testing.T) {
+	inOtherProcesses(t)
 	t.Parallel()
 	histories, patience := 1, 5*time.Second
 	if s := os.Getenv("CLEW_CRASH_ROUNDS"); s != "" {
@@ -262,6 +263,7 @@ func TestNotArmed(t *testing.T) {
 // TestTermUnderLoad stops clew with SIGTERM while clients push: it must be gone
 // within 10 s, and nothing acknowledged may be missing afterwards.
 func TestTermUnderLoad(t *testing.T) {
+	inOtherProcesses(t)
 	t.Parallel()
 	dir, tr := t.TempDir(), newTraffic()
 	p := start(t, dir)

@@ -19,6 +19,7 @@ import (
 // TestMakeRunOnS3 tries Clew out on a bucket as docs/storage.md says, ends it as the
 // terminal does, and finds its spans in the bucket when it is started again.
 func TestMakeRunOnS3(t *testing.T) {
+	inOtherProcesses(t)
 	t.Parallel()
 	s3test.Start(t) // builds the server, which may take longer than a start
 	if _, err := clew(); err != nil {

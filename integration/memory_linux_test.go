@@ -73,6 +73,7 @@ var heavyQueries = []string{
 // TestHeavyQueriesInLittleMemory asks 50 heavy queries at once of a process that is killed if it takes
 // more than a sixth of what its spans took on the wire: a twentieth with CLEW_HEAVY_SPANS=6300000.
 func TestHeavyQueriesInLittleMemory(t *testing.T) {
+	inOtherProcesses(t)
 	const limit, bytesOfSpan = 128 << 20, 420 // at least
 	spans := int64(2_000_000)
 	if s := os.Getenv("CLEW_HEAVY_SPANS"); s != "" {

@@ -38,6 +38,7 @@ const (
 
 // TestAlertRules runs the unit tests of the rules.
 func TestAlertRules(t *testing.T) {
+	inOtherProcesses(t)
 	t.Parallel()
 	for _, args := range [][]string{{"check", "rules", ruleFile}, {"test", "rules", "../deploy/alerts/clew_test.yaml"}} {
 		if out, err := exec.Command(tool(t, "promtool"), args...).CombinedOutput(); err != nil {
@@ -287,6 +288,7 @@ func ask(ctx context.Context, address, tenant string) {
 // trouble: every query of every dashboard returns data, examples lead to traces, and there
 // is no alert that no fault makes fire.
 func TestObserved(t *testing.T) {
+	inOtherProcesses(t)
 	t.Parallel()
 	tool(t, "prometheus")
 	p := startPrometheus(t, hastyRules(t))

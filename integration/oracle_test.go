@@ -24,11 +24,9 @@ import (
 //
 // CLEW_CLUSTER_ROUNDS is how many sets of spans there are, each of a tenant of its own.
 func TestClusterOracle(t *testing.T) {
+	inOtherProcesses(t)
 	t.Parallel()
 	seed, rounds := testseed.New(t), uint64(4)
-	if testing.Short() {
-		rounds = 2
-	}
 	if s := os.Getenv("CLEW_CLUSTER_ROUNDS"); s != "" {
 		var err error
 		if rounds, err = strconv.ParseUint(s, 10, 64); err != nil {

@@ -11,9 +11,7 @@ import (
 
 // TestPackage installs the packages, and has them run, upgraded and removed.
 func TestPackage(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds a program of its own: the race detector would see nothing of it")
-	}
+	inOtherProcesses(t)
 	t.Parallel()
 	if os.Getenv("CI") == "" { // there all of it must be
 		if os.Geteuid() != 0 {

@@ -85,6 +85,15 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
+// inOtherProcesses skips a test under -short in which all of Clew runs in other processes. These are
+// built without the race detector, which would only slow the test down.
+func inOtherProcesses(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("the race detector sees nothing of other processes")
+	}
+}
+
 // process is a running clew.
 type process struct {
 	cmd                *exec.Cmd

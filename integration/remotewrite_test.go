@@ -185,6 +185,7 @@ func checkExemplars(t *testing.T, prometheus *monitor, p *process, selector stri
 // TestRemoteWrite has a real Prometheus get 20 minutes of spans, some in a block and some sent twice, and
 // asks it and Clew's own API the same.
 func TestRemoteWrite(t *testing.T) {
+	inOtherProcesses(t)
 	t.Parallel()
 	prometheus, dir := startReceiver(t), t.TempDir()
 	flags := []string{"--set", "self_tracing.enabled=false", "--set", "limits.metrics.attributes=[span.http.route, span.db.system]"}
@@ -251,6 +252,7 @@ func TestRemoteWrite(t *testing.T) {
 // TestRemoteWriteAfterAnHour has a real Prometheus come back when the first samples are too old for it. A
 // process that counts half an hour late begins an hour ago, and stands still from there.
 func TestRemoteWriteAfterAnHour(t *testing.T) {
+	inOtherProcesses(t)
 	t.Parallel()
 	prometheus, dir := startReceiver(t), t.TempDir()
 	to, err := url.Parse(prometheus.url)
@@ -299,6 +301,7 @@ func TestRemoteWriteAfterAnHour(t *testing.T) {
 // TestRemoteWriteInACluster kills a process of each role in turn, while spans come whose senders try again.
 // The first to die is the tenant's frontend, between saving and sending.
 func TestRemoteWriteInACluster(t *testing.T) {
+	inOtherProcesses(t)
 	t.Parallel()
 	prometheus := startReceiver(t)
 	bin, err := clewToCrash()

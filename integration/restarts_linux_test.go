@@ -11,9 +11,7 @@ import (
 // docs/cluster.md says, while many clients push and ask. Nobody is refused, and no answer is
 // incomplete. TestFaults has them one by one.
 func TestRestarts(t *testing.T) {
-	if testing.Short() {
-		t.Skip("judges processes that the race detector does not see, and only slows down")
-	}
+	inOtherProcesses(t)
 	t.Parallel()
 	c := newFleet(t)
 	w := c.watch(testseed.New(t))

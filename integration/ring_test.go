@@ -55,6 +55,7 @@ func awaitRing(t *testing.T, want string, all ...*process) (members []ringMember
 // restarts each in turn: all have their places again, and the others never lack a
 // quorum.
 func TestRingOfProcesses(t *testing.T) {
+	inOtherProcesses(t)
 	t.Parallel()
 	server := s3test.Start(t)
 	names := []string{"a", "b", "c"}

@@ -104,6 +104,7 @@ func tracesBehind(t *testing.T, p *process, link string) int {
 // TestAlertsInACluster has two frontends, of which the one that evaluates is killed while an alert is
 // pending. The other one fires it, keeps those that fire, and resolves them.
 func TestAlertsInACluster(t *testing.T) {
+	inOtherProcesses(t)
 	t.Parallel()
 	alertmanager, prometheus := startAlertmanager(t), startReceiver(t)
 	const rules = `groups:
@@ -206,6 +207,7 @@ objectives:
 
 // TestRulesBesidePrometheus gives both the same file. Clew's answers have all that Prometheus's have.
 func TestRulesBesidePrometheus(t *testing.T) {
+	inOtherProcesses(t)
 	t.Parallel()
 	file := yamlFile(t, `groups:
 - name: same

@@ -91,6 +91,7 @@ func TestOnS3WithoutConditions(t *testing.T) {
 // TestNoListsInSteadyState writes, merges and queries blocks in a bucket: after what
 // the start looks for, nothing is ever listed.
 func TestNoListsInSteadyState(t *testing.T) {
+	inOtherProcesses(t)
 	t.Parallel()
 	proxy := s3test.Start(t).Proxy(t)
 	p := start(t, t.TempDir(), append(onS3(&proxy.Server), "--set", "compactor.interval=1s")...)

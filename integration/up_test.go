@@ -208,6 +208,7 @@ func (c *cluster) spans(t *testing.T) (n int, whole bool) {
 // TestUp runs a whole cluster, and kills an ingester: what was acknowledged is there,
 // or the answer says that it lacks something, which passes.
 func TestUp(t *testing.T) {
+	inOtherProcesses(t)
 	t.Parallel()
 	c := up(t, "127.77.1.1", "-restart-after", "5s")
 	out, err := exec.Command(c.cmd.Path, "-host", c.host, "-data", t.TempDir()).CombinedOutput()

@@ -70,6 +70,7 @@ func (c *fleet) update() {
 // pushed and queries asked. Then all are updated. With CLEW_UPDATE, some go back before that,
 // and one after it. Nothing that one of them cannot read is written as long as it is there.
 func TestUpdate(t *testing.T) {
+	inOtherProcesses(t)
 	t.Parallel()
 	before, err := clewBefore()
 	if err != nil {

@@ -71,7 +71,7 @@ func newCache(t testing.TB, rng *rand.Rand) *block.Cache {
 // said, and what is answered is true and comes once.
 func TestFailingBlocks(t *testing.T) {
 	seed := testseed.New(t)
-	for round := range 60 {
+	for round := range shorter(60, 15) {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		spans := randomSpans(rng)
 		live, blocks := mix(t, rng, pushesOf(t, rng, spans), newCache(t, rng))
@@ -137,7 +137,7 @@ func (s growingSource) Search(ctx context.Context, q *storage.Query) ([]storage.
 // trace comes once at most.
 func TestGrowingSet(t *testing.T) {
 	seed := testseed.New(t)
-	for round := range 60 {
+	for round := range shorter(60, 15) {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		spans := randomSpans(rng)
 		pushes := pushesOf(t, rng, spans)

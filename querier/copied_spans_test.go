@@ -115,7 +115,7 @@ func (p *placement) ask(q *querier.Querier, name string) (n int, complete bool) 
 // counts once, as long as it is anywhere; also when a block fails while it is read.
 func TestCopies(t *testing.T) {
 	seed := testseed.New(t)
-	for round := range 12 {
+	for round := range shorter(12, 2) {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		p := &placement{t: t, rng: rng, blocks: newMemoryBlocks(newCache(t, rng))}
 		for n := range 60 {

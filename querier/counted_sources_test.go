@@ -158,7 +158,7 @@ func (d *dashboard) change(spans []*oSpan) {
 // those of one that counts all spans each time: series, exemplars, and what was looked at.
 func TestRefreshedDashboards(t *testing.T) {
 	seed, recalled := testseed.New(t), 0
-	for round := range 10 {
+	for round := range shorter(10, 5) {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		d := &dashboard{t: t, rng: rng, live: new(changingSets), blocks: newMemoryBlocks(newCache(t, rng))}
 		room := pick[setting.Bytes](rng, 64<<20, 64<<20, 100<<10, 10<<10)

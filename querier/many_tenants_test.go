@@ -53,7 +53,7 @@ func (s blocksOfMany) Open(id tenant.ID, e *manifest.Entry) (*block.Block, error
 // spans.
 func TestManyTenants(t *testing.T) {
 	seed := testseed.New(t)
-	for round := range uint64(20) {
+	for round := range uint64(shorter(20, 5)) {
 		rng := rand.New(rand.NewPCG(seed, round))
 		g := tracetest.New(rng, tracetest.Config{})
 		var pushes [][]byte

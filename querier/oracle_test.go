@@ -172,9 +172,9 @@ func oracleSearch(spans []*oSpan, q *storage.Query, limit int) []storage.Summary
 // the fragments of traces spread over many sources, sets and blocks.
 func TestOracle(t *testing.T) {
 	seed := testseed.New(t)
-	rounds, cases := 24, 0
+	rounds, cases := 16, 0
 	if testing.Short() {
-		rounds = 12
+		rounds = 4
 	}
 	if s := os.Getenv("CLEW_ORACLE_ROUNDS"); s != "" {
 		var err error

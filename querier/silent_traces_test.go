@@ -32,7 +32,7 @@ func longTraces(rng *rand.Rand) (spans []*oSpan) {
 // searched, each trace is summed up whole, however long it was silent.
 func TestPauses(t *testing.T) {
 	seed := testseed.New(t)
-	for round := range shorter(60, 15) {
+	for round := range shorter(60, 8) {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		spans := longTraces(rng)
 		blocks := newMemoryBlocks(nil)

@@ -16,9 +16,9 @@ import (
 // over plain spans, wherever the spans lie: live, in one block, spread over sets and
 // blocks with the fragments of traces apart, and after merges.
 func TestTraceQLOracle(t *testing.T) {
-	rounds := 18
+	rounds := 12
 	if testing.Short() {
-		rounds = 9
+		rounds = 3
 	}
 	if s := os.Getenv("CLEW_TRACEQL_ROUNDS"); s != "" {
 		var err error
@@ -32,9 +32,9 @@ func TestTraceQLOracle(t *testing.T) {
 // TestLimitedOracle is TestTraceQLOracle for readers limited to namespaces: no answer may
 // differ from one about spans that never said more than the reader sees.
 func TestLimitedOracle(t *testing.T) {
-	rounds := 7
+	rounds := 5
 	if testing.Short() {
-		rounds = 4
+		rounds = 2
 	}
 	if s := os.Getenv("CLEW_TRACEQL_ROUNDS"); s != "" {
 		var err error

@@ -17,7 +17,7 @@ import (
 // anywhere.
 func TestSearchTraceQL(t *testing.T) {
 	seed := testseed.New(t)
-	for round := range 20 {
+	for round := range shorter(20, 6) {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		spans := randomSpans(rng)
 		live, blocks := mix(t, rng, pushesOf(t, rng, spans), newCache(t, rng))
@@ -57,7 +57,7 @@ func TestSearchTraceQL(t *testing.T) {
 // TestTags compares the names and values of attributes with those that spans have.
 func TestTags(t *testing.T) {
 	seed := testseed.New(t)
-	for round := range 20 {
+	for round := range shorter(20, 6) {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		spans := randomSpans(rng)
 		live, blocks := mix(t, rng, pushesOf(t, rng, spans), newCache(t, rng))

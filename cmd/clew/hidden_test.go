@@ -126,7 +126,11 @@ func openPair(t *testing.T, a, b map[string]string) *pair {
 // each asks everything as somebody, and calls yield with what both answer.
 func (p *pair) each(t *testing.T, who string, at time.Time, spans *told, yield func(question, a, b string)) {
 	t.Helper()
+	nth := p.round
 	ask := func(question string, one func(i int) string) {
+		if nth++; testing.Short() && nth%4 != 0 { // each in one of the four places of the spans
+			return
+		}
 		yield(question, notOfSpans.ReplaceAllString(one(0), ""), notOfSpans.ReplaceAllString(one(1), ""))
 	}
 	requests := hiddenRequests(at, spans)

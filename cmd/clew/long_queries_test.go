@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"github.com/clewtrace/clew/storage/backend/s3test"
+	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/testwait"
 )
 
@@ -23,12 +24,21 @@ func longest(t *testing.T, base, before, after string, size int) string {
 	return base + before + strings.Repeat("x", size-len(u.Path)-len(u.RawQuery)) + after
 }
 
+// large is a size beyond all default limits. Under -short it is a sixteenth: the race detector
+// takes long for each byte, and learns nothing from more.
+func large(bytes int) int {
+	if testing.Short() {
+		return bytes / 16
+	}
+	return bytes
+}
+
 // TestLongQueries asks as much at once as frontend.max_url_bytes allows, at every port that
 // takes queries. One byte more is refused by the name of the key.
 func TestLongQueries(t *testing.T) {
-	const size = 4 << 20
+	size := large(4 << 20)
 	c := gatewayConfig(t)
-	c.Frontend.MaxURLBytes = size
+	c.Frontend.MaxURLBytes = setting.Bytes(size)
 	runFor(t, c, func(addr map[string]string) {
 		before, after := "q="+url.QueryEscape(`{ .a = "`), url.QueryEscape(`" }`)
 		for _, two := range []bool{false, true} {
@@ -86,12 +96,12 @@ func TestLongQueries(t *testing.T) {
 // TestLongQueriesBetweenProcesses is the same where a querier in another process answers, and
 // portions of the log are as small as they can be.
 func TestLongQueriesBetweenProcesses(t *testing.T) {
-	const size = 16 << 20
+	size := large(16 << 20)
 	store := s3test.Start(t)
 	member := func(name string, join ...string) *config {
 		c := ringConfig(t, store, name, "1", join...)
 		c.Ring.ReplicationFactor = 1
-		c.Frontend.MaxURLBytes, c.Distributor.MaxRequestBytes, c.Ingester.MaxPortionBytes = size, 1<<10, 1<<10
+		c.Frontend.MaxURLBytes, c.Distributor.MaxRequestBytes, c.Ingester.MaxPortionBytes = setting.Bytes(size), 1<<10, 1<<10
 		return c
 	}
 	runFor(t, member("a"), func(addr map[string]string) {
@@ -113,9 +123,9 @@ func TestLongQueriesBetweenProcesses(t *testing.T) {
 // TestLargeUploads uploads a trace as large as frontend.max_upload_bytes allows, where that is
 // more than bodies have by default.
 func TestLargeUploads(t *testing.T) {
-	const size = 80 << 20
+	size := large(80 << 20)
 	c := gatewayConfig(t)
-	c.Frontend.MaxUploadBytes, c.Gateway.MaxBodyBytes = size, 1<<30
+	c.Frontend.MaxUploadBytes, c.Gateway.MaxBodyBytes = setting.Bytes(size), 1<<30
 	doc := strings.Repeat(" ", size-2) + "{}"
 	runFor(t, c, func(addr map[string]string) {
 		for _, at := range []string{addr["ports.jaeger"], addr["ports.gateway"] + "/api/traces/v1/a"} {

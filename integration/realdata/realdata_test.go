@@ -150,9 +150,10 @@ const someSpans = 25_000
 // stages: live, after a restart, in blocks, and in blocks after a restart.
 func TestRealDataRoundTrip(t *testing.T) {
 	files, all := realData(t), os.Getenv("CLEW_ALL_DATA") != ""
+	some := someSpans
 	switch {
 	case testing.Short():
-		files = files[:1] // the race detector makes this test ten times slower
+		files, some = files[:1], someSpans/10 // the race detector makes this test twenty times slower
 	case !all: // of recordings of the same systems, the first
 		files = slices.DeleteFunc(files, func(f string) bool { return later.MatchString(f) })
 	}
@@ -167,7 +168,7 @@ func TestRealDataRoundTrip(t *testing.T) {
 	var want sum
 	ids := map[trace.ID]bool{}
 	for _, file := range files {
-		enough := want.spans + someSpans
+		enough := want.spans + some
 		eachRequest(t, file, func(b []byte) {
 			if !all && want.spans >= enough {
 				return

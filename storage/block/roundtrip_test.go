@@ -110,7 +110,7 @@ func readTraces(t testing.TB, objects blocktest.Memory, s *columns.Set) func(yie
 // FuzzRoundTrip makes OTLP from a seed, with all that the protocol can carry,
 // and puts it through a block.
 func FuzzRoundTrip(f *testing.F) {
-	for seed := range uint64(blocktest.Cases(40, 20, 10)) {
+	for seed := range uint64(blocktest.Cases(40, 20, 4)) {
 		f.Add(seed, uint8(seed), uint8(seed*3), uint8(seed))
 	}
 	f.Fuzz(func(t *testing.T, seed uint64, rows, pageRows, rule uint8) {

@@ -46,6 +46,9 @@ func TestRetriedRequests(t *testing.T) {
 // TestPausedTraces looks at a day of traffic: traces go on in it after an hour and more, as
 // one tree, and the largest gap inside of them is where they paused.
 func TestPausedTraces(t *testing.T) {
+	if testing.Short() {
+		t.Skip("shares need many spans, of which the race detector learns nothing")
+	}
 	cfg := DefaultConfig()
 	cfg.Spans, cfg.PausedTraces, cfg.LateTraces = 100_000, 0.02, 0
 	cfg.SpansPerSecond = float64(cfg.Spans) / (24 * time.Hour).Seconds()

@@ -68,11 +68,11 @@ func TestSameConfigSameBytes(t *testing.T) {
 
 // TestLikeness holds the traffic to what its documentation says of it.
 func TestLikeness(t *testing.T) {
+	if testing.Short() {
+		t.Skip("shares need many spans, of which the race detector learns nothing")
+	}
 	cfg := DefaultConfig()
 	cfg.Spans = 400_000
-	if testing.Short() {
-		cfg.Spans = 200_000
-	}
 	attributes, smallest, keys := 0, math.MaxInt, map[string]bool{}
 	statuses := map[int]int{}
 	services := map[string]bool{}

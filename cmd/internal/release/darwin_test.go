@@ -16,6 +16,9 @@ import (
 // TestDarwin checks the types of the whole module as it is built for macOS, where constants
 // and fields of the system are of other types than on Linux. To build it would take minutes.
 func TestDarwin(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs no code of Clew")
+	}
 	t.Parallel()
 	p := platform{"darwin", "arm64"}
 	out, err := goCommand(t.Context(), p, "list", "-deps", "-json=ImportPath,Dir,GoFiles,ImportMap,Module", "github.com/clewtrace/clew/...")

@@ -124,6 +124,9 @@ func heavyRequests(t testing.TB, n, traces int) (out [][]byte) {
 // TestMergeMemory merges blocks of 1 KB a span, and others five times as large: what
 // is added is not in memory.
 func TestMergeMemory(t *testing.T) {
+	if testing.Short() {
+		t.Skip("measures memory with many spans, of which the race detector learns nothing")
+	}
 	const inputs = 6
 	var most, spans [2]uint64
 	for i, traces := range []int{1000, 5000} {

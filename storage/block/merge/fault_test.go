@@ -40,7 +40,7 @@ func TestMergeDamage(t *testing.T) {
 		t.Fatal(err)
 	}
 	named := regexp.MustCompile(`open block 0[0-9A-Z]{25}: (data\.parquet: row group \d+(, column \S+)?|index|bloom-\d+): .*: (corrupt block|block needs a newer version of Clew)$`)
-	noticed, runs := 0, blocktest.Cases(300, 100, 60)
+	noticed, runs := 0, blocktest.Cases(300, 100, 16)
 	rng := rand.New(rand.NewPCG(3, 4))
 	for k := range runs {
 		n := rng.IntN(len(c.inputs))
@@ -112,7 +112,7 @@ func TestMergeEnds(t *testing.T) {
 		t.Fatalf("%d objects open: %v", open, err)
 	}
 	total := -reads.Load()
-	for at := int64(1); at <= total; at += max(1, total/25) {
+	for at := int64(1); at <= total; at += max(1, total/int64(blocktest.Shorter(25, 10))) {
 		if open, err := run(at, nil); !errors.Is(err, context.Canceled) || open != 0 {
 			t.Fatalf("cancelled at read %d of %d: %d objects open: %v", at, total, open, err)
 		}

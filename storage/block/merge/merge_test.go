@@ -146,7 +146,7 @@ func (c *mergeCase) options(t testing.TB) Options {
 // TestMerge compares a block merged of random ones with all spans in memory, and
 // with a block that is written of them at once.
 func TestMerge(t *testing.T) {
-	for seed := range uint64(blocktest.Cases(60, 20, 16)) {
+	for seed := range uint64(blocktest.Cases(60, 20, 6)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			c := newMergeCase(t, seed)
 			o := c.options(t)

@@ -272,7 +272,7 @@ func TestBloomBytes(t *testing.T) {
 	opts := formattest.TestOptions()
 	opts.RowGroupRows, opts.ShardTraces = 20, 400
 	set := blocktest.RandomSet(t, 45, 800)
-	for _, most := range []int{0, 1500, 700} {
+	for _, most := range []int{700, 1500, 0}[:blocktest.Shorter(3, 1)] {
 		opts.BloomBytes = most
 		_, m := formattest.WriteSet(t, set, opts)
 		traces := uint64(0)

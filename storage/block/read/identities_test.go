@@ -17,7 +17,7 @@ import (
 // say what the bytes of the spans say.
 func TestIdentities(t *testing.T) {
 	seed := testseed.New(t)
-	for round := range uint64(blocktest.Cases(12, 6, 4)) {
+	for round := range uint64(blocktest.Cases(12, 6, 2)) {
 		rng := rand.New(rand.NewPCG(seed, round))
 		set := blocktest.RandomSet(t, seed+round, 60)
 		opts := formattest.TestOptions()

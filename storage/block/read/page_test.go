@@ -167,6 +167,9 @@ func TestPagesOfArrow(t *testing.T) {
 			checkFile(t, c, data, from, m.TotalCompressedSize())
 		}
 	}
+	if testing.Short() {
+		return
+	}
 	// Enough entries for codes of 32 bits.
 	cols := []*formattest.TestColumn{randomColumn(r, page.Int64, true, true, false, 300_000, 10_000_000)}
 	data := formattest.WriteArrow(t, cols, 2000)
@@ -301,7 +304,7 @@ func TestDamagedPages(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for bit := range min(8*len(good), 4000) {
+		for bit := range min(8*len(good), blocktest.Shorter(4000, 400)) {
 			bad := bytes.Clone(good)
 			bad[bit/8] ^= 1 << (bit % 8)
 			var v vector.Vector

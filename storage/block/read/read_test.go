@@ -218,7 +218,7 @@ func TestDamagedData(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := rand.New(rand.NewPCG(1, 9))
-	failed, rounds := 0, blocktest.Cases(200, 80, 40)
+	failed, rounds := 0, blocktest.Cases(200, 80, 16)
 	for range rounds {
 		bad := bytes.Clone(good)
 		bad[r.IntN(len(bad))] ^= 1 << r.IntN(8)

@@ -172,7 +172,7 @@ func compareWithNaive(t *testing.T, seed uint64, traces, queries int) (hits int)
 
 func TestSearchAgainstNaive(t *testing.T) {
 	hits := 0
-	for seed := range uint64(4) {
+	for seed := range uint64(blocktest.Shorter(4, 1)) {
 		hits += compareWithNaive(t, 1000+seed, 100, 100)
 	}
 	if hits == 0 {
