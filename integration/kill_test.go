@@ -141,7 +141,8 @@ func (h *history) live(patience time.Duration) {
 		slices.SortStableFunc(order, func(a, b int) int { return steps[b].within - steps[a].within })
 	}
 	for _, i := range order {
-		if s := steps[i]; (h.s3 || !s.s3) && time.Since(began) < patience {
+		_, acked := h.pushes() // on a busy machine the patience may be over before any is
+		if s := steps[i]; (h.s3 || !s.s3) && (time.Since(began) < patience || acked == 0) {
 			h.round(s.name, 1+h.rng.IntN(max(s.within/times, 1)))
 		}
 	}
