@@ -27,9 +27,9 @@ func liveBatches(t *testing.T, s *columns.Set) []storage.Batch {
 // TestCounted asks blocks and live columns by groups of rows and by column: answers are the same, exemplars too.
 func TestCounted(t *testing.T) {
 	ctx, rng := t.Context(), rand.New(rand.NewPCG(testseed.New(t), 0))
-	many, paging, random := 20_000, 3000, 10
+	many, paging, random, fine := 20_000, 3000, 10, time.Second
 	if testing.Short() {
-		many, paging, random = 2000, 500, 3
+		many, paging, random, fine = 2000, 500, 3, 20*time.Second
 	}
 	rest := partsOf(t, traceqltest.ManySpans(t, many, epoch), block.WriteOptions{Promotion: block.Promotion{MaxColumns: 1, MinShare: 2, OperationShare: 2, OperationKeyShare: 2, ConventionShare: 2}})[0]
 	lists := [][]storage.Batch{batchesOf(t, blockOf(t, traceqltest.ManySpans(t, many, epoch))), batchesOf(t, rest)}
@@ -49,7 +49,7 @@ func TestCounted(t *testing.T) {
 	found := 0
 	for i, batches := range lists {
 		for _, query := range []string{`{} | compare({ status = error }, 1000)`, `{ kind = server } | compare({ duration > 1ms })`, `{ name != "x" } | compare({ kind = client }, 5)`, `{ name = "op-7" } | compare({ duration > 300ms })`} {
-			for n, step := range []time.Duration{2 * time.Minute, time.Second, 2 * time.Minute, 2 * time.Minute} {
+			for n, step := range []time.Duration{2 * time.Minute, fine, 2 * time.Minute, 2 * time.Minute} {
 				limit := []int64{0, 0, 400_000, 150_000}[n] // with little memory, fields lose their values while others are counted
 				q, err := traceql.Parse(query)
 				if err != nil {

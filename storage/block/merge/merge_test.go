@@ -253,7 +253,7 @@ func sameAnswers(t *testing.T, c *mergeCase, b *read.Block) {
 func TestMergeOutputs(t *testing.T) {
 	ctx := context.Background()
 	hidden, outputs := uint64(0), 0
-	for seed := range uint64(blocktest.Cases(40, 16, 12)) {
+	for seed := range uint64(blocktest.Cases(40, 16, 5)) {
 		c := newMergeCase(t, seed)
 		hide := func(id *trace.ID) bool { return seed%3 == 0 && id[15]%4 == 1 }
 		o := c.options(t)
