@@ -11,10 +11,10 @@ import (
 
 func (c *compareCounter) result(ctx context.Context) ([]denseSeries, error) {
 	var out []denseSeries
-	add := func(label, kind string, f *traceql.Field, v traceql.Value, counts []uint64) {
+	add := func(label, kind, field string, v traceql.Value, counts []uint64) {
 		l := denseSeries{labels: []traceql.Attribute{
 			{Name: label, Value: traceql.Value{Type: traceql.String, S: kind}},
-			{Name: f.String(), Value: v},
+			{Name: field, Value: v},
 		}}
 		for _, n := range counts {
 			l.values = append(l.values, float64(n))
@@ -22,11 +22,12 @@ func (c *compareCounter) result(ctx context.Context) ([]denseSeries, error) {
 		out = append(out, l)
 	}
 	for f, of := range c.fields {
+		name := f.String()
 		values, told := of.list()
 		tooMany := !told
 		for side, kinds := range [2][2]string{{traceql.MetaBaseline, traceql.MetaBaselineTotal}, {traceql.MetaSelection, traceql.MetaSelectionTotal}} {
 			if total := of.totals[side*c.points:][:c.points]; !isZero(total) {
-				add(traceql.LabelMeta, kinds[1], &f, traceql.Value{}, total)
+				add(traceql.LabelMeta, kinds[1], name, traceql.Value{}, total)
 				if e := of.exemplars[side]; e != nil {
 					out[len(out)-1].exemplars = []shownExemplar{{e, of.minHash[side], e.value}}
 				}
@@ -37,11 +38,11 @@ func (c *compareCounter) result(ctx context.Context) ([]denseSeries, error) {
 			}
 			tooMany = tooMany || others
 			for _, v := range top {
-				add(traceql.LabelMeta, kinds[0], &f, owned(values.at(v.place)), of.side(v.place, side, c.points))
+				add(traceql.LabelMeta, kinds[0], name, owned(values.at(v.place)), of.side(v.place, side, c.points))
 			}
 		}
 		if tooMany {
-			add(traceql.LabelError, traceql.ErrorTooManyValues, &f, traceql.Value{}, nil)
+			add(traceql.LabelError, traceql.ErrorTooManyValues, name, traceql.Value{}, nil)
 		}
 	}
 	return out, nil

@@ -5,6 +5,7 @@ import (
 	"context"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/clewtrace/clew/querier/traceql"
@@ -85,15 +86,33 @@ func sortSeries(ctx context.Context, series []denseSeries) error {
 
 // compareLabels goes by the first label that differs: by its name, then its value.
 func compareLabels(a, b []traceql.Attribute) int {
-	return slices.CompareFunc(a, b, func(a, b traceql.Attribute) int {
-		return cmp.Or(cmp.Compare(a.Name, b.Name), compareValues(a.Value, b.Value))
-	})
+	for i := range min(len(a), len(b)) {
+		if c := strings.Compare(a[i].Name, b[i].Name); c != 0 {
+			return c
+		}
+		if c := compareValues(a[i].Value, b[i].Value); c != 0 {
+			return c
+		}
+	}
+	return cmp.Compare(len(a), len(b))
 }
 
 // compareValues orders values by type, then by size.
 func compareValues(a, b traceql.Value) int {
-	return cmp.Or(cmp.Compare(a.Type, b.Type), cmp.Compare(a.N, b.N), cmp.Compare(a.F, b.F), cmp.Compare(a.S, b.S),
-		slices.CompareFunc(a.A, b.A, compareValues))
+	// Not cmp.Or, which would compare all: this is the inner loop of sorting.
+	if a.Type != b.Type {
+		return cmp.Compare(a.Type, b.Type)
+	}
+	if a.N != b.N {
+		return cmp.Compare(a.N, b.N)
+	}
+	if c := cmp.Compare(a.F, b.F); c != 0 {
+		return c
+	}
+	if c := strings.Compare(a.S, b.S); c != 0 || len(a.A)+len(b.A) == 0 {
+		return c
+	}
+	return slices.CompareFunc(a.A, b.A, compareValues)
 }
 
 // answer turns sorted series into those of an answer.
