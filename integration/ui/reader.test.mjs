@@ -42,6 +42,18 @@ const open = async (t, name, path) => {
 
 const picture = async (page, name) => { if (process.env.PICTURES) await page.screenshot({ path: `${process.env.PICTURES}/${name}.png` }); };
 
+let sent;
+/** Sends one call of cart to bank, once: each test can run alone. */
+const send = (endpoint = `${gateway.base}/api/traces/v1/shop/v1/traces`, headers = { Authorization: 'Bearer hush' }) => sent ??= (async () => {
+  for (const [service, namespace, id, parent] of [['cart', 'cart', 'a1', ''], ['bank', 'money', 'a2', 'a1']]) {
+    const secret = { stringValue: `pin-of-${service}` };
+    const traces = one(trace, service, { id: id.padStart(16, '0'), parent: parent && parent.padStart(16, '0'), name: `work of ${service}`, ago: 60_000, ms: 20, attributes: [{ key: 'secret', value: secret }] });
+    traces.resourceSpans[0].resource.attributes.push({ key: 'k8s.namespace.name', value: { stringValue: namespace } }, { key: 'service.version', value: secret });
+    const res = await fetch(endpoint, { method: 'POST', headers: { 'Content-Type': 'application/json', ...headers }, body: JSON.stringify(traces) });
+    assert.equal(res.status, 200, await res.text());
+  }
+})();
+
 test('an empty tenant says how it gets spans, which is true', async (t) => {
   const page = await open(t, 'ann', '/search');
   const said = page.locator('.lines-to-copy pre');
@@ -50,17 +62,13 @@ test('an empty tenant says how it gets spans, which is true', async (t) => {
   await picture(page, 'no-spans');
   const settings = Object.fromEntries((await said.innerText()).trim().split('\n').map((l) => /^OTEL_EXPORTER_OTLP_TRACES_(\w+)=(.*)$/.exec(l).slice(1)));
   const [header, value] = settings.HEADERS.replace('TOKEN', 'hush').split('=');
-  for (const [service, namespace, id, parent] of [['cart', 'cart', 'a1', ''], ['bank', 'money', 'a2', 'a1']]) {
-    const traces = one(trace, service, { id: id.padStart(16, '0'), parent: parent && parent.padStart(16, '0'), name: `work of ${service}`, ago: 60_000, ms: 20, attributes: [{ key: 'secret', value: { stringValue: service } }] });
-    traces.resourceSpans[0].resource.attributes.push({ key: 'k8s.namespace.name', value: { stringValue: namespace } });
-    const res = await fetch(settings.ENDPOINT, { method: 'POST', headers: { 'Content-Type': 'application/json', [header]: decodeURIComponent(value) }, body: JSON.stringify(traces) });
-    assert.equal(res.status, 200, await res.text());
-  }
+  await send(settings.ENDPOINT, { [header]: decodeURIComponent(value) });
   await page.getByRole('button', { name: 'Look again' }).click();
   await page.locator('.trace-row').first().waitFor();
 });
 
 test('a reader of one namespace is told what is hidden', async (t) => {
+  await send();
   const page = await open(t, 'tim', `/trace/${trace}`);
   const details = page.locator('.detail');
   await page.locator('.row', { hasText: 'work of cart' }).click();
@@ -71,24 +79,25 @@ test('a reader of one namespace is told what is hidden', async (t) => {
   assert.equal(await details.getByText('secret').count(), 0);
   assert.deepEqual(await axe(page), []);
   await picture(page, 'hidden');
-  await page.goto(`${gateway.base}/api/traces/v1/shop/search?tags=${encodeURIComponent('{"secret":"bank"}')}`);
+  await page.goto(`${gateway.base}/api/traces/v1/shop/search?tags=${encodeURIComponent('{"secret":"pin-of-bank"}')}`);
   await page.getByText('Tags are hidden from you but for those of the namespace cart.').waitFor();
 });
 
 test('every page works behind the login and a prefix, and shows such a reader nothing more', async (t) => {
+  await send();
   const page = await open(t, 'tim', '/upload');
   await page.locator('.account').waitFor();
   const wrong = [];
   page.on('pageerror', (e) => wrong.push(e.message));
   page.on('response', (r) => { if (r.status() >= 400 || !r.url().startsWith(gateway.base)) wrong.push(`${r.status()} ${r.url()}`); });
   for (const [path, shown] of [
-    ['/services', '.health tbody tr'], ['/service?name=cart', '[aria-label="Slowest traces"] tbody a'], ['/errors', '.errors-none'], ['/explore?by=span.secret', '.match-span'],
+    ['/services', '.health tbody tr'], ['/service?name=bank', '[aria-label="Slowest traces"] tbody a'], ['/errors', '.errors-none'], ['/explore?by=span.secret', 'text=pin-of-cart'],
     ['/map?service=bank', '.map-box'], [`/compare?a=${trace}&b=${trace}`, '.compare-summary'], ['/search?find=cart', '.trace-row .trace-duration'],
   ]) {
     await page.goto(`${gateway.base}/api/traces/v1/shop${path}`);
     await page.locator(shown).first().waitFor();
     await page.waitForFunction(() => !document.querySelector('.loading, [aria-busy=true]'));
-    assert.doesNotMatch(await page.locator('main').innerText(), /money/, path); // the namespace of the other
+    assert.doesNotMatch(await page.locator('main').innerText(), /pin-of-bank/, path);
     assert.deepEqual(wrong, [], path);
   }
 });

@@ -50,7 +50,7 @@ export function PasteBox() {
         <ul class="paste-list" id="paste-list" role="listbox" aria-label="Where to go" onMouseDown={(e) => e.preventDefault()}>
           {list.map((d, i) => (
             <li key={d.kind + d.text} id={`paste-list-${i}`} role="option" aria-selected={i === at} onClick={() => go(d)} onPointerMove={() => setActive(i)}>
-              <bdi class={d.kind === 'service' ? '' : 'mono'}>{d.kind === 'service' ? <ServiceName name={d.text} /> : d.text}</bdi>
+              {d.kind === 'service' ? <ServiceName name={d.text} /> : <bdi class="mono">{d.text}</bdi>}
               <span class="paste-kind">{words[d.kind]}</span>
             </li>
           ))}
