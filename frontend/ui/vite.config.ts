@@ -1,4 +1,5 @@
 import { defineConfig } from 'vite';
+import { lazyIntl } from './scripts/lazy-intl';
 import { licences } from './scripts/licences';
 
 // Addresses in the output are relative: the server puts a <base> into the page
@@ -6,7 +7,7 @@ import { licences } from './scripts/licences';
 // nothing else, so the same sources give the same bytes on every machine.
 export default defineConfig({
   base: './',
-  plugins: [licences()],
+  plugins: [lazyIntl(), licences()],
   esbuild: { jsx: 'automatic', jsxImportSource: 'preact', legalComments: 'none' },
   build: {
     target: 'es2022',

@@ -66,7 +66,7 @@ async function looksRight(name) {
 
 test('"errors went up": the new one is first, and two steps say what the failed ones share', async () => {
   await page.goto(`${app}/errors`);
-  await rows().first().waitFor();
+  await page.locator('.errors-list tbody[aria-busy=false]').waitFor();
   const first = rows().first();
   assert.match(await first.innerText(), /^New PriceFeedError feed \* refused the connection\s[^]*catalog/);
   const states = await rows().evaluateAll((all) => all.map((r) => r.querySelector('.error-state')?.textContent[0] ?? '-').join(''));
@@ -79,7 +79,7 @@ test('"errors went up": the new one is first, and two steps say what the failed 
   await page.locator('.error-chart canvas').waitFor();
   await picture('group');
   await page.getByRole('link', { name: 'What do they share?' }).click();
-  await page.getByText('us-east-1').first().waitFor();
+  await page.locator('.different-list').getByText('us-east-1').first().waitFor();
   await picture('shared');
 });
 

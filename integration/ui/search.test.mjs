@@ -13,10 +13,12 @@ async function open(query = '', wait = '.trace-row .trace-duration') {
   await f.open(`/search${query}`);
   page = f.page;
   await page.locator(wait).first().waitFor();
+  await drawn();
 }
 
 const rows = () => page.locator('.trace-list .trace-row');
-const ids = () => rows().evaluateAll((els) => els.map((e) => e.dataset.trace));
+const drawn = () => page.locator('.trace-list[aria-busy=true]').waitFor({ state: 'detached' });
+const ids = () => drawn().then(() => rows().evaluateAll((els) => els.map((e) => e.dataset.trace)));
 const query = () => Object.fromEntries(new URL(page.url()).searchParams);
 const said = () => page.locator('.results-head h2').innerText();
 const find = () => page.getByRole('button', { name: 'Find traces' }).click();

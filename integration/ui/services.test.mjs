@@ -86,7 +86,7 @@ describe('services', () => {
     await panel(page, 'Services').locator('tr', { hasText: 'checkout' }).getByText(/5.2.0 since \d\d:\d\d/).waitFor();
 
     await slow.getByRole('link', { name: 'What is different?' }).click();
-    await page.getByText('5.2.0').first().waitFor();
+    await page.locator('.different-list > li', { hasText: 'service.version' }).getByText('5.2.0', { exact: true }).waitFor();
     assert.equal(new URL(page.url()).pathname, `${basePath}/explore`);
     await page.goBack();
     await slow.getByRole('link', { name: 'A slow trace' }).click();

@@ -1,4 +1,4 @@
-import { useEffect, useRef } from 'preact/hooks';
+import { useLayoutEffect, useRef } from 'preact/hooks';
 import { createStore } from './store';
 
 export interface Shortcut {
@@ -24,7 +24,8 @@ export const shortcutGroups = createStore<ShortcutGroup[]>([]);
 export function useShortcuts(title: string, list: Shortcut[]): void {
   const latest = useRef(list);
   latest.current = list;
-  useEffect(() => {
+  // Not useEffect: a key that comes before the next frame would go to the page before.
+  useLayoutEffect(() => {
     const group: ShortcutGroup = {
       title,
       get list() {

@@ -17,7 +17,7 @@ export function Message({ title, tone, children }: { title: string; tone?: 'erro
 export function Loading({ what }: { what: string }) {
   const [late, setLate] = useState(false);
   useEffect(() => {
-    const timer = setTimeout(() => setLate(true), 150);
+    const timer = setTimeout(() => setLate(true), 300);
     return () => clearTimeout(timer);
   }, []);
   return <div class="loading" role="status">{late && <><span class="spinner" />Loading {what}…</>}</div>;

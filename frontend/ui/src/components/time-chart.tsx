@@ -49,8 +49,9 @@ export function TimeChart({ label, start, step, lines, format, marks = [], top, 
     if (width === 0) return undefined;
     // A task of its own for each chart: several together would hold the page up.
     const timer = setTimeout(() => {
+      if (!box.current) return; // it has left the page, and effects end only after the next frame
       const times = Array.from({ length: count }, (_, i) => start + i * step);
-      plot.current = new uPlot(options(box.current!, { width, height, step, lines, format, marks, top, onPoint: setAt }), [times, ...lines.map((l) => [...l.values])], box.current!);
+      plot.current = new uPlot(options(box.current, { width, height, step, lines, format, marks, top, onPoint: setAt }), [times, ...lines.map((l) => [...l.values])], box.current);
     });
     return () => {
       clearTimeout(timer);

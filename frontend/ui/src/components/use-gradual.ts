@@ -1,19 +1,42 @@
-import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { createElement, Fragment, type VNode } from 'preact';
+import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { withMore } from '../model/gradual';
 
-/** A list that takes the place of the one before by step items a frame, so that no task
- * is long. It is a new one when key changes. Give it elements that were made once
- * (useMemo): those are not rendered again. Old and new ones must not share keys. */
-export function useGradual<T>(items: T[], step: number, key: unknown = items): T[] {
-  const [drawn, setDrawn] = useState({ key, count: step });
-  const count = drawn.key === key ? drawn.count : step;
+/** Lists that have more to draw. One of them goes on after each frame, as a frame lays out what all have added. */
+const waiting = new Set<() => void>();
+let planned = false;
+
+function planTurn(): void {
+  if (planned || waiting.size === 0) return;
+  planned = true;
+  requestAnimationFrame(() => setTimeout(() => {
+    planned = false;
+    const [next] = waiting;
+    waiting.delete(next);
+    next?.();
+    planTurn();
+  }));
+}
+
+/** An item that draws nothing: with a step of 1, what follows it comes a frame later. */
+export const pause = (): VNode => createElement(Fragment, null);
+
+/** Draws step new items a frame, so that no task is long, and returns items itself once all are there.
+ * They must be made once (useMemo): one that was drawn costs nothing. */
+export function useGradual(items: VNode[], step: number): VNode[] {
+  const [turn, setTurn] = useState(0);
+  const shown = useRef<VNode[]>([]);
+  const all = useMemo(() => {
+    shown.current = withMore(shown.current, items, step);
+    return shown.current === items;
+  }, [items, turn]);
   // Not useEffect: on a slow machine that does not wait for the frame, which would then lay out several steps.
   useLayoutEffect(() => {
-    if (count >= items.length && drawn.key === key) return undefined;
-    let timer = 0;
-    const frame = requestAnimationFrame(() => { timer = window.setTimeout(() => setDrawn({ key, count: count + step })); });
-    return () => { cancelAnimationFrame(frame); clearTimeout(timer); };
-  }, [key, count, items.length]);
-  const shown = useRef<T[]>([]);
-  shown.current = count < items.length ? [...items.slice(0, count), ...shown.current.slice(count, items.length)] : items;
+    if (all) return undefined;
+    const goOn = (): void => setTurn(turn + 1);
+    waiting.add(goOn);
+    planTurn();
+    return () => { waiting.delete(goOn); };
+  }, [all, turn]);
   return shown.current;
 }

@@ -15,11 +15,9 @@ export function fromLocalInput(value: string): number | null {
   return Number.isFinite(ms) && ms >= 0 ? ms * 1000 : null;
 }
 
-/** The zone that local times are in: "Europe/Berlin, UTC+1". */
+/** The zone that local times are in: "UTC+1". Not its name: the first call of Intl holds a page for 50 ms. */
 export function zoneName(at = new Date()): string {
-  const name = Intl.DateTimeFormat().resolvedOptions().timeZone;
   const min = -at.getTimezoneOffset();
-  if (min === 0) return name && name !== 'UTC' ? `${name}, UTC` : 'UTC';
-  const offset = `UTC${min < 0 ? '−' : '+'}${Math.floor(Math.abs(min) / 60)}${min % 60 ? ':' + two(Math.abs(min) % 60) : ''}`;
-  return name ? `${name}, ${offset}` : offset;
+  if (min === 0) return 'UTC';
+  return `UTC${min < 0 ? '−' : '+'}${Math.floor(Math.abs(min) / 60)}${min % 60 ? ':' + two(Math.abs(min) % 60) : ''}`;
 }

@@ -1,10 +1,11 @@
+import { useMemo } from 'preact/hooks';
 import { getDiff, type Diff, type DiffRequest } from '../../api/compare';
 import { useAnswer } from '../../api/use-answer';
 import { useShortcuts } from '../../app/keyboard';
 import { rangeHref } from '../../app/range';
 import { navigate, useLocation } from '../../app/router';
 import { Answered } from '../../components/answered';
-import { useGradual } from '../../components/use-gradual';
+import { pause, useGradual } from '../../components/use-gradual';
 import { useTitle } from '../../components/use-title';
 import { fixedRange } from '../../model/time-range';
 import { Attributes } from './attributes';
@@ -62,4 +63,6 @@ function Summary({ diff: { summary, typical } }: { diff: Diff }) {
   );
 }
 
-const Details = ({ diff }: { diff: Diff }) => <>{useGradual([null, <Rows key="rows" diff={diff} />, <Attributes key="attributes" diff={diff} />], 1, diff)}</>;
+function Details({ diff }: { diff: Diff }) {
+  return <>{useGradual(useMemo(() => [pause(), <Rows key="rows" diff={diff} />, <Attributes key="attributes" diff={diff} />], [diff]), 1)}</>;
+}

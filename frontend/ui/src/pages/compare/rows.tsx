@@ -44,7 +44,7 @@ export function Rows({ diff }: { diff: Diff }) {
     const most = Math.max(...diff.rows.map((r) => Math.abs(moreOwn(r))));
     return rowsOf(diff, view).map((i) => <Row diff={diff} row={diff.rows[i]} most={most} flat={view === 'largest'} />);
   }, [diff, view]);
-  const drawn = useGradual(rows, 10);
+  const drawn = useGradual(rows, 8);
   const smaller = Math.max(differences - rows.length, 0);
   const alike = diff.rows.length - rows.length - smaller;
   return (

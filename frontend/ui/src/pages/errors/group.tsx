@@ -1,4 +1,4 @@
-import { useEffect, useRef } from 'preact/hooks';
+import { useEffect, useMemo, useRef } from 'preact/hooks';
 import type { ErrorGroup, ErrorGroups, ErrorShare } from '../../api/errors';
 import { useVersionMarks } from '../../api/versions';
 import { rangeHref, type ShownRange } from '../../app/range';
@@ -6,6 +6,7 @@ import { href } from '../../app/router';
 import { CopyButton } from '../../components/copy-button';
 import { ServiceName } from '../../components/service-name';
 import { TimeChart } from '../../components/time-chart';
+import { pause, useGradual } from '../../components/use-gradual';
 import { useTitle } from '../../components/use-title';
 import { countedPoints, gap, historyOf, peersOf, placeOf, titleOf } from '../../model/error-groups';
 import { clockTime } from '../../model/figures';
@@ -20,6 +21,7 @@ export function GroupView({ group: g, all, range }: { group: ErrorGroup; all: Er
     if (document.activeElement === document.body) head.current?.focus(); // the link that led here is gone
   }, []);
   const marks = useVersionMarks(range).filter((m) => g.services.some((s) => s.service === m.service));
+  const details = useGradual(useMemo(() => [pause(), <Details key="details" group={g} />], [g, range]), 1);
   const each = `Spans in ${formatDuration(all.step * 1e9)}`;
   return (
     <>
@@ -40,20 +42,26 @@ export function GroupView({ group: g, all, range }: { group: ErrorGroup; all: Er
         <TimeChart label={`${each}, over time`} start={all.start} step={all.step * 1000} marks={marks} format={(n) => (Number.isInteger(n) ? groupDigits(n) : '')}
           lines={[{ name: each, values: countedPoints(g, all), color: 'var(--error)', filled: true }]} />
       </section>
-      <div class="error-columns">
-        <div>
-          <Example group={g} />
-          <section class="panel">
-            <div class="panel-head"><h2>TraceQL</h2><CopyButton text={g.query} what="the query" /></div>
-            <pre class="error-text">{g.query}</pre>
-          </section>
-        </div>
-        <div>
-          <Shares title="Versions" shares={g.versions} of={g} rest="without a version, or in others" to={(s) => ({ name: s.service })} />
-          <Shares title="Operations" shares={g.operations} of={g} rest="in others" to={(s) => ({ name: s.service, operation: s.name ?? '' })} />
-        </div>
-      </div>
+      {details}
     </>
+  );
+}
+
+function Details({ group: g }: { group: ErrorGroup }) {
+  return (
+    <div class="error-columns">
+      <div>
+        <Example group={g} />
+        <section class="panel">
+          <div class="panel-head"><h2>TraceQL</h2><CopyButton text={g.query} what="the query" /></div>
+          <pre class="error-text">{g.query}</pre>
+        </section>
+      </div>
+      <div>
+        <Shares title="Versions" shares={g.versions} of={g} rest="without a version, or in others" to={(s) => ({ name: s.service })} />
+        <Shares title="Operations" shares={g.operations} of={g} rest="in others" to={(s) => ({ name: s.service, operation: s.name ?? '' })} />
+      </div>
+    </div>
   );
 }
 

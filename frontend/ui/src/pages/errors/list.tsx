@@ -1,4 +1,4 @@
-import { useRef, useState } from 'preact/hooks';
+import { useMemo, useRef, useState } from 'preact/hooks';
 import type { ErrorGroup, ErrorGroups, ErrorShare } from '../../api/errors';
 import { useVersionMarks, type VersionMark } from '../../api/versions';
 import { useShortcuts } from '../../app/keyboard';
@@ -6,6 +6,7 @@ import type { ShownRange } from '../../app/range';
 import { setQuery, useLocation } from '../../app/router';
 import { ServiceName } from '../../components/service-name';
 import { Sparkline } from '../../components/sparkline';
+import { useGradual } from '../../components/use-gradual';
 import { useTitle } from '../../components/use-title';
 import { countedPoints, fits, historyOf, placeOf, titleOf } from '../../model/error-groups';
 import { clockTime } from '../../model/figures';
@@ -13,7 +14,7 @@ import { groupDigits, plural } from '../../model/format';
 import { rangeWords } from '../../model/time-range';
 import { Gapped, groupHref, GroupMessage, StateBadge } from './parts';
 
-/** So many rows are drawn at once. */
+/** So many rows are shown until more are asked for. */
 const batch = 30;
 
 export function ListHead({ all, service }: { all?: ErrorGroups; service: string }) {
@@ -46,7 +47,9 @@ export function GroupList({ all, service, range }: { all: ErrorGroups; service: 
   const filter = useLocation().query.get('filter') ?? '';
   const marks = useVersionMarks(range);
   const [shown, setShown] = useState(batch);
-  const groups = all.groups.filter((g) => fits(g, filter));
+  const groups = useMemo(() => all.groups.filter((g) => fits(g, filter)), [all, filter]);
+  const rows = useMemo(() => groups.slice(0, shown).map((g) => <Row key={g.id} group={g} all={all} marks={marks} />), [groups, shown, marks]);
+  const drawn = useGradual(rows, 6);
   if (groups.length === 0) {
     return (
       <section class="panel errors-none" role="status">
@@ -65,7 +68,7 @@ export function GroupList({ all, service, range }: { all: ErrorGroups; service: 
             <th scope="col" class="number errors-count">Spans</th><th scope="col" class="number wide errors-since">Since</th><th scope="col" class="number wide errors-last">Last</th>
           </tr>
         </thead>
-        <tbody>{groups.slice(0, shown).map((g) => <Row key={g.id} group={g} all={all} marks={marks} />)}</tbody>
+        <tbody aria-busy={drawn !== rows}>{drawn}</tbody>
       </table>
       <div class="errors-foot">
         {groups.length > shown && <button type="button" class="button" onClick={() => setShown(shown + batch)}>Show more of {groups.length}</button>}

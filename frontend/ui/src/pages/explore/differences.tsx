@@ -3,12 +3,12 @@ import { useMemo } from 'preact/hooks';
 import { change, clearSelection, select } from './address';
 import { Cut, focusPanel, Panel } from './panel';
 import type { Scene } from './scene';
-import { useGrowing } from './use-growing';
 import { getDifferences, type Difference, type Differences } from '../../api/span-differences';
 import { useKept } from '../../api/use-kept';
 import { setQuery } from '../../app/router';
 import { Answered } from '../../components/answered';
 import { IconButton } from '../../components/icon-button';
+import { useGradual } from '../../components/use-gradual';
 import { formatShare, groupDigits, plural } from '../../model/format';
 import { slowBound, type Heat } from '../../model/heatmap';
 import { failedOnes, selectionWords, slowerThan, type Selection } from '../../model/selection';
@@ -88,11 +88,12 @@ function Ranking({ scene, of }: { scene: Scene; of: Differences }) {
 }
 
 function Attributes({ scene, of }: { scene: Scene; of: Difference[] }) {
-  const shown = useGrowing(of.length, 4);
   // The same elements again are not rendered again.
   const made = useMemo(() => new WeakMap<Difference, VNode>(), [scene.query]);
   const item = (a: Difference): VNode => made.get(a) ?? made.set(a, <Attribute key={a.attribute} scene={scene} of={a} />).get(a)!;
-  return <ol class="different-list" aria-busy={shown < of.length}>{of.slice(0, shown).map(item)}</ol>;
+  const items = of.map(item);
+  const drawn = useGradual(items, 4);
+  return <ol class="different-list" aria-busy={drawn !== items}>{drawn}</ol>;
 }
 
 function Attribute({ scene, of }: { scene: Scene; of: Difference }) {

@@ -1,3 +1,4 @@
+import { useRef } from 'preact/hooks';
 import { selectBox } from './address';
 import { Heatmap } from './heatmap';
 import { Cut, Panel } from './panel';
@@ -5,12 +6,16 @@ import type { Scene } from './scene';
 import type { Steady } from './use-steady';
 import type { VersionMark } from '../../api/versions';
 import { Answered } from '../../components/answered';
+import { useSize } from '../../components/use-size';
 import { groupDigits, plural } from '../../model/format';
 import type { Heat } from '../../model/heatmap';
 import { selectionOf } from '../../model/selection';
 import { rangeWords } from '../../model/time-range';
 
 export function HeatPanel({ scene, of, marks }: { scene: Scene; of: Steady<{ heat: Heat; cut: string }>; marks: VersionMark[] }) {
+  // Measured while the answer is on its way, so that it is drawn at once.
+  const room = useRef<HTMLDivElement>(null);
+  const { width } = useSize(room);
   const shown = of.state === 'loaded' ? of.answer : null;
   const head = shown && (
     <p class="quiet explore-aside">
@@ -20,12 +25,13 @@ export function HeatPanel({ scene, of, marks }: { scene: Scene; of: Steady<{ hea
   );
   return (
     <Panel name="heat" title="Time and duration of every matching span" head={head} of={of}>
+      <div ref={room} class="heat-room" />
       <Answered of={of} what="the heatmap">
         {({ heat, cut }) => (
           <>
             <Cut why={cut} />
             {heat.total > 0
-              ? <Heatmap heat={heat} marks={marks} selection={scene.selection} onBox={(b) => selectBox(selectionOf(heat, b), heat.columns, scene.range)} />
+              ? <Heatmap heat={heat} width={width} marks={marks} selection={scene.selection} onBox={(b) => selectBox(selectionOf(heat, b), heat.columns, scene.range)} />
               : (
                 <p class="explore-nothing">
                   <strong>No span matches.</strong> The time is {scene.range.lookback && 'the '}{rangeWords(scene.range)}.

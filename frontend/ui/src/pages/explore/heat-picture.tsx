@@ -1,4 +1,5 @@
-import { clamp, frame, type Layout, type Rect } from './heat-layout';
+import { useMemo } from 'preact/hooks';
+import { clamp, frame, type Layout } from './heat-layout';
 import type { VersionMark } from '../../api/versions';
 import { clockTime } from '../../model/figures';
 import { formatDuration } from '../../model/format';
@@ -10,31 +11,33 @@ const shades = 10;
 /** A lesser share of failures shows only in the lane: it would colour every full cell. */
 const leastFailed = 0.04;
 
-const path = (r: Rect): string => `M${r.x} ${r.y}h${r.width}v${r.height}h${-r.width}z`;
+const path = (x: number, y: number, width: number, height: number): string => `M${x} ${y}h${width}v${height}h${-width}z`;
 
 /** The cells as one path for each shade, so that thousands are twenty elements. */
 function paths(heat: Heat, layout: Layout): { spans: string[]; failed: string[]; lane: string } {
   const fullest = Math.max(...heat.spans.flat());
   const gap = (layout.right - frame.left) / heat.columns.count >= 6 ? 1 : 0;
+  const columns = heat.spans[0].map((_, i) => layout.rect({ left: i, right: i, bottom: 0, top: 0 })).map((r) => ({ x: r.x, width: r.width - gap }));
+  const rows = heat.spans.map((_, i) => layout.rect({ left: 0, right: 0, bottom: i, top: i })).map((r) => ({ y: r.y, height: r.height - 1 }));
   const spans = new Array<string>(shades).fill('');
   const failed = new Array<string>(shades).fill('');
   heat.spans.forEach((cells, row) => cells.forEach((n, column) => {
     if (n === 0) return;
-    const r = layout.rect({ left: column, right: column, bottom: row, top: row });
-    const cell = { ...r, width: r.width - gap, height: r.height - 1 };
+    const { x, width } = columns[column];
+    const { y, height } = rows[row];
     // By the root, so that a few slow spans show beside very many fast ones.
     const shade = Math.min(Math.floor(Math.sqrt(n / fullest) * shades), shades - 1);
     const share = heat.failed[row][column] / n;
-    const red = share < leastFailed ? 0 : Math.max(Math.round(share * cell.height), 1);
-    spans[shade] += path({ ...cell, height: cell.height - red });
-    if (red > 0) failed[shade] += path({ ...cell, y: cell.y + cell.height - red, height: red });
+    const red = share < leastFailed ? 0 : Math.max(Math.round(share * height), 1);
+    spans[shade] += path(x, y, width, height - red);
+    if (red > 0) failed[shade] += path(x, y + height - red, width, red);
   }));
   const failures = heat.failed[0].map((_, column) => sum(heat.failed.map((row) => row[column])));
   const most = Math.max(...failures);
   const lane = failures.map((n, column) => {
-    const r = layout.rect({ left: column, right: column, bottom: 0, top: 0 });
+    const { x, width } = columns[column];
     const height = Math.ceil((n / most) * frame.lane);
-    return n > 0 ? path({ x: r.x, y: frame.bottom + 6 + frame.lane - height, width: r.width - gap, height }) : '';
+    return n > 0 ? path(x, frame.bottom + 6 + frame.lane - height, width, height) : '';
   });
   return { spans, failed, lane: lane.join('') };
 }
@@ -42,7 +45,7 @@ function paths(heat: Heat, layout: Layout): { spans: string[]; failed: string[];
 /** What stays while a pointer moves over the heatmap: axes, cells, failures, new versions. */
 export function HeatPicture({ heat, layout, marks }: { heat: Heat; layout: Layout; marks: VersionMark[] }) {
   const { from, to } = heat.columns;
-  const { spans, failed, lane } = paths(heat, layout);
+  const { spans, failed, lane } = useMemo(() => paths(heat, layout), [layout]);
   const base = frame.bottom + 6 + frame.lane;
   const durations = Array.from({ length: 17 }, (_, i) => 10 ** (i + 3)).flatMap((ns) => (heat.spans.length <= 10 ? [ns, 3 * ns] : [ns]))
     .filter((ns) => ns >= heat.bounds[0] && ns <= heat.bounds.at(-1)!);

@@ -4,7 +4,6 @@ import { clamp, frame, layOut } from './heat-layout';
 import { HeatPicture } from './heat-picture';
 import type { VersionMark } from '../../api/versions';
 import { announce } from '../../app/announce';
-import { useSize } from '../../components/use-size';
 import { clockTime } from '../../model/figures';
 import { formatDuration, groupDigits, plural } from '../../model/format';
 import { boxBetween, countIn, type Box, type Cell, type Heat } from '../../model/heatmap';
@@ -12,6 +11,8 @@ import type { Selection } from '../../model/selection';
 
 interface Props {
   heat: Heat;
+  /** In pixels; 0 while it is not known. */
+  width: number;
   marks: VersionMark[];
   selection: Selection | null;
   onBox: (box: Box) => void;
@@ -37,9 +38,8 @@ const moves: Record<string, [number, number]> = {
 };
 
 /** The heatmap, in which a mouse, a finger or the keys draw a box. */
-export function Heatmap({ heat, marks, selection, onBox }: Props) {
+export function Heatmap({ heat, width, marks, selection, onBox }: Props) {
   const plot = useRef<HTMLDivElement>(null);
-  const { width } = useSize(plot);
   const layout = useMemo(() => layOut(heat, width), [heat, width]);
   const picture = useMemo(() => <HeatPicture heat={heat} layout={layout} marks={marks} />, [layout, marks]);
   const [cursor, setCursor] = useState<Cursor | null>(null);

@@ -2,13 +2,13 @@ import { useMemo, useRef, useState } from 'preact/hooks';
 import { mostRows, rowsAtOnce } from './address';
 import { Panel } from './panel';
 import type { Scene } from './scene';
-import { useGrowing } from './use-growing';
 import { useSteady, type Steady } from './use-steady';
 import { getMatches, type Match } from '../../api/span-matches';
 import { href, setQuery } from '../../app/router';
 import { serviceColor } from '../../app/service-colors';
 import { Answered } from '../../components/answered';
 import { Icon } from '../../components/icon';
+import { useGradual } from '../../components/use-gradual';
 import { formatDuration, formatTime, groupDigits } from '../../model/format';
 import { narrow } from '../../model/traceql-query';
 
@@ -64,9 +64,9 @@ export function MatchesPanel({ scene, of }: { scene: Scene; of: Steady<Match[]> 
 }
 
 function Rows({ of }: { of: Match[] }) {
-  const shown = useGrowing(of.length, 13);
   const rows = useMemo(() => of.map((m) => <Row key={m.traceId} of={m} />), [of]);
-  return <tbody aria-busy={shown < of.length}>{rows.slice(0, shown)}</tbody>;
+  const drawn = useGradual(rows, 13);
+  return <tbody aria-busy={drawn !== rows}>{drawn}</tbody>;
 }
 
 const timeOf = (ms: number): string => formatTime(BigInt(ms) * 1_000_000n);

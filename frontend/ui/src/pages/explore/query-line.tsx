@@ -52,10 +52,10 @@ export function QueryLine({ query, mistake, time, onRun, children }: Props) {
     import('./editor/editor').then(({ createEditor }) => {
       // A task of its own, and not in the middle of a character.
       const replace = (): void => {
-        if (gone) return;
+        if (gone || !host.current) return;
         if (composing.current) timer = window.setTimeout(replace, 100);
         else {
-          setEditor(createEditor(host.current!, plain.current!, {
+          setEditor(createEditor(host.current, plain.current!, {
             label, placeholder, onChange: (t) => latest.current.type(t), onRun: (t) => latest.current.run(t), time: () => latest.current.time,
           }));
         }

@@ -1,3 +1,4 @@
+import { useEffect, useState } from 'preact/hooks';
 import { DifferencesPanel } from './differences';
 import { GroupsPanel } from './groups';
 import { HeatPanel } from './heat-panel';
@@ -9,6 +10,9 @@ import { isBusy, useSteady } from './use-steady';
 import { getHeat, getSeries } from '../../api/span-metrics';
 import { useVersionMarks } from '../../api/versions';
 import { conditionsOf, plainValue, readComparison } from '../../model/traceql-query';
+
+/** Milliseconds. */
+const heatFirst = 300;
 
 /** The service that a query is about, if it names one: only its versions are marked. */
 function serviceOf(spans: string): string | undefined {
@@ -25,12 +29,19 @@ function OfSpans({ scene }: { scene: Scene }) {
   const matches = useMatches(scene);
   const marks = useVersionMarks(range, serviceOf(spans));
   useLive(scene.live, isBusy(heat) || isBusy(matches));
+  // The heatmap has the first frames to itself, unless it keeps them waiting.
+  const [all, setAll] = useState(false);
+  const loading = heat.state === 'loading';
+  useEffect(() => {
+    const timer = setTimeout(() => setAll(true), loading ? heatFirst : 0);
+    return () => clearTimeout(timer);
+  }, [loading]);
   return (
-    <div class={`explore-panels ${scene.selection ? 'explore-ranked' : ''}`}>
+    <div class={`explore-panels ${scene.selection ? 'explore-ranked' : ''}`} aria-busy={!all}>
       <HeatPanel scene={scene} of={heat} marks={marks} />
       <DifferencesPanel scene={scene} heat={heat.state === 'loaded' && !heat.outdated ? heat.answer.value.heat : null} />
-      <GroupsPanel scene={scene} marks={marks} />
-      <MatchesPanel scene={scene} of={matches} />
+      {all && <GroupsPanel scene={scene} marks={marks} />}
+      {all && <MatchesPanel scene={scene} of={matches} />}
     </div>
   );
 }

@@ -38,11 +38,12 @@ export function FleetMap({ fleet, links }: { fleet: Fleet; links: Links }) {
   ]);
 
   const paths = (which: number[]) => strokes(lines, drawing, which).map((s) => <path key={s.look} class={s.look} d={s.d} />);
-  // A large layout has a task to itself, and so have its lines.
-  const [, allPaths, allBoxes] = useGradual(useMemo(() => [
-    null, <>{paths([...lines.keys()])}</>,
+  // The layout has a task to itself; then come the lines, with the first boxes.
+  const laidOut = room.width > 0;
+  const [allPaths, allBoxes] = useMemo(() => (laidOut ? [
+    <>{paths([...lines.keys()])}</>,
     <Gradual items={boxes.map((b, i) => <BoxLink box={b} place={i} at={drawing.boxes[i]} first={i === first} links={links} />)} />,
-  ], [drawing, links.centre]), boxes.length > boxesAtOnce ? 1 : 3);
+  ] : []), [laidOut, drawing, links.centre]);
   const urgent = useMemo(() => [...lines.keys()].sort((a, b) => byUrgency(lines[a], lines[b])), [lines]);
   const lit = urgent.filter((i) => lines[i].from === pointed || lines[i].to === pointed);
   const labelled = lit.length > 0 ? lit : urgent.filter((i) => lines[i].trouble || lines.length <= fewLines);

@@ -1,7 +1,7 @@
 import { useMemo } from 'preact/hooks';
 import type { Graph, GraphNode } from '../../api/graph';
 import { href, navigate, useLocation } from '../../app/router';
-import { useGradual } from '../../components/use-gradual';
+import { pause, useGradual } from '../../components/use-gradual';
 import { plural } from '../../model/format';
 import { CallsTable } from './calls-table';
 import { fleetOf, manyNodes, namespacesOf } from './fleet';
@@ -30,8 +30,11 @@ export function FleetView({ graph, links }: { graph: Graph; links: Links }) {
     navigate(href('/map', q), { replace: true });
   };
   const choice = JSON.stringify([find, namespace, onlyTrouble, grouped]);
-  // Choosing, drawing and the table have a frame each.
-  const parts = useGradual([null, <FleetMap key={choice} fleet={fleet} links={links} />, <CallsTable key={'table' + choice} edges={fleet.edges} links={links} />], 1, choice);
+  // Choosing among many nodes has a frame to itself, and the table lets the first boxes go before it.
+  const [before, between] = useMemo(() => [graph.nodes.length > manyNodes ? [pause()] : [], pause()] as const, [fleet]);
+  const parts = useGradual(useMemo(() => [
+    ...before, <FleetMap key={choice} fleet={fleet} links={links} />, between, <CallsTable key={'table' + choice} edges={fleet.edges} links={links} />,
+  ], [fleet, links, choice]), 1);
   return (
     <>
       <div class="map-bar">

@@ -42,6 +42,7 @@ export function useView(frame: RefObject<HTMLElement | null>, room: Size, drawin
   const placed = useRef('');
   const position = (): string => `${frame.current!.scrollLeft} ${frame.current!.scrollTop}`;
   useLayoutEffect(() => {
+    if (room.width === 0) return;
     const el = frame.current!;
     el.scrollTo(view.x * zoom - el.clientWidth / 2, view.y * zoom - el.clientHeight / 2);
     placed.current = position();

@@ -1,6 +1,8 @@
-import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import type { VNode } from 'preact';
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { TraceSummary } from '../../api/summaries';
 import { useShortcuts } from '../../app/keyboard';
+import { useGradual } from '../../components/use-gradual';
 import { TraceRow } from './row';
 import { useNow } from './use-now';
 
@@ -13,8 +15,9 @@ interface Props {
   onPoint: (id: string | null) => void;
 }
 
-// Rows are drawn as they are scrolled to: a thousand at once would be felt.
+// Rows get their places as they are scrolled to, and are drawn there a few at a time.
 const batch = 100;
+const rowsAtOnce = 6;
 
 // The trace that was opened last. Coming back, its row has the focus again.
 let opened: string | null = null;
@@ -23,7 +26,19 @@ export function TraceList({ list, slowest, spans, pointed, onPoint }: Props) {
   const now = useNow(10_000);
   const element = useRef<HTMLUListElement>(null);
   const end = useRef<HTMLDivElement>(null);
-  const [count, setCount] = useState(() => Math.max(batch, list.findIndex((s) => s.traceId === opened) + batch / 2));
+  // The row that the focus jumped to: drawing begins around it.
+  const [anchor, setAnchor] = useState(() => ({ at: Math.max(0, list.findIndex((s) => s.traceId === opened)), focus: false }));
+  const [count, setCount] = useState(Math.max(batch, anchor.at + batch / 2));
+
+  const row = (s: TraceSummary, isPointed: boolean): VNode => (
+    <TraceRow key={s.traceId} trace={s} slowest={slowest} now={now} span={spans[s.traceId]} pointed={isPointed} onPoint={onPoint} onOpen={() => { opened = s.traceId; }} />
+  );
+  const made = useMemo(() => new WeakMap<TraceSummary, VNode>(), [slowest, now, JSON.stringify(spans)]);
+  const rows = useMemo(() => [...list.slice(0, count).entries()]
+    .sort(([a], [b]) => Math.abs(a - anchor.at) - Math.abs(b - anchor.at))
+    .map(([, s]) => made.get(s) ?? made.set(s, row(s, false)).get(s)!), [made, list, count, anchor]);
+  const ready = useGradual(rows, rowsAtOnce);
+  const drawn = new Map(ready.map((r) => [r.key, r]));
 
   useEffect(() => {
     if (count >= list.length) return;
@@ -41,14 +56,14 @@ export function TraceList({ list, slowest, spans, pointed, onPoint }: Props) {
     if (opened && document.activeElement === document.body) focus(opened);
     opened = null;
   }, []);
+  useLayoutEffect(() => { if (anchor.focus) focus(list[anchor.at].traceId); }, [anchor]);
 
   const move = (to: (at: number) => number) => {
     const at = list.findIndex((s) => s.traceId === (document.activeElement as HTMLElement).dataset.trace);
     const next = Math.min(list.length - 1, Math.max(0, to(at)));
-    if (next >= count) {
-      setCount(next + batch);
-      requestAnimationFrame(() => requestAnimationFrame(() => focus(list[next].traceId)));
-    } else focus(list[next].traceId);
+    if (drawn.has(list[next].traceId)) return focus(list[next].traceId);
+    if (next >= count) setCount(next + batch);
+    setAnchor({ at: next, focus: true });
   };
   useShortcuts('List of traces', [
     { keys: ['ArrowDown', 'j'], what: 'Next trace', run: () => move((i) => i + 1) },
@@ -63,11 +78,8 @@ export function TraceList({ list, slowest, spans, pointed, onPoint }: Props) {
       <div class="trace-columns" aria-hidden="true">
         <span>Trace</span><span>Spans</span><span>Duration</span><span>Start</span>
       </div>
-      <ul class="trace-list" aria-label="Traces" ref={element}>
-        {list.slice(0, count).map((s) => (
-          <TraceRow key={s.traceId} trace={s} slowest={slowest} now={now} span={spans[s.traceId]} pointed={pointed === s.traceId} onPoint={onPoint}
-            onOpen={() => { opened = s.traceId; }} />
-        ))}
+      <ul class="trace-list" aria-label="Traces" aria-busy={ready !== rows} ref={element}>
+        {list.slice(0, count).map((s) => (s.traceId === pointed ? row(s, true) : drawn.get(s.traceId) ?? <li key={s.traceId} class="trace-place" />))}
       </ul>
       {count < list.length && <div ref={end} class="trace-more">{list.length - count} more</div>}
     </>

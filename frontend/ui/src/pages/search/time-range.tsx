@@ -1,4 +1,3 @@
-import { useMemo } from 'preact/hooks';
 import { Field } from '../../components/field';
 import { lookbackWords, parseLookback } from '../../model/durations';
 import { fromLocalInput, toLocalInput, zoneName } from '../../model/local-time';
@@ -14,7 +13,6 @@ interface Props {
 
 /** A time range: so far back from now, or from one moment to another. */
 export function TimeRange({ form, errors, change }: Props) {
-  const zone = useMemo(() => zoneName(), []);
   const custom = form.lookback === 'custom';
   const known = custom || lookbacks.includes(form.lookback);
   const choose = (lookback: string) => {
@@ -39,7 +37,7 @@ export function TimeRange({ form, errors, change }: Props) {
         <div class="moments">
           <Moment id="start" label="From" value={form.start} error={errors.start} onChange={(start) => change({ start })} />
           <Moment id="end" label="To" value={form.end} error={errors.end} hint={form.end === null ? 'Open, as it is empty.' : undefined} onChange={(end) => change({ end })} />
-          <p class="field-said">Local time: {zone}</p>
+          <p class="field-said">Local time: {zoneName()}</p>
         </div>
       )}
     </>

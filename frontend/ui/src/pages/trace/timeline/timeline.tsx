@@ -39,7 +39,8 @@ export function Timeline(p: Props) {
   const [nameWidth, setNameWidth] = useRemembered('names', 400);
   const scroller = useRef<HTMLDivElement>(null);
   const size = useSize(scroller);
-  const width = Math.min(nameWidth, Math.max(140, size.width * (size.width < 600 ? 0.5 : 0.7)));
+  const room = size.width || innerWidth;
+  const width = Math.min(nameWidth, Math.max(140, room * (room < 600 ? 0.5 : 0.7)));
   const levels = useMemo(() => shownLevels(analysis, folded), [analysis, folded]);
 
   const toggle = (span: number): void => {

@@ -45,7 +45,7 @@ export function Waterfall(p: Props) {
   const [top, setTop] = useState(0);
   const visible = Math.ceil(p.height / rowHeight);
   const first = Math.max(0, Math.min(Math.floor(top / rowHeight), rows.length - visible) - overscan);
-  const last = Math.min(rows.length, first + visible + 2 * overscan);
+  const last = visible > 0 ? Math.min(rows.length, first + visible + 2 * overscan) : first;
   const pixels = Math.max(0, p.width - p.nameWidth - timePadding);
   const indent = Math.min(12, (p.nameWidth * 0.55) / Math.max(1, t.levels));
   const marks = useMemo(() => ticks(w.from, w.to, Math.max(2, Math.floor(pixels / 90))), [w, pixels]);
@@ -121,6 +121,7 @@ function useKeepInSight(scroller: RefObject<HTMLDivElement | null>, rows: Int32A
       return;
     }
     const y = rowOf(rows, selected) * rowHeight;
+    if (initial && y + 2 * rowHeight + rulerHeight <= visible * rowHeight) return; // asking the element would lay out the rows here
     const room = el.clientHeight - rulerHeight;
     const above = y < el.scrollTop;
     const below = y + rowHeight > el.scrollTop + room;
