@@ -82,7 +82,7 @@ func (c *lazy) Pick(rows, dst []int32) {
 	for ; len(rows) > 0; rows, dst = rows[min(atOnce, len(rows)):], dst[min(atOnce, len(rows)):] {
 		n := 0
 		for i, row := range rows[:min(atOnce, len(rows))] {
-			p := uint32(c.places[c.r.shapes[row]].slot)
+			p := c.places[c.r.shapes[row]].slot
 			has[n], slot[n], dst[i] = uint32(i), p, -1
 			n += int(min(p, 1))
 		}
