@@ -190,6 +190,9 @@ func TestFindingsOfCalmDay(t *testing.T) {
 	}
 }
 
+// sameStart is how far the start of a finding may move, as more is known, before it counts as another.
+const sameStart = 2 * time.Minute
+
 // calmFindings counts those of traffic with the daily curve, to which a harmless new version comes each hour.
 func calmFindings(t *testing.T, cfg loadgen.Config, length time.Duration) int64 {
 	cfg.Daily = true
@@ -199,13 +202,15 @@ func calmFindings(t *testing.T, cfg loadgen.Config, length time.Duration) int64 
 		cfg.Faults = append(cfg.Faults, loadgen.Fault{Kind: loadgen.Deploy, Service: f.Service, Version: fmt.Sprintf("9.%d.0", at/time.Hour), Pods: f.Pods, From: cfg.Origin.Add(at)})
 	}
 	w := newShopWorld(t)
-	traffic, seen := w.traffic(cfg), map[string]bool{}
+	traffic, seen := w.traffic(cfg), map[string]time.Time{} // when each began
+	var found int64
 	for passed := time.Minute; passed <= length; passed += time.Minute {
 		now := cfg.Origin.Add(passed - time.Duration(rng.IntN(60))*time.Second)
 		w.push(traffic, now)
 		for _, f := range w.ask(now, true) {
-			if key := fmt.Sprint(f.ID, f.Since); !seen[key] {
-				seen[key] = true
+			if began, ok := seen[f.ID]; !ok || time.UnixMilli(f.Since).Sub(began).Abs() > sameStart {
+				seen[f.ID] = time.UnixMilli(f.Since)
+				found++
 				t.Logf("at %s: %s", now.Format(time.TimeOnly), f.Summary)
 			}
 		}
@@ -216,7 +221,7 @@ func calmFindings(t *testing.T, cfg loadgen.Config, length time.Duration) int64 
 			t.Logf("%v, %d spans", passed, traffic.Stats().Spans)
 		}
 	}
-	return int64(len(seen))
+	return found
 }
 
 // TestFindingsOfFaults has plain faults of each shape, in little traffic.
