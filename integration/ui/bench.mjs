@@ -5,7 +5,7 @@ import { newPage, startBrowser } from './lib/browser.mjs';
 import { startClew } from './lib/clew.mjs';
 import { longestTasks } from './lib/tasks.mjs';
 
-const rounds = 5;
+const rounds = 9;
 const clew = await startClew();
 const browser = await startBrowser();
 let seed = 100;
@@ -48,7 +48,7 @@ const there = (page, selector) => page.waitForFunction((s) => document.querySele
 /** Another box for each round, so that no answer is remembered. */
 async function drag(page, round) {
   const box = await (await page.$('.heat-plot')).boundingBox();
-  await page.mouse.move(box.x + box.width * (0.82 - 0.03 * round), box.y + box.height * 0.5);
+  await page.mouse.move(box.x + box.width * (0.82 - 0.015 * round), box.y + box.height * 0.5);
   await page.mouse.down();
   await page.mouse.move(box.x + box.width * 0.99, box.y + 20, { steps: 4 });
   await page.mouse.up();

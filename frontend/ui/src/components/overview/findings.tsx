@@ -16,19 +16,24 @@ interface Props {
   marks: readonly VersionMark[];
   /** Only those in which this service is the cause, or suffers. */
   service?: string;
+  /** The page waits for figures of its own. */
+  pageLoads: boolean;
 }
 
 /** So many stand open; the others come on request. */
 const first = 3;
 
 /** What is wrong. Nothing where nothing is. */
-export function Findings({ range, marks, service }: Props) {
+export function Findings({ range, marks, service, pageLoads }: Props) {
   const [all, setAll] = useState(false);
   // What is wrong is known at once; what the calls share takes reading spans.
   const quick = useKept(`findings ${range.name}`, range.version, (signal) => getFindings(range, false, signal));
-  // That waits its turn, so that it does not take the processors from what comes first.
-  const waits = quick.state === 'loading' || quick.stale;
-  const whole = useKept(`causes ${range.name}`, waits ? 'waits' : range.version, (signal) => (waits ? new Promise<never>(() => undefined) : getFindings(range, true, signal)));
+  // That waits its turn, so that it does not take the processors from what is answered and drawn first.
+  const waits = pageLoads || quick.state === 'loading' || quick.stale;
+  const whole = useKept(`causes ${range.name}`, waits ? 'waits' : range.version, async (signal) => {
+    await new Promise((resolve) => waits || setTimeout(resolve, 100));
+    return getFindings(range, true, signal);
+  });
   const best = whole.state === 'loaded' || quick.state === 'failed' ? whole : quick;
   if (best.state === 'loading') return null;
   if (best.state === 'failed') return <Answered of={best} what="findings">{() => null}</Answered>;

@@ -16,9 +16,11 @@ export interface Links {
 }
 
 export function useLinks(g: Graph, range: ShownRange): Links {
-  // Links work without these, and are shorter with them.
-  const tags = useKept(`map tags ${range.name}`, '1', (signal) =>
-    getJSON<{ scopes?: { tags?: string[] }[] }>('tempo/api/v2/search/tags', { ...rangeParams(range), scope: 'span' }, signal));
+  // Links work without these, and are shorter with them. So the map is drawn first.
+  const tags = useKept(`map tags ${range.name}`, '1', async (signal) => {
+    await new Promise((resolve) => setTimeout(resolve, 500));
+    return getJSON<{ scopes?: { tags?: string[] }[] }>('tempo/api/v2/search/tags', { ...rangeParams(range), scope: 'span' }, signal);
+  });
   const scopes = tags.state === 'loaded' && !tags.answer.incomplete ? tags.answer.value.scopes : undefined;
   const inside = useMemo(() => ({
     centre: (service: string) => rangeHref('/map', { service }, range),

@@ -45,7 +45,7 @@ export default function ServicePage() {
           <a class="button" href={rangeHref('/search', { service, ...(operation && { operation }) })}>Traces</a>
         </nav>
       </header>
-      <Findings range={range} marks={marks} service={service} />
+      <Findings range={range} marks={marks} service={service} pageLoads={overview.state === 'loading'} />
       <Answered of={overview} what="the service">
         {(o) => (
           <>

@@ -30,7 +30,7 @@ export default function ServicesPage() {
   return (
     <div class="page">
       <h1 class="sr-only">Services</h1>
-      <Findings range={range} marks={marks} />
+      <Findings range={range} marks={marks} pageLoads={overview.state === 'loading'} />
       <Answered of={overview} what="services">{(o) => <List overview={o} range={range} marks={marks} />}</Answered>
     </div>
   );
