@@ -19,9 +19,7 @@ import (
 // TestWebAPIInACluster asks what the pages of the web app ask. A cluster on a bucket, with three copies
 // of the live spans, says the same as one process that was sent the same; its frontends share saved queries.
 func TestWebAPIInACluster(t *testing.T) {
-	if testing.Short() {
-		t.Skip("its processes run without the race detector")
-	}
+	inOtherProcesses(t)
 	t.Parallel()
 	settings := []string{"--set", "self_tracing.enabled=false"}
 	alone := start(t, t.TempDir(), settings...)
