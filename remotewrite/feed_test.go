@@ -21,8 +21,12 @@ import (
 	"github.com/clewtrace/clew/storage/testseed"
 )
 
-// settling is the time in which the latest span is found.
-const settling = 17 * time.Minute
+const (
+	// settling is the time in which the latest span is found.
+	settling = 17 * time.Minute
+	// settlingOfEdges is that of a late call whose span has another minute, as all of world.traffic.
+	settlingOfEdges = 62 * time.Minute
+)
 
 func withRoutes() *limits.Limits {
 	return &limits.Limits{Metrics: limits.Metrics{Attributes: []string{"span.http.route"}}}
@@ -99,7 +103,7 @@ func TestEverySpanCountsOnce(t *testing.T) {
 		}
 		fault.Store(99)
 		w.change(func() { w.down, w.hidden = false, nil })
-		time.Sleep(settling)
+		time.Sleep(settlingOfEdges)
 		w.exact(routes)
 	})
 }
@@ -309,7 +313,7 @@ func TestQuerierThatRefuses(t *testing.T) {
 		w.longest = 1
 		w.start(nil)
 		w.traffic(rng, 1, 30, time.Now())
-		time.Sleep(settling)
+		time.Sleep(settlingOfEdges)
 		w.exact(false)
 	})
 }
