@@ -35,7 +35,8 @@ func TestClusterOracle(t *testing.T) {
 	}
 	// Spans are recent, and lie in the same way to the steps of metrics whenever this runs.
 	traceqltest.Now = uint64(time.Now().Add(-10*time.Minute).Truncate(time.Minute).UnixNano()) + 5e9
-	settings := []string{"multitenancy=true", "self_tracing.enabled=false", "compactor.interval=1s", "ingester.block.max_idle=1h", "ingester.block.max_age=1h"}
+	settings := []string{"multitenancy=true", "self_tracing.enabled=false", "compactor.interval=1s", "ingester.block.max_idle=1h", "ingester.block.max_age=1h",
+		"querier.names_lookback=1000h"} // traces pause for days, and names that are older are listed only while they are live
 	var flags, toUp []string
 	for _, s := range settings {
 		flags, toUp = append(flags, "--set", s), append(toUp, "-set", s)
