@@ -33,8 +33,13 @@ type batchReader func(ctx context.Context, b storage.Batch) error
 // that have them, several at the same time. If yield fails because
 // something cannot be read, it must forget what it got: the traces come again.
 func (scan *columnScan) assemble(ctx context.Context, list []candidate, yield batchReader) error {
+	return scan.assembleWith(ctx, list, nil, yield)
+}
+
+// assembleWith is assemble from excerpts, unless how is nil.
+func (scan *columnScan) assembleWith(ctx context.Context, list []candidate, how *excerpting, yield batchReader) error {
 	for chunk := range scan.joinChunks(ctx, list) {
-		rest, err := scan.joinByColumn(ctx, chunk, yield)
+		rest, err := scan.joinByColumn(ctx, chunk, how, yield)
 		if err != nil {
 			return err
 		}
@@ -48,7 +53,7 @@ func (scan *columnScan) assemble(ctx context.Context, list []candidate, yield ba
 }
 
 // joinByColumn joins traces by column, and returns those for which that cannot be done.
-func (scan *columnScan) joinByColumn(ctx context.Context, list []candidate, yield batchReader) (rest []candidate, err error) {
+func (scan *columnScan) joinByColumn(ctx context.Context, list []candidate, how *excerpting, yield batchReader) (rest []candidate, err error) {
 	ctx, done := memory.Step(ctx)
 	defer done()
 	fragments := make([][]join.Fragment, len(list))
@@ -67,14 +72,17 @@ func (scan *columnScan) joinByColumn(ctx context.Context, list []candidate, yiel
 		if err != nil {
 			return err
 		}
-		if err := own.prefetchFragments(ctx, sources.ordinals[n]); err != nil {
+		var found []join.Fragment
+		if how != nil {
+			found, err = scan.excerptedFragments(ctx, own, sources.ordinals[n], how)
+		} else {
+			found, err = own.fragments(ctx, sources.ordinals[n])
+		}
+		if err != nil {
 			return err
 		}
-		for i, ordinal := range sources.ordinals[n] {
-			of := sources.of[n][i]
-			if fragments[of>>32][of&(1<<32-1)], err = own.fragment(ctx, ordinal); err != nil {
-				return err
-			}
+		for i, of := range sources.of[n] {
+			fragments[of>>32][of&(1<<32-1)] = found[i]
 		}
 		return nil
 	})
@@ -168,8 +176,16 @@ func (scan *columnScan) assembleFromBytes(ctx context.Context, list []candidate,
 	return nil
 }
 
-// fragment returns the trace with an ordinal, ready to be joined with others. One
+// fragments returns the traces with some ordinals, ready to be joined with others. One
 // goroutine at a time may ask.
+func (own *scannedSource) fragments(ctx context.Context, ordinals []uint32) ([]join.Fragment, error) {
+	out, err := make([]join.Fragment, len(ordinals)), own.prefetchFragments(ctx, ordinals)
+	for i := 0; err == nil && i < len(out); i++ {
+		out[i], err = own.fragment(ctx, ordinals[i])
+	}
+	return out, err
+}
+
 func (own *scannedSource) fragment(ctx context.Context, ordinal uint32) (f join.Fragment, err error) {
 	if own.joinParts == nil {
 		own.joinParts = make([]*join.Part, len(own.batches))

@@ -36,7 +36,7 @@ func (c *minuteCount) copiedRows(ctx context.Context, set *spanSet, s storage.So
 // subtractCopies takes away the spans that an earlier source has counted too.
 func (c *minuteCount) subtractCopies(ctx context.Context) error {
 	const what = "spans that were pushed twice"
-	if err := inWaves(ctx, c, what, c.order, func(wave []int32) error { return c.findCopies(ctx, wave) }); err != nil {
+	if err := inWaves(ctx, c, what, c.order, func(i int32) int32 { return i }, func(wave []int32) error { return c.findCopies(ctx, wave) }); err != nil {
 		return err
 	}
 	type job struct {
@@ -60,7 +60,7 @@ func (c *minuteCount) subtractCopies(ctx context.Context) error {
 			return err
 		}
 	}
-	return inWaves(ctx, c, what, unknown, func(wave []job) error {
+	return inWaves(ctx, c, what, unknown, func(j job) int32 { return j.of.source }, func(wave []job) error {
 		sources, found := make([]int32, len(wave)), make([]viewed, len(wave))
 		for k := range wave {
 			sources[k] = wave[k].of.source

@@ -47,7 +47,9 @@ func (c *minuteCount) addLinks(ctx context.Context) error {
 			return err
 		}
 	}
-	return inWaves(ctx, c, "calls that links tell of", unknown, func(wave []*linking) error { return c.followLinks(ctx, wave) })
+	return inWaves(ctx, c, "calls that links tell of", unknown, func(l *linking) int32 { return l.of.source }, func(wave []*linking) error {
+		return c.followLinks(ctx, wave)
+	})
 }
 
 // followLinks makes the pieces of some sets, and adds them.
@@ -208,7 +210,17 @@ func (c *minuteCount) findIn(ctx context.Context, links *minutes.Links, i int32,
 	if err != nil || len(ordinals) == 0 {
 		return err
 	}
-	return c.eachPlace(ctx, i, s, ordinals, minutes.TargetFields, func(ctx context.Context, b storage.Batch, places []uint32) error {
+	own, err := c.scan.open(ctx, i, s)
+	if err != nil {
+		return err
+	}
+	return own.eachBatchOf(ctx, ordinals, minutes.TargetFields, func(n int, places []uint32) error {
+		ctx, leave := c.plan.room.enter(ctx, own.batches[n])
+		defer leave()
+		b, _, places, err := c.scan.excerpt(ctx, own, n, places, minutes.TargetFields)
+		if err != nil {
+			return err
+		}
 		return links.Find(ctx, b, places)
 	})
 }

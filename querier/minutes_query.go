@@ -3,12 +3,10 @@ package querier
 import (
 	"context"
 	"fmt"
-	"slices"
 	"sync"
 
 	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/querier/traceql"
-	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/reasons"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -160,22 +158,4 @@ func (c *minuteCount) checkSize(bytes int64) error {
 	}
 	c.plan.querier.report.overLimit(c.plan.tenant, reasons.QueryMemory, "querier.max_memory_bytes")
 	return &traceql.RequestError{Field: "query", Reason: fmt.Sprintf("counts more series and points than fit into %s (querier.max_memory_bytes): ask for less time, longer steps or fewer labels", most)}
-}
-
-var errAskAgain = fmt.Errorf("%w; ask again, as what was read is remembered", errNoTime)
-
-// inWaves calls do with a few things at a time, for as long as the query has time and no source fails.
-// What is left at the end of the time is named.
-func inWaves[T any](ctx context.Context, c *minuteCount, what string, list []T, do func([]T) error) error {
-	failed := c.plan.failures
-	for wave := range slices.Chunk(list, c.plan.querier.cfg.Concurrency) {
-		if c.plan.nearlyOver(ctx) {
-			c.plan.nameMissing(storage.FailedSource{Name: what, Reason: errAskAgain.Error()})
-			return nil
-		}
-		if err := do(wave); err != nil || failed != c.plan.failures {
-			return err
-		}
-	}
-	return nil
 }

@@ -144,7 +144,7 @@ func (c *minuteCount) addSplitTraces(ctx context.Context) error {
 		}
 	}
 	slices.SortFunc(unknown, func(a, b *home) int { return b.set.Compare(a.set.Key) }) // neighbours share their sources
-	return inWaves(ctx, c, "calls between blocks", unknown, func(wave []*home) error {
+	return inWaves(ctx, c, "calls between blocks", unknown, func(h *home) int32 { return h.set.source }, func(wave []*home) error {
 		return c.scan.steps.run(ctx, "count traces of several sources", "", func(ctx context.Context, _ *traceql.PlanStep) error {
 			return hs.correct(ctx, wave)
 		})
@@ -173,11 +173,7 @@ func (hs *homes) correct(ctx context.Context, wave []*home) error {
 	if err != nil {
 		return err
 	}
-	err = c.scan.assemble(ctx, list, func(ctx context.Context, b storage.Batch) error { return sum.count(ctx, b, nil, (*minutes.Table).Add) })
-	if err != nil {
-		return err
-	}
-	if err := c.subtractFragments(ctx, list, sum); err != nil {
+	if err := c.recount(ctx, list, sum); err != nil {
 		return err
 	}
 	for k, h := range wave {
@@ -222,8 +218,8 @@ func (c *minuteCount) splitTraces(ctx context.Context, sources []int32, wanted *
 	return slices.DeleteFunc(list, func(t candidate) bool { return t.split == nil }), err
 }
 
-// subtractFragments takes away what each source has counted of traces.
-func (c *minuteCount) subtractFragments(ctx context.Context, list []candidate, sum *splitEdges) error {
+// recount adds the edges of whole traces, and takes away what each source has counted of them.
+func (c *minuteCount) recount(ctx context.Context, list []candidate, sum *splitEdges) error {
 	var in sourceFragments
 	for k := range list {
 		for _, f := range list[k].fragments() {
@@ -231,23 +227,13 @@ func (c *minuteCount) subtractFragments(ctx context.Context, list []candidate, s
 		}
 	}
 	defer c.plan.forgetTraces(ctx, in.sources...)
-	return c.plan.readSources(ctx, in.sources, func(ctx context.Context, k int, s storage.Source) error {
-		return c.eachPlace(ctx, in.sources[k], s, in.ordinals[k], minutes.EdgeFields, func(ctx context.Context, b storage.Batch, places []uint32) error {
-			return sum.count(ctx, b, places, (*minutes.Table).Subtract)
-		})
-	})
-}
-
-// eachPlace is that of scannedSource, with what each batch takes given back before the next.
-func (c *minuteCount) eachPlace(ctx context.Context, i int32, s storage.Source, ordinals []uint32, fields []storage.Field, read func(context.Context, storage.Batch, []uint32) error) error {
-	own, err := c.scan.open(ctx, i, s)
-	if err != nil {
-		return err
-	}
-	return own.eachPlace(ctx, ordinals, fields, func(ctx context.Context, b storage.Batch, places []uint32) error {
+	subtract := func(ctx context.Context, b storage.Batch, places []uint32) error {
 		ctx, leave := c.plan.room.enter(ctx, b)
 		defer leave()
-		return read(ctx, b, places)
+		return sum.count(ctx, b, places, (*minutes.Table).Subtract)
+	}
+	return c.scan.assembleWith(ctx, list, &excerpting{minutes.EdgeFields, subtract}, func(ctx context.Context, b storage.Batch) error {
+		return sum.count(ctx, b, nil, (*minutes.Table).Add)
 	})
 }
 

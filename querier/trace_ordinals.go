@@ -64,6 +64,11 @@ func (own *scannedSource) numberTraces(ctx context.Context) error {
 // eachPlace calls yield with the places of traces in each batch that has some. It reads fields.
 // One goroutine at a time may ask.
 func (own *scannedSource) eachPlace(ctx context.Context, ordinals []uint32, fields []storage.Field, yield func(context.Context, storage.Batch, []uint32) error) error {
+	return own.eachBatchOf(ctx, ordinals, fields, func(n int, places []uint32) error { return yield(ctx, own.batches[n], places) })
+}
+
+// eachBatchOf is eachPlace with the numbers of the batches.
+func (own *scannedSource) eachBatchOf(ctx context.Context, ordinals []uint32, fields []storage.Field, yield func(n int, places []uint32) error) error {
 	places := make([][]uint32, len(own.batches))
 	for _, o := range ordinals {
 		t, found, err := own.traceAt(ctx, o)
@@ -82,7 +87,7 @@ func (own *scannedSource) eachPlace(ctx context.Context, ordinals []uint32, fiel
 		}
 		ahead.need(ctx, n)
 		slices.Sort(list)
-		if err := yield(ctx, own.batches[n], list); err != nil {
+		if err := yield(n, list); err != nil {
 			return err
 		}
 	}

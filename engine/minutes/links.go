@@ -88,29 +88,54 @@ func (l *Links) Gather(ctx context.Context, n int, b storage.Batch, rows storage
 	if err != nil || traces.Values() == 0 {
 		return err
 	}
-	c, err := readColumns(storage.WithRowByRow(ctx), b, linkSpans)
-	if err != nil {
-		return err
-	}
 	own, err := storage.TraceIDsOf(ctx, b)
 	if err != nil {
 		return err
 	}
-	at, linking := 0, storage.NewBitmap(b.Rows())
+	linking := storage.NewBitmap(b.Rows())
 	traces.Select(bytes.Repeat([]uint8{1}, traces.Values()), rows, linking)
+	places := tracesWith(own, linking)
+	few, in, err := storage.ExcerptOf(ctx, b, places, SpanFields)
+	if err != nil {
+		return err
+	}
+	there, err := storage.TraceIDsOf(ctx, few)
+	if err != nil {
+		return err
+	}
+	c, err := readColumns(storage.WithRowByRow(ctx), few, linkSpans)
+	if err != nil {
+		return err
+	}
+	k := 0
 	for row := range linking.Each {
-		for int(own.First[at+1]) <= row {
-			at++
+		for int(own.First[places[k]+1]) <= row {
+			k++
 		}
-		if targets := c.targets(row, valueAt(traces, row).List, own.IDs[at]); len(targets) > 0 {
-			from := c.linkEnd(row, kindConsumer)
-			l.linking = append(l.linking, own.IDs[at])
+		id, inFew := own.IDs[places[k]], row-int(own.First[places[k]])+int(there.First[in[k]])
+		if targets := c.targets(inFew, valueAt(traces, row).List, id); len(targets) > 0 {
+			from := c.linkEnd(inFew, kindConsumer)
+			l.linking = append(l.linking, id)
 			for _, to := range targets {
 				l.links = append(l.links, link{linkTarget: to, from: &from, batch: int32(n), row: int32(row)})
 			}
 		}
 	}
 	return c.err
+}
+
+// tracesWith returns the places of the traces that have some of the rows.
+func tracesWith(t *storage.TraceRows, rows storage.Bitmap) (places []uint32) {
+	at := uint32(0)
+	for row := range rows.Each {
+		for int(t.First[at+1]) <= row {
+			at++
+		}
+		if len(places) == 0 || places[len(places)-1] != at {
+			places = append(places, at)
+		}
+	}
+	return places
 }
 
 // Linking returns the trace of each span whose links were gathered.

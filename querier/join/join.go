@@ -21,13 +21,13 @@ type Part struct {
 	starts       []int64
 }
 
-// opening are the columns that Open reads.
-var opening = []storage.Field{{Of: storage.OfSpanID}, {Of: storage.OfParentID}, {Of: storage.OfStart}}
+// Fields are those that Open reads.
+var Fields = []storage.Field{{Of: storage.OfSpanID}, {Of: storage.OfParentID}, {Of: storage.OfStart}}
 
 // Open reads what joining takes of a batch. all is the same batch without what hides a part of
 // it from a reader: which spans are equal does not depend on who asks.
 func Open(ctx context.Context, b, all storage.Batch) (p *Part, err error) {
-	ctx = storage.WithFields(ctx, opening)
+	ctx = storage.WithFields(ctx, Fields)
 	p = &Part{batch: b, all: all}
 	if p.traces, err = b.Traces(ctx); err != nil {
 		return nil, err

@@ -7,7 +7,7 @@ import (
 )
 
 // Prefetch asks for what Open reads of a batch, if that is far away.
-func Prefetch(ctx context.Context, b storage.Batch) { prefetch(ctx, b, opening) }
+func Prefetch(ctx context.Context, b storage.Batch) { prefetch(ctx, b, Fields) }
 
 func prefetch(ctx context.Context, b storage.Batch, fields []storage.Field) {
 	if p, ok := b.(storage.Prefetcher); ok {

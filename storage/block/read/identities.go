@@ -14,17 +14,22 @@ var _ storage.Identifier = (*batch)(nil)
 // Identities implements storage.Identifier. Beside the IDs of all spans it decodes the pages
 // alone that have the rows.
 func (b *batch) Identities(ctx context.Context, rows []uint32) ([][32]byte, error) {
-	t, err := b.Traces(ctx)
+	parents, err := b.parentIDs(ctx)
 	if err != nil {
 		return nil, err
 	}
-	parents, err := b.parentIDs(ctx)
+	return b.identities(ctx, rows, parents, rows)
+}
+
+// identities is Identities where the parent ID of rows[i] is in row at[i] of a column.
+func (b *batch) identities(ctx context.Context, rows []uint32, parents storage.Column, at []uint32) ([][32]byte, error) {
+	t, err := b.TraceIDs(ctx)
 	if err != nil {
 		return nil, err
 	}
 	f := traceReaders.Get().(*traceReader)
 	defer traceReaders.Put(f)
-	m := identifier{traceReader: f, traces: t, parents: parents, out: make([][32]byte, 0, len(rows))}
+	m := identifier{traceReader: f, traces: t, parents: parents, at: at, out: make([][32]byte, 0, len(rows))}
 	first := uint32(0) // row of the batch, of a page
 	for _, g := range b.groups {
 		r := b.b.Group(b.x, g.number, 0)
@@ -53,6 +58,7 @@ type identifier struct {
 	traces  *storage.TraceRows
 	trace   int // of the last row
 	parents storage.Column
+	at      []uint32 // by place in out, the row in parents
 	ids     trace.Identities
 	out     [][32]byte
 }
@@ -75,7 +81,7 @@ func (m *identifier) page(ctx context.Context, r *RowGroupReader, b *batch, i in
 			}
 			f.id = m.traces.IDs[m.trace]
 			var parent trace.SpanID
-			if n := m.parents.Number(int(row)); n >= 0 {
+			if n := m.parents.Number(int(m.at[len(m.out)])); n >= 0 {
 				copy(parent[:], m.parents.Value(n).Text)
 			}
 			f.em.Reset(nil)

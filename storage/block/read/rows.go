@@ -172,8 +172,8 @@ func isTree(t *storage.Tree) bool {
 
 // tree returns the tree of a row group. whole says that it has whole traces.
 func (g *rowGroup) tree(ctx context.Context, f *index.FixedColumns, whole bool) (*storage.Tree, error) {
-	return load(ctx, g.block.cache, g.block.key(partTree, g.number, 0), func() (*storage.Tree, int64, error) {
-		t := &storage.Tree{Parent: make([]uint32, g.group.Rows), Subtree: make([]uint32, g.group.Rows)}
+	return load(ctx, g.cache(), g.block.key(partTree, g.number, 0), func() (*storage.Tree, int64, error) {
+		t := &storage.Tree{Parent: make([]uint32, g.rows()), Subtree: make([]uint32, g.rows())}
 		for col, dst := range map[int][]uint32{f.ParentDelta: t.Parent, f.Subtree: t.Subtree} {
 			v, err := g.column(ctx, col, f.ParentDelta, f.Subtree)
 			if err != nil {
@@ -187,7 +187,7 @@ func (g *rowGroup) tree(ctx context.Context, f *index.FixedColumns, whole bool) 
 		if whole && !isTree(t) {
 			return nil, 0, g.ColumnError(f.Subtree, errNoTree)
 		}
-		return t, 8 * int64(g.group.Rows), nil
+		return t, 8 * int64(g.rows()), nil
 	})
 }
 

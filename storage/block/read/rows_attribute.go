@@ -105,6 +105,15 @@ func (r *columnReader) rest(ctx context.Context, g *rowGroup, where []attrPlace)
 	if err != nil {
 		return nil, err
 	}
+	n := 0
+	for i, sh := range g.group.Shapes {
+		if where[sh].has && where[sh].column < 0 {
+			n += len(by.of(i))
+		}
+	}
+	if n == 0 {
+		return nullColumn{}, nil
+	}
 	vals, err := g.column(ctx, r.f.Rest)
 	if err != nil {
 		return nil, err
@@ -114,13 +123,7 @@ func (r *columnReader) rest(ctx context.Context, g *rowGroup, where []attrPlace)
 		return nil, err
 	}
 	defer slots.Release()
-	n := 0
-	for i, sh := range g.group.Shapes {
-		if where[sh].has && where[sh].column < 0 {
-			n += len(by.of(i))
-		}
-	}
-	rows, out := make([]int32, g.group.Rows), make([]restRef, 0, n)
+	rows, out := make([]int32, g.rows()), make([]restRef, 0, n)
 	for row := range rows {
 		rows[row] = -1
 	}
@@ -196,7 +199,7 @@ type shapeRows struct {
 func (s *shapeRows) of(i int) []uint32 { return s.rows[s.first[i]:s.first[i+1]] }
 
 func (g *rowGroup) byShape(ctx context.Context, col int) (*shapeRows, error) {
-	return load(ctx, g.block.cache, g.block.key(partShapes, g.number, 0), func() (*shapeRows, int64, error) {
+	return load(ctx, g.cache(), g.block.key(partShapes, g.number, 0), func() (*shapeRows, int64, error) {
 		v, err := g.column(ctx, col)
 		if err != nil {
 			return nil, 0, err
@@ -204,13 +207,13 @@ func (g *rowGroup) byShape(ctx context.Context, col int) (*shapeRows, error) {
 		if v.Present != nil {
 			return nil, 0, g.ColumnError(col, object.Corruptf("rows without a shape"))
 		}
-		shapes := make([]uint32, g.group.Rows)
+		shapes := make([]uint32, g.rows())
 		v.Int32s(shapes)
 		place := map[uint32]uint32{}
 		for i, sh := range g.group.Shapes {
 			place[sh] = uint32(i)
 		}
-		s := &shapeRows{make([]uint32, len(g.group.Shapes)+1), make([]uint32, g.group.Rows)}
+		s := &shapeRows{make([]uint32, len(g.group.Shapes)+1), make([]uint32, g.rows())}
 		last, at := uint32(0), uint32(0)
 		for row, sh := range shapes {
 			if row == 0 || sh != last {

@@ -15,12 +15,31 @@ type rowGroup struct {
 	mu sync.Mutex
 	*RowGroupReader
 	columns *columnReader
-	read    []int // columns of spans that were decoded
+	read    []int       // columns of spans that were decoded
+	only    *pickedRows // of an excerpt; nil: all rows
+}
+
+func (g *rowGroup) rows() int {
+	if g.only != nil {
+		return g.only.rows
+	}
+	return int(g.group.Rows)
+}
+
+// cache returns where to keep what is made of the columns.
+func (g *rowGroup) cache() *Cache {
+	if g.only != nil {
+		return nil
+	}
+	return g.block.cache
 }
 
 // column returns a column. Others that the query may need are read along if they are
 // near: with, and what storage.WithFields says.
 func (g *rowGroup) column(ctx context.Context, col int, with ...int) (*vector.Vector, error) {
+	if g.only != nil {
+		return g.only.column(ctx, g.RowGroupReader, col, with...)
+	}
 	v, ahead, err := g.decode(ctx, col, with)
 	if ahead {
 		g.block.cache.ahead.add(g)

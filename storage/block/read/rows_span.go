@@ -34,7 +34,7 @@ func (r *columnReader) listField(ctx context.Context, g *rowGroup, col int, f st
 		return nil, err
 	}
 	defer slots.Release()
-	rows, out := make([]int32, g.group.Rows), make([]storage.Value, 0, v.N)
+	rows, out := make([]int32, g.rows()), make([]storage.Value, 0, v.N)
 	var lists columns.Lists
 	vector.Absent(rows)
 	present, i := v.Present, 0

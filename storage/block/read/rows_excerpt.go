@@ -1,0 +1,134 @@
+package read
+
+import (
+	"context"
+	"slices"
+
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/block/vector"
+)
+
+var (
+	_ storage.Excerpter   = (*batch)(nil)
+	_ storage.Identifier  = (*excerpt)(nil)
+	_ storage.TraceLister = (*excerpt)(nil)
+)
+
+// excerpt is some traces of a batch.
+type excerpt struct {
+	whole  *batch
+	few    *batch // of pickedRows: it has columns and a tree, and nothing else of it is right
+	places []uint32
+	from   []uint32          // by trace, its first row in whole
+	traces storage.TraceRows // without times
+}
+
+// Excerpt implements storage.Excerpter.
+func (b *batch) Excerpt(ctx context.Context, places []uint32, fields []storage.Field) (storage.Batch, error) {
+	if len(b.groups) > 1 || len(places) == 0 {
+		return nil, nil
+	}
+	t, err := b.TraceIDs(ctx)
+	if err != nil {
+		return nil, err
+	}
+	e, rows := &excerpt{whole: b, places: places}, &pickedRows{vectors: map[int]*vector.Vector{}}
+	for _, at := range places {
+		from, to := t.First[at], t.First[at+1]
+		e.from, e.traces.First = append(e.from, from), append(e.traces.First, uint32(rows.rows))
+		e.traces.IDs, e.traces.Ordinals = append(e.traces.IDs, t.IDs[at]), append(e.traces.Ordinals, t.Ordinal+at)
+		rows.ranges, rows.rows = append(rows.ranges, rowRun{from, to}), rows.rows+int(to-from)
+	}
+	e.traces.First = append(e.traces.First, uint32(rows.rows))
+	g := &rowGroup{RowGroupReader: b.b.Group(b.x, b.groups[0].number, 0), columns: b.columnReader, only: rows}
+	e.few = &batch{columnReader: b.columnReader, groups: []*rowGroup{g}, rows: rows.rows}
+	var cols []int
+	for _, f := range fields {
+		cols = append(cols, b.columnsOf(g.group, f)...)
+	}
+	if b.b.Local() { // it is large, and shapes tell whether any of the rows has a field there
+		cols = slices.DeleteFunc(cols, func(col int) bool { return col == b.f.Rest })
+	}
+	if 2*rows.rows > b.rows || b.askedAgain(cols) {
+		return nil, nil
+	}
+	if len(cols) > 0 {
+		if _, err := g.column(ctx, cols[0], cols[1:]...); err != nil {
+			return nil, err
+		}
+	}
+	return e, nil
+}
+
+// askedAgain reports whether an excerpt with the same columns was made a short time ago. Then these belong
+// into the cache, as columns that pass do.
+func (b *batch) askedAgain(cols []int) bool {
+	c := b.b.cache
+	if c == nil {
+		return false
+	}
+	key := b.b.key(partVector, b.groups[0].number, 0)
+	hash := c.hash(&key)
+	for _, col := range cols {
+		hash = 31*hash + uint64(col) + 1
+	}
+	return c.passing.miss(hash, 4*int64(len(cols)*b.rows), c.shelves[shelfColumns].MaxCost())
+}
+
+func (e *excerpt) Rows() int                   { return e.few.rows }
+func (e *excerpt) Times() storage.Times        { return e.whole.Times() }
+func (e *excerpt) Bytes(f storage.Field) int64 { return e.whole.Bytes(f) }
+
+func (e *excerpt) Domain(f storage.Field) (values []storage.Value, null, ok bool) {
+	return e.whole.Domain(f)
+}
+
+func (e *excerpt) Keys(ctx context.Context, of storage.FieldOf) ([]string, error) {
+	return e.whole.Keys(ctx, of)
+}
+
+func (e *excerpt) Column(ctx context.Context, f storage.Field) (storage.Column, error) {
+	return e.few.Column(ctx, f)
+}
+
+func (e *excerpt) Tree(ctx context.Context) (*storage.Tree, error) { return e.few.Tree(ctx) }
+
+func (e *excerpt) TraceIDs(context.Context) (*storage.TraceRows, error) { return &e.traces, nil }
+
+func (e *excerpt) Traces(ctx context.Context) (*storage.TraceRows, error) {
+	all, err := e.whole.Traces(ctx)
+	if err != nil {
+		return nil, err
+	}
+	t := e.traces
+	for _, at := range e.places {
+		t.Start, t.End = append(t.Start, all.Start[at]), append(t.End, all.End[at])
+	}
+	return &t, nil
+}
+
+// rowInWhole returns which row of the whole batch one of the excerpt is.
+func (e *excerpt) rowInWhole(row uint32) uint32 {
+	next, _ := slices.BinarySearch(e.traces.First, row+1)
+	return e.from[next-1] + row - e.traces.First[next-1]
+}
+
+func (e *excerpt) KeysOf(ctx context.Context, of storage.FieldOf, rows storage.Bitmap) ([]string, error) {
+	there := storage.NewBitmap(e.whole.rows)
+	for row := range rows.Each {
+		there.Set(int(e.rowInWhole(uint32(row))))
+	}
+	return e.whole.KeysOf(ctx, of, there)
+}
+
+func (e *excerpt) Identities(ctx context.Context, rows []uint32) ([][32]byte, error) {
+	parents, err := e.few.parentIDs(ctx)
+	if err != nil {
+		return nil, err
+	}
+	there := make([]uint32, len(rows))
+	for i, row := range rows {
+		there[i] = e.rowInWhole(row)
+	}
+	return e.whole.identities(ctx, there, parents, rows)
+}

@@ -1,0 +1,138 @@
+package read
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/clewtrace/clew/storage/block/page"
+	"github.com/clewtrace/clew/storage/block/vector"
+	"github.com/clewtrace/clew/storage/memory"
+)
+
+// rowRun is the rows [from, to).
+type rowRun struct{ from, to uint32 }
+
+// pickedRows are some rows of a row group, with the columns that were read of them. Only pages with such
+// rows are decoded, one at a time and into the same memory, and the cache gets none of them.
+type pickedRows struct {
+	ranges []rowRun // ascending, and not empty
+	rows   int
+
+	mu      sync.Mutex
+	vectors map[int]*vector.Vector // by column
+}
+
+// column returns a column of the row group that r reads. Those of with are read along.
+func (p *pickedRows) column(ctx context.Context, r *RowGroupReader, col int, with ...int) (*vector.Vector, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if v := p.vectors[col]; v != nil {
+		return v, nil
+	}
+	r = &RowGroupReader{block: r.block, index: r.index, number: r.number, group: r.group} // what it reads is not kept
+	for _, c := range append([]int{col}, with...) {
+		if p.vectors[c] == nil && !slices.Contains(r.want, c) {
+			r.want = append(r.want, c)
+		}
+	}
+	if r.block.Local() { // else whole columns come with one request, or were asked for ahead
+		if err := r.fetch(ctx, p.missing(r)); err != nil {
+			return nil, err
+		}
+	}
+	for _, c := range r.want {
+		v, err := p.decode(ctx, r, c)
+		if err == nil {
+			err = memory.Of(ctx).Charge(v.Cost())
+		}
+		if err != nil {
+			return nil, err
+		}
+		p.vectors[c] = v
+	}
+	return p.vectors[col], nil
+}
+
+// pages yields those with some of the rows, and these, counted from the first one of the page. They are
+// valid until the next page.
+func (p *pickedRows) pages(r *RowGroupReader, yield func(i int, rows []rowRun) error) error {
+	var in []rowRun
+	first, rest := uint32(0), p.ranges
+	for i := range r.group.Pages {
+		end := first + r.group.Pages[i].Rows
+		for in = in[:0]; len(rest) > 0 && rest[0].from < end; rest = rest[1:] {
+			in = append(in, rowRun{max(rest[0].from, first) - first, min(rest[0].to, end) - first})
+			if rest[0].to > end {
+				break
+			}
+		}
+		if first = end; len(in) > 0 {
+			if err := yield(i, in); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// missing returns what has to be read for the columns that r wants.
+func (p *pickedRows) missing(r *RowGroupReader) (list []page.Place) {
+	cols := slices.DeleteFunc(slices.Clone(r.want), func(col int) bool {
+		key := r.block.key(partVector, r.number, col)
+		return r.block.cache.has(&key)
+	})
+	_ = p.pages(r, func(i int, _ []rowRun) error {
+		list = r.missing(list, cols, i)
+		return nil
+	})
+	return list
+}
+
+func (p *pickedRows) decode(ctx context.Context, r *RowGroupReader, col int) (*vector.Vector, error) {
+	out, physical := new(vector.Vector), r.index.Columns[col].Physical
+	defer out.Seal()
+	if r.group.Chunks[col].Empty(r.group) {
+		out.Reset(physical, nil)
+		out.AppendNulls(p.rows)
+		return out, nil
+	}
+	if key := r.block.key(partVector, r.number, col); r.block.cache.has(&key) {
+		all, err := r.Vector(ctx, col)
+		if err != nil {
+			return nil, err
+		}
+		p.begin(out, r, col, all.Dict)
+		appendRows(out, all, p.ranges)
+		return out, nil
+	}
+	d, err := r.Dict(ctx, col)
+	if err != nil {
+		return nil, err
+	}
+	p.begin(out, r, col, d)
+	v := vectors.Get().(*vector.Vector)
+	defer giveBack(v)
+	return out, p.pages(r, func(i int, rows []rowRun) error {
+		v.Reset(physical, d)
+		if err := r.appendPage(ctx, v, col, i); err != nil {
+			return err
+		}
+		v.Seal()
+		appendRows(out, v, rows)
+		return nil
+	})
+}
+
+func (p *pickedRows) begin(v *vector.Vector, r *RowGroupReader, col int, d *vector.Values) {
+	v.Reset(r.index.Columns[col].Physical, d)
+	if r.group.Chunks[col].Nulls == 0 {
+		v.Reserve(p.rows, p.rows, true)
+	}
+}
+
+func appendRows(to, from *vector.Vector, rows []rowRun) {
+	for _, r := range rows {
+		to.AppendRows(from, int(r.from), int(r.to))
+	}
+}
