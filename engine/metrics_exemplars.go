@@ -16,14 +16,14 @@ import (
 )
 
 // exemplars are spans to show beside series. The points of a series are divided into
-// slots, and each has a span of the trace with the smallest hash of those that count
+// slots, and each has a span of the trace with the smallest ID of those that count
 // there: the first one, by start, value and ID. So they are spread over time, and neither the
 // order of batches nor what else the trace has changes them.
 type exemplars struct {
-	slots   int     // of a series
-	slotOf  []int32 // by point
-	minHash []uint64
-	bySlot  []*exemplar // nil where minHash is noHash
+	slots   int         // of a series
+	slotOf  []int32     // by point
+	minRank []uint64    // see traceRank
+	bySlot  []*exemplar // nil where there is none
 	count   int64       // how many are not nil
 
 	// Of the batch that is counted.
@@ -31,7 +31,7 @@ type exemplars struct {
 	added []*exemplar
 }
 
-// noHash is larger than the hash of any trace.
+// noHash is not below the hash, or the rank, of any trace.
 const noHash = math.MaxUint64
 
 // withLabels adds to the labels of a span what those of its series say of it: the values of
@@ -114,7 +114,7 @@ func newExemplars(p *metricsPipeline, wanted int) *exemplars {
 // grow makes room for another series.
 func (x *exemplars) grow() {
 	for range x.slots {
-		x.minHash = append(x.minHash, noHash)
+		x.minRank = append(x.minRank, noHash)
 	}
 	x.bySlot = append(x.bySlot, make([]*exemplar, x.slots)...)
 }
@@ -132,15 +132,19 @@ func (x *exemplars) consider(r *run, c *chunk, rows []int32, starts *spanStarts,
 	}
 	t := r.traceOf(int(rows[0]))
 	series, points := c.series[:len(rows)], c.points[:len(rows)]
-	slots, slotOf, minHash := x.slots, x.slotOf, x.minHash
+	slots, slotOf, minRank := x.slots, x.slotOf, x.minRank
 	for i := 0; i < len(rows); t++ {
 		_, end := r.bounds(t)
 		if int(rows[i]) >= end {
 			continue
 		}
-		hash := traceHash(&r.traces.IDs[t])
+		id := &r.traces.IDs[t]
+		rank := traceRank(id)
 		for ; i < len(rows) && int(rows[i]) < end; i++ {
-			if slot := int(series[i])*slots + int(slotOf[points[i]]); hash <= minHash[slot] {
+			if slot := int(series[i])*slots + int(slotOf[points[i]]); rank <= minRank[slot] {
+				if e := x.bySlot[slot]; e != nil && bytes.Compare(id[:], e.trace[:]) > 0 {
+					continue
+				}
 				value := math.NaN()
 				if measured {
 					value = c.values[i].float()
@@ -149,17 +153,17 @@ func (x *exemplars) consider(r *run, c *chunk, rows []int32, starts *spanStarts,
 				if err != nil {
 					return err
 				}
-				x.take(slot, hash, exemplar{from: x.from, row: int(rows[i]), trace: r.traces.IDs[t], start: start, point: int(points[i]), value: value})
+				x.take(slot, rank, exemplar{from: x.from, row: int(rows[i]), trace: r.traces.IDs[t], start: start, point: int(points[i]), value: value})
 			}
 		}
 	}
 	return nil
 }
 
-// take puts a span into its slot if it is better than the one there. Its hash is not larger.
-func (x *exemplars) take(slot int, hash uint64, better exemplar) {
+// take puts a span into its slot if it is better than the one there. The ID of its trace is not larger.
+func (x *exemplars) take(slot int, rank uint64, better exemplar) {
 	e := x.bySlot[slot]
-	if e != nil && hash == x.minHash[slot] {
+	if e != nil && better.trace == e.trace {
 		order := cmp.Or(cmp.Compare(better.start, e.start), cmp.Compare(better.value, e.value))
 		if order == 0 && e.from == x.from && len(e.equal) < maxEqual {
 			e.equal = append(e.equal, int32(better.row))
@@ -180,7 +184,15 @@ func (x *exemplars) take(slot int, hash uint64, better exemplar) {
 		x.added = append(x.added, e)
 	}
 	*e = better
-	x.minHash[slot] = hash
+	x.minRank[slot] = rank
+}
+
+// traceRank does not fall as IDs rise, and tells nearly all apart, also those of 64 bits.
+func traceRank(id *trace.ID) uint64 {
+	if high := binary.BigEndian.Uint64(id[:8]); high != 0 {
+		return 1<<63 | high>>1
+	}
+	return binary.BigEndian.Uint64(id[8:]) >> 1
 }
 
 func traceHash(id *trace.ID) uint64 {
@@ -307,23 +319,23 @@ func readSpans(ctx context.Context, list []*exemplar) error {
 func (x *exemplars) merge(to int, o *exemplars, from int) {
 	for i := range x.slots {
 		a, b := to*x.slots+i, from*x.slots+i
-		if other := o.bySlot[b]; other != nil && o.minHash[b] <= x.minHash[a] {
-			x.put(a, o.minHash[b], other.start, other.value, func() *exemplar { return other })
+		if other := o.bySlot[b]; other != nil && o.minRank[b] <= x.minRank[a] {
+			x.put(a, &other.trace, other.start, other.value, func() *exemplar { return other })
 		}
 	}
 }
 
-// put takes another exemplar for a slot if it is better than the one there. Its hash is not larger.
-func (x *exemplars) put(slot int, hash, start uint64, value float64, another func() *exemplar) {
+// put takes another exemplar for a slot if it is better than the one there.
+func (x *exemplars) put(slot int, id *trace.ID, start uint64, value float64, another func() *exemplar) {
 	e, order := x.bySlot[slot], -1
 	if e == nil {
 		x.count++
-	} else if hash == x.minHash[slot] {
-		order = cmp.Or(cmp.Compare(start, e.start), cmp.Compare(value, e.value))
+	} else {
+		order = cmp.Or(bytes.Compare(id[:], e.trace[:]), cmp.Compare(start, e.start), cmp.Compare(value, e.value))
 	}
 	switch {
 	case order < 0:
-		x.minHash[slot], x.bySlot[slot] = hash, another()
+		x.minRank[slot], x.bySlot[slot] = traceRank(id), another()
 	case order == 0 && len(e.ties) < maxEqual:
 		other := another()
 		e.ties = append(append(e.ties, other), other.ties...)
@@ -342,7 +354,7 @@ type shownExemplar struct {
 func (x *exemplars) of(series int, unit func(float64) float64, fits func(point int) bool) (out []shownExemplar) {
 	for i := series * x.slots; i < (series+1)*x.slots; i++ {
 		if e := x.bySlot[i]; e != nil && fits(e.point) {
-			out = append(out, shownExemplar{e, x.minHash[i], unit(e.value)})
+			out = append(out, shownExemplar{e, traceHash(&e.trace), unit(e.value)})
 		}
 	}
 	return out

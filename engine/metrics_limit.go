@@ -195,7 +195,7 @@ func (t *seriesCounter) dropSeries(check *storage.CancelCheck, groups []int32) e
 		moveCells(t.best, t.points, n, i)
 		moveCells(t.sums, t.points, n, i)
 		if x := t.exemplars; x != nil {
-			moveCells(x.minHash, x.slots, n, i)
+			moveCells(x.minRank, x.slots, n, i)
 			moveCells(x.bySlot, x.slots, n, i)
 		}
 		n++
@@ -203,7 +203,7 @@ func (t *seriesCounter) dropSeries(check *storage.CancelCheck, groups []int32) e
 	t.series = t.series[:n]
 	t.spans, t.best, t.sums = firstCells(t.spans, n*t.points), firstCells(t.best, n*t.points), firstCells(t.sums, n*t.points)
 	if x := t.exemplars; x != nil {
-		x.minHash, x.bySlot, x.count = firstCells(x.minHash, n*x.slots), firstCells(x.bySlot, n*x.slots), 0
+		x.minRank, x.bySlot, x.count = firstCells(x.minRank, n*x.slots), firstCells(x.bySlot, n*x.slots), 0
 		for _, e := range x.bySlot {
 			if e != nil {
 				x.count++

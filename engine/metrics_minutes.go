@@ -11,11 +11,11 @@ import (
 // nanosPerMinute are those of a storage.MinuteCount.
 const nanosPerMinute = 60e9
 
-// byMinutes reports whether the counts of a storage.MinuteCounter are all that the query needs. What
-// comes out is the same as from the spans.
-func (q *metricsQuery) byMinutes() bool {
+// countsByMinutes reports whether the counts of a storage.MinuteCounter are all that the query needs beside
+// exemplars. What comes out is the same as from the spans.
+func (q *metricsQuery) countsByMinutes() bool {
 	s := q.steps
-	if q.maxExemplars > 0 || s.First%nanosPerMinute != 0 || s.Step%nanosPerMinute != 0 {
+	if s.First%nanosPerMinute != 0 || s.Step%nanosPerMinute != 0 {
 		return false
 	}
 	return !slices.ContainsFunc(q.pipelines, func(p *metricsPipeline) bool { return !p.byMinutes() })
@@ -51,7 +51,7 @@ func inMinutes(f *traceql.Field) bool {
 }
 
 // ByMinutes reports whether ObserveMinutes may take the place of Observe.
-func (m *Metrics) ByMinutes() bool { return m.query.byMinutes() }
+func (m *Metrics) ByMinutes() bool { return m.query.maxExemplars == 0 && m.query.countsByMinutes() }
 
 // ObserveMinutes counts the spans of a source of which it is known how many there are.
 func (m *Metrics) ObserveMinutes(ctx context.Context, list []storage.SpanMinutes) error {

@@ -138,7 +138,7 @@ func (t *seriesCounter) part(ctx context.Context) (CounterPart, error) {
 	}
 	for i, e := range t.exemplars.bySlot {
 		if e != nil && e.from == nil {
-			p.Examples = append(p.Examples, e.part(i, t.exemplars.minHash[i]))
+			p.Examples = append(p.Examples, e.part(i, traceHash(&e.trace)))
 		}
 	}
 	return p, nil
@@ -219,8 +219,8 @@ func (t *seriesCounter) load(ctx context.Context, p *CounterPart) error {
 		if e.Slot < 0 || int(e.Slot) >= len(t.exemplars.bySlot) || e.Point < 0 || int(e.Point) >= t.points {
 			return errPart
 		}
-		t.exemplars.minHash[e.Slot] = e.Hash
-		t.exemplars.bySlot[e.Slot] = e.exemplar()
+		own := e.exemplar()
+		t.exemplars.minRank[e.Slot], t.exemplars.bySlot[e.Slot] = traceRank(&own.trace), own
 		t.exemplars.count++
 	}
 	return nil

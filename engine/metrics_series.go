@@ -30,6 +30,7 @@ type seriesCounter struct {
 	sums      []sum     // of sum and avg
 	exemplars *exemplars
 
+	pass  pass
 	chunk *chunk // scratch space
 }
 
@@ -101,8 +102,13 @@ func (t *seriesCounter) count(r *run, rows storage.Bitmap) error {
 		if t.inBuckets() {
 			t.inBucketsOf(c.series[:len(at)])
 		}
-		t.add(len(at))
-		if t.exemplars != nil {
+		switch t.pass {
+		case counting:
+			t.add(len(at))
+		case undoing:
+			t.takeAway(len(at))
+		}
+		if t.exemplars != nil && t.pass != undoing {
 			if err := t.exemplars.consider(r, c, at, &starts, t.Attr != nil); err != nil {
 				return err
 			}

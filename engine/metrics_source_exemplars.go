@@ -102,9 +102,8 @@ func (x *exemplars) mergeSource(to int, o *sourceExemplars, from int, c cells, b
 			continue
 		}
 		point := int(e.point) - c.from + c.at
-		hash := traceHash(&e.trace)
-		if slot := to*x.slots + int(x.slotOf[point]); hash <= x.minHash[slot] {
-			x.put(slot, hash, e.start, e.value, func() *exemplar { return o.exemplar(e, point, batch) })
+		if slot := to*x.slots + int(x.slotOf[point]); traceRank(&e.trace) <= x.minRank[slot] {
+			x.put(slot, &e.trace, e.start, e.value, func() *exemplar { return o.exemplar(e, point, batch) })
 		}
 	}
 }

@@ -151,7 +151,7 @@ func (a *aggregation[A]) readSource(ctx context.Context, i int32, s storage.Sour
 		return err
 	}
 	if apart := a.apart(i); apart != nil {
-		if err := a.readBatches(ctx, i, s, own, concurrency, apart); !errors.Is(err, engine.ErrSourceCounts) {
+		if err := a.readApart(ctx, i, s, own, concurrency, apart); !errors.Is(err, engine.ErrSourceCounts) {
 			return err
 		}
 		a.uncount(ctx, own, apart)

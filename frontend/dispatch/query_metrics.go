@@ -18,7 +18,7 @@ func (d *Dispatcher) QueryMetrics(ctx context.Context, id tenant.ID, req *traceq
 		return nil, err
 	}
 	shards := []storage.Shard{{}} // the index of a block counts all of its traces
-	if !m.ByMinutes() {
+	if !m.NeedsFewSpans() {
 		if shards, err = d.shards(ctx, id, m.Within()); err != nil {
 			return nil, err
 		}

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/trace"
@@ -138,6 +140,12 @@ func (s *Spans) Close() {
 	s.columns, s.release = spanColumns{}, nil
 }
 
+// identifiedAtOnce is how many batches tell identities at the same time, each of which may take identifyingBytes.
+const (
+	identifiedAtOnce = 4
+	identifyingBytes = 16 << 20
+)
+
 // identities returns the identity of each span.
 func (s *Spans) identities(ctx context.Context, list []span) (func(span) [32]byte, error) {
 	rows := make([][]uint32, len(s.batches))
@@ -145,22 +153,31 @@ func (s *Spans) identities(ctx context.Context, list []span) (func(span) [32]byt
 		rows[p.batch] = append(rows[p.batch], p.row)
 	}
 	ids := make([][][32]byte, len(s.batches))
+	g, ctx := errgroup.WithContext(ctx)
+	if account := memory.Of(ctx); account == nil || account.HasRoom(identifiedAtOnce*identifyingBytes) {
+		g.SetLimit(identifiedAtOnce)
+	} else {
+		g.SetLimit(1)
+	}
 	for n := range rows {
 		if len(rows[n]) == 0 {
 			continue
 		}
-		b, ok := s.batches[n].(storage.Identifier)
-		if !ok {
-			return nil, fmt.Errorf("a batch of type %T does not tell which spans are equal", s.batches[n])
-		}
-		slices.Sort(rows[n])
-		rows[n] = slices.Compact(rows[n])
-		var err error
-		step, done := memory.Step(ctx)
-		ids[n], err = b.Identities(step, rows[n])
-		if done(); err != nil {
-			return nil, err
-		}
+		g.Go(func() (err error) {
+			b, ok := s.batches[n].(storage.Identifier)
+			if !ok {
+				return fmt.Errorf("a batch of type %T does not tell which spans are equal", s.batches[n])
+			}
+			slices.Sort(rows[n])
+			rows[n] = slices.Compact(rows[n])
+			step, done := memory.Step(ctx)
+			defer done()
+			ids[n], err = b.Identities(step, rows[n])
+			return err
+		})
+	}
+	if err := g.Wait(); err != nil {
+		return nil, err
 	}
 	return func(p span) [32]byte {
 		at, _ := slices.BinarySearch(rows[p.batch], p.row)

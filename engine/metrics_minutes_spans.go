@@ -1,0 +1,113 @@
+package engine
+
+import (
+	"context"
+	"slices"
+
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
+)
+
+// The minutes of a source count its copies of other sources' spans too, and name no exemplars. Both takes
+// few of its spans: the copies, and the traces with the smallest IDs, which come first in a block.
+
+// pass says what seriesCounter.count does with spans.
+type pass uint8
+
+const (
+	counting pass = iota
+	showing       // they are counted already, and may be exemplars
+	undoing       // they were counted, and are not to be
+)
+
+// MostlyByMinutes reports whether ObserveMinutes may take the place of Observe if FindExemplars follows.
+// Buckets of durations are left out: the rarest ones have the exemplars that matter, and it takes all spans
+// to find these.
+func (m *Metrics) MostlyByMinutes() bool {
+	q := m.query
+	return q.countsByMinutes() && (q.maxExemplars == 0 || !slices.ContainsFunc(q.pipelines, (*metricsPipeline).inBuckets))
+}
+
+// NeedsFewSpans reports whether the minutes answer, and exemplars are likely to be among the first spans of a
+// block. Those of rare operations are not.
+func (m *Metrics) NeedsFewSpans() bool {
+	byName := func(p *metricsPipeline) bool {
+		return slices.ContainsFunc(p.By, func(f *traceql.Field) bool { return f.Intrinsic == traceql.SpanName })
+	}
+	return m.ByMinutes() || m.MostlyByMinutes() && !slices.ContainsFunc(m.query.pipelines, byName)
+}
+
+// Unobserve takes some rows away from what ObserveMinutes has counted.
+func (m *Metrics) Unobserve(ctx context.Context, b storage.Batch, t *storage.TraceRows, rows storage.Bitmap) error {
+	if !m.query.mayCount(b) {
+		return nil
+	}
+	var places []uint32
+	for at := range t.IDs {
+		if rows.CountRange(int(t.First[at]), int(t.First[at+1])) > 0 {
+			places = append(places, uint32(at))
+		}
+	}
+	few, in, err := storage.ExcerptOf(ctx, b, places, m.query.reads)
+	if err != nil {
+		return err
+	}
+	there, err := storage.TraceIDsOf(ctx, few)
+	if err != nil {
+		return err
+	}
+	others := storage.NewBitmap(few.Rows())
+	others.SetRange(0, few.Rows())
+	for k, at := range places {
+		for row := t.First[at]; row < t.First[at+1]; row++ {
+			if n := there.First[in[k]] + row - t.First[at]; rows.Has(int(row)) {
+				others[n>>6] &^= 1 << (n & 63)
+			}
+		}
+	}
+	return m.observeAs(ctx, undoing, few, others)
+}
+
+// LacksExemplars reports whether some point of a series has spans and no exemplar. Once it is false of a
+// Metrics of OfSource, traces with larger IDs than those of FindExemplars change nothing.
+func (m *Metrics) LacksExemplars() bool {
+	for _, c := range m.counts {
+		t := c.(*seriesCounter)
+		if x := t.exemplars; x != nil {
+			for i, n := range t.spans {
+				if n > 0 && x.bySlot[i/t.points*x.slots+int(x.slotOf[i%t.points])] == nil {
+					return true
+				}
+			}
+		}
+	}
+	return false
+}
+
+// FindExemplars is ObserveWithout of spans that ObserveMinutes has counted.
+func (m *Metrics) FindExemplars(ctx context.Context, b storage.Batch, without storage.Bitmap) error {
+	if !m.query.mayCount(b) {
+		return nil
+	}
+	return m.observeAs(ctx, showing, b, without)
+}
+
+func (m *Metrics) observeAs(ctx context.Context, p pass, b storage.Batch, without storage.Bitmap) error {
+	set := func(p pass) {
+		for _, c := range m.counts {
+			c.(*seriesCounter).pass = p
+		}
+	}
+	set(p)
+	defer set(counting)
+	return m.observeHere(ctx, b, nil, without)
+}
+
+// takeAway undoes add, of a function that minutes answer.
+func (t *seriesCounter) takeAway(n int) {
+	for i, s := range t.chunk.series[:n] {
+		if spans := &t.spans[int(s)*t.points+int(t.chunk.points[i])]; *spans > 0 {
+			*spans--
+		}
+	}
+}

@@ -1,0 +1,135 @@
+package querier_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"sync/atomic"
+	"testing"
+
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/redact"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/testseed"
+)
+
+const repeating, repeated = 4, 9 // blocks, and spans of each that the next one has too
+
+// writeRepeating writes blocks of a minute and a half each, with a service that is rare and trace IDs that begin
+// alike. It returns how many spans of its own each has.
+func writeRepeating(t *testing.T, rng *rand.Rand, blocks *memoryBlocks, traces int) (own []int) {
+	var last []*oSpan
+	for n := range repeating {
+		var spans []*oSpan
+		for k := range traces {
+			id := [16]byte{0: byte(rng.IntN(3)), 13: byte(k), 14: byte(k >> 8), 15: byte(n + 1)}
+			at := base/60e9*60e9 + uint64(n)*60e9 + uint64(1+rng.Int64N(90))*1e9
+			for i := range 1 + rng.IntN(4) {
+				s := &oSpan{trace: id, id: [8]byte{7: byte(i + 1)}, service: pick(rng, "a", "b"), name: pick(rng, "get", "put"), start: at, end: at + uint64(rng.Int64N(1e9)), status: rng.IntN(3)}
+				if rng.IntN(1000) == 0 {
+					s.service = "rare"
+				}
+				spans = append(spans, s)
+			}
+		}
+		again := last
+		if last, own = spans, append(own, len(spans)); again != nil {
+			spans = append(spans, again[rng.IntN(traces-repeated):][:repeated]...)
+		}
+		blocks.writeGroups(t, rng, setOf(t, encode(t, spans)), 100, 0)
+	}
+	return own
+}
+
+func inMinutes(t *testing.T, query string, from uint64, exemplars int) *traceql.MetricsRequest {
+	first := base / 60e9 * 60e9
+	return &traceql.MetricsRequest{Query: parse(t, query), Start: first + from*60e9, End: first + 8*60e9, Step: 60e9, Exemplars: exemplars, Explain: true}
+}
+
+// TestIndexesWithCopiesAndExemplars: answers are those of the spans, to the last exemplar, and most spans are not
+// read for them.
+func TestIndexesWithCopiesAndExemplars(t *testing.T) {
+	rng, blocks := rand.New(rand.NewPCG(testseed.New(t), 0)), newMemoryBlocks(nil)
+	writeRepeating(t, rng, blocks, 3000)
+	for _, c := range []struct {
+		query              string
+		exemplars, byIndex int
+		cheap              bool
+	}{
+		{`{ status = error } | rate()`, 100, repeating, true},
+		{`{ } | rate() by (resource.service.name)`, 100, repeating, false},
+		{`{ name = "get" } | count_over_time() by (status, name)`, 2, repeating, false},
+		{`{ } | quantile_over_time(duration, .9) by (resource.service.name)`, 0, repeating, true},
+		{`{ } | histogram_over_time(duration)`, 100, 0, false},
+	} {
+		for _, reader := range []*redact.Reader{nil, redact.Parse("n1")} {
+			ctx, req := redact.NewContext(t.Context(), reader), inMinutes(t, c.query, uint64(rng.IntN(3)), c.exemplars)
+			var answers [3]*traceql.MetricsAnswer // from spans, by indexes, from memory
+			var read [3]block.Usage
+			q := newForgetful(sets(nil), blocks)
+			for i := range answers {
+				if i == 1 {
+					q = newRemembering(sets(nil), blocks, 8<<20)
+				}
+				_, err := q.QueryMetrics(ctx, tenant.Single, inMinutes(t, `{ } | min_over_time(duration)`, 0, 0)) // finds the copies
+				if err == nil {
+					answers[i], err = q.QueryMetrics(block.WithUsage(ctx, &read[i]), tenant.Single, req)
+				}
+				if err != nil {
+					t.Fatal(err)
+				}
+				if got, want := answers[i], answers[0]; fmt.Sprint(got.Series, got.Spans, got.Traces) != fmt.Sprint(want.Series, want.Spans, want.Traces) {
+					t.Fatalf("%s:\n%v\nwant\n%v", c.query, got, want)
+				}
+			}
+			steps, exemplars := map[string]int{}, 0
+			for _, s := range answers[1].Plan {
+				steps[s.Step]++
+			}
+			for _, s := range answers[1].Series {
+				exemplars += len(s.Exemplars)
+			}
+			if steps["count from the index"] != c.byIndex || exemplars > 0 != (c.exemplars > 0) {
+				t.Errorf("%s: %d exemplars, and steps are %v, want %d by the index", c.query, exemplars, steps, c.byIndex)
+			}
+			if few, all := read[1].Gets.Load(), read[0].Gets.Load(); c.cheap && few > all*2/3 {
+				t.Errorf("%s takes %d reads, and %d from spans", c.query, few, all)
+			}
+		}
+	}
+}
+
+// TestIndexOfFailingBlock has a block fail from any read on. It counts whole, or is named and its spans count
+// where the next block has them too. Nothing wrong is remembered.
+func TestIndexOfFailingBlock(t *testing.T) {
+	rng, blocks := rand.New(rand.NewPCG(testseed.New(t), 0)), newMemoryBlocks(nil)
+	own, all := writeRepeating(t, rng, blocks, 200), 0
+	for _, n := range own {
+		all += n
+	}
+	second, left := blocks.files[blocks.state.Blocks[1].ID], new(atomic.Int64)
+	second.read = func() { second.fail.Store(left.Add(-1) < 0) }
+	for reads := int64(0); ; reads++ {
+		q := newRemembering(sets(nil), blocks, 8<<20)
+		for _, limit := range []int64{reads, 1 << 30} {
+			left.Store(limit)
+			got, err := q.QueryMetrics(t.Context(), tenant.Single, inMinutes(t, `{ } | count_over_time()`, 0, 100))
+			if err != nil {
+				t.Fatal(err)
+			}
+			sum, want := 0.0, all
+			for _, s := range got.Series[0].Points {
+				sum += s.Value
+			}
+			if len(got.Failed) > 0 && limit == reads {
+				want += repeated - own[1]
+			}
+			if int(sum) != want {
+				t.Fatalf("failing after %d reads: %v spans, want %d of %d; %v failed", limit, sum, want, all, got.Failed)
+			}
+			if limit == reads && left.Load() >= 0 {
+				return
+			}
+		}
+	}
+}
