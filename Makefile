@@ -12,7 +12,7 @@ export GOFLAGS := $(filter-out -trimpath,$(GOFLAGS)) -trimpath
 # Runs tests, and what failed again, alone; how all went is noted in build/tests.
 RERUN = $(GO) run ./cmd/internal/rerun
 
-.PHONY: help run up build docs proto image release test test-programs test-build test-integration test-packages test-fuzzers test-modules test-race test-released test-summary lint fuzz soak chaos bench steady microbench ui test-ui screenshots
+.PHONY: help run up build docs proto image release test test-programs test-build test-integration test-packages test-fuzzers test-system test-clusters test-beside test-race test-released test-summary lint fuzz soak chaos bench steady microbench ui test-ui screenshots
 
 help: ## this list
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
@@ -42,11 +42,18 @@ proto: ## write the Go code of the messages between processes from their .proto 
 	$(GO) run ./cmd/internal/protogen
 
 # All is compiled first: go commands that run side by side would each compile what they share.
-test: ## everything that must hold before a commit
+test: ## all packages, fuzzers, and single processes that are killed, damaged and asked
 	@$(MAKE) --no-print-directory -j 2 test-programs test-build
 	@rm -f build/tests/test.json
-	@$(MAKE) --no-print-directory -j 3 test-integration test-packages test-fuzzers test-modules
+	@$(MAKE) --no-print-directory -j 3 test-integration test-packages test-fuzzers
 	@$(RERUN) -again build/tests/test.json
+
+test-system: ## clusters of processes, the chart, packages, and Clew beside other makers' programs
+	-@integration/kubernetes.sh
+	@$(MAKE) --no-print-directory -j 2 test-programs test-build
+	@rm -f build/tests/system.json
+	@$(MAKE) --no-print-directory -j 2 test-clusters test-beside
+	@$(RERUN) -again build/tests/system.json
 
 # Libraries that only tests use take longer to compile than to run. They do without inlining
 # and symbols for debuggers, which halves that time. Benchmarks have them as they are.
@@ -60,15 +67,14 @@ lint: export GOFLAGS := $(GOFLAGS) $(call hasty,$(ONLY_IN_TESTS))
 # Compilers and linkers end soon, so they collect no garbage below 2 GiB. What tests build is
 # linked without symbols for debuggers, in half of the time.
 TOOLS = env GOGC=off GOMEMLIMIT=2GiB
-test test-race: export GOFLAGS := $(GOFLAGS) $(call hasty,$(ONLY_IN_TESTS)) -ldflags=-s '-toolexec=$(TOOLS)'
+test test-system test-race: export GOFLAGS := $(GOFLAGS) $(call hasty,$(ONLY_IN_TESTS)) -ldflags=-s '-toolexec=$(TOOLS)'
 
 # Tests collect garbage less often: a fifth less of CPU, for more memory.
-test steady: export GOGC ?= 400
+test test-system steady: export GOGC ?= 400
 
 # What tests start beside Clew loads while the compiler works.
 test-programs:
 	-@integration/prometheus.sh
-	-@integration/kubernetes.sh
 	-@integration/stores.sh
 
 # The first is go build without linking each program. Tests that build clew begin with a copy.
@@ -78,6 +84,7 @@ test-build:
 
 # go vet is a part of make lint: it reads all libraries a second time.
 TEST = $(RERUN) -to build/tests/test.json
+TEST_SYSTEM = $(RERUN) -to build/tests/system.json
 TESTFLAGS = -vet=off -timeout=20m
 # The tests of integration mostly wait, for clocks, disks and processes, and take longest. The
 # others are compiled when these leave a processor free.
@@ -86,21 +93,28 @@ BESIDE = $(TESTFLAGS) '-toolexec=nice $(TOOLS)'
 KEEP = -o=build/fuzzers/
 FUZZED = $(shell integration/fuzz.sh)
 PACKAGES = $(patsubst github.com/clewtrace/clew/%,./%,$(shell $(GO) list -e ./...))
+# What make test leaves to make test-system: tests of integration, and packages.
+SYSTEM_TESTS = ^Test(Chaos|Chart|ChartTLS|Compose|Departures|Faults|Image|Node|Package|Power|Restarts|RingOfProcesses|Slow|Up|Update|Observed|OnStores|MakeRunOnS3|ClusterOracle|.*InACluster|RemoteWrite.*|RulesBesidePrometheus)$$
+SYSTEM_PACKAGES = ./integration/kubernetes ./integration/logintest
 
 test-integration:
-	@$(TEST) -- $(TESTFLAGS) $(KEEP) ./integration
+	@$(TEST) -- $(TESTFLAGS) $(KEEP) '-skip=$(SYSTEM_TESTS)' ./integration
+
+test-clusters:
+	@$(TEST_SYSTEM) -- $(TESTFLAGS) '-run=$(SYSTEM_TESTS)' ./integration
 
 # Those that take longest begin first.
 test-packages:
-	@$(TEST) -- $(BESIDE) $(filter-out ./integration $(FUZZED),./cmd/clew ./storage/backend/s3 ./querier $(PACKAGES))
+	@$(TEST) -- $(BESIDE) $(filter-out ./integration $(SYSTEM_PACKAGES) $(FUZZED),./cmd/clew ./storage/backend/s3 ./querier $(PACKAGES))
 
 test-fuzzers:
 	@$(TEST) -- $(BESIDE) $(KEEP) $(filter-out ./integration,$(FUZZED))
 	@$(MAKE) --no-print-directory fuzz FUZZSHORT=1 FUZZNOTES=build/tests/test.json FUZZTIME=$(FUZZTIME)
 
 # ringdskit takes a minute of CPU to build, mesh half of one: they are in soak.
-test-modules:
-	@for m in $$(find integration -mindepth 2 -name go.mod -not -path '*/clientgotest/*' -not -path '*/ringdskit/*' -not -path '*/mesh/*' -exec dirname {} \;); do $(TEST) -C $$m -- $(BESIDE) $(call hasty,$(ONLY_IN_MODULES)) ./... || exit 1; done
+test-beside:
+	@$(TEST_SYSTEM) -- $(BESIDE) $(SYSTEM_PACKAGES)
+	@for m in $$(find integration -mindepth 2 -name go.mod -not -path '*/clientgotest/*' -not -path '*/ringdskit/*' -not -path '*/mesh/*' -exec dirname {} \;); do $(TEST_SYSTEM) -C $$m -- $(BESIDE) $(call hasty,$(ONLY_IN_MODULES)) ./... || exit 1; done
 
 # Those that take longest begin first.
 test-race: ## the tests under the race detector, on less data
