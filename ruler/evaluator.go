@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -216,8 +215,6 @@ func labelValue(v traceql.Value) string {
 		return ""
 	case traceql.String:
 		return strings.ToValidUTF8(v.S, "\ufffd")
-	case traceql.Float:
-		return strconv.FormatFloat(v.F, 'f', -1, 64)
 	}
-	return v.String()
+	return v.Text()
 }

@@ -155,17 +155,11 @@ func listedDuration(start, end uint64) float64 { return float64(end-min(start, e
 // and tag() have found.
 func placesOf(s *traceql.SpanMatch) (service string, places []foundValue) {
 	for _, at := range s.Attributes {
-		text := at.Value.S
-		switch {
-		case at.Name == "service.name":
-			service = text
+		if at.Name == "service.name" {
+			service = at.Value.S
 			continue
-		case at.Value.Type == traceql.Float:
-			text = strconv.FormatFloat(at.Value.F, 'f', -1, 64)
-		case at.Value.Type != traceql.String:
-			text = at.Value.String()
 		}
-		if p := (foundValue{at.Name, text}); !slices.Contains(places, p) {
+		if p := (foundValue{at.Name, at.Value.Text()}); !slices.Contains(places, p) {
 			places = append(places, p)
 		}
 	}

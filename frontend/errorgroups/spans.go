@@ -58,9 +58,7 @@ func spanOf(id trace.ID, m *traceql.SpanMatch) span {
 		case "service.name":
 			s.service = v.S
 		case "service.version":
-			if s.version = v.S; v.Type != traceql.String {
-				s.version = v.String()
-			}
+			s.version = v.Text()
 		case "event:name":
 			if v.S == "exception" {
 				events++

@@ -133,7 +133,7 @@ func labelValue(v traceql.Value) string {
 		by = minutes.ByStatus
 	case traceql.Kind:
 	default:
-		return v.String()
+		return v.Text()
 	}
 	all := minutes.Operations.Labels()
 	return all[slices.IndexFunc(all, func(l minutes.Label) bool { return l.Field == by })].Value(&k)

@@ -277,6 +277,20 @@ func appendSecond(b []byte, stages []SecondStage) []byte {
 	return b
 }
 
+// Text returns the value as labels and lists show it: as String does, but strings without quotes, and numbers
+// always in digits.
+func (v Value) Text() string {
+	switch v.Type {
+	case String:
+		return v.S
+	case Int:
+		return strconv.FormatInt(v.N, 10)
+	case Float:
+		return strconv.FormatFloat(v.F, 'f', -1, 64)
+	}
+	return v.String()
+}
+
 // String returns the value as it stands in a query: strings in quotes, durations
 // with units. Arrays, which queries cannot have, are values in brackets.
 func (v Value) String() string {
