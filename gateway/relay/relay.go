@@ -130,10 +130,13 @@ func (s *Server) serveConn(client net.Conn) error {
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { client.Close() })()
 	c := &conn{srv: s, ctx: ctx, cancelCtx: cancel, client: newH2Conn(client, largeBuffer, smallBuffer), window: newSendWindow(), clientDone: make(chan error, 1), nextServerID: 1}
-	if err := c.handshake(); err != nil {
+	err := c.handshake()
+	if c.server != nil { // also if the client has left meanwhile
+		defer c.server.Close()
+	}
+	if err != nil {
 		return err
 	}
-	defer c.server.Close()
 	if !s.trackConn(c) {
 		return nil
 	}

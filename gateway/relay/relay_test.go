@@ -16,6 +16,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -509,6 +510,27 @@ func untilReset(c net.Conn) error {
 func isTimeout(err error) bool {
 	var n net.Error
 	return errors.As(err, &n) && n.Timeout()
+}
+
+// TestClientLeavesInHandshake: the connection that was made for it is closed.
+func TestClientLeavesInHandshake(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const settings = "\x00\x00\x00\x04\x00\x00\x00\x00\x00"
+		client, near := net.Pipe()
+		server, far := net.Pipe()
+		defer far.Close()
+		s := New(Options{Logger: slog.New(slog.DiscardHandler), MaxHeld: 1 << 20, Dial: func(context.Context) (net.Conn, error) { return server, nil }})
+		defer s.Stop(t.Context())
+		var closed atomic.Bool
+		go func() { _, _ = io.WriteString(far, settings) }()
+		go func() { _, _ = io.Copy(io.Discard, far); closed.Store(true) }()
+		go func() { _, _ = io.WriteString(client, http2.ClientPreface+settings) }()
+		time.AfterFunc(time.Second, func() { client.Close() }) // it has not read the answer
+		err := s.serveConn(near)
+		if synctest.Wait(); err == nil || !closed.Load() {
+			t.Errorf("the client ends with %v; its server's connection is closed: %t", err, closed.Load())
+		}
+	})
 }
 
 // FuzzFrames sends a client's bytes to the relay, whose server reads everything.
