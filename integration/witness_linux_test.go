@@ -253,9 +253,9 @@ func (w *witness) get(ctx context.Context, url, accept string) (body []byte, who
 		err = fmt.Errorf("%w: %s %s", errStatus, res.Status, body)
 	}
 	lacks := res.Header.Get("Clew-Completeness")
-	if lacks != "" { // the header has numbers, and the body the reasons
+	if lacks != "" { // the header has numbers, and the body or another header the reasons
 		w.mu.Lock()
-		w.seen.because("query: %s%s: %s; %s", req.URL.Host, req.URL.Path, lacks, incomplete.Find(body))
+		w.seen.because("query: %s%s: %s; %s%s", req.URL.Host, req.URL.Path, lacks, incomplete.Find(body), res.Header.Get("Clew-Coverage"))
 		w.mu.Unlock()
 	}
 	return body, lacks == "", err

@@ -26,6 +26,9 @@ func (g *Ingesters) Recent(ctx context.Context, id tenant.ID, version uint64) (o
 	q.members = g.members(q.list)
 	began := time.Now()
 	for round := 1; ; round++ {
+		if round < maxRounds && !g.wholeWithoutMissing(q.members) {
+			q.askSpares()
+		}
 		answers := g.ask(ctx, q.members, &peer.RecentRequest{Tenant: id, Version: version, Asked: askedOf(q.members), Since: time.Since(began)})
 		r := q.learn(ctx, answers)
 		switch {
@@ -84,6 +87,16 @@ func (q *query) learn(ctx context.Context, answers []answer) (r round) {
 		}
 	}
 	return r
+}
+
+// askSpares gives those another try that have refused earlier queries: when ingesters restart in turn, one is
+// back by the time that the next one is away.
+func (q *query) askSpares() {
+	for k := range q.members {
+		if m := &q.members[k]; m.spare {
+			m.skipped, m.spare = "", false
+		}
+	}
 }
 
 func (q *query) addMember(m member) (added bool) {

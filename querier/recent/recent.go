@@ -9,6 +9,7 @@ package recent
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -39,18 +40,26 @@ type Ingesters struct {
 	quorum int // owners that must have a span before it is acknowledged
 
 	mu           sync.Mutex
-	unresponsive map[portion.Identity]time.Time // since when they do not answer
+	unresponsive map[portion.Identity]silence
 }
+
+// silence is that of an ingester that does not answer.
+type silence struct {
+	since   time.Time
+	refused bool // at once: it takes no time to ask again
+}
+
+var errSlow = fmt.Errorf("no answer within %s", askTimeout)
 
 // New returns the ingesters of a roster. Each span has up to replicas owners.
 func New(r *roster.Roster, ring peer.Directory, replicas int) *Ingesters {
-	return &Ingesters{roster: r, ring: ring.Members, quorum: replicas/2 + 1, unresponsive: map[portion.Identity]time.Time{},
+	return &Ingesters{roster: r, ring: ring.Members, quorum: replicas/2 + 1, unresponsive: map[portion.Identity]silence{},
 		dial: func(id portion.Identity) (peer.Source, error) { return ring.Peer(id) }}
 }
 
 // Alone returns the ingester of a process that has the only one.
 func Alone(id portion.Identity, s peer.Source) *Ingesters {
-	return &Ingesters{roster: roster.Alone(id), quorum: 1, unresponsive: map[portion.Identity]time.Time{},
+	return &Ingesters{roster: roster.Alone(id), quorum: 1, unresponsive: map[portion.Identity]silence{},
 		ring: func() []peer.Member { return []peer.Member{{Identity: id, Alive: true}} },
 		dial: func(portion.Identity) (peer.Source, error) { return s, nil }}
 }
@@ -60,6 +69,7 @@ type member struct {
 	portion.Identity
 	zone      string
 	skipped   string // why it is not asked; empty: it is
+	spare     bool   // it is skipped for having refused an earlier query, and may be back
 	replaying bool   // it has not read all of its log yet, so the others answer as if it were skipped
 }
 
@@ -83,14 +93,14 @@ func (g *Ingesters) members(list *roster.List) []member {
 		if !alive[id] {
 			g.noteAnswer(id, nil) // it is asked at once when it is back
 		}
-		since, slow := g.unresponsiveSince(id, now)
+		was, silent := g.silenceOf(id, now)
 		switch {
 		case lost:
 			m.skipped = "its data directory is lost, or it has been away for too long"
 		case !alive[id]:
 			m.skipped = "the ring does not know it to be alive"
-		case slow:
-			m.skipped = fmt.Sprintf("it has not answered for %s", now.Sub(since).Round(100*time.Millisecond))
+		case silent:
+			m.skipped, m.spare = fmt.Sprintf("it has not answered for %s", now.Sub(was.since).Round(100*time.Millisecond)), was.refused
 		}
 		out = append(out, m)
 	}
@@ -161,15 +171,14 @@ func (g *Ingesters) ask(ctx context.Context, members []member, req *peer.RecentR
 // ctx.
 func askInTime(ctx context.Context, p peer.Source, req *peer.RecentRequest) (*peer.Recent, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	slow := fmt.Errorf("no answer within %s", askTimeout)
-	timer := time.AfterFunc(askTimeout, func() { cancel(slow) })
+	timer := time.AfterFunc(askTimeout, func() { cancel(errSlow) })
 	r, err := p.Recent(ctx, req)
 	if timer.Stop() && err == nil {
 		return r, nil
 	}
 	if err == nil { // the timer has fired, and may not have cancelled yet
 		release([]answer{{Recent: r}})
-		err = slow
+		err = errSlow
 	}
 	if cause := context.Cause(ctx); cause != nil {
 		err = cause
@@ -188,16 +197,16 @@ func release(answers []answer) {
 	}
 }
 
-// unresponsiveSince tells since when an ingester has not answered, if that was lately.
-func (g *Ingesters) unresponsiveSince(id portion.Identity, now time.Time) (since time.Time, ok bool) {
+// silenceOf tells since when an ingester has not answered, if that was lately.
+func (g *Ingesters) silenceOf(id portion.Identity, now time.Time) (s silence, ok bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	since, ok = g.unresponsive[id]
-	if ok && now.Sub(since) > retryAfter {
+	s, ok = g.unresponsive[id]
+	if ok && now.Sub(s.since) > retryAfter {
 		delete(g.unresponsive, id) // try again
-		return since, false
+		return s, false
 	}
-	return since, ok
+	return s, ok
 }
 
 func (g *Ingesters) noteAnswer(id portion.Identity, err error) {
@@ -205,9 +214,14 @@ func (g *Ingesters) noteAnswer(id portion.Identity, err error) {
 	defer g.mu.Unlock()
 	if err == nil {
 		delete(g.unresponsive, id)
-	} else if _, ok := g.unresponsive[id]; !ok {
-		g.unresponsive[id] = time.Now()
+		return
 	}
+	s, ok := g.unresponsive[id]
+	if !ok {
+		s.since = time.Now()
+	}
+	s.refused = !errors.Is(err, errSlow)
+	g.unresponsive[id] = s
 }
 
 // failures names the ingesters without which the answer is not whole.

@@ -116,6 +116,29 @@ func TestUnresponsive(t *testing.T) {
 	})
 }
 
+// TestRestartsInTurn has an ingester refuse a query, and the next one go away as soon as it is back.
+func TestRestartsInTurn(t *testing.T) {
+	for name, away := range map[string]func(*ingester){
+		"it refuses":     func(i *ingester) { i.behave = func(context.Context) error { return errReset } },
+		"the ring knows": func(i *ingester) { i.alive = false },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newCluster(t, "z0", "z1", "z2")
+				c.hold(c.ingesters...)
+				q := c.querier()
+				c.ingesters[0].behave = func(context.Context) error { return errReset }
+				c.query(q)
+				c.ingesters[0].behave = nil
+				away(c.ingesters[1])
+				if r, _ := c.query(q); len(r.Failed) > 0 {
+					t.Errorf("%q is missing", failed(r))
+				}
+			})
+		})
+	}
+}
+
 // TestNewIngesters has a querier with an old roster learn of those that came since: one of
 // the others has a newer one.
 func TestNewIngesters(t *testing.T) {
