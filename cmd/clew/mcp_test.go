@@ -39,6 +39,13 @@ func TestModels(t *testing.T) {
 			}
 			return got.Content[0].(*mcp.TextContent).Text, got.IsError
 		}
+		if _, _, err := load(t, t.Context(), "--endpoint", addr["ports.otlp_grpc"], "--tenant", "shop", "--quiet", "--replay", "--seed", "1", "--spans", "40000",
+			"--window", "30m", "--fault", "errors service=payment share=0.9 from=-10m"); err != nil {
+			t.Fatal(err)
+		}
+		if got, failed := call("shop", "get-findings", nil); failed || !strings.Contains(got, `"service":"payment"`) {
+			t.Errorf("payment fails, and the findings are %.600s", got)
+		}
 		found, _ := call("a", "traceql-search", map[string]any{"query": "{ }"})
 		_, id, _ := strings.Cut(found, `"traceID":"`)
 		if len(id) < 32 {
