@@ -4,10 +4,14 @@ GO ?= go
 FUZZTIME ?= 200x
 LINT_VERSION = v2.15.0
 
-# As it is released, without C and without paths of this machine: so that tests, lint and
-# releases share what is compiled. Only the race detector needs C.
+# As it is released, without C, paths of this machine and tables for debuggers: so that tests,
+# lint and releases share what is compiled. Only the race detector needs C.
 export CGO_ENABLED = 0
-export GOFLAGS := $(filter-out -trimpath,$(GOFLAGS)) -trimpath
+PLAIN = -trimpath -gcflags=all=-dwarf=false
+export GOFLAGS := $(filter-out $(PLAIN),$(GOFLAGS)) $(PLAIN)
+
+# Compilers and linkers end soon, so they collect no garbage below 2 GiB: a sixth less of CPU.
+TOOLS = env GOGC=off GOMEMLIMIT=2GiB
 
 # Runs tests, and what failed again, alone; how all went is noted in build/tests.
 RERUN = $(GO) run ./cmd/internal/rerun
@@ -18,13 +22,13 @@ help: ## this list
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
 
 run: $(if $(S3),build) ## run Clew in one process, data in ./clew-data (S3=1: on an S3 server, started with it; RUN="--help")
-	@$(GO) run $(if $(S3),./cmd/internal/withs3,./cmd/clew) $(RUN)
+	@$(GO) run '-toolexec=$(TOOLS)' $(if $(S3),./cmd/internal/withs3,./cmd/clew) $(RUN)
 
 up: build ## run a cluster of eleven processes and an S3 server here, data in ./clew-data/up (docs/cluster.md; UP="--help")
 	@$(GO) run ./cmd/internal/up $(UP)
 
 build: ## build the binary into ./build/clew, without tables for debuggers
-	$(GO) build -ldflags=-w -o build/clew ./cmd/clew
+	$(GO) build '-toolexec=$(TOOLS)' -ldflags=-w -o build/clew ./cmd/clew
 
 # VERSION is what clew says it is; without it, what cmd/clew/version.go says.
 PLATFORMS ?= linux/amd64,linux/arm64
@@ -64,10 +68,8 @@ ONLY_IN_MODULES = k8s.io sigs.k8s.io helm.sh github.com/cert-manager github.com/
 hasty = $(foreach p,$(1),'-gcflags=$(p)/...=-l -dwarf=false')
 lint: export GOFLAGS := $(GOFLAGS) $(call hasty,$(ONLY_IN_TESTS))
 
-# Compilers and linkers end soon, so they collect no garbage below 2 GiB. What tests build is
-# linked without symbols for debuggers, in half of the time.
-TOOLS = env GOGC=off GOMEMLIMIT=2GiB
-test test-system test-race: export GOFLAGS := $(GOFLAGS) $(call hasty,$(ONLY_IN_TESTS)) -ldflags=-s '-toolexec=$(TOOLS)'
+# What tests build is linked without symbols for debuggers, in half of the time.
+test test-system test-race steady: export GOFLAGS := $(GOFLAGS) $(call hasty,$(ONLY_IN_TESTS)) -ldflags=-s '-toolexec=$(TOOLS)'
 
 # Tests collect garbage less often: a fifth less of CPU, for more memory.
 test test-system steady: export GOGC ?= 400
@@ -105,7 +107,7 @@ test-clusters:
 
 # Those that take longest begin first.
 test-packages:
-	@$(TEST) -- $(BESIDE) $(filter-out ./integration $(SYSTEM_PACKAGES) $(FUZZED),./cmd/clew ./storage/backend/s3 ./querier $(PACKAGES))
+	@$(TEST) -- $(BESIDE) $(KEEP_OTHERS) $(filter-out ./integration $(SYSTEM_PACKAGES) $(FUZZED),./cmd/clew ./storage/backend/s3 ./querier $(PACKAGES))
 
 test-fuzzers:
 	@$(TEST) -- $(BESIDE) $(KEEP) $(filter-out ./integration,$(FUZZED))
@@ -171,12 +173,17 @@ chaos: ## a cluster of real processes in random trouble for CHAOS, a time (as ro
 bench: ## the table of figures: a real process, a million spans a run (about 10 minutes, longer the first time; BENCH="--help")
 	$(GO) run ./cmd/internal/bench $(BENCH)
 
-# Packages side by side are the load that shows which tests go by the clock.
+# So many tests side by side are the load that shows which of them go by the clock. Their programs
+# are kept, so that only the first run links.
 STEADY ?= 20
-steady: ## all tests STEADY times in a row, eight packages at a time, up to the first failure (hours; docs/soak.md)
+STEADY_FLAGS = TESTFLAGS='$(TESTFLAGS) -count=1 -p=4 -parallel=8' KEEP_OTHERS=-o=build/steady/
+steady: ## the tests of make test STEADY times in a row, under load, up to the first failure (over an hour; docs/soak.md)
+	@$(MAKE) --no-print-directory -j 2 test-programs test-build
 	@mkdir -p build/tests
-	@for n in $$(seq $(STEADY)); do date "+%T run $$n of $(STEADY)"; \
-		$(GO) test -count 1 -p 8 -vet=off -timeout 60m ./... > build/tests/steady.txt 2>&1 || { grep -av '^ok\|no test files' build/tests/steady.txt; exit 1; }; done
+	@for n in $$(seq $(STEADY)); do echo "run $$n of $(STEADY)"; rm -f build/tests/test.json; \
+		$(MAKE) --no-print-directory -j 3 test-integration test-packages test-fuzzers $(STEADY_FLAGS) >build/tests/steady.txt 2>&1 && \
+		$(RERUN) -sum build/tests/test.json && ! grep -q '"Failed"' build/tests/test.json || { grep -av '^ok\|^fuzz\|no test files' build/tests/steady.txt; exit 1; }; \
+		uptime; done
 
 microbench: ## Go benchmarks with allocations
 	$(GO) test -run '^$$' -bench . -benchmem ./...

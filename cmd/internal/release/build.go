@@ -88,7 +88,7 @@ func (s *source) build(ctx context.Context, p platform, file string) (*debug.Bui
 		return nil, err
 	}
 	fmt.Fprintln(os.Stderr, "building for", p)
-	if _, err := goCommand(ctx, p, "build", "-trimpath", "-buildvcs=auto", "-ldflags", "-s -w -X main.version="+s.version, "-o", file, program); err != nil {
+	if _, err := goCommand(ctx, p, "build", "-trimpath", "-gcflags=all=-dwarf=false", "-buildvcs=auto", "-ldflags", "-s -w -X main.version="+s.version, "-o", file, program); err != nil {
 		return nil, err
 	}
 	return buildinfo.ReadFile(file)
