@@ -10,7 +10,7 @@ import (
 
 	"github.com/clewtrace/clew/gateway/access"
 	"github.com/clewtrace/clew/gateway/authn"
-	"github.com/clewtrace/clew/gateway/page"
+	"github.com/clewtrace/clew/gateway/loginpage"
 )
 
 // logout ends the session that a browser has with a tenant, or with the parameter all those with all
@@ -41,21 +41,21 @@ func (g *Gateway) logout(w http.ResponseWriter, r *http.Request, t *access.Tenan
 		ended = append(ended, what)
 		g.log.Info("audit", "outcome", "logout", "subject", s.Caller.Subject, "by", s.Login.Kind(), "tenant", s.Tenant)
 	}
-	p := page.Page{Title: "You are logged out"}
+	p := loginpage.Page{Title: "You are logged out"}
 	if len(ended) > 0 {
 		p.Text = append(p.Text, "Ended: "+strings.Join(ended, ", ")+".")
 	}
 	if len(left) > 0 {
 		p.Text = append(p.Text, "You are still logged in to "+strings.Join(left, ", ")+".")
 	}
-	again := page.Action{Label: "Log in again", URL: g.base + tenantPrefix + t.Name + startPage, Primary: true}
+	again := loginpage.Action{Label: "Log in again", URL: g.base + tenantPrefix + t.Name + startPage, Primary: true}
 	if all {
 		addProviderLogouts(w, r, &p, from)
 	} else if name := l.Provider(); name != "" || len(left) > 0 {
 		if name != "" {
 			p.Text = append(p.Text, name+" has logged you in, and may do so again without asking for a password.")
 		}
-		p.Actions = append(p.Actions, page.Action{Label: "Log out everywhere", URL: g.base + "/" + l.Kind() + "/" + t.Name + "/logout?all=1", Post: true, Primary: true, Hint: logoutHint(from, r.Header)})
+		p.Actions = append(p.Actions, loginpage.Action{Label: "Log out everywhere", URL: g.base + "/" + l.Kind() + "/" + t.Name + "/logout?all=1", Post: true, Primary: true, Hint: logoutHint(from, r.Header)})
 		again.Primary = false
 	}
 	p.Actions = append(p.Actions, again)
@@ -72,7 +72,7 @@ func logoutHint(from []authn.Login, h http.Header) (hint string) {
 
 // addProviderLogouts adds a button for each identity provider that ends its own session. If there is only
 // one, the browser goes there by itself.
-func addProviderLogouts(w http.ResponseWriter, r *http.Request, p *page.Page, from []authn.Login) {
+func addProviderLogouts(w http.ResponseWriter, r *http.Request, p *loginpage.Page, from []authn.Login) {
 	hint := cmp.Or(r.PostFormValue("hint"), logoutHint(from, r.Header)) // the form has one if the session ended earlier
 	ends := map[string]string{}
 	for _, l := range from {
@@ -87,7 +87,7 @@ func addProviderLogouts(w http.ResponseWriter, r *http.Request, p *page.Page, fr
 			continue
 		}
 		p.Text = append(p.Text, name+" ends its own session on a page of its own.")
-		p.Actions = append(p.Actions, page.Action{Label: "Log out of " + name, URL: end, Primary: true})
+		p.Actions = append(p.Actions, loginpage.Action{Label: "Log out of " + name, URL: end, Primary: true})
 		if len(ends) == 1 {
 			w.Header().Set("Refresh", "0; url="+end) // not a redirect: form-action of the page's policy forbids it
 		}

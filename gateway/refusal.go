@@ -12,7 +12,7 @@ import (
 
 	"github.com/clewtrace/clew/gateway/access"
 	"github.com/clewtrace/clew/gateway/authn"
-	"github.com/clewtrace/clew/gateway/page"
+	"github.com/clewtrace/clew/gateway/loginpage"
 	"github.com/clewtrace/clew/storage/reasons"
 )
 
@@ -52,11 +52,11 @@ func (g *Gateway) writeRefusal(w http.ResponseWriter, r *http.Request, err error
 }
 
 // refusalPage explains a refusal to a person.
-func (g *Gateway) refusalPage(r *http.Request, refusal *access.Refusal) *page.Page {
+func (g *Gateway) refusalPage(r *http.Request, refusal *access.Refusal) *loginpage.Page {
 	if refusal.Denied != nil {
 		return g.deniedPage(r, refusal)
 	}
-	p := &page.Page{Failed: true, Title: "This page cannot be shown", Text: []string{strings.ToUpper(refusal.Msg[:1]) + refusal.Msg[1:] + "."}}
+	p := &loginpage.Page{Failed: true, Title: "This page cannot be shown", Text: []string{strings.ToUpper(refusal.Msg[:1]) + refusal.Msg[1:] + "."}}
 	switch refusal.Reason {
 	case reasons.GatewayTenant:
 		p.Title = "There is no such tenant"
@@ -77,7 +77,7 @@ const (
 
 // deniedPage is for people who are logged in and have no permission. It shows their name and groups, since
 // mostly these are not what the roles expect, and links to tenants that they may read.
-func (g *Gateway) deniedPage(r *http.Request, refusal *access.Refusal) *page.Page {
+func (g *Gateway) deniedPage(r *http.Request, refusal *access.Refusal) *loginpage.Page {
 	who, t := refusal.Denied.Caller, refusal.Denied.Tenant
 	groups := "none"
 	if n := len(who.Groups); n > 0 {
@@ -90,17 +90,17 @@ func (g *Gateway) deniedPage(r *http.Request, refusal *access.Refusal) *page.Pag
 	if l := t.Login(who.By); l != nil && l.Provider() != "" {
 		by += ", " + l.Provider()
 	}
-	p := &page.Page{
+	p := &loginpage.Page{
 		Failed: true, Title: "You may not read the traces of " + t.Name,
 		Text:  []string{"You are logged in as “" + who.Subject + "”, whom " + t.Denial() + " to read here.", "Whoever runs Clew can change that. Show them this page."},
-		Facts: []page.Fact{{Name: "Name", Value: who.Subject}, {Name: "Groups", Value: groups}, {Name: "Known by", Value: by}, {Name: "Tenant", Value: t.Name}, {Name: "Time", Value: page.FormatTime(time.Now())}},
+		Facts: []loginpage.Fact{{Name: "Name", Value: who.Subject}, {Name: "Groups", Value: groups}, {Name: "Known by", Value: by}, {Name: "Tenant", Value: t.Name}, {Name: "Time", Value: loginpage.FormatTime(time.Now())}},
 	}
 	others := slices.DeleteFunc(g.readableTenants(r, refusal.Denied), func(o readableTenant) bool { return o.Name == t.Name })
 	for _, o := range others[:min(len(others), maxTenantsShown)] {
-		p.Actions = append(p.Actions, page.Action{Label: "Go to " + o.Name, URL: o.URL})
+		p.Actions = append(p.Actions, loginpage.Action{Label: "Go to " + o.Name, URL: o.URL})
 	}
 	if len(t.Logins) > 0 {
-		p.Actions = append(p.Actions, page.Action{Label: "Log in as somebody else", URL: g.loginURL(r, t.Logins[0]) + "&again=1"})
+		p.Actions = append(p.Actions, loginpage.Action{Label: "Log in as somebody else", URL: g.loginURL(r, t.Logins[0]) + "&again=1"})
 	}
 	if len(p.Actions) > 0 {
 		p.Actions[0].Primary = true

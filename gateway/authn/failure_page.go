@@ -13,7 +13,7 @@ import (
 	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
 
-	"github.com/clewtrace/clew/gateway/page"
+	"github.com/clewtrace/clew/gateway/loginpage"
 )
 
 // oauthError is the error response of a provider (RFC 6749, 4.1.2.1).
@@ -31,10 +31,10 @@ var errUnknownLogin = errors.New("the login was begun too long ago, with another
 
 // failurePage explains an error to the person who wanted to log in, and to whoever that person asks for
 // help. No error here quotes a code or a token.
-func (b *browserLogin) failurePage(err error) (int, *page.Page) {
+func (b *browserLogin) failurePage(err error) (int, *loginpage.Page) {
 	at := b.provider.name()
-	say := func(code int, title string, text ...string) (int, *page.Page) {
-		return code, &page.Page{Title: title, Text: text, Failed: true}
+	say := func(code int, title string, text ...string) (int, *loginpage.Page) {
+		return code, &loginpage.Page{Title: title, Text: text, Failed: true}
 	}
 	var no *oauthError
 	if answer := (*oauth2.RetrieveError)(nil); errors.As(err, &answer) && !isTemporary(err) {
@@ -50,10 +50,10 @@ func (b *browserLogin) failurePage(err error) (int, *page.Page) {
 		return b.oauthErrorPage(no)
 	case errors.As(err, &late):
 		return say(http.StatusForbidden, "Two clocks do not agree",
-			fmt.Sprintf("What %s has just signed ended at %s, and Clew's clock says %s.", at, page.FormatTime(late.Expiry), page.FormatTime(now())), "Whoever runs Clew can set its clock right.")
+			fmt.Sprintf("What %s has just signed ended at %s, and Clew's clock says %s.", at, loginpage.FormatTime(late.Expiry), loginpage.FormatTime(now())), "Whoever runs Clew can set its clock right.")
 	case strings.Contains(err.Error(), "(not before)"): // go-oidc has no type for it
 		return say(http.StatusForbidden, "Two clocks do not agree",
-			fmt.Sprintf("What %s has just signed is not valid yet, as Clew's clock says %s.", at, page.FormatTime(now())), "Whoever runs Clew can set its clock right.")
+			fmt.Sprintf("What %s has just signed is not valid yet, as Clew's clock says %s.", at, loginpage.FormatTime(now())), "Whoever runs Clew can set its clock right.")
 	case errors.As(err, &claim):
 		return say(http.StatusForbidden, at+" does not say who you are",
 			fmt.Sprintf("Clew knows people by their “%s”. Your account has none, or Clew does not get to see it.", string(claim)),
@@ -69,7 +69,7 @@ func (b *browserLogin) failurePage(err error) (int, *page.Page) {
 }
 
 // oauthErrorPage explains an oauthError.
-func (b *browserLogin) oauthErrorPage(no *oauthError) (int, *page.Page) {
+func (b *browserLogin) oauthErrorPage(no *oauthError) (int, *loginpage.Page) {
 	at, code := b.provider.name(), http.StatusForbidden
 	title, todo := at+" did not log you in", "This is about how Clew is set up there. Show it to whoever runs Clew."
 	switch no.code {
@@ -84,7 +84,7 @@ func (b *browserLogin) oauthErrorPage(no *oauthError) (int, *page.Page) {
 	case "invalid_client", "unauthorized_client":
 		title, todo = at+" does not accept Clew", "Whoever runs Clew should look at its clientID and clientSecret."
 	}
-	out := &page.Page{Title: title, Text: []string{todo}, Failed: true}
+	out := &loginpage.Page{Title: title, Text: []string{todo}, Failed: true}
 	if said := plain(no.Error()); said != "" {
 		out.Text = []string{"It says: “" + said + "”", todo}
 	}
@@ -122,10 +122,10 @@ func (b *browserLogin) writeFailure(w http.ResponseWriter, err error, to string)
 	if to == "" {
 		to = b.opts.Base + "/" + url.PathEscape(b.tenant)
 	}
-	p.Actions = []page.Action{
+	p.Actions = []loginpage.Action{
 		{Label: "Log in again", URL: to, Primary: true},
 		{Label: "As somebody else", URL: b.opts.Base + "/" + b.kind + "/" + url.PathEscape(b.tenant) + "/login?again=1&rd=" + url.QueryEscape(to)},
 	}
-	p.Facts = []page.Fact{{Name: "Tenant", Value: b.tenant}, {Name: "Time", Value: page.FormatTime(now())}, {Name: "Mark in the log", Value: mark}}
+	p.Facts = []loginpage.Fact{{Name: "Tenant", Value: b.tenant}, {Name: "Time", Value: loginpage.FormatTime(now())}, {Name: "Mark in the log", Value: mark}}
 	p.Write(w, code)
 }

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/clewtrace/clew/gateway/page"
+	"github.com/clewtrace/clew/gateway/loginpage"
 	"github.com/clewtrace/clew/gateway/tenants"
 	"github.com/clewtrace/clew/storage/loglimit"
 )
@@ -70,7 +70,7 @@ func (p *Passwords) unreadable(r *http.Request) bool {
 }
 
 // form returns the page that asks for a password. Its address has where the person wants to go.
-func (p *Passwords) form(r *http.Request, user, wrong string) *page.Page {
+func (p *Passwords) form(r *http.Request, user, wrong string) *loginpage.Page {
 	q := url.Values{"rd": {p.returnURL(r)}}
 	if r.URL.Query().Has("again") {
 		q.Set("again", "1")
@@ -78,9 +78,9 @@ func (p *Passwords) form(r *http.Request, user, wrong string) *page.Page {
 	to := func(kind string) string {
 		return p.with.Base + "/" + kind + "/" + url.PathEscape(p.tenant) + "/login?" + q.Encode()
 	}
-	out := &page.Page{Title: "Log in to " + p.tenant, Password: &page.Password{URL: to(p.Kind()), User: user, Error: wrong}}
+	out := &loginpage.Page{Title: "Log in to " + p.tenant, Password: &loginpage.Password{URL: to(p.Kind()), User: user, Error: wrong}}
 	for _, other := range p.others {
-		out.Actions = append(out.Actions, page.Action{Label: "Log in with " + other.Provider(), URL: to(other.Kind())})
+		out.Actions = append(out.Actions, loginpage.Action{Label: "Log in with " + other.Provider(), URL: to(other.Kind())})
 	}
 	return out
 }

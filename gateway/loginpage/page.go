@@ -1,6 +1,6 @@
-// Package page renders the HTML pages of the gateway: login, logout, and why a request was refused. They
+// Package loginpage renders the HTML pages of the gateway: login, logout, and why a request was refused. They
 // look like the web app, and are whole in one response, since the web app may be in another process.
-package page
+package loginpage
 
 import (
 	"crypto/sha256"

@@ -1,4 +1,4 @@
-package page
+package loginpage
 
 import (
 	"net/http"
