@@ -176,7 +176,7 @@ bench: ## the table of figures: a real process, a million spans a run (about 10 
 # So many tests side by side are the load that shows which of them go by the clock. Their programs
 # are kept, so that only the first run links.
 STEADY ?= 20
-STEADY_FLAGS = TESTFLAGS='$(TESTFLAGS) -count=1 -p=4 -parallel=8' KEEP_OTHERS=-o=build/steady/
+STEADY_FLAGS = TESTFLAGS='$(TESTFLAGS) -count=1 -p=3 -parallel=8' KEEP_OTHERS=-o=build/steady/
 steady: ## the tests of make test STEADY times in a row, under load, up to the first failure (over an hour; docs/soak.md)
 	@$(MAKE) --no-print-directory -j 2 test-programs test-build
 	@mkdir -p build/tests

@@ -228,7 +228,7 @@ func TestMinutesOracle(t *testing.T) {
 // that without it, and nothing of that is remembered once the block is back.
 func TestMinutesOfFailingBlocks(t *testing.T) {
 	seed, named := testseed.New(t), 0
-	for round := range minutesRounds() * 2 {
+	for round := 0; round < minutesRounds()*2 || named == 0 && round < 200; round++ {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		f := newFleet(t, rng)
 		for range 6 {
@@ -258,7 +258,7 @@ func TestMinutesOfFailingBlocks(t *testing.T) {
 			o.fail.Store(false)
 		}
 	}
-	if named == 0 && !testing.Short() {
+	if named == 0 {
 		t.Error("no block has failed")
 	}
 }
