@@ -111,10 +111,11 @@ func decodeRoot(b []byte) (*root, error) {
 	if len(b) < headerBytes || string(b[:8]) != string(magic) {
 		return nil, errCorrupt
 	}
-	if v := binary.LittleEndian.Uint16(b[8:]); v > versions.TraceIndex {
+	v, zeros := binary.LittleEndian.Uint16(b[8:]), binary.LittleEndian.Uint16(b[10:])
+	if v > versions.TraceIndex {
 		return nil, fmt.Errorf("%w: %d", errNewer, v)
 	}
-	if crc32.Checksum(b[headerBytes:], castagnoli) != binary.LittleEndian.Uint32(b[12:]) {
+	if v == 0 || zeros != 0 || crc32.Checksum(b[headerBytes:], castagnoli) != binary.LittleEndian.Uint32(b[12:]) {
 		return nil, errCorrupt
 	}
 	d := decoder{b: b[headerBytes:]}

@@ -129,7 +129,7 @@ func TestPages(t *testing.T) {
 	}
 }
 
-// TestDamage flips bytes: then nothing is said, or an error.
+// TestDamage flips every bit: then nothing is said, or an error.
 func TestDamage(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
 	store := new(backendtest.Memory)
@@ -138,25 +138,30 @@ func TestDamage(t *testing.T) {
 		t.Fatal(err)
 	}
 	whole := New(store, nil).Of(t.Context(), tenant.Single)
-	flip := func(key string) {
-		b, _, err := store.Read(t.Context(), key, "")
+	flipEach := func(key string, check func(bit int)) {
+		sound, _, err := store.Read(t.Context(), key, "")
 		if err != nil {
 			t.Fatal(err)
 		}
-		b = bytes.Clone(b)
-		b[rng.IntN(len(b))] ^= 1 << rng.IntN(8)
-		if err := store.Put(t.Context(), key, b); err != nil {
-			t.Fatal(err)
+		for bit := range 8 * len(sound) {
+			bad := bytes.Clone(sound)
+			bad[bit/8] ^= 1 << (bit % 8)
+			if err := store.Put(t.Context(), key, bad); err != nil {
+				t.Fatal(err)
+			}
+			check(bit)
 		}
 	}
-	flip(whole.object)
-	if found, err := New(store, nil).Of(t.Context(), tenant.Single).Find(t.Context(), []uint64{1 << 63}); !errors.Is(err, errCorrupt) {
-		t.Errorf("of a damaged page: %v, %v", found, err)
-	}
-	flip(Prefix(tenant.Single) + rootObject)
-	if table := New(store, nil).Of(t.Context(), tenant.Single); table != nil {
-		t.Errorf("a damaged root is read: %+v", table.root)
-	}
+	flipEach(whole.object, func(bit int) {
+		if found, err := New(store, nil).Of(t.Context(), tenant.Single).Find(t.Context(), []uint64{1 << 63}); !errors.Is(err, errCorrupt) {
+			t.Fatalf("of a page with bit %d flipped: %v, %v", bit, found, err)
+		}
+	})
+	flipEach(Prefix(tenant.Single)+rootObject, func(bit int) {
+		if table := New(store, nil).Of(t.Context(), tenant.Single); table != nil {
+			t.Fatalf("a root with bit %d flipped is read: %+v", bit, table.root)
+		}
+	})
 }
 
 // TestDamagedBlock is left out, and the others are noted.
