@@ -59,7 +59,7 @@ func keptBlock(t *testing.T, objects blocktest.Memory) {
 	s := columns.New("kept", columns.DefaultOptions())
 	want := map[[32]byte]int{}
 	var all [][]byte
-	requests, err := page.Decoder().DecodeAll(objects[keptRequests], make([]byte, 0, 1<<20))
+	requests, err := page.Decoder.DecodeAll(objects[keptRequests], make([]byte, 0, 1<<20))
 	if err != nil {
 		t.Fatal(err)
 	}

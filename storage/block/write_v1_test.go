@@ -25,7 +25,7 @@ import (
 func TestWriteVersion1(t *testing.T) {
 	formattest.AsReleased(t)
 	kept := blocktest.ReadFolder(t, filepath.Join("testdata", "v1"))
-	requests, err := page.Decoder().DecodeAll(kept[keptRequests], make([]byte, 0, 1<<20))
+	requests, err := page.Decoder.DecodeAll(kept[keptRequests], make([]byte, 0, 1<<20))
 	if err != nil {
 		t.Fatal(err)
 	}

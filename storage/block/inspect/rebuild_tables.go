@@ -107,7 +107,7 @@ func footerSection(f *parquet.Footer, name string) (raw []byte, err error) {
 	if h.HasFCS {
 		size = min(h.FrameContentSize, index.MaxRaw(uint64(len(stored))))
 	}
-	if raw, err = page.Decoder().DecodeAll(stored, make([]byte, 0, size+page.DecompressSlack)); err != nil {
+	if raw, err = page.Decoder.DecodeAll(stored, make([]byte, 0, size+page.DecompressSlack)); err != nil {
 		return nil, object.Corruptf("%s: %v", name, err)
 	}
 	return raw, nil

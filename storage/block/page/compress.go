@@ -84,8 +84,9 @@ func Stored(frame []byte, h *Header) (body []byte, ok bool) {
 }
 
 // Decoder is the shared zstd decoder: DecodeAll is safe for concurrent use and
-// keeps its state in as many parts as it may run at once.
-var Decoder = sync.OnceValue(func() *zstd.Decoder {
+// keeps its state in as many parts as it may run at once. It is made at the start:
+// made in a bubble of testing/synctest, its channel would be of no use outside of it.
+var Decoder = func() *zstd.Decoder {
 	d, err := zstd.NewReader(nil,
 		zstd.WithDecoderConcurrency(runtime.GOMAXPROCS(0)),
 		zstd.WithDecodeAllCapLimit(true), // what does not fit is an error, never an allocation
@@ -96,7 +97,7 @@ var Decoder = sync.OnceValue(func() *zstd.Decoder {
 		panic(err) // options are constants
 	}
 	return d
-})
+}()
 
 // zstdMaxRatio bounds how much one compressed byte can become: a block of four
 // bytes makes 128 KiB.
@@ -112,7 +113,7 @@ func Decompress(dst, body []byte, h *Header) ([]byte, error) {
 	}
 	at := len(dst)
 	dst = growBytes(dst, h.Uncompressed+DecompressSlack)
-	out, err := Decoder().DecodeAll(body, dst[:at:at+h.Uncompressed+DecompressSlack])
+	out, err := Decoder.DecodeAll(body, dst[:at:at+h.Uncompressed+DecompressSlack])
 	if err != nil {
 		return dst, object.Corruptf("decompress: %v", err)
 	}

@@ -97,7 +97,7 @@ func TestStored(t *testing.T) {
 			body[i] = byte(i * i >> 3)
 		}
 		frame := AppendStored([]byte("x"), body)
-		got, err := Decoder().DecodeAll(frame[1:], make([]byte, 0, n+DecompressSlack))
+		got, err := Decoder.DecodeAll(frame[1:], make([]byte, 0, n+DecompressSlack))
 		if err != nil || !bytes.Equal(got, body) || len(frame) > n+32 {
 			t.Errorf("%d bytes: %d in a frame of %d: %v", n, len(got), len(frame), err)
 		}
