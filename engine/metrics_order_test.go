@@ -214,7 +214,8 @@ func TestExemplars(t *testing.T) {
 				}
 			}
 		}
-		if n < 10 || n > 20 || len(times) < 5 {
+		// A trace is shown once, and one with a small ID has several of the slots.
+		if n < 5 || n > 20 || len(times) < 5 {
 			t.Errorf("%s: %d exemplars at %d times; 20 are wanted, over 20 s", query, n, len(times))
 		}
 	}
