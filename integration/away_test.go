@@ -90,9 +90,8 @@ func TestS3Away(t *testing.T) {
 			returned := time.Now()
 			p.flush(t)
 			t.Logf("all blocks uploaded after %v", time.Since(returned).Round(time.Millisecond))
-			if n := p.metric(t, "clew_ingester_blocks_staged"); n > 0 {
-				t.Errorf("%v blocks are left on the disk", n)
-			}
+			// The push that was under way when the load ended may have come after the flush.
+			testwait.Until(t, "no block is left on the disk", func() bool { return p.metric(t, "clew_ingester_blocks_staged") == 0 })
 			tr.check(t, p, "back")
 			_, acked := tr.pushes()
 			t.Logf("%d spans acknowledged, %d of them before", acked*spansPerPush, old*spansPerPush)
