@@ -103,8 +103,8 @@ func truth(v *traceql.Value) bool {
 	return v.Type == traceql.Bool && v.N != 0 || v.Type == traceql.Array && hasTrue(v)
 }
 
-// untruth reports whether a value is the boolean false, or a list that has it.
-func untruth(v *traceql.Value) bool {
+// isFalse reports whether a value is the boolean false, or a list that has it.
+func isFalse(v *traceql.Value) bool {
 	return v.Type == traceql.Bool && v.N == 0 || v.Type == traceql.Array && hasBoolean(v, no)
 }
 
@@ -136,7 +136,7 @@ func (e *negativeExpr) eval(f *frame) *traceql.Value {
 }
 
 // eval is false if x is no boolean.
-func (e *notExpr) eval(f *frame) *traceql.Value { return verdictValue(untruth(e.x.eval(f))) }
+func (e *notExpr) eval(f *frame) *traceql.Value { return verdictValue(isFalse(e.x.eval(f))) }
 
 func (e *logicExpr) eval(f *frame) *traceql.Value {
 	if truth(e.l.eval(f)) == e.or {

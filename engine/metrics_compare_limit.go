@@ -206,9 +206,9 @@ func (of *comparedField) forget() {
 				of.meet(place)
 			}
 		}
-		of.brought /= 2 // without a table to look them up
+		of.valueBytes /= 2 // without a table to look them up
 	} else {
-		of.met, of.brought = nil, 0
+		of.met, of.valueBytes = nil, 0
 	}
 	of.full, of.counts = true, nil
 }
@@ -227,7 +227,7 @@ func (c *compareCounter) place(to *comparedField, v plainValue) int32 {
 	p, isNew := to.place(v)
 	if isNew {
 		bytes := valueBytes(v)
-		to.brought += bytes
+		to.valueBytes += bytes
 		to.meet(int(p))
 		c.values.grown(to.fieldValues, p, 16*c.points+bytes)
 	}

@@ -30,7 +30,7 @@ func (c *compareCounter) merge(ctx context.Context, other counter) error {
 			to.told() // both let their counts go
 			o.told()
 		}
-		to.brought, to.lacking = to.brought+o.brought, to.lacking || o.lacking
+		to.valueBytes, to.lacking = to.valueBytes+o.valueBytes, to.lacking || o.lacking
 		if len(o.met) > len(to.met) {
 			to.met, o.met = o.met, to.met
 		}

@@ -170,7 +170,7 @@ func (a *aggregation[A]) readBatches(ctx context.Context, i int32, s storage.Sou
 		along := map[int]bool{} // batches that are counted with others
 		for n, b := range own.batches {
 			step.Spans += int64(b.Rows())
-			if rest, ok := a.restAlong(own, n); ok {
+			if rest, ok := a.remainderAlong(own, n); ok {
 				along[rest] = true
 			} else if along[n] {
 				continue
@@ -224,19 +224,19 @@ func (a *aggregation[A]) readBatch(ctx context.Context, i int32, own *scannedSou
 	defer to.put(f)
 	rest, err := a.observe(ctx, f.gathered, own, n, t, whole)
 	if err != nil {
-		return to.spoil(err)
+		return to.invalidate(err)
 	}
 	a.mu.Lock()
 	own.noteCounted(n, t)
 	if rest != nil {
-		own.noteCounted(own.rests[n].batch, rest)
-		a.seen.Spans += int64(own.batches[own.rests[n].batch].Rows())
+		own.noteCounted(own.remainders[n].batch, rest)
+		a.seen.Spans += int64(own.batches[own.remainders[n].batch].Rows())
 		a.seen.Traces += int64(len(rest.IDs))
 	}
 	a.mu.Unlock()
 	if err := f.pay(ctx); err != nil {
 		if to.apart { // which takes more than to count the source with others
-			err = to.spoil(engine.ErrSourceCounts)
+			err = to.invalidate(engine.ErrSourceCounts)
 		}
 		return err
 	}

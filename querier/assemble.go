@@ -96,21 +96,21 @@ func (scan *columnScan) joinByColumn(ctx context.Context, list []candidate, how 
 	step, cancel := withHalfTheTime(ctx)
 	defer cancel()
 	each := max(joinAtLeast, (len(list)+runtime.GOMAXPROCS(0)-1)/runtime.GOMAXPROCS(0))
-	rests := make([][]candidate, (len(list)+each-1)/each)
-	for i := range rests {
+	unjoined := make([][]candidate, (len(list)+each-1)/each)
+	for i := range unjoined {
 		from, to := i*each, min(i*each+each, len(list))
 		g.Go(func() (err error) {
-			rests[i], err = joinWithin(step, list[from:to], fragments[from:to], yield)
+			unjoined[i], err = joinWithin(step, list[from:to], fragments[from:to], yield)
 			var bad *traceql.RequestError
 			var full *memory.FullError
 			if err != nil && ctx.Err() == nil && !errors.As(err, &bad) && !errors.As(err, &full) {
-				rests[i], err = list[from:to], nil // a column cannot be read: reading whole traces shows of which source
+				unjoined[i], err = list[from:to], nil // a column cannot be read: reading whole traces shows of which source
 			}
 			return err
 		})
 	}
 	err = g.Wait()
-	return slices.Concat(rests...), err
+	return slices.Concat(unjoined...), err
 }
 
 // joinAndYield returns the traces that cannot be joined.

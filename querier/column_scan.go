@@ -41,10 +41,10 @@ type scannedSource struct {
 	ranges    []ordinalRange        // of other batches, sorted
 
 	// Of queries that count single spans. Batches behind those of all have some rows of them.
-	copied  []storage.Bitmap      // by batch: rows that another source has too
-	skipped []storage.Bitmap      // by batch: their traces
-	rests   map[int]restOfBatch   // by batch, if their traces have other spans too
-	counted map[int]countedTraces // by batch
+	copied     []storage.Bitmap       // by batch: rows that another source has too
+	skipped    []storage.Bitmap       // by batch: their traces
+	remainders map[int]batchRemainder // by batch, if their traces have other spans too
+	counted    map[int]countedTraces  // by batch
 
 	// Of searches.
 	matches [][]uint32 // by batch: traces that match, or may match with other fragments

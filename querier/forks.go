@@ -39,7 +39,7 @@ type forks[A aggregator[A]] struct {
 
 	mu      sync.Mutex
 	free    []*fork[A]
-	spoiled bool // of a source: some of its batches have more than could be gathered
+	invalid bool // of a source: some of its batches have more than could be gathered
 }
 
 // take returns a free fork.
@@ -69,12 +69,12 @@ func (s *forks[A]) takeAll() []*fork[A] {
 	return free
 }
 
-// spoil notes an error that says that a part of a batch was gathered, and returns it.
-func (s *forks[A]) spoil(err error) error {
+// invalidate notes an error that says that a part of a batch was gathered, and returns it.
+func (s *forks[A]) invalidate(err error) error {
 	if errors.Is(err, engine.ErrSourceCounts) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.spoiled = true
+		s.invalid = true
 	}
 	return err
 }

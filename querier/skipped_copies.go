@@ -94,7 +94,7 @@ func (p *tracePlaces) find(place uint32) (batch, at int, ok bool) {
 // skipCopied has traces with copies left out where they lie. What such a trace has beside the
 // copies is in batches of its own.
 func (own *scannedSource) skipCopied(ctx context.Context) error {
-	own.skipped, own.rests = make([]storage.Bitmap, len(own.all)), map[int]restOfBatch{}
+	own.skipped, own.remainders = make([]storage.Bitmap, len(own.all)), map[int]batchRemainder{}
 	for n, copied := range own.copied {
 		if copied == nil {
 			continue
@@ -123,14 +123,14 @@ func (own *scannedSource) skipCopied(ctx context.Context) error {
 			return err
 		}
 		if len(own.batches) > before {
-			own.rests[n] = restOfBatch{before, tracesOf(t)}
+			own.remainders[n] = batchRemainder{before, tracesOf(t)}
 		}
 	}
 	return nil
 }
 
-// restOfBatch is what traces with copies have beside them.
-type restOfBatch struct {
+// batchRemainder is what traces with copies have beside them.
+type batchRemainder struct {
 	batch  int           // which has these spans
 	traces countedTraces // of the batch that they are from
 }
@@ -214,7 +214,7 @@ func (scan *columnScan) wasCounted(set *spanSet, place uint32) bool {
 	}
 	for n := range own.all {
 		t, counted := own.counted[n]
-		rest, partly := own.rests[n]
+		rest, partly := own.remainders[n]
 		if partly {
 			t = rest.traces
 		}

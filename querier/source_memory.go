@@ -84,7 +84,7 @@ func (a *aggregation[A]) apart(i int32) *forks[A] {
 // an error, which it returns. If it returns ErrSourceCounts, it has added nothing.
 func (a *aggregation[A]) addApart(ctx context.Context, i int32, own *scannedSource, apart *forks[A], failed error) error {
 	ctx = context.WithoutCancel(ctx) // the step may be over, and the query goes on with what counted
-	if apart.spoiled {
+	if apart.invalid {
 		return engine.ErrSourceCounts
 	}
 	if len(apart.free) == 0 {

@@ -121,8 +121,8 @@ func (f *feed) round(ctx context.Context, at time.Time) error {
 			for i, v := range e.total {
 				e.sent[i] = max(e.sent[i], v)
 			}
-			e.quiet = 0
-		case time.Duration(e.quiet)*f.w.cfg.Interval > idleAfter:
+			e.idleSamples = 0
+		case time.Duration(e.idleSamples)*f.w.cfg.Interval > idleAfter:
 			e.active, ended = false, append(ended, e)
 		}
 	}
@@ -202,7 +202,7 @@ func (f *feed) wake(ctx context.Context) error {
 	for _, e := range f.entries {
 		if !e.active && e.total.exceeds(e.sent) {
 			if waking = append(waking, e); e.sent[atCalls] == 0 {
-				e.born = f.at
+				e.created = f.at
 			}
 		}
 	}
@@ -222,8 +222,8 @@ func (f *feed) sendValues(ctx context.Context, shown map[*entry]*exemplar) error
 	active := slices.DeleteFunc(slices.Clone(f.entries), func(e *entry) bool { return !e.active })
 	return f.sendAll(ctx, active, f.at, shown, false, func(part []*entry, taken bool) {
 		for _, e := range part {
-			if e.quiet++; !taken {
-				e.quiet = 0
+			if e.idleSamples++; !taken {
+				e.idleSamples = 0
 			}
 		}
 	})

@@ -39,9 +39,9 @@ type entry struct {
 	// before there was room for it.
 	inherits uint8
 
-	active bool   // it gets samples
-	born   int64  // the time of its sample 0; 0: it had none yet
-	quiet  uint32 // samples that the receiver has taken since the last change
+	active      bool   // it gets samples
+	created     int64  // the time of its sample 0; 0: it had none yet
+	idleSamples uint32 // samples that the receiver has taken since the last change
 }
 
 // ledger is the counters of a tenant for one target.

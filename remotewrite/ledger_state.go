@@ -33,7 +33,7 @@ func (l *ledger) encode() []byte {
 		if e.active {
 			active = 1
 		}
-		for _, n := range [...]uint64{uint64(e.subject), uint64(e.inherits), active, uint64(e.born), uint64(e.quiet), uint64(len(e.labels))} {
+		for _, n := range [...]uint64{uint64(e.subject), uint64(e.inherits), active, uint64(e.created), uint64(e.idleSamples), uint64(len(e.labels))} {
 			b = binary.AppendUvarint(b, n)
 		}
 		for _, l := range e.labels {
@@ -94,13 +94,13 @@ func decodeLedger(data []byte) (*ledger, error) {
 	}
 	for len(d.rest) > 0 {
 		subject, inherits, active := minutes.Subject(d.number(uint64(len(shapes)-1))), d.number(1<<tiers-1), d.number(1)
-		born, quiet := d.number(math.MaxInt64), d.number(math.MaxUint32)
+		created, idleSamples := d.number(math.MaxInt64), d.number(math.MaxUint32)
 		labels := make([]label, d.number(64))
 		for i := range labels {
 			labels[i] = label{d.text(), d.text()}
 		}
 		e := l.add(subject, labels)
-		e.inherits, e.active, e.born, e.quiet = uint8(inherits), active == 1, int64(born), uint32(quiet)
+		e.inherits, e.active, e.created, e.idleSamples = uint8(inherits), active == 1, int64(created), uint32(idleSamples)
 		for _, c := range e.allCounters() {
 			for i := range c {
 				if !isSum(i) {

@@ -22,7 +22,7 @@ func someLedger() *ledger {
 		p.Durations.Observe(3e6)
 		c.addPoint(p)
 		e := l.add(s, []label{{"a", "b"}})
-		e.active, e.born, e.quiet, e.inherits, e.tier[days][atCalls], e.sent[atCalls] = true, 5, 6, 2, -1, 1<<53
+		e.active, e.created, e.idleSamples, e.inherits, e.tier[days][atCalls], e.sent[atCalls] = true, 5, 6, 2, -1, 1<<53
 		l.extend(l.edges[0]+1, table{s, map[*entry]counters{e: c}, true})
 	}
 	return l

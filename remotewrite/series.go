@@ -111,7 +111,7 @@ func (b *batch) add(e *entry, at int64, shown *exemplar) {
 		}
 		from := len(b.labels)
 		b.labels = mergeLabels(b.labels, own[:n], e.labels)
-		b.samples = append(b.samples, sample{labels: b.labels[from:], value: value, at: at, start: e.born, family: f})
+		b.samples = append(b.samples, sample{labels: b.labels[from:], value: value, at: at, start: e.created, family: f})
 		return &b.samples[len(b.samples)-1]
 	}
 	s := &shapes[e.subject]

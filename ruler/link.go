@@ -68,7 +68,7 @@ func (c conditions) add(name, value string) {
 // searchOf returns a function that gives the search for a series of a rule's query. attributes are
 // those that are labels of the tenant's span metrics.
 func searchOf(set *rulefile.Set, rule *rulefile.Rule, attributes *limits.Metrics) func(labels.Labels) search {
-	c := clues{set: set, equal: conditions{}, tagOf: map[string]string{}, seen: map[*rulefile.Rule]bool{}}
+	c := spanHints{set: set, equal: conditions{}, tagOf: map[string]string{}, seen: map[*rulefile.Rule]bool{}}
 	fields, names := attributes.Dimensions()
 	for i, name := range names {
 		c.tagOf[name] = fields[i].Key
@@ -77,8 +77,8 @@ func searchOf(set *rulefile.Set, rule *rulefile.Rule, attributes *limits.Metrics
 	return c.search
 }
 
-// clues is what a rule and the rules that it uses say of spans.
-type clues struct {
+// spanHints is what a rule and the rules that it uses say of spans.
+type spanHints struct {
 	set         *rulefile.Set
 	seen        map[*rulefile.Rule]bool
 	equal       conditions        // by label
@@ -89,7 +89,7 @@ type clues struct {
 	window      time.Duration
 }
 
-func (c *clues) gather(rule *rulefile.Rule) {
+func (c *spanHints) gather(rule *rulefile.Rule) {
 	if c.seen[rule] {
 		return
 	}
@@ -128,14 +128,14 @@ func (c *clues) gather(rule *rulefile.Rule) {
 
 // above notes that a quantile is above some seconds. Quantiles come from buckets of powers of two, so
 // the spans that make it so may be shorter: down to the lower bound of its bucket.
-func (c *clues) above(seconds float64) {
+func (c *spanHints) above(seconds float64) {
 	if seconds > 0.002 && seconds < 1e6 {
 		c.minDuration = time.Duration(1 << (minutes.BucketOf(int64(seconds*1e9)) - 1)).Truncate(time.Millisecond)
 	}
 }
 
 // gatherTraceQL looks at the first pipeline: of a ratio, that counts the spans that matter.
-func (c *clues) gatherTraceQL(rule *rulefile.Rule) {
+func (c *spanHints) gatherTraceQL(rule *rulefile.Rule) {
 	c.window = max(c.window, rule.Range)
 	pipelines := rulefile.Pipelines(rule.TraceQL)
 	if len(pipelines) == 0 {
@@ -151,7 +151,7 @@ func (c *clues) gatherTraceQL(rule *rulefile.Rule) {
 	}
 }
 
-func (c *clues) gatherFilter(e traceql.FieldExpr) {
+func (c *spanHints) gatherFilter(e traceql.FieldExpr) {
 	b, ok := e.(*traceql.Binary)
 	if !ok {
 		return
@@ -172,7 +172,7 @@ func (c *clues) gatherFilter(e traceql.FieldExpr) {
 }
 
 // labelOf returns the label of a field, and notes if it is an attribute.
-func (c *clues) labelOf(f *traceql.Field) string {
+func (c *spanHints) labelOf(f *traceql.Field) string {
 	name := labelName(f.String())
 	if !f.Parent && f.Intrinsic == traceql.NotIntrinsic && f.Scope != traceql.ScopeLink && f.Name != "service.name" {
 		c.tagOf[name] = f.Name
@@ -180,7 +180,7 @@ func (c *clues) labelOf(f *traceql.Field) string {
 	return name
 }
 
-func (c *clues) search(series labels.Labels) search {
+func (c *spanHints) search(series labels.Labels) search {
 	value := func(names ...string) string {
 		for _, name := range names {
 			if v := cmp.Or(series.Get(name), c.equal[name]); v != "" {

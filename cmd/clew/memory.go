@@ -88,7 +88,7 @@ func (m memoryLimit) check(c *config) string {
 		part ring.Roles
 	}{
 		{"ingester.max_live_bytes", c.Ingester.MaxLiveBytes, ring.Ingester},
-		{"storage.cache_bytes", c.Storage.CacheBytes, blockKeepers},
+		{"storage.cache_bytes", c.Storage.CacheBytes, blockRoles},
 		{"distributor.max_in_flight_bytes", c.Distributor.MaxInFlightBytes, ring.Distributor},
 		{"querier.max_total_memory_bytes", c.Querier.MaxTotalMemoryBytes, ring.Querier},
 	}

@@ -61,7 +61,7 @@ func (c *config) heldBesideQueries() (sum setting.Bytes) {
 		roles ring.Roles
 	}{
 		{c.Ingester.MaxLiveBytes, ring.Ingester},
-		{c.Storage.CacheBytes, blockKeepers},
+		{c.Storage.CacheBytes, blockRoles},
 		{c.Querier.CountsCacheBytes, ring.Querier},
 		{c.Distributor.MaxInFlightBytes, ring.Distributor},
 		{min(mergeBytes, c.Storage.CacheBytes), ring.Compactor},

@@ -70,7 +70,7 @@ func run(ctx context.Context, c *config, out io.Writer, ready func([]*listener))
 		of    ring.Roles
 		build func(context.Context) error
 	}{
-		{blockKeepers, p.openBlocks},
+		{blockRoles, p.openBlocks},
 		{limited, p.openLimits},
 		{ring.Compactor, p.buildCompactor},
 		{ring.Ingester, p.buildIngester},

@@ -26,10 +26,10 @@ func (o *ops) pages(started time.Time) []status.Page {
 		{ring.Ingester, status.Page{Name: "log", Title: "Log", About: "The write-ahead log: what it holds, how fast the disk is, and what could not be read.", Load: o.logPage}},
 		{ring.Ingester, status.Page{Name: "live", Title: "Live spans", About: "Spans that are in memory and in the log, and in no block yet.", Load: o.livePage}},
 		{everything, status.Page{Name: "ring", Title: "Ring", About: "The processes of the cluster, who is alive, and what share of the traces each ingester has.", Load: o.ringPage}},
-		{blockKeepers, status.Page{Name: "blocks", Title: "Blocks", About: "Blocks in the store, by tenant.", Load: o.blocksPage}},
+		{blockRoles, status.Page{Name: "blocks", Title: "Blocks", About: "Blocks in the store, by tenant.", Load: o.blocksPage}},
 		{ring.Compactor, status.Page{Name: "compaction", Title: "Compaction", About: "Merges of blocks: what was done, what waits, and what is kept how long.", Load: o.compactionPage}},
-		{blockKeepers, status.Page{Name: "caches", Title: "Caches", About: "Decoded parts of blocks that are kept in memory.", Load: o.cachesPage}},
-		{blockKeepers | limited, status.Page{Name: "tenants", Title: "Tenants", About: "What each tenant has and sends, what it may do, and what was refused.", Load: o.tenantsPage}},
+		{blockRoles, status.Page{Name: "caches", Title: "Caches", About: "Decoded parts of blocks that are kept in memory.", Load: o.cachesPage}},
+		{blockRoles | limited, status.Page{Name: "tenants", Title: "Tenants", About: "What each tenant has and sends, what it may do, and what was refused.", Load: o.tenantsPage}},
 		{ring.Frontend, status.Page{Name: "queries", Title: "Queries", About: "Queries that have no answer yet, the oldest first.", Load: o.queriesPage}},
 		{everything, status.Page{Name: "metrics", Title: "Metrics", About: "Every metric that /metrics may have, also those without a value yet.", Load: o.metricsPage}},
 	} {

@@ -12,8 +12,8 @@ import (
 const (
 	// everything is what a process does whose target is all.
 	everything = ring.Distributor | ring.Ingester | ring.Frontend | ring.Querier | ring.Compactor | ring.Gateway
-	// blockKeepers are the roles that have to do with blocks.
-	blockKeepers = ring.Ingester | ring.Querier | ring.Compactor
+	// blockRoles are the roles that have to do with blocks.
+	blockRoles = ring.Ingester | ring.Querier | ring.Compactor
 )
 
 // roles are what the target makes the process do.
@@ -47,7 +47,7 @@ func (c *config) checkTarget() (errs []error) {
 	if roles != everything && roles != ring.Gateway && !c.Ring.Enabled {
 		errs = append(errs, c.named("target", fmt.Errorf("target: %s is a part of a cluster, and finds the other parts by the ring: set ring.enabled=true, and ring.join to some of them", c.Target)))
 	}
-	if c.Ring.Enabled && roles&blockKeepers != 0 && !c.Storage.Shared() {
+	if c.Ring.Enabled && roles&blockRoles != 0 && !c.Storage.Shared() {
 		errs = append(errs, c.named("ring.enabled", fmt.Errorf("ring.enabled: the processes of a cluster share their blocks, in a bucket: set %s", stores.BucketSettings())))
 	}
 	return append(errs, slices.Concat(c.checkGateway(roles), c.checkTLS(roles))...)

@@ -89,7 +89,7 @@ func (q *query) fill(ctx context.Context) error {
 			if err != nil {
 				return err
 			}
-			q.restsOn(&a.Completeness)
+			q.addCompleteness(&a.Completeness)
 			for _, p := range parts {
 				if err := q.take(ctx, p, r, a); err != nil {
 					return err

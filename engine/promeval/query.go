@@ -112,8 +112,8 @@ func note(to *[]string, text string) {
 	}
 }
 
-// restsOn adds an answer of the Source to what the query's rests on.
-func (q *query) restsOn(o *storage.Completeness) {
+// addCompleteness adds an answer of the Source to what the query's rests on.
+func (q *query) addCompleteness(o *storage.Completeness) {
 	c := &q.notes.Completeness
 	c.SourcesPlanned, c.SourcesRead, c.SourcesPruned = c.SourcesPlanned+o.SourcesPlanned, c.SourcesRead+o.SourcesRead, c.SourcesPruned+o.SourcesPruned
 	c.BlockBytes, c.Gets, c.Bytes = c.BlockBytes+o.BlockBytes, c.Gets+o.Gets, c.Bytes+o.Bytes

@@ -99,8 +99,8 @@ func (a *api) serve(w http.ResponseWriter, r *http.Request, route Route) {
 
 // answer is what all answers have: what they rest on.
 type answer struct {
-	Incomplete string `json:"incomplete,omitempty"`
-	rests      storage.Completeness
+	Incomplete   string `json:"incomplete,omitempty"`
+	completeness storage.Completeness
 }
 
 // answerer is a pointer to a struct that embeds answer.
@@ -108,10 +108,12 @@ type answerer interface{ base() *answer }
 
 func (a *answer) base() *answer { return a }
 
-// restsOn adds a query to those that the answer is made of.
-func (a *answer) restsOn(c *storage.Completeness) { a.rests = frontend.MergeCompleteness(&a.rests, c) }
+// addCompleteness adds a query to those that the answer is made of.
+func (a *answer) addCompleteness(c *storage.Completeness) {
+	a.completeness = frontend.MergeCompleteness(&a.completeness, c)
+}
 
 func (a *answer) finish(h http.Header) {
-	a.Incomplete = frontend.IncompleteMessage(&a.rests)
-	frontend.SetCompleteness(h, &a.rests)
+	a.Incomplete = frontend.IncompleteMessage(&a.completeness)
+	frontend.SetCompleteness(h, &a.completeness)
 }

@@ -79,7 +79,7 @@ func (a *api) compareTraces(r *http.Request, t tenant.ID) (answerer, error) {
 		return nil, err
 	}
 	if req.traces[1].IsZero() {
-		finder := tracediff.Finder{Querier: a.ql, Tenant: t, RestsOn: out.restsOn}
+		finder := tracediff.Finder{Querier: a.ql, Tenant: t, RestsOn: out.addCompleteness}
 		finder.MaxRange, finder.MaxResults = a.fe.SearchLimits(t)
 		if most := a.fe.MaxMetricsRange(t); most > 0 && (finder.MaxRange == 0 || most < finder.MaxRange) {
 			finder.MaxRange = most
@@ -88,7 +88,7 @@ func (a *api) compareTraces(r *http.Request, t tenant.ID) (answerer, error) {
 			return nil, err
 		}
 		if out.Typical == nil {
-			return nil, notCompared("no other trace of that time has a call of this operation that did not fail: name a trace to compare with", &out.rests)
+			return nil, notCompared("no other trace of that time has a call of this operation that did not fail: name a trace to compare with", &out.completeness)
 		}
 		req.traces[1], req.spans[1] = out.Typical.Trace, out.Typical.Span
 	}
@@ -98,7 +98,7 @@ func (a *api) compareTraces(r *http.Request, t tenant.ID) (answerer, error) {
 	}
 	if !req.spans[0].IsZero() && req.spans[1].IsZero() {
 		if second = second.Like(first); second == nil {
-			return nil, notCompared(fmt.Sprintf("trace %s has no span of the operation of span %s: compare the whole traces", req.traces[1], req.spans[0]), &out.rests)
+			return nil, notCompared(fmt.Sprintf("trace %s has no span of the operation of span %s: compare the whole traces", req.traces[1], req.spans[0]), &out.completeness)
 		}
 	}
 	out.Diff = tracediff.Compare(first, second, req.rows)
@@ -111,7 +111,7 @@ func (a *api) treeOf(ctx context.Context, t tenant.ID, id trace.ID, span trace.S
 	if err != nil {
 		return nil, err
 	}
-	out.restsOn(&c)
+	out.addCompleteness(&c)
 	if found == nil || len(found.Spans) == 0 {
 		return nil, notCompared(fmt.Sprintf("no spans of trace %s are stored", id), &c)
 	}

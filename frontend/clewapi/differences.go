@@ -35,7 +35,7 @@ type notedAnswer struct {
 
 // note is called last.
 func (a *notedAnswer) note(lacks ...string) {
-	lacks = append([]string{frontend.IncompleteMessage(&a.rests)}, lacks...)
+	lacks = append([]string{frontend.IncompleteMessage(&a.completeness)}, lacks...)
 	a.Incomplete = strings.Join(slices.DeleteFunc(lacks, func(s string) bool { return s == "" }), "; ")
 }
 
@@ -56,7 +56,7 @@ func (a *api) differences(r *http.Request, t tenant.ID) (answerer, error) {
 	}
 	out := &differencesAnswer{Differences: d, More: max(len(d.Attributes)-limit, 0)}
 	d.Attributes = d.Attributes[:len(d.Attributes)-out.More]
-	out.restsOn(&d.Completeness.Completeness)
+	out.addCompleteness(&d.Completeness.Completeness)
 	out.note(d.Completeness.Truncated)
 	return out, nil
 }

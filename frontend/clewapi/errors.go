@@ -47,6 +47,6 @@ func (a *api) errorGroups(r *http.Request, t tenant.ID) (answerer, error) {
 		return nil, err
 	}
 	out := &errorsAnswer{Answer: found}
-	out.restsOn(&found.Completeness)
+	out.addCompleteness(&found.Completeness)
 	return out, nil
 }

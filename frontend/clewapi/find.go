@@ -48,7 +48,7 @@ func (a *api) find(r *http.Request, t tenant.ID) (answerer, error) {
 		if named, c, err = a.q.Trace(ctx, t, read.Trace, storage.TimeRange{}); err != nil {
 			return nil, err
 		}
-		out.restsOn(&c)
+		out.addCompleteness(&c)
 	}
 	for i := 0; i < len(read.Conditions) && len(out.Traces) == 0 && (named == nil || read.Short); i++ {
 		h := &read.Conditions[i]

@@ -34,7 +34,7 @@ func (a *api) findings(r *http.Request, t tenant.ID) (answerer, error) {
 		return nil, err
 	}
 	out := &findingsAnswer{Findings: found.Findings}
-	out.restsOn(&found.Completeness)
+	out.addCompleteness(&found.Completeness)
 	out.note(found.Lacks...)
 	return out, nil
 }

@@ -62,7 +62,7 @@ func (a *api) graph(r *http.Request, t tenant.ID) (answerer, error) {
 		if err != nil {
 			return p, err
 		}
-		out.restsOn(&counted.Completeness)
+		out.addCompleteness(&counted.Completeness)
 		p.Edges = counted.Series
 		return p, nil
 	}

@@ -69,7 +69,7 @@ func (a *api) services(r *http.Request, t tenant.ID) (answerer, error) {
 		return nil, err
 	}
 	out := &servicesAnswer{counted: times}
-	out.restsOn(&got.Completeness)
+	out.addCompleteness(&got.Completeness)
 	o := servicemap.NewOverview(w, got.Series)
 	if out.Services, out.Omitted = o.Services(maxServices); req.Services != nil {
 		out.Operations, out.Omitted = o.Operations(maxOperations)

@@ -124,7 +124,7 @@ func (a *api) listTraces(ctx context.Context, t tenant.ID, l listRequest, condit
 	if found.Truncated != "" {
 		found.Failed = append(found.Failed, storage.FailedSource{Name: "older traces", Reason: found.Truncated})
 	}
-	out.restsOn(&found.Completeness.Completeness)
+	out.addCompleteness(&found.Completeness.Completeness)
 	out.Traces, out.Keys, out.More = make([]listedTrace, len(found.Traces)), keysFound(found.Traces), found.Next != nil
 	for i := range found.Traces {
 		m := &found.Traces[i]

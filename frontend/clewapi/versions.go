@@ -47,7 +47,7 @@ func (a *api) deployments(r *http.Request, t tenant.ID) (answerer, error) {
 	marks := servicemap.Marks(got.Series, w.From)
 	out := &deploymentsAnswer{counted: times, Omitted: max(len(marks)-maxMarks, 0)}
 	out.Marks = marks[out.Omitted:]
-	out.restsOn(&got.Completeness)
+	out.addCompleteness(&got.Completeness)
 	return out, nil
 }
 
@@ -75,6 +75,6 @@ func (a *api) versions(r *http.Request, t tenant.ID) (answerer, error) {
 	}
 	out := &versionsAnswer{counted: times}
 	out.Versions, out.Omitted = servicemap.Versions(w, got.Series, maxVersions)
-	out.restsOn(&got.Completeness)
+	out.addCompleteness(&got.Completeness)
 	return out, nil
 }

@@ -108,7 +108,7 @@ func (f *finder) find(ctx context.Context) (*Answer, error) {
 		oldest = min(oldest, g.First)
 	}
 	groups := f.list(t)
-	if err := f.judge(ctx, groups, t, oldest); err != nil {
+	if err := f.classify(ctx, groups, t, oldest); err != nil {
 		return nil, err
 	}
 	for _, g := range groups {
@@ -134,7 +134,7 @@ func (f *finder) narrowed(where string) string {
 	return and(own, where)
 }
 
-func (f *finder) restsOn(c *storage.Completeness) {
+func (f *finder) addCompleteness(c *storage.Completeness) {
 	f.out.Completeness = frontend.MergeCompleteness(&f.out.Completeness, c)
 }
 

@@ -169,7 +169,7 @@ func (f *finder) search(ctx context.Context, text string, within storage.TimeRan
 	for ; ; traces /= 4 {
 		found, err := f.q.SearchTraceQL(ctx, f.tenant, &traceql.SearchRequest{Query: query, Start: within.Start, End: within.End, Limit: traces, SpansPerSpanset: f.spansOfTrace, After: after})
 		if err == nil {
-			f.restsOn(&found.Completeness.Completeness)
+			f.addCompleteness(&found.Completeness.Completeness)
 		}
 		if traces < 4 || !errors.As(err, new(*traceql.MemoryError)) {
 			return found, err
@@ -189,7 +189,7 @@ func (f *finder) pair(ctx context.Context, spans []span) error {
 				return err
 			}
 			whole = t
-			f.restsOn(&c)
+			f.addCompleteness(&c)
 		}
 		if s.unpaired && whole != nil && whole.ID == s.trace {
 			s.pairBy(whole)

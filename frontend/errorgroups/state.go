@@ -44,8 +44,8 @@ const (
 	pageBefore = 500
 )
 
-// judge sets the states of groups. oldest is the time of the first error of all.
-func (f *finder) judge(ctx context.Context, groups []*Group, t *table, oldest int64) error {
+// classify sets the states of groups. oldest is the time of the first error of all.
+func (f *finder) classify(ctx context.Context, groups []*Group, t *table, oldest int64) error {
 	open := map[Kind]*Group{}
 	for _, g := range groups {
 		open[g.Kind], g.Since, g.State = g, g.First, Unknown

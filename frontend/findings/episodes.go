@@ -36,12 +36,14 @@ const (
 	longestGap = 2
 )
 
-// bar is the evidence, and the bad calls, that an episode takes.
-type bar struct{ evidence, bad float64 }
+// threshold is the evidence, and the bad calls, that an episode takes.
+type threshold struct{ evidence, bad float64 }
 
-// barFor returns that where so many subjects are judged. It keeps the false findings of a day below one,
+// thresholdFor returns that where so many subjects are judged. It keeps the false findings of a day below one,
 // whatever the size of the fleet.
-func barFor(subjects int) bar { return bar{11 + math.Log(float64(max(subjects, 20))), leastBadCalls} }
+func thresholdFor(subjects int) threshold {
+	return threshold{11 + math.Log(float64(max(subjects, 20))), leastBadCalls}
+}
 
 // episode is a time in which a subject is slower, or fails more, than before.
 type episode struct {
@@ -63,9 +65,9 @@ func (e *episode) what() Kind { return e.test.kind() }
 // overlaps allows for the step by which either may be off.
 func (e *episode) overlaps(o *episode) bool { return e.from <= o.to && o.from <= e.to }
 
-// judge finds episodes. It goes through the steps in their order, so what it has found stays when time goes on.
+// detector finds episodes. It goes through the steps in their order, so what it has found stays when time goes on.
 // It keeps its room from one subject to the next.
-type judge struct {
+type detector struct {
 	kind  Kind
 	steps []tally // of the whole subject
 	calm  []int   // steps with calls outside of episodes
@@ -74,22 +76,22 @@ type judge struct {
 }
 
 // whole returns the episodes of a subject. After it, part judges parts of that subject.
-func (j *judge) whole(s *subject, k Kind, steps []tally, least bar) (found []*episode) {
-	j.kind, j.steps, j.calm, j.usual, j.known = k, steps, j.calm[:0], j.usual[:0], j.known[:0]
+func (d *detector) whole(s *subject, k Kind, steps []tally, least threshold) (found []*episode) {
+	d.kind, d.steps, d.calm, d.usual, d.known = k, steps, d.calm[:0], d.usual[:0], d.known[:0]
 	var usual tally
 	for now, after := 0, 0; now < len(steps); now++ {
-		j.usual, j.known = append(j.usual, usual), append(j.known, len(j.calm))
-		if e := j.detect(s, steps, after, now, least); e != nil {
+		d.usual, d.known = append(d.usual, usual), append(d.known, len(d.calm))
+		if e := d.detect(s, steps, after, now, least); e != nil {
 			// Its first steps have passed for calm ones.
-			usual, j.calm = j.usual[e.from], j.calm[:j.known[e.from]]
-			for j.usual, j.known = j.usual[:e.from], j.known[:e.from]; len(j.usual) < e.to; {
-				j.usual, j.known = append(j.usual, usual), append(j.known, len(j.calm))
+			usual, d.calm = d.usual[e.from], d.calm[:d.known[e.from]]
+			for d.usual, d.known = d.usual[:e.from], d.known[:e.from]; len(d.usual) < e.to; {
+				d.usual, d.known = append(d.usual, usual), append(d.known, len(d.calm))
 			}
 			found, after, now = join(found, e, steps), e.to, e.to-1
 		} else if steps[now].calls > 0 {
 			usual.add(&steps[now], 1)
-			if j.calm = append(j.calm, now); len(j.calm) > usualSteps {
-				usual.add(&steps[j.calm[len(j.calm)-1-usualSteps]], -1)
+			if d.calm = append(d.calm, now); len(d.calm) > usualSteps {
+				usual.add(&steps[d.calm[len(d.calm)-1-usualSteps]], -1)
 			}
 		}
 	}
@@ -97,9 +99,9 @@ func (j *judge) whole(s *subject, k Kind, steps []tally, least bar) (found []*ep
 }
 
 // part returns the episodes of some of the calls of the last whole subject, from a step on.
-func (j *judge) part(s *subject, steps []tally, after int, least bar) (found []*episode) {
+func (d *detector) part(s *subject, steps []tally, after int, least threshold) (found []*episode) {
 	for now := after; now < len(steps); now++ {
-		if e := j.detect(s, steps, after, now, least); e != nil {
+		if e := d.detect(s, steps, after, now, least); e != nil {
 			found, after, now = join(found, e, steps), e.to, e.to-1
 		}
 	}
@@ -117,43 +119,43 @@ func join(found []*episode, e *episode, steps []tally) []*episode {
 	return found
 }
 
-func (j *judge) tests() (from, to test) {
-	if j.kind == Errors {
+func (d *detector) tests() (from, to test) {
+	if d.kind == Errors {
 		return failed, failed + 1
 	}
 	return 0, bounds
 }
 
-func (j *judge) calmBefore(step int) []int {
-	return j.calm[max(j.known[step]-usualSteps, 0):j.known[step]]
+func (d *detector) calmBefore(step int) []int {
+	return d.calm[max(d.known[step]-usualSteps, 0):d.known[step]]
 }
 
 // detect returns the episode that is plain by the step now, and began at after or later; nil if there is none.
-func (j *judge) detect(s *subject, steps []tally, after, now int, least bar) (best *episode) {
-	for t, end := j.tests(); t < end && steps[now].bad[t] > 0; t++ {
-		from, sure := j.onset(steps, t, after, now, least.evidence)
+func (d *detector) detect(s *subject, steps []tally, after, now int, least threshold) (best *episode) {
+	for t, end := d.tests(); t < end && steps[now].bad[t] > 0; t++ {
+		from, sure := d.onset(steps, t, after, now, least.evidence)
 		if sure < least.evidence || best != nil && sure <= best.evidence {
 			continue
 		}
-		e := &episode{subject: s, from: from, to: now + 1, test: t, usual: j.usual[from], during: sum(steps[from : now+1])}
-		e.evidence = sure / j.restlessness(t, from)
+		e := &episode{subject: s, from: from, to: now + 1, test: t, usual: d.usual[from], during: sum(steps[from : now+1])}
+		e.evidence = sure / d.overdispersion(t, from)
 		if e.evidence >= least.evidence && e.during.bad[t] >= least.bad && matters(t, &e.usual, &e.during) && (best == nil || e.evidence > best.evidence) {
 			best = e
 		}
 	}
 	if best != nil {
-		best.calm = slices.Clone(j.calmBefore(best.from))
-		j.follow(best, steps)
+		best.calm = slices.Clone(d.calmBefore(best.from))
+		d.follow(best, steps)
 	}
 	return best
 }
 
 // onset returns since which step it is surest that more calls are bad, up to the step now, and how sure.
-func (j *judge) onset(steps []tally, t test, after, now int, least float64) (from int, sure float64) {
+func (d *detector) onset(steps []tally, t test, after, now int, least float64) (from int, sure float64) {
 	var worse, bad, calls float64
 	for s := now; s >= max(after, now+1-longestOnset); s-- {
-		usual := &j.usual[s]
-		if j.known[s] < leastUsualSteps || usual.calls < leastUsualCalls {
+		usual := &d.usual[s]
+		if d.known[s] < leastUsualSteps || usual.calls < leastUsualCalls {
 			break
 		}
 		bad, calls = bad+steps[s].bad[t], calls+steps[s].calls
@@ -173,17 +175,17 @@ func (j *judge) onset(steps []tally, t test, after, now int, least float64) (fro
 	return from, sure
 }
 
-// restlessness is how many times as much the share of bad calls varied before a step as it would by chance, at
+// overdispersion is how many times as much the share of bad calls varied before a step as it would by chance, at
 // least. Real calls come in bursts, and what always goes up and down is no news.
-func (j *judge) restlessness(t test, step int) float64 {
-	calm, p := j.calmBefore(step), j.usual[step].share(t)
+func (d *detector) overdispersion(t test, step int) float64 {
+	calm, p := d.calmBefore(step), d.usual[step].share(t)
 	if p == 0 || p == 1 {
 		return 1
 	}
 	var pearson float64
 	for _, s := range calm {
-		off := j.steps[s].bad[t] - p*j.steps[s].calls
-		pearson += off * off / (p*(1-p)*j.steps[s].calls + 0.5) // or a single bad call among few would count for much
+		off := d.steps[s].bad[t] - p*d.steps[s].calls
+		pearson += off * off / (p*(1-p)*d.steps[s].calls + 0.5) // or a single bad call among few would count for much
 	}
 	free := float64(len(calm) - 1)
 	return max(pearson/free/(1+2*math.Sqrt(2/free)), 1)
@@ -201,7 +203,7 @@ func matters(t test, usual, during *tally) bool {
 }
 
 // follow prolongs an episode for as long as calls are more like its own than like the usual ones.
-func (j *judge) follow(e *episode, steps []tally) {
+func (d *detector) follow(e *episode, steps []tally) {
 	before := (e.usual.bad[e.test] + 0.5) / (e.usual.calls + 1)
 	var over float64
 	for s := e.to; s < len(steps) && over < isOver && s-e.to <= longestOnset; s++ {
@@ -216,11 +218,11 @@ func (j *judge) follow(e *episode, steps []tally) {
 	}
 	e.ongoing = over < seemsOver && len(steps)-e.to <= longestSilence
 	sure := func(t test) float64 { return evidence(e.during.bad[t], e.during.calls, e.usual.bad[t], e.usual.calls) }
-	for t, end := j.tests(); t < end; t++ {
+	for t, end := d.tests(); t < end; t++ {
 		if sure(t) > sure(e.test) {
 			e.test = t
 		}
 	}
 	all := e.usual.against(e.test, e.during.worse(e.test), e.during.bad[e.test], e.during.calls)
-	e.evidence = max(e.evidence, all/j.restlessness(e.test, e.from))
+	e.evidence = max(e.evidence, all/d.overdispersion(e.test, e.from))
 }

@@ -116,7 +116,7 @@ func (f *finder) compare(ctx context.Context, spans, selection string, all, sele
 	c.Selection, _ = stages[1].(*traceql.Filter)
 	d, err := Compare(ctx, f.source, f.tenant, c)
 	if err == nil {
-		f.restsOn(&d.Completeness.Completeness)
+		f.addCompleteness(&d.Completeness.Completeness)
 	}
 	return d, err
 }
@@ -131,7 +131,7 @@ func (f *finder) example(ctx context.Context, spans string, p period) (*Example,
 	if err != nil {
 		return nil, err
 	}
-	f.restsOn(&a.Completeness.Completeness)
+	f.addCompleteness(&a.Completeness.Completeness)
 	if len(a.Traces) == 0 || len(a.Traces[0].Spansets) == 0 || len(a.Traces[0].Spansets[0].Spans) == 0 {
 		return nil, nil
 	}

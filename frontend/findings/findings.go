@@ -129,12 +129,12 @@ func Find(ctx context.Context, source frontend.Counter, id tenant.ID, r Request)
 	f := &finder{source, id, &Answer{Findings: []*Finding{}}}
 	from, to := minutes.Of(r.Start), minutes.Of(r.End.Add(-1))+1
 	recent := max(from, to-min(to, judgedSteps))
-	groups, err := f.judge(ctx, timelineOf(recent, to, 1), r.Causes)
+	groups, err := f.detect(ctx, timelineOf(recent, to, 1), r.Causes)
 	if err != nil {
 		return nil, err
 	}
 	if from < recent {
-		earlier, err := f.judge(ctx, timelineOf(from, to, (uint32(to-from)+judgedSteps-1)/judgedSteps), false)
+		earlier, err := f.detect(ctx, timelineOf(from, to, (uint32(to-from)+judgedSteps-1)/judgedSteps), false)
 		if err != nil {
 			return nil, err
 		}
@@ -171,8 +171,8 @@ func Find(ctx context.Context, source frontend.Counter, id tenant.ID, r Request)
 	return f.Answer, nil
 }
 
-// judge returns what is wrong in a timeline, in the order of an Answer.
-func (f *finder) judge(ctx context.Context, line *timeline, withParts bool) ([]*group, error) {
+// detect returns what is wrong in a timeline, in the order of an Answer.
+func (f *finder) detect(ctx context.Context, line *timeline, withParts bool) ([]*group, error) {
 	fleet, err := f.readFleet(ctx, line)
 	if err != nil {
 		return nil, err
@@ -195,7 +195,7 @@ func (f *finder) judge(ctx context.Context, line *timeline, withParts bool) ([]*
 	return groups, nil
 }
 
-func (f *finder) restsOn(c *storage.Completeness) {
+func (f *finder) addCompleteness(c *storage.Completeness) {
 	f.Completeness = frontend.MergeCompleteness(&f.Completeness, c)
 }
 

@@ -13,12 +13,12 @@ import (
 // One pod of ten that is four times slower hardly shows in its operation, and plainly by itself. So versions,
 // regions and pods are judged one by one too. Indexes do not count them: spans are read, within bounds.
 const (
-	// The last glanceSteps of all services are looked at, or as many as have glanceSpans. Services that stand
+	// The last screeningSteps of all services are looked at, or as many as have screeningSpans. Services that stand
 	// out then are read again for longer, to see since when, and whether they always did.
-	glanceSteps, glanceSpans = 10, 1e6
-	studySteps, studySpans   = 90, 3e6
-	mostStudied              = 10
-	leastPartSteps           = 3
+	screeningSteps, screeningSpans = 10, 1e6
+	examinedSteps, examinedSpans   = 90, 3e6
+	maxExamined                    = 10
+	leastPartSteps                 = 3
 )
 
 // part is the calls whose resource has a value. The zero value is all calls.
@@ -33,15 +33,15 @@ var partKeys = []string{"service.version", "cloud.region", "k8s.pod.name", "host
 // partEpisodes returns the episodes of parts for which their whole operation has none.
 func (f *finder) partEpisodes(ctx context.Context, fl *fleet, whole []*episode) ([]*episode, error) {
 	last := fl.line.steps
-	if fl.stepsWith(last, leastPartSteps, studySpans) < leastPartSteps {
-		f.lack("versions, regions and pods were not judged one by one: %d minutes have more than %d spans", leastPartSteps, int(studySpans))
+	if fl.stepsWith(last, leastPartSteps, examinedSpans) < leastPartSteps {
+		f.lack("versions, regions and pods were not judged one by one: %d minutes have more than %d spans", leastPartSteps, int(examinedSpans))
 		return nil, nil
 	}
-	parts, err := f.readParts(ctx, fl, last-max(fl.stepsWith(last, glanceSteps, glanceSpans), leastPartSteps), nil)
+	parts, err := f.readParts(ctx, fl, last-max(fl.stepsWith(last, screeningSteps, screeningSpans), leastPartSteps), nil)
 	if err != nil {
 		return nil, err
 	}
-	least := barFor(parts.count)
+	least := thresholdFor(parts.count)
 	suspects, err := parts.episodes(ctx, fl, whole, least, false)
 	if len(suspects) == 0 || err != nil {
 		return nil, err
@@ -51,14 +51,14 @@ func (f *finder) partEpisodes(ctx context.Context, fl *fleet, whole []*episode) 
 		if slices.Contains(services, e.service) {
 			continue
 		}
-		if len(services) == mostStudied {
-			f.lack("versions, regions or pods stand out in more than %d services, and only so many were looked at", mostStudied)
+		if len(services) == maxExamined {
+			f.lack("versions, regions or pods stand out in more than %d services, and only so many were looked at", maxExamined)
 			break
 		}
 		services = append(services, e.service)
 	}
 	slices.Sort(services)
-	if parts, err = f.readParts(ctx, fl, last-fl.stepsWith(last, studySteps, studySpans), services); err != nil {
+	if parts, err = f.readParts(ctx, fl, last-fl.stepsWith(last, examinedSteps, examinedSpans), services); err != nil {
 		return nil, err
 	}
 	return parts.episodes(ctx, fl, whole, least, true)
@@ -117,20 +117,20 @@ func (f *finder) readParts(ctx context.Context, fl *fleet, from int, services []
 
 // hint is what an episode takes to count together with those of the same part in other operations of its service.
 // Each further one adds its evidence less hintCost.
-var hint = bar{evidence: 6, bad: 2}
+var hint = threshold{evidence: 6, bad: 2}
 
 const hintCost = 4
 
 // episodes returns, for each operation and kind, the clearest one of a part. With changed, the part must
 // have been better before.
-func (p *parts) episodes(ctx context.Context, fl *fleet, whole []*episode, least bar, changed bool) ([]*episode, error) {
+func (p *parts) episodes(ctx context.Context, fl *fleet, whole []*episode, least threshold, changed bool) ([]*episode, error) {
 	ofWhole := map[*subject][]*episode{}
 	for _, e := range whole {
 		ofWhole[e.subject] = append(ofWhole[e.subject], e)
 	}
 	var sure, hints []*episode
 	var steps, partSteps []tally
-	judges := []*judge{{kind: Slow}, {kind: Errors}}
+	detectors := []*detector{{kind: Slow}, {kind: Errors}}
 	for _, s := range fl.subjects {
 		parts := p.of[minutes.Key{Service: s.service, Name: s.operation, Kind: s.kind}]
 		if len(parts) == 0 || s.dependency.Name != "" {
@@ -140,8 +140,8 @@ func (p *parts) episodes(ctx context.Context, fl *fleet, whole []*episode, least
 			return nil, err
 		}
 		steps = fl.line.tallies(steps, s.points)
-		for _, j := range judges {
-			j.whole(s, j.kind, steps, barFor(len(fl.subjects)))
+		for _, d := range detectors {
+			d.whole(s, d.kind, steps, thresholdFor(len(fl.subjects)))
 		}
 		for _, one := range parts {
 			partSteps = fl.line.tallies(partSteps, one.points)
@@ -149,11 +149,11 @@ func (p *parts) episodes(ctx context.Context, fl *fleet, whole []*episode, least
 				told := func(w *episode) bool { return w.what() == e.what() && w.overlaps(e) && (w.ongoing || !e.ongoing) }
 				return slices.ContainsFunc(ofWhole[s], told) || changed && !e.isNew(partSteps, p.from)
 			}
-			for _, j := range judges {
-				if found := j.part(one, partSteps, p.from, least); len(found) > 0 {
+			for _, d := range detectors {
+				if found := d.part(one, partSteps, p.from, least); len(found) > 0 {
 					sure = append(sure, slices.DeleteFunc(found, known)...)
 				} else if s.isEntry() { // inner operations are no second witness
-					hints = append(hints, slices.DeleteFunc(j.part(one, partSteps, p.from, hint), known)...)
+					hints = append(hints, slices.DeleteFunc(d.part(one, partSteps, p.from, hint), known)...)
 				}
 			}
 		}
@@ -161,8 +161,8 @@ func (p *parts) episodes(ctx context.Context, fl *fleet, whole []*episode, least
 	return clearestOfEach(append(sure, together(hints, least)...)), nil
 }
 
-// together returns the hints that meet a bar with others of the same service, part and time.
-func together(hints []*episode, least bar) (sure []*episode) {
+// together returns the hints that meet a threshold with others of the same service, part and time.
+func together(hints []*episode, least threshold) (sure []*episode) {
 	type key struct {
 		service string
 		part    part
@@ -174,7 +174,7 @@ func together(hints []*episode, least bar) (sure []*episode) {
 		alike[k] = append(alike[k], e)
 	}
 	for _, e := range hints {
-		all := bar{evidence: hintCost}
+		all := threshold{evidence: hintCost}
 		for _, o := range alike[key{e.service, e.part, e.what()}] {
 			if o.from < e.to && e.from < o.to {
 				all.evidence, all.bad = all.evidence+o.evidence-hintCost, all.bad+o.during.bad[o.test]

@@ -95,7 +95,7 @@ func (f *finder) minutes(ctx context.Context, r *minutes.Request) ([]minutes.Ser
 	if err != nil {
 		return nil, err
 	}
-	f.restsOn(&a.Completeness)
+	f.addCompleteness(&a.Completeness)
 	return a.Series, nil
 }
 
@@ -180,9 +180,9 @@ func serviceAt(n minutes.Node, services map[string]bool) (minutes.Node, bool) {
 
 // episodes returns those of all subjects.
 func (fl *fleet) episodes(ctx context.Context) (all []*episode, err error) {
-	least := barFor(len(fl.subjects))
+	least := thresholdFor(len(fl.subjects))
 	var steps []tally
-	var j judge
+	var d detector
 	for _, s := range fl.subjects {
 		if err := ctx.Err(); err != nil {
 			return nil, err
@@ -190,7 +190,7 @@ func (fl *fleet) episodes(ctx context.Context) (all []*episode, err error) {
 		steps = fl.line.tallies(steps, s.points)
 		for _, k := range []Kind{Slow, Errors} {
 			if k == Errors || s.dependency.Name == "" || s.dependency.Kind != minutes.Service {
-				all = append(all, j.whole(s, k, steps, least)...)
+				all = append(all, d.whole(s, k, steps, least)...)
 			}
 		}
 	}

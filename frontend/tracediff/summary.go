@@ -22,8 +22,8 @@ type explanation struct {
 	// if both took about as long.
 	longer int
 	causes []cause
-	// aside differs much in own time, though the durations do not.
-	aside int
+	// ownTimeOutlier differs much in own time, though the durations do not.
+	ownTimeOutlier int
 }
 
 type cause struct {
@@ -36,14 +36,14 @@ func (e *explanation) paths() (list []int) {
 	for _, c := range e.causes {
 		list = append(list, c.path)
 	}
-	return slices.DeleteFunc(append(list, e.aside), func(at int) bool { return at < 0 })
+	return slices.DeleteFunc(append(list, e.ownTimeOutlier), func(at int) bool { return at < 0 })
 }
 
 // alike is the ratio up to which two durations are about the same.
 const alike = 1.15
 
 func (m *merged) explain() *explanation {
-	e := &explanation{failing: -1, aside: -1}
+	e := &explanation{failing: -1, ownTimeOutlier: -1}
 	// An error that reached the root comes before one that a caller got over.
 	reaches := make([][2]bool, len(m.paths))
 	for i := range m.paths {
@@ -63,7 +63,7 @@ func (m *merged) explain() *explanation {
 		most := 0.5 * long
 		for i := range m.paths {
 			if more := math.Abs(m.paths[i].moreOwn()); more > most {
-				e.aside, most = i, more
+				e.ownTimeOutlier, most = i, more
 			}
 		}
 		return e
@@ -115,10 +115,10 @@ func (m *merged) summary(e *explanation, shown []int, attributes []Attribute) st
 		return strings.Join(said, " ")
 	case len(e.causes) == 0:
 		say("Both took about as long: %s and %s.", duration(m.duration(0)), duration(m.duration(1)))
-		if e.aside >= 0 {
-			c := &m.paths[e.aside].calls
-			say("But %s has %s of own time in A, and %s in B.", m.words(e.aside), duration(c[0].own), duration(c[1].own))
-			sayAttribute(e.aside)
+		if e.ownTimeOutlier >= 0 {
+			c := &m.paths[e.ownTimeOutlier].calls
+			say("But %s has %s of own time in A, and %s in B.", m.words(e.ownTimeOutlier), duration(c[0].own), duration(c[1].own))
+			sayAttribute(e.ownTimeOutlier)
 		} else if e.failing < 0 {
 			say("%s", m.shapes())
 		}

@@ -46,7 +46,7 @@ type candidate struct {
 func (c *Comparison) Run(ctx context.Context, list []Shared) (*Copies, error) {
 	defer c.Earlier.Close()
 	defer c.Later.Close()
-	list, err := c.sift(ctx, list)
+	list, err := c.prefilter(ctx, list)
 	if err != nil {
 		return nil, err
 	}

@@ -111,9 +111,9 @@ func (d *Dict) Value(code uint32) []byte { return d.tab.value(code) }
 // Distinct reports whether equal values have equal codes.
 func (d *Dict) Distinct() bool { return !d.unhashed }
 
-// add returns the code of b. judge says that it is time to compare the number
+// add returns the code of b. check says that it is time to compare the number
 // of codes with that of values, and perhaps to call stopHashing.
-func (d *Dict) add(b []byte) (code uint32, judge bool) {
+func (d *Dict) add(b []byte) (code uint32, check bool) {
 	if d.unhashed {
 		d.tab.values = append(d.tab.values, d.tab.blobs.put(b))
 		return uint32(len(d.tab.values) - 1), false

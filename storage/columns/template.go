@@ -206,8 +206,8 @@ func (s *Set) storeAttrs(r *Row, span []byte) {
 		p := &e.pending[k]
 		n := &entries[p.entry]
 		dict := &s.attrs[n.attr].Dict
-		code, judge := dict.add(p.data)
-		if judge && 2*uint64(dict.Len()) > s.AttrCount(n.attr) {
+		code, check := dict.add(p.data)
+		if check && 2*uint64(dict.Len()) > s.AttrCount(n.attr) {
 			dict.stopHashing()
 		}
 		n.first, n.last, p.data = code, code, nil

@@ -16,7 +16,7 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// blockQuestion is one kind of query on a shelf of blocks. The n-th query of
+// blockQuestion is one kind of query on a fixture of blocks. The n-th query of
 // the kind differs from the others. ask returns how much was found.
 type blockQuestion struct {
 	name        string
@@ -37,8 +37,8 @@ func search(limit int, make func(n int) storage.Query) func(context.Context, *qu
 
 func oneTag(key, value string) []storage.Tag { return []storage.Tag{{Key: key, Value: value}} }
 
-func (s *blockShelf) questions() []blockQuestion {
-	known := func(n int) shelfTrace { return s.Traces[n*7%len(s.Traces)] }
+func (s *blockFixture) questions() []blockQuestion {
+	known := func(n int) fixtureTrace { return s.Traces[n*7%len(s.Traces)] }
 	services := []string{"storefront", "checkout", "payment", "catalog", "identity"}
 	return []blockQuestion{
 		{"id/known", 1, 100, func(ctx context.Context, q *querier.Querier, n int) (int, error) {
@@ -147,7 +147,7 @@ func (s *blockShelf) questions() []blockQuestion {
 
 // TestQuestions asks every question of a few small blocks, cold.
 func TestQuestions(t *testing.T) {
-	s := openShelf(t)
+	s := openFixture(t)
 	for _, q := range s.questions() {
 		o := s.open(t)
 		for n := range 3 {
@@ -163,7 +163,7 @@ func TestQuestions(t *testing.T) {
 // BenchmarkBlocks asks with a warm cache, and as a process that was just
 // started (but for the file system's cache).
 func BenchmarkBlocks(b *testing.B) {
-	s := openShelf(b)
+	s := openFixture(b)
 	o := s.open(b)
 	defer o.close()
 	b.Logf("%d spans, %d traces, %d blocks, %.1f bytes a span", s.Spans, len(s.Traces), len(o.list.Blocks), float64(o.bytes)/float64(s.Spans))

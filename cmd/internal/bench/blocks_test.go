@@ -35,18 +35,18 @@ import (
 //	CLEW_BENCH_S3      read them from an S3 server on this machine, if it is set
 //	CLEW_BENCH_BLOCKS  folder where they are kept and found again
 
-// blockShelf is a folder of blocks and what is known of their spans.
-type blockShelf struct {
+// blockFixture is a folder of blocks and what is known of their spans.
+type blockFixture struct {
 	dir    string
 	store  backend.Store // with a copy, if there is one
 	Spans  int64
-	Traces []shelfTrace
+	Traces []fixtureTrace
 	Rare   []string
 	Longest,
 	Absent map[string]time.Duration
 }
 
-type shelfTrace struct {
+type fixtureTrace struct {
 	ID    [16]byte
 	Spans int
 	Start uint64
@@ -59,27 +59,27 @@ func envInt(name string, value int64) int64 {
 	return value
 }
 
-var shelf struct {
+var fixture struct {
 	sync.Mutex
-	made *blockShelf
+	made *blockFixture
 	dir  string
 }
 
 func TestMain(m *testing.M) {
 	code := m.Run()
-	if shelf.dir != "" {
-		os.RemoveAll(shelf.dir)
+	if fixture.dir != "" {
+		os.RemoveAll(fixture.dir)
 	}
 	os.Exit(code)
 }
 
-// openShelf makes the blocks if they are not there yet.
-func openShelf(t testing.TB) *blockShelf {
+// openFixture makes the blocks if they are not there yet.
+func openFixture(t testing.TB) *blockFixture {
 	t.Helper()
-	shelf.Lock()
-	defer shelf.Unlock()
-	if shelf.made != nil {
-		return shelf.made
+	fixture.Lock()
+	defer fixture.Unlock()
+	if fixture.made != nil {
+		return fixture.made
 	}
 	spans := envInt("CLEW_BENCH_SPANS", 60_000)
 	perBlock := envInt("CLEW_BENCH_BLOCK", spans/3)
@@ -89,7 +89,7 @@ func openShelf(t testing.TB) *blockShelf {
 		if dir, err = os.MkdirTemp("", "clew-blocks-"); err != nil {
 			t.Fatal(err)
 		}
-		shelf.dir = dir
+		fixture.dir = dir
 	}
 	merged := os.Getenv("CLEW_BENCH_MERGED") != ""
 	dir = filepath.Join(dir, fmt.Sprintf("%d-%d", spans, perBlock))
@@ -97,12 +97,12 @@ func openShelf(t testing.TB) *blockShelf {
 		dir += "-merged"
 	}
 	known := filepath.Join(dir, "known.json")
-	s := &blockShelf{dir: dir}
+	s := &blockFixture{dir: dir}
 	if b, err := os.ReadFile(known); err == nil {
 		if err := json.Unmarshal(b, s); err != nil {
 			t.Fatal(err)
 		}
-		shelf.made = s
+		fixture.made = s
 		return s
 	}
 	s.make(t, spans, perBlock)
@@ -116,11 +116,11 @@ func openShelf(t testing.TB) *blockShelf {
 	if err != nil {
 		t.Fatal(err)
 	}
-	shelf.made = s
+	fixture.made = s
 	return s
 }
 
-func (s *blockShelf) make(t testing.TB, spans, perBlock int64) {
+func (s *blockFixture) make(t testing.TB, spans, perBlock int64) {
 	t.Helper()
 	cfg := loadgen.DefaultConfig()
 	cfg.Spans = spans
@@ -167,13 +167,13 @@ func (s *blockShelf) make(t testing.TB, spans, perBlock int64) {
 	tr.endTrace()
 	s.Spans, s.Rare, s.Longest = g.Stats().Spans, tr.rareUsers(), tr.Longest
 	for _, k := range tr.Traces {
-		s.Traces = append(s.Traces, shelfTrace{k.ID, k.Spans, k.Start})
+		s.Traces = append(s.Traces, fixtureTrace{k.ID, k.Spans, k.Start})
 	}
-	slices.SortFunc(s.Traces, func(a, b shelfTrace) int { return slices.Compare(a.ID[:], b.ID[:]) })
+	slices.SortFunc(s.Traces, func(a, b fixtureTrace) int { return slices.Compare(a.ID[:], b.ID[:]) })
 }
 
 // merge puts one block in the place of all.
-func (s *blockShelf) merge(t testing.TB) {
+func (s *blockFixture) merge(t testing.TB) {
 	t.Helper()
 	o := s.openFiles(t)
 	defer o.close()
@@ -256,7 +256,7 @@ func (d *openFolder) close() error {
 	return errors.Join(errs...)
 }
 
-// opened is a shelf as a process sees it that was just started.
+// opened is a fixture as a process sees it that was just started.
 type opened struct {
 	list    manifest.State
 	bytes   uint64
@@ -265,7 +265,7 @@ type opened struct {
 	ends    []func() error
 }
 
-func (s *blockShelf) open(t testing.TB) *opened {
+func (s *blockFixture) open(t testing.TB) *opened {
 	t.Helper()
 	o := s.openFiles(t)
 	if os.Getenv("CLEW_BENCH_S3") != "" {
@@ -275,7 +275,7 @@ func (s *blockShelf) open(t testing.TB) *opened {
 	return o
 }
 
-func (s *blockShelf) openFiles(t testing.TB) *opened {
+func (s *blockFixture) openFiles(t testing.TB) *opened {
 	t.Helper()
 	o := &opened{}
 	var err error
@@ -311,8 +311,8 @@ func (s *blockShelf) openFiles(t testing.TB) *opened {
 	return o
 }
 
-// bucket copies the shelf to an S3 server once.
-func (s *blockShelf) bucket(t testing.TB) backend.Store {
+// bucket copies the fixture to an S3 server once.
+func (s *blockFixture) bucket(t testing.TB) backend.Store {
 	t.Helper()
 	if s.store != nil {
 		return s.store

@@ -49,9 +49,9 @@ const (
 	storeDir  = "store"
 )
 
-// stocked returns the cached store of that name, which make fills if it is not there. It
+// fromCache returns the cached store of that name, which make fills if it is not there. It
 // has merged blocks, or those of an ingester.
-func (l *lab) stocked(name string, merged bool, make func(store backend.Store) (storeInfo, error)) (*cachedStore, error) {
+func (l *lab) fromCache(name string, merged bool, make func(store backend.Store) (storeInfo, error)) (*cachedStore, error) {
 	now, err := l.stamps.get(l.newStamps)
 	if err != nil {
 		return nil, fmt.Errorf("try the writer of blocks: %w", err)
@@ -60,7 +60,7 @@ func (l *lab) stocked(name string, merged bool, make func(store backend.Store) (
 	if merged {
 		stamp = now.merged
 	}
-	versions := filepath.Join(l.stocks, fmt.Sprintf("%s-seed%d-", name, l.seed))
+	versions := filepath.Join(l.cacheDir, fmt.Sprintf("%s-seed%d-", name, l.seed))
 	dir := versions + stamp
 	s := new(cachedStore)
 	b, err := os.ReadFile(filepath.Join(dir, aboutFile))
@@ -87,10 +87,10 @@ func (l *lab) stocked(name string, merged bool, make func(store backend.Store) (
 
 // fill makes a cached store beside its place, and moves it there when it is whole.
 func (l *lab) fill(dir string, make func(store backend.Store) (storeInfo, error)) error {
-	if err := os.MkdirAll(l.stocks, 0o755); err != nil {
+	if err := os.MkdirAll(l.cacheDir, 0o755); err != nil {
 		return err
 	}
-	tmp, err := os.MkdirTemp(l.stocks, "new-")
+	tmp, err := os.MkdirTemp(l.cacheDir, "new-")
 	if err != nil {
 		return err
 	}
@@ -121,7 +121,7 @@ func (l *lab) fill(dir string, make func(store backend.Store) (storeInfo, error)
 
 // cut returns blocks as an ingester cuts them.
 func (l *lab) cut(c blockPlan) (*cachedStore, error) {
-	return l.stocked(fmt.Sprintf("%s-%d", c.name, c.spans), false, func(store backend.Store) (a storeInfo, err error) {
+	return l.fromCache(fmt.Sprintf("%s-%d", c.name, c.spans), false, func(store backend.Store) (a storeInfo, err error) {
 		cfg := loadgen.DefaultConfig()
 		cfg.Seed, cfg.Spans, cfg.SpansPerSecond = l.seed, c.spans, c.perSecond
 		if c.perSecond < 10_000 {

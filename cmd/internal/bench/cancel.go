@@ -32,7 +32,7 @@ func cancelled(l *lab) (measured, error) {
 	if err != nil {
 		return measured{}, err
 	}
-	m := measured{format: "%.1f ms", void: b.notFromBlocks()}
+	m := measured{format: "%.1f ms", invalid: b.notFromBlocks()}
 	rng := rand.New(rand.NewPCG(l.seed, 0))
 	left, longest, slowest := 0, 0.0, ""
 	for kind, q := range b.leaving() {

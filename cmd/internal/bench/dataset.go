@@ -146,7 +146,7 @@ func peakMemoryBig(l *lab) (measured, error) {
 	}
 	return measured{
 		values: []float64{float64(b.peak) / (1 << 30)}, format: "%.2f GiB",
-		note: fmt.Sprintf("%d spans, %.0f spans/s", b.report.Spans.Acked, b.report.SpansPerSecond), void: b.notFromBlocks(),
+		note: fmt.Sprintf("%d spans, %.0f spans/s", b.report.Spans.Acked, b.report.SpansPerSecond), invalid: b.notFromBlocks(),
 	}, nil
 }
 

@@ -19,7 +19,7 @@ import (
 // BenchmarkFind pastes values without their keys, and asks for the slowest traces, over all blocks: as
 // a process that was just started (but for the file system's cache), and with other values after that.
 func BenchmarkFind(b *testing.B) {
-	s := openShelf(b)
+	s := openFixture(b)
 	text := func(text func(n int) string) func(int) string {
 		return func(n int) string { return "find?text=" + url.QueryEscape(text(n)) }
 	}

@@ -34,7 +34,7 @@ type options struct {
 	out      string
 	binary   string
 	dir      string
-	stocks   string
+	cacheDir string
 	keep     bool
 	settings []string
 	list     bool
@@ -61,7 +61,7 @@ func parseFlags(args []string, stderr io.Writer) (*options, error) {
 	f.StringVar(&o.out, "out", "", "also write the table to this `file`")
 	f.StringVar(&o.binary, "clew", "", "measure this `binary` instead of building ./cmd/clew")
 	f.StringVar(&o.dir, "dir", "", "`folder` on the disk to measure (default the system's for temporary files)")
-	f.StringVar(&o.stocks, "stocks", "build/bench", "`folder` of blocks that are made once and stay there; remove it if disk space matters")
+	f.StringVar(&o.cacheDir, "stocks", "build/bench", "`folder` of blocks that are made once and stay there; remove it if disk space matters")
 	f.StringVar(&o.data, "data", "", "`folder` of data that a part with a table of its own makes, or finds there, and leaves (see -list)")
 	f.BoolVar(&o.keep, "keep", false, "keep data and the servers' logs")
 	f.BoolVar(&o.list, "list", false, "list the figures and stop")

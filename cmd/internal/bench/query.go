@@ -30,7 +30,7 @@ type query struct {
 // ask repeats a question and returns the time of each answer in ms. It asks
 // for at least a second, so that CPU times can be told.
 func (l *lab) ask(b *dataset, q query) (measured, error) {
-	m := measured{format: "%.2f ms", of: "queries", void: b.notFromBlocks()}
+	m := measured{format: "%.2f ms", of: "queries", invalid: b.notFromBlocks()}
 	one := func(n int) (time.Duration, int, error) {
 		began := time.Now()
 		body, err := b.server.get(q.port, q.path(n), q.header)

@@ -42,7 +42,7 @@ func (l *lab) compacted() (*cachedStore, error) {
 	if err != nil {
 		return nil, err
 	}
-	return l.stocked(fmt.Sprintf("compacted-%d", in.Spans), true, func(store backend.Store) (storeInfo, error) {
+	return l.fromCache(fmt.Sprintf("compacted-%d", in.Spans), true, func(store backend.Store) (storeInfo, error) {
 		_, err := l.compact(in, 0, false, store)
 		return storeInfo{Spans: in.Spans, Truth: in.Truth}, err
 	})

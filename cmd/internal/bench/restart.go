@@ -22,7 +22,7 @@ func traceByIDCold(l *lab) (measured, error) {
 	if err != nil {
 		return m, err
 	}
-	m.void = b.notFromBlocks()
+	m.invalid = b.notFromBlocks()
 	q := b.byIDJaeger(true)
 	for r := range 3 {
 		if _, err := b.server.stop(); err != nil {

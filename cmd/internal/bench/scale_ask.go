@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// patience is how long an answer may take.
-const patience = 2 * time.Minute
+// answerTimeout is how long an answer may take.
+const answerTimeout = 2 * time.Minute
 
 // reply is an answer and its cost.
 type reply struct {
@@ -24,7 +24,7 @@ type reply struct {
 
 // ask asks once.
 func (s *server) ask(ctx context.Context, p port, path string) (*reply, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience+10*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout+10*time.Second)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, s.url(p, path), nil)
 	if err != nil {

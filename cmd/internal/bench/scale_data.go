@@ -136,7 +136,7 @@ func (d *day) measure() error {
 	if err != nil {
 		return err
 	}
-	from, to := crowded(all)
+	from, to := busyRange(all)
 	if from.IsZero() {
 		return fmt.Errorf("%s has no spans in the day up to %v", d.dir, d.to)
 	}
@@ -144,9 +144,9 @@ func (d *day) measure() error {
 	return nil
 }
 
-// crowded returns the first and the last point that has at least a tenth of the spans of the
+// busyRange returns the first and the last point that has at least a tenth of the spans of the
 // fullest one.
-func crowded(all []series) (from, to time.Time) {
+func busyRange(all []series) (from, to time.Time) {
 	counts, most := map[int64]float64{}, 0.0
 	for _, s := range all {
 		for _, p := range s.Samples {
@@ -187,13 +187,13 @@ func (d *day) newestStart() (time.Time, error) {
 	return time.Unix(0, int64(newest)), nil
 }
 
-// patientServer answers whatever it takes: a limit of time would hide how much that is.
-var patientServer = append([]string{"frontend.query_timeout=" + patience.String()}, noMerges...)
+// longTimeoutServer answers whatever it takes: a limit of time would hide how much that is.
+var longTimeoutServer = append([]string{"frontend.query_timeout=" + answerTimeout.String()}, noMerges...)
 
 // restart replaces the server by one that has just started.
 func (d *day) restart(settings ...string) (err error) {
 	d.close()
-	if d.server, err = d.l.newServer(d.dir, append(append([]string(nil), patientServer...), settings...)...); err != nil {
+	if d.server, err = d.l.newServer(d.dir, append(append([]string(nil), longTimeoutServer...), settings...)...); err != nil {
 		return err
 	}
 	if err := d.server.waitRead(d.l.ctx); err != nil {

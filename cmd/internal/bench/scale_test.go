@@ -132,10 +132,10 @@ func TestCrowded(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if from, to := crowded(all); from.UnixMilli() != 2000 || to.UnixMilli() != 3000 {
+	if from, to := busyRange(all); from.UnixMilli() != 2000 || to.UnixMilli() != 3000 {
 		t.Errorf("from %v to %v", from, to)
 	}
-	if from, _ := crowded(nil); !from.IsZero() {
-		t.Errorf("nothing is crowded, but from %v", from)
+	if from, _ := busyRange(nil); !from.IsZero() {
+		t.Errorf("nothing is busy, but from %v", from)
 	}
 }

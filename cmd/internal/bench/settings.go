@@ -40,7 +40,7 @@ var baseSettings = []string{
 	"self_tracing.enabled=false",
 	"frontend.max_results=1000000", // "all" must not be cut short
 	"log_level=warn",
-	// Doors that nothing is sent to, and of which there may be another process's.
+	// Ports that nothing is sent to, and of which there may be another process's.
 	"ports.jaeger_http=-1", "ports.jaeger_grpc=-1", "ports.jaeger_compact=-1", "ports.jaeger_binary=-1",
 	"ports.zipkin=-1", "ports.jaeger_query_grpc=-1", "ports.sampling_http=-1", "ports.sampling_grpc=-1",
 }

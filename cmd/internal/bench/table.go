@@ -25,8 +25,8 @@ type measured struct {
 	of     string // what was repeated; empty is runs
 	format string // of one value, with its unit
 	note   string
-	// void says why the figure proves nothing, though it was measured.
-	void string
+	// invalid says why the figure proves nothing, though it was measured.
+	invalid string
 }
 
 func (m measured) median() float64 { return median(m.values) }
@@ -68,8 +68,8 @@ func (t *table) add(f figure, m measured, err error) {
 	if missed > 0 {
 		r.verdict = fmt.Sprintf("misses by %.0f %%", 100*missed/f.limit)
 	}
-	if m.void != "" {
-		r.verdict, r.note = "does not count", join(m.void, r.note)
+	if m.invalid != "" {
+		r.verdict, r.note = "does not count", join(m.invalid, r.note)
 	}
 	t.rows = append(t.rows, r)
 }

@@ -1,7 +1,7 @@
 package main
 
 func writes() *board {
-	return &board{file: "writes", title: "Writes", about: "Spans from the door to blocks: requests, replication, the log, and blocks being built.", rows: []row{
+	return &board{file: "writes", title: "Writes", about: "Spans from the receivers to blocks: requests, replication, the log, and blocks being built.", rows: []row{
 		{"Requests", []graph{
 			{title: "Spans accepted", unit: "cps", about: "On disk and found by queries.", lines: []line{rate("clew_distributor_spans_total", "", "spans")}},
 			{title: "Bytes accepted", unit: "Bps", about: "Of requests, decompressed.", lines: []line{rate("clew_distributor_bytes_total", "", "bytes")}},

@@ -82,7 +82,7 @@ func (s *suite) take(e event) {
 	}
 	switch e.Action {
 	case "output":
-		s.judge(t, e.Output)
+		s.classify(t, e.Output)
 		if root == "" {
 			s.own = append(s.own, e.Output)
 		} else if !strings.HasPrefix(e.Output, "=== ") {
@@ -100,8 +100,8 @@ func (s *suite) take(e event) {
 	}
 }
 
-// judge looks for what a line says of seeds, and of tests that did not end by themselves.
-func (s *suite) judge(t *test, text string) {
+// classify looks for what a line says of seeds, and of tests that did not end by themselves.
+func (s *suite) classify(t *test, text string) {
 	if m := seeds.FindStringSubmatch(text); m != nil {
 		if t.seed == "" {
 			t.seed = m[1]

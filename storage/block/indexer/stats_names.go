@@ -40,17 +40,17 @@ func (t *nameTable) messages(scope index.AttrScope, b []byte, outer, attrs uint3
 // tables counts the attributes of resources, scopes and shapes by the rows that
 // refer to them.
 func (t *nameTable) tables(l *Layout) {
-	weigh := func(scope index.AttrScope, raw []byte, outer, attrs uint32, rows uint64) {
+	addBytes := func(scope index.AttrScope, raw []byte, outer, attrs uint32, rows uint64) {
 		trace.EachAttribute(raw, outer, attrs, func(key, value []byte) bool {
 			t.add(scope, key, AnyType(value), rows)
 			return true
 		})
 	}
 	for i := range l.Tables.Resources {
-		weigh(index.ScopeResource, l.Tables.Resources[i].Raw, 1, 1, l.ResourceRows[i])
+		addBytes(index.ScopeResource, l.Tables.Resources[i].Raw, 1, 1, l.ResourceRows[i])
 	}
 	for i, raw := range l.Tables.Scopes {
-		weigh(index.ScopeInstrumentation, raw, 1, 3, l.ScopeRows[i])
+		addBytes(index.ScopeInstrumentation, raw, 1, 3, l.ScopeRows[i])
 	}
 	for i := range l.Tables.Shapes {
 		s := &l.Tables.Shapes[i]

@@ -102,13 +102,13 @@ func (c *cursor) run(ctx context.Context) (r rowRun, more bool, err error) {
 		return r, false, err
 	}
 	if c.key.less(key) {
-		return r, false, c.page.disorder(0, key)
+		return r, false, c.page.unsortedError(0, key)
 	}
 	return r, c.key == key, nil
 }
 
-// disorder is the error that trace i of a page has a smaller ID than the one before.
-func (p *inputPage) disorder(i int, before traceKey) error {
+// unsortedError is the error that trace i of a page has a smaller ID than the one before.
+func (p *inputPage) unsortedError(i int, before traceKey) error {
 	return p.g.columnError(p.g.in.fixed.TraceID, object.Corruptf("page %d: trace %s behind %s", p.number, p.traces[i].key.id(), before.id()))
 }
 

@@ -96,7 +96,7 @@ func (m *pagePool) load(ctx context.Context, p *inputPage) error {
 		if last < 0 || p.traces[last].key != k {
 			p.traces = append(p.traces, pageTrace{key: k})
 			if last >= 0 && k.less(p.traces[last].key) {
-				return p.disorder(last+1, p.traces[last].key)
+				return p.unsortedError(last+1, p.traces[last].key)
 			}
 			last++
 		}

@@ -23,16 +23,16 @@ const DefaultCacheBytes = 256 << 20
 // of all tenants of a process. A nil *Cache keeps nothing. It is safe for
 // concurrent use.
 //
-// The budget is divided into shelves. Where one is full, what was used least goes
+// The budget is divided into partitions. Where one is full, what was used least goes
 // for what is used more; among parts that were used as often, new ones come in.
 // So a search through many columns pushes out other columns, and never filters or
 // indexes.
 type Cache struct {
-	shelves [numShelves]*ristretto.Cache[uint64, *cacheEntry]
-	seed    maphash.Seed
-	metrics *cacheMetrics
-	ahead   aheadList
-	passing passing
+	partitions [numPartitions]*ristretto.Cache[uint64, *cacheEntry]
+	seed       maphash.Seed
+	metrics    *cacheMetrics
+	ahead      aheadList
+	passing    passing
 
 	mu      sync.Mutex // guards flights
 	flights map[cacheKey]*flight
@@ -69,22 +69,22 @@ const (
 	numParts
 )
 
-// shelf is a share of the budget for parts of one use.
-type shelf uint8
+// partition is a share of the budget for parts of one use.
+type partition uint8
 
 const (
-	shelfLookup  shelf = iota // what look-ups by ID need beside rows
-	shelfIndex                // what searches need beside columns
-	shelfColumns              // rows
-	numShelves
+	partitionLookup  partition = iota // what look-ups by ID need beside rows
+	partitionIndex                    // what searches need beside columns
+	partitionColumns                  // rows
+	numPartitions
 )
 
 var (
-	shelfOf = [numParts]shelf{partHeader: shelfIndex, partIndex: shelfIndex, partTraceIDs: shelfIndex, partTraces: shelfIndex, partTraceRows: shelfIndex, partTraceEnds: shelfIndex, partOperations: shelfIndex, partMinutes: shelfIndex,
-		partBloom: shelfLookup, partShard: shelfLookup, partRowGroup: shelfColumns, partDict: shelfColumns, partVector: shelfColumns, partTree: shelfColumns, partShapes: shelfColumns}
-	// shelfShares are in eighths of the budget. Filters take 2 bytes a trace, what
+	partitionOf = [numParts]partition{partHeader: partitionIndex, partIndex: partitionIndex, partTraceIDs: partitionIndex, partTraces: partitionIndex, partTraceRows: partitionIndex, partTraceEnds: partitionIndex, partOperations: partitionIndex, partMinutes: partitionIndex,
+		partBloom: partitionLookup, partShard: partitionLookup, partRowGroup: partitionColumns, partDict: partitionColumns, partVector: partitionColumns, partTree: partitionColumns, partShapes: partitionColumns}
+	// partitionShares are in eighths of the budget. Filters take 2 bytes a trace, what
 	// searches need beside columns 70, and a column up to 8 a span.
-	shelfShares = [numShelves]int64{shelfLookup: 1, shelfIndex: 3, shelfColumns: 4}
+	partitionShares = [numPartitions]int64{partitionLookup: 1, partitionIndex: 3, partitionColumns: 4}
 )
 
 func (p part) String() string {
@@ -112,8 +112,8 @@ func NewCache(bytes int64, reg prometheus.Registerer) (*Cache, error) {
 		return nil, fmt.Errorf("block cache of %d bytes: want more than none", bytes)
 	}
 	c := &Cache{seed: maphash.MakeSeed(), metrics: newCacheMetrics(reg), flights: map[cacheKey]*flight{}}
-	for i := range c.shelves {
-		share := max(bytes/8*shelfShares[i], 1)
+	for i := range c.partitions {
+		share := max(bytes/8*partitionShares[i], 1)
 		store, err := ristretto.NewCache(&ristretto.Config[uint64, *cacheEntry]{
 			NumCounters:        max(share/(4<<10), 1<<10), // ten for each entry of 40 KiB
 			MaxCost:            share,
@@ -128,14 +128,14 @@ func NewCache(bytes int64, reg prometheus.Registerer) (*Cache, error) {
 		if err != nil {
 			return nil, fmt.Errorf("block cache: %w", err)
 		}
-		c.shelves[i] = store
+		c.partitions[i] = store
 	}
 	return c, nil
 }
 
 // Close empties the cache. It must not be used afterwards.
 func (c *Cache) Close() {
-	for _, s := range c.shelves {
+	for _, s := range c.partitions {
 		s.Close()
 	}
 }
@@ -143,7 +143,7 @@ func (c *Cache) Close() {
 // Wait returns when everything that was kept before can be found. Keeping is
 // asynchronous; tests and benchmarks need this, queries do not.
 func (c *Cache) Wait() {
-	for _, s := range c.shelves {
+	for _, s := range c.partitions {
 		s.Wait()
 	}
 }
@@ -151,7 +151,7 @@ func (c *Cache) Wait() {
 func (c *Cache) hash(k *cacheKey) uint64 { return maphash.Comparable(c.seed, *k) }
 
 func (c *Cache) get(k *cacheKey) (any, bool) {
-	e, ok := c.shelves[shelfOf[k.part]].Get(c.hash(k))
+	e, ok := c.partitions[partitionOf[k.part]].Get(c.hash(k))
 	if !ok || e.key != *k {
 		return nil, false
 	}
@@ -267,7 +267,7 @@ func lead[T any](c *Cache, k cacheKey, f *flight, read func() (T, int64, error))
 func (c *Cache) put(e *cacheEntry) {
 	held := c.metrics.held[e.key.part]
 	held.Add(float64(e.cost))
-	if !c.shelves[shelfOf[e.key.part]].Set(c.hash(&e.key), e, e.cost) {
+	if !c.partitions[partitionOf[e.key.part]].Set(c.hash(&e.key), e, e.cost) {
 		held.Sub(float64(e.cost))
 	}
 }

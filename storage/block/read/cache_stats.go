@@ -25,7 +25,7 @@ type CachePartStats struct {
 // Stats returns the present figures, of every kind of part.
 func (c *Cache) Stats() CacheStats {
 	var st CacheStats
-	for _, s := range c.shelves {
+	for _, s := range c.partitions {
 		st.MaxBytes += s.MaxCost()
 	}
 	for p := range numParts {

@@ -58,7 +58,7 @@ func (r *RowGroupReader) passingVector(ctx context.Context, col int, d *vector.V
 	if d == nil {
 		bytes *= 8
 	}
-	if c.has(&key) || c.passing.miss(c.hash(&key), bytes, c.shelves[shelfColumns].MaxCost()) {
+	if c.has(&key) || c.passing.miss(c.hash(&key), bytes, c.partitions[partitionColumns].MaxCost()) {
 		return nil, false, nil
 	}
 	c.metrics.misses[partVector].Inc()

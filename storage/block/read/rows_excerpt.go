@@ -72,7 +72,7 @@ func (b *batch) askedAgain(cols []int) bool {
 	for _, col := range cols {
 		hash = 31*hash + uint64(col) + 1
 	}
-	return c.passing.miss(hash, 4*int64(len(cols)*b.rows), c.shelves[shelfColumns].MaxCost())
+	return c.passing.miss(hash, 4*int64(len(cols)*b.rows), c.partitions[partitionColumns].MaxCost())
 }
 
 func (e *excerpt) Rows() int                   { return e.few.rows }

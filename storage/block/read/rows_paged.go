@@ -44,7 +44,7 @@ func (b *batch) ByPage(ctx context.Context, f storage.Field) bool {
 		return false
 	}
 	// Starts that are asked for again and again belong into the cache, as columns that pass do.
-	return c == nil || !c.passing.miss(c.hash(&key), 8*int64(b.rows), c.shelves[shelfColumns].MaxCost())
+	return c == nil || !c.passing.miss(c.hash(&key), 8*int64(b.rows), c.partitions[partitionColumns].MaxCost())
 }
 
 // Page implements storage.Paged, where ByPage says so.

@@ -66,7 +66,7 @@ func newSample(t testing.TB, set *columns.Set, opts write.Options) *sample {
 func indexCache(t testing.TB) *Cache {
 	t.Helper()
 	c := newTestCache(t, 1<<30)
-	c.shelves[shelfColumns].UpdateMaxCost(1)
+	c.partitions[partitionColumns].UpdateMaxCost(1)
 	return c
 }
 

@@ -7,9 +7,9 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// sift returns the traces in which spans of both sources start at the same time. All others have
+// prefilter returns the traces in which spans of both sources start at the same time. All others have
 // no copies, are known, or too large: that is noted here, without reading IDs.
-func (c *Comparison) sift(ctx context.Context, list []Shared) (out []Shared, err error) {
+func (c *Comparison) prefilter(ctx context.Context, list []Shared) (out []Shared, err error) {
 	c.prefetch(ctx, list, comparedFirst)
 	check := storage.NewCancelCheck(ctx)
 	for _, s := range list {

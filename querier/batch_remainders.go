@@ -15,9 +15,9 @@ type rowSkipper interface {
 	ObserveWithout(ctx context.Context, b storage.Batch, only, rows storage.Bitmap) error
 }
 
-// restAlong returns the batch that is counted along with batch n, if there is one.
-func (a *aggregation[A]) restAlong(own *scannedSource, n int) (batch int, ok bool) {
-	rest, has := own.rests[n]
+// remainderAlong returns the batch that is counted along with batch n, if there is one.
+func (a *aggregation[A]) remainderAlong(own *scannedSource, n int) (batch int, ok bool) {
+	rest, has := own.remainders[n]
 	_, near := own.batches[n].(storage.Counted)
 	_, skips := any(a.total).(rowSkipper)
 	return rest.batch, has && near && skips
@@ -26,7 +26,7 @@ func (a *aggregation[A]) restAlong(own *scannedSource, n int) (batch int, ok boo
 // observe gathers the whole traces of batch n, which has the traces t. If it gathers another batch
 // along with it, it returns the traces of that.
 func (a *aggregation[A]) observe(ctx context.Context, to A, own *scannedSource, n int, t *storage.TraceRows, whole storage.Bitmap) (along *storage.TraceRows, err error) {
-	rest, ok := a.restAlong(own, n)
+	rest, ok := a.remainderAlong(own, n)
 	if !ok {
 		if whole != nil && !whole.Any() {
 			return nil, nil

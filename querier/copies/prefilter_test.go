@@ -34,8 +34,8 @@ func (b startsOnly) Traces(context.Context) (*storage.TraceRows, error) {
 	return &storage.TraceRows{IDs: []trace.ID{{1}}, First: []uint32{0, uint32(n)}, Start: []uint64{uint64(b.starts.at[0])}, End: []uint64{uint64(b.starts.at[n-1])}}, nil
 }
 
-// TestSift compares two fragments of a trace, whose IDs matter only if spans start together.
-func TestSift(t *testing.T) {
+// TestPrefilter compares two fragments of a trace, whose IDs matter only if spans start together.
+func TestPrefilter(t *testing.T) {
 	open := func(starts ...int64) *Spans {
 		s, err := Open(t.Context(), Key{}, []storage.Batch{startsOnly{t: t, starts: startColumn{at: starts}}})
 		if err != nil {
@@ -56,7 +56,7 @@ func TestSift(t *testing.T) {
 		{[]int64{12}, 3, 0, 1},
 	} {
 		both := Comparison{Earlier: open(10, 12, 30), Later: open(c.later...), MaxSpans: c.maxSpans}
-		got, err := both.sift(t.Context(), []Shared{{}})
+		got, err := both.prefilter(t.Context(), []Shared{{}})
 		if err != nil || len(got) != c.want || len(both.out.tooLarge) != c.tooLarge {
 			t.Errorf("later spans at %d: %v, %d too large (%v)", c.later, got, len(both.out.tooLarge), err)
 		}
