@@ -64,7 +64,7 @@ func TestS3Away(t *testing.T) {
 					away()
 				} else {
 					p.stop(t, syscall.SIGTERM)
-					p = start(t, dir, args...)
+					p = startReplaying(t, dir, args...)
 				}
 				load(long)
 				begun, _ := tr.pushes()

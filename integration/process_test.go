@@ -105,8 +105,17 @@ type process struct {
 	conn               *grpc.ClientConn
 }
 
-// start runs clew on dataDir with free ports, and stops it with the test.
+// start runs clew on dataDir with free ports, and stops it with the test. It returns when the log
+// has been read: until then answers say that they are incomplete, also if the log is empty.
 func start(t *testing.T, dataDir string, args ...string) *process {
+	t.Helper()
+	p := startReplaying(t, dataDir, args...)
+	p.awaitReplay(t)
+	return p
+}
+
+// startReplaying is start that returns as soon as the ports are open.
+func startReplaying(t *testing.T, dataDir string, args ...string) *process {
 	t.Helper()
 	bin, err := clew()
 	if err != nil {
@@ -334,7 +343,7 @@ var (
 func (p *process) awaitReplay(t *testing.T) {
 	t.Helper()
 	testwait.Until(t, "the log has been read", func() bool {
-		code, body := get(t, "http://"+p.tempo+"/ready")
-		return code == 200 && strings.TrimSpace(string(body)) == "ready"
+		_, body := get(t, "http://"+p.tempo+"/ready")
+		return !strings.Contains(string(body), "reading the log")
 	})
 }

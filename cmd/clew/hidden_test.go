@@ -65,12 +65,6 @@ func TestHidden(t *testing.T) {
 		p.tell(t, at, &spans)
 	})
 	both(func(p *pair) {
-		for way := range configs {
-			testwait.Until(t, "the log to be read", func() bool {
-				_, metrics := fetch(t, "http://"+p.addr[way]["ports.tempo"]+"/metrics")
-				return strings.Contains(metrics, "clew_ingester_replaying 0\n")
-			})
-		}
 		p.compare(t, "read from the log", at, &spans)
 		for way := range configs {
 			flush(p, way)

@@ -14,7 +14,6 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/clewtrace/clew/storage/testwait"
 	"github.com/clewtrace/clew/storage/trace"
 	"github.com/clewtrace/clew/storage/trace/tracetest"
 )
@@ -41,12 +40,6 @@ func TestOlderData(t *testing.T) {
 	for range 2 { // from blocks and log, and when it was stopped in this release
 		runFor(t, c, func(addr map[string]string) {
 			api := "http://" + addr["ports.tempo"]
-			testwait.NoError(t, "the log is read", func() error {
-				if code, body := fetch(t, api+"/ready"); code != 200 || strings.Contains(body, "log") {
-					return errors.New(body)
-				}
-				return nil
-			})
 			compareOlder(t, api, filepath.Join(dir, "pushed"))
 			if code, body := asked(t, api+"/api/overrides", "a", ""); code != 200 || strings.TrimSpace(body) != `{"query":{"max_results":123},"ingest":{"drop_attributes":["span.secret.*"]}}` {
 				t.Errorf("limits of a: %d %s", code, body)

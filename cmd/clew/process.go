@@ -127,8 +127,8 @@ func (p *process) close() error {
 }
 
 // serve runs the parts until one fails or ctx ends, and stops them. ready, if not
-// nil, is called with the open ports.
-func (p *process) serve(ctx context.Context, ready func([]*listener)) error {
+// nil, is called when the ports are open.
+func (p *process) serve(ctx context.Context, ready func(*process)) error {
 	for _, d := range p.listeners {
 		fmt.Fprintf(p.out, "%-30s %s\n", d.name, d.socket.Addr())
 	}
@@ -157,7 +157,7 @@ func (p *process) serve(ctx context.Context, ready func([]*listener)) error {
 	}
 	p.log.Info("started", "version", version, "target", p.c.Target, "data_dir", p.c.DataDir)
 	if ready != nil {
-		ready(p.listeners)
+		ready(p)
 	}
 	select {
 	case <-ctx.Done():

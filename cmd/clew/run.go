@@ -55,8 +55,8 @@ compactor, gateway (lets in who may). They find each other by the ring, and shar
 //	UI, Jaeger ┐                               │                   │
 //	Tempo API  ┴► querier ◄────────────────────┴───────────────────┘
 //
-// ready, if not nil, is called with the open ports.
-func run(ctx context.Context, c *config, out io.Writer, ready func([]*listener)) error {
+// ready, if not nil, is called when the ports are open.
+func run(ctx context.Context, c *config, out io.Writer, ready func(*process)) error {
 	p, err := newProcess(c, out)
 	if err != nil {
 		return err

@@ -46,18 +46,16 @@ func runFor(t *testing.T, c *config, fn func(addr map[string]string)) string {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var out lockedBuffer
-	up, done := make(chan map[string]string, 1), make(chan error, 1)
-	go func() {
-		done <- run(ctx, c, &out, func(ports []*listener) {
-			addr := map[string]string{}
-			for _, d := range ports {
-				addr[d.key] = d.socket.Addr().String()
-			}
-			up <- addr
-		})
-	}()
+	up, done := make(chan *process, 1), make(chan error, 1)
+	go func() { done <- run(ctx, c, &out, func(p *process) { up <- p }) }()
 	select {
-	case addr := <-up:
+	case p := <-up:
+		addr := map[string]string{}
+		for _, d := range p.listeners {
+			addr[d.key] = d.socket.Addr().String()
+		}
+		// Until then answers say that they are incomplete, also if the log is empty.
+		testwait.Until(t, "the log has been read", func() bool { return p.ingester == nil || !p.ingester.Replaying() })
 		fn(addr)
 	case err := <-done:
 		t.Fatalf("run: %v\n%s", err, out.String())
@@ -115,10 +113,6 @@ func TestSelfTracingOff(t *testing.T) {
 	var body string
 	for range 2 {
 		runFor(t, c, func(addr map[string]string) {
-			testwait.Until(t, "the log is read", func() bool {
-				code, ready := fetch(t, "http://"+addr["ports.tempo"]+"/ready")
-				return code == 200 && !strings.Contains(ready, "log")
-			})
 			_, body = fetch(t, "http://"+addr["ports.jaeger"]+"/api/services")
 		})
 	}
