@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 	dto "github.com/prometheus/client_model/go"
+	"google.golang.org/protobuf/proto"
 )
 
 // registry is a Prometheus registry that can tell of every metric it was given,
@@ -35,13 +36,45 @@ func newRegistry() *registry {
 
 // Register implements prometheus.Registerer.
 func (r *registry) Register(c prometheus.Collector) error {
-	if err := r.Registry.Register(c); err != nil {
+	registered := c
+	if m, ok := c.(prometheus.Metric); ok {
+		registered = readInCollect{m}
+	}
+	if err := r.Registry.Register(registered); err != nil {
 		return err
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.ours = append(r.ours, c)
 	return nil
+}
+
+// readInCollect reads a metric when it is collected. Else the function of a GaugeFunc runs in the one
+// goroutine that takes all metrics of a scrape, and while that waits for a lock, vectors with many series
+// cannot hand them over and stay locked. Whoever adds a series under the first lock would wait for ever.
+type readInCollect struct{ prometheus.Metric }
+
+// Describe implements prometheus.Collector.
+func (c readInCollect) Describe(to chan<- *prometheus.Desc) { to <- c.Desc() }
+
+// Collect implements prometheus.Collector.
+func (c readInCollect) Collect(to chan<- prometheus.Metric) {
+	m := &readMetric{Metric: c.Metric}
+	m.err = c.Write(&m.value)
+	to <- m
+}
+
+// readMetric is a metric with the value that it had.
+type readMetric struct {
+	prometheus.Metric
+	value dto.Metric
+	err   error
+}
+
+// Write implements prometheus.Metric.
+func (m *readMetric) Write(to *dto.Metric) error {
+	proto.Merge(to, &m.value)
+	return m.err
 }
 
 // MustRegister implements prometheus.Registerer.
