@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"sync/atomic"
 	"time"
-
-	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // act is something that may happen. Each run has some of them.
@@ -54,7 +52,7 @@ var (
 					w.lost = true
 					atomic.AddInt64(&w.count.Disks, 1)
 					n.kill(w.rng)
-					n.disk = vfs.NewMemory()
+					w.observer.loseDisk(n)
 				})
 			}
 		}},

@@ -74,6 +74,15 @@ func TestBroken(t *testing.T) {
 		{"the builder was started again", "", func(_, now *state) {
 			now.logs[0].builds, now.logs[0].since = func(portion.ID) bool { return false }, 18
 		}},
+		{"the builder lost its disk while it answered", "", func(_, now *state) {
+			now.lostLog, now.logs = now.logs[0], now.logs[1:]
+			now.lostLog.since = 18
+		}},
+		{"the builder had lost its disk before the push", "I4", func(_, now *state) { now.lostLog, now.logs = now.logs[0], now.logs[1:] }},
+		{"the builder answered without it, and lost its disk", "I4", func(_, now *state) {
+			now.lostLog, now.logs = now.logs[0], now.logs[1:]
+			now.lostLog.since, now.lostLog.has = 18, nil
+		}},
 		{"a follower took over", "", func(_, now *state) {
 			delete(now.logs[0].has, second)
 			now.logs[1].roles[second], now.logs[1].builds = true, func(portion.ID) bool { return true }

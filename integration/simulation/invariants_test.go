@@ -119,6 +119,10 @@ func builder(before, now *state) error {
 		if at := p.by.acked.Load(); at == 0 || at < before.at || covered(now.list, id) {
 			continue
 		}
+		// A disk may be lost while the answer of its ingester is under way. Then a follower takes over.
+		if l := now.lostLog; l != nil && l.since >= p.by.began && l.has[id] != 0 && l.mayBuild(id) {
+			continue
+		}
 		// Who was killed since, or started again, goes on when it has read its log.
 		if !slices.ContainsFunc(now.logs, func(l *logged) bool {
 			return l.has[id] != 0 && l.mayBuild(id) && (l.builds == nil || l.since >= p.by.began || l.builds(id))

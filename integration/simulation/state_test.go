@@ -29,6 +29,7 @@ type state struct {
 	at       int64                // in ns of the bubble
 	portions map[portion.ID]*sent // all that were ever sent
 	logs     []*logged            // one for each disk
+	lostLog  *logged              // of the last disk that was lost, since then; nil: none
 	list     *manifest.State      // the newest
 	blocks   map[ulid.ULID]*content
 	lacking  []string // objects of blocks in the list that the store does not have
@@ -92,6 +93,7 @@ type observer struct {
 	roster *roster.Roster
 	logs   map[*node]*look
 	blocks map[ulid.ULID]*content
+	lost   *logged // see state.lostLog
 	last   *state
 }
 
@@ -123,7 +125,7 @@ func (o *observer) observe() (*state, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &state{at: time.Now().UnixNano(), portions: o.portions.all(), list: list, blocks: map[ulid.ULID]*content{}, roster: members, dropped: map[portion.Identity]uint64{}}
+	s := &state{at: time.Now().UnixNano(), portions: o.portions.all(), lostLog: o.lost, list: list, blocks: map[ulid.ULID]*content{}, roster: members, dropped: map[portion.Identity]uint64{}}
 	for _, e := range list.Blocks {
 		c := o.blocks[e.ID]
 		if c == nil {
@@ -152,6 +154,16 @@ func (o *observer) observe() (*state, error) {
 	}
 	s.told, s.recent = o.seen.take(s.dropped)
 	return s, nil
+}
+
+// loseDisk notes what a node that was killed has in its log, and gives it an empty disk.
+func (o *observer) loseDisk(n *node) {
+	l, err := o.log(context.Background(), n)
+	if err != nil {
+		o.failed("the log of %s cannot be read: %v", n.name, err)
+		return
+	}
+	l.since, o.lost, n.disk = time.Now().UnixNano(), l, vfs.NewMemory()
 }
 
 // seen is what processes were told since the last state.
