@@ -69,6 +69,11 @@ func TestS3Away(t *testing.T) {
 				load(long)
 				begun, _ := tr.pushes()
 				testwait.Until(t, "a block waits on the disk, started "+started, func() bool { return p.metric(t, "clew_ingester_blocks_staged") >= 1 })
+				// For some seconds the list of blocks that was read last may show that none has a trace.
+				testwait.Until(t, "the list of blocks is too old, started "+started, func() bool {
+					_, said, _ := p.ask(t.Context(), tr.id(begun-parts))
+					return said != ""
+				})
 				for _, k := range []int{0, old + 1, begun - parts} {
 					began := time.Now()
 					spans, said, err := p.ask(t.Context(), tr.id(k))
