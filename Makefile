@@ -10,7 +10,7 @@ export CGO_ENABLED = 0
 PLAIN = -trimpath -gcflags=all=-dwarf=false
 export GOFLAGS := $(filter-out $(PLAIN),$(GOFLAGS)) $(PLAIN)
 
-# Compilers and linkers end soon, so they collect no garbage below 2 GiB: a sixth less of CPU.
+# Compilers and linkers end soon, so they collect no garbage below 2 GiB.
 TOOLS = env GOGC=off GOMEMLIMIT=2GiB
 
 # Runs tests, and what failed again, alone; how all went is noted in build/tests.
