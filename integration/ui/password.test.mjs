@@ -45,8 +45,10 @@ test('a person with a password is told that it is wrong, logs in, and logs out',
   assert.equal(page.url(), wanted);
 
   // Its session ends while the page is open.
+  const find = page.getByRole('button', { name: /^(Find|Search)/ }).first();
+  await find.waitFor(); // its script takes a login too
   await context.clearCookies();
-  await page.getByRole('button', { name: /^(Find|Search)/ }).first().click();
+  await find.click();
   await page.getByText('Your login has ended.').waitFor();
   await page.getByRole('button', { name: 'Log in again' }).click();
   await fill(page, 'ann', 'open sesame');
