@@ -145,6 +145,7 @@ describe('services', () => {
     await page.keyboard.press('Escape');
     await page.getByLabel('Time range').selectOption('3h');
     await page.getByLabel('Filter services').fill(' <B>');
+    await page.waitForURL(/filter=/);
     assert.deepEqual(query(page), { sort: 'rate', lookback: '3h', filter: ' <B>' });
     await page.reload();
     await panel(page, 'Services').getByRole('link', { name: odd }).waitFor();
