@@ -110,7 +110,10 @@ type process struct {
 func start(t *testing.T, dataDir string, args ...string) *process {
 	t.Helper()
 	p := startReplaying(t, dataDir, args...)
-	p.awaitReplay(t)
+	testwait.Until(t, "the log has been read", func() bool { // a member of a ring may not be ready before others start
+		_, body := get(t, "http://"+p.tempo+"/ready")
+		return !strings.Contains(string(body), "reading the log")
+	})
 	return p
 }
 
@@ -343,7 +346,7 @@ var (
 func (p *process) awaitReplay(t *testing.T) {
 	t.Helper()
 	testwait.Until(t, "the log has been read", func() bool {
-		_, body := get(t, "http://"+p.tempo+"/ready")
-		return !strings.Contains(string(body), "reading the log")
+		code, body := get(t, "http://"+p.tempo+"/ready")
+		return code == 200 && strings.TrimSpace(string(body)) == "ready"
 	})
 }
