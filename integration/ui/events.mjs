@@ -1,5 +1,7 @@
 // Runs the tests for cmd/internal/rerun: it takes flags of go test and names of files, and says
 // the events of go test -json, a file being a package. Without names all files are run.
+// The tests of a file share a Clew, and build on the spans of those before them. So -run
+// chooses which are reported, and the whole file runs.
 import { readdirSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { run } from 'node:test';
@@ -8,7 +10,7 @@ import { fileURLToPath } from 'node:url';
 const dir = fileURLToPath(new URL('.', import.meta.url));
 const args = process.argv.slice(2);
 const names = args.filter((a) => !a.startsWith('-'));
-const only = args.find((a) => a.startsWith('-run='))?.slice(5);
+const only = new RegExp(args.find((a) => a.startsWith('-run='))?.slice(5) ?? '');
 const say = (event) => process.stdout.write(`${JSON.stringify(event)}\n`);
 
 // In Go a slash begins the name of a subtest.
@@ -19,18 +21,21 @@ for (const file of names.length ? names : readdirSync(dir).filter((f) => f.endsW
   const began = performance.now();
   const seconds = (ms) => `${(ms / 1000).toFixed(2)}s`;
   let ok = true;
-  for await (const { type, data } of run({ files: [resolve(dir, file)], concurrency: 1, testNamePatterns: only?.replaceAll(alike, slash) })) {
+  for await (const { type, data } of run({ files: [resolve(dir, file)], concurrency: 1 })) {
     const Package = file;
     if (type === 'test:stdout' || type === 'test:stderr') say({ Action: 'output', Package, Output: data.message });
     if (type === 'test:diagnostic' && data.nesting > 0) console.error(data.message);
-    if (type !== 'test:pass' && type !== 'test:fail' || data.skip === 'test name does not match pattern') continue;
-    ok &&= type === 'test:pass';
+    if (type !== 'test:pass' && type !== 'test:fail') continue;
     if (data.details.type === 'suite' || data.name.endsWith(file)) {
       // What went wrong in its tests they say; the rest is that of hooks, and of the file.
-      if (type === 'test:fail' && data.details.error.failureType !== 'subtestsFailed') say({ Action: 'output', Package, Output: `${data.name}: ${reason(data.details.error)}\n` });
+      if (type === 'test:pass' || data.details.error.failureType === 'subtestsFailed') continue;
+      ok = false;
+      say({ Action: 'output', Package, Output: `${data.name}: ${reason(data.details.error)}\n` });
       continue;
     }
     const Test = data.name.replaceAll(slash, alike);
+    if (!only.test(Test)) continue;
+    ok &&= type === 'test:pass';
     const [Action, word] = data.skip !== undefined ? ['skip', 'SKIP'] : type === 'test:pass' ? ['pass', 'PASS'] : ['fail', 'FAIL'];
     say({ Action: 'output', Package, Test, Output: `--- ${word}: ${data.name} (${seconds(data.details.duration_ms)})\n` });
     if (Action === 'fail') say({ Action: 'output', Package, Test, Output: `${reason(data.details.error)}\n` });
