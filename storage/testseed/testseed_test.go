@@ -1,22 +1,19 @@
-package testseed_test
+package testseed
 
-import (
-	"testing"
-
-	"github.com/clewtrace/clew/storage/testseed"
-)
+import "testing"
 
 func TestNew(t *testing.T) {
-	t.Setenv(testseed.Env, "")
+	clear(asked) // by the round before, with -count
+	t.Setenv(Env, "")
 	var first, again, other uint64
-	t.Run("one", func(t *testing.T) { first, again = testseed.New(t), testseed.New(t) })
-	t.Run("other", func(t *testing.T) { other = testseed.New(t) })
+	t.Run("one", func(t *testing.T) { first, again = New(t), New(t) })
+	t.Run("other", func(t *testing.T) { other = New(t) })
 	if again != first+1 || other != first {
 		t.Errorf("the seeds are %d, %d, and %d for another test; want n, n+1 and n", first, again, other)
 	}
-	t.Setenv(testseed.Env, "18446744073709551615")
+	t.Setenv(Env, "18446744073709551615")
 	t.Run("given", func(t *testing.T) {
-		if seed := testseed.New(t); seed != 1<<64-1 {
+		if seed := New(t); seed != 1<<64-1 {
 			t.Errorf("the seed is %d, not the one that was asked for", seed)
 		}
 	})
