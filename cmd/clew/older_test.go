@@ -40,6 +40,7 @@ func TestOlderData(t *testing.T) {
 	for range 2 { // from blocks and log, and when it was stopped in this release
 		runFor(t, c, func(addr map[string]string) {
 			api := "http://" + addr["ports.tempo"]
+			awaitReady(t, api)
 			compareOlder(t, api, filepath.Join(dir, "pushed"))
 			if code, body := asked(t, api+"/api/overrides", "a", ""); code != 200 || strings.TrimSpace(body) != `{"query":{"max_results":123},"ingest":{"drop_attributes":["span.secret.*"]}}` {
 				t.Errorf("limits of a: %d %s", code, body)

@@ -72,6 +72,14 @@ func runFor(t *testing.T, c *config, fn func(addr map[string]string)) string {
 	return out.String()
 }
 
+func awaitReady(t *testing.T, api string) {
+	t.Helper()
+	testwait.Until(t, "/ready says yes", func() bool {
+		code, body := fetch(t, api+"/ready")
+		return code == http.StatusOK && !strings.Contains(body, "log")
+	})
+}
+
 func fetch(t *testing.T, url string) (int, string) {
 	t.Helper()
 	resp, err := http.Get(url)
@@ -113,6 +121,7 @@ func TestSelfTracingOff(t *testing.T) {
 	var body string
 	for range 2 {
 		runFor(t, c, func(addr map[string]string) {
+			awaitReady(t, "http://"+addr["ports.tempo"])
 			_, body = fetch(t, "http://"+addr["ports.jaeger"]+"/api/services")
 		})
 	}
