@@ -74,10 +74,15 @@ func TestS3Away(t *testing.T) {
 					_, said, _ := p.ask(t.Context(), tr.id(begun-parts))
 					return said != ""
 				})
+				most := 10 * time.Second // the list of blocks is given up after 5
+				if how == "hangs" && started == "before" {
+					// The process may have read the list before. Its blocks then get half of what is left of 30 s.
+					most += 12500 * time.Millisecond
+				}
 				for _, k := range []int{0, old + 1, begun - parts} {
 					began := time.Now()
 					spans, said, err := p.ask(t.Context(), tr.id(k))
-					if took := time.Since(began); late(took, 10*time.Second) {
+					if took := time.Since(began); late(took, most) {
 						t.Errorf("started %s: trace %d took %v", started, k, took)
 					}
 					if said == "" {
