@@ -65,7 +65,13 @@ func (w *crew) owns(name, work string) bool {
 // each has done in all.
 func (w *crew) work() map[string]int {
 	w.t.Helper()
-	for _, name := range w.alive { // before one of them has done it all
+	return w.workOf(w.alive)
+}
+
+// workOf is work of some of them.
+func (w *crew) workOf(names []string) map[string]int {
+	w.t.Helper()
+	for _, name := range names { // before one of them has done it all
 		c := w.all[name]
 		for _, id := range c.knownTenants() { // as if enough real time had passed
 			if _, err := c.lists.Read(w.t.Context(), id, 0); err != nil {
@@ -74,7 +80,7 @@ func (w *crew) work() map[string]int {
 		}
 	}
 	var wg sync.WaitGroup
-	for _, name := range w.alive {
+	for _, name := range names {
 		wg.Go(func() {
 			c := w.all[name]
 			if err := c.mergeAll(w.t.Context()); err != nil {
@@ -151,9 +157,12 @@ func TestHelp(t *testing.T) {
 	for range 12 {
 		w.anHour("large", 2)
 	}
-	if done := w.work(); len(done) < 2 { // by chance one of the three has no part of it
-		t.Errorf("nobody helps: merges %v", done)
+	// Without the owner, which would take all that is left if it was quick and their part is small.
+	others := slices.DeleteFunc(slices.Clone(w.alive), func(name string) bool { return w.owns(name, "large") })
+	if done := w.workOf(others); len(done) == 0 {
+		t.Errorf("nobody helps of %v", others)
 	}
+	w.work()
 	w.work() // what is left when there is little is for one of them
 	if n := len(w.blocks("large")); n > 12 {
 		t.Errorf("%d blocks are left of 12 hours", n)
