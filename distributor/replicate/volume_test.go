@@ -18,7 +18,7 @@ func TestSmallTenant(t *testing.T) {
 		c := newCluster(t, DefaultConfig(), 6, 3)
 		c.cfg.SmallTenantBytes = DefaultConfig().SmallTenantBytes
 		other := New(c.cfg, c.to, Options{Logger: logger(t)}) // another distributor
-		traces := randomTraces(t, 100)
+		traces := randomTraces(t, 500)                        // most builders have a sixteenth of the ring, and each is to get one
 		builders := func(of tenant.ID) map[portion.Identity]bool {
 			out := map[portion.Identity]bool{}
 			for _, r := range []*Replicator{c.Replicator, other} {
