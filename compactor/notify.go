@@ -63,7 +63,7 @@ func (c *Compactor) maxListAge(id tenant.ID) time.Duration {
 	if w.notified.After(last) {
 		last = w.notified
 	}
-	return max(least, time.Since(last))
+	return max(least, time.Since(last)-time.Nanosecond) // a read of the same instant may have come before
 }
 
 // sweepLongestUnswept sweeps the tenant whose last sweep was the longest ago.

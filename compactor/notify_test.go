@@ -135,3 +135,20 @@ func TestInformedLate(t *testing.T) {
 		sees("it is gone", func() { informed.Store(true) })
 	})
 }
+
+// TestToldAtOnce has a list change, and be told of, before the clock has moved since it was read.
+func TestToldAtOnce(t *testing.T) {
+	testwait.Bubble(t, func(t *testing.T) {
+		store := &backendtest.Memory{}
+		l := newLab(t, store, 33)
+		c := l.watched(store, new(atomic.Int64))
+		for want := range 2 {
+			if s, err := c.readList(t.Context(), "a"); err != nil || len(s.Blocks) != want {
+				t.Fatalf("%v, want %d blocks", err, want)
+			}
+			l.add("a", 1)
+			c.ListChanged("a")
+			time.Sleep(2 * c.cfg.Interval)
+		}
+	})
+}
