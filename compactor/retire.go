@@ -63,7 +63,7 @@ func (c *Compactor) retire(ctx context.Context, id tenant.ID) error {
 		return err
 	}
 	ops := expiredTombstones(s, c.cfg.retention(id), now)
-	if forget := c.forgettable(id, s, now); len(forget) > 0 {
+	if forget := c.expiredTombstones(id, s, now); len(forget) > 0 {
 		ops = append(ops, manifest.Forget{Blocks: forget})
 	}
 	var old []ulid.ULID
@@ -128,8 +128,8 @@ func (c *Compactor) deletable(id tenant.ID, s *manifest.State) (removed []manife
 	return removed, aborted
 }
 
-// forgettable returns the blocks that the list has named long enough.
-func (c *Compactor) forgettable(id tenant.ID, s *manifest.State, now time.Time) (out []ulid.ULID) {
+// expiredTombstones returns the blocks that the list has named long enough.
+func (c *Compactor) expiredTombstones(id tenant.ID, s *manifest.State, now time.Time) (out []ulid.ULID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, list := range [][]manifest.Removed{s.Removed, s.Aborted} {

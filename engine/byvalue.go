@@ -24,17 +24,17 @@ type byValue struct {
 	// If ranged, the condition holds for integers in [lo, hi], and for no others.
 	ranged      bool
 	lo, hi      int64
-	price       int
+	unitCost    int
 	selectivity float64 // a guess for how many spans it holds
 }
 
 func newByValue(f *fieldColumns, s scope, x expr) *byValue {
-	c := &byValue{fieldColumns: f, scope: s, x: x, price: 10 * len(f.columns), selectivity: 0.3}
+	c := &byValue{fieldColumns: f, scope: s, x: x, unitCost: 10 * len(f.columns), selectivity: 0.3}
 	switch x := x.(type) {
 	case *comparisonExpr:
 		c.compares(x)
 	case *patternExpr:
-		c.price *= 3
+		c.unitCost *= 3
 		c.selectivity = 0.05
 		if x.not {
 			c.selectivity = 0.9
@@ -43,7 +43,7 @@ func newByValue(f *fieldColumns, s scope, x expr) *byValue {
 			c.pattern = x
 		}
 	default:
-		c.price *= 2
+		c.unitCost *= 2
 	}
 	c.null = c.test(nil)(none)
 	return c
@@ -113,9 +113,9 @@ func (c *byValue) compares(x *comparisonExpr) {
 	case traceql.OpEqual:
 		c.selectivity = 0.01
 	case traceql.OpNotEqual:
-		c.price, c.selectivity = c.price+5, 0.9
+		c.unitCost, c.selectivity = c.unitCost+5, 0.9
 	default:
-		c.price += 5
+		c.unitCost += 5
 	}
 }
 
@@ -158,7 +158,7 @@ func rangeOf(op traceql.Op, n int64) (lo, hi int64, ok bool) {
 	return 0, 0, false
 }
 
-func (c *byValue) cost() int { return c.price }
+func (c *byValue) cost() int { return c.unitCost }
 
 func (c *byValue) prune(r *run) (verdict, error) {
 	if c.columns[0].Of == storage.OfDuration && c.ranged {

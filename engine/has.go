@@ -12,16 +12,16 @@ import (
 
 // hasCondition is has() or tag(): it holds where one of several conditions on a field does.
 type hasCondition struct {
-	sought *storage.Sought // of has(): its fields depend on the batch
-	ways   []*byValue      // of tag()
-	text   string
+	sought       *storage.Sought // of has(): its fields depend on the batch
+	alternatives []*byValue      // of tag()
+	text         string
 }
 
 func newHas(h *traceql.Has) *hasCondition {
 	if h.Key == nil {
 		return &hasCondition{sought: storage.NewSought(h.Value)}
 	}
-	return &hasCondition{ways: tagConditions(storage.Tag{Key: *h.Key, Value: h.Value}), text: h.Value}
+	return &hasCondition{alternatives: tagConditions(storage.Tag{Key: *h.Key, Value: h.Value}), text: h.Value}
 }
 
 // compileHas leaves tag() to what prunes and orders all conditions on fields.
@@ -31,7 +31,7 @@ func compileHas(h *traceql.Has) condition {
 		return c
 	}
 	var ways disjunction
-	for _, w := range c.ways {
+	for _, w := range c.alternatives {
 		ways = append(ways, w)
 	}
 	return ways
@@ -42,7 +42,7 @@ func (c *hasCondition) reads() (out []storage.Field) {
 	if c.sought != nil && c.sought.MayBeSpanID() {
 		return of(storage.OfSpanID)
 	}
-	for _, w := range c.ways {
+	for _, w := range c.alternatives {
 		out = append(out, w.columns...)
 	}
 	return out
@@ -65,7 +65,7 @@ func (c *hasCondition) eachPlace(r *run, in storage.Bitmap, yield func(storage.F
 	if !in.Any() {
 		return nil
 	}
-	ways := c.ways
+	ways := c.alternatives
 	if c.sought != nil {
 		fields, err := r.fieldsWith(c.sought)
 		if err != nil {

@@ -94,5 +94,5 @@ func textIs(of storage.FieldOf, want string) *byValue {
 
 // fieldFits holds for spans whose value of a field fits.
 func fieldFits(f storage.Field, convert func(*storage.Value) traceql.Value, fits func(*traceql.Value) bool) *byValue {
-	return &byValue{fieldColumns: &fieldColumns{[]storage.Field{f}, convert}, fits: fits, price: 10, selectivity: 0.1}
+	return &byValue{fieldColumns: &fieldColumns{[]storage.Field{f}, convert}, fits: fits, unitCost: 10, selectivity: 0.1}
 }

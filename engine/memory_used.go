@@ -17,8 +17,8 @@ func (m *Metrics) MemoryUsed() (n int64) {
 // memoryUsed has those values that the counter has met first: so each counts once in a query.
 func (c *compareCounter) memoryUsed() (n int64) {
 	for _, of := range c.fields {
-		of.told()
-		n += int64(c.fieldBytes(&of.field) + 8*(cap(of.counts)+cap(of.met)) + of.valueBytes)
+		of.keepsValues()
+		n += int64(c.fieldBytes(&of.field) + 8*(cap(of.counts)+cap(of.seen)) + of.valueBytes)
 	}
 	for _, t := range c.tables {
 		n += int64(cap(t.values))*int64(unsafe.Sizeof(groupValue{})) + 8*int64(len(t.byGroup))

@@ -39,13 +39,13 @@ type compareCounter struct {
 // comparedField is what is known of one field. Counts stand by side and point.
 type comparedField struct {
 	*fieldValues
-	full       bool     // it is known here that there are too many values, see told
+	full       bool     // it is known here that there are too many values, see keepsValues
 	counts     []uint64 // by place of a value; those behind the last one that was met may be missing
 	totals     []uint64
 	valueBytes int // about what the values take that this counter has met first
-	// met has the places of the values that this counter has met first, and once it is full of all that it
+	// seen has the places of the values that this counter has met first, and once it is full of all that it
 	// has counted.
-	met     storage.Bitmap
+	seen    storage.Bitmap
 	lacking bool // see LacksValues
 	// exemplars has a span of each side that has the field, of the trace with the smallest hash,
 	// which is minHash.

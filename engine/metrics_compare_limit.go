@@ -190,8 +190,8 @@ func (c *compareCounter) fieldNamed(f traceql.Field) (*comparedField, error) {
 	return to, nil
 }
 
-// told reports whether the values of a field are still told apart. If not, it lets their counts go.
-func (of *comparedField) told() bool {
+// keepsValues reports whether the values of a field are still told apart. If not, it lets their counts go.
+func (of *comparedField) keepsValues() bool {
 	if !of.full && of.dropped.Load() {
 		of.forget()
 	}
@@ -203,22 +203,22 @@ func (of *comparedField) forget() {
 	if width := len(of.totals); len(of.kept.values) > 0 {
 		for place := range len(of.counts) / width {
 			if !isZero(of.counts[place*width:][:width]) {
-				of.meet(place)
+				of.markSeen(place)
 			}
 		}
 		of.valueBytes /= 2 // without a table to look them up
 	} else {
-		of.met, of.valueBytes = nil, 0
+		of.seen, of.valueBytes = nil, 0
 	}
 	of.full, of.counts = true, nil
 }
 
-// meet adds the value at a place to met.
-func (of *comparedField) meet(place int) {
-	for len(of.met) <= place>>6 {
-		of.met = append(of.met, 0)
+// markSeen adds the value at a place to seen.
+func (of *comparedField) markSeen(place int) {
+	for len(of.seen) <= place>>6 {
+		of.seen = append(of.seen, 0)
 	}
-	of.met.Set(place)
+	of.seen.Set(place)
 }
 
 // place returns the place of a value, for which there are counts then; -1 if there are too many
@@ -228,19 +228,19 @@ func (c *compareCounter) place(to *comparedField, v plainValue) int32 {
 	if isNew {
 		bytes := valueBytes(v)
 		to.valueBytes += bytes
-		to.meet(int(p))
+		to.markSeen(int(p))
 		c.values.grown(to.fieldValues, p, 16*c.points+bytes)
 	}
 	if n := (int(p) + 1) * 2 * c.points; n > len(to.counts) {
 		if drops := c.values.drops.Load(); drops != c.drops {
 			c.drops = drops
 			for _, of := range c.fields {
-				of.told()
+				of.keepsValues()
 			}
 		}
 		to.grow(n)
 	}
-	if !to.told() {
+	if !to.keepsValues() {
 		return -1
 	}
 	return p

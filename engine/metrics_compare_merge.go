@@ -25,19 +25,19 @@ func (c *compareCounter) merge(ctx context.Context, other counter) error {
 				to.minHash[side], to.exemplars[side] = hash, o.exemplars[side]
 			}
 		}
-		told := to.told() && o.told()
-		if !told {
-			to.told() // both let their counts go
-			o.told()
+		kept := to.keepsValues() && o.keepsValues()
+		if !kept {
+			to.keepsValues() // both let their counts go
+			o.keepsValues()
 		}
 		to.valueBytes, to.lacking = to.valueBytes+o.valueBytes, to.lacking || o.lacking
-		if len(o.met) > len(to.met) {
-			to.met, o.met = o.met, to.met
+		if len(o.seen) > len(to.seen) {
+			to.seen, o.seen = o.seen, to.seen
 		}
-		for i, w := range o.met {
-			to.met[i] |= w
+		for i, w := range o.seen {
+			to.seen[i] |= w
 		}
-		if !told {
+		if !kept {
 			continue
 		}
 		if len(o.counts) > len(to.counts) {

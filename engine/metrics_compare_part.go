@@ -38,9 +38,9 @@ func (c *compareCounter) part(ctx context.Context) (CounterPart, error) {
 				p.Examples = append(p.Examples, e.part(2*len(p.Compared)+side, of.minHash[side]))
 			}
 		}
-		values, told := of.list()
-		part := ComparedPart{Field: f, Full: !told, Totals: slices.Clone(of.totals)}
-		for place, width := 0, 2*c.points; told && place*width < len(of.counts); place++ {
+		values, kept := of.list()
+		part := ComparedPart{Field: f, Full: !kept, Totals: slices.Clone(of.totals)}
+		for place, width := 0, 2*c.points; kept && place*width < len(of.counts); place++ {
 			if err := check.Step(passes(width)); err != nil {
 				return p, err
 			}

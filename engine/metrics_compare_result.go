@@ -23,8 +23,8 @@ func (c *compareCounter) result(ctx context.Context) ([]denseSeries, error) {
 	}
 	for f, of := range c.fields {
 		name := f.String()
-		values, told := of.list()
-		tooMany := !told
+		values, kept := of.list()
+		tooMany := !kept
 		for side, kinds := range [2][2]string{{traceql.MetaBaseline, traceql.MetaBaselineTotal}, {traceql.MetaSelection, traceql.MetaSelectionTotal}} {
 			if total := of.totals[side*c.points:][:c.points]; !isZero(total) {
 				add(traceql.LabelMeta, kinds[1], name, traceql.Value{}, total)

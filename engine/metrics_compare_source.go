@@ -64,17 +64,17 @@ func (m *Metrics) ComparedSource(from uint64) *ComparedSource {
 	point, _ := m.query.steps.Of(from)
 	var packed []byte
 	for _, of := range c.fields {
-		values, told := of.list()
-		f := sourceField{field: of.field, totals: [2]uint64{of.totals[point], of.totals[c.points+point]}, some: !told}
-		if packed = packed[:0]; told {
+		values, kept := of.list()
+		f := sourceField{field: of.field, totals: [2]uint64{of.totals[point], of.totals[c.points+point]}, some: !kept}
+		if packed = packed[:0]; kept {
 			for place := range len(of.counts) / (2 * c.points) {
 				if a, b := of.side(place, 0, c.points)[point], of.side(place, 1, c.points)[point]; a+b > 0 {
 					packed = binary.AppendUvarint(binary.AppendUvarint(values.pack(packed, place), a), b)
 				}
 			}
 		} else {
-			of.told()
-			for place := range of.met.Each {
+			of.keepsValues()
+			for place := range of.seen.Each {
 				if place < len(of.kept.values) { // unless they were not kept
 					packed = of.kept.pack(packed, place)
 				}
@@ -117,7 +117,7 @@ func (m *Metrics) AddComparedSource(ctx context.Context, s *ComparedSource, from
 			rest = rest[n:]
 			return x
 		}
-		for len(rest) > 0 && to.told() {
+		for len(rest) > 0 && to.keepsValues() {
 			if err := check.Step(1); err != nil {
 				return err
 			}
@@ -139,7 +139,7 @@ func (m *Metrics) AddComparedSource(ctx context.Context, s *ComparedSource, from
 // answer would be wrong: the spans have to be counted again, in another fork.
 func (m *Metrics) LacksValues() bool {
 	for _, of := range m.counts[0].(*compareCounter).fields {
-		if of.lacking && of.told() {
+		if of.lacking && of.keepsValues() {
 			return true
 		}
 	}

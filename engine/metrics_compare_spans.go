@@ -109,7 +109,7 @@ func addTo(to, counts []uint32) {
 // apart, it has f count them.
 func (c *compareCounter) addField(f *storage.ValueCounter, to *comparedField, convert func(*storage.Value) traceql.Value, rows []uint32) {
 	addCounts(to.totals, rows)
-	if !to.told() {
+	if !to.keepsValues() {
 		return
 	}
 	f.Rows, f.Counts = rows, &to.counts
@@ -181,7 +181,7 @@ func (c *compareCounter) countEvents(r *run, b *comparedBatch, counted storage.C
 					c.show(r, b, to, row)
 				}
 			}
-			if !to.told() {
+			if !to.keepsValues() {
 				return nil
 			}
 			c.places = c.placesOf(to, &v, c.places[:0])

@@ -103,8 +103,8 @@ func (m *Metrics) observeAs(ctx context.Context, p pass, b storage.Batch, withou
 	return m.observeHere(ctx, b, nil, without)
 }
 
-// takeAway undoes add, of a function that minutes answer.
-func (t *seriesCounter) takeAway(n int) {
+// subtract undoes add, of a function that minutes answer.
+func (t *seriesCounter) subtract(n int) {
 	for i, s := range t.chunk.series[:n] {
 		if spans := &t.spans[int(s)*t.points+int(t.chunk.points[i])]; *spans > 0 {
 			*spans--

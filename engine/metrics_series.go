@@ -106,7 +106,7 @@ func (t *seriesCounter) count(r *run, rows storage.Bitmap) error {
 		case counting:
 			t.add(len(at))
 		case undoing:
-			t.takeAway(len(at))
+			t.subtract(len(at))
 		}
 		if t.exemplars != nil && t.pass != undoing {
 			if err := t.exemplars.consider(r, c, at, &starts, t.Attr != nil); err != nil {

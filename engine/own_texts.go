@@ -8,7 +8,7 @@ import (
 // ownTexts copies texts out of the memory of batches, side by side. It knows most of those that it
 // has copied: values come again with every batch.
 type ownTexts struct {
-	room  *strings.Builder
+	arena *strings.Builder
 	known []string // by hash, the last one
 }
 
@@ -29,12 +29,12 @@ func (o *ownTexts) copyOf(s string) (own string, isNew bool) {
 	if *e == s && s != "" {
 		return *e, false
 	}
-	if o.room == nil || o.room.Len()+len(s) > o.room.Cap() {
-		o.room = new(strings.Builder)
-		o.room.Grow(max(ownTextBytes, len(s)))
+	if o.arena == nil || o.arena.Len()+len(s) > o.arena.Cap() {
+		o.arena = new(strings.Builder)
+		o.arena.Grow(max(ownTextBytes, len(s)))
 	}
-	from := o.room.Len()
-	o.room.WriteString(s)
-	*e = o.room.String()[from:]
+	from := o.arena.Len()
+	o.arena.WriteString(s)
+	*e = o.arena.String()[from:]
 	return *e, true
 }

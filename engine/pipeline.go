@@ -206,7 +206,7 @@ func (s selecting) apply(r *run, sets *spansets) error {
 		of = make(order, r.rows)
 	}
 	for _, list := range rounds {
-		if err := s.together(r, sets, list, of); err != nil {
+		if err := s.selectBatch(r, sets, list, of); err != nil {
 			return err
 		}
 	}
@@ -223,8 +223,8 @@ func (s selecting) choose(r *run, sets *spansets, in, out storage.Bitmap) (order
 	return s.evalOrdered(r, in, out, sets.order)
 }
 
-// together selects of spansets of different traces, and sets the order of what is left.
-func (s selecting) together(r *run, sets *spansets, list []*spanset, to order) error {
+// selectBatch selects of spansets of different traces, and sets the order of what is left.
+func (s selecting) selectBatch(r *run, sets *spansets, list []*spanset, to order) error {
 	defer r.release(r.mark())
 	in, out := r.bitmap(), r.bitmap()
 	for _, x := range list {

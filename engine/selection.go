@@ -30,12 +30,12 @@ func (f filter) evalOrdered(r *run, in, out storage.Bitmap, of order) (order, er
 
 // orSelection is `||`.
 type orSelection struct {
-	l, r  selection
-	both  condition // of l and r, if they are filters; else nil
-	price int
+	l, r     selection
+	both     condition // of l and r, if they are filters; else nil
+	unitCost int
 }
 
-func (s *orSelection) cost() int { return s.price }
+func (s *orSelection) cost() int { return s.unitCost }
 
 func (s *orSelection) eval(r *run, in, out storage.Bitmap) error {
 	if s.both != nil {
@@ -76,12 +76,12 @@ func conditionOf(s selection) condition {
 
 // joinSelection is `&&`, or a structural operator.
 type joinSelection struct {
-	op    *structural // nil: &&
-	l, r  selection
-	price int
+	op       *structural // nil: &&
+	l, r     selection
+	unitCost int
 }
 
-func (s *joinSelection) cost() int { return s.price }
+func (s *joinSelection) cost() int { return s.unitCost }
 
 // eval selects one side first, the other one only in traces where that has spans.
 func (s *joinSelection) eval(r *run, in, out storage.Bitmap) error {

@@ -26,7 +26,7 @@ const unsortedTexts = 256 << 10
 func (t *textSet) add(s string) {
 	t.bytes += textBytes(s)
 	t.list = append(t.list, s)
-	t.tidy()
+	t.compactIfDue()
 }
 
 // reserve makes room for n more texts, and for as many as there are.
@@ -38,7 +38,7 @@ func (t *textSet) reserve(n int) {
 
 func textBytes(s string) int64 { return int64(len(s)) + 24 }
 
-func (t *textSet) tidy() {
+func (t *textSet) compactIfDue() {
 	if len(t.list) > 2*t.sorted+unsortedTexts {
 		t.sort()
 	}
@@ -112,7 +112,7 @@ func (t *textSet) merge(o *textSet) {
 	}
 	t.reserve(len(o.list))
 	t.list, t.bytes = append(t.list, o.list...), t.bytes+o.bytes
-	t.tidy()
+	t.compactIfDue()
 }
 
 // textsAtOnce are copied by one goroutine.

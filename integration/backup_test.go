@@ -52,7 +52,7 @@ func TestBackup(t *testing.T) {
 		t.Fatalf("restore: %v\n%s", err, out)
 	}
 	p = start(t, restored)
-	p.awaitReplay(t)
+	p.awaitReady(t)
 	for k := range 20 - parts + 1 {
 		if n := len(p.spansOf(t, tr.id(k))); n != spansPerPush {
 			t.Errorf("trace %d: %d of %d spans", k, n, spansPerPush)

@@ -47,7 +47,7 @@ func TestReadsAreReported(t *testing.T) {
 		return s3test.Fault{}
 	})
 	p := start(t, t.TempDir(), append(onS3(&proxy.Server), "--set", "storage.s3.hedge_after=0s", "--set", "compactor.interval=1h", "--set", "self_tracing.enabled=false")...)
-	p.awaitReplay(t)
+	p.awaitReady(t)
 	some := 0
 	for _, path := range []string{"/api/v2/traces/" + tr.id(0).String(), "/api/v2/traces/" + tr.id(17).String(), "/api/v2/traces/" + tr.id(0).String(),
 		"/api/search?limit=100&q=" + url.QueryEscape(everything), "/api/metrics/query?since=1h&q=" + url.QueryEscape(everything+" | rate()")} {
@@ -106,7 +106,7 @@ func TestCopiedBucket(t *testing.T) {
 		t.Fatalf("rebuild: %v\n%s", err, out)
 	}
 	p := start(t, t.TempDir(), flags...)
-	p.awaitReplay(t)
+	p.awaitReady(t)
 	for k := range 18 {
 		if v := judge([parts]bool{true, true, true}, p.spansOf(t, tr.id(k))); v != (verdict{}) {
 			t.Errorf("trace %d: %v", k, v)

@@ -99,7 +99,7 @@ func TestDiskFull(t *testing.T) {
 			tr.check(t, p, "full")
 			p.stop(t, syscall.SIGKILL)
 			p = start(t, data, args...)
-			p.awaitReplay(t)
+			p.awaitReady(t)
 			tr.check(t, p, "started on a full disk")
 			if err := os.Remove(ballast); err != nil {
 				t.Fatal(err)

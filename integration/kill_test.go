@@ -148,7 +148,7 @@ func (h *history) live(patience time.Duration) {
 	}
 	// Each answer must be there now, however busy the machine is.
 	p := start(h.t, h.dir, append(h.args, "--set", "frontend.query_timeout=2m", "--set", "compactor.grace=12m")...)
-	p.awaitReplay(h.t)
+	p.awaitReady(h.t)
 	v := h.check(h.t, p, "in the end")
 	p.flush(h.t)
 	v = v.and(h.check(h.t, p, "in blocks"))
@@ -278,7 +278,7 @@ func TestTermUnderLoad(t *testing.T) {
 	}
 	wg.Wait()
 	p = start(t, dir)
-	p.awaitReplay(t)
+	p.awaitReady(t)
 	tr.check(t, p, "started again")
 }
 

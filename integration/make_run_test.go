@@ -43,7 +43,7 @@ func TestMakeRunOnS3(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		p.awaitReplay(t)
+		p.awaitReady(t)
 		if err := p.send(t.Context(), tr.request(n)); err != nil {
 			t.Fatal(err)
 		}

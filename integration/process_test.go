@@ -342,8 +342,8 @@ var (
 	errLate   = errors.New("no answer in time")
 )
 
-// awaitReplay waits until the log has been read.
-func (p *process) awaitReplay(t *testing.T) {
+// awaitReady waits until the process says that it is ready.
+func (p *process) awaitReady(t *testing.T) {
 	t.Helper()
 	testwait.Until(t, "the log has been read", func() bool {
 		code, body := get(t, "http://"+p.tempo+"/ready")

@@ -73,7 +73,7 @@ func TestReleased(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		p.awaitReplay(t)
+		p.awaitReady(t)
 		check := func() {
 			t.Helper()
 			for k := range max(0, pushed-parts) {

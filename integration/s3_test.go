@@ -60,7 +60,7 @@ func TestOnS3(t *testing.T) {
 		t.Errorf("left on the disk: %v", left)
 	}
 	p = start(t, t.TempDir(), onS3(server)...)
-	p.awaitReplay(t)
+	p.awaitReady(t)
 	began := time.Now()
 	check()
 	t.Logf("%d look-ups in %v", 20-parts, time.Since(began))
@@ -74,7 +74,7 @@ func TestOnS3WithoutConditions(t *testing.T) {
 	dir, tr := t.TempDir(), newTraffic()
 	for n := range parts + 1 { // each start finds what came before
 		p := start(t, dir, onS3(&proxy.Server)...)
-		p.awaitReplay(t)
+		p.awaitReady(t)
 		if err := p.send(t.Context(), tr.request(n)); err != nil {
 			t.Fatal(err)
 		}

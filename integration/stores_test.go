@@ -47,7 +47,7 @@ func testOnStore(t *testing.T, m s3test.Vendor) {
 	check("merged")
 	p.stop(t, syscall.SIGTERM)
 	p = start(t, t.TempDir(), flags...)
-	p.awaitReplay(t)
+	p.awaitReady(t)
 	check("started again")
 	bin, err := clew()
 	if err != nil {

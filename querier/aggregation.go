@@ -44,21 +44,21 @@ const (
 // sources, as many at a time as querier.concurrency says, and then through the traces that
 // lie in several of them.
 type aggregation[A aggregator[A]] struct {
-	plan  *plan
-	scan  *columnScan
-	unit  unit
-	total A       // without what forks have
-	paid  int64   // memory that was charged for it
-	order []int32 // all sources that are read
+	plan    *plan
+	scan    *columnScan
+	unit    unit
+	total   A       // without what forks have
+	charged int64   // memory that was charged for it
+	order   []int32 // all sources that are read
 	// fromIndex, if not nil, gathers what a source knows without being read by column. It
 	// reports whether that is all.
 	fromIndex func(context.Context, *source) (bool, error)
 	// beforeWave, if not nil, is called with sources before they are read.
 	beforeWave func(ctx context.Context, wave []int32) error
 
-	// Guarded by telling: one goroutine at a time tells the client what is gathered so far.
-	telling  sync.Mutex
-	progress *progress
+	// Guarded by progressMu: one goroutine at a time tells the client what is gathered so far.
+	progressMu sync.Mutex
+	progress   *progress
 
 	forks forks[A]
 	// memory, if not nil, remembers what sources contribute.
@@ -143,7 +143,7 @@ func (a *aggregation[A]) readSource(ctx context.Context, i int32, s storage.Sour
 		}
 		if all {
 			a.sourceRead(i)
-			return a.tellIfDue()
+			return a.reportIfDue()
 		}
 	}
 	own, err := a.scan.openAsStep(ctx, i, s)
@@ -151,7 +151,7 @@ func (a *aggregation[A]) readSource(ctx context.Context, i int32, s storage.Sour
 		return err
 	}
 	if apart := a.apart(i); apart != nil {
-		if err := a.readApart(ctx, i, s, own, concurrency, apart); !errors.Is(err, engine.ErrSourceCounts) {
+		if err := a.readPerSource(ctx, i, s, own, concurrency, apart); !errors.Is(err, engine.ErrSourceCounts) {
 			return err
 		}
 		a.uncount(ctx, own, apart)
@@ -177,7 +177,7 @@ func (a *aggregation[A]) readBatches(ctx context.Context, i int32, s storage.Sou
 			}
 			bytes := a.total.Bytes(b)
 			expect(ctx, func() int64 { return bytes })
-			if err := a.plan.afford(0, bytes); err != nil {
+			if err := a.plan.checkReadLimit(0, bytes); err != nil {
 				_ = g.Wait()
 				return err
 			}
@@ -186,12 +186,12 @@ func (a *aggregation[A]) readBatches(ctx context.Context, i int32, s storage.Sou
 				if err := a.readBatch(each, i, own, n, to); err != nil {
 					return err
 				}
-				return a.tellIfDue()
+				return a.reportIfDue()
 			})
 		}
 		err := g.Wait()
-		if to.apart {
-			err = a.addApart(ctx, i, own, to, err)
+		if to.perSource {
+			err = a.addPerSource(ctx, i, own, to, err)
 		}
 		if err == nil {
 			a.sourceRead(i)
@@ -206,7 +206,7 @@ func (a *aggregation[A]) readBatches(ctx context.Context, i int32, s storage.Sou
 // readBatch gathers what a batch has of whole traces, and notes which others may matter.
 func (a *aggregation[A]) readBatch(ctx context.Context, i int32, own *scannedSource, n int, to *forks[A]) error {
 	b := own.batches[n]
-	ctx, leave := a.plan.room.enter(ctx, b)
+	ctx, leave := a.plan.limiter.enter(ctx, b)
 	defer leave()
 	traces := storage.TraceIDsOf
 	if own.splitIn(n) != nil { // then it matters when they were
@@ -234,8 +234,8 @@ func (a *aggregation[A]) readBatch(ctx context.Context, i int32, own *scannedSou
 		a.seen.Traces += int64(len(rest.IDs))
 	}
 	a.mu.Unlock()
-	if err := f.pay(ctx); err != nil {
-		if to.apart { // which takes more than to count the source with others
+	if err := f.charge(ctx); err != nil {
+		if to.perSource { // which takes more than to count the source with others
 			err = to.invalidate(engine.ErrSourceCounts)
 		}
 		return err

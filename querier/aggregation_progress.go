@@ -17,13 +17,13 @@ func (a *aggregation[A]) onProgress(ctx context.Context, tell func() error) {
 	})
 }
 
-// tellIfDue tells the client what is gathered so far, unless another goroutine does.
-func (a *aggregation[A]) tellIfDue() error {
-	if a.progress == nil || !a.telling.TryLock() {
+// reportIfDue tells the client what is gathered so far, unless another goroutine does.
+func (a *aggregation[A]) reportIfDue() error {
+	if a.progress == nil || !a.progressMu.TryLock() {
 		return nil
 	}
-	defer a.telling.Unlock()
-	return a.progress.tellIfDue()
+	defer a.progressMu.Unlock()
+	return a.progress.reportIfDue()
 }
 
 // pointsFinished are those of a metrics query at which the total changes no more.

@@ -20,7 +20,7 @@ import (
 type blockOverlap struct {
 	numbers  map[partKey]int32 // of the parts that were compared with each other
 	traces   occurrences
-	meetings func() []traceindex.Meeting // the same, by parts
+	overlaps func() []traceindex.Overlap // the same, by parts
 }
 
 // partKey names the normal or the out-of-window traces of a block.
@@ -89,7 +89,7 @@ func (p *plan) useOverlap(s *blockOverlap) {
 		return int(n), ok
 	}, &splitTraces{
 		index:          s,
-		meetings:       s.meetings,
+		overlaps:       s.overlaps,
 		mask:           ^uint64(0),
 		inSeveralParts: func(hash uint64) bool { return len(s.traces.of(hash)) > 0 },
 		eachPart: func(hash uint64, yield func(int)) {
@@ -147,7 +147,7 @@ func (p *plan) compareBlocks(ctx context.Context) error {
 		return err
 	}
 	s.traces = newOccurrences(all)
-	s.meetings = sync.OnceValue(func() []traceindex.Meeting { return traceindex.MeetingsOf(s.traces.each) })
+	s.overlaps = sync.OnceValue(func() []traceindex.Overlap { return traceindex.OverlapsOf(s.traces.each) })
 	if !slices.ContainsFunc(jobs, func(i int32) bool { return p.sources[i].failed }) {
 		p.querier.overlaps.put(overlapKey{p.tenant, p.shard}, s)
 	}

@@ -17,10 +17,10 @@ type budgetError struct{ *traceql.RequestError }
 
 func (e *budgetError) Unwrap() error { return e.RequestError }
 
-// afford is an error if the query has read so much that bytes more are too many. Those read
+// checkReadLimit is an error if the query has read so much that bytes more are too many. Those read
 // before do not count: a search has one budget to find traces and another one to read their
 // spans, so that it can always answer with what it found.
-func (p *plan) afford(before, bytes int64) error {
+func (p *plan) checkReadLimit(before, bytes int64) error {
 	most, key := p.querier.cfg.MaxReadBytes, "querier.max_read_bytes"
 	if own := p.limits.Query.MaxReadBytes; own > 0 {
 		most, key = own, "limits.query.max_read_bytes"

@@ -61,7 +61,7 @@ func (f *columnFinder) matchSource(ctx context.Context, own *scannedSource, step
 		step.Spans += int64(b.Rows())
 		bytes := f.program.Bytes(b)
 		expect(ctx, func() int64 { return bytes })
-		if err := f.plan.afford(0, bytes); err != nil {
+		if err := f.plan.checkReadLimit(0, bytes); err != nil {
 			_ = g.Wait()
 			return err
 		}
@@ -76,7 +76,7 @@ func (f *columnFinder) matchSource(ctx context.Context, own *scannedSource, step
 
 // matchBatch returns the traces of batch n that match or, of those that are split, may.
 func (f *columnFinder) matchBatch(ctx context.Context, own *scannedSource, n int) ([]uint32, error) {
-	ctx, leave := f.plan.room.enter(ctx, own.batches[n])
+	ctx, leave := f.plan.limiter.enter(ctx, own.batches[n])
 	defer leave()
 	whole, err := f.scan.wholeIn(ctx, own, n)
 	if err != nil {

@@ -22,11 +22,11 @@ type columnScan struct {
 	sources map[int32]*scannedSource // by place in plan.sources
 
 	// By source, see skipCopies and skipCopiedTraces.
-	spanSets map[int32][]spanSet
-	allSets  []*spanSet // the same, in the order of the sources
-	copied   map[int32][]copiedFrom
-	wholly   map[whollyCopied]firstCopy
-	noted    map[int32]int // of copied, how many are in wholly
+	spanSets   map[int32][]spanSet
+	allSets    []*spanSet // the same, in the order of the sources
+	copied     map[int32][]copiedFrom
+	fullCopies map[whollyCopied]firstCopy
+	noted      map[int32]int // of copied, how many are in fullCopies
 
 	recalled map[int32]*recalledSource // by source, if it is remembered what it contributes
 }

@@ -20,9 +20,9 @@ import (
 // trace. Sources know the roots of their fragments without reading columns, so a trace is put
 // together only where they name different ones.
 type rootFinder struct {
-	scan  *columnScan
-	roots *engine.SplitRoots
-	paid  int64 // memory that was charged for them
+	scan    *columnScan
+	roots   *engine.SplitRoots
+	charged int64 // memory that was charged for them
 	// keys names the split traces of each source and their roots. It does not change while sources are read.
 	keys map[int32][32]byte
 }
@@ -65,8 +65,8 @@ func (f *rootFinder) set(ctx context.Context, list []candidate) error {
 	if err != nil {
 		return err
 	}
-	more := f.roots.MemoryUsed() - f.paid
-	f.paid += more
+	more := f.roots.MemoryUsed() - f.charged
+	f.charged += more
 	return memory.Of(ctx).Query().Charge(more)
 }
 

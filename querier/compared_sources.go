@@ -89,7 +89,7 @@ func (c *comparedSources) add(ctx context.Context, i int32, own *scannedSource, 
 func countCompared(ctx context.Context, counts *metricsAggregation, m *engine.Metrics, roots *engine.SplitRoots) (*metricsAggregation, error) {
 	p := counts.plan
 	run := func(a *metricsAggregation, anew bool) error {
-		finder := &rootFinder{scan: a.scan, roots: roots, keys: map[int32][32]byte{}, paid: roots.MemoryUsed()}
+		finder := &rootFinder{scan: a.scan, roots: roots, keys: map[int32][32]byte{}, charged: roots.MemoryUsed()}
 		a.beforeWave = finder.find
 		if c := rememberSources(p, a.scan, m); c != nil {
 			m.KeepValues()

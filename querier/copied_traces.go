@@ -41,7 +41,7 @@ func (scan *columnScan) skipCopiedTraces(ctx context.Context, wave, order []int3
 		return err
 	}
 	scan.findWhollyCopied()
-	if len(scan.wholly) == 0 {
+	if len(scan.fullCopies) == 0 {
 		return nil
 	}
 	for _, i := range wave {
@@ -75,7 +75,7 @@ func (scan *columnScan) skipWhollyCopied(ctx context.Context, i int32) error {
 		skipped := storage.NewBitmap(len(t.IDs))
 		for at := range split.Each {
 			hash := traceindex.Hash(&t.IDs[at])
-			switch _, copied := scan.wholly[whollyCopied{hash, i}]; {
+			switch _, copied := scan.fullCopies[whollyCopied{hash, i}]; {
 			case copied:
 				skipped.Set(at)
 			case !scan.aloneIn(hash, i):
@@ -95,17 +95,17 @@ func (scan *columnScan) skipWhollyCopied(ctx context.Context, i int32) error {
 
 // findWhollyCopied notes the traces that were found since the last time.
 func (scan *columnScan) findWhollyCopied() {
-	if scan.wholly == nil {
-		scan.wholly, scan.noted = map[whollyCopied]firstCopy{}, map[int32]int{}
+	if scan.fullCopies == nil {
+		scan.fullCopies, scan.noted = map[whollyCopied]firstCopy{}, map[int32]int{}
 	}
 	for i, list := range scan.copied {
 		for _, from := range list[scan.noted[i]:] {
-			if scan.plan.sources[from.earlier.source].failed || len(scan.wholly)+from.copies.Len() > maxWhollyCopied {
+			if scan.plan.sources[from.earlier.source].failed || len(scan.fullCopies)+from.copies.Len() > maxWhollyCopied {
 				continue
 			}
 			for t := range from.copies.Each {
 				if t.Spans == nil {
-					scan.wholly[whollyCopied{t.Hash, i}] = firstCopy{from.earlier, t.First}
+					scan.fullCopies[whollyCopied{t.Hash, i}] = firstCopy{from.earlier, t.First}
 				}
 			}
 		}
@@ -117,7 +117,7 @@ func (scan *columnScan) findWhollyCopied() {
 func (scan *columnScan) aloneIn(hash uint64, i int32) bool {
 	alone := true
 	scan.plan.split.eachSource(hash, func(source int32) {
-		if _, copied := scan.wholly[whollyCopied{hash, source}]; source != i && !copied {
+		if _, copied := scan.fullCopies[whollyCopied{hash, source}]; source != i && !copied {
 			alone = false
 		}
 	})
@@ -156,9 +156,9 @@ func (scan *columnScan) skippedAfterAll(ctx context.Context) (out []candidate, e
 // firstOf returns where a trace is looked at that a source skips. That of which it has copies may
 // have copies alone, too.
 func (scan *columnScan) firstOf(hash uint64, source int32) firstCopy {
-	first := scan.wholly[whollyCopied{hash, source}]
+	first := scan.fullCopies[whollyCopied{hash, source}]
 	for {
-		next, copied := scan.wholly[whollyCopied{hash, first.set.source}]
+		next, copied := scan.fullCopies[whollyCopied{hash, first.set.source}]
 		if !copied {
 			return first
 		}

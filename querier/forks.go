@@ -13,29 +13,29 @@ import (
 type fork[A any] struct {
 	gathered A
 	of       []int32 // sources whose batches it has that the total has not
-	paid     int64   // memory that was charged for it
+	charged  int64   // memory that was charged for it
 }
 
-// pay charges what the fork has grown by.
-func (f *fork[A]) pay(ctx context.Context) error {
+// charge charges what the fork has grown by.
+func (f *fork[A]) charge(ctx context.Context) error {
 	of, ok := any(f.gathered).(interface{ MemoryUsed() int64 })
 	if !ok {
 		return nil
 	}
 	query, used := memory.Of(ctx).Query(), of.MemoryUsed()
-	if used <= f.paid {
-		query.Release(f.paid - used)
-	} else if err := query.Charge(used - f.paid); err != nil {
+	if used <= f.charged {
+		query.Release(f.charged - used)
+	} else if err := query.Charge(used - f.charged); err != nil {
 		return err
 	}
-	f.paid = used
+	f.charged = used
 	return nil
 }
 
 // forks are those of an aggregation, or of one source if it is counted apart from the others.
 type forks[A aggregator[A]] struct {
-	from  A // has them made
-	apart bool
+	from      A // has them made
+	perSource bool
 
 	mu      sync.Mutex
 	free    []*fork[A]
@@ -85,12 +85,12 @@ func (a *aggregation[A]) mergeForks(ctx context.Context) error {
 		if err := a.total.Merge(ctx, f.gathered); err != nil {
 			return err
 		}
-		memory.Of(ctx).Query().Release(f.paid)
-		total := fork[A]{gathered: a.total, paid: a.paid}
-		if err := total.pay(ctx); err != nil {
+		memory.Of(ctx).Query().Release(f.charged)
+		total := fork[A]{gathered: a.total, charged: a.charged}
+		if err := total.charge(ctx); err != nil {
 			return err
 		}
-		a.paid = total.paid
+		a.charged = total.charged
 		a.mu.Lock()
 		a.finished.forkMerged(f.of)
 		a.mu.Unlock()

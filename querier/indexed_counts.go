@@ -32,7 +32,7 @@ func (c *countedSources) countByIndex(ctx context.Context, i int32, s storage.So
 		if err := apart.ObserveMinutes(ctx, list); err != nil {
 			return err
 		}
-		if err := c.takeCopiesAway(ctx, own, apart); err != nil {
+		if err := c.subtractCopies(ctx, own, apart); err != nil {
 			return err
 		}
 		return c.findExemplars(ctx, own, apart)
@@ -40,7 +40,7 @@ func (c *countedSources) countByIndex(ctx context.Context, i int32, s storage.So
 	return ok, err
 }
 
-func (c *countedSources) takeCopiesAway(ctx context.Context, own *scannedSource, from *engine.Metrics) error {
+func (c *countedSources) subtractCopies(ctx context.Context, own *scannedSource, from *engine.Metrics) error {
 	ahead := newPrefetch(own.all, from.Reads)
 	ahead.startSome(ctx, func(n int) bool { return own.copiedIn(n) != nil })
 	for n, b := range own.all {
@@ -83,10 +83,10 @@ func (c *countedSources) findExemplars(ctx context.Context, own *scannedSource, 
 func (c *countedSources) readBatch(ctx context.Context, b storage.Batch, read func(context.Context) error) error {
 	bytes := c.query.Bytes(b)
 	expect(ctx, func() int64 { return bytes })
-	if err := c.scan.plan.afford(0, bytes); err != nil {
+	if err := c.scan.plan.checkReadLimit(0, bytes); err != nil {
 		return err
 	}
-	ctx, leave := c.scan.plan.room.enter(ctx, b)
+	ctx, leave := c.scan.plan.limiter.enter(ctx, b)
 	defer leave()
 	return read(ctx)
 }
@@ -99,8 +99,8 @@ func (own *scannedSource) copiedIn(n int) storage.Bitmap {
 	return own.copied[n]
 }
 
-// readApart gathers a source that is to be remembered.
-func (a *aggregation[A]) readApart(ctx context.Context, i int32, s storage.Source, own *scannedSource, concurrency int, apart *forks[A]) error {
+// readPerSource gathers a source that is to be remembered.
+func (a *aggregation[A]) readPerSource(ctx context.Context, i int32, s storage.Source, own *scannedSource, concurrency int, apart *forks[A]) error {
 	by, ok := a.memory.(indexCounter[A])
 	if !ok {
 		return a.readBatches(ctx, i, s, own, concurrency, apart)
@@ -116,14 +116,14 @@ func (a *aggregation[A]) readApart(ctx context.Context, i int32, s storage.Sourc
 	if err := a.noteWhole(ctx, i, own, f); err != nil {
 		return err
 	}
-	if apart.put(f); f.pay(ctx) != nil { // it takes more than to count the source with others
+	if apart.put(f); f.charge(ctx) != nil { // it takes more than to count the source with others
 		return engine.ErrSourceCounts
 	}
-	if err := a.addApart(ctx, i, own, apart, nil); err != nil {
+	if err := a.addPerSource(ctx, i, own, apart, nil); err != nil {
 		return err
 	}
 	a.sourceRead(i)
-	return a.tellIfDue()
+	return a.reportIfDue()
 }
 
 // noteWhole notes that a fork has all batches of a source.

@@ -215,7 +215,7 @@ func (c *minuteCount) findIn(ctx context.Context, links *minutes.Links, i int32,
 		return err
 	}
 	return own.eachBatchOf(ctx, ordinals, minutes.TargetFields, func(n int, places []uint32) error {
-		ctx, leave := c.plan.room.enter(ctx, own.batches[n])
+		ctx, leave := c.plan.limiter.enter(ctx, own.batches[n])
 		defer leave()
 		b, _, places, err := c.scan.excerpt(ctx, own, n, places, minutes.TargetFields)
 		if err != nil {

@@ -57,9 +57,9 @@ type minuteCount struct {
 	order []int32 // the sources with spans of its time
 	pieces
 
-	mu    sync.Mutex
-	total *minutes.Table
-	paid  int64 // memory that was charged for it
+	mu      sync.Mutex
+	total   *minutes.Table
+	charged int64 // memory that was charged for it
 }
 
 func newMinuteCount(p *plan, req *minutes.Request) *minuteCount {
@@ -141,11 +141,11 @@ func (c *minuteCount) add(ctx context.Context, list ...viewed) error {
 	if err := c.checkSize(c.total.Bytes()); err != nil {
 		return err
 	}
-	if more := c.total.Bytes() - c.paid; more > 0 {
+	if more := c.total.Bytes() - c.charged; more > 0 {
 		if err := memory.Of(ctx).Query().Charge(more); err != nil {
 			return err
 		}
-		c.paid += more
+		c.charged += more
 	}
 	return nil
 }

@@ -186,14 +186,14 @@ func (c *minuteCount) eachBatch(ctx context.Context, name string, set *spanSet, 
 		defer part.ForgetTraces(ctx, batches)
 	}
 	return c.scan.steps.run(ctx, name, s.Name(), func(ctx context.Context, step *traceql.PlanStep) error {
-		ahead, paid := newPrefetch(batches, func(context.Context, storage.Batch) []storage.Field { return fields }), grows.Bytes()
+		ahead, charged := newPrefetch(batches, func(context.Context, storage.Batch) []storage.Field { return fields }), grows.Bytes()
 		ahead.start(ctx)
 		for n, b := range batches {
-			if err := c.plan.afford(0, 0); err != nil {
+			if err := c.plan.checkReadLimit(0, 0); err != nil {
 				return err
 			}
 			ahead.need(ctx, n)
-			one, leave := c.plan.room.enter(ctx, b)
+			one, leave := c.plan.limiter.enter(ctx, b)
 			err := read(one, first+n, b)
 			leave()
 			if err != nil {
@@ -202,10 +202,10 @@ func (c *minuteCount) eachBatch(ctx context.Context, name string, set *spanSet, 
 			if err := c.checkSize(grows.Bytes()); err != nil {
 				return err
 			}
-			if err := memory.Of(ctx).Charge(grows.Bytes() - paid); err != nil {
+			if err := memory.Of(ctx).Charge(grows.Bytes() - charged); err != nil {
 				return err
 			}
-			step.Spans, paid = step.Spans+int64(b.Rows()), grows.Bytes()
+			step.Spans, charged = step.Spans+int64(b.Rows()), grows.Bytes()
 		}
 		return nil
 	})

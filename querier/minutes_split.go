@@ -78,7 +78,7 @@ func (c *minuteCount) appendBlock(sets []*spanSet, source int32) []*spanSet {
 func (c *minuteCount) findHomes(ctx context.Context) (*homes, error) {
 	hs, split := &homes{c, map[*spanSet]*home{}, map[uint64]bool{}}, c.plan.split
 	var sets []*spanSet
-	for _, m := range split.meetings() {
+	for _, m := range split.overlaps() {
 		sets = sets[:0]
 		for _, part := range m.Parts {
 			sets = c.appendBlock(sets, split.sourceOf[part])
@@ -182,7 +182,7 @@ func (hs *homes) correct(ctx context.Context, wave []*home) error {
 			return err
 		}
 	}
-	return c.plan.afford(0, 0)
+	return c.plan.checkReadLimit(0, 0)
 }
 
 // splitTraces returns those traces of some sources, sorted, that are wanted and have several fragments.
@@ -228,7 +228,7 @@ func (c *minuteCount) recount(ctx context.Context, list []candidate, sum *splitE
 	}
 	defer c.plan.forgetTraces(ctx, in.sources...)
 	subtract := func(ctx context.Context, b storage.Batch, places []uint32) error {
-		ctx, leave := c.plan.room.enter(ctx, b)
+		ctx, leave := c.plan.limiter.enter(ctx, b)
 		defer leave()
 		return sum.count(ctx, b, places, (*minutes.Table).Subtract)
 	}

@@ -41,7 +41,7 @@ type plan struct {
 	failures       int // sources that have failed
 	tooLargeTraces int // how often one was not looked at as a whole
 
-	room       batchRoom
+	limiter    batchLimiter
 	split      *splitTraces // traces that lie in several sources; nil: nothing is known
 	splitAsked bool         // knownSplitTraces was called
 }

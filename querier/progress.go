@@ -4,22 +4,22 @@ import "time"
 
 // progress tells a client now and then what is found so far. If it is nil, nobody listens.
 type progress struct {
-	every time.Duration
-	last  time.Time
-	tell  func() error
+	every  time.Duration
+	last   time.Time
+	report func() error
 }
 
 func newProgress(every time.Duration, tell func() error) *progress {
-	return &progress{every: every, last: time.Now(), tell: tell}
+	return &progress{every: every, last: time.Now(), report: tell}
 }
 
 func (p *progress) due() bool { return p != nil && time.Since(p.last) >= p.every }
 
-func (p *progress) tellIfDue() error {
+func (p *progress) reportIfDue() error {
 	if !p.due() {
 		return nil
 	}
-	err := p.tell()
+	err := p.report()
 	p.last = time.Now()
 	return err
 }

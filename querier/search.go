@@ -121,7 +121,7 @@ func (s *search) run(ctx context.Context, within storage.TimeRange) ([]candidate
 			}
 			pending = pending[:0]
 		}
-		if err := s.progress.tellIfDue(); err != nil {
+		if err := s.progress.reportIfDue(); err != nil {
 			return nil, err
 		}
 		unread = append(s.withMore(wave), unread[len(wave):]...)
@@ -244,7 +244,7 @@ func (s *search) verifyCandidates(ctx context.Context, list []candidate) error {
 			}
 			s.newest.offer(now[k])
 		}
-		if err := s.progress.tellIfDue(); err != nil {
+		if err := s.progress.reportIfDue(); err != nil {
 			return err
 		}
 	}

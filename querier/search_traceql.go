@@ -80,7 +80,7 @@ func (s *traceSearch) findNewest(ctx context.Context, out *traceql.SearchAnswer)
 		s.search.newest.after = &candidate{id: k.ID, start: k.Start}
 	}
 	if s.req.Progress != nil {
-		s.search.progress = newProgress(s.plan.querier.progressEvery, func() error { return s.tellProgress(ctx) })
+		s.search.progress = newProgress(s.plan.querier.progressEvery, func() error { return s.reportProgress(ctx) })
 	}
 	found, err := s.search.run(ctx, s.within)
 	if err != nil {
@@ -97,8 +97,8 @@ func (s *traceSearch) findNewest(ctx context.Context, out *traceql.SearchAnswer)
 	return found, nil
 }
 
-// tellProgress tells the client what is found so far.
-func (s *traceSearch) tellProgress(ctx context.Context) error {
+// reportProgress tells the client what is found so far.
+func (s *traceSearch) reportProgress(ctx context.Context) error {
 	soFar := &newestTraces{limit: s.search.newest.limit, list: slices.Clone(s.search.newest.list)}
 	found, err := soFar.sorted(ctx)
 	if err != nil {
@@ -215,7 +215,7 @@ func (r *spansetReader) read(ctx context.Context, b storage.Batch, places []uint
 	if err := r.memory.Take(nil); err != nil {
 		return err // another batch was too much
 	}
-	if err := r.search.plan.afford(r.readBefore, 0); err != nil {
+	if err := r.search.plan.checkReadLimit(r.readBefore, 0); err != nil {
 		return err
 	}
 	program := r.search.program

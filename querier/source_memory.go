@@ -36,7 +36,7 @@ func (a *aggregation[A]) recall(ctx context.Context, wave []int32) (left []int32
 		}
 		if !known {
 			left = append(left, i)
-		} else if err := a.tellIfDue(); err != nil { // an index may have been read for it
+		} else if err := a.reportIfDue(); err != nil { // an index may have been read for it
 			return nil, err
 		}
 	}
@@ -57,7 +57,7 @@ func (a *aggregation[A]) recallSource(ctx context.Context, i int32) (bool, error
 	a.noteGathered(f, i)
 	a.mu.Unlock()
 	a.sourceRead(i)
-	return true, f.pay(ctx)
+	return true, f.charge(ctx)
 }
 
 // noteGathered notes that a fork has spans of a source. a.mu is held.
@@ -77,12 +77,12 @@ func (a *aggregation[A]) apart(i int32) *forks[A] {
 	if !ok {
 		return nil
 	}
-	return &forks[A]{from: from, apart: true}
+	return &forks[A]{from: from, perSource: true}
 }
 
-// addApart adds what was gathered of a source to a fork of the aggregation, also what there is until
+// addPerSource adds what was gathered of a source to a fork of the aggregation, also what there is until
 // an error, which it returns. If it returns ErrSourceCounts, it has added nothing.
-func (a *aggregation[A]) addApart(ctx context.Context, i int32, own *scannedSource, apart *forks[A], failed error) error {
+func (a *aggregation[A]) addPerSource(ctx context.Context, i int32, own *scannedSource, apart *forks[A], failed error) error {
 	ctx = context.WithoutCancel(ctx) // the step may be over, and the query goes on with what counted
 	if apart.invalid {
 		return engine.ErrSourceCounts
@@ -102,10 +102,10 @@ func (a *aggregation[A]) addApart(ctx context.Context, i int32, own *scannedSour
 		return err
 	}
 	for _, done := range apart.takeAll() {
-		memory.Of(ctx).Query().Release(done.paid)
+		memory.Of(ctx).Query().Release(done.charged)
 		f.of = append(f.of, done.of...)
 	}
-	if err := f.pay(ctx); err != nil {
+	if err := f.charge(ctx); err != nil {
 		return err
 	}
 	return failed
@@ -122,7 +122,7 @@ func (a *aggregation[A]) uncount(ctx context.Context, own *scannedSource, apart 
 	a.seen.Traces -= traces
 	own.counted = nil
 	for _, f := range apart.takeAll() {
-		memory.Of(ctx).Query().Release(f.paid)
+		memory.Of(ctx).Query().Release(f.charged)
 		a.finished.forkMerged(f.of)
 	}
 }

@@ -22,8 +22,8 @@ type splitTraces struct {
 	// are several, which inSeveralParts reports.
 	eachPart       func(hash uint64, yield func(part int))
 	inSeveralParts func(hash uint64) bool
-	// meetings returns all such traces, with those bits of their hashes that are in mask.
-	meetings  func() []traceindex.Meeting
+	// overlaps returns all such traces, with those bits of their hashes that are in mask.
+	overlaps  func() []traceindex.Overlap
 	mask      uint64
 	table     *traceindex.Table // says which indexed parts have a trace; nil: all must be asked
 	unindexed *occurrences      // traces that other sources have and a second one too; nil: not looked for
@@ -86,7 +86,7 @@ func (p *plan) knownSplitTraces(ctx context.Context) *splitTraces {
 		ctx, cancel := withHalfTheTime(ctx)
 		defer cancel()
 		if t := from.TraceIndex(ctx, p.tenant); t != nil && p.mostlyIndexed(t) {
-			p.useIndex(t.Parts(), t.Part, &splitTraces{index: t, inSeveralParts: t.Several, eachPart: t.Shared, meetings: t.Meetings, mask: traceindex.Mask, table: t})
+			p.useIndex(t.Parts(), t.Part, &splitTraces{index: t, inSeveralParts: t.Several, eachPart: t.Shared, overlaps: t.Overlaps, mask: traceindex.Mask, table: t})
 		}
 	}
 	return p.split

@@ -37,17 +37,17 @@ type feed struct {
 	unsaved     bool // the store has an earlier time than the ledger
 	overflowing bool
 
-	uncounted, late, unshown, unstored trouble
+	uncounted, late, unshown, unstored errorStreak
 }
 
 // work is duty.Duty.Work.
 func (d *destination) work(ctx context.Context, id tenant.ID, state *duty.State) error {
 	log := d.w.o.Logger.With("target", d.name, "tenant", id)
 	f := &feed{counter: counter{source: d.w.o.Source, tenant: id}, w: d.w, to: d, state: state, sender: d.newSender(id, log), log: log,
-		uncounted: trouble{log: log, begins: "remote write cannot count all spans; samples wait", ends: "remote write counts all spans again"},
-		late:      trouble{log: log, begins: "remote write cannot count all late spans; it is tried again", ends: "remote write counts late spans again", calm: time.Hour},
-		unshown:   trouble{log: log, begins: "remote write finds no exemplars; samples go without", ends: "remote write finds exemplars again"},
-		unstored:  trouble{log: log, begins: "remote write cannot save its counters; samples wait", ends: "remote write saves its counters again"},
+		uncounted: errorStreak{log: log, begins: "remote write cannot count all spans; samples wait", ends: "remote write counts all spans again"},
+		late:      errorStreak{log: log, begins: "remote write cannot count all late spans; it is tried again", ends: "remote write counts late spans again", recoverAfter: time.Hour},
+		unshown:   errorStreak{log: log, begins: "remote write finds no exemplars; samples go without", ends: "remote write finds exemplars again"},
+		unstored:  errorStreak{log: log, begins: "remote write cannot save its counters; samples wait", ends: "remote write saves its counters again"},
 	}
 	defer d.w.m.forget(d.name, id)
 	if err := f.load(ctx); err != nil {
@@ -162,7 +162,7 @@ func (f *feed) count(ctx context.Context, at time.Time) (shown map[*entry]*exemp
 }
 
 func (f *feed) countOnce(ctx context.Context, at time.Time) (shown map[*entry]*exemplar, err error) {
-	note := func(t *trouble, step string, err error) {
+	note := func(t *errorStreak, step string, err error) {
 		if ctx.Err() != nil {
 			return
 		}

@@ -15,16 +15,16 @@ const firstRetry, lastRetry = time.Second, 30 * time.Second
 
 // sender sends samples of one tenant to a target, a request at a time. Not for concurrent use.
 type sender struct {
-	to       *destination
-	tenant   tenant.ID
-	away     trouble
-	refusing trouble
+	to          *destination
+	tenant      tenant.ID
+	unreachable errorStreak
+	refusing    errorStreak
 }
 
 func (d *destination) newSender(id tenant.ID, log *slog.Logger) *sender {
 	return &sender{to: d, tenant: id,
-		away:     trouble{log: log, begins: "the receiver of remote write takes nothing; samples wait", ends: "the receiver of remote write is back"},
-		refusing: trouble{log: log, begins: "the receiver of remote write refuses samples; they are dropped, and later ones have their counts", ends: "the receiver of remote write refuses samples no more", calm: 5 * time.Minute},
+		unreachable: errorStreak{log: log, begins: "the receiver of remote write takes nothing; samples wait", ends: "the receiver of remote write is back"},
+		refusing:    errorStreak{log: log, begins: "the receiver of remote write refuses samples; they are dropped, and later ones have their counts", ends: "the receiver of remote write refuses samples no more", recoverAfter: 5 * time.Minute},
 	}
 }
 
@@ -40,7 +40,7 @@ func (s *sender) send(ctx context.Context, samples []sample) (refusal *answerErr
 			return nil, ctx.Err()
 		}
 		if !knewV1 && c.onlyV1.Load() {
-			s.away.log.Info("the receiver of remote write does not know version 2 of the protocol: it gets version 1")
+			s.unreachable.log.Info("the receiver of remote write does not know version 2 of the protocol: it gets version 1")
 		}
 		var answer *answerError
 		if answered := errors.As(err, &answer); err == nil || answered && answer.final() {
@@ -50,12 +50,12 @@ func (s *sender) send(ctx context.Context, samples []sample) (refusal *answerErr
 				m.dropped.WithLabelValues(name, string(s.tenant), "refused").Add(float64(len(samples) - written))
 			}
 			m.sent.WithLabelValues(name, string(s.tenant)).Add(float64(written))
-			s.away.note(nil)
+			s.unreachable.note(nil)
 			s.refusing.note(err)
 			return answer, nil
 		}
 		m.retries.WithLabelValues(name, string(s.tenant)).Inc()
-		s.away.note(err)
+		s.unreachable.note(err)
 		wait := pause/2 + rand.N(pause/2)
 		if answer != nil {
 			wait = max(wait, answer.retryAfter)
@@ -66,22 +66,22 @@ func (s *sender) send(ctx context.Context, samples []sample) (refusal *answerErr
 	}
 }
 
-// trouble logs when errors begin, and when they end.
-type trouble struct {
+// errorStreak logs when errors begin, and when they end.
+type errorStreak struct {
 	log          *slog.Logger
 	begins, ends string
-	calm         time.Duration // how long there must have been none for them to have ended
+	recoverAfter time.Duration // how long there must have been none for them to have ended
 	since, last  time.Time     // of the errors; since is zero if there are none
 }
 
-func (t *trouble) note(err error) {
+func (t *errorStreak) note(err error) {
 	switch {
 	case err != nil:
 		if t.last = time.Now(); t.since.IsZero() {
 			t.since = t.last
 			t.log.Warn(t.begins, "err", err)
 		}
-	case !t.since.IsZero() && time.Since(t.last) >= t.calm:
+	case !t.since.IsZero() && time.Since(t.last) >= t.recoverAfter:
 		t.since = time.Time{}
 		t.log.Info(t.ends)
 	}

@@ -40,7 +40,7 @@ func (w *worker) evaluate(ctx context.Context, rules *tenantRules, rule *rulefil
 	out := outcome{key: rule.Key, group: g.Name, name: rule.Name, timing: timing{g.Interval, rule.For, rule.KeepFiringFor}, at: at, offset: g.Offset}
 	var v promql.Vector
 	var ok bool
-	if out.took, ok = w.inTurn(ctx, func(ctx context.Context) {
+	if out.took, ok = w.withSlot(ctx, func(ctx context.Context) {
 		ctx, missing := withGaps(ctx)
 		v, out.err = w.own.at(ctx, w.id, rule, at)
 		switch {

@@ -37,11 +37,11 @@ func (w *worker) runObjectives(ctx context.Context, list []*rulefile.Objective, 
 	if ledger == nil {
 		ledger = &objective.Ledger{}
 	}
-	recorded, toldOfNoCalls := ledger.To.Time(), false
+	recorded, loggedNoCalls := ledger.To.Time(), false
 	w.every(ctx, time.Minute, w.cfg.QueryOffset, func(at time.Time, _ bool) (good bool) {
 		next, src := ledger.Clone(), spansOf{w.own.querier, w.id}
 		var unread error
-		took, ok := w.inTurn(ctx, func(ctx context.Context) {
+		took, ok := w.withSlot(ctx, func(ctx context.Context) {
 			next.Update(ctx, src, indicator, window, minutes.Of(at))
 			began := time.Now()
 			unread = next.Decide(ctx, src, indicator, func() bool { return time.Since(began) < backlog })
@@ -57,9 +57,9 @@ func (w *worker) runObjectives(ctx context.Context, list []*rulefile.Objective, 
 		w.stateMu.Unlock()
 		signal(w.changed)
 		good = ledger.Lacks(window) == ""
-		if good && len(ledger.Slots) == 0 && !toldOfNoCalls {
+		if good && len(ledger.Slots) == 0 && !loggedNoCalls {
 			w.log.Warn("objective has no calls so far: are its service, operation and kind those of spans?", "objective", list[0].Name, "at", list[0].Place)
-			toldOfNoCalls = true
+			loggedNoCalls = true
 		}
 		for _, o := range list {
 			for _, b := range burnRules(o) {

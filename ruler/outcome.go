@@ -66,7 +66,7 @@ func (w *worker) enter(o outcome) (good bool) {
 	w.resolve(resolved)
 	w.state.Rules[o.key] = &rs
 	w.m.evaluations.WithLabelValues(string(w.id), result).Inc()
-	w.tell(&o, &old, &rs)
+	w.logChanges(&o, &old, &rs)
 	return o.err == nil
 }
 
@@ -74,8 +74,8 @@ func (r *Ruler) tooManyAlerts() error {
 	return fmt.Errorf("the alerts of the tenant would have more than %s (ruler.max_alert_bytes): add series up, or shorten annotations", r.cfg.MaxAlertBytes)
 }
 
-// tell logs what has changed of a rule, and has it saved.
-func (w *worker) tell(o *outcome, old, rs *ruleState) {
+// logChanges logs what has changed of a rule, and has it saved.
+func (w *worker) logChanges(o *outcome, old, rs *ruleState) {
 	switch { // after a start all rules fail, for one reason
 	case rs.Error != "" && old.Error == "" && w.logLimit.Allow(string(w.id)+rs.Error):
 		w.log.Warn("rule cannot be evaluated; its alerts stay as they are", "group", o.group, "rule", o.name, "err", rs.Error)

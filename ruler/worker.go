@@ -133,9 +133,9 @@ func floor(t time.Time, interval time.Duration) time.Time {
 	return time.Unix(0, t.UnixNano()-t.UnixNano()%int64(interval))
 }
 
-// inTurn runs one evaluation when ruler.concurrency allows. It reports false if ctx has ended, and
+// withSlot runs one evaluation when ruler.concurrency allows. It reports false if ctx has ended, and
 // what was found then means nothing.
-func (w *worker) inTurn(ctx context.Context, evaluate func(context.Context)) (took time.Duration, ok bool) {
+func (w *worker) withSlot(ctx context.Context, evaluate func(context.Context)) (took time.Duration, ok bool) {
 	leave, err := w.turns.Enter(ctx, w.id)
 	if err != nil {
 		return 0, false

@@ -9,8 +9,8 @@ import (
 // batch gets. Whoever puts one into a context uses no column that was read with it after
 // Release.
 type Scratch struct {
-	mu   sync.Mutex
-	lent []func()
+	mu       sync.Mutex
+	releases []func()
 }
 
 type scratchKey struct{}
@@ -30,14 +30,14 @@ func ScratchOf(ctx context.Context) *Scratch {
 func (s *Scratch) OnRelease(giveBack func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.lent = append(s.lent, giveBack)
+	s.releases = append(s.releases, giveBack)
 }
 
 // Release gives back what columns were read into.
 func (s *Scratch) Release() {
 	s.mu.Lock()
-	lent := s.lent
-	s.lent = nil
+	lent := s.releases
+	s.releases = nil
 	s.mu.Unlock()
 	for _, giveBack := range lent {
 		giveBack()

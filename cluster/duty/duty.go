@@ -109,8 +109,8 @@ func (r *Runner) AllTenants(ctx context.Context) ([]tenant.ID, error) {
 	return r.tenants, nil
 }
 
-// turn is the time for which a process does a duty for a tenant.
-type turn struct {
+// tenure is the time for which a process does a duty for a tenant.
+type tenure struct {
 	end   context.CancelFunc
 	ended chan struct{}
 }
@@ -118,7 +118,7 @@ type turn struct {
 // Run does a duty for the tenants of this process until ctx ends, and returns when all work has.
 func (r *Runner) Run(ctx context.Context, d Duty) {
 	log := r.o.Logger.With("duty", d.Name)
-	turns := map[tenant.ID]turn{}
+	turns := map[tenant.ID]tenure{}
 	var wanted []tenant.ID
 	tick := time.NewTicker(lookInterval)
 	defer tick.Stop()
@@ -155,9 +155,9 @@ func (r *Runner) Run(ctx context.Context, d Duty) {
 	}
 }
 
-func (r *Runner) begin(ctx context.Context, d Duty, id tenant.ID, log *slog.Logger) turn {
+func (r *Runner) begin(ctx context.Context, d Duty, id tenant.ID, log *slog.Logger) tenure {
 	ctx, end := context.WithCancel(ctx)
-	t := turn{end, make(chan struct{})}
+	t := tenure{end, make(chan struct{})}
 	log.Info("duty taken")
 	r.owned.WithLabelValues(d.Name).Inc()
 	go func() {

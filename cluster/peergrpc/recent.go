@@ -30,7 +30,7 @@ func (s *Server) Recent(m *peerpb.RecentRequest, stream grpc.ServerStreamingServ
 	if ask.Asked, err = toIdentities(m.GetAsked()); err != nil {
 		return invalidArgument(err)
 	}
-	done, err := s.admit()
+	done, err := s.beginQuery()
 	if err != nil {
 		return err
 	}

@@ -73,8 +73,8 @@ func (s *Server) Drain(ctx context.Context) error {
 	}
 }
 
-// admit counts a query until done is called, unless the server is drained.
-func (s *Server) admit() (done func(), err error) {
+// beginQuery counts a query until done is called, unless the server is drained.
+func (s *Server) beginQuery() (done func(), err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.draining {

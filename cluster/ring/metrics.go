@@ -14,7 +14,7 @@ type metrics struct {
 	owned   prometheus.Gauge
 	last    prometheus.Gauge
 	refused prometheus.Counter
-	news    *prometheus.CounterVec
+	updates *prometheus.CounterVec
 }
 
 func newMetrics(reg prometheus.Registerer) *metrics {
@@ -28,7 +28,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		owned:   f.NewGauge(gauge("owned_ratio", "Share of all traces that this ingester builds blocks of.")),
 		last:    f.NewGauge(gauge("gossip_timestamp_seconds", "When another member of the ring was last heard of.")),
 		refused: f.NewCounter(prometheus.CounterOpts{Name: "clew_ingester_ring_refused_records_total", Help: "Records of the ring that could not be used, as they were damaged or of a newer version. The log says why at level debug."}),
-		news:    f.NewCounterVec(prometheus.CounterOpts{Name: "clew_ingester_ring_news_total", Help: "Tenants whose limits or lists of blocks have changed in the store, by what it was (limits, blocks) and whether this process has told another one of it or heard of it (told, heard)."}, []string{"of", "way"}),
+		updates: f.NewCounterVec(prometheus.CounterOpts{Name: "clew_ingester_ring_news_total", Help: "Tenants whose limits or lists of blocks have changed in the store, by what it was (limits, blocks) and whether this process has told another one of it or heard of it (told, heard)."}, []string{"of", "way"}),
 	}
 }
 
@@ -49,7 +49,7 @@ func (m *metrics) show(v *View, name string) {
 	}
 }
 
-func (m *metrics) heard(at time.Time) {
+func (m *metrics) setLastUpdate(at time.Time) {
 	if !at.IsZero() {
 		m.last.Set(float64(at.UnixMilli()) / 1000)
 	}

@@ -173,7 +173,7 @@ func (r *Ring) sendNotices(l *pendingNotices, member string, notices map[notice]
 	}
 	l.after = time.Now().Add(noticesEvery)
 	for n := range notices {
-		r.metrics.news.WithLabelValues(n.topic.String(), "told").Inc()
+		r.metrics.updates.WithLabelValues(n.topic.String(), "told").Inc()
 	}
 }
 
@@ -182,7 +182,7 @@ var errGone = errors.New("gossip does not reach it")
 // receiveNotices passes notices on to who wants to know. The caller holds no lock.
 func (r *Ring) receiveNotices(notices []notice) {
 	for _, n := range notices {
-		r.metrics.news.WithLabelValues(n.topic.String(), "heard").Inc()
+		r.metrics.updates.WithLabelValues(n.topic.String(), "heard").Inc()
 		if r.opts.OnNotice != nil {
 			r.opts.OnNotice(n.topic, n.tenant)
 		}

@@ -95,7 +95,7 @@ func (r *Ring) refresh(now time.Time) {
 		r.logChanges(old, v)
 		r.metrics.show(v, r.cfg.Name)
 	}
-	r.metrics.heard(r.lastMessage)
+	r.metrics.setLastUpdate(r.lastMessage)
 }
 
 // outdated reports whether v says what is no longer so. A heartbeat alone changes

@@ -56,7 +56,7 @@ overrides.per_tenant_override_config, and what is printed the one for limits.fil
 			for _, n := range notes {
 				fmt.Fprintf(cmd.ErrOrStderr(), "%s: %s\n", plainKey(n.Key), n.Text)
 			}
-			out = append(remarks(notes), out...)
+			out = append(notesAsComments(notes), out...)
 			if output == "json" {
 				if out, err = yamlToJSON(out); err != nil {
 					return err
@@ -138,19 +138,19 @@ type converted struct {
 	fields []setting.Field // those that have Settings, in the order of Clew's configuration
 }
 
-// late are keys that others must be there for.
-var late = []string{"storage.backend", "storage.prefix", "ring.enabled", "target"}
+// dependentKeys are keys that others must be there for.
+var dependentKeys = []string{"storage.backend", "storage.prefix", "ring.enabled", "target"}
 
 // check leaves out, and names, what Clew would refuse.
 func (c *converted) check() {
 	var keys []string
 	valid := defaultConfig()
 	for _, f := range setting.Fields(&valid) {
-		if _, ok := c.Settings[f.Key]; ok && !slices.Contains(late, f.Key) {
+		if _, ok := c.Settings[f.Key]; ok && !slices.Contains(dependentKeys, f.Key) {
 			keys = append(keys, f.Key)
 		}
 	}
-	for _, key := range append(keys, late...) {
+	for _, key := range append(keys, dependentKeys...) {
 		s, ok := c.Settings[key]
 		if !ok {
 			continue
@@ -210,8 +210,8 @@ func plainKey(key string) string {
 	return key
 }
 
-// remarks are the comments above what is printed.
-func remarks(notes []fromtempo.Note) []byte {
+// notesAsComments are the comments above what is printed.
+func notesAsComments(notes []fromtempo.Note) []byte {
 	var out bytes.Buffer
 	out.WriteString("# Made by clew config from-tempo.\n")
 	if len(notes) > 0 {

@@ -155,7 +155,7 @@ func TestOddTempo(t *testing.T) {
 			continue // nothing of Tempo is left
 		}
 		valid := defaultConfig()
-		if _, err = conf.Decode(&valid, "converted", append(remarks(notes), out...), func(string) (string, bool) { return "7", true }); err == nil {
+		if _, err = conf.Decode(&valid, "converted", append(notesAsComments(notes), out...), func(string) (string, bool) { return "7", true }); err == nil {
 			err = valid.validate()
 		}
 		if err != nil {

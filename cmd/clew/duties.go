@@ -14,8 +14,8 @@ import (
 // duties is what remote write and rules share. Frontends do both, each for some of the tenants.
 type duties struct {
 	*duty.Runner
-	// answerer is not held to the limits of tenants.
-	answerer frontend.FullQuerier
+	// querier is not held to the limits of tenants.
+	querier frontend.FullQuerier
 }
 
 // buildDuties finds out which tenants are this process's.
@@ -28,16 +28,16 @@ func (p *process) buildDuties(context.Context) error {
 		}
 		o.Owns = func(id tenant.ID) bool { return p.cluster.ring.View().First(ring.Frontend, string(id)) == name }
 	}
-	p.duties = &duties{Runner: duty.New(o), answerer: p.answererOfDuties()}
+	p.duties = &duties{Runner: duty.New(o), querier: p.dutyQuerier()}
 	return nil
 }
 
-// answererOfDuties returns an answerer beside that of clients. In a cluster it has a queue of its own,
+// dutyQuerier returns a querier beside that of clients. In a cluster it has a queue of its own,
 // so that duties do not wait behind dashboards, and its jobs are not in the metrics of queries.
-func (p *process) answererOfDuties() frontend.FullQuerier {
+func (p *process) dutyQuerier() frontend.FullQuerier {
 	defer func(reg *registry) { p.reg = reg }(p.reg)
 	p.reg = newRegistry()
-	return p.answerer()
+	return p.fullQuerier()
 }
 
 // runDuty has run called from when the store is known to be this process's to the stop. key is the one

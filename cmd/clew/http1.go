@@ -18,14 +18,14 @@ import (
 )
 
 // answerHTTP1 has the connections of a port for gRPC answer requests in HTTP/1, which would
-// only see bytes that they cannot read. say returns what is wrong with a request to a path.
+// only see bytes that they cannot read. message returns what is wrong with a request to a path.
 func answerHTTP1(l net.Listener, say func(path string) string) net.Listener {
-	return &http1Listener{Listener: l, say: say}
+	return &http1Listener{Listener: l, message: say}
 }
 
 type http1Listener struct {
 	net.Listener
-	say func(path string) string
+	message func(path string) string
 }
 
 func (l *http1Listener) Accept() (net.Conn, error) {
@@ -33,14 +33,14 @@ func (l *http1Listener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &http1Conn{Conn: c, say: l.say}, nil
+	return &http1Conn{Conn: c, message: l.message}, nil
 }
 
 // http1Conn looks at the first bytes that come. Until then it keeps back what the server says,
 // which speaks first.
 type http1Conn struct {
 	net.Conn
-	say func(path string) string
+	message func(path string) string
 
 	mu      sync.Mutex // guards what follows
 	known   bool       // that it is HTTP/2, or something else that is the server's to refuse
@@ -121,7 +121,7 @@ func (c *http1Conn) answer(first []byte) {
 	if err != nil {
 		return
 	}
-	text := c.say(r.URL.Path)
+	text := c.message(r.URL.Path)
 	kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
 	st := status.New(codes.Unimplemented, text).Proto()
 	var body []byte

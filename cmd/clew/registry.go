@@ -20,8 +20,8 @@ import (
 type registry struct {
 	*prometheus.Registry
 
-	mu   sync.Mutex // guards ours
-	ours []prometheus.Collector
+	mu         sync.Mutex // guards collectors
+	collectors []prometheus.Collector
 }
 
 // newRegistry returns a registry with the metrics of the process.
@@ -45,7 +45,7 @@ func (r *registry) Register(c prometheus.Collector) error {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.ours = append(r.ours, c)
+	r.collectors = append(r.collectors, c)
 	return nil
 }
 
@@ -98,8 +98,8 @@ type metricInfo struct {
 func (r *registry) metrics() []metricInfo {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	out := make([]metricInfo, 0, len(r.ours))
-	for _, c := range r.ours {
+	out := make([]metricInfo, 0, len(r.collectors))
+	for _, c := range r.collectors {
 		descs := make(chan *prometheus.Desc, 1)
 		go func() { c.Describe(descs); close(descs) }()
 		for d := range descs {

@@ -18,8 +18,8 @@ import (
 	"github.com/clewtrace/clew/frontend/zipkinapi"
 )
 
-// answerer returns the querier of this process, or all of the cluster's.
-func (p *process) answerer() frontend.FullQuerier {
+// fullQuerier returns the querier of this process, or all of the cluster's.
+func (p *process) fullQuerier() frontend.FullQuerier {
 	if p.cluster == nil {
 		return p.querier
 	}
@@ -34,7 +34,7 @@ func (p *process) buildFrontend(context.Context) error {
 	build := readBuildInfo()
 	o := frontend.Options{Logger: p.component("frontend"), Metrics: frontend.NewMetrics(p.reg), Queries: p.queries, Multitenancy: p.c.Multitenancy, Limits: p.limits, MaxMetricsRange: p.c.Querier.MaxMetricsRange,
 		Ready: (&ops{process: p}).readiness, Version: build.Version, Revision: build.Revision, Time: build.Time}
-	q := frontend.WithLimits(p.answerer(), o)
+	q := frontend.WithLimits(p.fullQuerier(), o)
 	o.Own = p.clewAPI(q, o)
 	jaeger := jaegerapi.New(p.c.Frontend, q, o)
 	tempo := tempoapi.New(p.c.Frontend, q, q, o)
@@ -46,9 +46,9 @@ func (p *process) buildFrontend(context.Context) error {
 	zipkin := traceQueries(p.tracing, "zipkin", zipkinapi.New(p.c.Frontend, q, o))
 	streams := jaeger.NewGRPCServer(traceStreams(p.tracing, "jaeger_grpc"))
 	prom := traceQueries(p.tracing, "prometheus", p.prometheusAPI(q, o))
-	app = beside(app, clewapi.Prefix, traceQueries(p.tracing, "clew", o.Own), p.c.UI.BasePath)
-	app = beside(app, "/tempo/api", http.StripPrefix("/tempo", tempoHTTP), p.c.UI.BasePath)
-	app = beside(besideUI(app, streams, zipkin), promapi.Prefix, prom, p.c.UI.BasePath)
+	app = mountAPI(app, clewapi.Prefix, traceQueries(p.tracing, "clew", o.Own), p.c.UI.BasePath)
+	app = mountAPI(app, "/tempo/api", http.StripPrefix("/tempo", tempoHTTP), p.c.UI.BasePath)
+	app = mountAPI(besideUI(app, streams, zipkin), promapi.Prefix, prom, p.c.UI.BasePath)
 	if err := p.openHTTP("UI, Jaeger query API", "ports.jaeger", p.c.Ports.Jaeger, app); err != nil {
 		return err
 	}
@@ -62,7 +62,7 @@ func (p *process) buildFrontend(context.Context) error {
 			return err
 		}
 	}
-	h := newOpsHandler(&ops{p, beside(tempoHTTP, promapi.Prefix, prom, p.c.Frontend.TempoPrefix), tempo.NewGRPCServer(traceStreams(p.tracing, "tempo_grpc"))})
+	h := newOpsHandler(&ops{p, mountAPI(tempoHTTP, promapi.Prefix, prom, p.c.Frontend.TempoPrefix), tempo.NewGRPCServer(traceStreams(p.tracing, "tempo_grpc"))})
 	p.local.Jaeger, p.local.JaegerGRPC, p.local.Tempo = app, streams, h
 	if err := p.openHTTP("Tempo API, /metrics, /status", "ports.tempo", p.c.Ports.Tempo, h); err != nil {
 		return err
@@ -75,8 +75,8 @@ func (p *process) prometheusAPI(q frontend.FullQuerier, o frontend.Options) http
 	return promapi.New(p.c.Frontend, q, o, promapi.Options{Memory: p.queryMemory(), Extra: p.ruler.Series(q), Routes: p.rulerRoutes()})
 }
 
-// beside has the paths below prefix answered by api on the port of another one, and below the base of that too.
-func beside(other http.Handler, prefix string, api http.Handler, base string) http.Handler {
+// mountAPI has the paths below prefix answered by api on the port of another one, and below the base of that too.
+func mountAPI(other http.Handler, prefix string, api http.Handler, base string) http.Handler {
 	base = strings.TrimRight(path.Clean("/"+base), "/")
 	api = frontend.StripBasePath(base, api)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

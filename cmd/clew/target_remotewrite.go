@@ -13,7 +13,7 @@ import (
 // buildRemoteWrite sends metrics out of spans to the targets of tenants.
 func (p *process) buildRemoteWrite(context.Context) error {
 	w, err := remotewrite.New(p.c.RemoteWrite, remotewrite.Options{
-		Source: p.duties.answerer, Duties: p.duties.Runner, Limits: p.limits.Of, Multitenancy: p.c.Multitenancy, Version: version,
+		Source: p.duties.querier, Duties: p.duties.Runner, Limits: p.limits.Of, Multitenancy: p.c.Multitenancy, Version: version,
 		Retention: func(id tenant.ID) time.Duration {
 			if own, ok := p.c.Compactor.TenantRetention[string(id)]; ok {
 				return own

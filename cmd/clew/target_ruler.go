@@ -17,7 +17,7 @@ import (
 // buildRuler evaluates the rules and objectives of tenants. Without any it is there for its API.
 func (p *process) buildRuler(context.Context) (err error) {
 	cfg := p.c.rulerConfig()
-	o := ruler.Options{Querier: p.duties.answerer, PromQL: p.c.Frontend.PromQL, Memory: p.queryMemory(), Limits: p.limits, Store: p.store, Multitenancy: p.c.Multitenancy,
+	o := ruler.Options{Querier: p.duties.querier, PromQL: p.c.Frontend.PromQL, Memory: p.queryMemory(), Limits: p.limits, Store: p.store, Multitenancy: p.c.Multitenancy,
 		Logger: p.component("ruler"), Registerer: p.reg}
 	if p.remoteWrite != nil {
 		o.Record = p.remoteWrite.Record

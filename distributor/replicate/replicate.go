@@ -52,20 +52,20 @@ func Of(view func() *ring.View, peers peer.Directory, replicas int) Ingesters {
 func Alone(id portion.Identity, p Pusher) Ingesters {
 	view := ring.NewView([]*ring.Instance{{Name: id.Name, Incarnation: id.Incarnation[:], State: ring.Active, Tokens: []uint32{0}}},
 		func(*ring.Instance) bool { return true })
-	return Ingesters{view: func() *ring.View { return view }, replicas: 1, peer: func(portion.Identity) (Peer, error) { return alone{p}, nil }}
+	return Ingesters{view: func() *ring.View { return view }, replicas: 1, peer: func(portion.Identity) (Peer, error) { return singleIngester{p}, nil }}
 }
 
-// alone is an ingester that nobody follows.
-type alone struct{ Pusher }
+// singleIngester is an ingester that nobody follows.
+type singleIngester struct{ Pusher }
 
-func (a alone) Promote(ctx context.Context, id portion.ID) (portion.Receipt, error) {
+func (a singleIngester) Promote(ctx context.Context, id portion.ID) (portion.Receipt, error) {
 	if p, ok := a.Pusher.(Peer); ok {
 		return p.Promote(ctx, id)
 	}
 	return portion.Receipt{}, peer.ErrUnknown
 }
 
-func (alone) Abort(context.Context, []portion.Set) error { return nil }
+func (singleIngester) Abort(context.Context, []portion.Set) error { return nil }
 
 // Options are what a Replicator is built from beside its Config.
 type Options struct {

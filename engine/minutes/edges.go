@@ -112,11 +112,11 @@ type edgeCounter struct {
 	// By the number of a value: that of a service among the distinct ones, a kind, 1 for an error.
 	services, kinds, errors numbered
 
-	waiting []waitingTrace
-	rows    []int32 // of these
-	nodes   []node  // the same
-	alone   []alone // those of them that speak alone
-	picked  [1 + maxPeerColumns][]int32
+	waiting  []waitingTrace
+	rows     []int32        // of these
+	nodes    []node         // the same
+	unpaired []unpairedSpan // those of them whose other end has no span
+	picked   [1 + maxPeerColumns][]int32
 
 	edges memo[edgeOf, *row]
 	peers memo[peerEdgeOf, *row]
@@ -179,18 +179,18 @@ func (e *edgeCounter) countTrace(from int, nodes []node) {
 		}
 	}
 	for i := range nodes {
-		if !e.speaksAlone(from+i, &nodes[i]) {
+		if !e.isUnpaired(from+i, &nodes[i]) {
 			continue
 		}
-		if e.alone = append(e.alone, alone{e.table, int32(from + i), nodes[i]}); len(e.alone) >= pickedRows {
+		if e.unpaired = append(e.unpaired, unpairedSpan{e.table, int32(from + i), nodes[i]}); len(e.unpaired) >= pickedRows {
 			e.countPeers()
 		}
 	}
 }
 
-// speaksAlone reports whether the other end of a span has no span. That of one which misses its parent
+// isUnpaired reports whether the other end of a span has no span. That of one which misses its parent
 // may still come.
-func (e *edgeCounter) speaksAlone(row int, n *node) bool {
+func (e *edgeCounter) isUnpaired(row int, n *node) bool {
 	switch n.kind {
 	case kindClient, kindProducer:
 		return !n.calls

@@ -101,24 +101,24 @@ type peerEdgeOf struct {
 // maxPeerColumns is how many keys storage.PeerAttributes may have.
 const maxPeerColumns = 16
 
-// alone is a span whose other end has no span.
-type alone struct {
+// unpairedSpan is a span whose other end has no span.
+type unpairedSpan struct {
 	table *Table
 	row   int32
 	node
 }
 
-// maxPeersMet bounds edgeCounter.peers: in some columns each row has a number of its own.
-const maxPeersMet = 2048
+// maxCachedPeers bounds edgeCounter.peers: in some columns each row has a number of its own.
+const maxCachedPeers = 2048
 
-// countPeers counts the spans that speak alone.
+// countPeers counts the spans whose other end has no span.
 func (e *edgeCounter) countPeers() {
-	if len(e.alone) == 0 {
+	if len(e.unpaired) == 0 {
 		return
 	}
 	rows, names := e.picked[0][:0], storage.PeerService+1 // a server has no other
-	for i := range e.alone {
-		if rows = append(rows, e.alone[i].row); e.alone[i].kind != kindServer {
+	for i := range e.unpaired {
+		if rows = append(rows, e.unpaired[i].row); e.unpaired[i].kind != kindServer {
 			names = len(storage.PeerAttributes)
 		}
 	}
@@ -133,24 +133,24 @@ func (e *edgeCounter) countPeers() {
 			ofServers = len(values)
 		}
 	}
-	for i := range e.alone {
-		if a := &e.alone[i]; a.kind == kindServer {
+	for i := range e.unpaired {
+		if a := &e.unpaired[i]; a.kind == kindServer {
 			e.countPeer(a, values[:ofServers], i)
 		} else {
 			e.countPeer(a, values, i)
 		}
 	}
-	e.alone = e.alone[:0]
+	e.unpaired = e.unpaired[:0]
 }
 
 // countPeer counts a span whose peer has the values at place i.
-func (e *edgeCounter) countPeer(a *alone, values [][]int32, i int) {
+func (e *edgeCounter) countPeer(a *unpairedSpan, values [][]int32, i int) {
 	k, sum := peerEdgeOf{table: a.table, service: a.service, kind: a.kind}, uint64(0)
 	for n, column := range values {
 		k.values[n] = column[i] + 1
 		sum += uint64(column[i]+1) * factors[n]
 	}
-	if len(e.peers.entries) >= maxPeersMet {
+	if len(e.peers.entries) >= maxCachedPeers {
 		e.peers.entries = e.peers.entries[:0]
 		clear(e.peers.slots)
 	}

@@ -31,9 +31,9 @@ func (o *operation) hash() uint64 {
 // operations are those of a batch, numbered from 0 as they are met.
 type operations struct {
 	*columns
-	names  storage.Column // nil: they are not told apart
-	others attributeSets
-	met    memo[operation, int32]
+	names       storage.Column // nil: they are not told apart
+	others      attributeSets
+	byOperation memo[operation, int32]
 }
 
 func readOperations(ctx context.Context, b storage.Batch, by Fields, attributes []storage.Field) (*operations, error) {
@@ -78,9 +78,9 @@ func (o *operations) each(set storage.Bitmap, first func(row int32), yield func(
 			if len(o.others.columns) > 0 {
 				k.others = o.others.of(int(row))
 			}
-			n, known := o.met.of(k, k.hash())
+			n, known := o.byOperation.of(k, k.hash())
 			if !known {
-				*n = int32(len(o.met.entries) - 1)
+				*n = int32(len(o.byOperation.entries) - 1)
 				first(row)
 			}
 			numbers[i] = *n

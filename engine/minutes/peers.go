@@ -20,8 +20,8 @@ func (names peerNames) first(of ...int) string {
 	return ""
 }
 
-// anybody calls the services that have no other caller, under the name that Tempo has for it.
-var anybody = Node{"user", User}
+// userNode calls the services that have no other caller, under the name that Tempo has for it.
+var userNode = Node{"user", User}
 
 // peerEdge returns the edge of a span whose other end has no span; ok is false if it names none.
 func peerEdge(service string, kind int32, names peerNames) (k Key, ok bool) {
@@ -30,7 +30,7 @@ func peerEdge(service string, kind int32, names peerNames) (k Key, ok bool) {
 	case kindServer: // its addresses are its own
 		k = Key{Client: Node{names(storage.PeerService), External}, Server: own, Connection: VirtualNode}
 		if k.Client.Name == "" {
-			k.Client = anybody
+			k.Client = userNode
 		}
 	case kindConsumer:
 		k = Key{Client: queueOf(names), Server: own, Connection: MessagingSystem}

@@ -4,14 +4,14 @@ import "sync"
 
 // interimAnswers are what parts of a query have answered so far, for its client.
 type interimAnswers[A any] struct {
-	mu    sync.Mutex
-	of    map[int]*A
-	tell  func([]*A)
-	ended bool
+	mu     sync.Mutex
+	of     map[int]*A
+	notify func([]*A)
+	ended  bool
 }
 
 func newInterimAnswers[A any](tell func([]*A)) *interimAnswers[A] {
-	return &interimAnswers[A]{of: map[int]*A{}, tell: tell}
+	return &interimAnswers[A]{of: map[int]*A{}, notify: tell}
 }
 
 // end keeps a querier whose answer is not needed any more from telling the client.
@@ -45,6 +45,6 @@ func (i *interimAnswers[A]) progress(p part, wanted bool) func(*A) {
 		for _, a := range i.of {
 			all = append(all, a)
 		}
-		i.tell(all)
+		i.notify(all)
 	}
 }

@@ -53,8 +53,8 @@ func tellsOutcome(attribute string) bool {
 		slices.Contains([]string{"otel.status_description", "http.status_text", "grpc.status", "response_flags"}, key)
 }
 
-// restating returns whether an attribute only repeats a selection: that names it, or both tell the outcome.
-func restating(selection *traceql.Filter) func(attribute string) bool {
+// repeatsSelection returns whether an attribute only repeats a selection: that names it, or both tell the outcome.
+func repeatsSelection(selection *traceql.Filter) func(attribute string) bool {
 	named, outcome := map[string]bool{}, false
 	var walk func(traceql.FieldExpr)
 	walk = func(e traceql.FieldExpr) {

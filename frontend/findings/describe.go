@@ -39,7 +39,7 @@ func (g *group) finding() *Finding {
 	}
 	id := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %q", f.Kind, f.Service, f.Operation, f.Dependency))
 	f.ID = hex.EncodeToString(id[:8])
-	for _, e := range slices.Concat(g.members, g.suffering) {
+	for _, e := range slices.Concat(g.members, g.symptoms) {
 		if e.service != f.Service && !slices.Contains(f.Suffering, e.service) {
 			f.Suffering = append(f.Suffering, e.service)
 		}

@@ -82,7 +82,7 @@ func Compare(ctx context.Context, ql frontend.TraceQL, id tenant.ID, c *Comparis
 	if d.Selected == 0 || d.Rest == 0 {
 		return d, nil
 	}
-	restates := restating(c.Selection)
+	restates := repeatsSelection(c.Selection)
 	for name, of := range attributes {
 		if diff := of.difference(name, spans); diff.Score > 0 {
 			diff.Restates = restates(name)

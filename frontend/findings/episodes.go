@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// What a change is judged against: the last usualSteps calm steps before it, if they have enough.
+// What a change is judged against: the last usualSteps normal steps before it, if they have enough.
 const (
 	usualSteps      = 60
 	leastUsualSteps = 3
@@ -32,7 +32,7 @@ const (
 	seemsOver, isOver = 4, 8
 	// longestSilence is for how many steps it goes on without bad calls, if there are too few to tell.
 	longestSilence = 10
-	// longestGap is how many calm steps may lie within one.
+	// longestGap is how many normal steps may lie within one.
 	longestGap = 2
 )
 
@@ -52,10 +52,10 @@ type episode struct {
 	ongoing  bool
 	test     test // that tells most clearly
 	evidence float64
-	// usual is the sum of the steps calm, during that from from to to. Those of a part are judged against the
+	// usual is the sum of baselineSteps, during that from from to to. Those of a part are judged against the
 	// usual calls of its whole operation.
 	usual, during tally
-	calm          []int
+	baselineSteps []int
 
 	cause *episode // of which it only suffers
 }
@@ -68,30 +68,30 @@ func (e *episode) overlaps(o *episode) bool { return e.from <= o.to && o.from <=
 // detector finds episodes. It goes through the steps in their order, so what it has found stays when time goes on.
 // It keeps its room from one subject to the next.
 type detector struct {
-	kind  Kind
-	steps []tally // of the whole subject
-	calm  []int   // steps with calls outside of episodes
-	usual []tally // by step: the sum of the last calm ones before it
-	known []int   // by step: how many of calm are before it
+	kind          Kind
+	steps         []tally // of the whole subject
+	baselineSteps []int   // steps with calls outside of episodes
+	usual         []tally // by step: the sum of the last normal ones before it
+	known         []int   // by step: how many of baselineSteps are before it
 }
 
 // whole returns the episodes of a subject. After it, part judges parts of that subject.
 func (d *detector) whole(s *subject, k Kind, steps []tally, least threshold) (found []*episode) {
-	d.kind, d.steps, d.calm, d.usual, d.known = k, steps, d.calm[:0], d.usual[:0], d.known[:0]
+	d.kind, d.steps, d.baselineSteps, d.usual, d.known = k, steps, d.baselineSteps[:0], d.usual[:0], d.known[:0]
 	var usual tally
 	for now, after := 0, 0; now < len(steps); now++ {
-		d.usual, d.known = append(d.usual, usual), append(d.known, len(d.calm))
+		d.usual, d.known = append(d.usual, usual), append(d.known, len(d.baselineSteps))
 		if e := d.detect(s, steps, after, now, least); e != nil {
-			// Its first steps have passed for calm ones.
-			usual, d.calm = d.usual[e.from], d.calm[:d.known[e.from]]
+			// Its first steps have passed for normal ones.
+			usual, d.baselineSteps = d.usual[e.from], d.baselineSteps[:d.known[e.from]]
 			for d.usual, d.known = d.usual[:e.from], d.known[:e.from]; len(d.usual) < e.to; {
-				d.usual, d.known = append(d.usual, usual), append(d.known, len(d.calm))
+				d.usual, d.known = append(d.usual, usual), append(d.known, len(d.baselineSteps))
 			}
 			found, after, now = join(found, e, steps), e.to, e.to-1
 		} else if steps[now].calls > 0 {
 			usual.add(&steps[now], 1)
-			if d.calm = append(d.calm, now); len(d.calm) > usualSteps {
-				usual.add(&steps[d.calm[len(d.calm)-1-usualSteps]], -1)
+			if d.baselineSteps = append(d.baselineSteps, now); len(d.baselineSteps) > usualSteps {
+				usual.add(&steps[d.baselineSteps[len(d.baselineSteps)-1-usualSteps]], -1)
 			}
 		}
 	}
@@ -126,8 +126,8 @@ func (d *detector) tests() (from, to test) {
 	return 0, bounds
 }
 
-func (d *detector) calmBefore(step int) []int {
-	return d.calm[max(d.known[step]-usualSteps, 0):d.known[step]]
+func (d *detector) baselineBefore(step int) []int {
+	return d.baselineSteps[max(d.known[step]-usualSteps, 0):d.known[step]]
 }
 
 // detect returns the episode that is plain by the step now, and began at after or later; nil if there is none.
@@ -144,7 +144,7 @@ func (d *detector) detect(s *subject, steps []tally, after, now int, least thres
 		}
 	}
 	if best != nil {
-		best.calm = slices.Clone(d.calmBefore(best.from))
+		best.baselineSteps = slices.Clone(d.baselineBefore(best.from))
 		d.follow(best, steps)
 	}
 	return best
@@ -162,7 +162,7 @@ func (d *detector) onset(steps []tally, t test, after, now int, least float64) (
 		worse += steps[s].worse(t)
 		p := usual.bad[t] / usual.calls
 		if bad <= 1.2*p*calls {
-			break // which is soon where all is calm
+			break // which is soon where all is normal
 		}
 		// Pearson's statistic is about twice the evidence or more, and takes no logarithms.
 		if more := bad - p*calls; steps[s].bad[t] == 0 || more*more < least*p*(1-p)*calls {
@@ -178,16 +178,16 @@ func (d *detector) onset(steps []tally, t test, after, now int, least float64) (
 // overdispersion is how many times as much the share of bad calls varied before a step as it would by chance, at
 // least. Real calls come in bursts, and what always goes up and down is no news.
 func (d *detector) overdispersion(t test, step int) float64 {
-	calm, p := d.calmBefore(step), d.usual[step].share(t)
+	baseline, p := d.baselineBefore(step), d.usual[step].share(t)
 	if p == 0 || p == 1 {
 		return 1
 	}
 	var pearson float64
-	for _, s := range calm {
+	for _, s := range baseline {
 		off := d.steps[s].bad[t] - p*d.steps[s].calls
 		pearson += off * off / (p*(1-p)*d.steps[s].calls + 0.5) // or a single bad call among few would count for much
 	}
-	free := float64(len(calm) - 1)
+	free := float64(len(baseline) - 1)
 	return max(pearson/free/(1+2*math.Sqrt(2/free)), 1)
 }
 

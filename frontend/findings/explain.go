@@ -101,8 +101,8 @@ func (f *finder) explain(ctx context.Context, found *Finding) error {
 		return err
 	}
 	normal := " && status != error && duration >= " + durationText(lead.usual.quantile(0.25)/1.5) + " && duration <= " + durationText(lead.usual.quantile(0.75)*1.2)
-	calm := g.line.time(lead.calm[len(lead.calm)-1] + 1)
-	found.Normal, err = f.example(ctx, spansOf(lead.service, lead.calls()+normal), periodOf(calm.Add(-comparedMinutes*time.Minute), calm))
+	baselineEnd := g.line.time(lead.baselineSteps[len(lead.baselineSteps)-1] + 1)
+	found.Normal, err = f.example(ctx, spansOf(lead.service, lead.calls()+normal), periodOf(baselineEnd.Add(-comparedMinutes*time.Minute), baselineEnd))
 	return err
 }
 

@@ -148,7 +148,7 @@ func Find(ctx context.Context, source frontend.Counter, id tenant.ID, r Request)
 			continue
 		}
 		if len(f.Findings) == mostFindings {
-			f.lack("there are more than these %d findings: ask for one service", mostFindings)
+			f.noteMissing("there are more than these %d findings: ask for one service", mostFindings)
 			break
 		}
 		// Of a fault that came back one time is told: that which goes on, else the clearest.
@@ -160,10 +160,10 @@ func Find(ctx context.Context, source frontend.Counter, id tenant.ID, r Request)
 		switch {
 		case !r.Causes:
 		case i >= mostExplained:
-			f.lack("only the first %d findings have causes and examples: ask for one service", mostExplained)
+			f.noteMissing("only the first %d findings have causes and examples: ask for one service", mostExplained)
 		default:
 			if err := f.explain(ctx, found); err != nil {
-				f.lack("causes or examples are missing: %s", reason(ctx, err))
+				f.noteMissing("causes or examples are missing: %s", reason(ctx, err))
 			}
 		}
 		found.Summary = summary(found, r.End)
@@ -184,13 +184,13 @@ func (f *finder) detect(ctx context.Context, line *timeline, withParts bool) ([]
 	if withParts {
 		more, err := f.partEpisodes(ctx, fleet, episodes)
 		if err != nil {
-			f.lack("versions, regions and pods were not judged one by one: %s", reason(ctx, err))
+			f.noteMissing("versions, regions and pods were not judged one by one: %s", reason(ctx, err))
 		}
 		episodes = append(episodes, more...)
 	}
 	groups, cut := fleet.fold(episodes)
 	if cut {
-		f.lack("so much is wrong that only the %d clearest changes were looked at", mostEpisodes)
+		f.noteMissing("so much is wrong that only the %d clearest changes were looked at", mostEpisodes)
 	}
 	return groups, nil
 }
@@ -199,7 +199,7 @@ func (f *finder) addCompleteness(c *storage.Completeness) {
 	f.Completeness = frontend.MergeCompleteness(&f.Completeness, c)
 }
 
-func (f *finder) lack(format string, args ...any) {
+func (f *finder) noteMissing(format string, args ...any) {
 	if text := fmt.Sprintf(format, args...); !slices.Contains(f.Lacks, text) {
 		f.Lacks = append(f.Lacks, text)
 	}

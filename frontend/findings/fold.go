@@ -21,10 +21,10 @@ type group struct {
 	members  []*episode // the clearest first
 	from, to int
 	ongoing  bool
-	// suffering has the episodes that follow from the members, the clearest first.
-	suffering []*episode
-	weight    float64
-	above     int // how many other groups it may follow from
+	// symptoms has the episodes that follow from the members, the clearest first.
+	symptoms []*episode
+	weight   float64
+	above    int // how many other groups it may follow from
 }
 
 func (g *group) lead() *episode { return g.members[0] }
@@ -46,7 +46,7 @@ func (g *group) isSame(o *group) bool { return g.lead().isOfSame(o.lead()) }
 
 func (g *group) concerns(service string) bool {
 	of := func(e *episode) bool { return e.service == service || e.dependency.Name == service }
-	return slices.ContainsFunc(g.members, of) || slices.ContainsFunc(g.suffering, of)
+	return slices.ContainsFunc(g.members, of) || slices.ContainsFunc(g.symptoms, of)
 }
 
 func (e *episode) root() *episode {
@@ -89,7 +89,7 @@ func (fl *fleet) fold(episodes []*episode) (groups []*group, cut bool) {
 	for _, e := range episodes {
 		if e.cause != nil {
 			g := groupOf[e.root()]
-			g.suffering = append(g.suffering, e)
+			g.symptoms = append(g.symptoms, e)
 		}
 	}
 	graph.order(groups)
@@ -185,7 +185,7 @@ func (g *graph) causeOf(e *episode, all []*episode) (cause *episode) {
 // waited returns what a service has lost during an episode on each of its calls.
 func (g *graph) waited(e *episode) (lost []float64) {
 	for _, c := range g.calls[e.service] {
-		usual := g.sumOf(c.points, func(step int) bool { _, ok := slices.BinarySearch(e.calm, step); return ok })
+		usual := g.sumOf(c.points, func(step int) bool { _, ok := slices.BinarySearch(e.baselineSteps, step); return ok })
 		during := g.sumOf(c.points, func(step int) bool { return step >= e.from && step < e.to })
 		lost = append(lost, during.excess(&usual, e.what()))
 	}

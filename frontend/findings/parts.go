@@ -34,7 +34,7 @@ var partKeys = []string{"service.version", "cloud.region", "k8s.pod.name", "host
 func (f *finder) partEpisodes(ctx context.Context, fl *fleet, whole []*episode) ([]*episode, error) {
 	last := fl.line.steps
 	if fl.stepsWith(last, leastPartSteps, examinedSpans) < leastPartSteps {
-		f.lack("versions, regions and pods were not judged one by one: %d minutes have more than %d spans", leastPartSteps, int(examinedSpans))
+		f.noteMissing("versions, regions and pods were not judged one by one: %d minutes have more than %d spans", leastPartSteps, int(examinedSpans))
 		return nil, nil
 	}
 	parts, err := f.readParts(ctx, fl, last-max(fl.stepsWith(last, screeningSteps, screeningSpans), leastPartSteps), nil)
@@ -52,7 +52,7 @@ func (f *finder) partEpisodes(ctx context.Context, fl *fleet, whole []*episode) 
 			continue
 		}
 		if len(services) == maxExamined {
-			f.lack("versions, regions or pods stand out in more than %d services, and only so many were looked at", maxExamined)
+			f.noteMissing("versions, regions or pods stand out in more than %d services, and only so many were looked at", maxExamined)
 			break
 		}
 		services = append(services, e.service)
@@ -158,11 +158,11 @@ func (p *parts) episodes(ctx context.Context, fl *fleet, whole []*episode, least
 			}
 		}
 	}
-	return clearestOfEach(append(sure, together(hints, least)...)), nil
+	return clearestOfEach(append(sure, corroborated(hints, least)...)), nil
 }
 
-// together returns the hints that meet a threshold with others of the same service, part and time.
-func together(hints []*episode, least threshold) (sure []*episode) {
+// corroborated returns the hints that meet a threshold with others of the same service, part and time.
+func corroborated(hints []*episode, least threshold) (sure []*episode) {
 	type key struct {
 		service string
 		part    part

@@ -41,8 +41,8 @@ type stored struct {
 // *frontend.Error.
 type Store struct {
 	store backend.Store
-	// turn is held for a change: a store without conditional writes has one process, and no other guard.
-	turn sync.Mutex
+	// writeMu is held for a change: a store without conditional writes has one process, and no other guard.
+	writeMu sync.Mutex
 }
 
 // New returns the queries that are kept in store.
@@ -98,8 +98,8 @@ func (s *Store) change(ctx context.Context, t tenant.ID, how func([]Query) ([]Qu
 }
 
 func (s *Store) try(ctx context.Context, t tenant.ID, how func([]Query) ([]Query, error)) ([]Query, error) {
-	s.turn.Lock()
-	defer s.turn.Unlock()
+	s.writeMu.Lock()
+	defer s.writeMu.Unlock()
 	state := duty.NewState(s.store, t, object)
 	before, err := load(ctx, state)
 	if err != nil {

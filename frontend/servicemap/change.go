@@ -69,7 +69,7 @@ func changeOfRate(c *counts, h *Health, periods [2]Period) *Change {
 	gone := slices.Contains(h.Trouble, Gone)
 	// At an even rate each call is in the later time with the chance that is its share of both.
 	n, share := float64(c[0].Calls+c[1].Calls), float64(periods[0].Length)/float64(periods[0].Length+periods[1].Length)
-	if !gone && (times < moreCalls || math.Abs(float64(c[0].Calls)-n*share) < sure*math.Sqrt(n*share*(1-share)) || n < 2*manyCalls) {
+	if !gone && (times < moreCalls || math.Abs(float64(c[0].Calls)-n*share) < minZScore*math.Sqrt(n*share*(1-share)) || n < 2*manyCalls) {
 		return nil
 	}
 	return &Change{"rate", h.Before.Rate, h.Now.Rate, gone, times}

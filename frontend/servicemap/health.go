@@ -39,8 +39,8 @@ type Figures struct {
 // A map has thousands of edges, and must be calm when nothing is wrong. So a change counts only if it is
 // both large and beyond chance.
 const (
-	// sure is the standard deviations by which two shares must differ.
-	sure = 4
+	// minZScore is the standard deviations by which two shares must differ.
+	minZScore = 4
 	// manyCalls are not absent by chance, if they come one by one; beyondBurst are not even if one
 	// request makes dozens.
 	manyCalls, beyondBurst = 20, 100
@@ -134,5 +134,5 @@ func larger(a, n, b, m uint64) bool {
 		}
 		return float64(seen) * math.Log(float64(seen)/(float64(of)*share))
 	}
-	return 2*(term(a, n, pooled)+term(n-a, n, 1-pooled)+term(b, m, pooled)+term(m-b, m, 1-pooled)) >= sure*sure
+	return 2*(term(a, n, pooled)+term(n-a, n, 1-pooled)+term(b, m, pooled)+term(m-b, m, 1-pooled)) >= minZScore*minZScore
 }

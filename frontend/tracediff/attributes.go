@@ -32,10 +32,10 @@ type Attribute struct {
 type class int
 
 const (
-	telling  class = iota // a version, a region, an error, a switch
-	ordinary              // all others
-	instance              // which pod answered
-	identity              // IDs and times
+	significant class = iota // a version, a region, an error, a switch
+	ordinary                 // all others
+	instance                 // which pod answered
+	identity                 // IDs and times
 )
 
 const (
@@ -69,7 +69,7 @@ func (m *merged) attributes(shown []int, rows []Row) (list []Attribute, omitted 
 			if inA == inB && va == vb {
 				return
 			}
-			va, vb = cutApart(va, vb)
+			va, vb = truncateAtDifference(va, vb)
 			d := difference{f, rows[row].Service, va, vb}
 			place, known := places[d]
 			if !known {
@@ -109,8 +109,8 @@ func present(value string, has bool) *string {
 	return &value
 }
 
-// cutApart cuts two long values so that where they differ stays.
-func cutApart(a, b string) (string, string) {
+// truncateAtDifference cuts two long values so that where they differ stays.
+func truncateAtDifference(a, b string) (string, string) {
 	same := 0
 	for same < min(len(a), len(b)) && a[same] == b[same] {
 		same++
@@ -185,7 +185,7 @@ var (
 		words *regexp.Regexp
 	}{
 		{identity, regexp.MustCompile(`\b(ids?|uu?id|guid|pid|time|timestamp|at|date|port|offset|token|nonce|traceparent|stacktrace)$|\bthread\b`)},
-		{telling, regexp.MustCompile(`\b(version|revision|region|zone|cluster|environment|error|exception|status|flag|variant|hit|retry|retries|attempt|resend)\b`)},
+		{significant, regexp.MustCompile(`\b(version|revision|region|zone|cluster|environment|error|exception|status|flag|variant|hit|retry|retries|attempt|resend)\b`)},
 		{instance, regexp.MustCompile(`\b(pod|host|hostname|node|instance|container|replicaset|ip)\b|\b(peer|client|local) address$`)},
 	}
 )
@@ -202,7 +202,7 @@ func classOf(key, a, b string) class {
 	case isID(v) || isoTime.MatchString(v) || a != b && !strings.Contains(v, "=") && withoutIDs(a) == withoutIDs(b):
 		return identity
 	case v == "true" || v == "false":
-		return telling
+		return significant
 	}
 	return ordinary
 }

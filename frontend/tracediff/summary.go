@@ -39,8 +39,8 @@ func (e *explanation) paths() (list []int) {
 	return slices.DeleteFunc(append(list, e.ownTimeOutlier), func(at int) bool { return at < 0 })
 }
 
-// alike is the ratio up to which two durations are about the same.
-const alike = 1.15
+// similarRatio is the ratio up to which two durations are about the same.
+const similarRatio = 1.15
 
 func (m *merged) explain() *explanation {
 	e := &explanation{failing: -1, ownTimeOutlier: -1}
@@ -59,7 +59,7 @@ func (m *merged) explain() *explanation {
 		e.longer = 1
 	}
 	long, short := m.duration(e.longer), m.duration(1-e.longer)
-	if long <= alike*short {
+	if long <= similarRatio*short {
 		most := 0.5 * long
 		for i := range m.paths {
 			if more := math.Abs(m.paths[i].moreOwn()); more > most {
@@ -95,7 +95,7 @@ func (m *merged) summary(e *explanation, shown []int, attributes []Attribute) st
 		for _, a := range attributes {
 			other, _ := m.names(shown[a.Rows[0]])
 			here := slices.ContainsFunc(a.Rows, func(row int) bool { return shown[row] == at }) || a.Scope == "resource" && other == service
-			if here && a.class == telling && a.A != nil && a.B != nil && !told[a.Key] {
+			if here && a.class == significant && a.A != nil && a.B != nil && !told[a.Key] {
 				say("There %s is %s in A and %s in B.", a.Key, cutTo(*a.A, 80), cutTo(*a.B, 80))
 				told[a.Key] = true
 				return

@@ -60,10 +60,10 @@ func (m *Member) joinRoster(ctx context.Context) error {
 	return err
 }
 
-// stay keeps the ingester in the roster, once it is there, until ctx ends. It may vanish with
+// keepRegistered keeps the ingester in the roster, once it is there, until ctx ends. It may vanish with
 // the object, or be taken for lost: a process with its name, and a ring of its own, does that.
 // Nobody would take or ask for its spans then.
-func (m *Member) stay(ctx context.Context) {
+func (m *Member) keepRegistered(ctx context.Context) {
 	tick := time.NewTicker(rosterEvery)
 	defer tick.Stop()
 	for {

@@ -111,7 +111,7 @@ func (m *Member) Run(ctx context.Context) {
 	defer wg.Wait()
 	wg.Go(func() {
 		m.enter(ctx)
-		m.stay(ctx)
+		m.keepRegistered(ctx)
 	})
 	wg.Go(func() { m.watchLost(ctx) })
 }

@@ -27,8 +27,8 @@ const (
 	settledAfter = 3 * time.Second
 )
 
-// asker asks the owners of what is kept for them. Its fields are those of one goroutine.
-type asker struct {
+// ownerPoller asks the owners of what is kept for them. Its fields are those of one goroutine.
+type ownerPoller struct {
 	*Follower
 	silent map[portion.Identity]silence
 	listed map[portion.Stream]listed
@@ -56,7 +56,7 @@ type question struct {
 
 // askOwners asks until ctx ends (R9).
 func (f *Follower) askOwners(ctx context.Context) {
-	a := &asker{f, map[portion.Identity]silence{}, map[portion.Stream]listed{}}
+	a := &ownerPoller{f, map[portion.Identity]silence{}, map[portion.Stream]listed{}}
 	tick := time.NewTicker(askEvery)
 	defer tick.Stop()
 	var reviewed time.Time
@@ -82,7 +82,7 @@ func (f *Follower) askOwners(ctx context.Context) {
 
 // round asks the owners in rank order, each only about what those before it do not build,
 // and takes over what it may.
-func (a *asker) round(ctx context.Context, all bool) {
+func (a *ownerPoller) round(ctx context.Context, all bool) {
 	began := time.Now()
 	var questions []*question
 	ranks := 0
@@ -126,7 +126,7 @@ type answer struct {
 }
 
 // askAll asks owners at the same time.
-func (a *asker) askAll(ctx context.Context, of map[portion.Identity][]*question, rank int) {
+func (a *ownerPoller) askAll(ctx context.Context, of map[portion.Identity][]*question, rank int) {
 	members := map[string]peer.Member{}
 	for _, m := range a.ring.Members() {
 		members[m.Name] = m
@@ -160,7 +160,7 @@ func (a *asker) askAll(ctx context.Context, of map[portion.Identity][]*question,
 	}
 }
 
-func (a *asker) ask(ctx context.Context, id portion.Identity, questions []*question, rank int) ([]peer.Held, error) {
+func (a *ownerPoller) ask(ctx context.Context, id portion.Identity, questions []*question, rank int) ([]peer.Held, error) {
 	p, err := a.ring.Peer(id)
 	if err != nil {
 		return nil, err
@@ -179,7 +179,7 @@ func (a *asker) ask(ctx context.Context, id portion.Identity, questions []*quest
 }
 
 // silentFor notes whether an owner has answered, and returns for how long it has not.
-func (a *asker) silentFor(id portion.Identity, err error) time.Duration {
+func (a *ownerPoller) silentFor(id portion.Identity, err error) time.Duration {
 	if err == nil {
 		delete(a.silent, id)
 		return 0
@@ -195,7 +195,7 @@ func (a *asker) silentFor(id portion.Identity, err error) time.Duration {
 }
 
 // apply takes in what the owner with a rank says.
-func (a *asker) apply(q *question, rank int, h *peer.Held) {
+func (a *ownerPoller) apply(q *question, rank int, h *peer.Held) {
 	if done := h.Covered.Intersect(q.unclaimed); len(done) > 0 && h.Version > 0 {
 		a.dropLater(q.Stream, done, h.Version)
 		q.unclaimed = q.unclaimed.Without(done)
@@ -214,7 +214,7 @@ func (a *asker) apply(q *question, rank int, h *peer.Held) {
 
 // dropLater notes that portions are in blocks, and drops them when that was so for long:
 // until then queries may go by an older list.
-func (a *asker) dropLater(s portion.Stream, seqs block.Intervals, version uint64) {
+func (a *ownerPoller) dropLater(s portion.Stream, seqs block.Intervals, version uint64) {
 	l, ok := a.listed[s]
 	if !ok {
 		l.since = time.Now()

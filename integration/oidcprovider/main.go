@@ -71,13 +71,13 @@ func (s store) GetClientByClientID(ctx context.Context, id string) (op.Client, e
 	if err != nil || *lifetime == 0 {
 		return c, err
 	}
-	return hasty{c}, nil
+	return shortLivedClient{c}, nil
 }
 
-// hasty is a client whose ID tokens are good for lifetime.
-type hasty struct{ op.Client }
+// shortLivedClient is a client whose ID tokens are good for lifetime.
+type shortLivedClient struct{ op.Client }
 
-func (hasty) IDTokenLifetime() time.Duration { return *lifetime }
+func (shortLivedClient) IDTokenLifetime() time.Duration { return *lifetime }
 
 func add(info *oidc.UserInfo, user string) {
 	if u := users[user]; u != nil {

@@ -107,15 +107,15 @@ describe('form', () => {
     await field('Limit').fill('some');
     await field('Tags').press('Enter');
     const wrong = page.locator('.field.wrong');
-    assert.deepEqual(await wrong.locator('.field-said').allInnerTexts(), ['There is no key before =true: write key=value without spaces.', 'Add a unit: 5ms or 5s.', 'Write a whole number from 1.']);
+    assert.deepEqual(await wrong.locator('.field-message').allInnerTexts(), ['There is no key before =true: write key=value without spaces.', 'Add a unit: 5ms or 5s.', 'Write a whole number from 1.']);
     assert.equal(await focused(), 'tags');
-    assert.equal(await field('Tags').getAttribute('aria-describedby'), 'tags-said');
+    assert.equal(await field('Tags').getAttribute('aria-describedby'), 'tags-message');
     assert.equal(page.url(), before);
     await field('Tags').fill('error=true');
     assert.equal(await wrong.count(), 2);
     await page.goto(`${f.clew.ui}/search?service=cart&minDuration=fast`);
     await page.getByText('Nothing was searched for').waitFor();
-    assert.match(await wrong.locator('.field-said').innerText(), /such as 1\.2s/);
+    assert.match(await wrong.locator('.field-message').innerText(), /such as 1\.2s/);
   });
 
   test('time ranges, relative and absolute', async () => {

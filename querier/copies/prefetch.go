@@ -17,7 +17,7 @@ func (c *Comparison) prefetch(ctx context.Context, list []Shared, fields []stora
 	}
 	for _, s := range list {
 		a, b := c.Earlier.fragment(s.Earlier), c.Later.fragment(s.Later)
-		if a.meets(&b) {
+		if a.overlaps(&b) {
 			ask(c.Earlier, a)
 			ask(c.Later, b)
 		}

@@ -18,7 +18,7 @@ func (c *Comparison) prefilter(ctx context.Context, list []Shared) (out []Shared
 		if err := check.Step(1 + spans/16); err != nil {
 			return nil, err
 		}
-		if !a.meets(&b) {
+		if !a.overlaps(&b) {
 			continue
 		}
 		if spans > c.MaxSpans {
@@ -45,8 +45,8 @@ func (c *Comparison) prefilter(ctx context.Context, list []Shared) (out []Shared
 	return out, nil
 }
 
-// meets reports whether two fragments are of one trace, and of times that overlap.
-func (f *fragment) meets(o *fragment) bool {
+// overlaps reports whether two fragments are of one trace, and of times that overlap.
+func (f *fragment) overlaps(o *fragment) bool {
 	return *f.trace == *o.trace && f.end >= o.start && o.end >= f.start
 }
 

@@ -93,8 +93,8 @@ func (q *query) learn(ctx context.Context, answers []answer) (r round) {
 // back by the time that the next one is away.
 func (q *query) askSpares() {
 	for k := range q.members {
-		if m := &q.members[k]; m.spare {
-			m.skipped, m.spare = "", false
+		if m := &q.members[k]; m.retryable {
+			m.skipped, m.retryable = "", false
 		}
 	}
 }

@@ -69,7 +69,7 @@ type member struct {
 	portion.Identity
 	zone      string
 	skipped   string // why it is not asked; empty: it is
-	spare     bool   // it is skipped for having refused an earlier query, and may be back
+	retryable bool   // it is skipped for having refused an earlier query, and may be back
 	replaying bool   // it has not read all of its log yet, so the others answer as if it were skipped
 }
 
@@ -100,7 +100,7 @@ func (g *Ingesters) members(list *roster.List) []member {
 		case !alive[id]:
 			m.skipped = "the ring does not know it to be alive"
 		case silent:
-			m.skipped, m.spare = fmt.Sprintf("it has not answered for %s", now.Sub(was.since).Round(100*time.Millisecond)), was.refused
+			m.skipped, m.retryable = fmt.Sprintf("it has not answered for %s", now.Sub(was.since).Round(100*time.Millisecond)), was.refused
 		}
 		out = append(out, m)
 	}

@@ -13,8 +13,8 @@ import (
 const (
 	// recent is how many minutes are counted again each time, review how often all are.
 	recent, review = 60, 10
-	// urgent is how many of the last minutes have their spans read, however long that takes.
-	urgent = 5
+	// alwaysRead is how many of the last minutes have their spans read, however long that takes.
+	alwaysRead = 5
 
 	statusError = 2 // of OTLP
 )
@@ -134,7 +134,7 @@ func (l *Ledger) Decide(ctx context.Context, src Source, i *Indicator, more func
 		if s.Read == s.Near || s.Expired {
 			continue
 		}
-		if s.Start+urgent < l.To && !more() {
+		if s.Start+alwaysRead < l.To && !more() {
 			break
 		}
 		end := s.Start + 1

@@ -20,7 +20,7 @@ func (p *Part) Batches(ctx context.Context) ([]storage.Batch, error) {
 		return nil, nil
 	}
 	out := s.batches(s.runsOfPart(odd, p.outOfWindow))
-	if !p.outOfWindow && odd.fewOf(s.traces.n) {
+	if !p.outOfWindow && odd.sparseAmong(s.traces.n) {
 		for i, b := range out {
 			out[i] = &growingBatch{*b.(*batch), odd}
 		}

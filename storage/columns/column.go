@@ -17,9 +17,9 @@ func (b *batch) Column(ctx context.Context, f storage.Field) (storage.Column, er
 	case storage.OfDuration:
 		return integers(b.r.durations), nil
 	case storage.OfService, storage.OfName, storage.OfKind:
-		return b.things(f, b.r.ops, b.r.opsIn), nil
+		return b.tableColumn(f, b.r.ops, b.r.opsIn), nil
 	case storage.OfResource:
-		return b.things(f, b.r.resources, b.r.resourcesIn), nil
+		return b.tableColumn(f, b.r.resources, b.r.resourcesIn), nil
 	case storage.OfScope, storage.OfScopeName, storage.OfScopeVersion:
 		return b.interned(f, func(r *Row) uint32 { return r.Scope }), nil
 	case storage.OfSpan:
@@ -37,8 +37,8 @@ func (b *batch) Column(ctx context.Context, f storage.Field) (storage.Column, er
 	return b.listed(f), nil
 }
 
-// things reads a field that the operation or the resource of a span tells. in has those of the rows.
-func (b *batch) things(f storage.Field, rows, in []uint32) storage.Column {
+// tableColumn reads a field that the operation or the resource of a span tells. in has those of the rows.
+func (b *batch) tableColumn(f storage.Field, rows, in []uint32) storage.Column {
 	t := b.s.table(f)
 	if len(t.values) <= 4*len(rows) { // else a number for each would cost more than the rows do
 		return newTabled(rows, in, t)

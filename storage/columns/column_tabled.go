@@ -11,7 +11,7 @@ import (
 type tabled[T uint8 | uint32] struct {
 	rows    []T      // the thing of each
 	numbers []int32  // by thing: that of its value, -1: none
-	things  []uint32 // by number of a value
+	entries []uint32 // by number of a value
 	values  []storage.Value
 }
 
@@ -20,14 +20,14 @@ func newTabled[T uint8 | uint32](rows []T, in []uint32, t *table) *tabled[T] {
 	c := &tabled[T]{rows, make([]int32, len(t.values)), make([]uint32, 0, len(in)), t.values}
 	for _, thing := range in {
 		if c.numbers[thing] = -1; t.has[thing] {
-			c.numbers[thing], c.things = int32(len(c.things)), append(c.things, thing)
+			c.numbers[thing], c.entries = int32(len(c.entries)), append(c.entries, thing)
 		}
 	}
 	return c
 }
 
-func (c *tabled[T]) Values() int               { return len(c.things) }
-func (c *tabled[T]) Value(i int) storage.Value { return c.values[c.things[i]] }
+func (c *tabled[T]) Values() int               { return len(c.entries) }
+func (c *tabled[T]) Value(i int) storage.Value { return c.values[c.entries[i]] }
 func (c *tabled[T]) Number(row int) int        { return int(c.numbers[c.rows[row]]) }
 func (c *tabled[T]) Ints() []int64             { return nil }
 
@@ -89,9 +89,9 @@ func (b *batch) statuses() storage.Column {
 			continue
 		}
 		for flags := code; flags < allFlags; flags += uint32(otherStatus) + 1 {
-			c.numbers[flags] = int32(len(c.things))
+			c.numbers[flags] = int32(len(c.entries))
 		}
-		c.things = append(c.things, code)
+		c.entries = append(c.entries, code)
 	}
 	return c
 }

@@ -10,13 +10,13 @@ import (
 // growingBatch is a batch of the traces of normal times, where these are nearly all.
 type growingBatch struct {
 	batch
-	odd traceBits // those out of window; may be nil
+	outOfWindow traceBits // those out of window; may be nil
 }
 
 var _ storage.Growing = (*growingBatch)(nil)
 
-// fewOf reports whether the traces that are set are few among n.
-func (b traceBits) fewOf(n int) bool {
+// sparseAmong reports whether the traces that are set are few among n.
+func (b traceBits) sparseAmong(n int) bool {
 	set := 0
 	for _, w := range b {
 		set += bits.OnesCount64(w)
@@ -31,10 +31,10 @@ func (b *growingBatch) Growth() storage.Growth {
 
 // Others implements storage.Growing.
 func (b *growingBatch) Others() []storage.Batch {
-	if b.odd == nil {
+	if b.outOfWindow == nil {
 		return nil
 	}
-	return b.s.batches(b.s.runsOfPart(b.odd, true))
+	return b.s.batches(b.s.runsOfPart(b.outOfWindow, true))
 }
 
 // Since implements storage.Growing. It costs what has changed: runs of new traces are not copied.

@@ -39,10 +39,10 @@ type OrderedTrace struct {
 
 // orderer is the scratch space of Order.
 type orderer struct {
-	s    *Set
-	rows []uint32 // of the trace, in the order of arrival
-	tree Tree
-	came chains // may be empty
+	s        *Set
+	rows     []uint32 // of the trace, in the order of arrival
+	tree     Tree
+	arrivals chains // may be empty
 
 	touched byte // see Set.Touch
 }
@@ -129,7 +129,7 @@ func (o *Order) addKnown(runs []*run, t, last, first uint32) uint32 {
 // follow sets rows to those of the trace whose newest row is last-1.
 func (w *orderer) follow(last uint32) {
 	rows := w.rows[:0]
-	for ; last > w.came.from && w.came.prev != nil; last = w.came.prev[last-1-w.came.from] {
+	for ; last > w.arrivals.from && w.arrivals.prev != nil; last = w.arrivals.prev[last-1-w.arrivals.from] {
 		rows = append(rows, last-1)
 	}
 	w.touched += w.s.Touch(rows)

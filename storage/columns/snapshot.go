@@ -60,7 +60,7 @@ func (s *Set) snapshot(ctx context.Context) (*snapshot, error) {
 	made := make([][]*run, len(segments))
 	var next atomic.Int64
 	work := func() {
-		m := runBuilder{ctx: ctx, s: now.Set, grown: grown, w: orderer{came: came}}
+		m := runBuilder{ctx: ctx, s: now.Set, grown: grown, w: orderer{arrivals: came}}
 		for ctx.Err() == nil {
 			i := int(next.Add(1)) - 1
 			if i >= len(segments) {

@@ -89,7 +89,7 @@ func (s *Source) Stored(ctx context.Context, id tenant.ID) ([]byte, backend.Tag,
 	}
 	doc, tag, err := s.fetch(ctx, id, "")
 	if absent := errors.Is(err, backend.ErrNotFound); absent || err == nil {
-		s.saw(id, tag)
+		s.reloadIfChanged(id, tag)
 		if absent || string(doc) == empty {
 			return nil, tag, ErrNone
 		}
@@ -97,8 +97,8 @@ func (s *Source) Stored(ctx context.Context, id tenant.ID) ([]byte, backend.Tag,
 	return doc, tag, err
 }
 
-// saw has the limits of a tenant read if the store has others than those in force.
-func (s *Source) saw(id tenant.ID, tag backend.Tag) {
+// reloadIfChanged has the limits of a tenant read if the store has others than those in force.
+func (s *Source) reloadIfChanged(id tenant.ID, tag backend.Tag) {
 	e := s.entry(id)
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -39,7 +39,7 @@ func (r *Reader) batch(b storage.Batch) storage.Batch {
 		out.blank = !some
 	}
 	if e, ok := b.(storage.Evaluator); ok {
-		return &far{out, e}
+		return &remoteBatch{out, e}
 	}
 	return out
 }

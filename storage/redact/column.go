@@ -8,7 +8,7 @@ import "github.com/clewtrace/clew/storage"
 type column struct {
 	all     storage.Column
 	numbers []int32        // by row
-	there   storage.Bitmap // values that a row has
+	present storage.Bitmap // values that a row has
 }
 
 func newColumn(all storage.Column, rows storage.Bitmap, n int) *column {
@@ -18,7 +18,7 @@ func newColumn(all storage.Column, rows storage.Bitmap, n int) *column {
 		if !rows.Has(row) {
 			c.numbers[row] = -1
 		} else if v >= 0 {
-			c.there.Set(int(v))
+			c.present.Set(int(v))
 		}
 	}
 	return c
@@ -27,7 +27,7 @@ func newColumn(all storage.Column, rows storage.Bitmap, n int) *column {
 func (c *column) Values() int { return c.all.Values() }
 
 func (c *column) Value(i int) storage.Value {
-	if !c.there.Has(i) {
+	if !c.present.Has(i) {
 		return storage.Value{}
 	}
 	return c.all.Value(i)

@@ -43,10 +43,10 @@ type writer struct {
 	steps storage.CancelCheck
 }
 
-// apart is a field that OTLP does not know. Spans that share an ID may look the same once
+// distinctField is a field that OTLP does not know. Spans that share an ID may look the same once
 // they are redacted. They are still several, and this keeps them from being taken for
 // copies of one, here and in other processes.
-const apart protowire.Number = 100_000
+const distinctField protowire.Number = 100_000
 
 func (w *writer) resource(t *trace.Trace, res *trace.Resource) error {
 	resource := bytesField(nil, 1, attributes(res.Raw))
@@ -60,7 +60,7 @@ func (w *writer) resource(t *trace.Trace, res *trace.Resource) error {
 			if _, shared := t.Spans[i].Identity(); shared {
 				key := string(resource) + string(span)
 				if n := w.seen[key]; n > 0 {
-					span = numberField(span, apart, n)
+					span = numberField(span, distinctField, n)
 				}
 				w.seen[key]++
 			}

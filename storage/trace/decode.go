@@ -19,7 +19,7 @@ func (t *Trace) Data() ptrace.Traces {
 	t.decode.Do(func() {
 		td, err := (&ptrace.ProtoUnmarshaler{}).UnmarshalTraces(t.Wire())
 		if err != nil {
-			td = t.decodeApart()
+			td = t.decodeEachPart()
 		}
 		td.MarkReadOnly()
 		t.data = td
@@ -27,8 +27,8 @@ func (t *Trace) Data() ptrace.Traces {
 	return t.data
 }
 
-// decodeApart decodes what can be decoded, each part by itself.
-func (t *Trace) decodeApart() ptrace.Traces {
+// decodeEachPart decodes what can be decoded, each part by itself.
+func (t *Trace) decodeEachPart() ptrace.Traces {
 	td := ptrace.NewTraces()
 	for r := range t.Resources {
 		res := &t.Resources[r]

@@ -123,7 +123,7 @@ type Table struct {
 	read    []atomic.Pointer[[]byte] // by page
 	kept    atomic.Int64
 
-	meetings func() []Meeting
+	overlaps func() []Overlap
 }
 
 func newTable(all *Tables, object string, r *root) *Table {
@@ -142,7 +142,7 @@ func newTable(all *Tables, object string, r *root) *Table {
 		at := uint64(k) >> t.shift
 		t.filter[at>>6] |= 1 << (at & 63)
 	}
-	t.meetings = sync.OnceValue(func() []Meeting { return MeetingsOf(t.eachShared) })
+	t.overlaps = sync.OnceValue(func() []Overlap { return OverlapsOf(t.eachShared) })
 	t.reserve(int64(40*len(r.blocks) + 32*len(r.pages) + 16*len(r.shared) + 8*words))
 	return t
 }

@@ -81,7 +81,7 @@ func (l *lab) sideBySide(settings ...[]string) (cpu []float64, last map[string]f
 	}
 	// Each phase begins for all at once: else they drift apart, and the machine is another for each.
 	end := time.Now()
-	err = together(servers, func(_ int, s *server) error {
+	err = inParallel(servers, func(_ int, s *server) error {
 		if _, err := l.send(l.ctx, traffic{to: []*server{s}, seed: l.seed + 2, spans: int64(dutiesRate * dutiesPast.Seconds()), window: dutiesPast, end: end}); err != nil {
 			return err
 		}
@@ -92,7 +92,7 @@ func (l *lab) sideBySide(settings ...[]string) (cpu []float64, last map[string]f
 	}
 	cpu = make([]float64, len(servers))
 	for phase, d := range []time.Duration{dutiesBefore, dutiesWindow} { // the last one counts
-		err := together(servers, func(i int, s *server) (err error) {
+		err := inParallel(servers, func(i int, s *server) (err error) {
 			cpu[i], err = l.cpuUnder(s, l.seed+uint64(phase), d)
 			return err
 		})
@@ -104,8 +104,8 @@ func (l *lab) sideBySide(settings ...[]string) (cpu []float64, last map[string]f
 	return cpu, last, err
 }
 
-// together does something with all servers at the same time.
-func together(servers []*server, do func(i int, s *server) error) error {
+// inParallel does something with all servers at the same time.
+func inParallel(servers []*server, do func(i int, s *server) error) error {
 	errs := make([]error, len(servers))
 	var wg sync.WaitGroup
 	for i, s := range servers {

@@ -17,14 +17,14 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/loadgen"
 )
 
-// stretch is a time of traffic in so many blocks, which are not merged.
-type stretch struct {
+// timeRange is a time of traffic in so many blocks, which are not merged.
+type timeRange struct {
 	name         string
 	length, step time.Duration // the latter of graphs
 	blocks       int64
 }
 
-var stretches = []stretch{{"hour", time.Hour, time.Minute, 4}, {"weeks", 14 * 24 * time.Hour, time.Hour, 1000}}
+var timeRanges = []timeRange{{"hour", time.Hour, time.Minute, 4}, {"weeks", 14 * 24 * time.Hour, time.Hour, 1000}}
 
 // stretchSpans is how many each has if -spans says nothing.
 const stretchSpans = 4_000_000
@@ -33,7 +33,7 @@ const stretchSpans = 4_000_000
 // again.
 func minutesPart(l *lab, out io.Writer) error {
 	fmt.Fprintf(out, "\nMachine: %s. Answers are compared with what was sent.\n\n| data | query | first (CPU) | warm (CPU) | answers |\n|---|---|---|---|---|\n", describeMachine(l.dir))
-	for _, of := range stretches {
+	for _, of := range timeRanges {
 		d := &day{l: l, dir: filepath.Join(cmp.Or(l.data, l.dir), of.name), length: of.length}
 		err := d.findOrMake(of)
 		if err == nil {
@@ -46,7 +46,7 @@ func minutesPart(l *lab, out io.Writer) error {
 	return nil
 }
 
-func (d *day) findOrMake(of stretch) (err error) {
+func (d *day) findOrMake(of timeRange) (err error) {
 	if d.truth, err = readTruth(d.dir); err == nil && d.truth == nil {
 		err = d.makeStretch(of)
 	}
@@ -57,7 +57,7 @@ func (d *day) findOrMake(of stretch) (err error) {
 }
 
 // makeStretch sends the traffic of a fleet, with late spans, retries and pauses.
-func (d *day) makeStretch(of stretch) error {
+func (d *day) makeStretch(of timeRange) error {
 	to, spans := d.l.began.Truncate(of.step), cmp.Or(d.l.dataSize, stretchSpans)
 	d.truth = newDayTruth(d.l.seed, to, of.length)
 	gen, err := loadgen.New(d.l.config(&traffic{seed: d.l.seed, spans: spans, watch: d.truth.watch, window: of.length - 2*time.Minute, end: to.Add(-time.Minute), fleet: true}))
@@ -113,7 +113,7 @@ func (s *server) post(body []byte) error {
 	return err
 }
 
-func (d *day) askMinutes(of stretch, out io.Writer) error {
+func (d *day) askMinutes(of timeRange, out io.Writer) error {
 	if err := d.restart(); err != nil {
 		return err
 	}

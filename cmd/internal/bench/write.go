@@ -15,7 +15,7 @@ type writeRun struct {
 	decodeCPU  time.Duration // of pdata, to decode the same requests
 	peak       int64
 	written    int64 // bytes to the disk as the kernel counts them, 0 if it does not
-	said       int64 // and as the server's metrics do, 0 if they do not
+	reported   int64 // and as the server's metrics do, 0 if they do not
 	blocks     int64 // bytes
 	blockFiles int
 	stopped    time.Duration
@@ -83,7 +83,7 @@ func (l *lab) writeRun() (*writeRun, error) {
 	w.written, _ = procWritten(s.pid())
 	if values, err := s.metrics(); err == nil {
 		for _, name := range writtenMetrics {
-			w.said += int64(values[name])
+			w.reported += int64(values[name])
 		}
 	}
 	if w.blocks, w.blockFiles, err = s.blockBytes(); err != nil {
@@ -128,8 +128,8 @@ func blockBytesPerSpan(l *lab) (measured, error) {
 }
 
 func writtenBytesPerSpan(l *lab) (measured, error) {
-	return l.ofWrites(true, "%.0f B", func(w *writeRun) float64 { return w.perSpan(max(w.written, w.said)) }, func(w *writeRun) string {
-		return fmt.Sprintf("the kernel counts %.0f B, the server's metrics %.0f B", w.perSpan(w.written), w.perSpan(w.said))
+	return l.ofWrites(true, "%.0f B", func(w *writeRun) float64 { return w.perSpan(max(w.written, w.reported)) }, func(w *writeRun) string {
+		return fmt.Sprintf("the kernel counts %.0f B, the server's metrics %.0f B", w.perSpan(w.written), w.perSpan(w.reported))
 	})
 }
 

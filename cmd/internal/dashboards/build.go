@@ -21,9 +21,9 @@ type graph struct {
 	title, about string
 	unit         string // as Grafana names it
 	stacked      bool
-	// trouble means that the lines begin with the first thing that goes wrong.
-	trouble bool
-	lines   []line
+	// failuresOnly means that the lines begin with the first thing that goes wrong.
+	failuresOnly bool
+	lines        []line
 }
 
 // line is a query. In its selectors an @ stands for what the variables of the dashboard
@@ -88,7 +88,7 @@ func (g *graph) build(expand *strings.Replacer) panel {
 	if g.stacked {
 		p.FieldConfig.Defaults.Custom.FillOpacity, p.FieldConfig.Defaults.Custom.Stacking = 40, &stacking{"normal"}
 	}
-	if g.trouble {
+	if g.failuresOnly {
 		p.FieldConfig.Defaults.NoValue = "none so far"
 	}
 	for i, l := range g.lines {

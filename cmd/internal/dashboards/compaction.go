@@ -9,7 +9,7 @@ func compaction() *board {
 		}},
 		{"Merges", []graph{
 			{title: "Merges", unit: "cps", lines: []line{rate("clew_compactor_merges_total", "instance", "{{instance}}")}},
-			{title: "Merges that failed", unit: "cps", trouble: true, about: "Those that were refused have lost against another merge: no harm.", lines: []line{rate("clew_compactor_merge_failures_total", "reason", "{{reason}}")}},
+			{title: "Merges that failed", unit: "cps", failuresOnly: true, about: "Those that were refused have lost against another merge: no harm.", lines: []line{rate("clew_compactor_merge_failures_total", "reason", "{{reason}}")}},
 			{title: "Duration", unit: "s", lines: quantiles("clew_compactor_merge_seconds", "@", "", "")},
 			{title: "Blocks", unit: "cps", about: "Built by ingesters and merges, and replaced by merges.", lines: []line{rate("clew_storage_blocks_written_total", "", "written"), rate("clew_compactor_merged_blocks_total", "", "merged")}},
 			{title: "Spans", unit: "cps", lines: []line{rate("clew_compactor_merged_spans_total", "", "read"), rate("clew_compactor_duplicate_spans_total", "", "equal ones removed"), rate("clew_compactor_deleted_spans_total", "", "of deleted traces removed")}},

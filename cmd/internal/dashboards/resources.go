@@ -1,16 +1,16 @@
 package main
 
-// ours narrows the metrics that every Go program has to processes of Clew.
-const ours = " and on (namespace, job, instance) clew_build_info{@}"
+// onlyClew narrows the metrics that every Go program has to processes of Clew.
+const onlyClew = " and on (namespace, job, instance) clew_build_info{@}"
 
 func resources() *board {
 	return &board{file: "resources", title: "Resources", about: "Processes, the ring that joins them, and the store.", rows: []row{
 		{"Processes", []graph{
-			{title: "CPU", unit: "short", about: "Cores.", lines: []line{{expr: "rate(process_cpu_seconds_total{@}[@])" + ours, legend: "{{instance}}"}}},
-			{title: "Memory", unit: "bytes", about: "Resident.", lines: []line{{expr: "process_resident_memory_bytes{@}" + ours, legend: "{{instance}}"}}},
-			{title: "Heap", unit: "bytes", lines: []line{{expr: "go_memstats_heap_inuse_bytes{@}" + ours, legend: "{{instance}}"}}},
-			{title: "Open files", unit: "percentunit", about: "Of those allowed.", lines: []line{{expr: "process_open_fds{@} / process_max_fds{@}" + ours, legend: "{{instance}}"}}},
-			{title: "Up for", unit: "s", lines: []line{{expr: "time() - process_start_time_seconds{@}" + ours, legend: "{{instance}}"}}},
+			{title: "CPU", unit: "short", about: "Cores.", lines: []line{{expr: "rate(process_cpu_seconds_total{@}[@])" + onlyClew, legend: "{{instance}}"}}},
+			{title: "Memory", unit: "bytes", about: "Resident.", lines: []line{{expr: "process_resident_memory_bytes{@}" + onlyClew, legend: "{{instance}}"}}},
+			{title: "Heap", unit: "bytes", lines: []line{{expr: "go_memstats_heap_inuse_bytes{@}" + onlyClew, legend: "{{instance}}"}}},
+			{title: "Open files", unit: "percentunit", about: "Of those allowed.", lines: []line{{expr: "process_open_fds{@} / process_max_fds{@}" + onlyClew, legend: "{{instance}}"}}},
+			{title: "Up for", unit: "s", lines: []line{{expr: "time() - process_start_time_seconds{@}" + onlyClew, legend: "{{instance}}"}}},
 			{title: "Versions", unit: "short", lines: []line{{expr: "count by (version) (clew_build_info{@})", legend: "{{version}}"}}},
 		}},
 		{"Ring", []graph{
@@ -21,7 +21,7 @@ func resources() *board {
 		}},
 		{"Bucket", []graph{
 			{title: "Requests", unit: "reqps", stacked: true, lines: []line{rate("clew_storage_s3_requests_total", "operation", "{{operation}}")}},
-			{title: "Requests that failed", unit: "reqps", trouble: true, lines: []line{rate("clew_storage_s3_errors_total", "operation, reason", "{{operation}} {{reason}}")}},
+			{title: "Requests that failed", unit: "reqps", failuresOnly: true, lines: []line{rate("clew_storage_s3_errors_total", "operation, reason", "{{operation}} {{reason}}")}},
 			{title: "Duration", unit: "s", about: "99th percentile.", lines: []line{{expr: "histogram_quantile(0.99, sum by (le, operation) (rate(clew_storage_s3_request_seconds_bucket{@}[@])))", legend: "{{operation}}"}}},
 			{title: "Bytes", unit: "Bps", lines: []line{rate("clew_storage_s3_read_bytes_total", "operation", "received, {{operation}}"), rate("clew_storage_s3_written_bytes_total", "operation", "sent, {{operation}}")}},
 			{title: "Tried again", unit: "reqps", lines: []line{rate("clew_storage_s3_retries_total", "", "after a failure"), rate("clew_storage_s3_hedges_total", "", "because it was slow")}},

@@ -14,10 +14,10 @@ func tenants() *board {
 		{"Writes", []graph{
 			{title: "Spans", unit: "cps", lines: []line{by("clew_distributor_spans_total", "{{tenant}}")}},
 			{title: "Bytes", unit: "Bps", lines: []line{by("clew_distributor_bytes_total", "{{tenant}}")}},
-			{title: "Spans discarded", unit: "cps", trouble: true, lines: []line{rate("clew_distributor_spans_rejected_total", "tenant, reason", "{{tenant}} {{reason}}")}},
-			{title: "Requests to be retried", unit: "reqps", trouble: true, lines: []line{rate("clew_distributor_requests_refused_total", "tenant, reason", "{{tenant}} {{reason}}")}},
+			{title: "Spans discarded", unit: "cps", failuresOnly: true, lines: []line{rate("clew_distributor_spans_rejected_total", "tenant, reason", "{{tenant}} {{reason}}")}},
+			{title: "Requests to be retried", unit: "reqps", failuresOnly: true, lines: []line{rate("clew_distributor_requests_refused_total", "tenant, reason", "{{tenant}} {{reason}}")}},
 			{title: "Through the gateway", unit: "reqps", lines: []line{rate("clew_gateway_requests_total", "tenant, route", "{{tenant}} {{route}}")}},
-			{title: "Turned away at the gateway", unit: "reqps", trouble: true, lines: []line{rate("clew_gateway_refused_total", "tenant, reason", "{{tenant}} {{reason}}")}},
+			{title: "Turned away at the gateway", unit: "reqps", failuresOnly: true, lines: []line{rate("clew_gateway_refused_total", "tenant, reason", "{{tenant}} {{reason}}")}},
 		}},
 		{"Blocks", []graph{
 			{title: "Bytes stored", unit: "bytes", lines: []line{stored("clew_compactor_block_bytes")}},

@@ -32,8 +32,8 @@ type injected struct {
 	failure *failure
 }
 
-// suffer returns how a span ends that the faults of its operation have met. The time that it loses is its own.
-func (g *Generator) suffer(op *operation, pod int32, start, end uint64, out outcome) (uint64, outcome) {
+// injectFaults returns how a span ends that the faults of its operation have met. The time that it loses is its own.
+func (g *Generator) injectFaults(op *operation, pod int32, start, end uint64, out outcome) (uint64, outcome) {
 	for _, f := range op.injected {
 		switch {
 		case !f.has(start) || f.pods != nil && !slices.Contains(f.pods, pod):

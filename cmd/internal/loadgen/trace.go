@@ -65,7 +65,7 @@ func (g *Generator) visit(op *operation, pod, peer int32, parent uint64, flags u
 	default:
 		end, out = g.work(op, pod, id, start)
 		if op.injected != nil {
-			end, out = g.suffer(op, pod, start, end, out)
+			end, out = g.injectFaults(op, pod, start, end, out)
 		}
 	}
 	g.emit(op, &spanState{op: op, pod: pod, peer: peer, caller: caller, outcome: out}, id, parent, flags, start, end)

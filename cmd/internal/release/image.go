@@ -116,7 +116,7 @@ func writeImage(ctx context.Context, s *source, platforms []platform, dir string
 		if err != nil {
 			return err
 		}
-		if err := os.WriteFile(filepath.Join(dir, p.file("clew", billSuffix)), c.bill, 0o644); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, p.file("clew", billSuffix)), c.sbom, 0o644); err != nil {
 			return err
 		}
 		d, image, err := a.addImage(c)

@@ -47,7 +47,7 @@ func baseFiles() []file {
 // contents is what the image of one platform is made of.
 type contents struct {
 	base, clew []file
-	bill       []byte
+	sbom       []byte
 	config     imageConfig
 }
 
@@ -80,7 +80,7 @@ func (s *source) contents(ctx context.Context, p platform, notices []byte) (*con
 	if err != nil {
 		return nil, err
 	}
-	return &contents{bill: bill, config: configOf(p, s.version, settingOf(info, "vcs.revision"), at), base: baseFiles(), clew: []file{
+	return &contents{sbom: bill, config: configOf(p, s.version, settingOf(info, "vcs.revision"), at), base: baseFiles(), clew: []file{
 		{name: binDir + "/clew", mode: 0o755, content: binary},
 		{name: docDir + "/LICENSE", mode: 0o644, content: licence},
 		{name: docDir + "/" + noticesFile, mode: 0o644, content: notices},

@@ -44,7 +44,7 @@ func read(events io.Reader, out io.Writer, done func(result)) error {
 		s.take(e)
 		if e.Test == "" && (e.Action == "pass" || e.Action == "skip" || e.Action == "fail") {
 			delete(suites, e.Package)
-			_, _ = io.WriteString(out, s.said(e.Action))
+			_, _ = io.WriteString(out, s.summary(e.Action))
 			done(s.result(e.Package, e.Action))
 		}
 	}
@@ -124,8 +124,8 @@ func (s *suite) classify(t *test, text string) {
 	}
 }
 
-// said returns what go test prints without -v: all of what failed, else one line.
-func (s *suite) said(outcome string) string {
+// summary returns what go test prints without -v: all of what failed, else one line.
+func (s *suite) summary(outcome string) string {
 	if outcome != "fail" {
 		return strings.Join(s.own[max(0, len(s.own)-1):], "")
 	}

@@ -23,12 +23,12 @@ const DefaultBytes = 10 << 30
 
 // Cache has parts of blocks in a folder. It is safe for concurrent use.
 type Cache struct {
-	dir  string
-	max  int64
-	free func() (int64, error) // bytes on the disk
-	log  *slog.Logger
-	said loglimit.Limiter
-	m    *metrics
+	dir      string
+	max      int64
+	free     func() (int64, error) // bytes on the disk
+	log      *slog.Logger
+	logLimit loglimit.Limiter
+	m        *metrics
 
 	writes chan write
 	ctx    context.Context // of the goroutines
@@ -230,7 +230,7 @@ func (c *Cache) Forget(blocks ...string) {
 // failed counts and logs what went wrong with the disk. Queries go on.
 func (c *Cache) failed(what string, err error) {
 	c.m.errors.Inc()
-	if c.said.Allow(what) {
+	if c.logLimit.Allow(what) {
 		c.log.Warn("the disk cache of blocks goes on without a file", "step", what, "err", err)
 	}
 }

@@ -162,16 +162,16 @@ func (s *Store) stat(ctx context.Context, name string) (o minio.ObjectInfo, err 
 	err = s.try(ctx, func() error {
 		o, err = s.core.StatObject(ctx, s.cfg.Bucket, name, s.getOptions())
 		if status := minio.ToErrorResponse(err).StatusCode; status == http.StatusBadRequest || status == http.StatusForbidden {
-			err = s.why(ctx, name, err)
+			err = s.refusalReason(ctx, name, err)
 		}
 		return err
 	})
 	return o, err
 }
 
-// why returns the reason for which a HEAD was refused. Its answer has no body that could say it;
+// refusalReason returns the reason for which a HEAD was refused. Its answer has no body that could say it;
 // that to a GET has one.
-func (s *Store) why(ctx context.Context, name string, refused error) error {
+func (s *Store) refusalReason(ctx context.Context, name string, refused error) error {
 	opts := s.getOptions()
 	if err := opts.SetRange(0, 0); err != nil {
 		return err

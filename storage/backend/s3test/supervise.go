@@ -9,7 +9,7 @@ import (
 )
 
 // Supervise is Serve for a server that is started again when it ends by itself, some time after
-// that, with its data and at its address. say is told of each start and end. A server that
+// that, with its data and at its address. log is told of each start and end. A server that
 // has no address is given one.
 func Supervise(dir, bucket, address string, after time.Duration, say func(string)) (*Server, *Supervisor, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
@@ -25,7 +25,7 @@ func Supervise(dir, bucket, address string, after time.Duration, say func(string
 			return nil, nil, err
 		}
 	}
-	k := &Supervisor{args: []string{"-dir", dir, "-listen", address}, after: after, say: say, closed: make(chan struct{}), over: make(chan struct{})}
+	k := &Supervisor{args: []string{"-dir", dir, "-listen", address}, after: after, log: say, closed: make(chan struct{}), over: make(chan struct{})}
 	s, first, err := run(k.args...)
 	if err != nil {
 		return nil, nil, err
@@ -35,7 +35,7 @@ func Supervise(dir, bucket, address string, after time.Duration, say func(string
 		return nil, nil, errors.Join(err, first.Close())
 	}
 	k.now = first
-	k.tell()
+	k.logState()
 	go k.keep()
 	return &s, k, nil
 }
@@ -44,7 +44,7 @@ func Supervise(dir, bucket, address string, after time.Duration, say func(string
 type Supervisor struct {
 	args         []string
 	after        time.Duration
-	say          func(string)
+	log          func(string)
 	closed, over chan struct{}
 
 	mu  sync.Mutex
@@ -61,8 +61,8 @@ func (k *Supervisor) Close() error {
 	return err
 }
 
-func (k *Supervisor) tell() {
-	k.say(fmt.Sprintf("process %d: S3 server at %s", k.now.Process.Pid, k.args[3]))
+func (k *Supervisor) logState() {
+	k.log(fmt.Sprintf("process %d: S3 server at %s", k.now.Process.Pid, k.args[3]))
 }
 
 func (k *Supervisor) keep() {
@@ -75,7 +75,7 @@ func (k *Supervisor) keep() {
 				return
 			default:
 			}
-			k.say(fmt.Sprintf("ended: %v; started again in %s", err, k.after))
+			k.log(fmt.Sprintf("ended: %v; started again in %s", err, k.after))
 			select {
 			case <-k.closed:
 				return
@@ -99,6 +99,6 @@ func (k *Supervisor) replace(next *running) {
 	case <-k.closed:
 		next.Close()
 	default:
-		k.tell()
+		k.logState()
 	}
 }

@@ -104,7 +104,7 @@ func (t *peerTable) add(g *RowGroup) error {
 	}
 	goesOn := t.pathToLast(g)
 	for k, i := range t.rows {
-		if !t.speaksAlone(g, int(i)) {
+		if !t.isUnpaired(g, int(i)) {
 			continue
 		}
 		kind := t.l.OpKind[g.Rows[i].Op]
@@ -123,7 +123,7 @@ func (t *peerTable) add(g *RowGroup) error {
 func (t *peerTable) findRows(g *RowGroup) {
 	t.named, t.rows, t.consumers = slices.Grow(t.named[:0], len(g.Rows))[:len(g.Rows)], t.rows[:0], t.consumers[:0]
 	for i := range g.Rows {
-		t.named[i] = t.speaksAlone(g, i)
+		t.named[i] = t.isUnpaired(g, i)
 		if !t.called[i] || t.l.OpKind[g.Rows[i].Op] != kindConsumer {
 			continue
 		}
@@ -140,8 +140,8 @@ func (t *peerTable) findRows(g *RowGroup) {
 	}
 }
 
-// speaksAlone reports whether a row counts, as far as its trace is known.
-func (t *peerTable) speaksAlone(g *RowGroup, i int) bool {
+// isUnpaired reports whether a row counts, as far as its trace is known.
+func (t *peerTable) isUnpaired(g *RowGroup, i int) bool {
 	switch r := &g.Rows[i]; t.l.OpKind[r.Op] {
 	case kindClient, kindProducer:
 		return !t.calls[i]

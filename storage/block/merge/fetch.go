@@ -58,14 +58,14 @@ func (f *groupFetcher) fetch(g *inputGroup) {
 			return
 		}
 		if r.data, r.err = g.in.b.Read(f.ctx, object.Data, g.rg.Offset, g.rg.Bytes); r.err == nil && f.scratch != "" {
-			r.putAside(f.scratch)
+			r.spillToDisk(f.scratch)
 		}
 	})
 }
 
-// putAside moves the bytes to a file without a name. Where that does not work they
+// spillToDisk moves the bytes to a file without a name. Where that does not work they
 // stay in memory.
-func (r *remoteGroup) putAside(folder string) {
+func (r *remoteGroup) spillToDisk(folder string) {
 	f, err := os.CreateTemp(folder, "merge-*.tmp")
 	if err != nil {
 		return

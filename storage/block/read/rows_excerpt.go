@@ -17,7 +17,7 @@ var (
 // excerpt is some traces of a batch.
 type excerpt struct {
 	whole  *batch
-	few    *batch // of pickedRows: it has columns and a tree, and nothing else of it is right
+	picked *batch // of pickedRows: it has columns and a tree, and nothing else of it is right
 	places []uint32
 	from   []uint32          // by trace, its first row in whole
 	traces storage.TraceRows // without times
@@ -41,7 +41,7 @@ func (b *batch) Excerpt(ctx context.Context, places []uint32, fields []storage.F
 	}
 	e.traces.First = append(e.traces.First, uint32(rows.rows))
 	g := &rowGroup{RowGroupReader: b.b.Group(b.x, b.groups[0].number, 0), columns: b.columnReader, only: rows}
-	e.few = &batch{columnReader: b.columnReader, groups: []*rowGroup{g}, rows: rows.rows}
+	e.picked = &batch{columnReader: b.columnReader, groups: []*rowGroup{g}, rows: rows.rows}
 	var cols []int
 	for _, f := range fields {
 		cols = append(cols, b.columnsOf(g.group, f)...)
@@ -75,7 +75,7 @@ func (b *batch) askedAgain(cols []int) bool {
 	return c.passing.miss(hash, 4*int64(len(cols)*b.rows), c.partitions[partitionColumns].MaxCost())
 }
 
-func (e *excerpt) Rows() int                   { return e.few.rows }
+func (e *excerpt) Rows() int                   { return e.picked.rows }
 func (e *excerpt) Times() storage.Times        { return e.whole.Times() }
 func (e *excerpt) Bytes(f storage.Field) int64 { return e.whole.Bytes(f) }
 
@@ -88,10 +88,10 @@ func (e *excerpt) Keys(ctx context.Context, of storage.FieldOf) ([]string, error
 }
 
 func (e *excerpt) Column(ctx context.Context, f storage.Field) (storage.Column, error) {
-	return e.few.Column(ctx, f)
+	return e.picked.Column(ctx, f)
 }
 
-func (e *excerpt) Tree(ctx context.Context) (*storage.Tree, error) { return e.few.Tree(ctx) }
+func (e *excerpt) Tree(ctx context.Context) (*storage.Tree, error) { return e.picked.Tree(ctx) }
 
 func (e *excerpt) TraceIDs(context.Context) (*storage.TraceRows, error) { return &e.traces, nil }
 
@@ -122,7 +122,7 @@ func (e *excerpt) KeysOf(ctx context.Context, of storage.FieldOf, rows storage.B
 }
 
 func (e *excerpt) Identities(ctx context.Context, rows []uint32) ([][32]byte, error) {
-	parents, err := e.few.parentIDs(ctx)
+	parents, err := e.picked.parentIDs(ctx)
 	if err != nil {
 		return nil, err
 	}

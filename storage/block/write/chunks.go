@@ -94,15 +94,15 @@ func (m *chunkWriter) writeCodes(rows indexer.Presence, codes []uint32, distinct
 	width := page.CodeWidth(distinct)
 	packed := func(dst []byte, from, to int) []byte { return page.AppendCodes(dst, codes[from:to], width) }
 	if loose := page.LooseWidth(width); loose != width {
-		return m.write(rows, page.EncodingRLEDictionary, m.loosely(packed, func(dst []byte, from, to int) []byte {
+		return m.write(rows, page.EncodingRLEDictionary, m.pageEncoder(packed, func(dst []byte, from, to int) []byte {
 			return page.AppendCodes(dst, codes[from:to], loose)
 		}))
 	}
 	return m.write(rows, page.EncodingRLEDictionary, packed)
 }
 
-// loosely chooses the form of the values of each page: loose if it is compressed, else packed.
-func (m *chunkWriter) loosely(packed, loose func(dst []byte, from, to int) []byte) func(dst []byte, from, to int) []byte {
+// pageEncoder chooses the form of the values of each page: loose if it is compressed, else packed.
+func (m *chunkWriter) pageEncoder(packed, loose func(dst []byte, from, to int) []byte) func(dst []byte, from, to int) []byte {
 	return func(dst []byte, from, to int) []byte {
 		if !m.file.Pages.Incompressible {
 			if b := loose(dst, from, to); len(b) >= page.MinCompressed {
@@ -121,7 +121,7 @@ func (m *chunkWriter) coded(rows indexer.Presence, codes []uint32, n int, value 
 	}
 	var local []uint32
 	if n <= sortedDictionary {
-		local = m.numberFew(codes, n)
+		local = m.renumberSparse(codes, n)
 	} else {
 		local = m.numberMany(codes, n)
 	}

@@ -42,7 +42,7 @@ func (m *chunkWriter) int32s(vals []uint32) (index.Chunk, error) {
 		all |= v
 	}
 	if len(vals) > 0 && uint64(all) < uint64(max(1024, 2*len(vals))) {
-		if codes := m.numberFew(vals, int(all)+1); len(m.local) <= dictionaryLimit(page.Int32, len(vals), 0, 0) {
+		if codes := m.renumberSparse(vals, int(all)+1); len(m.local) <= dictionaryLimit(page.Int32, len(vals), 0, 0) {
 			dict := m.widened(m.local)
 			c, err := m.numbered(page.Int32, nil, dict, codes)
 			return bounded(c, page.Int32, int64(dict[0]), int64(dict[len(dict)-1])), err
@@ -126,7 +126,7 @@ func (m *chunkWriter) delta(rows indexer.Presence, vals []uint64) (index.Chunk, 
 // next one, which is why they can be compressed.
 func (m *chunkWriter) starts(vals []uint64) (index.Chunk, error) {
 	m.beginValues()
-	c, err := m.write(nil, page.EncodingDelta, m.loosely(
+	c, err := m.write(nil, page.EncodingDelta, m.pageEncoder(
 		func(dst []byte, from, to int) []byte { return page.AppendDelta(dst, vals[from:to]) },
 		func(dst []byte, from, to int) []byte { return page.AppendLooseDelta(dst, vals[from:to]) }))
 	c.Min, c.Max = bounds(vals)

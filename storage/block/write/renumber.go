@@ -17,9 +17,9 @@ func (m *chunkWriter) fill(n int) {
 	}
 }
 
-// numberFew is for codes below an n that is small enough to go through them all. The dictionary is
+// renumberSparse is for codes below an n that is small enough to go through them all. The dictionary is
 // sorted.
-func (m *chunkWriter) numberFew(codes []uint32, n int) []uint32 {
+func (m *chunkWriter) renumberSparse(codes []uint32, n int) []uint32 {
 	m.fill(n)
 	remap := m.remap[:n]
 	defer clear(remap)

@@ -61,7 +61,7 @@ export async function getMistake(q: string, metrics: boolean, signal: AbortSigna
   const url = apiURL(metrics ? 'tempo/api/metrics/query' : 'tempo/api/search');
   url.search = new URLSearchParams({ q, start: '1', end: '2' }).toString();
   const res = await fetch(url, { signal });
-  const said = await res.text();
+  const body = await res.text();
   if (!res.ok && res.status !== 400) throw new Error(res.statusText);
-  return { value: res.ok ? null : readMistake(q, said), incomplete: null };
+  return { value: res.ok ? null : readMistake(q, body), incomplete: null };
 }

@@ -8,10 +8,10 @@ export interface Account {
   logout?: string;
 }
 
-const said = (name: string): string | undefined => document.querySelector<HTMLMetaElement>(`meta[name=${name}]`)?.content;
+const metaContent = (name: string): string | undefined => document.querySelector<HTMLMetaElement>(`meta[name=${name}]`)?.content;
 
-const text = said('account');
+const text = metaContent('account');
 export const account: Account | undefined = text ? JSON.parse(text) : undefined;
 
 /** The Kubernetes namespaces whose spans the reader sees whole; null: all spans. */
-export const namespaces: readonly string[] | null = said('namespaces')?.split(',').filter(Boolean) ?? null;
+export const namespaces: readonly string[] | null = metaContent('namespaces')?.split(',').filter(Boolean) ?? null;

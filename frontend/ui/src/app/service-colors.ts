@@ -1,5 +1,5 @@
 import { useLayoutEffect, useMemo } from 'preact/hooks';
-import { slotOfName, slotsApart } from '../model/colors';
+import { slotOfName, distinctSlots } from '../model/colors';
 
 let apart: Map<string, number> | null = null;
 
@@ -12,8 +12,8 @@ export const serviceColor = (name: string): string => `var(--service-${serviceSl
 
 /** Keeps the colours of some services apart while the component is shown: for
  * pages on which the colour alone says whose a bar is. */
-export function useColorsApart(names: readonly string[]): void {
-  const slots = useMemo(() => slotsApart(names), [names]);
+export function useDistinctColors(names: readonly string[]): void {
+  const slots = useMemo(() => distinctSlots(names), [names]);
   apart = slots; // before the children are drawn
   useLayoutEffect(() => () => { if (apart === slots) apart = null; }, [slots]);
 }

@@ -20,15 +20,15 @@ interface Props {
 
 /** A control with its label, and below it what is wrong with it, in words. */
 export function Field({ id, label, error, hint, aside, children }: Props) {
-  const said = error || hint;
+  const message = error || hint;
   return (
     <div class={`field ${error ? 'wrong' : ''}`}>
       <div class="field-head">
         <label for={id}>{label}</label>
         {aside}
       </div>
-      {children({ id, 'aria-invalid': error ? true : undefined, 'aria-describedby': said ? id + '-said' : undefined })}
-      {said && <p class="field-said" id={id + '-said'}>{said}</p>}
+      {children({ id, 'aria-invalid': error ? true : undefined, 'aria-describedby': message ? id + '-message' : undefined })}
+      {message && <p class="field-message" id={id + '-message'}>{message}</p>}
     </div>
   );
 }

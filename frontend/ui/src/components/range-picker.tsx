@@ -54,7 +54,7 @@ function CustomRange({ range, close }: { range: TimeRange; close: () => void }) 
             {(control) => <input {...control} type="datetime-local" step="1" value={moments[i]} onInput={(e) => setMoments(moments.with(i, e.currentTarget.value))} />}
           </Field>
         ))}
-        <p class="field-said">Local time: {zoneName()}</p>
+        <p class="field-message">Local time: {zoneName()}</p>
         <div class="actions">
           <button type="button" class="button" onClick={() => dialog.current!.close()}>Cancel</button>
           <button type="submit" class="button primary">Show</button>

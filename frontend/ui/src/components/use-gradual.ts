@@ -6,7 +6,7 @@ import { withMore } from '../model/gradual';
 const waiting = new Set<() => void>();
 let planned = false;
 
-function planTurn(): void {
+function scheduleNext(): void {
   if (planned || waiting.size === 0) return;
   planned = true;
   requestAnimationFrame(() => setTimeout(() => {
@@ -14,7 +14,7 @@ function planTurn(): void {
     const [next] = waiting;
     waiting.delete(next);
     next?.();
-    planTurn();
+    scheduleNext();
   }));
 }
 
@@ -35,7 +35,7 @@ export function useGradual(items: VNode[], step: number): VNode[] {
     if (all) return undefined;
     const goOn = (): void => setTurn(turn + 1);
     waiting.add(goOn);
-    planTurn();
+    scheduleNext();
     return () => { waiting.delete(goOn); };
   }, [all, turn]);
   return shown.current;

@@ -77,12 +77,12 @@ export function wrongClocks(t: Trace): Clock[] {
 /** The shifts that lie in the most of some ranges, and in how many; of several such the nearest to none. */
 function bestShifts(ranges: [from: number, to: number][]): [least: number, most: number, fitting: number] {
   const [starts, ends] = [0, 1].map((side) => Float64Array.from(ranges, (r) => r[side]).sort());
-  const away = ([least, most]: number[]): number => Math.max(0, least, -most);
+  const distance = ([least, most]: number[]): number => Math.max(0, least, -most);
   let best: [number, number, number] = [-Infinity, Infinity, 0];
   for (let begun = 1, ended = 0; begun <= starts.length; begun++) {
     while (ends[ended] < starts[begun - 1]) ended++;
     const here: typeof best = [starts[begun - 1], ends[ended], begun - ended];
-    if (here[2] > best[2] || (here[2] === best[2] && away(here) < away(best))) best = here;
+    if (here[2] > best[2] || (here[2] === best[2] && distance(here) < distance(best))) best = here;
   }
   return best;
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { serviceColors, slotOfName, slotsApart } from './colors';
+import { serviceColors, slotOfName, distinctSlots } from './colors';
 
 // The colours must be told apart by people who see fewer of them, and must
 // stand out from the background. Distances are in OKLab, where 0.02 is about
@@ -84,9 +84,9 @@ test('services that are seen together share no colour, in any order', () => {
   assert.equal(new Set(alike.map(slotOfName)).size, 1);
   for (let n = 0; n < 40; n++) {
     const names = [...alike, ...Array.from({ length: n }, (_, i) => `service-${i}`)];
-    const slots = slotsApart(names);
+    const slots = distinctSlots(names);
     assert.equal(new Set(slots.values()).size, Math.min(names.length, serviceColors));
-    assert.deepEqual(slotsApart([...names].reverse()), slots);
+    assert.deepEqual(distinctSlots([...names].reverse()), slots);
     const alone = names.filter((a) => names.every((b) => a === b || slotOfName(a) !== slotOfName(b)));
     for (const name of alone) assert.equal(slots.get(name), slotOfName(name));
   }

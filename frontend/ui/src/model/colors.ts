@@ -12,7 +12,7 @@ export function slotOfName(name: string): number {
 
 /** Slots for services that are seen together, whatever their order. The first name
  * that asks for a slot gets it; the others take free ones, while there are any. */
-export function slotsApart(names: readonly string[]): Map<string, number> {
+export function distinctSlots(names: readonly string[]): Map<string, number> {
   const slots = new Map<string, number>();
   const taken = new Set<number>();
   const sorted = [...names].sort();

@@ -18,13 +18,13 @@ export function fits(g: ErrorGroup, filter: string): boolean {
 }
 
 /** A spanset has so many alternatives at most. */
-const few = 6;
+const maxListed = 6;
 
 /** The spans that a group is compared with: those of its services and operations, as far as these are few. */
 export function peersOf(g: ErrorGroup): string {
   const anyOf = (conditions: string[]): string => {
     const all = [...new Set(conditions)];
-    if (all.length > few || all.some((c) => c.includes(gap))) return '';
+    if (all.length > maxListed || all.some((c) => c.includes(gap))) return '';
     return all.length > 1 ? `(${all.join(' || ')})` : all.join('');
   };
   return spanset(anyOf(g.services.map((s) => ofService(s.service))), anyOf(g.operations.map((o) => `name = ${quote(o.name ?? '')}`)));

@@ -53,7 +53,7 @@ export function buildFlame(t: Trace, self: Float64Array): FlameNode {
       node.span = i;
     }
   }
-  weigh(root);
+  sumWeights(root);
   return root;
 }
 
@@ -63,7 +63,7 @@ const newNode = (parent: FlameNode | null, service: string, name: string, depth:
 
 /** Weights from the leaves up, then places from the root down. Without
  * recursion: traces can be deeper than the stack. */
-function weigh(root: FlameNode): void {
+function sumWeights(root: FlameNode): void {
   const all = allNodes(root);
   for (let k = all.length - 1; k >= 0; k--) {
     const n = all[k];

@@ -81,8 +81,8 @@ export interface Mistake {
 }
 
 /** Reads "parameter q: line 2, column 3: …"; null if the message names no place. */
-export function readMistake(query: string, said: string): Mistake | null {
-  const m = /^(?:parameter q: )?((?:line (\d+), )?column (\d+): [^]*)/.exec(said.trim());
+export function readMistake(query: string, message: string): Mistake | null {
+  const m = /^(?:parameter q: )?((?:line (\d+), )?column (\d+): [^]*)/.exec(message.trim());
   if (!m) return null;
   const lines = query.split('\n');
   const line = Math.min(Number(m[2] ?? 1), lines.length) - 1;

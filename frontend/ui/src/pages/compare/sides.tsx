@@ -45,18 +45,18 @@ function Card({ letter, id, side, longest, typical, empty, choose }: CardProps) 
     setText(chosen || id);
     navigate(compareHref(choose(chosen)));
   };
-  const said = `compare-said-${letter}`;
+  const errorId = `compare-error-${letter}`;
   return (
     <section class={`panel compare-side side-${letter}`} aria-label={`Trace ${letter}`}>
       <form class="field" onSubmit={submit}>
         <span class="compare-letter" aria-hidden="true">{letter}</span>
         <input class="mono" type="text" value={text} placeholder={empty} aria-label={`ID of trace ${letter}`} spellcheck={false} autocomplete="off"
-          aria-invalid={wrong || undefined} aria-describedby={wrong ? said : undefined}
+          aria-invalid={wrong || undefined} aria-describedby={wrong ? errorId : undefined}
           onFocus={(e) => e.currentTarget.select()} onInput={(e) => { setText(e.currentTarget.value); setWrong(false); }} />
         {text !== id && <button type="submit" class="button primary">Compare</button>}
         {text === id && typical && <span class="compare-tag">typical</span>}
       </form>
-      {wrong && <p class="bad" id={said} role="alert">A trace ID has 1 to 32 hexadecimal digits.</p>}
+      {wrong && <p class="bad" id={errorId} role="alert">A trace ID has 1 to 32 hexadecimal digits.</p>}
       {side && (
         <>
           <p class="compare-root">

@@ -19,7 +19,7 @@ const leastScore = 0.1;
 const mostShown = 8;
 
 /** Shares of fewer spans than this are often chance. */
-const few = 10;
+const minSpans = 10;
 
 /** "What is different here?": the selection against the rest of the spans that match. heat is null until it is there. */
 export function DifferencesPanel({ scene, heat }: { scene: Scene; heat: Heat | null }) {
@@ -72,7 +72,7 @@ function Ranking({ scene, of }: { scene: Scene; of: Differences }) {
         <span><span class="swatch" />{plural(of.rest, 'other')}</span>
         <span>A bar filters by its value.</span>
       </p>
-      {Math.min(of.selected, of.rest) < few && <p class="explore-note quiet">With so few spans, a difference may be chance.</p>}
+      {Math.min(of.selected, of.rest) < minSpans && <p class="explore-note quiet">With so few spans, a difference may be chance.</p>}
       {first.length === 0 && <p class="explore-note">No attribute sets these spans apart. The cause may be in what they call: open one of them.</p>}
       <Attributes scene={scene} of={scene.all ? [...first, ...others] : first} />
       {scene.all && of.more ? <p class="explore-note quiet">{plural(of.more, 'attribute')} that differ less are left out.</p> : null}

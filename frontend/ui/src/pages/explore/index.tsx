@@ -15,7 +15,7 @@ import { spanset } from '../../model/traceql';
 import { narrow, queryParts, withSpans } from '../../model/traceql-query';
 
 /** While the page is live, rankings and groups are asked for so often. */
-const calmEvery = 30_000;
+const slowRefreshEvery = 30_000;
 
 export default function Page() {
   const range = useRange();
@@ -34,7 +34,7 @@ export default function Page() {
   const show = (q: string): void => change({ q: q === spanset() ? '' : q, rows: '' });
   const scene: Scene = {
     ...view, live, parts, range, columns,
-    calmVersion: live ? String(Math.floor(range.to / calmEvery)) : range.version,
+    calmVersion: live ? String(Math.floor(range.to / slowRefreshEvery)) : range.version,
     filter: (condition) => show(withSpans(parts, narrow(parts.spans, spanset(condition)))),
   };
   return (

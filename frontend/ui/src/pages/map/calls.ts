@@ -35,7 +35,7 @@ export function callsQuery(from: GraphNode, to: GraphNode, inUse?: ReadonlySet<s
 }
 
 /** Those of the calls that are its trouble, for "what is different here?"; empty if there are none. */
-export function troubleQuery(e: GraphEdge): string {
+export function unhealthyCallsQuery(e: GraphEdge): string {
   if (e.trouble?.includes('failing')) return '{ status = error }';
   return e.trouble?.includes('slower') && e.before ? `{ duration > ${Number((e.before.p95 * 1000).toPrecision(2))}ms }` : '';
 }

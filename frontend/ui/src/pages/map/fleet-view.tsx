@@ -8,7 +8,7 @@ import { fleetOf, manyNodes, namespacesOf } from './fleet';
 import { FleetMap } from './fleet-map';
 import type { Links } from './links';
 import { NodeName } from './node-name';
-import { byUrgency, toneOf, troubleWords } from './words';
+import { byUrgency, toneOf, healthText } from './words';
 
 /** So many of the nodes in trouble are named above the map. */
 const mostNamed = 6;
@@ -19,17 +19,17 @@ export function FleetView({ graph, links }: { graph: Graph; links: Links }) {
   const namespaces = useMemo(() => namespacesOf(graph), [graph]);
   const several = useMemo(() => new Set(namespaces.values()).size > 1, [namespaces]);
   const [find, namespace, group] = ['find', 'namespace', 'group'].map((name) => query.get(name) ?? '');
-  const onlyTrouble = query.get('healthy') === 'hide';
-  const narrowed = useMemo(() => fleetOf(graph, namespaces, { find, namespace, onlyTrouble, grouped: false }), [graph, find, namespace, onlyTrouble]);
+  const onlyUnhealthy = query.get('healthy') === 'hide';
+  const narrowed = useMemo(() => fleetOf(graph, namespaces, { find, namespace, onlyUnhealthy, grouped: false }), [graph, find, namespace, onlyUnhealthy]);
   const grouped = several && (group ? group === 'namespace' : narrowed.boxes.length > (namespace ? manyNodes / 2 : manyNodes));
-  const fleet = useMemo(() => (grouped ? fleetOf(graph, namespaces, { find, namespace, onlyTrouble, grouped }) : narrowed), [narrowed, grouped]);
+  const fleet = useMemo(() => (grouped ? fleetOf(graph, namespaces, { find, namespace, onlyUnhealthy, grouped }) : narrowed), [narrowed, grouped]);
 
   const choose = (name: string, value: string): void => {
     const q = new URLSearchParams([...query].filter(([key]) => key !== name && key !== 'view'));
     if (value) q.set(name, value);
     navigate(href('/map', q), { replace: true });
   };
-  const choice = JSON.stringify([find, namespace, onlyTrouble, grouped]);
+  const choice = JSON.stringify([find, namespace, onlyUnhealthy, grouped]);
   // Choosing among many nodes has a frame to itself, and the table lets the first boxes go before it.
   const [before, between] = useMemo(() => [graph.nodes.length > manyNodes ? [pause()] : [], pause()] as const, [fleet]);
   const parts = useGradual(useMemo(() => [
@@ -40,11 +40,11 @@ export function FleetView({ graph, links }: { graph: Graph; links: Links }) {
       <div class="map-bar">
         <Troubled nodes={graph.nodes} links={links} />
         {several && <label><input type="checkbox" checked={grouped} onChange={() => choose('group', grouped ? 'none' : 'namespace')} /> Group by namespace</label>}
-        <label><input type="checkbox" checked={onlyTrouble} onChange={() => choose('healthy', onlyTrouble ? '' : 'hide')} /> Hide the healthy</label>
+        <label><input type="checkbox" checked={onlyUnhealthy} onChange={() => choose('healthy', onlyUnhealthy ? '' : 'hide')} /> Hide the healthy</label>
       </div>
       {fleet.edges.length > 0 ? parts : (
         <p class="panel map-none" role="status">
-          {onlyTrouble ? 'Nothing is in trouble' : 'Nothing has calls in this time'}
+          {onlyUnhealthy ? 'Nothing is in trouble' : 'Nothing has calls in this time'}
           {namespace && <> in the namespace <bdi>{namespace}</bdi></>}
           {find.trim() && <> with “<bdi>{find.trim()}</bdi>” in its name</>}.
         </p>
@@ -61,7 +61,7 @@ function Troubled({ nodes, links }: { nodes: GraphNode[]; links: Links }) {
     <ul class="map-troubled" aria-label="In trouble">
       {troubled.length === 0 && <li class="quiet">{plural(services, 'service')}, none in trouble.</li>}
       {troubled.slice(0, mostNamed).map((n) => (
-        <li key={n.name}><a href={links.centre(n.name)}><NodeName node={n} /> <span class={toneOf(n)}>{troubleWords(n)}</span></a></li>
+        <li key={n.name}><a href={links.centre(n.name)}><NodeName node={n} /> <span class={toneOf(n)}>{healthText(n)}</span></a></li>
       ))}
       {troubled.length > mostNamed && <li class="quiet">and {troubled.length - mostNamed} more</li>}
     </ul>

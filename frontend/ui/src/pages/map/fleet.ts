@@ -5,7 +5,7 @@ import { byUrgency } from './words';
 
 export interface FleetChoice {
   find: string;
-  onlyTrouble: boolean;
+  onlyUnhealthy: boolean;
   grouped: boolean;
   /** The one whose services are shown, between the namespaces that they speak with. */
   namespace: string;
@@ -68,7 +68,7 @@ export function fleetOf(g: Graph, namespaces: Map<string, string>, c: FleetChoic
   // A node can be in trouble by the sum of its calls, though none of its edges is.
   const explained = new Set(g.edges.filter((e) => e.trouble).map((e) => e.to));
   const edges = g.edges.filter((e) => (!c.find.trim() || found.has(e.from) || found.has(e.to))
-    && (!c.onlyTrouble || e.trouble || (nodes.get(e.to)!.trouble && !explained.has(e.to)))
+    && (!c.onlyUnhealthy || e.trouble || (nodes.get(e.to)!.trouble && !explained.has(e.to)))
     && (!c.namespace || inside(e.from) || inside(e.to))).sort(byUrgency);
 
   const members = new Map<string, GraphNode[]>();
@@ -77,7 +77,7 @@ export function fleetOf(g: Graph, namespaces: Map<string, string>, c: FleetChoic
   const boxes: Box[] = [];
   const places = new Map<string, number>();
   const boxOf = (name: string, end: string): number => {
-    const namespace = c.grouped && !found.has(name) && !inside(name) && !(c.onlyTrouble && nodes.get(name)!.trouble) ? namespaces.get(name) : undefined;
+    const namespace = c.grouped && !found.has(name) && !inside(name) && !(c.onlyUnhealthy && nodes.get(name)!.trouble) ? namespaces.get(name) : undefined;
     // Around an open namespace another one stands on both sides, as a caller and as a callee.
     const id = namespace === undefined ? `node ${name}` : `${c.namespace ? end : 'namespace'} ${namespace}`;
     if (!places.has(id)) {

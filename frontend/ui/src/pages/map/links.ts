@@ -4,7 +4,7 @@ import { getJSON } from '../../api/http';
 import { useKept } from '../../api/use-kept';
 import { rangeHref, type ShownRange } from '../../app/range';
 import { fixedRange, rangeParams } from '../../model/time-range';
-import { callsQuery, troubleQuery } from './calls';
+import { callsQuery, unhealthyCallsQuery } from './calls';
 
 /** The nodes of a graph, and where links lead from it. */
 export interface Links {
@@ -34,7 +34,7 @@ export function useLinks(g: Graph, range: ShownRange): Links {
       node,
       ...inside,
       calls: (e) => {
-        const diff = troubleQuery(e);
+        const diff = unhealthyCallsQuery(e);
         const when = e.now.calls > 0 ? range : fixedRange(g.beforeStart, g.start);
         return rangeHref('/explore', { q: callsQuery(node(e.from), node(e.to), inUse), ...(diff && { diff }) }, when);
       },

@@ -42,12 +42,12 @@ const graph: Graph = {
 
 test('what is chosen of a fleet', () => {
   const lines = (c: Partial<FleetChoice>): string => {
-    const f = fleetOf(graph, namespacesOf(graph), { find: '', namespace: '', grouped: false, onlyTrouble: false, ...c });
+    const f = fleetOf(graph, namespacesOf(graph), { find: '', namespace: '', grouped: false, onlyUnhealthy: false, ...c });
     return f.lines.map((l) => `${f.boxes[l.from].id} > ${f.boxes[l.to].id} ${l.now.calls}${l.trouble ?? ''}`).join(', ').replaceAll('node ', '');
   };
   assert.equal(lines({ grouped: true }), 'namespace front > namespace money 20slower, namespace money > bus 10, bus > namespace front 10, namespace money > namespace front 10');
   assert.equal(lines({ grouped: true, namespace: 'money' }), 'from front > pay 20slower, pay > db 10, pay > bus 10, repay > to front 10');
-  assert.equal(lines({ onlyTrouble: true }), 'app > pay 10slower');
+  assert.equal(lines({ onlyUnhealthy: true }), 'app > pay 10slower');
   assert.equal(lines({ find: ' "DB" ' }), 'pay > db 10');
   assert.equal(lines({ find: 'nobody' }), '');
   assert.deepEqual(findNodes(graph, 'pay').map((n) => n.name), ['pay', 'repay']);

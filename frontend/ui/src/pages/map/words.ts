@@ -27,7 +27,7 @@ export function toneOf(h: Health): 'failing' | 'slower' | 'gone' | 'idle' | 'hea
 export const toneOfFigure = (h: Health, f: (typeof figures)[number]): string | undefined => h.trouble?.find((t) => t === f.trouble);
 
 /** "errors 0.2 % → 6.1 %, p95 84 ms → 347 ms"; empty for the healthy. */
-export function troubleWords({ trouble = [], now, before }: Health): string {
+export function healthText({ trouble = [], now, before }: Health): string {
   const change = (name: string, of: (f: Figures) => string): string => `${name} ${before ? of(before) + ' → ' : ''}${of(now)}`;
   return trouble.map((t) => {
     if (t === 'gone') return 'no calls any more';

@@ -30,10 +30,10 @@ export function FoundAs({ found }: { found: Found }) {
           <li class="quiet" aria-hidden="true">Found as</li>
           {keys.slice(0, mostKeys).map((k) => {
             const to = narrowed(k.key, k.value);
-            const said = <><bdi class="mono">{k.key}</bdi><b>{groupDigits(k.traces)}<span class="sr-only"> of these traces</span></b></>;
+            const label = <><bdi class="mono">{k.key}</bdi><b>{groupDigits(k.traces)}<span class="sr-only"> of these traces</span></b></>;
             return (
               <li key={k.key + k.value}>
-                {to ? <a class="found-key" href={href('/search', writeAddress(to, { sort: found.sort, scale: 'log' }))} title={`Only where ${k.key} is ${k.value}`}>{said}</a> : <span class="found-key">{said}</span>}
+                {to ? <a class="found-key" href={href('/search', writeAddress(to, { sort: found.sort, scale: 'log' }))} title={`Only where ${k.key} is ${k.value}`}>{label}</a> : <span class="found-key">{label}</span>}
               </li>
             );
           })}

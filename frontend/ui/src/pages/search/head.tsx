@@ -35,7 +35,7 @@ export function Head({ address, found, shown, area, every, setEvery, again, onVi
   const time = formatTime(BigInt(found.at) * 1_000_000n).slice(11, 19);
   return (
     <header class="results-head">
-      <div class="results-said">
+      <div class="results-summary">
         {area
           ? <h2>{groupDigits(shown)} of {plural(list.length, 'trace')} <small>in the selected area</small></h2>
           : <h2>{full ? `The ${found.sort} ${plural(list.length, 'trace')}` : list.length ? plural(list.length, 'trace') : 'No traces'}</h2>}

@@ -59,10 +59,10 @@ export function Results({ address, search, every, setEvery, onView, onSearch, li
     { keys: ['Escape'], what: 'Clear the selection', run: () => setArea(null), when: () => area !== null },
   ]);
   useRefresh(every, running, again);
-  const said = useRef(0);
+  const announced = useRef(0);
   useEffect(() => {
-    if (!found || !current || said.current === found.at) return;
-    said.current = found.at;
+    if (!found || !current || announced.current === found.at) return;
+    announced.current = found.at;
     announce(found.list.length === 0 ? 'No traces found' : `${plural(found.list.length, 'trace')} found`);
   }, [found, current]);
 
@@ -81,7 +81,7 @@ export function Results({ address, search, every, setEvery, onView, onSearch, li
     );
   }
   const further = search.further && `Nothing in the range (${rangeWords(address.form)}). Looking further: ${rangeWords({ ...address.form, ...search.further })}…`;
-  if (!found || named || (further && !current)) return <Skeleton said={further} />;
+  if (!found || named || (further && !current)) return <Skeleton status={further} />;
   if (noSpans && !error) {
     return (
       <section class="results" aria-label="Results" aria-busy={running}>

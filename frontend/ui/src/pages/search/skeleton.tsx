@@ -1,10 +1,10 @@
 /** Holds the places of what is being loaded, at the sizes that it will have. */
-export function Skeleton({ said }: { said: string | null }) {
+export function Skeleton({ status }: { status: string | null }) {
   return (
     <section class="results" aria-label="Results" aria-busy="true">
       <div class="progress" />
-      <div class="sr-only" role="status">{said ?? 'Searching…'}</div>
-      <div class="results-head">{said ? <p class="looking" aria-hidden="true">{said}</p> : <span class="bone bone-title" />}</div>
+      <div class="sr-only" role="status">{status ?? 'Searching…'}</div>
+      <div class="results-head">{status ? <p class="looking" aria-hidden="true">{status}</p> : <span class="bone bone-title" />}</div>
       <div class="scatter"><span class="bone bone-plot" /></div>
       <div class="trace-columns" />
       <div class="trace-list" aria-hidden="true">

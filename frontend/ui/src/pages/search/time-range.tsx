@@ -37,7 +37,7 @@ export function TimeRange({ form, errors, change }: Props) {
         <div class="moments">
           <Moment id="start" label="From" value={form.start} error={errors.start} onChange={(start) => change({ start })} />
           <Moment id="end" label="To" value={form.end} error={errors.end} hint={form.end === null ? 'Open, as it is empty.' : undefined} onChange={(end) => change({ end })} />
-          <p class="field-said">Local time: {zoneName()}</p>
+          <p class="field-message">Local time: {zoneName()}</p>
         </div>
       )}
     </>

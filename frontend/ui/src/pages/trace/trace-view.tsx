@@ -3,7 +3,7 @@ import { getLinkPatterns } from '../../api/links';
 import { useKept } from '../../api/use-kept';
 import { useShortcuts } from '../../app/keyboard';
 import { setQuery, useLocation } from '../../app/router';
-import { useColorsApart } from '../../app/service-colors';
+import { useDistinctColors } from '../../app/service-colors';
 import { Splitter } from '../../components/splitter';
 import { Tabs, type Tab } from '../../components/tabs';
 import { useRemembered } from '../../components/use-remembered';
@@ -43,7 +43,7 @@ export function TraceView({ source }: { source: Source }) {
   const aligned = useLocation().query.get('clocks') === 'aligned' && clocks.length > 0;
   const analysis = useMemo(() => (aligned ? analyse(alignClocks(source.traces, clocks)) : sent), [sent, aligned]);
   const { t } = analysis;
-  useColorsApart(t.services);
+  useDistinctColors(t.services);
   const { shown, show, noteTop, write, visit } = useShown(t);
   const { view, folded, open } = shown;
   const selected = Math.max(0, shown.selected);

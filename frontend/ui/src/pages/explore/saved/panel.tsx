@@ -14,7 +14,7 @@ interface Props {
 }
 
 /** Lists with more than this get a filter. */
-const few = 8;
+const filterAbove = 8;
 
 const sameName = (a: string, b: string): boolean => a.toLowerCase() === b.toLowerCase();
 
@@ -27,12 +27,12 @@ export function SavedPanel({ query, onPick, onRemoved }: Props) {
   const team = changed ?? (asked.state === 'loaded' ? asked.answer.value : null);
   const [typed, setTyped] = useState('');
   const [filter, setFilter] = useState('');
-  const [said, setSaid] = useState({ text: '', bad: false });
+  const [status, setStatus] = useState({ text: '', bad: false });
   const name = typed.trim().replace(/\s+/g, ' ');
   const taken = (list: KeptQuery[] = []): boolean => list.some((q) => sameName(q.name, name));
 
   const refuse = (text: string): false => {
-    setSaid({ text, bad: true });
+    setStatus({ text, bad: true });
     return false;
   };
   const complete = (): boolean => {
@@ -45,14 +45,14 @@ export function SavedPanel({ query, onPick, onRemoved }: Props) {
     if (mine.length >= maxOwn && !taken(mine)) return void refuse(`You have ${maxOwn} queries: delete one first.`);
     const kept = own.change((list) => [...list.filter((q) => !sameName(q.name, name)), { name, query, at: Date.now() }].sort((a, b) => a.name.localeCompare(b.name)));
     if (!kept) return void refuse('This browser does not keep it: it is gone when the page is closed.');
-    setSaid({ text: 'Saved in this browser.', bad: false });
+    setStatus({ text: 'Saved in this browser.', bad: false });
     setTyped('');
   };
   const changeTeam = async (change: Promise<TeamQueries>, done: string): Promise<boolean> => {
-    setSaid({ text: 'Waiting for the server…', bad: false });
+    setStatus({ text: 'Waiting for the server…', bad: false });
     try {
       setChanged(await change);
-      setSaid({ text: done, bad: false });
+      setStatus({ text: done, bad: false });
       return true;
     } catch (err) {
       setChanged(null);
@@ -87,9 +87,9 @@ export function SavedPanel({ query, onPick, onRemoved }: Props) {
         <button type="button" class="button" disabled={team?.maySave === false} aria-describedby={reason && 'saved-reason'} onClick={saveTeam}>
           {taken(team?.queries) ? 'Replace the team’s' : 'Save for the team'}
         </button>
-        <p class={said.bad ? 'bad' : 'quiet'} role="status">{said.text}</p>
+        <p class={status.bad ? 'bad' : 'quiet'} role="status">{status.text}</p>
         {reason && <p class="quiet" id="saved-reason">{reason}</p>}
-        {(filter || mine.length + recent.length + (team?.queries.length ?? 0) > few) && (
+        {(filter || mine.length + recent.length + (team?.queries.length ?? 0) > filterAbove) && (
           <input type="search" class="saved-filter" aria-label="Filter the queries" placeholder="Filter the queries" value={filter}
             onInput={(e) => setFilter(e.currentTarget.value)} onKeyDown={onEnter()} />
         )}

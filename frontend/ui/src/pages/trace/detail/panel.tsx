@@ -36,7 +36,7 @@ interface Props {
 }
 
 /** A span with more attributes than this has a filter for them. */
-const few = 12;
+const filterAbove = 12;
 
 /** All that is known of one span. */
 export function DetailPanel({ source, analysis, span: i, width, patterns, clock, filter, onFilter, onSpan, onClose }: Props) {
@@ -97,7 +97,7 @@ export function DetailPanel({ source, analysis, span: i, width, patterns, clock,
           <Fact name="Span ID" wide><code>{s.spanId}</code><CopyButton text={s.spanId} what="span ID" /></Fact>
           {s.traceState && <Fact name="Trace state" wide><code>{s.traceState}</code></Fact>}
         </dl>
-        {(attributes > few || filter) && (
+        {(attributes > filterAbove || filter) && (
           <div class="find detail-filter">
             <Icon name="filter" />
             <input type="search" value={filter} placeholder={`Filter ${plural(attributes, 'attribute')}`} aria-label="Filter attributes"

@@ -9,10 +9,10 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// far is a batch in another process, which redacts it there before it evaluates anything.
-type far struct {
+// remoteBatch is a batch in another process, which redacts it there before it evaluates anything.
+type remoteBatch struct {
 	*batch
-	there storage.Evaluator
+	remote storage.Evaluator
 }
 
 // What a request to another process says that it is, see limited.
@@ -27,12 +27,12 @@ type limited struct {
 }
 
 // Evaluate implements storage.Evaluator.
-func (f *far) Evaluate(ctx context.Context, ask []byte) ([]byte, error) {
+func (f *remoteBatch) Evaluate(ctx context.Context, ask []byte) ([]byte, error) {
 	b, err := cbor.Marshal(limited{What, f.reader.String(), ask})
 	if err != nil {
 		return nil, err
 	}
-	return f.there.Evaluate(ctx, b)
+	return f.remote.Evaluate(ctx, b)
 }
 
 // Open returns what a request that is What asks about a batch, and the batch as the one

@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// Meeting is the traces that the same parts have, and no other.
-type Meeting struct {
+// Overlap is the traces that the same parts have, and no other.
+type Overlap struct {
 	Parts  []int    // ascending
 	Hashes []uint64 // as far as they are known, see Mask
 	Digest uint64   // the sum of their digests
@@ -23,10 +23,10 @@ func Digest(hash uint64) uint64 {
 	return h ^ h>>32
 }
 
-// Meetings returns the traces that several parts have, by these parts. Do not write.
-func (t *Table) Meetings() []Meeting { return t.meetings() }
+// Overlaps returns the traces that several parts have, by these parts. Do not write.
+func (t *Table) Overlaps() []Overlap { return t.overlaps() }
 
-// eachShared is for MeetingsOf.
+// eachShared is for OverlapsOf.
 func (t *Table) eachShared(yield func(hash uint64, part int) bool) {
 	for _, k := range t.shared {
 		if !yield(uint64(k)&Mask, k.part()) {
@@ -35,8 +35,8 @@ func (t *Table) eachShared(yield func(hash uint64, part int) bool) {
 	}
 }
 
-// MeetingsOf groups traces by the parts that have them. shared is sorted by hash, then part.
-func MeetingsOf(shared iter.Seq2[uint64, int]) (out []Meeting) {
+// OverlapsOf groups traces by the parts that have them. shared is sorted by hash, then part.
+func OverlapsOf(shared iter.Seq2[uint64, int]) (out []Overlap) {
 	var last uint64
 	var parts []int
 	var name []byte
@@ -48,7 +48,7 @@ func MeetingsOf(shared iter.Seq2[uint64, int]) (out []Meeting) {
 		}
 		at, ok := places[string(name)]
 		if !ok {
-			at, out = len(out), append(out, Meeting{Parts: slices.Clone(parts)})
+			at, out = len(out), append(out, Overlap{Parts: slices.Clone(parts)})
 			places[string(name)] = at
 		}
 		out[at].Hashes = append(out[at].Hashes, last)

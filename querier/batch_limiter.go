@@ -9,28 +9,28 @@ import (
 	"github.com/clewtrace/clew/storage/memory"
 )
 
-// batchRoom has a query read batches at the same time as long as there is memory for that, else one
+// batchLimiter has a query read batches at the same time as long as there is memory for that, else one
 // after the other.
-type batchRoom struct {
-	alone  sync.RWMutex
-	widest atomic.Int64 // what a batch took at most
+type batchLimiter struct {
+	exclusive sync.RWMutex
+	widest    atomic.Int64 // what a batch took at most
 }
 
 // rowBytes is what a row of a batch takes until it is known: some columns, and the rows of traces.
 const rowBytes = 64
 
 // enter waits until a batch can be read. What is charged to the context is given back by leave.
-func (r *batchRoom) enter(ctx context.Context, b storage.Batch) (_ context.Context, leave func()) {
+func (r *batchLimiter) enter(ctx context.Context, b storage.Batch) (_ context.Context, leave func()) {
 	query := memory.Of(ctx)
 	if query == nil {
 		return ctx, func() {}
 	}
-	unlock := r.alone.RUnlock
+	unlock := r.exclusive.RUnlock
 	if query.HasRoom(max(r.widest.Load(), int64(b.Rows())*rowBytes)) {
-		r.alone.RLock()
+		r.exclusive.RLock()
 	} else {
-		r.alone.Lock()
-		unlock = r.alone.Unlock
+		r.exclusive.Lock()
+		unlock = r.exclusive.Unlock
 	}
 	ctx, done := memory.Step(ctx)
 	return ctx, func() {
