@@ -73,6 +73,18 @@ func (o *objects) ReadRange(ctx context.Context, name string, off, length int64)
 	return b[off : off+length], nil
 }
 
+// ReadRanges has local blocks read into buffers that are used again, as files are.
+func (o *objects) ReadRanges(ctx context.Context, name string, ranges []block.Range) error {
+	for _, r := range ranges {
+		b, err := o.ReadRange(ctx, name, r.Off, int64(len(r.Into)))
+		if err != nil {
+			return err
+		}
+		copy(r.Into, b)
+	}
+	return nil
+}
+
 func (o *objects) Local() bool { return o.local }
 
 // memoryBlocks is a Blocks over blocks in memory. Its list changes as a manifest does, and

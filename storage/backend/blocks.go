@@ -15,9 +15,14 @@ func BlockPrefix(id tenant.ID, b ulid.ULID) string {
 	return string(id) + "/blocks/" + b.String() + "/"
 }
 
-// BlockObjects reads the objects of a block, as block.LocalObjects.
+// BlockObjects reads the objects of a block, as block.LocalObjects. They are a block.RangeReader if the
+// store is one, whose objects are named by their keys.
 func BlockObjects(s Store, id tenant.ID, b ulid.ULID) block.Objects {
-	return objects{s, BlockPrefix(id, b)}
+	o := objects{s, BlockPrefix(id, b)}
+	if r, ok := s.(block.RangeReader); ok {
+		return rangeObjects{o, r}
+	}
+	return o
 }
 
 type objects struct {
@@ -32,6 +37,16 @@ func (o objects) ReadRange(ctx context.Context, object string, off, length int64
 
 // Local implements block.LocalObjects.
 func (o objects) Local() bool { return o.s.Local() }
+
+type rangeObjects struct {
+	objects
+	r block.RangeReader
+}
+
+// ReadRanges implements block.RangeReader.
+func (o rangeObjects) ReadRanges(ctx context.Context, object string, ranges []block.Range) error {
+	return o.r.ReadRanges(ctx, o.prefix+object, ranges)
+}
 
 // BlockOutput makes the objects of a block, as block.Output.
 func BlockOutput(ctx context.Context, s Store, id tenant.ID, b ulid.ULID) block.Output {

@@ -23,6 +23,8 @@ import (
 type (
 	Objects      = object.Objects
 	LocalObjects = object.LocalObjects
+	Range        = object.Range
+	RangeReader  = object.RangeReader
 	Output       = object.Output
 	OutputObject = object.OutputObject
 	ObjectMeta   = object.Info

@@ -11,6 +11,7 @@ import (
 	"syscall"
 
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/block"
 )
 
 // maxRead bounds what Read returns.
@@ -35,6 +36,39 @@ func (s *Store) ReadRange(ctx context.Context, key string, off, length int64) ([
 		return nil, s.failed("read", key, err)
 	}
 	return b, nil
+}
+
+// ReadRanges implements block.RangeReader. It opens the file once.
+func (s *Store) ReadRanges(ctx context.Context, key string, ranges []block.Range) error {
+	name, err := s.file(key)
+	if err == nil {
+		err = ctx.Err()
+	}
+	if err == nil {
+		err = s.readRanges(name, ranges)
+	}
+	if err != nil {
+		return s.failed("read", key, err)
+	}
+	return nil
+}
+
+func (s *Store) readRanges(name string, ranges []block.Range) (err error) {
+	f, err := s.fs.Open(name)
+	if err != nil {
+		return missing(err)
+	}
+	defer func() { err = errors.Join(err, f.Close()) }()
+	for _, r := range ranges {
+		switch n, err := f.ReadAt(r.Into, r.Off); {
+		case n == len(r.Into):
+		case errors.Is(err, io.EOF):
+			return fmt.Errorf("%d bytes at %d: the file has %d of them: %w", len(r.Into), r.Off, n, io.ErrUnexpectedEOF)
+		default:
+			return err
+		}
+	}
+	return nil
 }
 
 // Read implements backend.Store. The tag is a hash of the bytes. What it returns

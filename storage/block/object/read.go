@@ -18,3 +18,16 @@ type LocalObjects interface {
 	Objects
 	Local() bool
 }
+
+// Range is a part of an object, and the memory that it is read into.
+type Range struct {
+	Off  int64
+	Into []byte
+}
+
+// RangeReader is Objects that read into the caller's memory. A scan reads gigabytes of which it keeps
+// nothing: to allocate, clear and collect them takes as long as to read them.
+type RangeReader interface {
+	// ReadRanges fills all ranges. Fewer bytes are an error.
+	ReadRanges(ctx context.Context, object string, ranges []Range) error
+}

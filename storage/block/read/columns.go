@@ -21,6 +21,9 @@ type RowGroupReader struct {
 	group  *index.RowGroup
 	want   []int // columns that the query may need: read along if they are near
 	ranges []ByteRange
+
+	pooled  object.RangeReader // not nil: ranges may lie in buffers, see pooledGroup
+	buffers []*[]byte
 }
 
 // Group reads row group g of x, whose first one is number first of the block.
@@ -57,12 +60,11 @@ func (r *RowGroupReader) Bytes(ctx context.Context, col int, p page.Place) ([]by
 			from, to, grown = min(from, f), max(to, t), true
 		}
 	}
-	data, err := r.block.Read(ctx, object.Data, from, to-from)
-	if err != nil {
+	if err := r.readSpans(ctx, []span{{from: from, to: to}}); err != nil {
 		return nil, err
 	}
-	r.ranges = append(r.ranges, ByteRange{from, data})
-	if data = r.have(p); data == nil {
+	data := r.have(p)
+	if data == nil {
 		return nil, object.Corruptf("page at %d lies outside its column", p.Offset)
 	}
 	return data, nil
@@ -232,17 +234,16 @@ func (r *RowGroupReader) missing(pages []page.Place, cols []int, i int) []page.P
 // fetch reads pages, near ones with one request.
 func (r *RowGroupReader) fetch(ctx context.Context, pages []page.Place) error {
 	slices.SortFunc(pages, func(a, b page.Place) int { return cmp.Compare(a.Offset, b.Offset) })
+	var list []span
 	for len(pages) > 0 {
 		from, to, n := pages[0].Offset, pages[0].Offset+uint64(pages[0].Size), 1
 		for ; n < len(pages) && pages[n].Offset <= to+r.block.gap; n++ {
 			to = max(to, pages[n].Offset+uint64(pages[n].Size))
 		}
-		data, err := r.block.Read(ctx, object.Data, from, to-from)
-		if err != nil {
-			return r.GroupError(err)
-		}
-		r.ranges = append(r.ranges, ByteRange{from, data})
-		pages = pages[n:]
+		list, pages = append(list, span{from: from, to: to}), pages[n:]
+	}
+	if err := r.readSpans(ctx, list); err != nil {
+		return r.GroupError(err)
 	}
 	return nil
 }

@@ -90,7 +90,8 @@ func (b *batch) CountValues(ctx context.Context, c *storage.ValueCount) error {
 		}
 		list = append(list, column)
 	}
-	r := b.b.Group(b.x, g.number, 0)
+	r := b.b.pooledGroup(b.x, g.number)
+	defer r.release()
 	if err := s.read(ctx, r, list, b.f.Rest, restPages); err != nil {
 		return err
 	}

@@ -131,7 +131,9 @@ func (b *batch) EachEventAttribute(ctx context.Context, rows storage.Bitmap, yie
 	check := storage.NewCancelCheck(ctx)
 	for _, g := range b.groups {
 		if g.group.Chunks[b.f.Events].Nulls < g.group.Rows {
-			events, err := s.decode(ctx, b.b.Group(b.x, g.number, 0), b.f.Events, allPages)
+			r := b.b.pooledGroup(b.x, g.number)
+			events, err := s.decode(ctx, r, b.f.Events, allPages)
+			r.release()
 			if err != nil {
 				return err
 			}

@@ -68,6 +68,9 @@ func (g *rowGroup) decode(ctx context.Context, col int, with []int) (v *vector.V
 			return from < to && from >= s.Off && to <= s.Off+uint64(len(s.Data)) && !slices.Contains(g.read, c)
 		})
 	})
+	if len(g.ranges) == 0 {
+		g.release()
+	}
 	return v, len(g.ranges) > 0 && g.block.cache != nil, err
 }
 
@@ -75,7 +78,8 @@ func (g *rowGroup) decode(ctx context.Context, col int, with []int) (v *vector.V
 func (g *rowGroup) dropReadAhead() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.ranges, g.read = nil, nil
+	g.release()
+	g.read = nil
 }
 
 // aheadList has the row groups that hold columns which nobody has asked for yet. Batches

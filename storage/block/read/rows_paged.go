@@ -53,7 +53,8 @@ func (b *batch) Page(ctx context.Context, f storage.Field, row int) (c storage.C
 	if col < 0 || len(b.groups) > 1 || row >= b.rows {
 		return nil, 0, 0, fmt.Errorf("block %s: no page of field %d with row %d", b.b.id, f.Of, row)
 	}
-	r, i := b.b.Group(b.x, b.groups[0].number, 0), -1
+	r, i := b.b.pooledGroup(b.x, b.groups[0].number), -1
+	defer r.release()
 	for to <= row {
 		i++
 		from, to = to, to+int(r.group.Pages[i].Rows)

@@ -30,7 +30,8 @@ func (p *pickedRows) column(ctx context.Context, r *RowGroupReader, col int, wit
 	if v := p.vectors[col]; v != nil {
 		return v, nil
 	}
-	r = &RowGroupReader{block: r.block, index: r.index, number: r.number, group: r.group} // what it reads is not kept
+	r = r.block.pooledGroup(r.index, r.number) // what it reads is not kept
+	defer r.release()
 	for _, c := range append([]int{col}, with...) {
 		if p.vectors[c] == nil && !slices.Contains(r.want, c) {
 			r.want = append(r.want, c)

@@ -1,0 +1,74 @@
+package read
+
+import (
+	"context"
+	"math/bits"
+	"sync"
+
+	"github.com/clewtrace/clew/storage/block/index"
+	"github.com/clewtrace/clew/storage/block/object"
+)
+
+// Pages are of no use once they are decoded: no vector and no dictionary refers to their bytes. So those of
+// local files are read into buffers that the next row group gets.
+
+// Buffers have 2^smallestBuffer to 2^largestBuffer bytes. More at once is read into memory of its own.
+const smallestBuffer, largestBuffer = 14, 22
+
+var buffers [largestBuffer + 1]sync.Pool // of *[]byte, by the power of two
+
+func bufferClass(bytes int) int { return max(bits.Len(uint(bytes-1)), smallestBuffer) }
+
+// pooledGroup is Group for a caller that keeps nothing of what Bytes returns, and calls release.
+func (b *Block) pooledGroup(x *index.Index, g int) *RowGroupReader {
+	r := b.Group(x, g, 0)
+	r.pooled, _ = b.objects.(object.RangeReader)
+	return r
+}
+
+// release forgets all pages that were read. The reader can be used again.
+func (r *RowGroupReader) release() {
+	for _, buf := range r.buffers {
+		buffers[bufferClass(len(*buf))].Put(buf)
+	}
+	r.ranges, r.buffers = nil, nil
+}
+
+// readSpans adds parts of data.parquet to what the reader has.
+func (r *RowGroupReader) readSpans(ctx context.Context, list []span) error {
+	if n := lengthOf(list); r.pooled != nil && r.block.Local() && n > 0 && n <= 1<<largestBuffer {
+		return r.readPooled(ctx, list, int(n))
+	}
+	for _, s := range list {
+		data, err := r.block.Read(ctx, object.Data, s.from, s.to-s.from)
+		if err != nil {
+			return err
+		}
+		r.ranges = append(r.ranges, ByteRange{s.from, data})
+	}
+	return nil
+}
+
+func (r *RowGroupReader) readPooled(ctx context.Context, list []span, bytes int) error {
+	class := bufferClass(bytes)
+	buf, _ := buffers[class].Get().(*[]byte)
+	if buf == nil {
+		buf = new(make([]byte, 1<<class))
+	}
+	r.buffers = append(r.buffers, buf)
+	ranges, free := make([]object.Range, len(list)), *buf
+	for i, s := range list {
+		n := s.to - s.from
+		ranges[i], free = object.Range{Off: int64(s.from), Into: free[:n:n]}, free[n:]
+	}
+	if err := r.pooled.ReadRanges(ctx, object.Data, ranges); err != nil {
+		return err
+	}
+	usage := usageOf(ctx)
+	for _, read := range ranges {
+		usage.read(len(read.Into))
+		usage.localRead()
+		r.ranges = append(r.ranges, ByteRange{uint64(read.Off), read.Into})
+	}
+	return nil
+}
