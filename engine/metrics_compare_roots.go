@@ -31,7 +31,11 @@ type SplitRoots struct {
 	byTrace map[trace.ID]*Root
 	roots   map[Root]*Root // each once
 	bytes   int64
+	// filter has a bit for the hash of each trace: all traces are looked up, and few are here.
+	filter storage.Bitmap
 }
+
+const rootFilterBits = 1 << 19
 
 // SplitRoots returns nil unless the query is a compare() that looks at single spans, without
 // exemplars: the first span of a trace is known of whole traces alone. Else the query is PerSpan from
@@ -68,6 +72,11 @@ func (s *SplitRoots) Set(id trace.ID, root Root) {
 		s.bytes += 56
 	}
 	s.byTrace[id] = own
+	if s.filter == nil {
+		s.filter = storage.NewBitmap(rootFilterBits)
+		s.bytes += rootFilterBits / 8
+	}
+	s.filter.Set(int(traceHash(&id) % rootFilterBits))
 }
 
 // SetAll notes the roots of the traces of a batch, which are whole.
@@ -125,6 +134,9 @@ func (s *SplitRoots) of(ids []trace.ID) (roots []*Root) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	for t := range ids {
+		if s.filter == nil || !s.filter.Has(int(traceHash(&ids[t])%rootFilterBits)) {
+			continue
+		}
 		if root := s.byTrace[ids[t]]; root != nil {
 			if roots == nil {
 				roots = make([]*Root, len(ids))
@@ -170,6 +182,10 @@ func (c *compareCounter) countRoots(r *run, b *comparedBatch) (err error) {
 	split := c.roots.of(r.traces.IDs)
 	var fields [2]*comparedField
 	var places [2][]int32 // of the texts that are listed, from 1
+	listedRows := b.others // those of the first cell are only counted, unless one of them may be shown
+	if b.hashes != nil {
+		listedRows = b.rows
+	}
 	return r.eachTrace(b.rows, func(t, from, to int) (err error) {
 		var root Root
 		texts := [2]int32{-1, -1}
@@ -190,7 +206,8 @@ func (c *compareCounter) countRoots(r *run, b *comparedBatch) (err error) {
 		if !root.Exists {
 			return nil
 		}
-		rows := c.rowsIn(b.rows, from, to)
+		rows := c.rowsIn(listedRows, from, to)
+		first := b.rows.CountRange(from, to) - len(rows)
 		for i, text := range [2]string{root.Name, root.Service} {
 			if fields[i] == nil {
 				if fields[i], err = c.fieldNamed(rootFields[i]); err != nil {
@@ -207,19 +224,21 @@ func (c *compareCounter) countRoots(r *run, b *comparedBatch) (err error) {
 				place = c.place(fields[i], plainValue{typ: traceql.String, text: text})
 				places[i][at] = place + 1
 			}
-			c.countRows(r, b, fields[i], place, rows)
+			c.countRows(r, b, fields[i], place, first, rows)
 		}
 		return nil
 	})
 }
 
-// countRows counts rows that have the value at a place.
-func (c *compareCounter) countRows(r *run, b *comparedBatch, of *comparedField, place int32, rows []int32) {
+// countRows counts rows that have the value at a place: so many in the first cell, and some more.
+func (c *compareCounter) countRows(r *run, b *comparedBatch, of *comparedField, place int32, first int, rows []int32) {
+	of.totals[0] += uint64(first)
 	for _, row := range rows {
 		of.totals[b.cells[row]]++
 	}
 	if !of.full {
 		counts := of.counts[int(place)*2*c.points:]
+		counts[0] += uint64(first)
 		for _, row := range rows {
 			counts[b.cells[row]]++
 		}
