@@ -3,6 +3,7 @@ package read
 import (
 	"context"
 	"math/bits"
+	"slices"
 	"sync"
 
 	"github.com/clewtrace/clew/storage/block/index"
@@ -26,15 +27,30 @@ func (b *Block) pooledGroup(x *index.Index, g int) *RowGroupReader {
 	return r
 }
 
-// release forgets all pages that were read. The reader can be used again.
-func (r *RowGroupReader) release() {
-	for _, buf := range r.buffers {
-		buffers[bufferClass(len(*buf))].Put(buf)
-	}
-	r.ranges, r.buffers = nil, nil
+// usedBuffer has ranges that begin from one offset to before another.
+type usedBuffer struct {
+	bytes    *[]byte
+	from, to uint64
 }
 
-// readSpans adds parts of data.parquet to what the reader has.
+// release forgets all pages that were read. The reader can be used again.
+func (r *RowGroupReader) release() {
+	r.ranges = nil
+	r.releaseUnused()
+}
+
+// releaseUnused gives back the buffers of ranges that were forgotten.
+func (r *RowGroupReader) releaseUnused() {
+	r.buffers = slices.DeleteFunc(r.buffers, func(b usedBuffer) bool {
+		if slices.ContainsFunc(r.ranges, func(s ByteRange) bool { return b.from <= s.Off && s.Off < b.to }) {
+			return false
+		}
+		buffers[bufferClass(len(*b.bytes))].Put(b.bytes)
+		return true
+	})
+}
+
+// readSpans adds parts of data.parquet, which ascend, to what the reader has.
 func (r *RowGroupReader) readSpans(ctx context.Context, list []span) error {
 	if n := lengthOf(list); r.pooled != nil && r.block.Local() && n > 0 && n <= 1<<largestBuffer {
 		return r.readPooled(ctx, list, int(n))
@@ -55,7 +71,7 @@ func (r *RowGroupReader) readPooled(ctx context.Context, list []span, bytes int)
 	if buf == nil {
 		buf = new(make([]byte, 1<<class))
 	}
-	r.buffers = append(r.buffers, buf)
+	r.buffers = append(r.buffers, usedBuffer{buf, list[0].from, list[len(list)-1].to})
 	ranges, free := make([]object.Range, len(list)), *buf
 	for i, s := range list {
 		n := s.to - s.from

@@ -23,7 +23,7 @@ type RowGroupReader struct {
 	ranges []ByteRange
 
 	pooled  object.RangeReader // not nil: ranges may lie in buffers, see pooledGroup
-	buffers []*[]byte
+	buffers []usedBuffer
 }
 
 // Group reads row group g of x, whose first one is number first of the block.

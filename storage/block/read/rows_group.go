@@ -68,9 +68,7 @@ func (g *rowGroup) decode(ctx context.Context, col int, with []int) (v *vector.V
 			return from < to && from >= s.Off && to <= s.Off+uint64(len(s.Data)) && !slices.Contains(g.read, c)
 		})
 	})
-	if len(g.ranges) == 0 {
-		g.release()
-	}
+	g.releaseUnused()
 	return v, len(g.ranges) > 0 && g.block.cache != nil, err
 }
 
