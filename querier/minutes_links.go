@@ -14,16 +14,17 @@ import (
 	"github.com/clewtrace/clew/storage/traceindex"
 )
 
-// Most links lead to a trace that lies in the same source, and nowhere else. So a block is searched for its
-// own links first, and what is live before the blocks: only the few that are left are looked for in all that
-// are within reach. While live spans are, the piece of a block changes with each of them, and its links are
-// remembered.
+// What links lead to is looked for in the sources within their reach: in what is live, then in each block once
+// for the links of all. While live spans are within reach, the piece of a block changes with each of them. So
+// long its links are remembered, with what they lead to within the block, which is most of it. Other blocks are
+// not searched for their own links first: merges divide the traces of an hour among several, and links lie
+// in nearly every page, so that all pages would be read twice.
 
 // linking is a set whose links are followed. What they lead to depends on the sets within their reach.
 type linking struct {
 	piece
 	of    *spanSet
-	links *minutes.Links // those of a block with what they lead to within it
+	links *minutes.Links // of a block near live spans, with what they lead to within it
 }
 
 // addLinks adds the calls that only links tell of.
@@ -128,12 +129,12 @@ func (c *minuteCount) gatherLinks(ctx context.Context, wave []*linking) ([]*link
 			return err
 		case l.links.Bytes() == 0:
 			c.keepCounted(piece{set: l.of.Key, kind: noLinksPiece}, nil)
-		case !l.of.live():
+		case !l.of.live() && c.reachesLive(l.of):
 			l.links.Sort()
 			if err := c.findIn(ctx, l.links, l.of.source, s, l.of.starts); err != nil {
 				return err
 			}
-			if c.cache != nil && l.links.Bytes() <= c.cache.largest() && c.reachesLive(l.of) {
+			if c.cache != nil && l.links.Bytes() <= c.cache.largest() {
 				c.cache.put(&keptCounts{key: c.linksKey(l.of), links: l.links})
 			}
 		}
