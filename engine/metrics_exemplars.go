@@ -207,7 +207,8 @@ func traceHash(id *trace.ID) uint64 {
 func (x *exemplars) readInMemory(r *run) error { return readInMemory(r, x.added) }
 
 func readInMemory(r *run, found []*exemplar) error {
-	if r.batch.Bytes(storage.Field{Of: storage.OfSpanID}) > 0 {
+	// A block has no bytes to read where its IDs are in the cache, but names and services may not be.
+	if _, inFile := r.batch.(storage.Paged); inFile || r.batch.Bytes(storage.Field{Of: storage.OfSpanID}) > 0 {
 		return nil
 	}
 	return r.whileReading(func() error { return readExemplars(r.ctx, found) })

@@ -9,7 +9,8 @@ import (
 )
 
 // The minutes of a source count its copies of other sources' spans too, and name no exemplars. Both takes
-// few of its spans: the copies, and the traces with the smallest IDs, which come first in a block.
+// few of its spans: the copies, and the traces with the smallest IDs, which come first in a block. Exemplars
+// of rare series lie anywhere: see rowsOfLacking.
 
 // pass says what seriesCounter.count does with spans.
 type pass uint8
@@ -21,20 +22,15 @@ const (
 )
 
 // MostlyByMinutes reports whether ObserveMinutes may take the place of Observe if FindExemplars follows.
-// Buckets of durations are left out: the rarest ones have the exemplars that matter, and it takes all spans
-// to find these.
-func (m *Metrics) MostlyByMinutes() bool {
-	q := m.query
-	return q.countsByMinutes() && (q.maxExemplars == 0 || !slices.ContainsFunc(q.pipelines, (*metricsPipeline).inBuckets))
-}
+func (m *Metrics) MostlyByMinutes() bool { return m.query.countsByMinutes() }
 
 // NeedsFewSpans reports whether the minutes answer, and exemplars are likely to be among the first spans of a
-// block. Those of rare operations are not.
+// block. Those of rare operations and of rare durations are not.
 func (m *Metrics) NeedsFewSpans() bool {
-	byName := func(p *metricsPipeline) bool {
-		return slices.ContainsFunc(p.By, func(f *traceql.Field) bool { return f.Intrinsic == traceql.SpanName })
+	hasRare := func(p *metricsPipeline) bool {
+		return p.inBuckets() || slices.ContainsFunc(p.By, func(f *traceql.Field) bool { return f.Intrinsic == traceql.SpanName })
 	}
-	return m.ByMinutes() || m.MostlyByMinutes() && !slices.ContainsFunc(m.query.pipelines, byName)
+	return m.ByMinutes() || m.MostlyByMinutes() && !slices.ContainsFunc(m.query.pipelines, hasRare)
 }
 
 // Unobserve takes some rows away from what ObserveMinutes has counted.
@@ -72,10 +68,9 @@ func (m *Metrics) Unobserve(ctx context.Context, b storage.Batch, t *storage.Tra
 // Metrics of OfSource, traces with larger IDs than those of FindExemplars change nothing.
 func (m *Metrics) LacksExemplars() bool {
 	for _, c := range m.counts {
-		t := c.(*seriesCounter)
-		if x := t.exemplars; x != nil {
-			for i, n := range t.spans {
-				if n > 0 && x.bySlot[i/t.points*x.slots+int(x.slotOf[i%t.points])] == nil {
+		if t := c.(*seriesCounter); t.exemplars != nil {
+			for series := range t.series {
+				if t.lacksExemplar(series) {
 					return true
 				}
 			}
@@ -84,7 +79,18 @@ func (m *Metrics) LacksExemplars() bool {
 	return false
 }
 
-// FindExemplars is ObserveWithout of spans that ObserveMinutes has counted.
+func (t *seriesCounter) lacksExemplar(series int) bool {
+	x := t.exemplars
+	for point, n := range t.spans[series*t.points:][:t.points] {
+		if n > 0 && x.bySlot[series*x.slots+int(x.slotOf[point])] == nil {
+			return true
+		}
+	}
+	return false
+}
+
+// FindExemplars is ObserveWithout of spans that ObserveMinutes has counted. Batches must come in the order of
+// their traces: series that have all their exemplars are passed over.
 func (m *Metrics) FindExemplars(ctx context.Context, b storage.Batch, without storage.Bitmap) error {
 	if !m.query.mayCount(b) {
 		return nil

@@ -62,6 +62,12 @@ func (t *seriesCounter) count(r *run, rows storage.Bitmap) error {
 	if t.chunk == nil {
 		t.chunk = new(chunk)
 	}
+	if t.pass == showing {
+		var err error
+		if rows, err = t.rowsOfLacking(r, rows); err != nil || !rows.Any() {
+			return err
+		}
+	}
 	c, most := t.chunk, t.rowsAtOnce()
 	point, starts, err := t.starts(r, rows)
 	if err != nil {

@@ -62,8 +62,8 @@ func (c *countedSources) subtractCopies(ctx context.Context, own *scannedSource,
 	return nil
 }
 
-// findExemplars goes through a block in the order of its traces. Mostly the first batch has all; if the second
-// does not either, the others are asked for ahead.
+// findExemplars goes through a block in the order of its traces. For rates mostly the first batch has all; if
+// the second does not either, the others are asked for ahead.
 func (c *countedSources) findExemplars(ctx context.Context, own *scannedSource, of *engine.Metrics) error {
 	ahead := newPrefetch(own.batches[:len(own.all)], of.Reads)
 	for n := 0; n < len(own.all) && of.LacksExemplars(); n++ {

@@ -29,6 +29,9 @@ func writeRepeating(t *testing.T, rng *rand.Rand, blocks *memoryBlocks, traces i
 				if rng.IntN(1000) == 0 {
 					s.service = "rare"
 				}
+				if rng.IntN(200) == 0 { // on and beside the bounds of buckets
+					s.end = at + 1<<rng.IntN(30) + uint64(rng.IntN(3)) - 1
+				}
 				spans = append(spans, s)
 			}
 		}
@@ -60,7 +63,9 @@ func TestIndexesWithCopiesAndExemplars(t *testing.T) {
 		{`{ } | rate() by (resource.service.name)`, 100, repeating, false},
 		{`{ name = "get" } | count_over_time() by (status, name)`, 2, repeating, false},
 		{`{ } | quantile_over_time(duration, .9) by (resource.service.name)`, 0, repeating, true},
-		{`{ } | histogram_over_time(duration)`, 100, 0, false},
+		{`{ } | quantile_over_time(duration, .01, .99) by (resource.service.name, status)`, 100, repeating, false},
+		{`{ } | histogram_over_time(duration)`, 100, repeating, false},
+		{`{ name = "put" } | histogram_over_time(duration) by (resource.service.name)`, 10_000, repeating, false},
 	} {
 		for _, reader := range []*redact.Reader{nil, redact.Parse("n1")} {
 			ctx, req := redact.NewContext(t.Context(), reader), inMinutes(t, c.query, uint64(rng.IntN(3)), c.exemplars)
