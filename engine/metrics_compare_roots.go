@@ -181,7 +181,7 @@ func (c *compareCounter) countRoots(r *run, b *comparedBatch) (err error) {
 	}
 	split := c.roots.of(r.traces.IDs)
 	var fields [2]*comparedField
-	var places [2][]int32 // of the texts that are listed, from 1
+	var places [2][]int32  // of the texts that are listed, from 1
 	listedRows := b.others // those of the first cell are only counted, unless one of them may be shown
 	if b.hashes != nil {
 		listedRows = b.rows
