@@ -31,8 +31,9 @@ func (t *seriesCounter) lackingExponents() []exponentSet {
 }
 
 // rowsOfLacking returns those rows whose series lacks an exemplar, and perhaps some more. Behind the first
-// batches of a block they are few, and nothing else is read or done for the others.
-func (t *seriesCounter) rowsOfLacking(r *run, rows storage.Bitmap) (storage.Bitmap, error) {
+// batches of a block they are few, and nothing else is read or done for the others. findGroups is what group
+// has returned for rows.
+func (t *seriesCounter) rowsOfLacking(r *run, rows storage.Bitmap, findGroups func(rows []int32) error) (storage.Bitmap, error) {
 	out := r.bitmap()
 	if t.exemplars == nil {
 		return out, nil
@@ -44,10 +45,6 @@ func (t *seriesCounter) rowsOfLacking(r *run, rows storage.Bitmap) (storage.Bitm
 			return nil, err
 		}
 		durations = column.Ints()
-	}
-	findGroups, err := t.group(r, rows)
-	if err != nil {
-		return nil, err
 	}
 	c, byGroup := t.chunk, t.lackingExponents()
 	// Rows with the same number have the same group. That is looked up for the first one alone.

@@ -62,17 +62,8 @@ func (t *seriesCounter) count(r *run, rows storage.Bitmap) error {
 	if t.chunk == nil {
 		t.chunk = new(chunk)
 	}
-	if t.pass == showing {
-		var err error
-		if rows, err = t.rowsOfLacking(r, rows); err != nil || !rows.Any() {
-			return err
-		}
-	}
 	c, most := t.chunk, t.rowsAtOnce()
-	point, starts, err := t.starts(r, rows)
-	if err != nil {
-		return err
-	}
+	var err error
 	// Spans with several values are counted apart, which takes longer.
 	lists := t.Attr != nil && isPerEvent(t.Attr) || slices.ContainsFunc(t.By, isPerEvent)
 	var severals *multiValued
@@ -83,11 +74,20 @@ func (t *seriesCounter) count(r *run, rows storage.Bitmap) error {
 		if groups, err = t.group(r, rows); err != nil {
 			return err
 		}
+		if t.pass == showing {
+			if rows, err = t.rowsOfLacking(r, rows, groups); err != nil || !rows.Any() {
+				return err
+			}
+		}
 		if t.Attr != nil {
 			if measure, gaps, err = r.measure(t.Attr); err != nil {
 				return err
 			}
 		}
+	}
+	point, starts, err := t.starts(r, rows)
+	if err != nil {
+		return err
 	}
 	if t.exemplars != nil {
 		if err := t.exemplars.startBatch(r); err != nil {

@@ -234,15 +234,11 @@ func (r *RowGroupReader) missing(pages []page.Place, cols []int, i int) []page.P
 // fetch reads pages, near ones with one request.
 func (r *RowGroupReader) fetch(ctx context.Context, pages []page.Place) error {
 	slices.SortFunc(pages, func(a, b page.Place) int { return cmp.Compare(a.Offset, b.Offset) })
-	var list []span
-	for len(pages) > 0 {
-		from, to, n := pages[0].Offset, pages[0].Offset+uint64(pages[0].Size), 1
-		for ; n < len(pages) && pages[n].Offset <= to+r.block.gap; n++ {
-			to = max(to, pages[n].Offset+uint64(pages[n].Size))
-		}
-		list, pages = append(list, span{from: from, to: to}), pages[n:]
+	list := make([]span, len(pages))
+	for i, p := range pages {
+		list[i] = span{from: p.Offset, to: p.Offset + uint64(p.Size)}
 	}
-	if err := r.readSpans(ctx, list); err != nil {
+	if err := r.readSpans(ctx, joinSpans(list, r.block.gap)); err != nil {
 		return r.GroupError(err)
 	}
 	return nil
