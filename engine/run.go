@@ -19,7 +19,7 @@ type run struct {
 	columns    map[storage.Field]storage.Column
 	domains    map[storage.Field]domain
 	check      storage.CancelCheck // a step takes a microsecond at most
-	slots      storage.ComputeSlots
+	slots      *storage.ComputeSlots
 	hasSlot    bool // not while it reads
 
 	// Scratch space, kept between runs. Bitmaps are taken and given back in the

@@ -17,7 +17,7 @@ import (
 type Server struct {
 	remotepb.UnimplementedSourcesServer
 	evaluate Evaluate
-	slots    storage.ComputeSlots // of all queries: an ingester has other things to do
+	slots    *storage.ComputeSlots // of all queries: an ingester has other things to do
 
 	mu       sync.Mutex
 	sessions map[uint64]*session
