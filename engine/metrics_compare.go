@@ -34,6 +34,8 @@ type compareCounter struct {
 	byRow                  [3][]uint32
 	best                   []int32
 	counters               []storage.ValueCounter
+	plain                  []plainValue
+	touched                uint32 // see valuePlaces.find
 }
 
 // comparedField is what is known of one field. Counts stand by side and point.

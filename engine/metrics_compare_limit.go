@@ -48,7 +48,7 @@ type fieldValues struct {
 	bytes   int         // what they take with the counts of one counter; guarded by comparedValues.mu
 	values  int         // guarded likewise
 
-	mu     sync.Mutex
+	mu     sync.RWMutex
 	places *valuePlaces // nil: dropped
 	kept   valueList    // see keepDropped; set before dropped is
 }
@@ -86,6 +86,16 @@ func (of *fieldValues) place(v plainValue) (place int32, isNew bool) {
 	}
 	of.mu.Unlock()
 	return place, isNew
+}
+
+// find is valuePlaces.find. ok is false if there are too many values.
+func (of *fieldValues) find(values []plainValue, places []int32) (touched uint32, ok bool) {
+	of.mu.RLock()
+	defer of.mu.RUnlock()
+	if of.places == nil {
+		return 0, false
+	}
+	return of.places.find(values, places), true
 }
 
 // list returns the values so far, by place. ok is false if there are too many.
@@ -231,7 +241,36 @@ func (c *compareCounter) place(to *comparedField, v plainValue) int32 {
 		to.markSeen(int(p))
 		c.values.grown(to.fieldValues, p, 16*c.points+bytes)
 	}
-	if n := (int(p) + 1) * 2 * c.points; n > len(to.counts) {
+	if !c.countsUpTo(to, p) {
+		return -1
+	}
+	return p
+}
+
+// placeAll is place of many values. It reports false if there are too many.
+func (c *compareCounter) placeAll(to *comparedField, values []plainValue, places []int32) bool {
+	touched, ok := to.find(values, places)
+	if c.touched += touched; !ok {
+		to.keepsValues() // lets the counts go
+		return false
+	}
+	last := int32(-1)
+	for k, p := range places[:len(values)] {
+		if p < 0 {
+			if p = c.place(to, values[k]); p < 0 {
+				return false
+			}
+			places[k] = p
+		}
+		last = max(last, p)
+	}
+	return c.countsUpTo(to, last)
+}
+
+// countsUpTo makes room for the counts of the values up to a place. It reports false if there are too many
+// values. Other fields may lose their counts.
+func (c *compareCounter) countsUpTo(to *comparedField, place int32) bool {
+	if n := (int(place) + 1) * 2 * c.points; n > len(to.counts) {
 		if drops := c.values.drops.Load(); drops != c.drops {
 			c.drops = drops
 			for _, of := range c.fields {
@@ -240,10 +279,7 @@ func (c *compareCounter) place(to *comparedField, v plainValue) int32 {
 		}
 		to.grow(n)
 	}
-	if !to.keepsValues() {
-		return -1
-	}
-	return p
+	return to.keepsValues()
 }
 
 // grow makes room for n counts, if there are any.

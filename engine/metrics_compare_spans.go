@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"slices"
+
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 )
@@ -12,7 +14,10 @@ func (c *compareCounter) countSpans(r *run, b *comparedBatch, counted storage.Co
 	c.sums = zeroed(c.sums, (len(keys)+1)*width) // by key; the last one has all rows
 	all := c.sums[len(keys)*width:]
 	c.counters = c.counters[:0]
-	defer func() { clear(c.counters) }() // they refer to the batch
+	defer func() { // they refer to the batch
+		clear(c.counters)
+		clear(c.plain[:cap(c.plain)])
+	}()
 	isList, present := make([]bool, len(keys)), make([]bool, len(keys))
 	for group, list := range g.Table.Groups {
 		counts := c.groups[group*width:][:width]
@@ -48,9 +53,9 @@ func (c *compareCounter) countSpans(r *run, b *comparedBatch, counted storage.Co
 			if err != nil {
 				return err
 			}
-			c.addField(&f, to, attributeValue, c.sums[key*width:][:width])
+			c.addField(&f, to, nil, c.sums[key*width:][:width])
 		}
-		if f.Place != nil || f.ByRow != nil {
+		if f.Places != nil || f.ByRow != nil {
 			count.Fields = append(count.Fields, f)
 		}
 	}
@@ -60,7 +65,7 @@ func (c *compareCounter) countSpans(r *run, b *comparedBatch, counted storage.Co
 			return err
 		}
 		f := storage.ValueCounter{Field: intrinsics[i].columns[0]}
-		if c.addField(&f, to, intrinsics[i].convert, all); f.Place != nil {
+		if c.addField(&f, to, intrinsics[i].convert, all); f.Places != nil {
 			count.Fields = append(count.Fields, f)
 		}
 	}
@@ -106,19 +111,24 @@ func addTo(to, counts []uint32) {
 }
 
 // addField adds what is known of a field without its column: how many rows have it. If values are told
-// apart, it has f count them.
+// apart, it has f count them. convert is nil for an attribute.
 func (c *compareCounter) addField(f *storage.ValueCounter, to *comparedField, convert func(*storage.Value) traceql.Value, rows []uint32) {
 	addCounts(to.totals, rows)
 	if !to.keepsValues() {
 		return
 	}
 	f.Rows, f.Counts = rows, &to.counts
-	f.Place = func(v *storage.Value) int32 {
-		if v.Type == storage.Text {
-			return c.place(to, plainValue{typ: traceql.String, text: v.Text})
+	f.Places = func(values []storage.Value, places []int32) bool {
+		c.plain = slices.Grow(c.plain[:0], len(values))[:len(values)]
+		for k := range values {
+			if v := &values[k]; convert == nil {
+				c.plain[k].setAttribute(v)
+			} else {
+				x := convert(v)
+				c.plain[k] = plain(&x)
+			}
 		}
-		x := convert(v)
-		return c.place(to, plain(&x))
+		return c.placeAll(to, c.plain, places)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
 )
 
 // valuePlaces numbers different values in the order in which they come. compare() looks up every
@@ -71,6 +72,16 @@ func plain(v *traceql.Value) plainValue {
 	return plainValue{bits: uint64(v.N), typ: v.Type}
 }
 
+// setAttribute is plain of attributeValue for a text, number or bool, in a fraction of the time.
+func (p *plainValue) setAttribute(v *storage.Value) {
+	p.text, p.bits, p.typ = v.Text, v.Num, attributeTypes[v.Type]
+	if f := math.Float64frombits(v.Num); v.Type == storage.Double && f != f {
+		p.bits = math.Float64bits(math.NaN())
+	}
+}
+
+var attributeTypes = [...]traceql.Type{storage.Text: traceql.String, storage.Bool: traceql.Bool, storage.Int: traceql.Int, storage.Double: traceql.Float}
+
 var textSeed = maphash.MakeSeed()
 
 func (v *plainValue) hash() uint32 {
@@ -86,11 +97,11 @@ func (p *valuePlaces) place(v plainValue) (place int32, isNew bool) {
 	if 4*len(p.values) >= 3*len(p.slots) {
 		p.grow()
 	}
-	hash, last, isText := v.hash(), uint32(len(p.slots)-1), v.typ == traceql.String
+	hash, last := v.hash(), uint32(len(p.slots)-1)
 	for i := hash; ; i++ {
 		s := &p.slots[i&last]
 		if s.place == 0 {
-			if isText {
+			if v.typ == traceql.String {
 				v.bits = uint64(p.texts.Len())<<32 | uint64(p.texts.Len()+len(v.text))
 				p.texts.WriteString(v.text)
 			}
@@ -98,10 +109,54 @@ func (p *valuePlaces) place(v plainValue) (place int32, isNew bool) {
 			*s = valueSlot{v.bits, hash, int32(len(p.values))}
 			return s.place - 1, true
 		}
-		if s.hash == hash && (isText && p.texts.String()[s.bits>>32:uint32(s.bits)] == v.text || !isText && s.bits == v.bits) {
+		if s.hash == hash && s.has(&v, p.texts.String()) {
 			return s.place - 1, false
 		}
 	}
+}
+
+// has reports whether a slot with the hash of a value has that value.
+func (s *valueSlot) has(v *plainValue, texts string) bool {
+	if v.typ == traceql.String {
+		return texts[s.bits>>32:uint32(s.bits)] == v.text
+	}
+	return s.bits == v.bits
+}
+
+// find sets the places of values, -1 for those that have none. It writes nothing to p.
+//
+// Slots and texts are seldom in the caches of the processor, which waits for many at once only in loops
+// that do little else: so both are fetched first. The result means nothing, and keeps these reads.
+func (p *valuePlaces) find(values []plainValue, places []int32) (touched uint32) {
+	slots, texts := p.slots, p.texts.String()
+	places = places[:len(values)]
+	if len(slots) == 0 {
+		for k := range places {
+			places[k] = -1
+		}
+		return 0
+	}
+	last := uint32(len(slots) - 1)
+	for k := range values {
+		places[k] = int32(values[k].hash())
+	}
+	for _, hash := range places {
+		touched += slots[uint32(hash)&last].hash
+	}
+	if len(texts) > 0 {
+		for _, hash := range places {
+			touched += uint32(texts[min(slots[uint32(hash)&last].bits>>32, uint64(len(texts)-1))])
+		}
+	}
+	for k, hash := range places {
+		for i := uint32(hash); ; i++ {
+			if s := &slots[i&last]; s.place == 0 || s.hash == uint32(hash) && s.has(&values[k], texts) {
+				places[k] = s.place - 1
+				break
+			}
+		}
+	}
+	return touched
 }
 
 func (p *valuePlaces) grow() {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/testseed"
 )
 
@@ -27,6 +28,10 @@ func TestValuePlaces(t *testing.T) {
 		}[rng.IntN(7)]
 		key := string(appendKey(nil, &v))
 		place, known := want[key]
+		found := []int32{0}
+		if p.find([]plainValue{plain(&v)}, found); known && found[0] != place || !known && found[0] != -1 {
+			t.Fatalf("%+v is found at %d; want %d, known: %t", v, found[0], place, known)
+		}
 		if !known {
 			place = int32(len(want))
 			want[key] = place
@@ -41,5 +46,17 @@ func TestValuePlaces(t *testing.T) {
 	}
 	if len(p.values) != len(want) {
 		t.Errorf("%d values, want %d", len(p.values), len(want))
+	}
+}
+
+func TestPlainAttributes(t *testing.T) {
+	for _, v := range []storage.Value{
+		{Type: storage.Text}, {Type: storage.Text, Text: "a"}, {Type: storage.Bool}, {Type: storage.Bool, Num: 1}, {Type: storage.Int, Num: math.MaxUint64},
+		{Type: storage.Double, Num: 1 << 63}, {Type: storage.Double, Num: math.Float64bits(1.5)}, {Type: storage.Double, Num: math.MaxUint64},
+	} {
+		x, got := attributeValue(&v), plainValue{text: "old", bits: 7}
+		if got.setAttribute(&v); got != plain(&x) {
+			t.Errorf("%+v is %+v, want %+v", v, got, plain(&x))
+		}
 	}
 }

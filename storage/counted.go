@@ -59,6 +59,9 @@ type ValueCount struct {
 	Fields []ValueCounter
 }
 
+// PlacedAtOnce is how many values are best given to ValueCounter.Places.
+const PlacedAtOnce = 256
+
 // ValueCounter counts the values of a field. Those of a value stand in Counts from Width times
 // its place on.
 type ValueCounter struct {
@@ -66,9 +69,10 @@ type ValueCounter struct {
 	Key    int32    // of an attribute: its place in Spans.Table.Keys
 	Rows   []uint32 // by cell, those that count and have a text, number or bool
 	Counts *[]uint64
-	// Place returns the place of a text, number or bool, which it may have to make. Below 0, or nil:
-	// these are no longer counted. It and ByRow may take the Counts of any field away.
-	Place func(v *Value) int32
+	// Places sets the places of texts, numbers or bools, which it may have to make. Many at once take a
+	// fraction of the time, for the processor waits for all together. False, or nil: these are no longer
+	// counted. It and ByRow may take the Counts of any field away.
+	Places func(values []Value, places []int32) bool
 	// ByRow, if not nil, returns what counts a row that has a value: a status message, or an attribute
 	// that is a List to its group.
 	ByRow func(v *Value) (func(row int), error)

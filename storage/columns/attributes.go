@@ -45,21 +45,31 @@ func EventAttributes(raw []byte, yield func(key string, v storage.Value)) {
 }
 
 // attributes calls yield with the KeyValues in field num of a message whose keys are not in seen, to which it
-// adds them.
+// adds them. num is at most 15.
 func attributes(b []byte, num uint32, seen []string, yield func(key string, v storage.Value)) []string {
 next:
 	for i := 0; i < len(b); {
-		f, n := trace.NextField(b, i)
-		if n < 0 {
-			break
+		var (
+			k    []byte
+			typ  ValueType
+			val  value
+			size int
+		)
+		if b[i] == byte(num<<3|2) {
+			k, typ, val, size = usualAttr(b[i:])
 		}
-		i = n
-		if f.Num != num || f.Wire != 2 {
-			continue
-		}
-		k, typ, val, sound := parseKeyValue(f.Data)
-		if !sound {
-			continue
+		if i += size; size == 0 {
+			f, n := trace.NextField(b, i)
+			if n < 0 {
+				break
+			}
+			if i = n; f.Num != num || f.Wire != 2 {
+				continue
+			}
+			var sound bool
+			if k, typ, val, sound = parseKeyValue(f.Data); !sound {
+				continue
+			}
 		}
 		key := aliasOf(k)
 		for _, s := range seen {

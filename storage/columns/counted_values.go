@@ -18,7 +18,8 @@ type valueCounter struct {
 	wanted                      [][]wantedSlot          // by group; nil: it was not met
 	lists                       map[[2]uint32]func(int) // by column and code
 	places                      *rememberedPlaces
-	value                       storage.Value // here, so that there is one for all
+	value                       [1]storage.Value // here, so that there is one for all
+	place                       [1]int32
 }
 
 // wantedSlot is where the rows of a shape have a value that is counted.
@@ -102,7 +103,7 @@ func (c *valueCounter) wantedOf(group, shape uint32) []wantedSlot {
 		}
 		f := c.byKey[first[0].Key]
 		first = first[1:]
-		if f != nil && (a.Type == Any && f.ByRow != nil || a.Type != Any && a.Type != Empty && a.Type != Bytes && f.Place != nil) {
+		if f != nil && (a.Type == Any && f.ByRow != nil || a.Type != Any && a.Type != Empty && a.Type != Bytes && f.Places != nil) {
 			out = append(out, wantedSlot{f, e.Attr, int32(e.Slot), a.Type})
 		}
 	}
@@ -121,8 +122,8 @@ func (c *valueCounter) countIntrinsics(i int, row *Row) error {
 	if len(message) == 0 {
 		return nil
 	}
-	c.value = ValueOf(String, 0, message)
-	count, err := c.message.ByRow(&c.value)
+	c.value[0] = ValueOf(String, 0, message)
+	count, err := c.message.ByRow(&c.value[0])
 	if err == nil {
 		count(i)
 	}
@@ -150,8 +151,8 @@ func (c *valueCounter) countAttributes(i int, slots []uint32, wanted []wantedSlo
 func (c *valueCounter) countList(f *storage.ValueCounter, row int, column, code uint32) (err error) {
 	count := c.lists[[2]uint32{column, code}]
 	if count == nil {
-		c.value = ValueOf(Any, 0, c.set.Attr(column).Dict.Value(code))
-		if count, err = f.ByRow(&c.value); err != nil {
+		c.value[0] = ValueOf(Any, 0, c.set.Attr(column).Dict.Value(code))
+		if count, err = f.ByRow(&c.value[0]); err != nil {
 			return err
 		}
 		c.lists[[2]uint32{column, code}] = count
@@ -162,16 +163,18 @@ func (c *valueCounter) countList(f *storage.ValueCounter, row int, column, code 
 
 // count counts a row that has a code, or the bits of a number, in a column.
 func (c *valueCounter) count(f *storage.ValueCounter, row int, column uint32, bits uint64) {
-	if f == nil || f.Place == nil {
+	if f == nil || f.Places == nil {
 		return
 	}
 	e := &c.places[(bits^bits>>32+uint64(column)<<24)*0x9e3779b97f4a7c15>>(64-rememberedBits)]
 	if e.place == 0 || e.bits != bits || e.column != column {
-		c.value = c.valueOf(column, bits)
-		e.bits, e.column, e.place = bits, column, f.Place(&c.value)+1
+		e.bits, e.column, e.place = bits, column, 0
+		if c.value[0] = c.valueOf(column, bits); f.Places(c.value[:], c.place[:]) {
+			e.place = c.place[0] + 1
+		}
 	}
 	if e.place <= 0 || len(*f.Counts) == 0 { // another field may have taken its memory since the place was made
-		f.Place = nil
+		f.Places = nil
 		return
 	}
 	(*f.Counts)[int(e.place-1)*c.Width+int(c.Cells[row])]++

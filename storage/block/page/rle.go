@@ -204,7 +204,12 @@ func DecodeLevels(present storage.Bitmap, rows, n int, body []byte) (set int, re
 	}
 	src, rest := body[4:4+size], body[4+size:]
 	for n > 0 {
-		head, k := binary.Uvarint(src)
+		head, k := uint64(0), 1
+		if len(src) > 0 && src[0] < 0x80 { // most runs are short
+			head = uint64(src[0])
+		} else {
+			head, k = binary.Uvarint(src)
+		}
 		if k <= 0 || k >= len(src) && head&1 == 0 {
 			return 0, nil, false
 		}
@@ -237,11 +242,13 @@ func DecodeLevels(present storage.Bitmap, rows, n int, body []byte) (set int, re
 			set += bits.OnesCount64(x)
 			rows, n = rows+64, n-64
 		}
-		for _, b := range packed {
-			take := min(8, n)
-			b &= byte(1<<take - 1)
-			orByte(present, rows, b)
-			set += bits.OnesCount8(b)
+		if take := min(8*len(packed), n); take > 0 { // less than a word is left
+			x := firstBytes(packed) & (1<<take - 1)
+			present[rows>>6] |= x << (rows & 63)
+			if rows&63+take > 64 {
+				present[rows>>6+1] |= x >> (-rows & 63)
+			}
+			set += bits.OnesCount64(x)
 			rows, n = rows+take, n-take
 		}
 		src = src[groups:]
@@ -249,14 +256,12 @@ func DecodeLevels(present storage.Bitmap, rows, n int, body []byte) (set int, re
 	return set, rest, true
 }
 
-// orByte adds the rows that b has from row i on. Bits of b that would lie behind the
-// last word must be zero.
-func orByte(m storage.Bitmap, i int, b byte) {
-	at, shift := i>>6, i&63
-	m[at] |= uint64(b) << shift
-	if shift > 56 {
-		if over := uint64(b) >> (64 - shift); over != 0 {
-			m[at+1] |= over
-		}
+// firstBytes returns the first 8 bytes of b as a number. Those that it lacks are anything.
+func firstBytes(b []byte) uint64 {
+	if cap(b) >= 8 {
+		return binary.LittleEndian.Uint64(b[:8])
 	}
+	var all [8]byte
+	copy(all[:], b)
+	return binary.LittleEndian.Uint64(all[:])
 }

@@ -1,9 +1,8 @@
 package read
 
 import (
-	"bytes"
 	"context"
-	"encoding/binary"
+	"slices"
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/index"
@@ -12,95 +11,149 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 )
 
-// countRest counts what stands in attrs_rest, in one pass for all attributes.
+// restValues are values of attrs_rest that wait to be counted, field by field. A row group has hundreds of
+// fields with a few values each: in the order of rows, each value would wait for the memory of its field.
+type restValues struct {
+	waiting, sorted []restValue
+	ends            []int32 // by key, of its values in sorted
+	wanted          []uint8 // by key, a bit for each type that is counted
+}
+
+type restValue struct {
+	bits uint64 // a number; or where a text begins in the column, and its length, in 32 bits each
+	cell int32
+	key  uint32 // and below typeBits its type
+}
+
+const (
+	typeBits = 3
+	// maxWaiting is so many values as the caches of a processor have room for.
+	maxWaiting = 1 << 13
+)
+
+// countRest counts what stands in attrs_rest, in one pass for all attributes. fields has by key 1 + the
+// field that is wanted of it.
 func (s *countedColumns) countRest(ctx context.Context, b *batch, v *vector.Vector, c *storage.ValueCount, fields []int32) error {
-	table := b.columnReader.groups.rest
-	shapes := make([][]restAttribute, len(table)) // up to the last one that is wanted
-	for sh, pages := range s.in {
-		for i := 0; pages != 0 && i < len(table[sh]); i++ {
-			a := table[sh][i]
-			if a.key >= 0 && fields[a.key] > 0 && counts(&c.Fields[fields[a.key]-1], a.typ) {
-				shapes[sh] = table[sh][:i+1]
-			}
-		}
-	}
-	if s.texts == nil {
-		s.texts = make([]countedText, rememberedTexts)
-	}
-	clear(s.texts)
+	shapes, values, r := s.wantedOfRest(b, c, fields), v.Values(), &s.rest
+	r.waiting = r.waiting[:0]
 	check := storage.NewCancelCheck(ctx)
 	for row := range c.Rows.Each {
-		wanted := shapes[c.Spans.ByRow[row]]
-		if len(wanted) == 0 {
+		attributes := shapes[c.Spans.ByRow[row]]
+		if len(attributes) == 0 {
 			continue
 		}
-		if err := check.Step(1); err != nil {
+		if err := check.Step(len(attributes)); err != nil {
 			return err
 		}
 		var raw []byte
-		if i, ok := v.Index(row); ok {
-			raw = v.Bytes(i)
+		end := 0 // of raw in the column
+		if _, ok := v.Index(row); ok {
+			i := v.Value(row)
+			raw = values.Bytes(i)
+			end = int(values.Offs[i]) + len(raw)
 		}
-		for _, a := range wanted {
+		for _, a := range attributes {
 			bits, val, rest, ok := index.NextRestValue(raw, a.typ)
 			if !ok {
 				return b.groups[0].ColumnError(b.f.Rest, object.Corruptf("row %d: values do not fit the shape", row))
 			}
 			raw = rest
-			if a.key < 0 || fields[a.key] == 0 {
+			switch {
+			case a.key < 0 || r.wanted[a.key]>>a.typ&1 == 0:
 				continue
-			}
-			f := &c.Fields[fields[a.key]-1]
-			if !counts(f, a.typ) {
-				continue
-			}
-			if a.typ == columns.Any {
-				s.value = columns.ValueOf(a.typ, 0, val)
-				count, err := f.ByRow(&s.value)
+			case a.typ == columns.Any:
+				s.values[0] = columns.ValueOf(a.typ, 0, val)
+				count, err := c.Fields[fields[a.key]-1].ByRow(&s.values[0])
 				if err != nil {
 					return err
 				}
 				count(row)
 				continue
+			case a.typ == columns.String:
+				bits = uint64(end-len(raw)-len(val))<<32 | uint64(len(val))
 			}
-			place := s.placeOf(f, a, bits, val)
-			if place < 0 || len(*f.Counts) == 0 { // another field may have taken its memory since the place was made
-				f.Place = nil
-				continue
+			r.waiting = append(r.waiting, restValue{bits, c.Cells[row], uint32(a.key)<<typeBits | uint32(a.typ.Counted())})
+			if len(r.waiting) == maxWaiting {
+				s.countWaiting(c, fields, values.Data)
 			}
-			(*f.Counts)[int(place)*c.Width+int(c.Cells[row])]++
 		}
 	}
+	s.countWaiting(c, fields, values.Data)
 	return nil
 }
 
-// countedText remembers where a value of attrs_rest is counted.
-type countedText struct {
-	restAttribute
-	place int32 // 1 + it; 0: nothing is remembered
-	bits  uint64
-	val   []byte
-}
-
-// rememberedTexts is a power of two.
-const rememberedTexts = 1024
-
-// placeOf returns the place of a value. Mostly it is one that was there before.
-func (s *countedColumns) placeOf(f *storage.ValueCounter, a restAttribute, bits uint64, val []byte) int32 {
-	h := bits + uint64(a.key)<<32 + uint64(len(val))
-	if n := len(val); n >= 8 {
-		h += binary.LittleEndian.Uint64(val) ^ binary.LittleEndian.Uint64(val[n-8:])*3
-	} else {
-		for _, c := range val {
-			h = h<<7 ^ h>>57 ^ uint64(c)
+// wantedOfRest fills wanted. It returns the attributes of each shape up to the last one that is.
+func (s *countedColumns) wantedOfRest(b *batch, c *storage.ValueCount, fields []int32) [][]restAttribute {
+	wanted := append(s.rest.wanted[:0], make([]uint8, len(fields))...)
+	for key, field := range fields {
+		for typ := columns.Empty; field > 0 && typ <= columns.Any; typ++ {
+			if counts(&c.Fields[field-1], typ) {
+				wanted[key] |= 1 << typ
+			}
 		}
 	}
-	e := &s.texts[vector.HashNumber(h)>>20%rememberedTexts]
-	if e.place > 0 && e.restAttribute == a && e.bits == bits && bytes.Equal(e.val, val) {
-		return e.place - 1
+	s.rest.wanted = wanted
+	table := b.columnReader.groups.rest
+	shapes := make([][]restAttribute, len(table))
+	for sh, pages := range s.in {
+		for i := 0; pages != 0 && i < len(table[sh]); i++ {
+			if a := table[sh][i]; a.key >= 0 && wanted[a.key]>>a.typ&1 != 0 {
+				shapes[sh] = table[sh][:i+1]
+			}
+		}
 	}
-	s.value = columns.ValueOf(a.typ, bits, val)
-	place := f.Place(&s.value)
-	*e = countedText{a, place + 1, bits, val}
-	return place
+	return shapes
+}
+
+// countWaiting counts the values that wait, whose texts are in data.
+func (s *countedColumns) countWaiting(c *storage.ValueCount, fields []int32, data []byte) {
+	r, from := &s.rest, int32(0)
+	r.sortByKey()
+	for key, to := range r.ends {
+		for some := range slices.Chunk(r.sorted[from:to], len(s.values)) {
+			if !s.countSome(&c.Fields[fields[key]-1], c.Width, some, data) {
+				r.wanted[key] &= 1 << columns.Any
+				break
+			}
+		}
+		from = to
+	}
+}
+
+// countSome counts values of a field. It reports false if these are no longer counted.
+func (s *countedColumns) countSome(f *storage.ValueCounter, width int, some []restValue, data []byte) bool {
+	values, places := s.values[:len(some)], s.places[:len(some)]
+	for k, v := range some {
+		if typ := storage.ValueType(v.key & (1<<typeBits - 1)); typ == storage.Text {
+			setScalar(&values[k], typ, 0, data[v.bits>>32:][:uint32(v.bits)])
+		} else {
+			setScalar(&values[k], typ, v.bits, nil)
+		}
+	}
+	if !f.Places(values, places) {
+		return false
+	}
+	counts := *f.Counts
+	for k, v := range some {
+		counts[int(places[k])*width+int(v.cell)]++
+	}
+	return true
+}
+
+// sortByKey moves the values that wait to sorted.
+func (r *restValues) sortByKey() {
+	next := append(r.ends[:0], make([]int32, len(r.wanted))...)
+	for _, v := range r.waiting {
+		next[v.key>>typeBits]++
+	}
+	at := int32(0)
+	for key, n := range next {
+		next[key], at = at, at+n
+	}
+	r.sorted = slices.Grow(r.sorted[:0], len(r.waiting))[:len(r.waiting)]
+	for _, v := range r.waiting {
+		r.sorted[next[v.key>>typeBits]] = v
+		next[v.key>>typeBits]++
+	}
+	r.ends, r.waiting = next, r.waiting[:0]
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"unsafe"
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/index"
@@ -20,8 +21,10 @@ type countedColumns struct {
 	pages []page.Place
 	in    []pageSet    // by shape: pages with rows of it that count
 	keys  []keyStorage // by key
-	texts []countedText
-	value storage.Value // here, so that there is one for all
+	rest  restValues
+	// Values that wait for their places.
+	values [storage.PlacedAtOnce]storage.Value
+	places [storage.PlacedAtOnce]int32
 }
 
 var countedPool = sync.Pool{New: func() any { return new(countedColumns) }}
@@ -29,7 +32,8 @@ var countedPool = sync.Pool{New: func() any { return new(countedColumns) }}
 // done gives the space back.
 func (s *countedColumns) done() {
 	if s.v.Cost() < largestCounted {
-		s.v.Dict, s.c.Rows, s.c.Others, s.c.Cells, s.c.Counts, s.c.Place = nil, nil, nil, nil, nil, nil
+		s.v.Dict, s.c.Rows, s.c.Others, s.c.Cells, s.c.Counts, s.c.Places = nil, nil, nil, nil, nil, nil
+		clear(s.values[:])
 		countedPool.Put(s)
 	}
 }
@@ -84,8 +88,8 @@ func (b *batch) CountValues(ctx context.Context, c *storage.ValueCount) error {
 		if column.pages == 0 || g.group.Chunks[column.column].Empty(g.group) {
 			continue
 		}
-		if inRest == 0 && f.Place != nil && s.onlyValue(&g.group.Chunks[column.column], column.typ) {
-			addRows(f, &s.value)
+		if inRest == 0 && f.Places != nil && s.onlyValue(&g.group.Chunks[column.column], column.typ) {
+			s.addRows(f)
 			continue
 		}
 		list = append(list, column)
@@ -138,23 +142,23 @@ func (s *countedColumns) findKeys(b *batch, c *storage.ValueCount) (all pageSet)
 	return all
 }
 
-// onlyValue reports whether the index says that a chunk has one text or number, and makes it value.
+// onlyValue reports whether the index says that a chunk has one text or number, and makes it the first of values.
 func (s *countedColumns) onlyValue(c *index.Chunk, typ columns.ValueType) bool {
 	switch {
 	case typ == columns.String && len(c.Small) == 1:
-		s.value = columns.ValueOf(typ, 0, c.Small[0])
+		s.values[0] = columns.ValueOf(typ, 0, c.Small[0])
 	case typ == columns.Int && c.Min == c.Max:
-		s.value = columns.ValueOf(typ, uint64(c.Min), nil)
+		s.values[0] = columns.ValueOf(typ, uint64(c.Min), nil)
 	default:
 		return false
 	}
 	return true
 }
 
-// addRows counts all rows that have a field for one value.
-func addRows(f *storage.ValueCounter, v *storage.Value) {
-	if place := f.Place(v); place >= 0 {
-		counts := (*f.Counts)[int(place)*len(f.Rows):]
+// addRows counts all rows that have a field for the first of values.
+func (s *countedColumns) addRows(f *storage.ValueCounter) {
+	if f.Places(s.values[:1], s.places[:1]) {
+		counts := (*f.Counts)[int(s.places[0])*len(f.Rows):]
 		for cell, n := range f.Rows {
 			counts[cell] += uint64(n)
 		}
@@ -214,9 +218,14 @@ func isScalar(t columns.ValueType) bool {
 	return t == columns.String || t == columns.Bool || t == columns.Int || t == columns.Double
 }
 
+// setScalar is columns.ValueOf of such a value, for a fraction of its time. v aliases text.
+func setScalar(v *storage.Value, typ storage.ValueType, bits uint64, text []byte) {
+	v.Type, v.Num, v.Text = typ, bits, unsafe.String(unsafe.SliceData(text), len(text))
+}
+
 // counts reports whether the values that an attribute has of a type are wanted.
 func counts(f *storage.ValueCounter, t columns.ValueType) bool {
-	return f.Place != nil && isScalar(t) || f.ByRow != nil && t == columns.Any
+	return f.Places != nil && isScalar(t) || f.ByRow != nil && t == columns.Any
 }
 
 // count counts the values of a column.
@@ -226,17 +235,20 @@ func (s *countedColumns) count(ctx context.Context, r *RowGroupReader, c *storag
 		return err
 	}
 	f, values := &c.Fields[of.field], v.Values()
-	if f.Place == nil || of.typ == columns.Any {
+	if f.Places == nil || of.typ == columns.Any {
 		return withSlot(ctx, func() error { return s.countByRow(ctx, v, of.typ, c.Rows, f) })
 	}
 	s.c.Rows, s.c.Others, s.c.Cells, s.c.Width, s.c.Counts = c.Rows, c.Others, c.Cells, c.Width, f.Counts
-	s.c.Place = func(i int) int32 {
-		if of.typ == columns.String {
-			s.value = columns.ValueOf(of.typ, 0, values.Bytes(i))
-		} else {
-			s.value = columns.ValueOf(of.typ, values.Bits(i), nil)
+	s.c.Places = func(numbers, places []int32) bool {
+		out, typ := s.values[:len(numbers)], of.typ.Counted()
+		for k, i := range numbers {
+			if typ == storage.Text {
+				setScalar(&out[k], typ, 0, values.Bytes(int(i)))
+			} else {
+				setScalar(&out[k], typ, values.Bits(int(i)), nil)
+			}
 		}
-		return f.Place(&s.value)
+		return f.Places(out, places)
 	}
 	return withSlot(ctx, func() error { v.Count(&s.c); return nil })
 }
@@ -254,8 +266,8 @@ func (s *countedColumns) countByRow(ctx context.Context, v *vector.Vector, typ c
 			if err := check.Step(1); err != nil {
 				return err
 			}
-			s.value = columns.ValueOf(typ, 0, values.Bytes(i))
-			if counters[i], err = f.ByRow(&s.value); err != nil {
+			s.values[0] = columns.ValueOf(typ, 0, values.Bytes(i))
+			if counters[i], err = f.ByRow(&s.values[0]); err != nil {
 				return err
 			}
 		}

@@ -14,30 +14,25 @@ type Counting struct {
 	Cells  []int32
 	Width  int
 	Counts *[]uint64
-	// Place returns the place of a value, by its number among Values. Below 0: no more is counted.
-	Place func(value int) int32
+	// Places sets the places of at most storage.PlacedAtOnce values, by their numbers among Values. False:
+	// no more is counted.
+	Places func(values, places []int32) bool
 
-	places  []int32  // 1 + place, by code; 0: not asked
-	sums    []uint32 // by code and cell
-	numbers []countedNumber
+	sums   []uint32 // by code and cell
+	byCode []int32  // places
+	// Values that wait for their places, with their cells if they are those of rows.
+	values, cells, asked, places [storage.PlacedAtOnce]int32
 }
-
-// countedNumber remembers where a number is counted.
-type countedNumber struct {
-	bits  uint64
-	place int32 // 1 + it; 0: nothing is remembered
-}
-
-// rememberedNumbers is a power of two.
-const rememberedNumbers = 1024
 
 // maxSums bounds the sums of a dictionary, to what a processor has at hand.
 const maxSums = 1 << 16
 
-// Count counts the values of the rows in a set. Those of a dictionary, and bools, are asked for once.
+// Count counts the values of the rows in a set. Those of a dictionary are asked for once.
 func (v *Vector) Count(c *Counting) {
 	switch {
-	case v.Dict != nil && v.Dict.N*c.Width <= maxSums:
+	case v.Dict == nil:
+		c.countPlain(v)
+	case v.Dict.N*c.Width <= maxSums:
 		c.sums = grow(c.sums[:0], v.Dict.N*c.Width)[:v.Dict.N*c.Width]
 		clear(c.sums)
 		switch {
@@ -49,35 +44,12 @@ func (v *Vector) Count(c *Counting) {
 			sumCodes(v, v.codes16, c)
 		}
 		c.addSums()
-	case v.Dict != nil:
-		c.places = grow(c.places[:0], v.Dict.N)[:v.Dict.N]
-		clear(c.places)
-		switch {
-		case v.Dict.N <= 1<<8:
-			countCodes(v, v.codes8, c)
-		case v.Dict.N <= 1<<16:
-			countCodes(v, v.codes16, c)
-		default:
-			countCodes(v, v.codes32, c)
-		}
-	case v.Plain.Physical == page.Boolean:
-		c.countBools(v)
-	case v.Plain.Physical != page.ByteArray:
-		c.countNumbers(v)
 	default:
-		v.eachIn(c.Rows, func(row, i int) bool {
-			place := c.Place(i)
-			if place < 0 {
-				return false
-			}
-			(*c.Counts)[int(place)*c.Width+int(c.Cells[row])]++
-			return true
-		})
+		c.countCodes(v)
 	}
 }
 
-// sumCodes counts codes. It takes a fraction of the time of countCodes, as no row waits for the place of
-// its value.
+// sumCodes counts codes, in a fraction of the time of countCodes.
 func sumCodes[T page.Code](v *Vector, codes []T, c *Counting) {
 	width, cells, sums := c.Width, c.Cells, c.sums
 	for w, word := range c.Rows {
@@ -138,98 +110,91 @@ func sumAllCodes(v *Vector, c *Counting) {
 
 // addSums adds what sumCodes has counted.
 func (c *Counting) addSums() {
-	for code := 0; code*c.Width < len(c.sums); code++ {
-		sums := c.sums[code*c.Width:][:c.Width]
-		place := int32(-1)
-		for cell, n := range sums {
-			if n == 0 {
-				continue
+	width, n := c.Width, 0
+	for code, codes := 0, len(c.sums)/width; code < codes; code++ {
+		rows := uint32(0)
+		for _, sum := range c.sums[code*width:][:width] {
+			rows |= sum
+		}
+		if c.values[n] = int32(code); rows != 0 {
+			n++
+		}
+		if n == len(c.values) || n > 0 && code == codes-1 {
+			if !c.Places(c.values[:n], c.places[:n]) {
+				return
 			}
-			if place < 0 {
-				if place = c.Place(code); place < 0 {
-					return
+			for k, code := range c.values[:n] {
+				counts := (*c.Counts)[int(c.places[k])*width:][:width]
+				for cell, sum := range c.sums[int(code)*width:][:width] {
+					counts[cell] += uint64(sum)
 				}
 			}
-			(*c.Counts)[int(place)*c.Width+cell] += uint64(n)
+			n = 0
 		}
 	}
 }
 
-func countCodes[T page.Code](v *Vector, codes []T, c *Counting) {
-	width, cells, places, counts := c.Width, c.Cells, c.places, *c.Counts
+// countCodes counts where there are too many sums.
+func (c *Counting) countCodes(v *Vector) {
+	c.byCode = grow(c.byCode[:0], v.Dict.N)[:v.Dict.N]
+	clear(c.byCode) // 1 + the place; 0: not asked for, below: it is about to be
+	c.eachChunk(v, func(values, cells []int32) bool {
+		asked, n := &c.asked, 0
+		for k, i := range values {
+			code := int32(v.code(int(i)))
+			if values[k] = code; c.byCode[code] == 0 {
+				c.byCode[code], asked[n] = -1, code
+				n++
+			}
+		}
+		if !c.Places(asked[:n], c.places[:n]) {
+			return false
+		}
+		for k, code := range asked[:n] {
+			c.byCode[code] = c.places[k] + 1
+		}
+		counts := *c.Counts
+		for k, code := range values {
+			counts[int(c.byCode[code]-1)*c.Width+int(cells[k])]++
+		}
+		return true
+	})
+}
+
+func (c *Counting) countPlain(v *Vector) {
+	c.eachChunk(v, func(values, cells []int32) bool {
+		if !c.Places(values, c.places[:len(values)]) {
+			return false
+		}
+		counts := *c.Counts
+		for k, cell := range cells {
+			counts[int(c.places[k])*c.Width+int(cell)]++
+		}
+		return true
+	})
+}
+
+// eachChunk calls yield with some of the rows that count and have a value, until it says no: with their
+// numbers among such rows, and their cells.
+func (c *Counting) eachChunk(v *Vector, yield func(values, cells []int32) bool) {
+	n := 0
 	for w, word := range c.Rows {
 		at, present := w<<6, ^uint64(0)
 		if v.Present != nil {
 			at, present = int(v.rank[w]), v.Present[w]
-			word &= present
 		}
-		for ; word != 0; word &= word - 1 {
+		for word &= present; word != 0; word &= word - 1 {
 			k := bits.TrailingZeros64(word)
-			i := at + k
-			if v.Present != nil {
-				i = at + bits.OnesCount64(present&(1<<k-1))
-			}
-			code := codes[i]
-			place := places[code]
-			if place == 0 {
-				if place = c.Place(int(code)) + 1; place <= 0 {
+			c.values[n], c.cells[n] = int32(at+bits.OnesCount64(present&(1<<k-1))), c.Cells[w<<6|k]
+			if n++; n == len(c.values) {
+				if !yield(c.values[:], c.cells[:]) {
 					return
 				}
-				places[code], counts = place, *c.Counts // which may have grown
+				n = 0
 			}
-			counts[int(place-1)*width+int(cells[w<<6|k])]++
 		}
 	}
-}
-
-// countNumbers asks for the place of a number once, mostly.
-func (c *Counting) countNumbers(v *Vector) {
-	if c.numbers == nil {
-		c.numbers = make([]countedNumber, rememberedNumbers)
-	}
-	clear(c.numbers)
-	v.eachIn(c.Rows, func(row, i int) bool {
-		bits := v.Plain.Bits(i)
-		e := &c.numbers[HashNumber(bits)>>20%rememberedNumbers]
-		if e.place == 0 || e.bits != bits {
-			place := c.Place(i)
-			if place < 0 {
-				return false
-			}
-			e.bits, e.place = bits, place+1
-		}
-		(*c.Counts)[int(e.place-1)*c.Width+int(c.Cells[row])]++
-		return true
-	})
-}
-
-// countBools asks for the place of true and of false once.
-func (c *Counting) countBools(v *Vector) {
-	var places [2]int32
-	v.eachIn(c.Rows, func(row, i int) bool {
-		place := &places[v.Plain.U8[i]&1]
-		if *place == 0 {
-			*place = c.Place(i) + 1
-		}
-		if *place <= 0 {
-			return false
-		}
-		(*c.Counts)[int(*place-1)*c.Width+int(c.Cells[row])]++
-		return true
-	})
-}
-
-// eachIn calls yield with the rows of a set that have a value, and with its number, until it says no.
-func (v *Vector) eachIn(rows storage.Bitmap, yield func(row, i int) bool) {
-	for w, word := range rows {
-		if v.Present != nil {
-			word &= v.Present[w]
-		}
-		for ; word != 0; word &= word - 1 {
-			row := w<<6 | bits.TrailingZeros64(word)
-			if i, _ := v.Index(row); !yield(row, i) {
-				return
-			}
-		}
+	if n > 0 {
+		yield(c.values[:n], c.cells[:n])
 	}
 }
