@@ -132,11 +132,7 @@ func (own *scannedSource) newest(ctx context.Context, source int32, n int) ([]ca
 
 // candidateAt is the trace at a place of a batch of a source.
 func candidateAt(t *storage.TraceRows, at uint32, source int32) candidate {
-	c := candidate{id: t.IDs[at], start: t.Start[at], end: max(t.Start[at], t.End[at]), found: fragment{source, t.Ordinal + at}, spans: t.First[at+1] - t.First[at]}
-	if t.Ordinals != nil {
-		c.found.ordinal = t.Ordinals[at]
-	}
-	return c
+	return candidate{id: t.IDs[at], start: t.Start[at], end: max(t.Start[at], t.End[at]), found: fragment{source, t.OrdinalOf(at)}, spans: t.First[at+1] - t.First[at]}
 }
 
 // verify implements traceFinder.

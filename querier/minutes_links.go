@@ -215,7 +215,24 @@ func (c *minuteCount) findIn(ctx context.Context, links *minutes.Links, i int32,
 	if err != nil {
 		return err
 	}
-	return own.eachBatchOf(ctx, ordinals, minutes.TargetFields, func(n int, places []uint32) error {
+	var unlisted []uint32
+	err = own.eachBatchOf(ctx, ordinals, nil, func(n int, places []uint32) error {
+		ctx, done := memory.Step(ctx)
+		defer done()
+		left, err := links.FindListed(ctx, own.batches[n], places)
+		if err != nil || len(left) == 0 {
+			return err
+		}
+		t, err := storage.TraceIDsOf(ctx, own.batches[n])
+		for i := 0; err == nil && i < len(left); i++ {
+			unlisted = append(unlisted, t.OrdinalOf(left[i]))
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return own.eachBatchOf(ctx, unlisted, minutes.TargetFields, func(n int, places []uint32) error {
 		ctx, leave := c.plan.limiter.enter(ctx, own.batches[n])
 		defer leave()
 		b, _, places, err := c.scan.excerpt(ctx, own, n, places, minutes.TargetFields)

@@ -123,6 +123,14 @@ type TraceRows struct {
 	Source uint64
 }
 
+// OrdinalOf returns the ordinal of the trace at a place.
+func (t *TraceRows) OrdinalOf(at uint32) uint32 {
+	if t.Ordinals != nil {
+		return t.Ordinals[at]
+	}
+	return t.Ordinal + at
+}
+
 // Tree is how spans hang together, by row.
 type Tree struct {
 	// Parent is how many rows before a span its parent stands; 0 if the source has none.

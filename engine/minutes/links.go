@@ -32,7 +32,7 @@ func LinkReach(from, to uint64) (first, last uint64) {
 }
 
 // Links are those of some spans, and what they lead to: Gather or Take them, Sort them, Find their spans,
-// Count. Traces and Find are safe for concurrent use, and so is to be taken by others.
+// Count. Traces, Find and FindListed are safe for concurrent use, and so is to be taken by others.
 type Links struct {
 	links   []link
 	linking []trace.ID // by Gather
@@ -88,12 +88,17 @@ func (l *Links) Gather(ctx context.Context, n int, b storage.Batch, rows storage
 	if err != nil || traces.Values() == 0 {
 		return err
 	}
+	linking := storage.NewBitmap(b.Rows())
+	traces.Select(bytes.Repeat([]uint8{1}, traces.Values()), rows, linking)
+	if ends, ok, err := storage.LinkEndsOf(ctx, b); ok {
+		return l.gatherListed(ctx, n, b, linking, traces, ends)
+	} else if err != nil {
+		return err
+	}
 	own, err := storage.TraceIDsOf(ctx, b)
 	if err != nil {
 		return err
 	}
-	linking := storage.NewBitmap(b.Rows())
-	traces.Select(bytes.Repeat([]uint8{1}, traces.Values()), rows, linking)
 	places := tracesWith(own, linking)
 	few, in, err := storage.ExcerptOf(ctx, b, places, SpanFields)
 	if err != nil {
@@ -113,15 +118,22 @@ func (l *Links) Gather(ctx context.Context, n int, b storage.Batch, rows storage
 			k++
 		}
 		id, inFew := own.IDs[places[k]], row-int(own.First[places[k]])+int(there.First[in[k]])
-		if targets := c.targets(inFew, valueAt(traces, row).List, id); len(targets) > 0 {
-			from := c.linkEnd(inFew, kindConsumer)
-			l.linking = append(l.linking, id)
-			for _, to := range targets {
-				l.links = append(l.links, link{linkTarget: to, from: &from, batch: int32(n), row: int32(row)})
-			}
+		isParent := func(id string) bool {
+			return id == valueAt(c.column(storage.Field{Of: storage.OfParentID}), inFew).Text
+		}
+		if targets := targetsOf(valueAt(traces, row).List, valueAt(c.column(linkSpans), inFew).List, id, isParent); len(targets) > 0 {
+			l.add(n, row, id, c.linkEnd(inFew, kindConsumer), targets)
 		}
 	}
 	return c.err
+}
+
+// add notes the links of a span of a trace, in a row of batch n.
+func (l *Links) add(n, row int, id trace.ID, from *linkEnd, targets []linkTarget) {
+	l.linking = append(l.linking, id)
+	for _, to := range targets {
+		l.links = append(l.links, link{linkTarget: to, from: from, batch: int32(n), row: int32(row)})
+	}
 }
 
 // tracesWith returns the places of the traces that have some of the rows.
@@ -167,9 +179,8 @@ func (l *Links) Reach() (first, last uint64) {
 	return LinkReach(first, last)
 }
 
-// targets returns what a span links to, each once, without its parent.
-func (c *columns) targets(row int, traces []storage.Value, own trace.ID) (out []linkTarget) {
-	spans := valueAt(c.column(linkSpans), row).List
+// targetsOf returns what a span of a trace links to, each once, without its parent.
+func targetsOf(traces, spans []storage.Value, own trace.ID, isParent func(spanID string) bool) (out []linkTarget) {
 	for i := range min(len(traces), len(spans)) {
 		var to linkTarget
 		if len(traces[i].Text) != len(to.trace) || len(spans[i].Text) != len(to.span) {
@@ -177,7 +188,7 @@ func (c *columns) targets(row int, traces []storage.Value, own trace.ID) (out []
 		}
 		copy(to.trace[:], traces[i].Text)
 		copy(to.span[:], spans[i].Text)
-		if to.trace != own || spans[i].Text != valueAt(c.column(storage.Field{Of: storage.OfParentID}), row).Text {
+		if to.trace != own || !isParent(spans[i].Text) {
 			out = append(out, to)
 		}
 	}
@@ -186,8 +197,8 @@ func (c *columns) targets(row int, traces []storage.Value, own trace.ID) (out []
 }
 
 // linkEnd returns a span with texts of its own, and with its queue if it is of a kind.
-func (c *columns) linkEnd(row int, kind int32) linkEnd {
-	e := linkEnd{span: c.span(row)}
+func (c *columns) linkEnd(row int, kind int32) *linkEnd {
+	e := &linkEnd{span: c.span(row)}
 	if e.service = strings.Clone(e.service); e.kind == kind {
 		e.queue = strings.Clone(queueOf(c.peerOf(row)).Name)
 	}
@@ -220,18 +231,22 @@ func (l *Links) Find(ctx context.Context, b storage.Batch, places []uint32) erro
 		for row := int(traces.First[at]); row < int(traces.First[at+1]); row++ {
 			var id trace.SpanID
 			copy(id[:], valueAt(ids, row).Text)
-			from := sort.Search(len(wanted), func(i int) bool { return bytes.Compare(wanted[i].span[:], id[:]) >= 0 })
-			to := from
-			for to < len(wanted) && wanted[to].span == id {
-				to++
-			}
-			if from < to {
-				found := c.linkEnd(row, kindProducer)
-				l.leadTo(wanted[from:to], &found)
+			if list := linksTo(wanted, id); len(list) > 0 {
+				l.leadTo(list, c.linkEnd(row, kindProducer))
 			}
 		}
 	}
 	return c.err
+}
+
+// linksTo returns those of the links into a trace that name a span.
+func linksTo(links []link, id trace.SpanID) []link {
+	from := sort.Search(len(links), func(i int) bool { return bytes.Compare(links[i].span[:], id[:]) >= 0 })
+	to := from
+	for to < len(links) && links[to].span == id {
+		to++
+	}
+	return links[from:to]
 }
 
 // into returns the links that lead into a trace.

@@ -23,10 +23,7 @@ func (p *fragmentPair) worthNoting() bool {
 // keyOf returns the key of the fragment at a place.
 func (s *Spans) keyOf(f *fragment, place uint32) fragmentKey {
 	t, at := s.traces[f.batch], place-s.first[f.batch]
-	k := fragmentKey{source: t.Source, ordinal: t.Ordinal + at, spans: f.to - f.from, live: s.key.Mark != 0}
-	if t.Ordinals != nil {
-		k.ordinal = t.Ordinals[at]
-	}
+	k := fragmentKey{source: t.Source, ordinal: t.OrdinalOf(at), spans: f.to - f.from, live: s.key.Mark != 0}
 	if !k.live {
 		k.source = binary.BigEndian.Uint64(s.key.Block[8:]) // random
 	}

@@ -41,6 +41,8 @@ type Index struct {
 	Peers   []PeerStats   // by (service, kind, names)
 	// MorePeers is the zero value where a block lacks it.
 	MorePeers MorePeers
+	// LinkEnds is nil where a block lacks it.
+	LinkEnds *LinkEnds
 }
 
 // Tables are what rows refer to by number. They stand in `index`, once more in

@@ -24,9 +24,10 @@ const (
 	SectionStates     Section = 13 // from format 3 on, as the following
 	SectionCallers    Section = 14
 	SectionPeers      Section = 15
-	SectionMorePeers  Section = 16 // early blocks of format 3 lack it
+	SectionMorePeers  Section = 16 // early blocks of format 3 lack it, and the following
+	SectionLinkEnds   Section = 17
 
-	LastSection = SectionMorePeers
+	LastSection = SectionLinkEnds
 )
 
 // sectionInfo is how a section is called and decoded.
@@ -64,6 +65,7 @@ var sections = [LastSection + 1]sectionInfo{
 	SectionCallers:    {name: "callers", needs: []Section{SectionEdges}, optional: true, decode: func(p *Parser, x *Index) { x.Callers = parseCallers(p, len(x.Edges)) }},
 	SectionPeers:      {name: "peers", optional: true, decode: func(p *Parser, x *Index) { x.Peers = parsePeers(p) }},
 	SectionMorePeers:  {name: "more_peers", optional: true, decode: func(p *Parser, x *Index) { x.MorePeers = parseMorePeers(p) }},
+	SectionLinkEnds:   {name: "link_ends", needs: []Section{SectionShapes, SectionRowGroups}, optional: true, decode: func(p *Parser, x *Index) { x.LinkEnds = parseLinkEnds(p, x.RowGroups) }},
 }
 
 // SectionSet is a set of sections; the zero value means all of them.

@@ -121,7 +121,8 @@ func (b *Builder) Sections() []index.Packed {
 	}
 	if s.more != nil {
 		out = append(out, index.Pack(index.SectionStates, s.more.finishStates()), index.Pack(index.SectionCallers, s.more.finishCallers()),
-			index.Pack(index.SectionPeers, s.more.finishPeers()), index.Pack(index.SectionMorePeers, s.more.peers.finishMore()))
+			index.Pack(index.SectionPeers, s.more.finishPeers()), index.Pack(index.SectionMorePeers, s.more.peers.finishMore()),
+			index.Pack(index.SectionLinkEnds, s.more.peers.ends.out.Finish()))
 	}
 	return out
 }

@@ -15,6 +15,7 @@ type peerTable struct {
 	peerCounts
 	queued, renamed peerCounts // index.MorePeers
 	names           peerNames
+	ends            linkEndTable // which need names too
 
 	first uint32 // position of the row group
 	// By row of the row group: it has called another span, or was called by one.
@@ -95,12 +96,15 @@ func (t *peerTable) spanOf(r *columns.Row, kind int32, names nameNumbers) peerSp
 
 // add counts the spans of a row group.
 func (t *peerTable) add(g *RowGroup) error {
+	listed := t.ends.find(t.l, g)
 	t.findRows(g)
-	if len(t.rows) == 0 {
-		return nil
-	}
 	if err := t.names.read(g, t.rows); err != nil {
 		return err
+	}
+	if listed {
+		t.addLinkEnds()
+	} else {
+		t.ends.out.Skip()
 	}
 	goesOn := t.pathToLast(g)
 	for k, i := range t.rows {
@@ -132,6 +136,11 @@ func (t *peerTable) findRows(g *RowGroup) {
 			continue
 		}
 		t.named[i], t.named[g.Parents[i]-1-t.first], t.consumers = true, true, append(t.consumers, uint32(i))
+	}
+	for i := range t.ends.list {
+		if s := &t.ends.list[i]; hasQueue(s.Kind) {
+			t.named[s.Row] = true
+		}
 	}
 	for i, named := range t.named {
 		if named {

@@ -2,7 +2,6 @@ package indexer
 
 import (
 	"cmp"
-	"slices"
 
 	"github.com/clewtrace/clew/storage/block/index"
 )
@@ -13,18 +12,13 @@ func (t *peerTable) addQueued(g *RowGroup) {
 	if t.queued.partial {
 		return
 	}
-	queueOf := func(row uint32) uint32 {
-		k, _ := slices.BinarySearch(t.rows, row)
-		n := &t.names.byRow[k]
-		return cmp.Or(n[index.PeerDestination], n[index.PeerService], n[newerService], n[index.PeerSystem], n[index.PeerAddress])
-	}
 	sent := map[[2]uint32]bool{} // by row and queue
 	for _, row := range t.consumers {
 		sender, queue := g.Parents[row]-1-t.first, uint32(0)
 		if t.l.OpKind[g.Rows[sender].Op] == kindProducer {
-			queue = queueOf(sender)
+			queue = t.queueOf(sender)
 		}
-		if queue = cmp.Or(queue, queueOf(row)); queue == 0 { // a call with two ends
+		if queue = cmp.Or(queue, t.queueOf(row)); queue == 0 { // a call with two ends
 			t.queued.partial = true
 			return
 		}

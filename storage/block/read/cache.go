@@ -59,6 +59,7 @@ const (
 	partTraceEnds              // []uint64, by first row group, see Block.over
 	partOperations             // []OperationStats
 	partMinutes                // *spanMinutes
+	partLinkEnds               // *index.LinkEnds
 	partBloom                  // *bloom.Filter, by shard
 	partShard                  // *BloomTail, by shard
 	partRowGroup               // []byte, by row group: its bytes in data.parquet
@@ -80,7 +81,7 @@ const (
 )
 
 var (
-	partitionOf = [numParts]partition{partHeader: partitionIndex, partIndex: partitionIndex, partTraceIDs: partitionIndex, partTraces: partitionIndex, partTraceRows: partitionIndex, partTraceEnds: partitionIndex, partOperations: partitionIndex, partMinutes: partitionIndex,
+	partitionOf = [numParts]partition{partHeader: partitionIndex, partIndex: partitionIndex, partTraceIDs: partitionIndex, partTraces: partitionIndex, partTraceRows: partitionIndex, partTraceEnds: partitionIndex, partOperations: partitionIndex, partMinutes: partitionIndex, partLinkEnds: partitionIndex,
 		partBloom: partitionLookup, partShard: partitionLookup, partRowGroup: partitionColumns, partDict: partitionColumns, partVector: partitionColumns, partTree: partitionColumns, partShapes: partitionColumns}
 	// partitionShares are in eighths of the budget. Filters take 2 bytes a trace, what
 	// searches need beside columns 70, and a column up to 8 a span.
@@ -88,7 +89,7 @@ var (
 )
 
 func (p part) String() string {
-	return [numParts]string{"index_header", "index", "trace_ids", "traces", "trace_rows", "trace_ends", "operations", "minutes", "bloom", "shard", "row_group", "dictionary", "column", "tree", "shapes"}[p]
+	return [numParts]string{"index_header", "index", "trace_ids", "traces", "trace_rows", "trace_ends", "operations", "minutes", "link_ends", "bloom", "shard", "row_group", "dictionary", "column", "tree", "shapes"}[p]
 }
 
 type cacheEntry struct {

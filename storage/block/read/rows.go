@@ -78,13 +78,14 @@ type columnReader struct {
 	x *index.Index
 	f index.FixedColumns
 
-	mu        sync.Mutex
-	tables    map[storage.Field]*table
-	attrs     map[string][]attrPlace
-	keys      map[storage.FieldOf][]string
-	lastList  weak.Pointer[traceList] // see traceList
-	lastTable weak.Pointer[traces]    // see traceTable
-	groups    attributeTables
+	mu           sync.Mutex
+	tables       map[storage.Field]*table
+	attrs        map[string][]attrPlace
+	keys         map[storage.FieldOf][]string
+	lastList     weak.Pointer[traceList] // see traceList
+	lastTable    weak.Pointer[traces]    // see traceTable
+	lastLinkEnds weak.Pointer[index.LinkEnds]
+	groups       attributeTables
 }
 
 // batch is row groups as a storage.Batch.
