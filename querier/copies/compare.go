@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
@@ -20,14 +19,16 @@ type Spans struct {
 	key     Key
 	batches []storage.Batch
 	traces  []*storage.TraceRows
-	first   []uint32 // by batch, place of its first trace; and behind the last one
+	first   []uint32   // by batch, place of its first trace; and behind the last one
+	wanted  [][]uint32 // by batch, ascending: places there of the traces whose columns are read
 	columns spanColumns
 	opened  int    // the batch that columns are of
 	release func() // gives back what columns take; nil: there are none
 }
 
-// spanColumns tell spans apart.
+// spanColumns tell spans apart. They may be those of the wanted traces alone.
 type spanColumns struct {
+	excerpt
 	starts []int64
 	ids    storage.Column // nil unless they are needed
 }
@@ -56,6 +57,7 @@ func Open(ctx context.Context, k Key, batches []storage.Batch) (*Spans, error) {
 // fragment is what a source has of a trace.
 type fragment struct {
 	batch    int
+	at       uint32 // its place there
 	trace    *trace.ID
 	from, to uint32 // rows
 	start    uint64 // the smallest one
@@ -66,7 +68,7 @@ func (s *Spans) fragment(place uint32) fragment {
 	n, _ := slices.BinarySearch(s.first, place+1)
 	n--
 	t, at := s.traces[n], place-s.first[n]
-	return fragment{n, &t.IDs[at], t.First[at], t.First[at+1], t.Start[at], max(t.Start[at], t.End[at])}
+	return fragment{n, at, &t.IDs[at], t.First[at], t.First[at+1], t.Start[at], max(t.Start[at], t.End[at])}
 }
 
 // span is a row of a batch, and what it is told apart by.
@@ -93,7 +95,12 @@ func (s *Spans) openBatch(ctx context.Context, n int, ids bool) error {
 	if ids {
 		fields = comparedThen
 	}
-	b, ctx := s.batches[n], storage.WithFields(step, fields)
+	ctx = storage.WithFields(step, fields)
+	var err error
+	if s.columns.excerpt, err = s.excerptOf(ctx, n, s.wanted[n], fields); err != nil {
+		return err
+	}
+	b := s.columns.batch
 	starts, err := b.Column(ctx, storage.Field{Of: storage.OfStart})
 	if err != nil {
 		return err
@@ -111,7 +118,7 @@ func (s *Spans) appendStarts(ctx context.Context, out []int64, f *fragment) ([]i
 		return nil, err
 	}
 	from := len(out)
-	out = append(out, s.columns.starts[f.from:f.to]...)
+	out = append(out, s.columns.starts[s.columns.rowOf(f.at, f.from):][:f.to-f.from]...)
 	slices.Sort(out[from:])
 	return out, nil
 }
@@ -122,9 +129,9 @@ func (s *Spans) appendSpans(ctx context.Context, out []span, f *fragment) ([]spa
 		return nil, err
 	}
 	c, from := &s.columns, len(out)
-	for row := f.from; row < f.to; row++ {
-		out = append(out, span{start: c.starts[row], batch: f.batch, row: row})
-		if n := c.ids.Number(int(row)); n >= 0 {
+	for row, there := f.from, c.rowOf(f.at, f.from); row < f.to; row, there = row+1, there+1 {
+		out = append(out, span{start: c.starts[there], batch: f.batch, row: row})
+		if n := c.ids.Number(int(there)); n >= 0 {
 			copy(out[len(out)-1].id[:], c.ids.Value(n).Text)
 		}
 	}
@@ -164,15 +171,11 @@ func (s *Spans) identities(ctx context.Context, list []span) (func(span) [32]byt
 			continue
 		}
 		g.Go(func() (err error) {
-			b, ok := s.batches[n].(storage.Identifier)
-			if !ok {
-				return fmt.Errorf("a batch of type %T does not tell which spans are equal", s.batches[n])
-			}
 			slices.Sort(rows[n])
 			rows[n] = slices.Compact(rows[n])
 			step, done := memory.Step(ctx)
 			defer done()
-			ids[n], err = b.Identities(step, rows[n])
+			ids[n], err = s.identitiesIn(step, n, rows[n])
 			return err
 		})
 	}

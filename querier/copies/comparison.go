@@ -50,7 +50,7 @@ func (c *Comparison) Run(ctx context.Context, list []Shared) (*Copies, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.prefetch(ctx, list, comparedThen)
+	c.prepare(ctx, list, comparedThen)
 	for len(list) > 0 {
 		if err := ctx.Err(); err != nil {
 			return nil, err

@@ -10,7 +10,7 @@ import (
 // prefilter returns the traces in which spans of both sources start at the same time. All others have
 // no copies, are known, or too large: that is noted here, without reading IDs.
 func (c *Comparison) prefilter(ctx context.Context, list []Shared) (out []Shared, err error) {
-	c.prefetch(ctx, list, comparedFirst)
+	c.prepare(ctx, list, comparedFirst)
 	check := storage.NewCancelCheck(ctx)
 	for _, s := range list {
 		a, b := c.Earlier.fragment(s.Earlier), c.Later.fragment(s.Later)

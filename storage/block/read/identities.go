@@ -32,7 +32,7 @@ func (b *batch) identities(ctx context.Context, rows []uint32, parents storage.C
 	m := identifier{traceReader: f, traces: t, parents: parents, at: at, out: make([][32]byte, 0, len(rows))}
 	first := uint32(0) // row of the batch, of a page
 	for _, g := range b.groups {
-		r := b.b.Group(b.x, g.number, 0)
+		r := b.b.pooledGroup(b.x, g.number)
 		for i := range g.group.Pages {
 			end := first + g.group.Pages[i].Rows
 			n, _ := slices.BinarySearch(rows, end)
@@ -69,7 +69,7 @@ func (m *identifier) page(ctx context.Context, r *RowGroupReader, b *batch, i in
 	f.grow(r.index)
 	clear(f.loaded)
 	if b.b.Local() {
-		r.ranges = nil
+		defer r.release()
 	}
 	if err := f.loadSpans(ctx, r, &b.f, i, int(rows[0]-first), int(rows[len(rows)-1]-first)+1); err != nil {
 		return err
