@@ -3,6 +3,7 @@ package querier_test
 import (
 	"math/rand/v2"
 	"slices"
+	"sync/atomic"
 	"testing"
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
@@ -71,5 +72,47 @@ func TestMinutesOfLinksToLiveSpans(t *testing.T) {
 		if want := 2 - min(n, 1); !slices.Equal(callers, step.callers) || read != want {
 			t.Errorf("step %d: %v call, want %v; the links of %d sources were read, want %d", n, callers, step.callers, read, want)
 		}
+	}
+}
+
+// Links to producers take one read of each row group, that of the links. Others take the pages that they lead to.
+func TestCostOfLinks(t *testing.T) {
+	const groups, tracesInGroup = 50, 10
+	readsOf := func(kind ptrace.SpanKind) int64 {
+		td := ptrace.NewTraces()
+		for k, service := range []string{"shop", "mail"} {
+			rs := td.ResourceSpans().AppendEmpty()
+			rs.Resource().Attributes().PutStr("service.name", service)
+			spans := rs.ScopeSpans().AppendEmpty().Spans()
+			for i := range groups * tracesInGroup / 2 {
+				s := spans.AppendEmpty()
+				s.SetTraceID(pcommon.TraceID{byte(i), byte(1 + k)})
+				s.SetSpanID(pcommon.SpanID{1})
+				s.SetStartTimestamp(pcommon.Timestamp(base + uint64(i)))
+				if k == 0 {
+					s.SetKind(kind)
+					continue
+				}
+				l := s.Links().AppendEmpty()
+				l.SetTraceID(pcommon.TraceID{byte(i), 1})
+				l.SetSpanID(pcommon.SpanID{1})
+			}
+		}
+		raw, err := (&ptrace.ProtoMarshaler{}).MarshalTraces(td)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var reads atomic.Int64
+		blocks := newMemoryBlocks(nil)
+		blocks.read = func() { reads.Add(1) }
+		blocks.writeGroups(t, rand.New(rand.NewPCG(1, 1)), setOf(t, raw), tracesInGroup, 0)
+		got, err := newQuerier(sets(nil), blocks).Minutes(t.Context(), tenant.Single, allMinutes(minutes.Edges))
+		if err != nil || len(got.Series) != 1 || got.Series[0].Client.Name != "shop" || got.Series[0].Points[0].Calls != groups*tracesInGroup/2 {
+			t.Fatalf("links to spans of kind %v: %+v, %v", kind, got, err)
+		}
+		return reads.Load()
+	}
+	if producers, clients := readsOf(ptrace.SpanKindProducer), readsOf(ptrace.SpanKindClient); producers >= 2*groups || clients < 2*groups {
+		t.Errorf("%d row groups take %d reads with links to producers, and %d with links to clients", groups, producers, clients)
 	}
 }
