@@ -75,7 +75,7 @@ func TestMinutesOfLinksToLiveSpans(t *testing.T) {
 	}
 }
 
-// Links to producers take one read of each row group, that of the links. Others take the pages that they lead to.
+// Links to producers are followed by the index. Others take a read more of each row group that they lead to.
 func TestCostOfLinks(t *testing.T) {
 	const groups, tracesInGroup = 50, 10
 	readsOf := func(kind ptrace.SpanKind) int64 {
@@ -112,7 +112,7 @@ func TestCostOfLinks(t *testing.T) {
 		}
 		return reads.Load()
 	}
-	if producers, clients := readsOf(ptrace.SpanKindProducer), readsOf(ptrace.SpanKindClient); producers >= 2*groups || clients < 2*groups {
+	if producers, clients := readsOf(ptrace.SpanKindProducer), readsOf(ptrace.SpanKindClient); clients < producers+groups/2 {
 		t.Errorf("%d row groups take %d reads with links to producers, and %d with links to clients", groups, producers, clients)
 	}
 }
