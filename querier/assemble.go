@@ -90,6 +90,7 @@ func (scan *columnScan) joinByColumn(ctx context.Context, list []candidate, how 
 		return nil, err
 	}
 	for k := range fragments {
+		scan.markKnownCopies(list[k].fragments(), fragments[k])
 		fragments[k] = slices.DeleteFunc(fragments[k], func(f join.Fragment) bool { return f.Part == nil }) // of sources that failed
 	}
 	g, ctx := errgroup.WithContext(ctx)

@@ -88,10 +88,8 @@ func (l *Links) Gather(ctx context.Context, n int, b storage.Batch, rows storage
 	if err != nil || traces.Values() == 0 {
 		return err
 	}
-	linking := storage.NewBitmap(b.Rows())
-	traces.Select(bytes.Repeat([]uint8{1}, traces.Values()), rows, linking)
 	if ends, ok, err := storage.LinkEndsOf(ctx, b); ok {
-		return l.gatherListed(ctx, n, b, linking, traces, ends)
+		return l.gatherListed(ctx, n, b, rows, traces, ends)
 	} else if err != nil {
 		return err
 	}
@@ -99,6 +97,8 @@ func (l *Links) Gather(ctx context.Context, n int, b storage.Batch, rows storage
 	if err != nil {
 		return err
 	}
+	linking := storage.NewBitmap(b.Rows())
+	traces.Select(bytes.Repeat([]uint8{1}, traces.Values()), rows, linking)
 	places := tracesWith(own, linking)
 	few, in, err := storage.ExcerptOf(ctx, b, places, SpanFields)
 	if err != nil {

@@ -11,8 +11,8 @@ import (
 
 // Where a batch lists its storage.LinkEnds, no column is read but that of the links.
 
-// gatherListed is Gather of some rows that have links, whose trace IDs are in a column.
-func (l *Links) gatherListed(ctx context.Context, n int, b storage.Batch, linking storage.Bitmap, traces storage.Column, ends []storage.LinkEnd) error {
+// gatherListed is Gather of some rows. traces has the trace IDs of their links.
+func (l *Links) gatherListed(ctx context.Context, n int, b storage.Batch, rows storage.Bitmap, traces storage.Column, ends []storage.LinkEnd) error {
 	own, err := storage.TraceIDsOf(ctx, b)
 	if err != nil {
 		return err
@@ -24,7 +24,7 @@ func (l *Links) gatherListed(ctx context.Context, n int, b storage.Batch, linkin
 	at := 0
 	for i := range ends {
 		e, row := &ends[i], int(ends[i].Row)
-		if !linking.Has(row) {
+		if !rows.Has(row) || traces.Number(row) < 0 {
 			continue
 		}
 		for own.First[at+1] <= e.Row {

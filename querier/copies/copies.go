@@ -10,8 +10,10 @@
 package copies
 
 import (
+	"cmp"
 	"context"
 	"math"
+	"slices"
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/trace"
@@ -47,14 +49,30 @@ func (c *Copies) Each(yield func(Trace) bool) {
 		return
 	}
 	for _, t := range c.traces {
-		out := Trace{Hash: t.hash, Place: t.trace, First: t.first}
-		if t.from < t.to {
-			out.Spans = c.spans[t.from:t.to]
-		}
-		if !yield(out) {
+		if !yield(c.traceOf(t)) {
 			return
 		}
 	}
+}
+
+func (c *Copies) traceOf(t copied) Trace {
+	out := Trace{Hash: t.hash, Place: t.trace, First: t.first}
+	if t.from < t.to {
+		out.Spans = c.spans[t.from:t.to]
+	}
+	return out
+}
+
+// At returns the trace at a place of the later source; ok is false if it has no copies.
+func (c *Copies) At(place uint32) (t Trace, ok bool) {
+	if c == nil {
+		return t, false
+	}
+	i, ok := slices.BinarySearchFunc(c.traces, place, func(t copied, place uint32) int { return cmp.Compare(t.trace, place) })
+	if !ok {
+		return t, false
+	}
+	return c.traceOf(c.traces[i]), true
 }
 
 // TooLarge returns the traces that were not compared, as they have too many spans.

@@ -57,6 +57,15 @@ func spanID(c storage.Column, row uint32) (id trace.SpanID) {
 type Fragment struct {
 	*Part
 	Trace uint32
+	// Copies are places among its spans of those that another fragment is known to have too; may be nil.
+	// They are left out, and that saves their identities, which take all columns of their pages.
+	Copies storage.Bitmap
+}
+
+// Spans returns how many it has, copies included.
+func (f *Fragment) Spans() int {
+	from, to := f.rows()
+	return int(to - from)
 }
 
 // rows are the rows [from, to) of the fragment.
@@ -145,8 +154,11 @@ func (j *joined) gather(fragments []Fragment) (start, end uint64) {
 	for i := range fragments {
 		f := &fragments[i]
 		part := j.part(f.Part)
-		for from, to := f.rows(); from < to; from++ {
-			j.gathered = append(j.gathered, ref{part, from})
+		from, to := f.rows()
+		for row := from; row < to; row++ {
+			if f.Copies == nil || !f.Copies.Has(int(row-from)) {
+				j.gathered = append(j.gathered, ref{part, row})
+			}
 		}
 		start, end = min(start, f.traces.Start[f.Trace]), max(end, f.traces.End[f.Trace])
 	}

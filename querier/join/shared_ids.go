@@ -29,8 +29,7 @@ func (j *joined) addShared(ctx context.Context, list [][]Fragment, places []int)
 		n, rows := 0, 0
 		for ; n < len(places) && (n == 0 || rows < identifiedRows); n++ {
 			for i := range list[places[n]] {
-				from, to := list[places[n]][i].rows()
-				rows += int(to - from)
+				rows += list[places[n]][i].Spans()
 			}
 		}
 		left, err := j.addIdentified(ctx, list, places[:n])

@@ -17,6 +17,8 @@ type rowGroup struct {
 	columns *columnReader
 	read    []int       // columns of spans that were decoded
 	only    *pickedRows // of an excerpt; nil: all rows
+
+	events, links weak.Pointer[vector.Vector] // see columnReader.lists
 }
 
 func (g *rowGroup) rows() int {

@@ -14,7 +14,7 @@ func (r *columnReader) listField(ctx context.Context, g *rowGroup, col int, f st
 	if g.group.Chunks[col].Nulls == g.group.Rows || !r.named(f) {
 		return nullColumn{}, nil
 	}
-	v, err := g.column(ctx, col)
+	v, err := r.lists(ctx, g, col)
 	if err != nil {
 		return nil, err
 	}
@@ -34,25 +34,38 @@ func (r *columnReader) listField(ctx context.Context, g *rowGroup, col int, f st
 		return nil, err
 	}
 	defer slots.Release()
-	rows, out := make([]int32, g.rows()), make([]storage.Value, 0, v.N)
+	out := &sparseColumn{has: storage.NewBitmap(g.rows()), values: make([]storage.Value, 0, v.N)}
 	var lists columns.Lists
-	vector.Absent(rows)
 	present, i := v.Present, 0
 	if present == nil {
-		present = storage.NewBitmap(len(rows))
-		present.SetRange(0, len(rows))
+		present = storage.NewBitmap(g.rows())
+		present.SetRange(0, g.rows())
 	}
 	for row := range present.Each {
 		if i%4096 == 0 && ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
 		if val, ok := lists.Of(f, v.Bytes(i), start(row)); ok {
-			rows[row] = int32(len(out))
-			out = append(out, val)
+			out.has.Set(row)
+			out.values = append(out.values, val)
 		}
 		i++
 	}
-	return columns.NewColumn(rows, out), nil
+	out.seal()
+	return out, nil
+}
+
+// lists returns the column of events, or of links. Their fields are asked for one after the other, sooner than
+// the cache has it.
+func (r *columnReader) lists(ctx context.Context, g *rowGroup, col int) (*vector.Vector, error) {
+	read := func() (*vector.Vector, error) { return g.column(ctx, col) }
+	switch {
+	case g.group.Chunks[col].Dict.Size > 0: // it may be passing
+		return read()
+	case col == r.f.Links:
+		return whileInMemory(r, &g.links, read)
+	}
+	return whileInMemory(r, &g.events, read)
 }
 
 // parentIDs returns the parent ID of each span: its own, or the ID of the span that is
