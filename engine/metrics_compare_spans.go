@@ -64,7 +64,8 @@ func (c *compareCounter) countSpans(r *run, b *comparedBatch, counted storage.Co
 		if err != nil {
 			return err
 		}
-		f := storage.ValueCounter{Field: intrinsics[i].columns[0]}
+		field := intrinsics[i].columns[0]
+		f := storage.ValueCounter{Field: field, Column: r.columns[field]}
 		if c.addField(&f, to, intrinsics[i].convert, all); f.Places != nil {
 			count.Fields = append(count.Fields, f)
 		}

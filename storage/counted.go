@@ -69,6 +69,7 @@ type ValueCounter struct {
 	Key    int32    // of an attribute: its place in Spans.Table.Keys
 	Rows   []uint32 // by cell, those that count and have a text, number or bool
 	Counts *[]uint64
+	Column Column // of a field that is no attribute, if the batch has returned it before; may be nil
 	// Places sets the places of texts, numbers or bools, which it may have to make. Many at once take a
 	// fraction of the time, for the processor waits for all together. False, or nil: these are no longer
 	// counted. It and ByRow may take the Counts of any field away.

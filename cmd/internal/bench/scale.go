@@ -47,8 +47,8 @@ func (d *day) searches(out io.Writer) error {
 	return d.queries(out, some)
 }
 
-// queries asks the same of 1, 3, 10, 30 and 100 % of the day. No query may cost more than the
-// data grow.
+// queries asks the same of 1, 3, 10, 30 and 100 % of the day, and of an hour. No query may cost more
+// than the data grow.
 func (d *day) queries(out io.Writer, some []question) error {
 	t := &scaleTable{day: d, out: out}
 	if err := t.head(); err != nil {
@@ -62,8 +62,10 @@ func (d *day) queries(out io.Writer, some []question) error {
 	return nil
 }
 
-// shares of the day are the columns.
-var shares = []float64{0.01, 0.03, 0.1, 0.3, 1}
+// shares of the day are the columns. An hour is what dashboards show first.
+var shares = []float64{0.01, 0.03, hourShare, 0.1, 0.3, 1}
+
+const hourShare = 1.0 / 24
 
 // scaleTable prints each row when its last answer is there.
 type scaleTable struct {
@@ -121,6 +123,7 @@ func shortTime(d time.Duration) string {
 func (t *scaleTable) row(q question) {
 	var cells []string
 	var costs []time.Duration
+	var spans []float64
 	var failed error
 	verdict := "whole"
 	if q.check != nil && t.day.truth != nil {
@@ -137,9 +140,11 @@ func (t *scaleTable) row(q question) {
 			}
 		}
 		cells = append(cells, fmt.Sprintf("%s (%s)", seconds(took), seconds(cpu)))
-		costs = append(costs, cpu)
+		if shares[i] != hourShare { // the step to it is so small that chance would decide
+			costs, spans = append(costs, cpu), append(spans, t.spans[i])
+		}
 	}
-	cells = append(append([]string{q.what}, cells...), growth(costs, t.spans), verdict)
+	cells = append(append([]string{q.what}, cells...), growth(costs, spans), verdict)
 	for i, c := range cells {
 		cells[i] = strings.ReplaceAll(c, "|", "\\|")
 	}

@@ -58,7 +58,7 @@ func cloneData(from, to string) error {
 }
 
 func (d *day) countCopies(out io.Writer) error {
-	fmt.Fprintf(out, "\n| `%s`, the whole day | time (CPU time) | spans |\n|---|---|---|\n", "{} \\| count_over_time()")
+	fmt.Fprintf(out, "\n| `%s`, the whole day | the first time (CPU time) | after that | spans |\n|---|---|---|---|\n", "{} \\| count_over_time()")
 	more := traffic{to: []*server{d.server}, seed: d.l.seed + 1, spans: copiedSpans, window: 30 * time.Minute, end: d.to.Add(-d.length / 2)}
 	var before float64
 	for i, what := range []string{"as it is", fmt.Sprintf("%d spans more", copiedSpans), "the same spans again"} {
@@ -70,7 +70,7 @@ func (d *day) countCopies(out io.Writer) error {
 				return err
 			}
 		}
-		n, r, err := d.count(3)
+		n, first, later, err := d.count()
 		verdict := fmt.Sprintf("%.0f: right", n)
 		switch {
 		case err != nil:
@@ -78,32 +78,39 @@ func (d *day) countCopies(out io.Writer) error {
 		case i == 1 && n < before+copiedSpans || i == 2 && n != before:
 			verdict = fmt.Sprintf("%.0f: wrong after %.0f", n, before)
 		}
-		fmt.Fprintf(out, "| %s | %s (%s) | %s |\n", what, seconds(r.took), seconds(r.cpu), verdict)
+		fmt.Fprintf(out, "| %s | %s (%s) | %s | %s |\n", what, seconds(first.took), seconds(first.cpu), seconds(later), verdict)
 		before = n
 	}
 	return nil
 }
 
+// laterCounts is how often it is counted after the first time.
+const laterCounts = 9
+
 // count asks some times how many spans there are, each time with another beginning, so that no
-// answer is only remembered. It returns the number in the whole day, and the mean cost. It gives
-// up at the first answer that is not whole, and returns the cost of that.
-func (d *day) count(times int) (n float64, mean reply, err error) {
-	for i := range times {
+// answer is only remembered. It returns the number in the whole day, the first reply, and the median
+// time of the others. It gives up at the first answer that is not whole.
+func (d *day) count() (n float64, first reply, later time.Duration, err error) {
+	var times []float64
+	for i := range 1 + laterCounts {
 		in := d.newest(d.length)
 		in.length -= time.Duration(i) * in.step
 		r, err := d.server.ask(d.l.ctx, portTempo, ranged(countAll)(in))
+		if i == 0 && r != nil {
+			first = *r
+		}
 		if err = cmp.Or(err, incomplete(r)); err != nil {
-			return 0, *cmp.Or(r, &mean), err
+			return 0, first, 0, err
 		}
 		all, err := seriesOf(r.body)
 		if err != nil {
-			return 0, mean, err
+			return 0, first, 0, err
 		}
 		if i == 0 {
 			n = sumOf(all)
+		} else {
+			times = append(times, float64(r.took))
 		}
-		mean.took += r.took / time.Duration(times)
-		mean.cpu += r.cpu / time.Duration(times)
 	}
-	return n, mean, nil
+	return n, first, time.Duration(median(times)), nil
 }

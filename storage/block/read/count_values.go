@@ -45,7 +45,8 @@ const largestCounted = 8 << 20
 type countedColumn struct {
 	field, column int
 	typ           columns.ValueType
-	pages         pageSet // with rows that count
+	pages         pageSet        // with rows that count
+	decoded       *vector.Vector // nil: not yet
 }
 
 // CountValues implements storage.Counted. The batch must have given groups.
@@ -92,6 +93,7 @@ func (b *batch) CountValues(ctx context.Context, c *storage.ValueCount) error {
 			s.addRows(f)
 			continue
 		}
+		column.decoded = vectorOf(f.Column)
 		list = append(list, column)
 	}
 	r := b.b.pooledGroup(b.x, g.number)
@@ -184,7 +186,9 @@ func (s *countedColumns) read(ctx context.Context, r *RowGroupReader, list []cou
 		}
 	}
 	for _, of := range list {
-		add(of.column, of.pages)
+		if of.decoded == nil {
+			add(of.column, of.pages)
+		}
 	}
 	if restPages != 0 {
 		add(rest, restPages)
@@ -229,10 +233,12 @@ func counts(f *storage.ValueCounter, t columns.ValueType) bool {
 }
 
 // count counts the values of a column.
-func (s *countedColumns) count(ctx context.Context, r *RowGroupReader, c *storage.ValueCount, of countedColumn) error {
-	v, err := s.decode(ctx, r, of.column, of.pages)
-	if err != nil {
-		return err
+func (s *countedColumns) count(ctx context.Context, r *RowGroupReader, c *storage.ValueCount, of countedColumn) (err error) {
+	v := of.decoded
+	if v == nil {
+		if v, err = s.decode(ctx, r, of.column, of.pages); err != nil {
+			return err
+		}
 	}
 	f, values := &c.Fields[of.field], v.Values()
 	if f.Places == nil || of.typ == columns.Any {

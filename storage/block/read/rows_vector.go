@@ -46,6 +46,17 @@ func (c *vectorColumn) Ints() []int64 {
 	return c.v.Plain.I64
 }
 
+// vectorOf returns that of a vectorColumn, and nil for others.
+func vectorOf(c storage.Column) *vector.Vector {
+	switch c := c.(type) {
+	case *vectorColumn:
+		return c.v
+	case *textColumn:
+		return c.v
+	}
+	return nil
+}
+
 // textColumn is a vectorColumn of texts.
 type textColumn struct{ vectorColumn }
 
