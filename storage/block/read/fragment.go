@@ -59,6 +59,7 @@ type traceReader struct {
 	cols    []vector.Vector // by column, for the current pages
 	loaded  []bool
 	want    []int          // columns to read
+	inPage  []int          // rows to read, counted from the first one of their page
 	spanIDs []trace.SpanID // of the rows of the trace so far
 	id      trace.ID
 }
@@ -166,7 +167,11 @@ func (f *traceReader) page(ctx context.Context, r *RowGroupReader, c *index.Fixe
 	if err != nil || from == to {
 		return err
 	}
-	if err := f.loadSpans(ctx, r, c, i, from, to); err != nil {
+	f.inPage = f.inPage[:0]
+	for row := from; row < to; row++ {
+		f.inPage = append(f.inPage, row)
+	}
+	if err := f.loadSpans(ctx, r, c, i); err != nil {
 		return err
 	}
 	for row := from; row < to; row++ {
@@ -177,8 +182,8 @@ func (f *traceReader) page(ctx context.Context, r *RowGroupReader, c *index.Fixe
 	return nil
 }
 
-// loadSpans loads what rows [from, to) of page i are made of.
-func (f *traceReader) loadSpans(ctx context.Context, r *RowGroupReader, c *index.FixedColumns, i, from, to int) error {
+// loadSpans loads what the rows inPage of page i are made of.
+func (f *traceReader) loadSpans(ctx context.Context, r *RowGroupReader, c *index.FixedColumns, i int) error {
 	f.want = append(f.want[:0], c.Start, c.Duration, c.Resource, c.Name, c.Kind, c.Status, c.Scope, c.Shape, c.ParentDelta,
 		c.SpanID, c.ParentSpanID, c.Flags, c.StatusMessage, c.Rest, c.Events, c.Links, c.SpanRest)
 	if err := f.loadAll(ctx, r, i); err != nil {
@@ -187,7 +192,7 @@ func (f *traceReader) loadSpans(ctx context.Context, r *RowGroupReader, c *index
 	// The shapes say which attributes there are.
 	f.want = f.want[:0]
 	shapes := &f.cols[c.Shape]
-	for row := from; row < to; row++ {
+	for _, row := range f.inPage {
 		k, ok := shapes.Index(row)
 		if shape := shapes.Number(k); ok && shape < uint64(len(r.index.Tables.Shapes)) {
 			for _, a := range r.index.Tables.Shapes[shape].Attrs {

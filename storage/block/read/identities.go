@@ -71,7 +71,11 @@ func (m *identifier) page(ctx context.Context, r *RowGroupReader, b *batch, i in
 	if b.b.Local() {
 		defer r.release()
 	}
-	if err := f.loadSpans(ctx, r, &b.f, i, int(rows[0]-first), int(rows[len(rows)-1]-first)+1); err != nil {
+	f.inPage = f.inPage[:0]
+	for _, row := range rows {
+		f.inPage = append(f.inPage, int(row-first))
+	}
+	if err := f.loadSpans(ctx, r, &b.f, i); err != nil {
 		return err
 	}
 	return withSlot(ctx, func() error {
