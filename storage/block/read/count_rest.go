@@ -7,6 +7,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/block/object"
+	"github.com/clewtrace/clew/storage/block/page"
 	"github.com/clewtrace/clew/storage/block/vector"
 	"github.com/clewtrace/clew/storage/columns"
 )
@@ -35,6 +36,9 @@ const (
 // field that is wanted of it.
 func (s *countedColumns) countRest(ctx context.Context, b *batch, v *vector.Vector, c *storage.ValueCount, fields []int32) error {
 	shapes, values, r := s.wantedOfRest(b, c, fields), v.Values(), &s.rest
+	if values.Physical != page.ByteArray {
+		return b.groups[0].ColumnError(b.f.Rest, object.Corruptf("values of type %s", values.Physical))
+	}
 	r.waiting = r.waiting[:0]
 	check := storage.NewCancelCheck(ctx)
 	for row := range c.Rows.Each {
