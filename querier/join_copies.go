@@ -6,9 +6,16 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
+// maxPairedFragments is of how many fragments of a trace each pair is looked up. Of more, as a constant ID has
+// them, identities tell the copies: that grows with the spans, and not with the square of the blocks.
+const maxPairedFragments = 16
+
 // markKnownCopies sets the Copies of the fragments of a trace, as far as blocks have been compared before.
 // where says where each lies. Those without a Part could not be read, so nothing is a copy of theirs.
 func (scan *columnScan) markKnownCopies(where []fragment, fragments []join.Fragment) {
+	if len(fragments) > maxPairedFragments {
+		return
+	}
 	keyOf := func(i int) (k copies.Key, ok bool) {
 		s := &scan.plan.sources[where[i].source]
 		if fragments[i].Part == nil || s.entry == nil || s.outOfWindow { // of the others ordinals are places

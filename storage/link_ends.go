@@ -10,8 +10,8 @@ import (
 // in nearly every page. Answers do not depend on it.
 type LinkEndLister interface {
 	Batch
-	// LinkEnds returns them by row: all spans that have links, and PRODUCER spans whose ID no other span of
-	// their trace has. ok is false if there is no list. Texts may lie in memory that others read.
+	// LinkEnds returns them by row: all spans that have links, and all PRODUCER spans. ok is false if
+	// there is no list. Texts may lie in memory that others read.
 	LinkEnds(ctx context.Context) (list []LinkEnd, ok bool, err error)
 }
 

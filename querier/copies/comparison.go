@@ -92,7 +92,7 @@ func (c *Comparison) add(ctx context.Context, s Shared) (err error) {
 		}
 	}
 	if len(c.candidates) == before {
-		c.Index.noteCopies(c.pairOf(s, &a, &b), nil)
+		c.Index.noteCopies(c.pairOf(&a, &b), nil)
 	}
 	return nil
 }
@@ -142,7 +142,7 @@ func (c *Comparison) confirm(ctx context.Context) error {
 		if slices.Sort(spans); len(spans) == int(f.to-f.from) {
 			spans = allSpans
 		}
-		c.Index.noteCopies(c.pairOf(s, &first, &f), spans)
+		c.Index.noteCopies(c.pairOf(&first, &f), spans)
 		c.note(s, f.trace, spans)
 	}
 	return nil

@@ -20,10 +20,10 @@ func (p *fragmentPair) worthNoting() bool {
 	return p.earlier.source != 0 && p.later.source != 0 && (p.earlier.live || p.later.live)
 }
 
-// keyOf returns the key of the fragment at a place.
-func (s *Spans) keyOf(f *fragment, place uint32) fragmentKey {
-	t, at := s.traces[f.batch], place-s.first[f.batch]
-	k := fragmentKey{source: t.Source, ordinal: t.OrdinalOf(at), spans: f.to - f.from, live: s.key.Mark != 0}
+// keyOf returns the key of a fragment.
+func (s *Spans) keyOf(f *fragment) fragmentKey {
+	t := s.traces[f.batch]
+	k := fragmentKey{source: t.Source, ordinal: t.OrdinalOf(f.at), spans: f.to - f.from, live: s.key.Mark != 0}
 	if !k.live {
 		k.source = binary.BigEndian.Uint64(s.key.Block[8:]) // random
 	}

@@ -25,7 +25,7 @@ func (c *Comparison) prefilter(ctx context.Context, list []Shared) (out []Shared
 			c.out.tooLarge = append(c.out.tooLarge, *a.trace)
 			continue
 		}
-		both := c.pairOf(s, &a, &b)
+		both := c.pairOf(&a, &b)
 		if spans, ok := c.Index.copiesIn(both); ok {
 			c.note(s, a.trace, spans)
 			continue
@@ -50,8 +50,8 @@ func (f *fragment) overlaps(o *fragment) bool {
 	return *f.trace == *o.trace && f.end >= o.start && o.end >= f.start
 }
 
-func (c *Comparison) pairOf(s Shared, a, b *fragment) fragmentPair {
-	return fragmentPair{c.Earlier.keyOf(a, s.Earlier), c.Later.keyOf(b, s.Later)}
+func (c *Comparison) pairOf(a, b *fragment) fragmentPair {
+	return fragmentPair{c.Earlier.keyOf(a), c.Later.keyOf(b)}
 }
 
 // haveCommon reports whether two sorted lists have a number in common.

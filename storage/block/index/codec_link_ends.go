@@ -64,8 +64,8 @@ func bitIf(is bool, bit byte) byte {
 	return 0
 }
 
-// Skip adds a row group without a list.
-func (e *LinkEndEncoder) Skip() {
+// AddUnlisted adds a row group without a list.
+func (e *LinkEndEncoder) AddUnlisted() {
 	e.list.bytes(nil)
 	e.groups++
 }

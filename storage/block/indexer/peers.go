@@ -104,7 +104,7 @@ func (t *peerTable) add(g *RowGroup) error {
 	if listed {
 		t.addLinkEnds()
 	} else {
-		t.ends.out.Skip()
+		t.ends.out.AddUnlisted()
 	}
 	goesOn := t.pathToLast(g)
 	for k, i := range t.rows {

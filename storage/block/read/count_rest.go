@@ -51,8 +51,7 @@ func (s *countedColumns) countRest(ctx context.Context, b *batch, v *vector.Vect
 		}
 		var raw []byte
 		end := 0 // of raw in the column
-		if _, ok := v.Index(row); ok {
-			i := v.Value(row)
+		if i := v.Value(row); i >= 0 {
 			raw = values.Bytes(i)
 			end = int(values.Offs[i]) + len(raw)
 		}

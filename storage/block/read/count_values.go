@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"sync"
-	"unsafe"
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/index"
@@ -224,7 +223,7 @@ func isScalar(t columns.ValueType) bool {
 
 // setScalar is columns.ValueOf of such a value, for a fraction of its time. v aliases text.
 func setScalar(v *storage.Value, typ storage.ValueType, bits uint64, text []byte) {
-	v.Type, v.Num, v.Text = typ, bits, unsafe.String(unsafe.SliceData(text), len(text))
+	v.Type, v.Num, v.Text = typ, bits, index.UnsafeString(text)
 }
 
 // counts reports whether the values that an attribute has of a type are wanted.
