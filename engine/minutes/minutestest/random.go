@@ -1,6 +1,7 @@
 package minutestest
 
 import (
+	"bytes"
 	"math/rand/v2"
 	"time"
 
@@ -48,16 +49,19 @@ func RandomSpans(rng *rand.Rand, at time.Time, traces int) (out [][]byte) {
 		if err != nil {
 			panic(err)
 		}
-		out = append(out, b)
+		out = append(out, bytes.ReplaceAll(b, []byte(secondPeerService), []byte("peer.service")))
 	}
 	return out
 }
+
+// secondPeerService becomes peer.service, which pdata does not let a span have twice. It is as long.
+const secondPeerService = "peer.second_"
 
 var randomAttributes = []struct {
 	key    string
 	values []any
 }{
-	{"peer.service", []any{"b", "billing", "", int64(3)}},
+	{"peer.service", []any{"b", "billing", "", int64(3)}}, {secondPeerService, []any{"ledger"}},
 	{"db.name", []any{"orders"}}, {"db.namespace", []any{"0"}},
 	{"db.system", []any{"postgresql", "Redis"}}, {"messaging.system", []any{"kafka"}}, {"rpc.system", []any{"grpc", "aws-api"}},
 	{"messaging.destination.name", []any{"jobs", "mails"}}, {"server.address", []any{"example.com"}},

@@ -175,11 +175,12 @@ func (n *peerNames) shape(number uint32) *peerShape {
 		n.shapes = append(n.shapes, nil)
 	}
 	s, last := new(peerShape), 0
+	var seen [len(peerAttributes)]bool // of several with one key the first counts, whatever it is
 	for _, a := range n.l.Tables.Shapes[number].Attrs {
 		from := -1
-		if a.Type == columns.String {
-			for k := range peerAttributes {
-				if peerAttributes[k].key == a.Key {
+		for k := range peerAttributes {
+			if peerAttributes[k].key == a.Key && !seen[k] {
+				if seen[k] = true; a.Type == columns.String {
 					from = k
 				}
 			}
