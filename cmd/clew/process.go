@@ -93,9 +93,10 @@ func newProcess(c *config, out io.Writer) (*process, error) {
 	p.writes = upgrade.New(!c.Ring.Enabled, p.component("upgrade"), p.reg)
 	slog.SetDefault(p.component("library")) // what net/http and OpenTelemetry have to say
 	if os.Getenv("GOGC") == "" {
-		// Live columns hold no pointers, so collecting often costs little and
-		// keeps the process near what it really holds.
-		debug.SetGCPercent(50)
+		debug.SetGCPercent(gcPercent)
+		if p.hasRole(ring.Ingester) {
+			p.background(p.memory.keepHeap)
+		}
 	}
 	p.memory.use(c, p.log)
 	return p, nil
