@@ -21,6 +21,7 @@ func (scan *columnScan) traceHashes(ctx context.Context, i int32, s storage.Sour
 		return nil, err
 	}
 	expectTraces(ctx, s)
+	out = make([]uint64, 0, scan.plan.sources[i].bounds.Traces/int(max(scan.plan.shard.Of, 1))*9/8)
 	for _, b := range own.batches {
 		t, err := storage.TraceIDsOf(ctx, b)
 		if err != nil {
@@ -65,7 +66,7 @@ func (scan *columnScan) compareUnindexed(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	some, err := inSeveralLists(ctx, append(lists, found...))
+	some, err := inSeveralLists(ctx, narrowLongest(append(lists, found...)))
 	if err != nil {
 		return err
 	}
@@ -125,11 +126,10 @@ func (scan *columnScan) findInIndexed(ctx context.Context, unindexed []int32, li
 		some.add(h)
 	}
 	if len(all) <= maxLocated {
-		ids, err := scan.traceIDs(ctx, unindexed)
-		if err != nil {
+		var err error
+		if few, err = scan.traceIDs(ctx, unindexed, some.has); err != nil {
 			return nil, err
 		}
-		few = slices.DeleteFunc(ids, func(id trace.ID) bool { return !some.has(traceindex.Hash(&id)) })
 	}
 	return found, scan.plan.readSources(ctx, indexed, func(ctx context.Context, k int, s storage.Source) (err error) {
 		if len(few) == 0 {
@@ -146,12 +146,20 @@ func (scan *columnScan) findInIndexed(ctx context.Context, unindexed []int32, li
 	})
 }
 
-// traceIDs returns the traces of sources, sorted.
-func (scan *columnScan) traceIDs(ctx context.Context, list []int32) ([]trace.ID, error) {
+// traceIDs returns those of the traces of sources that are wanted, sorted.
+func (scan *columnScan) traceIDs(ctx context.Context, list []int32, wanted func(hash uint64) bool) ([]trace.ID, error) {
 	found := make([][]trace.ID, len(list))
-	err := scan.plan.readSources(ctx, list, func(ctx context.Context, k int, s storage.Source) (err error) {
+	add := func(k int, ids []trace.ID) {
+		for i := range ids {
+			if wanted(traceindex.Hash(&ids[i])) && scan.plan.shard.Has(&ids[i]) {
+				found[k] = append(found[k], ids[i])
+			}
+		}
+	}
+	err := scan.plan.readSources(ctx, list, func(ctx context.Context, k int, s storage.Source) error {
 		if b, ok := s.(*block.Part); ok {
-			found[k], _, err = b.TraceIDs(ctx)
+			ids, _, err := b.TraceIDs(ctx)
+			add(k, ids)
 			return err
 		}
 		own, err := scan.open(ctx, list[k], s)
@@ -163,11 +171,11 @@ func (scan *columnScan) traceIDs(ctx context.Context, list []int32) ([]trace.ID,
 			if err != nil {
 				return err
 			}
-			found[k] = append(found[k], t.IDs...)
+			add(k, t.IDs)
 		}
 		return nil
 	})
-	out := slices.DeleteFunc(slices.Concat(found...), func(id trace.ID) bool { return !scan.plan.shard.Has(&id) })
+	out := slices.Concat(found...)
 	slices.SortFunc(out, func(a, b trace.ID) int { return bytes.Compare(a[:], b[:]) })
 	return slices.Compact(out), err
 }

@@ -15,9 +15,16 @@ import (
 // live columns most batches are there the next time: a query looks up what is new.
 type lookedUp struct {
 	index any                  // what knows the indexed blocks
-	sets  map[copies.Key]bool  // whose traces were looked up
+	sets  map[traceSet]bool    // whose traces were looked up
 	found map[partKey][]uint64 // by part of a block: hashes of traces that it has, and maybe of others
 	n     int                  // of them
+}
+
+// traceSet names some traces: those of a set of spans, or those of live columns with some ordinals, which
+// late spans do not change.
+type traceSet struct {
+	copies.Key
+	first, n uint32
 }
 
 // maxLookedUp is how many traces are remembered for a tenant, each of which takes 8 bytes, and
@@ -56,7 +63,7 @@ func (c *lookUpCache) put(k overlapKey, l *lookedUp) {
 }
 
 // with returns the same with more sets, and what was found of them.
-func (l *lookedUp) with(sets map[copies.Key]bool, found map[partKey][]uint64) *lookedUp {
+func (l *lookedUp) with(sets map[traceSet]bool, found map[partKey][]uint64) *lookedUp {
 	out := &lookedUp{index: l.index, sets: sets, found: found}
 	for _, list := range found {
 		out.n += len(list)
@@ -75,14 +82,14 @@ func (l *lookedUp) with(sets map[copies.Key]bool, found map[partKey][]uint64) *l
 
 // newHashes returns the hashes of those traces of an unindexed source that were not looked up, and
 // adds the sets that have them to sets.
-func (scan *columnScan) newHashes(ctx context.Context, i int32, s storage.Source, known *lookedUp, sets map[copies.Key]bool, mu *sync.Mutex) (out []uint64, err error) {
-	note := func(k copies.Key) {
+func (scan *columnScan) newHashes(ctx context.Context, i int32, s storage.Source, known *lookedUp, sets map[traceSet]bool, mu *sync.Mutex) (out []uint64, err error) {
+	note := func(k traceSet) {
 		mu.Lock()
 		defer mu.Unlock()
 		sets[k] = true
 	}
 	if b, ok := s.(*block.Part); ok {
-		k := blockKey(b)
+		k := traceSet{Key: blockKey(b)}
 		if known.sets[k] {
 			return nil, nil
 		}
@@ -98,7 +105,10 @@ func (scan *columnScan) newHashes(ctx context.Context, i int32, s storage.Source
 		if err != nil {
 			return nil, err
 		}
-		k := copies.Key{Mark: t.Mark}
+		k := traceSet{Key: copies.Key{Mark: t.Mark}}
+		if t.Source != 0 && t.Ordinals == nil {
+			k = traceSet{copies.Key{Mark: t.Source}, t.Ordinal, uint32(len(t.IDs))}
+		}
 		if t.Mark != 0 && known.sets[k] {
 			continue
 		}
@@ -119,7 +129,7 @@ func (scan *columnScan) lookUp(ctx context.Context, unindexed, indexed []int32) 
 	key, failed := overlapKey{p.tenant, p.shard}, len(p.completeness.Failed)
 	known := p.querier.lookUps.get(key, p.split.index)
 	var mu sync.Mutex
-	lists, sets := make([][]uint64, len(unindexed)), map[copies.Key]bool{}
+	lists, sets := make([][]uint64, len(unindexed)), map[traceSet]bool{}
 	err := p.readSources(ctx, unindexed, func(ctx context.Context, k int, s storage.Source) (err error) {
 		lists[k], err = scan.newHashes(ctx, unindexed[k], s, known, sets, &mu)
 		return err

@@ -99,7 +99,7 @@ func (c *minuteCount) countCopies(ctx context.Context, set *spanSet, s storage.S
 		for w := range rows {
 			rows[w] &= copied[n][w]
 		}
-		return t.CountOperations(ctx, b, rows, c.req.Attributes)
+		return new(minutes.Counter).Operations(ctx, b, rows, c.req.Attributes, t)
 	})
 }
 

@@ -13,7 +13,8 @@ import (
 
 // One late span makes a new set of a live batch, and most batches get one each minute. So live columns in
 // this process are one piece, which grows: each step adds the traces that have changed, less what these
-// counted before. A query takes the steps up to the moment that it sees.
+// counted before. A query takes the steps up to the moment that it sees. Traces that began after the time which it
+// asks for are left to a later step: they would be counted again.
 
 // grownTo is the end of a step.
 type grownTo struct {
@@ -33,13 +34,13 @@ const (
 
 // fromGrowing returns what live columns count, given one of their batches.
 func (c *minuteCount) fromGrowing(ctx context.Context, s storage.Source, g storage.Growing) (v viewed, err error) {
-	view := &c.fine
-	if g.Growth().Operations <= maxSharedOperations {
+	view, now := &c.fine, g.Growth(c.req.Within().End)
+	if now.Operations <= maxSharedOperations {
 		view = &c.finest
 	}
 	var all, others minutes.Packed
 	err = c.scan.steps.run(ctx, "count", s.Name(), func(ctx context.Context, step *traceql.PlanStep) (err error) {
-		if all, err = c.grow(ctx, g, view, step); err == nil {
+		if all, err = c.grow(ctx, g, now, view, step); err == nil {
 			others, err = c.countBatches(ctx, view, nil, g.Others(), step)
 		}
 		if step.Spans == 0 {
@@ -60,9 +61,8 @@ func (c *minuteCount) fromGrowing(ctx context.Context, s storage.Source, g stora
 	return viewed{series: t.Pack()}, nil
 }
 
-// grow returns the piece of live columns as they were for the batch.
-func (c *minuteCount) grow(ctx context.Context, g storage.Growing, view *namedView, step *traceql.PlanStep) (minutes.Packed, error) {
-	now := g.Growth()
+// grow returns the piece of live columns as they were for the batch, with at least the traces of a Growth.
+func (c *minuteCount) grow(ctx context.Context, g storage.Growing, now storage.Growth, view *namedView, step *traceql.PlanStep) (minutes.Packed, error) {
 	lock := &c.cache.growing[now.Source%uint64(len(c.cache.growing))]
 	lock.Lock() // its holder only computes
 	defer lock.Unlock()
@@ -75,10 +75,10 @@ func (c *minuteCount) grow(ctx context.Context, g storage.Growing, view *namedVi
 	for ; n < len(kept.grown) && kept.grown[n].Rows <= now.Rows; n++ {
 		from = kept.grown[n]
 	}
-	if from.Rows == now.Rows {
+	if now.Traces = max(now.Traces, from.Traces); from.Rows == now.Rows && from.Traces == now.Traces {
 		return kept.packed[:from.end], nil
 	}
-	was, is, err := g.Since(ctx, from.Growth)
+	was, is, err := g.Since(ctx, from.Growth, now.Traces)
 	if err != nil {
 		return nil, err
 	}
@@ -116,23 +116,22 @@ func (e *keptCounts) joinSteps(v minutes.View) {
 
 // countBatches returns what some batches in memory count, less what others do.
 func (c *minuteCount) countBatches(ctx context.Context, view *namedView, plus, minus []storage.Batch, step *traceql.PlanStep) (out minutes.Packed, err error) {
-	t := minutes.NewTable(view.View)
+	var counter minutes.Counter
+	t, less := minutes.NewTable(view.View), minutes.NewTable(view.View)
 	for i, b := range c.plan.reader.Batches(slices.Concat(minus, plus)) {
 		into := t
 		if i < len(minus) {
-			into = minutes.NewTable(view.View)
+			into = less
 		}
-		if err := c.countBatch(ctx, b, into, minutes.CountEdges); err != nil {
+		if err := c.countBatch(ctx, &counter, b, into, (*minutes.Counter).Edges); err != nil {
 			return nil, err
 		}
-		if step.Spans += int64(b.Rows()); into != t {
-			t.Subtract(into.Pack())
-		}
-		if t.Bytes() < maxStepBytes && i+1 < len(minus)+len(plus) {
+		if step.Spans += int64(b.Rows()); t.Bytes()+less.Bytes() < maxStepBytes && i+1 < len(minus)+len(plus) {
 			continue
 		}
+		t.Subtract(less.Pack())
 		more := t.Pack()
-		out, t = append(out, more...), minutes.NewTable(view.View)
+		out, t, less, counter = append(out, more...), minutes.NewTable(view.View), minutes.NewTable(view.View), minutes.Counter{}
 		if err := memory.Of(ctx).Charge(2 * int64(len(more))); err != nil {
 			return nil, err
 		}

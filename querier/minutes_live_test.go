@@ -1,9 +1,12 @@
 package querier_test
 
 import (
+	"bytes"
 	"context"
 	"math/rand/v2"
+	"strconv"
 	"testing"
+	"time"
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
@@ -99,6 +102,90 @@ func TestMinutesOfGrowingColumns(t *testing.T) {
 	}
 }
 
+// callsOfMinute returns traces of 40 spans that begin in a minute, or one late span for each of them. Their
+// clients name more peers than a counter remembers.
+func callsOfMinute(t *testing.T, minute, traces int, late bool) []byte {
+	td := ptrace.NewTraces()
+	for n, service := range []string{"shop", "stock"} {
+		rs := td.ResourceSpans().AppendEmpty()
+		rs.Resource().Attributes().PutStr("service.name", service)
+		spans := rs.ScopeSpans().AppendEmpty().Spans()
+		for k := range traces {
+			for i := n; i <= 40; i += 2 {
+				if late != (i == 1) {
+					continue
+				}
+				span := spans.AppendEmpty()
+				span.SetTraceID(pcommon.TraceID{1, byte(minute), byte(k >> 8), byte(k)})
+				span.SetSpanID(pcommon.SpanID{byte(i + 1)})
+				span.SetParentSpanID(pcommon.SpanID{byte((i + 1) / 2)})
+				span.SetKind(ptrace.SpanKind(2 + i%3%2))
+				span.SetStartTimestamp(pcommon.NewTimestampFromTime(minutesBegin.Add(time.Duration(minute)*time.Minute + time.Duration(k+i)*time.Millisecond)))
+				span.SetEndTimestamp(span.StartTimestamp() + 1000<<(i%20))
+				span.Attributes().PutStr("peer.service", "bank"+strconv.Itoa(i%7))
+				span.Attributes().PutInt("server.address", int64(k*40+i))
+			}
+		}
+	}
+	raw, err := (&ptrace.ProtoMarshaler{}).MarshalTraces(td)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return raw
+}
+
+// TestMinutesLeaveNewerTraces has live columns of several batches. Those that begin after the time of a
+// request are not counted for it, and later ones find them, with what has come to them meanwhile.
+func TestMinutesLeaveNewerTraces(t *testing.T) {
+	const traces, spans = 420, 420 * 40 // of a minute: a batch
+	f, seen := newFleet(t, rand.New(rand.NewPCG(testseed.New(t), 0))), new(moment)
+	q, set := newRemembering(seen, f.blocks, 64<<20), f.live.sets[0]
+	push := func(minute, traces int, late bool) {
+		raw := callsOfMinute(t, minute, traces, late)
+		if _, err := set.Append(raw, base); err != nil {
+			t.Fatal(err)
+		}
+		f.inLive[0] = append(f.inLive[0], raw)
+	}
+	ask := func(m moment, upTo minutes.Minute, least, most int64) {
+		t.Helper()
+		*seen = m
+		for _, s := range []minutes.Subject{minutes.Operations, minutes.Edges} {
+			req := allMinutes(s)
+			req.To = req.From + upTo
+			got, err := q.Minutes(t.Context(), tenant.Single, req)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if how := f.differs(t.Context(), req, got, m.traces); how != "" {
+				t.Fatal(how)
+			}
+			read := int64(0)
+			for _, step := range got.Plan {
+				if step.Step == "count" {
+					read += step.Spans
+				}
+			}
+			if read < least || read > most {
+				t.Errorf("%d spans were counted for %d minutes, want %d to %d", read, upTo, least, most)
+			}
+		}
+	}
+	for minute := range 4 {
+		push(minute, traces, false)
+	}
+	before := momentOf(f, set)
+	ask(before, 1, spans, 2*spans)
+	for minute := range 4 {
+		push(minute, 5, true)
+	}
+	after := momentOf(f, set)
+	ask(after, 1, 5*81, 10*81)
+	ask(before, 3, spans, 3*spans) // which the later one has overtaken
+	ask(after, 4, 2*spans, 3*spans+20)
+	ask(after, 2, 0, 0)
+}
+
 // TestQueuesFromIndex has the index alone tell of queues, and of peers under their newer name. A call
 // without a queue has the consumers read.
 func TestQueuesFromIndex(t *testing.T) {
@@ -127,6 +214,7 @@ func stepsForQueue(t *testing.T, queue string) map[string]bool {
 		{"audit", ptrace.SpanKindConsumer, 1, "service.peer.name", queue},
 		{"stock", ptrace.SpanKindClient, 4, "service.peer.name", "mysql"},
 		{"stock", ptrace.SpanKindClient, 4, "note", "none"},
+		{"stock", ptrace.SpanKindClient, 4, "peer.service", ""},
 	} {
 		rs := td.ResourceSpans().AppendEmpty()
 		rs.Resource().Attributes().PutStr("service.name", s.service)
@@ -138,12 +226,15 @@ func stepsForQueue(t *testing.T, queue string) map[string]bool {
 		span.SetStartTimestamp(pcommon.Timestamp(base + uint64(i)*25e9))
 		span.SetEndTimestamp(span.StartTimestamp() + 1000<<i)
 		span.Status().SetCode(ptrace.StatusCode(i % 3))
-		span.Attributes().PutStr(s.key, s.value)
+		if span.Attributes().PutStr(s.key, s.value); s.key == "peer.service" {
+			span.Attributes().PutStr("peer.second_", "ledger") // the same key again, which does not count
+		}
 	}
 	raw, err := (&ptrace.ProtoMarshaler{}).MarshalTraces(td)
 	if err != nil {
 		t.Fatal(err)
 	}
+	raw = bytes.ReplaceAll(raw, []byte("peer.second_"), []byte("peer.service"))
 	f.inBlock[nil] = [][]byte{raw}
 	f.blocks.writeGroups(t, f.rng, setOf(t, raw), 100, 0)
 	req := allMinutes(minutes.Edges)

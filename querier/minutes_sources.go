@@ -141,30 +141,35 @@ func (c *minuteCount) fromIndex(ctx context.Context, set *spanSet, s storage.Sou
 // fromSpans counts the spans of a set, or the calls of its consumers alone.
 func (c *minuteCount) fromSpans(ctx context.Context, set *spanSet, s storage.Source, consumers bool) (*minutes.Table, error) {
 	t := minutes.NewTable(c.fine.View)
-	step, fields, count := "count", minutes.EdgeFields, minutes.CountEdges
+	step, fields, count := "count", minutes.EdgeFields, (*minutes.Counter).Edges
 	switch {
 	case c.req.Subject == minutes.Operations:
 		fields = minutes.OperationFields(c.req.Attributes)
 	case consumers:
-		step, fields, count = "count consumers", minutes.SpanFields, minutes.CountConsumers
+		step, fields, count = "count consumers", minutes.SpanFields, (*minutes.Counter).Consumers
 	}
-	return t, c.eachBatch(ctx, step, set, s, fields, t, func(ctx context.Context, _ int, b storage.Batch) error { return c.countBatch(ctx, b, t, count) })
+	return t, c.eachBatch(ctx, step, set, s, fields, t, func(ctx context.Context, _ int, b storage.Batch) error {
+		return c.countBatch(ctx, new(minutes.Counter), b, t, count)
+	})
 }
 
+// countEdges is minutes.Counter.Edges, or Consumers.
+type countEdges func(*minutes.Counter, context.Context, storage.Batch, func(int) *minutes.Table) error
+
 // countBatch counts the operations of a batch, or has its edges counted.
-func (c *minuteCount) countBatch(ctx context.Context, b storage.Batch, t *minutes.Table, edges func(context.Context, storage.Batch, func(int) *minutes.Table) error) error {
+func (c *minuteCount) countBatch(ctx context.Context, counter *minutes.Counter, b storage.Batch, t *minutes.Table, edges countEdges) error {
 	if c.req.Subject == minutes.Operations {
 		rows, err := c.keptRows(ctx, b)
 		if err != nil {
 			return err
 		}
-		return t.CountOperations(ctx, b, rows, c.req.Attributes)
+		return counter.Operations(ctx, b, rows, c.req.Attributes, t)
 	}
 	traces, err := storage.TraceIDsOf(ctx, b)
 	if err != nil {
 		return err
 	}
-	return edges(ctx, b, func(at int) *minutes.Table {
+	return edges(counter, ctx, b, func(at int) *minutes.Table {
 		if c.plan.excludes(&traces.IDs[at]) {
 			return nil
 		}

@@ -260,7 +260,7 @@ func (s *splitEdges) count(ctx context.Context, b storage.Batch, places []uint32
 		return err
 	}
 	own := map[int]*minutes.Table{}
-	err = minutes.CountEdges(ctx, b, func(at int) *minutes.Table {
+	err = new(minutes.Counter).Edges(ctx, b, func(at int) *minutes.Table {
 		if _, there := slices.BinarySearch(places, uint32(at)); places != nil && !there {
 			return nil
 		}

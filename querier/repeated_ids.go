@@ -103,6 +103,28 @@ func keepRepeated(list []occurrence) []occurrence {
 	return out
 }
 
+// narrowLongest takes most of the traces that no other has out of the longest list, if that has most of all.
+func narrowLongest(lists [][]uint64) [][]uint64 {
+	longest, all := 0, 0
+	for k, list := range lists {
+		if all += len(list); len(list) > len(lists[longest]) {
+			longest = k
+		}
+	}
+	if all == 0 || 2*len(lists[longest]) < all {
+		return lists
+	}
+	var others hashFilter
+	others.reset(all - len(lists[longest]))
+	for k, list := range lists {
+		for i := 0; k != longest && i < len(list); i++ {
+			others.add(list[i])
+		}
+	}
+	lists[longest] = slices.DeleteFunc(lists[longest], func(h uint64) bool { return !others.has(h) })
+	return lists
+}
+
 // inSeveralLists returns the traces that several of the lists have, each given by its hash, and
 // where they are; sorted. It first divides them by their hashes, so that what is compared
 // with each other stays in the processor's nearest cache. A hashFilter rules out most of

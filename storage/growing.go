@@ -7,17 +7,19 @@ import "context"
 // one call of Scanner.Batches tell the same.
 type Growing interface {
 	Batch
-	// Growth says how far the columns were when the batches were made.
-	Growth() Growth
-	// Since returns the traces that have got spans since an earlier Growth of the same columns, or the
-	// zero value: as they were then, if they were there, and as they are now.
-	Since(ctx context.Context, earlier Growth) (then, now []Batch, err error)
+	// Growth says how far the columns were when the batches were made. It may leave out the last traces if
+	// none of their spans starts before a time: most of them still grow.
+	Growth(before uint64) Growth
+	// Since returns those of the first traces, up to a number, that an earlier Growth of the same columns
+	// lacks, or has with fewer spans: as they were then, if they were there, and as they are now. The zero
+	// Growth has none.
+	Since(ctx context.Context, earlier Growth, traces uint32) (then, now []Batch, err error)
 	// Others returns the few traces that Since tells of though they are in none of the batches: those out
 	// of window.
 	Others() []Batch
 }
 
-// Growth is how much live columns had at some time.
+// Growth is the first Traces of live columns when these had so many Rows.
 type Growth struct {
 	Source                   uint64 // as in TraceRows
 	Rows, Traces, Operations uint32

@@ -6,7 +6,7 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// LinkEndLister is a Batch whose index lists the spans between which most links run. They are few, and lie
+// LinkEndLister is a Batch that lists the spans between which most links run. They are few, and lie
 // in nearly every page. Answers do not depend on it.
 type LinkEndLister interface {
 	Batch
@@ -23,12 +23,18 @@ type LinkEnd struct {
 	Start    uint64
 	Duration int64 // not below 0
 	Service  string
-	// Queue is, of a PRODUCER or CONSUMER, the first of its names PeerDestination, PeerService, PeerSystem
-	// and PeerAddress.
+	// Queue is, of a PRODUCER or CONSUMER, the first of its QueueNames.
 	Queue  string
-	ID     trace.SpanID // of a PRODUCER that shares it with no other span; else zeros
+	ID     trace.SpanID // of a PRODUCER, unless another span may share it; else zeros
 	Parent trace.SpanID // of a span that has links; else zeros
 }
+
+// QueueNames are the places in PeerNames of which the first that a span has names its queue.
+var QueueNames = []int{PeerDestination, PeerService, PeerSystem, PeerAddress}
+
+// MaxLinkEnds is up to how many among some rows there is a list. More would take more than a byte a span in
+// an index, and columns are read for many at once anyway.
+func MaxLinkEnds(rows int) int { return max(256, rows/16) }
 
 // LinkEndsOf returns the LinkEnds of a batch, if it lists them.
 func LinkEndsOf(ctx context.Context, b Batch) (list []LinkEnd, ok bool, err error) {

@@ -93,9 +93,11 @@ func (c *columns) namesParent(row int) bool {
 	return c.parentIDs != nil && c.parentIDs.Number(row) >= 0
 }
 
-// peerFields are the attributes in storage.PeerAttributes.
+// peerKeys and peerFields are the attributes in storage.PeerAttributes.
+var peerKeys = slices.Concat(storage.PeerAttributes[:]...)
+
 var peerFields = func() (out []storage.Field) {
-	for _, key := range slices.Concat(storage.PeerAttributes[:]...) {
+	for _, key := range peerKeys {
 		out = append(out, storage.Field{Of: storage.OfSpan, Key: key})
 	}
 	return out

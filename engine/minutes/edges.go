@@ -22,27 +22,27 @@ func kindsCall(parent, child int32) bool {
 	return isCaller(parent) && (child == kindServer || child == kindConsumer)
 }
 
-// EdgeFields are what CountEdges may read.
+// EdgeFields are what Counter.Edges may read.
 var EdgeFields = slices.Concat(SpanFields, edgeExtras)
 
 var edgeExtras = append([]storage.Field{{Of: storage.OfParentID}}, peerFields...)
 
-// CountEdges counts the calls in traces of a batch, each trace in the table that into returns for its
+// Edges counts the calls in traces of a batch, each trace in the table that into returns for its
 // place; nil leaves it out. After an error the tables have a part.
-func CountEdges(ctx context.Context, b storage.Batch, into func(trace int) *Table) error {
-	return countEdges(ctx, b, into, false)
+func (c *Counter) Edges(ctx context.Context, b storage.Batch, into func(trace int) *Table) error {
+	return c.countEdges(ctx, b, into, false)
 }
 
-// CountConsumers is CountEdges for the calls of CONSUMER spans alone, which AddCalls leaves out.
-func CountConsumers(ctx context.Context, b storage.Batch, into func(trace int) *Table) error {
+// Consumers is Edges for the calls of CONSUMER spans alone, which AddCalls leaves out.
+func (c *Counter) Consumers(ctx context.Context, b storage.Batch, into func(trace int) *Table) error {
 	kinds, _, ok := b.Domain(storage.Field{Of: storage.OfKind})
 	if ok && !slices.ContainsFunc(kinds, func(v storage.Value) bool { return v.Num == kindConsumer }) {
 		return nil
 	}
-	return countEdges(ctx, b, into, true)
+	return c.countEdges(ctx, b, into, true)
 }
 
-func countEdges(ctx context.Context, b storage.Batch, into func(int) *Table, consumersAlone bool) error {
+func (c *Counter) countEdges(ctx context.Context, b storage.Batch, into func(int) *Table, consumersAlone bool) error {
 	traces, err := storage.TraceIDsOf(ctx, b)
 	if err != nil {
 		return err
@@ -55,14 +55,14 @@ func countEdges(ctx context.Context, b storage.Batch, into func(int) *Table, con
 	if !consumersAlone {
 		more = edgeExtras
 	}
-	c, err := readColumns(storage.WithRowByRow(ctx), b, more...)
+	read, err := readColumns(storage.WithRowByRow(ctx), b, more...)
 	if err != nil {
 		return err
 	}
-	e := edgeCounter{columns: c, parents: tree.Parent, sent: map[sentMessage]bool{}}
+	e := edgeCounter{columns: read, edgeNumbers: &c.edges, parents: tree.Parent, sent: map[sentMessage]bool{}}
 	var consumers storage.Bitmap
 	if consumersAlone {
-		consumers = c.ofKind(kindConsumer)
+		consumers = read.ofKind(kindConsumer)
 	} else {
 		e.numberValues()
 	}
@@ -85,7 +85,7 @@ func countEdges(ctx context.Context, b storage.Batch, into func(int) *Table, con
 		}
 	}
 	e.countWaiting()
-	return c.err
+	return read.err
 }
 
 // ofKind returns the rows of the spans of a kind.
@@ -105,33 +105,43 @@ func (c *columns) ofKind(kind uint64) storage.Bitmap {
 // edgeCounter counts the traces of a batch, one after the other.
 type edgeCounter struct {
 	*columns
+	*edgeNumbers
 	parents []uint32
 	table   *Table
 	sent    map[sentMessage]bool
 
-	// By the number of a value: that of a service among the distinct ones, a kind, 1 for an error.
+	live storage.RowNumbers
+	// Of other batches, by the number of a value: that of a service among the distinct ones, a kind, 1 for an
+	// error.
 	services, kinds, errors numbered
-
-	waiting  []waitingTrace
-	rows     []int32        // of these
-	nodes    []node         // the same
-	unpaired []unpairedSpan // those of them whose other end has no span
-	picked   [1 + maxPeerColumns][]int32
-
-	edges memo[edgeOf, *row]
-	peers memo[peerEdgeOf, *row]
 }
 
-// waitingTrace is one that is counted with the next ones.
-type waitingTrace struct {
-	table *Table
-	rows  int
+// waitingTraces follow each other, and are counted in one table with the next ones.
+type waitingTraces struct {
+	table    *Table
+	from, to int // rows
 }
 
 // node is what it takes to know of a span whether it is an end of an edge.
 type node struct {
-	service, kind         int32
-	failed, calls, called bool
+	service, kind int32
+	failed        bool
+	roles         uint8
+	paired        uint8 // those roles in which the other end has a span
+}
+
+// Roles of spans: CLIENT and PRODUCER, SERVER and CONSUMER.
+const asCaller, asCalled = 1, 2
+
+func newNode(service, kind int32) node {
+	n := node{service: service, kind: kind}
+	switch kind {
+	case kindClient, kindProducer:
+		n.roles = asCaller
+	case kindServer, kindConsumer:
+		n.roles = asCalled
+	}
+	return n
 }
 
 // sentMessage is a row that has put a message into a queue, which counts once however many take it.
@@ -142,64 +152,69 @@ type sentMessage struct {
 
 // addTrace has the rows of a trace counted in e.table, at the latest by countWaiting.
 func (e *edgeCounter) addTrace(from, to int) {
-	e.waiting = append(e.waiting, waitingTrace{e.table, to - from})
-	rows := e.rows
-	for row := from; row < to; row++ {
-		rows = append(rows, int32(row))
+	if last := len(e.waiting) - 1; last >= 0 && e.waiting[last].table == e.table && e.waiting[last].to == from {
+		e.waiting[last].to = to
+	} else {
+		e.waiting = append(e.waiting, waitingTraces{e.table, from, to})
 	}
-	if e.rows = rows; len(rows) >= pickedRows {
+	if e.waitingRows += to - from; e.waitingRows >= pickedRows {
 		e.countWaiting()
 	}
 }
 
 func (e *edgeCounter) countWaiting() {
-	if len(e.rows) == 0 {
+	if e.waitingRows == 0 {
 		return
 	}
-	e.readNodes()
-	at := 0
-	for _, t := range e.waiting {
-		e.table = t.table
-		e.countTrace(int(e.rows[at]), e.nodes[at:at+t.rows])
-		at += t.rows
+	nodes := e.readNodes()
+	for _, w := range e.waiting {
+		e.table = w.table
+		e.countTraces(w.from, nodes[:w.to-w.from])
+		nodes = nodes[w.to-w.from:]
 	}
 	e.countPeers()
-	e.waiting, e.rows = e.waiting[:0], e.rows[:0]
+	e.waiting, e.waitingRows = e.waiting[:0], 0
 }
 
-// countTrace counts the trace that begins at a row.
-func (e *edgeCounter) countTrace(from int, nodes []node) {
-	for i, up := range e.parents[from:][:len(nodes)] {
-		if up == 0 {
-			continue
+// countTraces counts the traces that begin at a row. Which spans are ends of edges cannot be predicted, so
+// they are first listed without a branch.
+func (e *edgeCounter) countTraces(from int, nodes []node) {
+	e.ends = slices.Grow(e.ends[:0], len(nodes))[:len(nodes)]
+	ends, n, parents := e.ends, 0, e.parents[from:][:len(nodes)]
+	for i, up := range parents {
+		parent, child := &nodes[i-int(up)], &nodes[i] // a span without a parent is its own, which it does not call
+		call := parent.roles & (child.roles >> 1)
+		if parent.service != child.service {
+			call = 1
 		}
-		if p, n := &nodes[i-int(up)], &nodes[i]; p.service != n.service || kindsCall(p.kind, n.kind) {
-			p.calls, n.called = true, true
-			e.countNodes(from+i-int(up), from+i, p, n)
-		}
+		parent.paired |= call * asCaller
+		child.paired |= call * asCalled
+		ends[n] = int32(i)
+		n += int(call)
 	}
+	for _, i := range ends[:n] {
+		up := i - int32(parents[i])
+		e.countNodes(from+int(up), from+int(i), &nodes[up], &nodes[i])
+	}
+	n = 0
 	for i := range nodes {
-		if !e.isUnpaired(from+i, &nodes[i]) {
-			continue
-		}
-		if e.unpaired = append(e.unpaired, unpairedSpan{e.table, int32(from + i), nodes[i]}); len(e.unpaired) >= pickedRows {
-			e.countPeers()
+		alone := nodes[i].roles &^ nodes[i].paired
+		ends[n] = int32(i)
+		n += int((alone | alone>>1) & 1)
+	}
+	for _, i := range ends[:n] {
+		if row := from + int(i); nodes[i].roles == asCaller || e.hasNoCaller(row, &nodes[i]) {
+			if e.unpaired = append(e.unpaired, unpairedSpan{e.table, int32(row), nodes[i]}); len(e.unpaired) >= pickedRows {
+				e.countPeers()
+			}
 		}
 	}
 }
 
-// isUnpaired reports whether the other end of a span has no span. That of one which misses its parent
-// may still come.
-func (e *edgeCounter) isUnpaired(row int, n *node) bool {
-	switch n.kind {
-	case kindClient, kindProducer:
-		return !n.calls
-	case kindConsumer:
-		return !n.called && (e.parents[row] != 0 || !e.namesParent(row))
-	case kindServer:
-		return !n.called && !e.namesParent(row)
-	}
-	return false
+// hasNoCaller reports whether none will come for a span that nobody has called. That of one which misses its
+// parent may.
+func (e *edgeCounter) hasNoCaller(row int, n *node) bool {
+	return n.kind == kindConsumer && e.parents[row] != 0 || !e.namesParent(row)
 }
 
 func (e *edgeCounter) countConsumers(from, to int, consumers storage.Bitmap) {
@@ -246,9 +261,9 @@ func (r *row) countBothEnds(caller, called *span) {
 	}
 	p.count(called.failed || caller.failed && isCaller(caller.kind))
 	if r.table.view.Durations {
-		p.Durations.Observe(called.duration)
+		p.Durations.observeOneOfMany(called.duration)
 		if isCaller(caller.kind) {
-			p.ClientDurations.Observe(caller.duration)
+			p.ClientDurations.observeOneOfMany(caller.duration)
 		}
 	}
 }
@@ -257,8 +272,8 @@ func (r *row) countBothEnds(caller, called *span) {
 func (r *row) countOneEnd(s *span) {
 	if p := r.point(OfNanos(s.start)); p != nil {
 		if p.count(s.failed); r.table.view.Durations {
-			p.Durations.Observe(s.duration)
-			p.ClientDurations.Observe(s.duration)
+			p.Durations.observeOneOfMany(s.duration)
+			p.ClientDurations.observeOneOfMany(s.duration)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"math"
 	"slices"
 	"strings"
 
@@ -31,6 +32,9 @@ type Exemplars struct {
 	req   *Request
 	found map[Key]*Exemplar
 	bytes int64
+
+	numbers  operationNumbers
+	byNumber []*Exemplar // nil: it is not wanted
 }
 
 // NewExemplars returns some of which none is found yet.
@@ -45,7 +49,7 @@ func (x *Exemplars) Find(ctx context.Context, b storage.Batch, rows storage.Bitm
 	if times.MaxStart < within.Start || times.MinStart >= within.End {
 		return nil
 	}
-	o, err := readOperations(ctx, b, x.req.By, x.req.Attributes)
+	o, kept, err := x.numbers.read(ctx, b, x.req.By, x.req.Attributes)
 	if err != nil {
 		return err
 	}
@@ -56,27 +60,21 @@ func (x *Exemplars) Find(ctx context.Context, b storage.Batch, rows storage.Bitm
 	if times.MinStart < within.Start || times.MaxStart >= within.End {
 		keepWithin(rows, o.starts, within)
 	}
-	at := func(row int32) Exemplar {
-		behind, _ := slices.BinarySearch(traces.First, uint32(row)+1)
-		return Exemplar{Trace: traces.IDs[behind-1], Start: uint64(o.starts[row]), Duration: o.durations[row]}
+	if !kept {
+		x.byNumber = x.byNumber[:0]
 	}
-	var best []int32 // rows, by the number of an operation
-	err = o.each(rows, func(row int32) { best = append(best, row) }, func(rows, numbers []int32) {
+	return o.each(rows, func(row int32) { x.byNumber = append(x.byNumber, x.of(o.key(int(row)))) }, func(rows, numbers []int32) {
 		for i, row := range rows {
-			has := &best[numbers[i]]
-			if d, longest := o.durations[row], o.durations[*has]; d > longest {
-				*has = row
-			} else if d == longest {
-				if own, other := at(row), at(*has); own.before(&other) {
-					*has = row
-				}
+			has := x.byNumber[numbers[i]]
+			if has == nil || o.durations[row] < has.Duration {
+				continue
+			}
+			behind, _ := slices.BinarySearch(traces.First, uint32(row)+1)
+			if own := (Exemplar{Key: has.Key, Trace: traces.IDs[behind-1], Start: uint64(o.starts[row]), Duration: o.durations[row]}); own.before(has) {
+				*has = own
 			}
 		}
 	})
-	for i := 0; err == nil && i < len(best); i++ {
-		x.note(o.key(int(best[i])), at(best[i]))
-	}
-	return err
 }
 
 // keepWithin leaves in a set the rows that start within a time.
@@ -94,21 +92,18 @@ func keepWithin(rows storage.Bitmap, starts []int64, within storage.TimeRange) {
 	}
 }
 
-func (x *Exemplars) note(k Key, e Exemplar) {
+// of returns the exemplar of an operation, which every span comes before if it is new; nil if none is wanted.
+func (x *Exemplars) of(k Key) *Exemplar {
 	if len(x.req.Services) > 0 && !slices.Contains(x.req.Services, k.Service) {
-		return
+		return nil
 	}
 	k = k.Only(x.req.By)
-	switch has := x.found[k]; {
-	case has == nil && len(x.found) < x.req.Exemplars:
+	if x.found[k] == nil && len(x.found) < x.req.Exemplars {
 		k.Service, k.Name = strings.Clone(k.Service), strings.Clone(k.Name) // or a page of a block stays in memory
-		own := e
-		own.Key = k
-		x.found[k] = &own
+		x.found[k] = &Exemplar{Key: k, Duration: math.MinInt64}
 		x.bytes += rowBytes + int64(len(k.Service)+len(k.Name)+len(k.Attributes))
-	case has != nil && e.before(has):
-		has.Trace, has.Start, has.Duration = e.Trace, e.Start, e.Duration
 	}
+	return x.found[k]
 }
 
 // List returns those that were found, sorted by their keys.

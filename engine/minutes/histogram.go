@@ -29,6 +29,19 @@ func (h *Histogram) Observe(duration int64) {
 	h.addSum(0, uint64(max(duration, 0)))
 }
 
+// Most durations of one kind lie within spareBuckets of each other.
+const spareBuckets, lastBucket = 4, 63
+
+// observeOneOfMany is Observe for a histogram that is trimmed in the end.
+func (h *Histogram) observeOneOfMany(duration int64) {
+	e := BucketOf(duration)
+	if uint(e-h.First) >= uint(len(h.Counts)) {
+		h.widen(e-min(e, spareBuckets), min(e+spareBuckets, lastBucket))
+	}
+	h.Counts[e-h.First]++
+	h.addSum(0, uint64(max(duration, 0)))
+}
+
 // bucket returns the count of a bucket, for which it makes room.
 func (h *Histogram) bucket(e uint8) *uint64 {
 	if i := int(e) - int(h.First); i >= 0 && i < len(h.Counts) {

@@ -12,7 +12,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// OperationFields are what CountOperations reads.
+// OperationFields are what Counter.Operations reads.
 func OperationFields(attributes []storage.Field) []storage.Field {
 	return slices.Concat(SpanFields, []storage.Field{{Of: storage.OfName}}, attributes)
 }
@@ -28,33 +28,57 @@ func (o *operation) hash() uint64 {
 	return mix(mix(0, o.service^o.kind<<16, o.name^o.status<<24), o.others, int32(o.minute))
 }
 
-// operations are those of a batch, numbered from 0 as they are met.
-type operations struct {
-	*columns
-	names       storage.Column // nil: they are not told apart
-	others      attributeSets
+// operationNumbers numbers operations from 0 as they are met: in one batch, or in those of the same live
+// columns.
+type operationNumbers struct {
+	source      uint64 // 0: they hold for one batch
 	byOperation memo[operation, int32]
+	latest      []numberedMinute // by the number that live columns have for an operation, and status
 }
 
-func readOperations(ctx context.Context, b storage.Batch, by Fields, attributes []storage.Field) (*operations, error) {
+// numberedMinute is the operation that a span belongs to if it starts in the same minute as the one before.
+type numberedMinute struct {
+	start  uint64 // of the minute
+	number int32  // 1 + it
+}
+
+// operations are those of a batch.
+type operations struct {
+	*columns
+	*operationNumbers
+	live   storage.RowNumbers
+	names  storage.Column // nil: they are not told apart
+	others attributeSets
+}
+
+// read returns the operations of a batch. kept reports whether the numbers of those before still hold.
+func (n *operationNumbers) read(ctx context.Context, b storage.Batch, by Fields, attributes []storage.Field) (o *operations, kept bool, err error) {
 	c, err := readColumns(ctx, b, OperationFields(attributes)[len(SpanFields):]...)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
-	o := &operations{columns: c, others: attributeSets{numbers: map[[2]int32]int32{}}}
+	o = &operations{columns: c, operationNumbers: n, others: attributeSets{numbers: map[[2]int32]int32{}}}
+	if len(attributes) == 0 {
+		o.live = numbersOf(b)
+	}
+	if kept = n.source != 0 && n.source == o.live.Source; !kept {
+		*n = operationNumbers{source: o.live.Source}
+	}
+	n.latest = extended(n.latest, o.live.OperationCount*(storage.StatusBits+1))
 	if by&ByName != 0 {
 		o.names = c.column(storage.Field{Of: storage.OfName})
 	}
 	for _, f := range attributes {
 		o.others.columns = append(o.others.columns, c.column(f))
 	}
-	return o, c.err
+	return o, kept, c.err
 }
 
 // each yields the rows of a set, some at a time, with the numbers of their operations. Before that it tells
 // first of a row of each one that is new.
 func (o *operations) each(set storage.Bitmap, first func(row int32), yield func(rows, numbers []int32)) error {
-	var rows, services, kinds, statuses, names []int32
+	var rows []int32
+	var picked [4][]int32
 	check := storage.NewCancelCheck(o.ctx)
 	for w := 0; w < len(set); {
 		if err := check.Step(pickedRows); err != nil {
@@ -65,29 +89,60 @@ func (o *operations) each(set storage.Bitmap, first func(row int32), yield func(
 				rows = append(rows, int32(w<<6|bits.TrailingZeros64(word)))
 			}
 		}
-		services, kinds, statuses = storage.Pick(o.service, rows, services), storage.Pick(o.kind, rows, kinds), storage.Pick(o.status, rows, statuses)
-		if o.names != nil {
-			names = storage.Pick(o.names, rows, names)
+		if o.source != 0 {
+			picked[0] = o.numberLive(rows, picked[0], first)
+		} else {
+			o.numberByColumns(rows, &picked, first)
 		}
-		numbers := services // each is read before it is written
-		for i, row := range rows {
-			k := operation{service: services[i], kind: kinds[i], status: statuses[i], minute: OfNanos(uint64(o.starts[row]))}
-			if o.names != nil {
-				k.name = names[i]
-			}
-			if len(o.others.columns) > 0 {
-				k.others = o.others.of(int(row))
-			}
-			n, known := o.byOperation.of(k, k.hash())
-			if !known {
-				*n = int32(len(o.byOperation.entries) - 1)
-				first(row)
-			}
-			numbers[i] = *n
-		}
-		yield(rows, numbers)
+		yield(rows, picked[0])
 	}
 	return nil
+}
+
+// numberLive returns the numbers of some rows of live columns, in the memory of dst.
+func (o *operations) numberLive(rows, dst []int32, first func(row int32)) []int32 {
+	dst = slices.Grow(dst[:0], len(rows))[:len(rows)]
+	latest, operations, flags, starts := o.latest, o.live.Operations, o.live.Flags, o.starts
+	for i, row := range rows {
+		at, start := operations[row]*(storage.StatusBits+1)+uint32(flags[row]&storage.StatusBits), uint64(starts[row])
+		l := &latest[at]
+		if start-l.start >= nanosPerMinute || start < l.start || l.number == 0 {
+			minute := OfNanos(start)
+			*l = numberedMinute{uint64(minute) * nanosPerMinute, 1 + o.number(operation{name: int32(at), minute: minute}, row, first)}
+		}
+		dst[i] = l.number - 1
+	}
+	return dst
+}
+
+// numberByColumns sets picked[0] to the numbers of some rows. The rest is scratch.
+func (o *operations) numberByColumns(rows []int32, picked *[4][]int32, first func(row int32)) {
+	for i, c := range [...]storage.Column{o.service, o.kind, o.status, o.names} {
+		if c != nil {
+			picked[i] = storage.Pick(c, rows, picked[i])
+		}
+	}
+	services, kinds, statuses, names := picked[0], picked[1], picked[2], picked[3]
+	for i, row := range rows {
+		k := operation{service: services[i], kind: kinds[i], status: statuses[i], minute: OfNanos(uint64(o.starts[row]))}
+		if o.names != nil {
+			k.name = names[i]
+		}
+		if len(o.others.columns) > 0 {
+			k.others = o.others.of(int(row))
+		}
+		services[i] = o.number(k, row, first)
+	}
+}
+
+// number returns that of the operation of a row.
+func (o *operations) number(k operation, row int32, first func(row int32)) int32 {
+	n, known := o.byOperation.of(k, k.hash())
+	if !known {
+		*n = int32(len(o.byOperation.entries) - 1)
+		first(row)
+	}
+	return *n
 }
 
 // key returns that of a row.
@@ -99,25 +154,44 @@ func (o *operations) key(row int) Key {
 	return k
 }
 
-// CountOperations counts some rows of a batch. After an error the table has a part.
-func (t *Table) CountOperations(ctx context.Context, b storage.Batch, rows storage.Bitmap, attributes []storage.Field) error {
-	o, err := readOperations(ctx, b, t.view.By, attributes)
+// operationCounts is where the operations count that have a number.
+type operationCounts struct {
+	operationNumbers
+	table  *Table
+	points []countedPoint
+}
+
+type countedPoint struct {
+	*Point        // nil: nowhere
+	errors uint64 // 1 if its spans have failed
+}
+
+// Operations counts some rows of a batch. After an error the table has a part.
+func (c *Counter) Operations(ctx context.Context, b storage.Batch, rows storage.Bitmap, attributes []storage.Field, into *Table) error {
+	n := &c.operations
+	if n.table != into {
+		*n = operationCounts{table: into}
+	}
+	o, kept, err := n.read(ctx, b, into.view.By, attributes)
 	if err != nil {
 		return err
 	}
-	type counter struct {
-		*Point
-		failed bool
+	if !kept {
+		n.points = n.points[:0]
 	}
-	var counters []counter
 	return o.each(rows, func(row int32) {
 		k := o.key(int(row))
-		counters = append(counters, counter{t.row(k).point(OfNanos(uint64(o.starts[row]))), k.Status == storage.StatusError})
+		p := countedPoint{Point: into.row(k).point(OfNanos(uint64(o.starts[row])))}
+		if k.Status == storage.StatusError {
+			p.errors = 1
+		}
+		n.points = append(n.points, p)
 	}, func(rows, numbers []int32) {
+		points, durations, timed := n.points, o.durations, into.view.Durations
 		for i, row := range rows {
-			if to := counters[numbers[i]]; to.Point != nil {
-				if to.count(to.failed); t.view.Durations {
-					to.Durations.Observe(o.durations[row])
+			if to := &points[numbers[i]]; to.Point != nil {
+				if to.Calls, to.Errors = to.Calls+1, to.Errors+to.errors; timed {
+					to.Durations.observeOneOfMany(durations[row])
 				}
 			}
 		}

@@ -45,7 +45,7 @@ func peerEdge(service string, kind int32, names peerNames) (k Key, ok bool) {
 
 // queueOf returns the queue of a producer or consumer. Its name may be empty.
 func queueOf(names peerNames) Node {
-	return Node{names.first(storage.PeerDestination, storage.PeerService, storage.PeerSystem, storage.PeerAddress), Queue}
+	return Node{names.first(storage.QueueNames...), Queue}
 }
 
 // calledBy returns whom a client calls. Its name may be empty.

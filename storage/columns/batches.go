@@ -3,6 +3,7 @@ package columns
 import (
 	"context"
 	"math/bits"
+	"sync"
 
 	"github.com/clewtrace/clew/storage"
 )
@@ -22,7 +23,7 @@ func (p *Part) Batches(ctx context.Context) ([]storage.Batch, error) {
 	out := s.batches(s.runsOfPart(odd, p.outOfWindow))
 	if !p.outOfWindow && odd.sparseAmong(s.traces.n) {
 		for i, b := range out {
-			out[i] = &growingBatch{*b.(*batch), odd}
+			out[i] = &growingBatch{b.(*batch), odd}
 		}
 	}
 	return out, nil
@@ -32,7 +33,7 @@ func (p *Part) Batches(ctx context.Context) ([]storage.Batch, error) {
 func (s *snapshot) batches(runs []*run) (out []storage.Batch) {
 	for _, r := range runs {
 		if len(r.rows) > 0 {
-			out = append(out, &batch{s, r})
+			out = append(out, &batch{s: s, r: r})
 		}
 	}
 	return out
@@ -111,6 +112,10 @@ func (r *run) take(from *run, i int) {
 type batch struct {
 	s *snapshot
 	r *run
+
+	findEnds sync.Once
+	ends     []storage.LinkEnd
+	touched  byte // see Set.Touch
 }
 
 // Rows implements storage.Batch.

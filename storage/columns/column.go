@@ -28,9 +28,9 @@ func (b *batch) Column(ctx context.Context, f storage.Field) (storage.Column, er
 		}
 		return b.attribute(f.Key), nil
 	case storage.OfSpanID:
-		return b.ids(func(r *Row) *trace.SpanID { return &r.SpanID }), nil
+		return b.ids(0, func(r *Row) *trace.SpanID { return &r.SpanID }), nil
 	case storage.OfParentID:
-		return b.ids(func(r *Row) *trace.SpanID { return &r.Parent }), nil
+		return b.ids(hasParentID, func(r *Row) *trace.SpanID { return &r.Parent }), nil
 	case storage.OfStatus:
 		return b.statuses(), nil
 	}
@@ -58,17 +58,17 @@ func (b *batch) tableColumn(f storage.Field, rows, in []uint32) storage.Column {
 	return c
 }
 
-// ids reads IDs of spans; zeros are none.
-func (b *batch) ids(of func(r *Row) *trace.SpanID) storage.Column {
+// ids reads IDs of spans, which the rows have that have some flags.
+func (b *batch) ids(flags uint8, of func(r *Row) *trace.SpanID) storage.Column {
 	return NewSpanIDs(len(b.r.rows), func(row int) []byte {
-		if id := of(b.s.Row(b.r.rows[row])); !id.IsZero() {
-			return id[:]
+		if b.r.flags[row]&flags != flags {
+			return nil
 		}
-		return nil
+		return of(b.s.Row(b.r.rows[row]))[:]
 	}, func() storage.Bitmap {
 		has := storage.NewBitmap(len(b.r.rows))
-		for i, r := range b.r.rows {
-			if !of(b.s.Row(r)).IsZero() {
+		for i, own := range b.r.flags {
+			if own&flags == flags {
 				has.Set(i)
 			}
 		}
@@ -187,14 +187,14 @@ func (a *slotsAhead) touch(b *batch, places []place, from int) {
 
 // listed reads what stands in the rest of a span.
 func (b *batch) listed(f storage.Field) storage.Column {
-	c := &coded{byRow: make([]int32, len(b.r.rows))}
-	var lists Lists
 	needs := hasExtra
 	if f.Of == storage.OfLink || f.Of == storage.OfLinkTrace || f.Of == storage.OfLinkSpan {
 		needs = hasLinks
 	}
+	c := newSparse(len(b.r.rows))
+	var lists Lists
 	for i, flags := range b.r.flags {
-		if c.byRow[i] = -1; flags&needs == 0 {
+		if flags&needs == 0 {
 			continue
 		}
 		row := b.s.Row(b.r.rows[i])
@@ -210,7 +210,7 @@ func (b *batch) listed(f storage.Field) storage.Column {
 			v, ok = lists.Of(f, links, row.Start)
 		}
 		if ok {
-			c.byRow[i], c.values = int32(len(c.values)), append(c.values, v)
+			c.add(i, v)
 		}
 	}
 	return c

@@ -56,16 +56,21 @@ func (c *tabled[T]) Select(set []uint8, in, out storage.Bitmap) {
 	}
 }
 
-// Flags of the rows of a run: the status code in the lowest bits, and what Row.Extra has.
+// Flags of the rows of a run: the status code in the lowest bits, and what else would have to be looked up.
 const (
-	otherStatus uint8 = 3 // none that OTLP knows; also the mask of the code
+	otherStatus uint8 = storage.StatusBits // none that OTLP knows; also the mask of the code
 	hasExtra    uint8 = 1 << 2
 	hasLinks    uint8 = 1 << 3
-	allFlags          = 1 << 4
+	hasParentID uint8 = 1 << 4
+	sharedIDs   uint8 = 1 << 5 // spans of its trace may have the same ID
+	allFlags          = 1 << 6
 )
 
 func (s *Set) flagsOf(row *Row) uint8 {
 	flags := uint8(min(uint32(row.Status), uint32(otherStatus)))
+	if !row.Parent.IsZero() {
+		flags |= hasParentID
+	}
 	if row.Extra.Len() == 0 {
 		return flags
 	}

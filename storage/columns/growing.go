@@ -9,7 +9,7 @@ import (
 
 // growingBatch is a batch of the traces of normal times, where these are nearly all.
 type growingBatch struct {
-	batch
+	*batch
 	outOfWindow traceBits // those out of window; may be nil
 }
 
@@ -25,8 +25,14 @@ func (b traceBits) sparseAmong(n int) bool {
 }
 
 // Growth implements storage.Growing.
-func (b *growingBatch) Growth() storage.Growth {
-	return storage.Growth{Source: b.s.mark, Rows: b.s.nrows, Traces: uint32(b.s.traces.n), Operations: uint32(len(b.s.ops))}
+func (b *growingBatch) Growth(before uint64) storage.Growth {
+	g := storage.Growth{Source: b.s.mark, Rows: b.s.nrows, Operations: uint32(len(b.s.ops))}
+	for _, r := range b.s.runs {
+		if r.times.MinStart < before {
+			g.Traces = r.end()
+		}
+	}
+	return g
 }
 
 // Others implements storage.Growing.
@@ -38,20 +44,15 @@ func (b *growingBatch) Others() []storage.Batch {
 }
 
 // Since implements storage.Growing. It costs what has changed: runs of new traces are not copied.
-func (b *growingBatch) Since(ctx context.Context, earlier storage.Growth) (then, now []storage.Batch, err error) {
+func (b *growingBatch) Since(ctx context.Context, earlier storage.Growth, traces uint32) (then, now []storage.Batch, err error) {
 	m := runBuilder{ctx: ctx, s: b.s.Set}
 	was, is := []*run{m.start(0, 0)}, []*run{m.start(0, 0)} // the last ones are not finished
 	var whole []*run                                        // of new traces
 	for _, r := range b.s.runs {
-		switch {
-		case r.newest <= earlier.Rows:
-			continue
-		case r.traces.Ordinal >= earlier.Traces:
-			whole = append(whole, r)
-			continue
-		}
-		old := min(len(r.last), int(earlier.Traces-r.traces.Ordinal))
-		for i, last := range r.last[:old] {
+		among := func(traces uint32) int { return int(min(max(traces, r.traces.Ordinal), r.end()) - r.traces.Ordinal) }
+		old, end := among(earlier.Traces), among(traces)
+		for i := 0; i < old && r.newest > earlier.Rows; i++ {
+			last := r.last[i]
 			if last <= earlier.Rows {
 				continue
 			}
@@ -63,10 +64,12 @@ func (b *growingBatch) Since(ctx context.Context, earlier storage.Growth) (then,
 			m.order(to, t, last)
 			to.traces.Ordinals = append(to.traces.Ordinals, t)
 		}
-		if old < len(r.last) {
-			rest := m.start(earlier.Traces, len(r.rows)-int(r.traces.First[old]))
-			rest.keep(r, old, len(r.last))
-			whole = append(whole, m.finish(rest))
+		if end-old == len(r.last) {
+			whole = append(whole, r)
+		} else if old < end {
+			some := m.start(r.traces.Ordinal+uint32(old), int(r.traces.First[end]-r.traces.First[old]))
+			some.keep(r, old, end)
+			whole = append(whole, m.finish(some))
 		}
 		if err := ctx.Err(); err != nil {
 			return nil, nil, err

@@ -47,14 +47,18 @@ func (r *run) trace(i int) (from, to uint32) { return r.traces.First[i], r.trace
 // runBuilder makes runs. Not for concurrent use. When its context ends, they are worth
 // nothing.
 type runBuilder struct {
-	ctx   context.Context
-	s     *Set // sealed
-	grown []traceGrowth
-	w     orderer
+	ctx     context.Context
+	s       *Set // sealed
+	grown   []traceGrowth
+	w       orderer
+	ordered []rowRange // of the run at hand: those that were not taken from another
 	// Scratch of distinct.
 	seen  []bool
 	found []uint32
 }
+
+// rowRange is the rows [from, to) of a run.
+type rowRange struct{ from, to int }
 
 // runs orders the traces of a segment that have grown. The others stay as they are.
 func (m *runBuilder) runs(g segment) (out []*run) {
@@ -66,13 +70,16 @@ func (m *runBuilder) runs(g segment) (out []*run) {
 	room := min(g.rows, size+size/32)
 	r := m.start(g.first, room)
 	r.reserve(int(g.end-g.first)/pieces + 16*(pieces-1))
+	m.ordered = m.ordered[:0]
 	for t := g.first; t < g.end; t++ {
 		if len(r.rows) >= size {
 			out = append(out, m.finish(r))
 			r = m.start(t, room)
 		}
 		if m.grown[t].last != 0 {
+			from := len(r.rows)
 			m.order(r, t, m.grown[t].last)
+			m.ordered = append(m.ordered, rowRange{from, len(r.rows)})
 			continue
 		}
 		from, rows := int(t-g.old.traces.Ordinal), len(r.rows)
@@ -81,6 +88,9 @@ func (m *runBuilder) runs(g segment) (out []*run) {
 			to++
 		}
 		r.keep(g.old, from, to)
+	}
+	if g.old != nil && len(out) == 0 {
+		return []*run{m.finishGrown(r, g.old, m.ordered)}
 	}
 	return append(out, m.finish(r))
 }
@@ -121,12 +131,15 @@ func (m *runBuilder) order(r *run, t, last uint32) {
 	}
 	first := uint32(len(r.rows))
 	start, end := uint64(math.MaxUint64), uint64(0)
-	n := len(w.tree.Order)
+	n, shared := len(w.tree.Order), uint8(0)
+	if !w.tree.plain {
+		shared = sharedIDs
+	}
 	rows, starts, durations, flags := extend(&r.rows, n), extend(&r.starts, n), extend(&r.durations, n), extend(&r.flags, n)
 	ops, shapes, resources, parents := extend(&r.ops, n), extend(&r.shapes, n), extend(&r.resources, n), extend(&r.tree.Parent, n)
 	for k, i := range w.tree.Order {
 		row := m.s.Row(w.rows[i])
-		rows[k], starts[k], durations[k], flags[k] = w.rows[i], int64(row.Start), row.Duration(), m.s.flagsOf(row)
+		rows[k], starts[k], durations[k], flags[k] = w.rows[i], int64(row.Start), row.Duration(), m.s.flagsOf(row)|shared
 		ops[k], shapes[k], resources[k] = row.Op, row.Shape, row.Resource
 		start, end = min(start, row.Start), max(end, row.EffectiveEnd())
 		up := w.tree.Parent[k]
@@ -151,39 +164,58 @@ func extend[T any](list *[]T, n int) []T {
 	return (*list)[had:][:n]
 }
 
+// noRun has no rows.
+var noRun = &run{times: storage.Times{MinStart: math.MaxUint64, MinDuration: math.MaxInt64, MaxDuration: math.MinInt64}}
+
 // finish ends the run behind its last trace.
 func (m *runBuilder) finish(r *run) *run {
+	return m.finishGrown(r, noRun, []rowRange{{0, len(r.rows)}})
+}
+
+// finishGrown is finish for a run that has all spans of an old one. The others are among some rows.
+func (m *runBuilder) finishGrown(r, old *run, more []rowRange) *run {
 	r.traces.First = append(r.traces.First, uint32(len(r.rows)))
 	r.traces.Mark = rand.Uint64()
-	times := storage.Times{MinStart: math.MaxUint64, MinDuration: math.MaxInt64, MaxDuration: math.MinInt64}
-	durations, flags, statuses := r.durations[:len(r.starts)], r.flags[:len(r.starts)], uint8(0)
-	for i, start := range r.starts {
-		times.MinStart, times.MaxStart = min(times.MinStart, uint64(start)), max(times.MaxStart, uint64(start))
-		times.MinDuration, times.MaxDuration = min(times.MinDuration, durations[i]), max(times.MaxDuration, durations[i])
-		statuses |= 1 << (flags[i] & otherStatus)
+	times, statuses := old.times, old.statusesIn
+	for _, some := range more {
+		starts := r.starts[some.from:some.to]
+		durations, flags := r.durations[some.from:][:len(starts)], r.flags[some.from:][:len(starts)]
+		for i, start := range starts {
+			times.MinStart, times.MaxStart = min(times.MinStart, uint64(start)), max(times.MaxStart, uint64(start))
+			times.MinDuration, times.MaxDuration = min(times.MinDuration, durations[i]), max(times.MaxDuration, durations[i])
+			statuses |= 1 << (flags[i] & otherStatus)
+		}
 	}
 	for _, last := range r.last {
 		r.newest = max(r.newest, last)
 	}
 	r.times, r.statusesIn = times, statuses
-	r.opsIn, r.shapesIn, r.resourcesIn = m.distinct(r.ops, len(m.s.ops)), m.distinct(r.shapes, len(m.s.shapes)), m.distinct(r.resources, m.s.NumResources())
+	r.opsIn, r.shapesIn = m.distinct(old.opsIn, r.ops, more, len(m.s.ops)), m.distinct(old.shapesIn, r.shapes, more, len(m.s.shapes))
+	r.resourcesIn = m.distinct(old.resourcesIn, r.resources, more, m.s.NumResources())
 	return r
 }
 
-// distinct returns the numbers of a list, each once. All are below n.
-func (m *runBuilder) distinct(list []uint32, n int) []uint32 {
+// distinct returns some numbers and those of some rows of a list, each once. All are below n.
+func (m *runBuilder) distinct(known, list []uint32, rows []rowRange, n int) []uint32 {
 	if len(m.seen) < n {
 		m.seen = make([]bool, n)
 	}
-	seen, found := m.seen, m.found[:0]
-	for _, i := range list {
-		if !seen[i] {
-			seen[i], found = true, append(found, i)
+	seen, found := m.seen, append(m.found[:0], known...)
+	for _, i := range known {
+		seen[i] = true
+	}
+	for _, some := range rows {
+		for _, i := range list[some.from:some.to] {
+			if !seen[i] {
+				seen[i], found = true, append(found, i)
+			}
 		}
 	}
 	for _, i := range found {
 		seen[i] = false
 	}
-	m.found = found
+	if m.found = found; len(found) == len(known) {
+		return known
+	}
 	return slices.Clone(found)
 }

@@ -6,8 +6,10 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"slices"
+	"strconv"
 	"testing"
 
+	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/storage/testseed"
@@ -52,6 +54,12 @@ func TestRunsGrow(t *testing.T) {
 				!slices.Equal(r.traces.First, append(want.traces.First, uint32(len(want.rows)))) {
 				t.Fatalf("step %d: run %d differs from one that is made at once", step, i)
 			}
+			m.finish(want)
+			sorted := func(list []uint32) []uint32 { return slices.Sorted(slices.Values(list)) }
+			if r.times != want.times || r.statusesIn != want.statusesIn || r.newest != want.newest || !slices.Equal(sorted(r.opsIn), sorted(want.opsIn)) ||
+				!slices.Equal(sorted(r.shapesIn), sorted(want.shapesIn)) || !slices.Equal(sorted(r.resourcesIn), sorted(want.resourcesIn)) {
+				t.Fatalf("step %d: run %d says other things of its rows than one that is made at once", step, i)
+			}
 			next, rows = r.end(), rows+len(r.rows)
 		}
 		if int(next) != s.NumTraces() || rows != s.Len() {
@@ -88,7 +96,9 @@ func TestOrderFromRuns(t *testing.T) {
 func appendSpans(t testing.TB, s *Set, rng *rand.Rand, n, first int) {
 	t.Helper()
 	td := ptrace.NewTraces()
-	spans := td.ResourceSpans().AppendEmpty().ScopeSpans().AppendEmpty().Spans()
+	resource := td.ResourceSpans().AppendEmpty()
+	resource.Resource().Attributes().PutInt("first", int64(first))
+	spans := resource.ScopeSpans().AppendEmpty().Spans()
 	for range n {
 		sp := spans.AppendEmpty()
 		var id [16]byte
@@ -102,6 +112,13 @@ func appendSpans(t testing.TB, s *Set, rng *rand.Rand, n, first int) {
 		}
 		sp.SetParentSpanID(parent)
 		sp.SetStartTimestamp(1)
+		if rng.IntN(200) == 0 { // as no span before
+			sp.SetName(strconv.Itoa(first))
+			sp.Attributes().PutBool(sp.Name(), true)
+			sp.SetStartTimestamp(pcommon.Timestamp(2 + first))
+			sp.SetEndTimestamp(3 * sp.StartTimestamp())
+			sp.Status().SetCode(ptrace.StatusCode(first / 3000))
+		}
 	}
 	b, err := (&ptrace.ProtoMarshaler{}).MarshalTraces(td)
 	if err != nil {

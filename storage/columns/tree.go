@@ -20,6 +20,7 @@ type Tree struct {
 	// valid until the next Reset.
 	Order, Parent, Subtree []uint32
 
+	plain         bool // no two spans have the same ID
 	simple        spanTree
 	link          trace.Linker
 	distinctSpans []uint32 // spans of a trace that fast is not for, equal ones once
@@ -55,11 +56,11 @@ const largeTree = 1 << 17
 // Build fills Order, Parent and Subtree. Of equal spans the first one is kept. An error
 // is that of the context; then there is no order.
 func (t *Tree) Build(ctx context.Context, spans TreeSpans) error {
-	plain := t.simple.build(ctx)
+	t.plain = t.simple.build(ctx)
 	if len(t.simple.spans) >= largeTree {
 		t.simple.sorted, t.simple.byID = nil, nil
 	}
-	if !plain {
+	if !t.plain {
 		if err := ctx.Err(); err != nil {
 			return err
 		}

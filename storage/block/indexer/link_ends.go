@@ -10,10 +10,6 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 )
 
-// A row group with more link ends than one in rowsPerLinkEnd, and than fewLinkEnds, has no list of them: it
-// would take more than a byte a span, and columns are read for many at once anyway.
-const rowsPerLinkEnd, fewLinkEnds = 16, 256
-
 // linkEndTable lists spans that have links, and producers: storage.LinkEnd.
 type linkEndTable struct {
 	out  index.LinkEndEncoder
@@ -26,7 +22,7 @@ type linkEndTable struct {
 // find lists the link ends of a row group, without their queues. It reports false if they are too many.
 func (t *linkEndTable) find(l *Layout, g *RowGroup) bool {
 	t.list = t.list[:0]
-	linking, most := g.Links.Rows, max(fewLinkEnds, len(g.Rows)/rowsPerLinkEnd)
+	linking, most := g.Links.Rows, storage.MaxLinkEnds(len(g.Rows))
 	first := 0
 	for _, part := range g.Traces {
 		rows, from := g.Rows[first:first+part.Rows], len(t.list)
