@@ -14,10 +14,10 @@ type segment struct {
 	base Position
 	head int      // bytes of the header; below 0 while it is not known
 	size int64    // up to the end of the last record
-	disk int64    // of the file: more where it was used before
+	disk int64    // of the file: more where it was used before, or is padded
 	end  Position // behind the last record
 
-	file        vfs.File // while active
+	file        vfs.Appender // while active
 	sealed      bool
 	complete    bool     // recs is complete: always but before replay
 	noHeader    bool     // the header could not be read

@@ -40,7 +40,7 @@ func (l *Log) seal() error {
 	if s == nil {
 		return nil
 	}
-	if s.disk > s.size {
+	if max(s.disk, vfs.Padded(s.file, s.size)) > s.size {
 		if err := l.cut(s); err != nil {
 			return fmt.Errorf("seal %s: %w", s.name, err)
 		}
@@ -133,7 +133,7 @@ func (l *Log) createFile(s *segment, head []byte) error {
 		f.Close()
 		return errors.Join(err, l.fs.Remove(tmp))
 	}
-	s.file, s.disk = f, max(s.size, spare)
+	s.file, s.disk = vfs.Uncached(f), max(s.size, spare)
 	l.mu.Lock()
 	l.bytes += s.disk
 	l.mu.Unlock()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/clewtrace/clew/storage/failpoint"
 	"github.com/clewtrace/clew/storage/reasons"
+	"github.com/clewtrace/clew/storage/vfs"
 )
 
 // maxIdleBuffer is the largest buffer that is kept for another batch.
@@ -155,7 +156,7 @@ func (l *Log) writeBatch(b *batch, synced Position) error {
 func (l *Log) accountLocked(seg *segment, b *batch) {
 	seg.size += int64(len(b.buf))
 	seg.end = seg.at(seg.size)
-	if grown := seg.size - seg.disk; grown > 0 {
+	if grown := vfs.Padded(seg.file, seg.size) - seg.disk; grown > 0 {
 		seg.disk += grown
 		l.bytes += grown
 	}
