@@ -3,6 +3,7 @@ package querier_test
 import (
 	"bytes"
 	"context"
+	"math"
 	"math/rand/v2"
 	"strconv"
 	"testing"
@@ -184,6 +185,63 @@ func TestMinutesLeaveNewerTraces(t *testing.T) {
 	ask(before, 3, spans, 3*spans) // which the later one has overtaken
 	ask(after, 4, 2*spans, 3*spans+20)
 	ask(after, 2, 0, 0)
+	push(3, 9, true)
+	last := momentOf(f, set)
+	ask(last, 1, 9*80, 9*82) // what has been counted is kept up
+	ask(last, 4, 0, 0)
+}
+
+// TestMinutesOfOddLiveSpans has a producer share its ID with a span that a link leads to instead, and spans of
+// one operation at both ends of time.
+func TestMinutesOfOddLiveSpans(t *testing.T) {
+	f := newFleet(t, rand.New(rand.NewPCG(testseed.New(t), 0)))
+	td := ptrace.NewTraces()
+	for i, s := range []struct {
+		service   string
+		kind      ptrace.SpanKind
+		trace, id byte
+		start     uint64
+	}{
+		{"shop", ptrace.SpanKindProducer, 1, 1, base + 2},
+		{"stock", ptrace.SpanKindClient, 1, 1, base + 1},
+		{"mail", ptrace.SpanKindConsumer, 2, 1, base + 3},
+		{"clock", ptrace.SpanKindInternal, 3, 1, math.MaxUint64 - 1},
+		{"clock", ptrace.SpanKindInternal, 4, 1, 1},
+	} {
+		rs := td.ResourceSpans().AppendEmpty()
+		rs.Resource().Attributes().PutStr("service.name", s.service)
+		span := rs.ScopeSpans().AppendEmpty().Spans().AppendEmpty()
+		span.SetTraceID(pcommon.TraceID{s.trace})
+		span.SetSpanID(pcommon.SpanID{s.id})
+		span.SetKind(s.kind)
+		span.SetStartTimestamp(pcommon.Timestamp(s.start))
+		span.SetEndTimestamp(pcommon.Timestamp(s.start))
+		if i == 2 {
+			link := span.Links().AppendEmpty()
+			link.SetTraceID(pcommon.TraceID{1})
+			link.SetSpanID(pcommon.SpanID{1})
+		}
+	}
+	raw, err := (&ptrace.ProtoMarshaler{}).MarshalTraces(td)
+	if err == nil {
+		_, err = f.live.sets[0].Append(raw, base)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.inLive[0] = [][]byte{raw}
+	q := newRemembering(f.live, f.blocks, 0)
+	for _, s := range []minutes.Subject{minutes.Operations, minutes.Edges} {
+		req := allMinutes(s)
+		req.From = 0
+		got, err := q.Minutes(t.Context(), tenant.Single, req)
+		if err != nil || len(got.Series) == 0 {
+			t.Fatalf("%v, %+v", err, got)
+		}
+		if how := f.differs(t.Context(), req, got, f.traces(nil)); how != "" {
+			t.Error(how)
+		}
+	}
 }
 
 // TestQueuesFromIndex has the index alone tell of queues, and of peers under their newer name. A call

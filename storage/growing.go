@@ -8,8 +8,8 @@ import "context"
 type Growing interface {
 	Batch
 	// Growth says how far the columns were when the batches were made. It may leave out the last traces if
-	// none of their spans starts before a time: most of them still grow.
-	Growth(before uint64) Growth
+	// all of their spans start after a time: most of them still grow.
+	Growth(upTo uint64) Growth
 	// Since returns those of the first traces, up to a number, that an earlier Growth of the same columns
 	// lacks, or has with fewer spans: as they were then, if they were there, and as they are now. The zero
 	// Growth has none.

@@ -25,10 +25,10 @@ func (b traceBits) sparseAmong(n int) bool {
 }
 
 // Growth implements storage.Growing.
-func (b *growingBatch) Growth(before uint64) storage.Growth {
+func (b *growingBatch) Growth(upTo uint64) storage.Growth {
 	g := storage.Growth{Source: b.s.mark, Rows: b.s.nrows, Operations: uint32(len(b.s.ops))}
 	for _, r := range b.s.runs {
-		if r.times.MinStart < before {
+		if r.times.MinStart <= upTo {
 			g.Traces = r.end()
 		}
 	}

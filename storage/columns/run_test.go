@@ -112,10 +112,10 @@ func appendSpans(t testing.TB, s *Set, rng *rand.Rand, n, first int) {
 		}
 		sp.SetParentSpanID(parent)
 		sp.SetStartTimestamp(1)
-		if rng.IntN(200) == 0 { // as no span before
+		if rng.IntN(200) == 0 { // unlike all others
 			sp.SetName(strconv.Itoa(first))
 			sp.Attributes().PutBool(sp.Name(), true)
-			sp.SetStartTimestamp(pcommon.Timestamp(2 + first))
+			sp.SetStartTimestamp(pcommon.Timestamp(2 + rng.IntN(1<<30)))
 			sp.SetEndTimestamp(3 * sp.StartTimestamp())
 			sp.Status().SetCode(ptrace.StatusCode(first / 3000))
 		}
