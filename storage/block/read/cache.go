@@ -120,6 +120,8 @@ func NewCache(bytes int64, reg prometheus.Registerer) (*Cache, error) {
 			MaxCost:            share,
 			BufferItems:        64,
 			IgnoreInternalCost: true,
+			// Nothing expires, and to wake an idle process costs as much as hundreds of spans.
+			TtlTickerDurationInSec: 24 * 3600,
 			OnExit: func(e *cacheEntry) {
 				if e != nil {
 					c.metrics.held[e.key.part].Sub(float64(e.cost))
