@@ -36,6 +36,9 @@ type operationNumbers struct {
 	latest      []numberedMinute // by the number that live columns have for an operation, and status
 }
 
+// maxKeptNumbers bounds those that one batch leaves to the next: no budget counts their memory.
+const maxKeptNumbers = 32 << 10
+
 // numberedMinute is the operation that a span belongs to if it starts in the same minute as the one before.
 type numberedMinute struct {
 	start  uint64 // of the minute
@@ -61,7 +64,7 @@ func (n *operationNumbers) read(ctx context.Context, b storage.Batch, by Fields,
 	if len(attributes) == 0 {
 		o.live = numbersOf(b)
 	}
-	if kept = n.source != 0 && n.source == o.live.Source; !kept {
+	if kept = n.source != 0 && n.source == o.live.Source && len(n.byOperation.entries) < maxKeptNumbers; !kept {
 		*n = operationNumbers{source: o.live.Source}
 	}
 	n.latest = extended(n.latest, o.live.OperationCount*(storage.StatusBits+1))
