@@ -5,6 +5,7 @@ import (
 	"context"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/engine/minutes/minutestest"
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -308,4 +310,57 @@ func stepsForQueue(t *testing.T, queue string) map[string]bool {
 		steps[step.Step] = true
 	}
 	return steps
+}
+
+// callOfTrace returns the client of a call, which names a peer, or its server.
+func callOfTrace(t *testing.T, id byte, server bool, start, lasts time.Duration) []byte {
+	td := ptrace.NewTraces()
+	rs := td.ResourceSpans().AppendEmpty()
+	span := rs.ScopeSpans().AppendEmpty().Spans().AppendEmpty()
+	span.SetTraceID(pcommon.TraceID{id})
+	span.SetStartTimestamp(pcommon.NewTimestampFromTime(minutesBegin.Add(start)))
+	span.SetEndTimestamp(span.StartTimestamp() + pcommon.Timestamp(lasts))
+	if server {
+		rs.Resource().Attributes().PutStr("service.name", "stock")
+		span.SetKind(ptrace.SpanKindServer)
+		span.SetSpanID(pcommon.SpanID{2})
+		span.SetParentSpanID(pcommon.SpanID{1})
+	} else {
+		rs.Resource().Attributes().PutStr("service.name", "shop")
+		span.SetKind(ptrace.SpanKindClient)
+		span.SetSpanID(pcommon.SpanID{1})
+		span.Attributes().PutStr("peer.service", "warehouse")
+	}
+	raw, err := (&ptrace.ProtoMarshaler{}).MarshalTraces(td)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return raw
+}
+
+// TestMinutesLeaveLateSpansOfOtherTimes has two calls whose clients are in a block, and whose servers are live
+// among spans of other minutes. They are put together for the minutes that they have spans of, and no others.
+func TestMinutesLeaveLateSpansOfOtherTimes(t *testing.T) {
+	f := newFleet(t, rand.New(rand.NewPCG(testseed.New(t), 0)))
+	f.inBlock[nil] = [][]byte{callOfTrace(t, 1, false, 0, time.Second), callOfTrace(t, 2, false, 0, time.Second)}
+	f.blocks.writeGroups(t, f.rng, setOf(t, slices.Concat(f.inBlock[nil]...)), 100, 0)
+	f.inLive[0] = [][]byte{callOfTrace(t, 1, true, time.Minute, time.Second), callOfTrace(t, 2, true, 4*time.Minute, 0), callOfTrace(t, 3, false, 2*time.Minute, time.Hour)}
+	if _, err := f.live.sets[0].Append(slices.Concat(f.inLive[0]...), base); err != nil {
+		t.Fatal(err)
+	}
+	for minute, want := range []bool{true, true, false, false, true, false} {
+		req := allMinutes(minutes.Edges)
+		req.From += minutes.Minute(minute)
+		req.To = req.From + 1
+		got, err := newRemembering(f.live, f.blocks, 64<<20).Minutes(t.Context(), tenant.Single, req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if how := f.differs(t.Context(), req, got, f.traces(nil)); how != "" {
+			t.Error(how)
+		}
+		if joined := slices.ContainsFunc(got.Plan, func(s traceql.PlanStep) bool { return s.Step == "count traces of several sources" }); joined != want {
+			t.Errorf("minute %d: traces were put together: %t, want %t", minute, joined, want)
+		}
+	}
 }

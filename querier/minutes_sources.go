@@ -89,8 +89,11 @@ func (c *minuteCount) setsInRange(i int32) (out []*spanSet) {
 	return out
 }
 
-func (c *minuteCount) inRange(set *spanSet) bool {
-	return minutes.OfNanos(set.starts.from) < c.req.To && minutes.OfNanos(set.starts.to) >= c.req.From
+func (c *minuteCount) inRange(set *spanSet) bool { return c.overlaps(set.starts) }
+
+// overlaps reports whether a time has a minute of the request.
+func (c *minuteCount) overlaps(e extent) bool {
+	return minutes.OfNanos(e.from) < c.req.To && minutes.OfNanos(e.to) >= c.req.From
 }
 
 // fromIndex returns what the index of a block has counted; ok is false if that is not what is asked. An

@@ -39,10 +39,17 @@ type homes struct {
 	moved map[uint64]bool // hashes of traces that a source has which is not indexed
 }
 
-// note adds traces, given by the sum of their digests, that the same sets have. It returns their home; nil
-// if they do not matter.
-func (hs *homes) note(sets []*spanSet, digest uint64) *home {
-	if len(sets) < 2 || !slices.ContainsFunc(sets, hs.count.inRange) {
+// liveTrace is where live sources have a split trace.
+type liveTrace struct {
+	sets    []*spanSet
+	inRange bool // it may have spans of the time of the request there
+}
+
+// note adds traces, given by the sum of their digests, that the same blocks and live sets have. It returns
+// their home; nil if they do not matter.
+func (hs *homes) note(blocks []*spanSet, live liveTrace, digest uint64) *home {
+	sets := append(blocks, live.sets...)
+	if len(sets) < 2 || !live.inRange && !slices.ContainsFunc(blocks, hs.count.inRange) {
 		return nil
 	}
 	byAge := func(a, b *spanSet) int { return a.Compare(b.Key) }
@@ -83,7 +90,7 @@ func (c *minuteCount) findHomes(ctx context.Context) (*homes, error) {
 		for _, part := range m.Parts {
 			sets = c.appendBlock(sets, split.sourceOf[part])
 		}
-		if h := hs.note(sets, m.Digest); h != nil {
+		if h := hs.note(sets, liveTrace{}, m.Digest); h != nil {
 			h.indexed = append(h.indexed, m.Hashes)
 		}
 	}
@@ -95,23 +102,24 @@ func (c *minuteCount) findHomes(ctx context.Context) (*homes, error) {
 		hash := rest[0].hash & split.mask
 		sets = sets[:0]
 		split.eachPart(hash, func(part int) { sets = c.appendBlock(sets, split.sourceOf[part]) })
-		hs.note(sets, -traceindex.Digest(hash))
+		hs.note(sets, liveTrace{}, -traceindex.Digest(hash))
 		for ; len(rest) > 0 && rest[0].hash&split.mask == hash; rest = rest[1:] {
 			if own := c.scan.spanSets[rest[0].list]; len(own) > 0 && !own[0].live() {
 				sets = c.appendBlock(sets, rest[0].list)
 			}
 		}
 		hs.moved[hash] = true
-		if h := hs.note(append(sets, live[hash]...), traceindex.Digest(hash)); h != nil {
+		if h := hs.note(sets, live[hash], traceindex.Digest(hash)); h != nil {
 			h.others = append(h.others, hash)
 		}
 	}
 	return hs, nil
 }
 
-// liveSplitTraces returns, by hash, the batches of live sources that have a split trace.
-func (c *minuteCount) liveSplitTraces(ctx context.Context) (map[uint64][]*spanSet, error) {
-	split, out := c.plan.split, map[uint64][]*spanSet{}
+// liveSplitTraces returns those that live sources have, by hash. Each goes by its own times: late spans of a
+// block lie in batches of a later time, and would have the block read for every request about that.
+func (c *minuteCount) liveSplitTraces(ctx context.Context) (map[uint64]liveTrace, error) {
+	split, out := c.plan.split, map[uint64]liveTrace{}
 	for _, set := range c.scan.allSets {
 		if !set.live() || c.plan.sources[set.source].failed || len(split.unindexed.list) == 0 {
 			continue
@@ -122,7 +130,8 @@ func (c *minuteCount) liveSplitTraces(ctx context.Context) (map[uint64][]*spanSe
 		}
 		for at := range t.IDs {
 			if hash := traceindex.Hash(&t.IDs[at]); len(split.unindexed.of(hash)) > 0 {
-				out[hash&split.mask] = append(out[hash&split.mask], set)
+				known := out[hash&split.mask]
+				out[hash&split.mask] = liveTrace{append(known.sets, set), known.inRange || c.overlaps(extent{t.Start[at], t.End[at]})}
 			}
 		}
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -14,9 +15,10 @@ import (
 
 const (
 	dutiesRate = steadyRate // spans a second
-	// Spans of dutiesPast are in blocks, and have come for dutiesBefore, when the measuring begins.
-	// dutiesWindow is a whole ingester.block.max_age, and has one look for late spans.
-	dutiesPast, dutiesBefore, dutiesWindow = 6 * time.Minute, 2 * time.Minute, 5 * time.Minute
+	// Spans of dutiesPast are in blocks, and have come for dutiesBefore, when the measuring begins. By then
+	// traces go on behind a block, as they do ever after. dutiesWindow is twice ingester.block.max_age, and has
+	// two looks for late spans.
+	dutiesPast, dutiesBefore, dutiesWindow = 6 * time.Minute, 6 * time.Minute, 10 * time.Minute
 )
 
 // dutiesRules are those of a small team.
@@ -91,14 +93,12 @@ func (l *lab) sideBySide(settings ...[]string) (cpu []float64, last map[string]f
 		return nil, nil, err
 	}
 	cpu = make([]float64, len(servers))
-	for phase, d := range []time.Duration{dutiesBefore, dutiesWindow} { // the last one counts
-		err := inParallel(servers, func(i int, s *server) (err error) {
-			cpu[i], err = l.cpuUnder(s, l.seed+uint64(phase), d)
-			return err
-		})
-		if err != nil {
-			return nil, nil, err
-		}
+	err = inParallel(servers, func(i int, s *server) (err error) {
+		cpu[i], err = l.cpuInWindow(s)
+		return err
+	})
+	if err != nil {
+		return nil, nil, err
 	}
 	last, err = servers[len(servers)-1].metrics()
 	return cpu, last, err
@@ -115,13 +115,21 @@ func inParallel(servers []*server, do func(i int, s *server) error) error {
 	return errors.Join(errs...)
 }
 
-// cpuUnder returns what a server takes while it gets spans for some time.
-func (l *lab) cpuUnder(s *server, seed uint64, d time.Duration) (seconds float64, err error) {
-	before, err := procCPU(s.pid())
-	if err != nil {
-		return 0, err
+// cpuInWindow returns what a server takes in dutiesWindow. It is one stream of spans with those before, as
+// late ones come at once when a stream ends.
+func (l *lab) cpuInWindow(s *server) (seconds float64, err error) {
+	var before time.Duration
+	read := make(chan error, 1)
+	timer := time.AfterFunc(dutiesBefore, func() {
+		var err error
+		before, err = procCPU(s.pid())
+		read <- err
+	})
+	_, err = l.send(l.ctx, traffic{to: []*server{s}, seed: l.seed, spans: int64(dutiesRate * (dutiesBefore + dutiesWindow).Seconds()), rate: dutiesRate})
+	if timer.Stop() {
+		return 0, cmp.Or(err, errors.New("the spans were sent before the measuring began"))
 	}
-	if _, err := l.send(l.ctx, traffic{to: []*server{s}, seed: seed, spans: int64(dutiesRate * d.Seconds()), rate: dutiesRate}); err != nil {
+	if err = errors.Join(err, <-read); err != nil {
 		return 0, err
 	}
 	after, err := procCPU(s.pid())
