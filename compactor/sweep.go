@@ -99,8 +99,8 @@ func (c *Compactor) sweepTenant(ctx context.Context, id tenant.ID) (kept int, er
 		return 0, err
 	}
 	before := now.Add(-orphanAge)
-	if c.store.Local() && c.started.After(before) {
-		before = c.started // this process alone writes here: who began earlier is gone
+	if started := c.startedFor(now); c.store.Local() && started.After(before) {
+		before = started // this process alone writes here: who began earlier is gone
 	}
 	if err := traceindex.DeleteOrphans(ctx, c.store, id, before); err != nil {
 		return 0, err
@@ -153,6 +153,15 @@ func (c *Compactor) sweepTenant(ctx context.Context, id tenant.ID) (kept int, er
 	c.m.orphans.Add(float64(len(a.Blocks)))
 	c.log.Info("unfinished blocks are deleted", "tenant", id, "blocks", len(a.Blocks))
 	return kept, nil
+}
+
+// startedFor returns when this process began, given the time of the store. If that is behind, as after the clock
+// was set back, all that is written seems to be older than the process, and no long merge would be finished.
+func (c *Compactor) startedFor(now time.Time) time.Time {
+	if byStore := now.Add(maxSkew - time.Since(c.started)).Round(0); byStore.Before(c.started) {
+		return byStore
+	}
+	return c.started
 }
 
 // folders lists the blocks of a tenant that have objects.

@@ -3,11 +3,13 @@ package compactor
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/manifest"
 )
@@ -122,5 +124,50 @@ func TestLostList(t *testing.T) {
 				t.Errorf("rebuilt: %v: block %s of level %d is gone", rebuilt, e.ID, e.Level)
 			}
 		}
+	}
+}
+
+// onDisk is a store in memory that counts as a local one.
+type onDisk struct{ *backendtest.Memory }
+
+func (onDisk) Local() bool { return true }
+
+// TestOrphansOnDisk has what an earlier process left deleted at once, and what this one works on kept, whatever
+// times the files have.
+func TestOrphansOnDisk(t *testing.T) {
+	for _, c := range []struct {
+		name         string
+		first, later time.Duration // by which files are ahead
+	}{
+		{"one clock", 0, 0},
+		{"a file server that is behind", -2 * time.Hour, -2 * time.Hour},
+		{"a clock that is set back", 0, -2 * time.Hour},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			ahead := c.first
+			l := newLab(t, onDisk{&backendtest.Memory{Now: func() time.Time { return time.Now().Add(ahead) }}}, 2)
+			unfinished := func() ulid.ULID {
+				b := ulid.Make()
+				if err := errors.Join(l.commit("a"), l.store.Put(t.Context(), backend.BlockPrefix("a", b)+block.DataObject, nil)); err != nil {
+					t.Fatal(err)
+				}
+				return b
+			}
+			left := unfinished()
+			time.Sleep(time.Millisecond)
+			compactor := l.compactor(DefaultConfig())
+			compactor.now = time.Now
+			if l.sweep(compactor); l.folders("a")[left] {
+				t.Errorf("%s: what a crash has left stays", c.name)
+			}
+			ahead = c.later
+			time.Sleep(resyncInterval)
+			running := unfinished()
+			time.Sleep(quietSweepInterval)
+			compactor.ListChanged("a")
+			if l.sweep(compactor); !l.folders("a")[running] {
+				t.Errorf("%s: the output of a merge that runs is deleted", c.name)
+			}
+		})
 	}
 }
