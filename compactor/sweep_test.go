@@ -143,7 +143,7 @@ func TestOrphansOnDisk(t *testing.T) {
 		{"a file server that is behind", -2 * time.Hour, -2 * time.Hour},
 		{"a clock that is set back", 0, -2 * time.Hour},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		run := func(t *testing.T) {
 			ahead := c.first
 			l := newLab(t, onDisk{&backendtest.Memory{Now: func() time.Time { return time.Now().Add(ahead) }}}, 2)
 			unfinished := func() ulid.ULID {
@@ -158,7 +158,7 @@ func TestOrphansOnDisk(t *testing.T) {
 			compactor := l.compactor(DefaultConfig())
 			compactor.now = time.Now
 			if l.sweep(compactor); l.folders("a")[left] {
-				t.Errorf("%s: what a crash has left stays", c.name)
+				t.Error("what a crash has left stays")
 			}
 			ahead = c.later
 			time.Sleep(resyncInterval)
@@ -166,8 +166,9 @@ func TestOrphansOnDisk(t *testing.T) {
 			time.Sleep(quietSweepInterval)
 			compactor.ListChanged("a")
 			if l.sweep(compactor); !l.folders("a")[running] {
-				t.Errorf("%s: the output of a merge that runs is deleted", c.name)
+				t.Error("the output of a merge that runs is deleted")
 			}
-		})
+		}
+		t.Run(c.name, func(t *testing.T) { synctest.Test(t, run) })
 	}
 }
