@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -83,6 +84,46 @@ func TestManyOperations(t *testing.T) {
 		got, err := q.Minutes(t.Context(), tenant.Single, &minutes.Request{From: minutes.Of(minutesBegin), To: minutes.Of(minutesBegin) + 1, Step: 1, By: by})
 		if refusedBy(t, err) != want || err == nil && got.Series[0].Total().Calls != 5000 {
 			t.Errorf("by %d: %v, %+v", by, err, got)
+		}
+	}
+}
+
+// TestOperationsOfManyBatches has more of them in live columns than one batch leaves to the next. Those of
+// the later batches count for their own services.
+func TestOperationsOfManyBatches(t *testing.T) {
+	spans := make([]*oSpan, 60_000)
+	for i := range spans {
+		spans[i] = &oSpan{trace: [16]byte{1, byte(i), byte(i >> 8)}, id: [8]byte{1}, service: fmt.Sprint("s", i/20_000), name: fmt.Sprint("GET /", i), start: base}
+	}
+	q := newRemembering(sets{setOf(t, encode(t, spans))}, newMemoryBlocks(nil), 64<<20)
+	got, err := q.Minutes(t.Context(), tenant.Single, &minutes.Request{From: minutes.Of(minutesBegin), To: minutes.Of(minutesBegin) + 1, Step: 1, By: minutes.ByService})
+	if err != nil || len(got.Series) != 3 {
+		t.Fatalf("%v, %+v", err, got)
+	}
+	for _, s := range got.Series {
+		if s.Total().Calls != 20_000 {
+			t.Errorf("%s has %d calls, want 20000", s.Service, s.Total().Calls)
+		}
+	}
+}
+
+// TestCallInManyBlocks has one call pushed into ever more blocks, past those of which each pair is looked up.
+// Counting operations finds the copies, which edges then go by.
+func TestCallInManyBlocks(t *testing.T) {
+	f := newFleet(t, rand.New(rand.NewPCG(testseed.New(t), 0)))
+	q, call := newRemembering(sets{}, f.blocks, 64<<20), slices.Concat(callOfTrace(t, 1, false, 0, time.Second), callOfTrace(t, 1, true, 0, time.Second))
+	f.inBlock[nil] = [][]byte{call}
+	for blocks := 1; blocks <= 20; blocks++ {
+		f.blocks.writeGroups(t, f.rng, setOf(t, call), 100, 0)
+		for _, s := range []minutes.Subject{minutes.Operations, minutes.Edges} {
+			req := allMinutes(s)
+			got, err := q.Minutes(t.Context(), tenant.Single, req)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if how := f.differs(t.Context(), req, got, f.traces(nil)); how != "" {
+				t.Fatalf("%d blocks: %s", blocks, how)
+			}
 		}
 	}
 }
