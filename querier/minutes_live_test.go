@@ -15,6 +15,7 @@ import (
 
 	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/engine/minutes/minutestest"
+	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/columns"
@@ -362,5 +363,27 @@ func TestMinutesLeaveLateSpansOfOtherTimes(t *testing.T) {
 		if joined := slices.ContainsFunc(got.Plan, func(s traceql.PlanStep) bool { return s.Step == "count traces of several sources" }); joined != want {
 			t.Errorf("minute %d: traces were put together: %t, want %t", minute, joined, want)
 		}
+	}
+}
+
+// TestLiveBatchesAreOneWave has traces of a block go on in more live batches than sources are read at once.
+// The block is read for all of them together.
+func TestLiveBatchesAreOneWave(t *testing.T) {
+	f := newFleet(t, rand.New(rand.NewPCG(testseed.New(t), 0)))
+	for minute := range 3 {
+		f.inBlock[nil], f.inLive[0] = append(f.inBlock[nil], callsOfMinute(t, minute, 5, true)), append(f.inLive[0], callsOfMinute(t, minute, 420, false))
+	}
+	f.blocks.writeGroups(t, f.rng, setOf(t, slices.Concat(f.inBlock[nil]...)), 100, 0)
+	cfg, req := querier.DefaultConfig(), allMinutes(minutes.Edges)
+	cfg.Concurrency = 1
+	got, err := querier.New(cfg, sets{setOf(t, slices.Concat(f.inLive[0]...))}, f.blocks, querier.Options{}).Minutes(t.Context(), tenant.Single, req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if how := f.differs(t.Context(), req, got, f.traces(nil)); how != "" {
+		t.Error(how)
+	}
+	if waves := slices.DeleteFunc(got.Plan, func(s traceql.PlanStep) bool { return s.Step != "count traces of several sources" }); len(waves) != 1 {
+		t.Errorf("%d waves, want 1", len(waves))
 	}
 }
