@@ -130,8 +130,11 @@ func (c *minuteCount) liveSplitTraces(ctx context.Context) (map[uint64]liveTrace
 		}
 		for at := range t.IDs {
 			if hash := traceindex.Hash(&t.IDs[at]); len(split.unindexed.of(hash)) > 0 {
-				known := out[hash&split.mask]
-				out[hash&split.mask] = liveTrace{append(known.sets, set), known.inRange || c.overlaps(extent{t.Start[at], t.End[at]})}
+				known, starts := out[hash&split.mask], extent{t.Start[at], t.End[at]}
+				if t.Source == 0 { // an ingester of the first release tells ends as they came, which may be before starts
+					starts = set.starts
+				}
+				out[hash&split.mask] = liveTrace{append(known.sets, set), known.inRange || c.overlaps(starts)}
 			}
 		}
 	}
