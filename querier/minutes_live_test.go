@@ -315,28 +315,13 @@ func stepsForQueue(t *testing.T, queue string) map[string]bool {
 
 // callOfTrace returns the client of a call, which names a peer, or its server.
 func callOfTrace(t *testing.T, id byte, server bool, start, lasts time.Duration) []byte {
-	td := ptrace.NewTraces()
-	rs := td.ResourceSpans().AppendEmpty()
-	span := rs.ScopeSpans().AppendEmpty().Spans().AppendEmpty()
-	span.SetTraceID(pcommon.TraceID{id})
-	span.SetStartTimestamp(pcommon.NewTimestampFromTime(minutesBegin.Add(start)))
-	span.SetEndTimestamp(span.StartTimestamp() + pcommon.Timestamp(lasts))
+	s := oSpan{id: [8]byte{1}, service: "shop", kind: int(ptrace.SpanKindClient), attrs: []oAttr{{"peer.service", "warehouse"}}}
 	if server {
-		rs.Resource().Attributes().PutStr("service.name", "stock")
-		span.SetKind(ptrace.SpanKindServer)
-		span.SetSpanID(pcommon.SpanID{2})
-		span.SetParentSpanID(pcommon.SpanID{1})
-	} else {
-		rs.Resource().Attributes().PutStr("service.name", "shop")
-		span.SetKind(ptrace.SpanKindClient)
-		span.SetSpanID(pcommon.SpanID{1})
-		span.Attributes().PutStr("peer.service", "warehouse")
+		s = oSpan{id: [8]byte{2}, parent: s.id, service: "stock", kind: int(ptrace.SpanKindServer)}
 	}
-	raw, err := (&ptrace.ProtoMarshaler{}).MarshalTraces(td)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return raw
+	s.trace, s.start = [16]byte{id}, uint64(minutesBegin.Add(start).UnixNano())
+	s.end = s.start + uint64(lasts)
+	return encode(t, []*oSpan{&s})
 }
 
 // TestMinutesLeaveLateSpansOfOtherTimes has two calls whose clients are in a block, and whose servers are live
