@@ -37,7 +37,7 @@ func compareFar(a, b farSpan) int {
 
 // Identities implements storage.Identifier. Spans of a trace have the same order in both
 // processes, also those that share ID and start. The other one may have got more meanwhile.
-func (b *farBatch) Identities(ctx context.Context, rows []uint32) ([][32]byte, error) {
+func (b *farBatch) Identities(ctx context.Context, by trace.Likeness, rows []uint32) ([][32]byte, error) {
 	t, err := b.Traces(ctx)
 	if err != nil {
 		return nil, err
@@ -50,7 +50,7 @@ func (b *farBatch) Identities(ctx context.Context, rows []uint32) ([][32]byte, e
 	}
 	out := make([][32]byte, len(rows))
 	for some := range slices.Chunk(list, assembleChunk) {
-		if err := b.identify(ctx, t, some, rows, out); err != nil {
+		if err := b.identify(ctx, by, t, some, rows, out); err != nil {
 			return nil, err
 		}
 	}
@@ -58,7 +58,7 @@ func (b *farBatch) Identities(ctx context.Context, rows []uint32) ([][32]byte, e
 }
 
 // identify sets the identities of those rows that belong to some traces.
-func (b *farBatch) identify(ctx context.Context, t *storage.TraceRows, list []int, rows []uint32, out [][32]byte) error {
+func (b *farBatch) identify(ctx context.Context, by trace.Likeness, t *storage.TraceRows, list []int, rows []uint32, out [][32]byte) error {
 	here, err := b.fetch(ctx, t, list)
 	if err != nil {
 		return err
@@ -68,7 +68,7 @@ func (b *farBatch) identify(ctx context.Context, t *storage.TraceRows, list []in
 		for i := range all {
 			all[i] = uint32(i)
 		}
-		ids, err := batch.(storage.Identifier).Identities(ctx, all)
+		ids, err := batch.(storage.Identifier).Identities(ctx, by, all)
 		if err != nil {
 			return err
 		}

@@ -6,8 +6,6 @@ import (
 	"context"
 	"slices"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/trace"
@@ -145,45 +143,4 @@ func (s *Spans) Close() {
 		s.release()
 	}
 	s.columns, s.release = spanColumns{}, nil
-}
-
-// identifiedAtOnce is how many batches tell identities at the same time, each of which may take identifyingBytes.
-const (
-	identifiedAtOnce = 4
-	identifyingBytes = 16 << 20
-)
-
-// identities returns the identity of each span.
-func (s *Spans) identities(ctx context.Context, list []span) (func(span) [32]byte, error) {
-	rows := make([][]uint32, len(s.batches))
-	for _, p := range list {
-		rows[p.batch] = append(rows[p.batch], p.row)
-	}
-	ids := make([][][32]byte, len(s.batches))
-	g, ctx := errgroup.WithContext(ctx)
-	if account := memory.Of(ctx); account == nil || account.HasRoom(identifiedAtOnce*identifyingBytes) {
-		g.SetLimit(identifiedAtOnce)
-	} else {
-		g.SetLimit(1)
-	}
-	for n := range rows {
-		if len(rows[n]) == 0 {
-			continue
-		}
-		g.Go(func() (err error) {
-			slices.Sort(rows[n])
-			rows[n] = slices.Compact(rows[n])
-			step, done := memory.Step(ctx)
-			defer done()
-			ids[n], err = s.identitiesIn(step, n, rows[n])
-			return err
-		})
-	}
-	if err := g.Wait(); err != nil {
-		return nil, err
-	}
-	return func(p span) [32]byte {
-		at, _ := slices.BinarySearch(rows[p.batch], p.row)
-		return ids[p.batch][at]
-	}, nil
 }

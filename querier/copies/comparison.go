@@ -39,7 +39,8 @@ type Comparison struct {
 // candidate is two spans that may be equal, and where their trace is.
 type candidate struct {
 	Shared
-	a, b span
+	a, b  span
+	equal bool
 }
 
 // Run returns which spans of the traces are copies. An error of a source is a *SideError.
@@ -88,7 +89,7 @@ func (c *Comparison) add(ctx context.Context, s Shared) (err error) {
 			from++
 		}
 		for i := from; i < len(c.a) && compareSpans(c.a[i], p) == 0; i++ {
-			c.candidates = append(c.candidates, candidate{s, c.a[i], p})
+			c.candidates = append(c.candidates, candidate{Shared: s, a: c.a[i], b: p})
 		}
 	}
 	if len(c.candidates) == before {
@@ -118,24 +119,15 @@ func (c *Comparison) confirm(ctx context.Context) error {
 		return nil
 	}
 	defer func() { c.candidates = list[:0] }()
-	a, b := make([]span, len(list)), make([]span, len(list))
-	for i := range list {
-		a[i], b[i] = list[i].a, list[i].b
-	}
-	idOfA, err := c.Earlier.identities(ctx, a)
-	if err != nil {
-		return &SideError{false, err}
-	}
-	idOfB, err := c.Later.identities(ctx, b)
-	if err != nil {
-		return &SideError{true, err}
+	if err := c.markEqual(ctx); err != nil {
+		return err
 	}
 	for from, to := 0, 0; from < len(list); from = to {
 		s := list[from].Shared
 		first, f := c.Earlier.fragment(s.Earlier), c.Later.fragment(s.Later)
 		var spans []uint32
 		for to = from; to < len(list) && list[to].Shared == s; to++ {
-			if p := &list[to]; idOfA(p.a) == idOfB(p.b) {
+			if p := &list[to]; p.equal {
 				spans = append(spans, p.b.row-f.from)
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/trace"
 )
 
 // Traces that two blocks share are few, and lie in nearly every batch. So excerpts are read: whole columns
@@ -56,7 +57,7 @@ func (s *Spans) want(list []Shared, place func(Shared) uint32) {
 }
 
 // identitiesIn returns those of some rows of batch n, which ascend.
-func (s *Spans) identitiesIn(ctx context.Context, n int, rows []uint32) ([][32]byte, error) {
+func (s *Spans) identitiesIn(ctx context.Context, by trace.Likeness, n int, rows []uint32) ([][32]byte, error) {
 	traces := make([]uint32, len(rows))
 	for i, row := range rows {
 		next, _ := slices.BinarySearch(s.traces[n].First, row+1)
@@ -74,5 +75,5 @@ func (s *Spans) identitiesIn(ctx context.Context, n int, rows []uint32) ([][32]b
 	for i, row := range rows {
 		there[i] = e.rowOf(traces[i], row)
 	}
-	return b.Identities(ctx, there)
+	return b.Identities(ctx, by, there)
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/trace"
 )
 
 // sharedIDs notes that a tree asks for more than IDs.
@@ -113,7 +114,7 @@ func (s *identified) read(ctx context.Context) error {
 		}
 		slices.Sort(p.rows)
 		var err error
-		if p.ids, err = b.Identities(ctx, p.rows); err != nil {
+		if p.ids, err = b.Identities(ctx, trace.SameMeaning, p.rows); err != nil {
 			return err
 		}
 		if p.kinds, err = b.Column(ctx, storage.Field{Of: storage.OfKind}); err != nil {

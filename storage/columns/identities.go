@@ -11,13 +11,13 @@ import (
 var _ storage.Identifier = (*batch)(nil)
 
 // Identities implements storage.Identifier.
-func (b *batch) Identities(ctx context.Context, rows []uint32) ([][32]byte, error) {
+func (b *batch) Identities(ctx context.Context, by trace.Likeness, rows []uint32) ([][32]byte, error) {
 	slots := storage.ComputeSlotsOf(ctx)
 	if err := slots.Acquire(ctx); err != nil {
 		return nil, err
 	}
 	defer slots.Release()
-	var ids trace.Identities
+	ids := trace.Identities{By: by}
 	var e Emitter
 	out, check := make([][32]byte, len(rows)), storage.NewCancelCheck(ctx)
 	for i, at := range rows {

@@ -1,10 +1,26 @@
 package trace
 
+import "crypto/sha256"
+
+// Likeness says which spans have the same hash.
+type Likeness uint8
+
+const (
+	// SameMeaning is that of Identity.
+	SameMeaning Likeness = iota
+	// SameBytes is for spans that are written alike, with their resources and scopes, as those of a
+	// request that was sent again are. They mean the same, and it takes a tenth of the time to tell.
+	SameBytes
+)
+
 // Identities computes the identities of many spans. It hashes each resource and each scope
 // once. The zero value is ready. Not for concurrent use.
 type Identities struct {
+	By Likeness // must not change
+
 	resources map[uint32]*envelope
 	scopes    map[uint32][32]byte
+	hashed    []byte // scratch
 }
 
 // Of is Identity for a resource and a scope that have numbers: the same number always comes
@@ -16,17 +32,28 @@ func (s *Identities) Of(resource uint32, resourceRaw []byte, scope uint32, scope
 	r, ok := s.resources[resource]
 	if !ok {
 		r = &envelope{shown: shownResource(nil, resourceRaw)}
-		if r.hash, err = contentHash(resourceRaw, resourceSpansMessage); err != nil {
+		if r.hash, err = s.hash(resourceRaw, resourceSpansMessage); err != nil {
 			return id, err
 		}
 		s.resources[resource] = r
 	}
 	c, ok := s.scopes[scope]
 	if !ok {
-		if c, err = contentHash(scopeRaw, scopeSpansMessage); err != nil {
+		if c, err = s.hash(scopeRaw, scopeSpansMessage); err != nil {
 			return id, err
 		}
 		s.scopes[scope] = c
 	}
+	if s.By == SameBytes {
+		s.hashed = append(append(append(s.hashed[:0], r.hash[:]...), c[:]...), span...)
+		return sha256.Sum256(s.hashed), nil
+	}
 	return identity(r, c, span)
+}
+
+func (s *Identities) hash(b []byte, m *message) ([32]byte, error) {
+	if s.By == SameBytes {
+		return sha256.Sum256(b), nil
+	}
+	return contentHash(b, m)
 }

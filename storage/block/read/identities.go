@@ -13,23 +13,23 @@ var _ storage.Identifier = (*batch)(nil)
 
 // Identities implements storage.Identifier. Beside the IDs of all spans it decodes the pages
 // alone that have the rows.
-func (b *batch) Identities(ctx context.Context, rows []uint32) ([][32]byte, error) {
+func (b *batch) Identities(ctx context.Context, by trace.Likeness, rows []uint32) ([][32]byte, error) {
 	parents, err := b.parentIDs(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return b.identities(ctx, rows, parents, rows)
+	return b.identities(ctx, by, rows, parents, rows)
 }
 
 // identities is Identities where the parent ID of rows[i] is in row at[i] of a column.
-func (b *batch) identities(ctx context.Context, rows []uint32, parents storage.Column, at []uint32) ([][32]byte, error) {
+func (b *batch) identities(ctx context.Context, by trace.Likeness, rows []uint32, parents storage.Column, at []uint32) ([][32]byte, error) {
 	t, err := b.TraceIDs(ctx)
 	if err != nil {
 		return nil, err
 	}
 	f := traceReaders.Get().(*traceReader)
 	defer traceReaders.Put(f)
-	m := identifier{traceReader: f, traces: t, parents: parents, at: at, out: make([][32]byte, 0, len(rows))}
+	m := identifier{traceReader: f, traces: t, parents: parents, at: at, ids: trace.Identities{By: by}, out: make([][32]byte, 0, len(rows))}
 	first := uint32(0) // row of the batch, of a page
 	for _, g := range b.groups {
 		r := b.b.pooledGroup(b.x, g.number)

@@ -59,7 +59,7 @@ func checkIdentities(t *testing.T, rng *rand.Rand, s storage.Source) {
 				}
 			}
 		}
-		got, err := b.(storage.Identifier).Identities(t.Context(), rows)
+		got, err := b.(storage.Identifier).Identities(t.Context(), trace.SameMeaning, rows)
 		if err != nil || len(got) != len(rows) {
 			t.Fatalf("%s: %d identities of %d rows, %v", s.Name(), len(got), len(rows), err)
 		}
@@ -78,7 +78,7 @@ func checkIdentities(t *testing.T, rng *rand.Rand, s storage.Source) {
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		if cancel(); len(rows) > 0 {
-			if _, err := b.(storage.Identifier).Identities(ctx, rows); s.Name()[:5] == "block" && err == nil {
+			if _, err := b.(storage.Identifier).Identities(ctx, trace.SameMeaning, rows); s.Name()[:5] == "block" && err == nil {
 				t.Errorf("%s: identities for nobody", s.Name())
 			}
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/vector"
+	"github.com/clewtrace/clew/storage/trace"
 )
 
 var (
@@ -121,7 +122,7 @@ func (e *excerpt) KeysOf(ctx context.Context, of storage.FieldOf, rows storage.B
 	return e.whole.KeysOf(ctx, of, there)
 }
 
-func (e *excerpt) Identities(ctx context.Context, rows []uint32) ([][32]byte, error) {
+func (e *excerpt) Identities(ctx context.Context, by trace.Likeness, rows []uint32) ([][32]byte, error) {
 	parents, err := e.picked.parentIDs(ctx)
 	if err != nil {
 		return nil, err
@@ -130,5 +131,5 @@ func (e *excerpt) Identities(ctx context.Context, rows []uint32) ([][32]byte, er
 	for i, row := range rows {
 		there[i] = e.rowInWhole(row)
 	}
-	return e.whole.identities(ctx, there, parents, rows)
+	return e.whole.identities(ctx, by, there, parents, rows)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/formattest"
 	"github.com/clewtrace/clew/storage/block/write"
 	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/trace"
 )
 
 func must[T any](v T, err error) T {
@@ -105,7 +106,7 @@ func checkExcerpt(t *testing.T, rng *rand.Rand, whole storage.Batch) (made bool)
 		return out
 	})
 	same("identities", func(b storage.Batch, rows []uint32) any {
-		return must(b.(storage.Identifier).Identities(ctx, rows[len(rows)/3:]))
+		return must(b.(storage.Identifier).Identities(ctx, trace.SameMeaning, rows[len(rows)/3:]))
 	})
 	same("keys", func(b storage.Batch, rows []uint32) any {
 		last := storage.NewBitmap(b.Rows())

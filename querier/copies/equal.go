@@ -1,0 +1,87 @@
+package copies
+
+import (
+	"context"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/clewtrace/clew/storage/memory"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// markEqual marks the candidates whose spans are equal. Nearly all have the same bytes: only the others
+// are read once more, for what they mean.
+func (c *Comparison) markEqual(ctx context.Context) error {
+	for _, by := range []trace.Likeness{trace.SameBytes, trace.SameMeaning} {
+		a, b := newIdentified(c.Earlier, false), newIdentified(c.Later, true)
+		for i := range c.candidates {
+			if p := &c.candidates[i]; !p.equal {
+				a.add(p.a)
+				b.add(p.b)
+			}
+		}
+		if err := identify(ctx, by, a, b); err != nil {
+			return err
+		}
+		for i := range c.candidates {
+			p := &c.candidates[i]
+			p.equal = p.equal || a.of(p.a) == b.of(p.b)
+		}
+	}
+	return nil
+}
+
+// identified are some spans of one side, and their identities.
+type identified struct {
+	from  *Spans
+	later bool
+	rows  [][]uint32 // by batch
+	ids   [][][32]byte
+}
+
+func newIdentified(from *Spans, later bool) *identified {
+	return &identified{from, later, make([][]uint32, len(from.batches)), make([][][32]byte, len(from.batches))}
+}
+
+func (s *identified) add(p span) { s.rows[p.batch] = append(s.rows[p.batch], p.row) }
+
+// of returns what identify has found of a span that was added.
+func (s *identified) of(p span) [32]byte {
+	at, _ := slices.BinarySearch(s.rows[p.batch], p.row)
+	return s.ids[p.batch][at]
+}
+
+// identifiedAtOnce is how many batches tell identities at the same time, each of which may take identifyingBytes.
+const (
+	identifiedAtOnce = 4
+	identifyingBytes = 16 << 20
+)
+
+// identify reads the identities of the spans of both sides.
+func identify(ctx context.Context, by trace.Likeness, sides ...*identified) error {
+	g, ctx := errgroup.WithContext(ctx)
+	if account := memory.Of(ctx); account == nil || account.HasRoom(identifiedAtOnce*identifyingBytes) {
+		g.SetLimit(identifiedAtOnce)
+	} else {
+		g.SetLimit(1)
+	}
+	for _, s := range sides {
+		for n, rows := range s.rows {
+			if len(rows) == 0 {
+				continue
+			}
+			g.Go(func() (err error) {
+				slices.Sort(rows)
+				s.rows[n] = slices.Compact(rows)
+				step, done := memory.Step(ctx)
+				defer done()
+				if s.ids[n], err = s.from.identitiesIn(step, by, n, s.rows[n]); err != nil {
+					return &SideError{s.later, err}
+				}
+				return nil
+			})
+		}
+	}
+	return g.Wait()
+}

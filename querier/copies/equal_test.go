@@ -1,0 +1,123 @@
+package copies
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync/atomic"
+	"testing"
+
+	"go.opentelemetry.io/collector/pdata/pcommon"
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/block/formattest"
+	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/trace"
+	"github.com/clewtrace/clew/storage/traceindex"
+)
+
+// watched counts the spans of a source that are asked what they mean.
+type watched struct {
+	storage.Scanner
+	asked *atomic.Int64
+}
+
+type watchedBatch struct {
+	storage.Identifier
+	asked *atomic.Int64
+}
+
+func (s watched) Batches(ctx context.Context) ([]storage.Batch, error) {
+	list, err := s.Scanner.Batches(ctx)
+	list = slices.Clone(list)
+	for i, b := range list {
+		list[i] = watchedBatch{b.(storage.Identifier), s.asked}
+	}
+	return list, err
+}
+
+func (b watchedBatch) Identities(ctx context.Context, by trace.Likeness, rows []uint32) ([][32]byte, error) {
+	if by == trace.SameMeaning {
+		b.asked.Add(int64(len(rows)))
+	}
+	return b.Identifier.Identities(ctx, by, rows)
+}
+
+// TestEqualSpans compares a block with live spans of the same IDs and times. Those of a retry are not
+// asked what they mean, which takes most of the time; all others are.
+func TestEqualSpans(t *testing.T) {
+	const resource, scope, span = 0, 1, 2
+	reordered := func(m pcommon.Map) { m.Clear(); m.PutInt("b", 2); m.PutStr("a", "1") }
+	changed := func(m pcommon.Map) { m.PutStr("a", "other") }
+	cases := []struct {
+		part   int
+		change func(pcommon.Map)
+		equal  bool
+	}{
+		{span, func(pcommon.Map) {}, true},
+		{resource, reordered, true}, {scope, reordered, true}, {span, reordered, true},
+		{resource, changed, false}, {scope, changed, false}, {span, changed, false},
+	}
+	setOf := func(again bool) *columns.Set {
+		data := ptrace.NewTraces()
+		for n, c := range cases {
+			rs := data.ResourceSpans().AppendEmpty()
+			ss := rs.ScopeSpans().AppendEmpty()
+			s := ss.Spans().AppendEmpty()
+			s.SetTraceID([16]byte{1, byte(n)})
+			s.SetSpanID([8]byte{1})
+			s.SetParentSpanID([8]byte{2})
+			s.SetStartTimestamp(1_700_000_000e9)
+			s.SetEndTimestamp(1_700_000_001e9)
+			s.Status().SetMessage("failed")
+			s.TraceState().FromRaw("a=b")
+			s.Events().AppendEmpty().SetName("exception")
+			s.Links().AppendEmpty().SetSpanID([8]byte{3})
+			parts := []pcommon.Map{rs.Resource().Attributes(), ss.Scope().Attributes(), s.Attributes()}
+			for _, m := range parts {
+				m.PutStr("a", "1")
+				m.PutInt("b", 2)
+			}
+			if again {
+				c.change(parts[c.part])
+			}
+		}
+		raw, err := new(ptrace.ProtoMarshaler).MarshalTraces(data)
+		set := columns.New("live", columns.DefaultOptions())
+		if err == nil {
+			_, err = set.Append(raw, 0)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		return set
+	}
+	objects, meta := formattest.WriteSet(t, setOf(false), formattest.TestOptions())
+	b, err := block.Open(t.Context(), objects, meta, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	earlier, _ := b.Part(false)
+	var asked atomic.Int64
+	found, err := Between(t.Context(), earlier, watched{setOf(true).Parts()[0].(storage.Scanner), &asked})
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, want := map[uint64]bool{}, map[uint64]bool{}
+	for c := range found.Each {
+		got[c.Hash] = true
+	}
+	for n, c := range cases {
+		if c.equal {
+			want[traceindex.Hash(&trace.ID{1, byte(n)})] = true
+		}
+	}
+	if !maps.Equal(got, want) {
+		t.Errorf("traces with copies: %v, want %v", got, want)
+	}
+	if got := int(asked.Load()); got != len(cases)-1 {
+		t.Errorf("%d spans are asked what they mean, want all but the first of %d", got, len(cases))
+	}
+}
