@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"slices"
+	"sort"
 )
 
 // Kinds of spans that the tree rule tells apart (numbers of OTLP).
@@ -38,7 +39,25 @@ type Linker struct {
 	subtree []uint32
 	stack   []int32
 	key     []uint64
+	firsts  map[choice][2]int32
 }
+
+// choice is the nodes that have one ID, and one of some kinds.
+type choice struct {
+	id    uint64
+	kinds kinds
+}
+
+// kinds has a bit for each kind.
+type kinds uint8
+
+const (
+	clients   kinds = 1 << KindClient
+	receivers kinds = 1<<KindServer | 1<<KindConsumer
+	anyKind   kinds = 0 // also those that OTLP does not know
+)
+
+func (k kinds) has(kind int32) bool { return k == anyKind || k>>uint32(kind)&1 != 0 }
 
 func idKey(id SpanID) uint64 { return binary.BigEndian.Uint64(id[:]) }
 
@@ -60,6 +79,7 @@ func (l *Linker) Parents(nodes []Node, less func(i, j int32) bool) []int32 {
 		l.byID[i] = int32(i)
 		l.key[i] = idKey(nodes[i].ID)
 	}
+	l.firsts = nil
 	key := l.key
 	slices.SortFunc(l.byID, func(a, b int32) int { return cmp.Compare(key[a], key[b]) })
 	for i := range nodes {
@@ -76,18 +96,18 @@ func (l *Linker) group(id uint64) []int32 {
 	if !found {
 		return nil
 	}
-	hi := lo + 1
-	for hi < len(l.byID) && key[l.byID[hi]] == id {
-		hi++
+	rest := l.byID[lo:]
+	if len(rest) == 1 || key[rest[1]] != id {
+		return rest[:1]
 	}
-	return l.byID[lo:hi]
+	return rest[:sort.Search(len(rest), func(k int) bool { return key[rest[k]] != id })]
 }
 
 func (l *Linker) parentOf(nodes []Node, i int32, less func(i, j int32) bool) int32 {
 	n := &nodes[i]
 	if n.Kind == KindServer {
 		if g := l.group(l.key[i]); len(g) > 1 {
-			if p := best(g, i, less, func(c int32) bool { return nodes[c].Kind == KindClient }); p != NoParent {
+			if p := l.best(nodes, g, clients, i, less); p != NoParent {
 				return p
 			}
 		}
@@ -102,21 +122,37 @@ func (l *Linker) parentOf(nodes []Node, i int32, less func(i, j int32) bool) int
 	case 1:
 		return g[0]
 	}
-	if p := best(g, i, less, func(c int32) bool { return nodes[c].Kind == KindServer || nodes[c].Kind == KindConsumer }); p != NoParent {
+	if p := l.best(nodes, g, receivers, i, less); p != NoParent {
 		return p
 	}
-	return best(g, i, less, func(int32) bool { return true })
+	return l.best(nodes, g, anyKind, i, less)
 }
 
-// best is the first of group by less among those that fit and are not self.
-func best(group []int32, self int32, less func(i, j int32) bool, fits func(int32) bool) int32 {
-	b := NoParent
-	for _, c := range group {
-		if c != self && fits(c) && (b == NoParent || less(c, b)) {
-			b = c
+// best is the first of group by less among those of some kinds that are not self. The first two are
+// remembered: a client that always makes the same ID has all of its spans ask about all.
+func (l *Linker) best(nodes []Node, group []int32, of kinds, self int32, less func(i, j int32) bool) int32 {
+	among := choice{l.key[group[0]], of}
+	first, ok := l.firsts[among]
+	if !ok {
+		first = [2]int32{NoParent, NoParent}
+		for _, c := range group {
+			switch {
+			case !of.has(nodes[c].Kind):
+			case first[0] == NoParent || less(c, first[0]):
+				first = [2]int32{c, first[0]}
+			case first[1] == NoParent || less(c, first[1]):
+				first[1] = c
+			}
 		}
+		if l.firsts == nil {
+			l.firsts = map[choice][2]int32{}
+		}
+		l.firsts[among] = first
 	}
-	return b
+	if first[0] == self {
+		return first[1]
+	}
+	return first[0]
 }
 
 // cut removes one link of every cycle.

@@ -117,7 +117,7 @@ func TestParents(t *testing.T) {
 // Depth costs no stack and size no square.
 func TestParentsOfManySpans(t *testing.T) {
 	const n = 200_000
-	for _, shape := range []string{"chain", "star", "cycle"} {
+	for _, shape := range []string{"chain", "star", "cycle", "one ID"} {
 		nodes := make([]Node, n)
 		for i := range nodes {
 			id := func(k int) SpanID { return SpanID{4: byte(k >> 16), 5: byte(k >> 8), 6: byte(k), 7: 1} }
@@ -129,6 +129,8 @@ func TestParentsOfManySpans(t *testing.T) {
 				nodes[i].Parent = id(i - 1)
 			case shape == "cycle":
 				nodes[i].Parent = id((i + n - 1) % n)
+			case shape == "one ID":
+				nodes[i].ID, nodes[i].Parent = id(0), id(0)
 			}
 		}
 		less := func(i, j int32) bool { return i < j }
@@ -153,7 +155,11 @@ func TestParentsOfManySpans(t *testing.T) {
 			times = all.Seconds() / parts.Seconds()
 		}
 		for i, p := range parents {
-			if want := int32(max(i-1, -1)); shape != "star" && p != want {
+			want := int32(i - 1)
+			if shape == "star" || shape == "one ID" {
+				want = min(want, 0)
+			}
+			if p != want {
 				t.Fatalf("%s: parent of %d is %d", shape, i, p)
 			}
 		}
