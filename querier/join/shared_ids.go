@@ -19,6 +19,8 @@ func (s *sharedIDs) Identity(i uint32) [32]byte {
 	return [32]byte{byte(i), byte(i >> 8), byte(i >> 16), byte(i >> 24)}
 }
 
+func (s *sharedIDs) Alike(_, _ uint32) bool { return false }
+
 // identifiedRows is of how many rows the identities are in memory at once, unless one trace
 // has more.
 const identifiedRows = 64 << 10
@@ -141,3 +143,6 @@ func (s *identified) Identity(i uint32) [32]byte {
 	at, _ := slices.BinarySearch(p.rows, r.row)
 	return p.ids[at]
 }
+
+// Alike implements columns.TreeSpans. The identities are read already.
+func (s *identified) Alike(_, _ uint32) bool { return false }

@@ -1,16 +1,11 @@
 package columns
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/binary"
-	"fmt"
 	"slices"
 	"sort"
-
-	"github.com/clewtrace/clew/storage/ctxsort"
-	"github.com/clewtrace/clew/storage/trace"
 )
 
 // Order is the order of a sealed Set in a block: traces of normal times by ID,
@@ -190,12 +185,17 @@ func (s *Set) rowsByTrace(traces, dst []uint32) {
 
 // build fills the tree with the rows of one trace.
 func (w *orderer) build(ctx context.Context) error {
+	w.fill()
+	return w.tree.Build(ctx, w)
+}
+
+// fill tells the tree of the rows.
+func (w *orderer) fill() {
 	w.tree.Reset(len(w.rows))
 	for i, r := range w.rows {
 		row := w.s.Row(r)
 		w.tree.Span(i, row.SpanID, row.Parent, row.Start)
 	}
-	return w.tree.Build(ctx, w)
 }
 
 // add puts the rows of one trace to position first of o, and returns how many.
@@ -219,92 +219,5 @@ func (w *orderer) Kind(i uint32) int32 { return w.s.ops[w.s.Row(w.rows[i]).Op].K
 // Identity implements TreeSpans.
 func (w *orderer) Identity(i uint32) [32]byte { return w.s.identity(w.rows[i]) }
 
-// identity is the canonical identity of a row.
-func (s *Set) identity(r uint32) [32]byte {
-	row := s.Row(r)
-	id, err := trace.Identity(s.Resource(row.Resource), s.Scope(row.Scope), s.appendSpanBytes(nil, row))
-	if err != nil {
-		// Append checked all of it; a row that cannot be read is a bug, and
-		// two such rows must not be taken for equal.
-		panic(fmt.Sprintf("columns: identity of row %d: %v", r, err))
-	}
-	return id
-}
-
-// distinctRows appends the rows of trace t in arrival order, equal spans once
-// (the first that arrived). The caller holds the lock or the Set is sealed. If the
-// context ends meanwhile, some may be missing.
-func (s *Set) distinctRows(ctx context.Context, t uint32, dst []uint32) []uint32 {
-	base := len(dst)
-	for r := s.traces.at(t).Last; r != 0; r = s.Row(r - 1).Prev {
-		dst = append(dst, r-1)
-	}
-	rows := dst[base:]
-	slices.Reverse(rows)
-	if len(rows) < 2 {
-		return dst
-	}
-	shared := s.sharedIDs(ctx, rows)
-	if shared == nil {
-		return dst
-	}
-	type seen struct {
-		row uint32
-		id  [32]byte
-	}
-	byID := map[trace.SpanID][]seen{}
-	keep := rows[:0]
-next:
-	for _, r := range rows {
-		id := s.Row(r).SpanID
-		if !shared[id] {
-			keep = append(keep, r)
-			continue
-		}
-		me := seen{r, s.identity(r)}
-		for _, o := range byID[id] {
-			if o.id == me.id {
-				continue next
-			}
-		}
-		byID[id] = append(byID[id], me)
-		keep = append(keep, r)
-	}
-	return dst[:base+len(keep)]
-}
-
-// sharedIDs returns the span IDs that more than one of rows has, nil if none.
-func (s *Set) sharedIDs(ctx context.Context, rows []uint32) map[trace.SpanID]bool {
-	if len(rows) <= 16 {
-		var shared map[trace.SpanID]bool
-		for i, r := range rows {
-			id := s.Row(r).SpanID
-			for _, q := range rows[:i] {
-				if s.Row(q).SpanID == id {
-					if shared == nil {
-						shared = map[trace.SpanID]bool{}
-					}
-					shared[id] = true
-				}
-			}
-		}
-		return shared
-	}
-	ids := make([]trace.SpanID, len(rows))
-	for i, r := range rows {
-		ids[i] = s.Row(r).SpanID
-	}
-	if ctxsort.Func(ctx, ids, func(a, b trace.SpanID) int { return bytes.Compare(a[:], b[:]) }) != nil {
-		return nil
-	}
-	var shared map[trace.SpanID]bool
-	for i := 1; i < len(ids); i++ {
-		if ids[i] == ids[i-1] {
-			if shared == nil {
-				shared = map[trace.SpanID]bool{}
-			}
-			shared[ids[i]] = true
-		}
-	}
-	return shared
-}
+// Alike implements TreeSpans.
+func (w *orderer) Alike(i, j uint32) bool { return w.s.alike(w.s.Row(w.rows[i]), w.s.Row(w.rows[j])) }

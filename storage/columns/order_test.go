@@ -38,6 +38,9 @@ func TestOrderAgainstLinker(t *testing.T) {
 				}
 			}
 			rows := s.distinctRows(t.Context(), ot.Trace, nil)
+			if want := slowDistinct(s, ot.Trace); !slices.Equal(rows, want) {
+				t.Fatalf("trace %s: distinct rows %v, want %v", tr.ID, rows, want)
+			}
 			if ot.First != at || int(ot.Rows) != len(rows) || (k < o.Normal) == tr.OutOfWindow {
 				t.Fatalf("trace %s: %+v, want %d rows from %d", tr.ID, ot, len(rows), at)
 			}
@@ -86,6 +89,17 @@ func TestOrderAgainstLinker(t *testing.T) {
 	if plain == 0 || odd == 0 {
 		t.Errorf("%d plain traces, %d odd ones: want both", plain, odd)
 	}
+}
+
+// slowDistinct returns the first row of a trace with each identity.
+func slowDistinct(s *Set, t uint32) (rows []uint32) {
+	seen := map[[32]byte]bool{}
+	for r := range s.nrows {
+		if s.Row(r).Trace == t && !seen[s.identity(r)] {
+			seen[s.identity(r)], rows = true, append(rows, r)
+		}
+	}
+	return rows
 }
 
 func appendRandomTrace(t *testing.T, s *Set, r *rand.Rand) {

@@ -34,6 +34,9 @@ type TreeSpans interface {
 	Kind(i uint32) int32
 	// Identity is trace.Identity of a span.
 	Identity(i uint32) [32]byte
+	// Alike reports whether two spans are written alike, as those of a retry are. It spares their
+	// identities, which take far longer, and may say no where it cannot tell.
+	Alike(i, j uint32) bool
 }
 
 // Reset begins a trace of n spans.
@@ -80,7 +83,6 @@ func (t *Tree) Build(ctx context.Context, spans TreeSpans) error {
 
 // buildSharedIDs is Build for traces whose spans share IDs or are each other's parents.
 func (t *Tree) buildSharedIDs(spans TreeSpans) {
-	clear(t.ids)
 	t.distinct(spans)
 	t.nodes = t.nodes[:0]
 	for _, i := range t.distinctSpans {
@@ -108,38 +110,43 @@ func (t *Tree) buildSharedIDs(spans TreeSpans) {
 	}
 }
 
-// distinct fills kept, in ascending order.
+// distinct fills distinctSpans, in ascending order.
 func (t *Tree) distinct(spans TreeSpans) {
-	all := t.simple.spans
-	t.distinctSpans = t.distinctSpans[:0]
+	clear(t.ids)
+	all, list := t.simple.spans, t.distinctSpans[:0]
 	for i := range all {
-		t.distinctSpans = append(t.distinctSpans, uint32(i))
+		list = append(list, uint32(i))
 	}
-	slices.SortFunc(t.distinctSpans, func(a, b uint32) int { return cmp.Or(cmp.Compare(all[a].id, all[b].id), cmp.Compare(a, b)) })
-	n := 0
-	seen := map[[32]byte]bool{}
-	for from := 0; from < len(t.distinctSpans); {
-		to := from + 1
-		for to < len(t.distinctSpans) && all[t.distinctSpans[to]].id == all[t.distinctSpans[from]].id {
-			to++
-		}
-		same := t.distinctSpans[from:to]
-		from = to
-		clear(seen)
-		for _, i := range same {
-			if len(same) > 1 {
-				id := t.identity(spans, i)
-				if seen[id] {
-					continue
-				}
-				seen[id] = true
+	// Clients and servers of Zipkin share IDs, but seldom starts.
+	compare := func(a, b uint32) int {
+		return cmp.Or(cmp.Compare(all[a].id, all[b].id), cmp.Compare(all[a].start, all[b].start))
+	}
+	slices.SortFunc(list, func(a, b uint32) int { return cmp.Or(compare(a, b), cmp.Compare(a, b)) })
+	kept := list[:0]
+	for from, to := 0, 1; from < len(list); from, to = to, to+1 {
+		first, at := list[from], len(kept)
+		for kept = append(kept, first); to < len(list) && compare(first, list[to]) == 0; to++ {
+			if !spans.Alike(first, list[to]) {
+				kept = append(kept, list[to])
 			}
-			t.distinctSpans[n] = i
-			n++
+		}
+		if len(kept) > at+1 {
+			kept = kept[:at+len(t.firstOfEach(spans, kept[at:]))]
 		}
 	}
-	t.distinctSpans = t.distinctSpans[:n]
-	slices.Sort(t.distinctSpans)
+	slices.Sort(kept)
+	t.distinctSpans = kept
+}
+
+// firstOfEach leaves in a list the first span of each identity.
+func (t *Tree) firstOfEach(spans TreeSpans, list []uint32) []uint32 {
+	seen, out := map[[32]byte]bool{}, list[:0]
+	for _, i := range list {
+		if id := t.identity(spans, i); !seen[id] {
+			seen[id], out = true, append(out, i)
+		}
+	}
+	return out
 }
 
 func (t *Tree) identity(spans TreeSpans, i uint32) [32]byte {

@@ -1,6 +1,7 @@
 package merge
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"slices"
@@ -24,7 +25,7 @@ type traceJoiner struct {
 	tree  columns.Tree
 	ctx   context.Context // of the methods that Tree calls, and what they met
 	err   error
-	em    columns.Emitter
+	em    [2]columns.Emitter
 }
 
 func (j *traceJoiner) reset(id trace.ID) {
@@ -149,11 +150,24 @@ func (j *traceJoiner) Kind(i uint32) int32 {
 	return j.m.pages.ops.kind[p.rows[row].op]
 }
 
+// emit returns row i, unless there is an error.
+func (j *traceJoiner) emit(e *columns.Emitter, i uint32) (s wireSpan) {
+	if k, row := j.place(i); j.err == nil {
+		s, j.err = j.m.emit(j.ctx, e, j.runs[k].page, row, j.id, j.tree.ParentID(i))
+	}
+	return s
+}
+
 // Identity implements columns.TreeSpans.
 func (j *traceJoiner) Identity(i uint32) (id [32]byte) {
-	k, row := j.place(i)
-	if j.err == nil {
-		id, j.err = j.m.identity(j.ctx, &j.em, j.runs[k].page, row, j.id, j.tree.ParentID(i))
+	if s := j.emit(&j.em[0], i); j.err == nil {
+		id, j.err = trace.Identity(s.resource, s.scope, s.span)
 	}
 	return id
+}
+
+// Alike implements columns.TreeSpans.
+func (j *traceJoiner) Alike(i, k uint32) bool {
+	a, b := j.emit(&j.em[0], i), j.emit(&j.em[1], k)
+	return bytes.Equal(a.span, b.span) && bytes.Equal(a.resource, b.resource) && bytes.Equal(a.scope, b.scope)
 }

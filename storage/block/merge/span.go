@@ -10,12 +10,15 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// identity is trace.Identity of a row of a page.
-func (m *merger) identity(ctx context.Context, e *columns.Emitter, p *inputPage, row int, id trace.ID, parent trace.SpanID) ([32]byte, error) {
+// wireSpan is a span as trace.Identity takes it.
+type wireSpan struct{ resource, scope, span []byte }
+
+// emit returns a row of a page, which is valid until e is used again.
+func (m *merger) emit(ctx context.Context, e *columns.Emitter, p *inputPage, row int, id trace.ID, parent trace.SpanID) (wireSpan, error) {
 	m.pin(p)
 	defer m.unpin(p)
 	if err := m.pages.load(ctx, p); err != nil {
-		return [32]byte{}, err
+		return wireSpan{}, err
 	}
 	s := spanReader{m: m, ctx: ctx, p: p, row: row}
 	f, t, r, ops := &m.tables.fixed, m.tables, &p.rows[row], m.pages.ops
@@ -23,7 +26,7 @@ func (m *merger) identity(ctx context.Context, e *columns.Emitter, p *inputPage,
 		Start: r.start, End: r.start + r.duration, Flags: r.flags, Status: r.status, StatusMessage: s.bytes(f.StatusMessage)}
 	rest := s.bytes(f.Rest)
 	if s.err != nil {
-		return [32]byte{}, s.err
+		return wireSpan{}, s.err
 	}
 	e.Reset(nil)
 	e.Begin(0, 0, nil, nil, &span)
@@ -39,7 +42,7 @@ func (m *merger) identity(ctx context.Context, e *columns.Emitter, p *inputPage,
 		default:
 			var ok bool
 			if bits, val, rest, ok = index.NextRestValue(rest, a.typ); !ok {
-				return [32]byte{}, p.g.columnError(p.g.in.fixed.Rest, fmt.Errorf("page %d: row %d: %w", p.number, row, object.Corruptf("values do not fit their shape")))
+				return wireSpan{}, p.g.columnError(p.g.in.fixed.Rest, fmt.Errorf("page %d: row %d: %w", p.number, row, object.Corruptf("values do not fit their shape")))
 			}
 		}
 		e.Attr(a.key, a.typ, bits, val)
@@ -48,9 +51,9 @@ func (m *merger) identity(ctx context.Context, e *columns.Emitter, p *inputPage,
 	e.Raw(s.bytes(f.Events))
 	e.Raw(s.bytes(f.Links))
 	if s.err != nil {
-		return [32]byte{}, s.err
+		return wireSpan{}, s.err
 	}
-	return trace.Identity(t.resources[r.resource].Raw, t.scopes[r.scope], e.Span())
+	return wireSpan{t.resources[r.resource].Raw, t.scopes[r.scope], e.Span()}, nil
 }
 
 // spanReader reads the columns of one row. After an error all values are zero.
