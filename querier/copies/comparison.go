@@ -3,6 +3,7 @@ package copies
 import (
 	"cmp"
 	"context"
+	"iter"
 	"slices"
 
 	"github.com/clewtrace/clew/storage/trace"
@@ -18,8 +19,8 @@ type SideError struct {
 func (e *SideError) Error() string { return e.Err.Error() }
 func (e *SideError) Unwrap() error { return e.Err }
 
-// chunkSpans is about how many spans are compared at once, each of which takes up to 200 bytes.
-const chunkSpans = 64 << 10
+// chunkSpans is about how many spans of both sides are compared at once, each of which takes up to 150 bytes.
+const chunkSpans = 128 << 10
 
 // Comparison compares traces that two sources share.
 type Comparison struct {
@@ -28,7 +29,9 @@ type Comparison struct {
 	// MaxSpans is how many spans a trace may have in both together to be compared.
 	MaxSpans int
 
-	out        Copies
+	out Copies
+	// Spans of Earlier and of Later that have the ID and the start of one on the other side.
+	originals  []span
 	candidates []candidate
 
 	// Scratch space.
@@ -36,10 +39,10 @@ type Comparison struct {
 	startsA, startsB []int64
 }
 
-// candidate is two spans that may be equal, and where their trace is.
+// candidate is a span that may be a copy, and where its trace is.
 type candidate struct {
 	Shared
-	a, b  span
+	span
 	equal bool
 }
 
@@ -57,7 +60,7 @@ func (c *Comparison) Run(ctx context.Context, list []Shared) (*Copies, error) {
 			return nil, err
 		}
 		n := 0
-		for ; n < len(list) && len(c.candidates) < chunkSpans; n++ {
+		for ; n < len(list) && len(c.originals)+len(c.candidates) < chunkSpans; n++ {
 			if err := c.add(ctx, list[n]); err != nil {
 				return nil, err
 			}
@@ -83,19 +86,29 @@ func (c *Comparison) add(ctx context.Context, s Shared) (err error) {
 	if c.b, err = c.Later.appendSpans(ctx, c.b[:0], &b); err != nil {
 		return &SideError{true, err}
 	}
-	from, before := 0, len(c.candidates)
-	for _, p := range c.b {
-		for from < len(c.a) && compareSpans(c.a[from], p) < 0 {
-			from++
-		}
-		for i := from; i < len(c.a) && compareSpans(c.a[i], p) == 0; i++ {
-			c.candidates = append(c.candidates, candidate{Shared: s, a: c.a[i], b: p})
-		}
+	before := len(c.candidates)
+	c.originals = slices.AppendSeq(c.originals, alsoIn(c.a, c.b))
+	for p := range alsoIn(c.b, c.a) {
+		c.candidates = append(c.candidates, candidate{Shared: s, span: p})
 	}
 	if len(c.candidates) == before {
 		c.Index.noteCopies(c.pairOf(&a, &b), nil)
 	}
 	return nil
+}
+
+// alsoIn yields the spans of a list that have the ID and the start of one of others. Both are sorted.
+func alsoIn(list, others []span) iter.Seq[span] {
+	return func(yield func(span) bool) {
+		for _, p := range list {
+			for len(others) > 0 && compareSpans(others[0], p) < 0 {
+				others = others[1:]
+			}
+			if len(others) > 0 && compareSpans(others[0], p) == 0 && !yield(p) {
+				return
+			}
+		}
+	}
 }
 
 // note adds a trace with copies at some places among its spans.
@@ -118,7 +131,7 @@ func (c *Comparison) confirm(ctx context.Context) error {
 	if len(list) == 0 {
 		return nil
 	}
-	defer func() { c.candidates = list[:0] }()
+	defer func() { c.originals, c.candidates = c.originals[:0], list[:0] }()
 	if err := c.markEqual(ctx); err != nil {
 		return err
 	}
@@ -128,7 +141,7 @@ func (c *Comparison) confirm(ctx context.Context) error {
 		var spans []uint32
 		for to = from; to < len(list) && list[to].Shared == s; to++ {
 			if p := &list[to]; p.equal {
-				spans = append(spans, p.b.row-f.from)
+				spans = append(spans, p.row-f.from)
 			}
 		}
 		if slices.Sort(spans); len(spans) == int(f.to-f.from) {

@@ -2,6 +2,7 @@ package copies
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
@@ -10,23 +11,36 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// markEqual marks the candidates whose spans are equal. Nearly all have the same bytes: only the others
-// are read once more, for what they mean.
+// markEqual marks the candidates that are equal to one of the originals. Nearly all have the same bytes: only
+// the others are read once more, for what they mean. No source has equal spans, so an original has one copy at most.
 func (c *Comparison) markEqual(ctx context.Context) error {
+	originals := c.originals
 	for _, by := range []trace.Likeness{trace.SameBytes, trace.SameMeaning} {
 		a, b := newIdentified(c.Earlier, false), newIdentified(c.Later, true)
-		for i := range c.candidates {
-			if p := &c.candidates[i]; !p.equal {
-				a.add(p.a)
-				b.add(p.b)
+		for _, p := range originals {
+			a.add(p)
+		}
+		for _, p := range c.candidates {
+			if !p.equal {
+				b.add(p.span)
 			}
 		}
 		if err := identify(ctx, by, a, b); err != nil {
 			return err
 		}
+		alone := make(map[[32]byte]span, len(originals))
+		for _, p := range originals {
+			alone[a.of(p)] = p
+		}
 		for i := range c.candidates {
-			p := &c.candidates[i]
-			p.equal = p.equal || a.of(p.a) == b.of(p.b)
+			if p := &c.candidates[i]; !p.equal {
+				id := b.of(p.span)
+				_, p.equal = alone[id]
+				delete(alone, id)
+			}
+		}
+		if originals = slices.Collect(maps.Values(alone)); len(originals) == 0 {
+			break
 		}
 	}
 	return nil
