@@ -1,10 +1,12 @@
 package querier_test
 
 import (
+	"context"
 	"math/rand/v2"
 	"slices"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
@@ -114,5 +116,37 @@ func TestCostOfLinks(t *testing.T) {
 	}
 	if producers, clients := readsOf(ptrace.SpanKindProducer), readsOf(ptrace.SpanKindClient); clients < producers+groups/2 {
 		t.Errorf("%d row groups take %d reads with links to producers, and %d with links to clients", groups, producers, clients)
+	}
+}
+
+// TestLinksToOneID has a client that always makes the same IDs, in spans that link and in those that they
+// lead to. It guards against hanging.
+func TestLinksToOneID(t *testing.T) {
+	n := shorter(150_000, 2000)
+	td := ptrace.NewTraces()
+	for k, service := range []string{"shop", "mail"} {
+		rs := td.ResourceSpans().AppendEmpty()
+		rs.Resource().Attributes().PutStr("service.name", service)
+		spans := rs.ScopeSpans().AppendEmpty().Spans()
+		for i := range n {
+			s := spans.AppendEmpty()
+			s.SetTraceID(pcommon.TraceID{byte(1 + k)})
+			s.SetSpanID(pcommon.SpanID{1})
+			if s.SetStartTimestamp(pcommon.Timestamp(base + uint64(i))); k == 1 {
+				l := s.Links().AppendEmpty()
+				l.SetTraceID(pcommon.TraceID{1})
+				l.SetSpanID(pcommon.SpanID{1})
+			}
+		}
+	}
+	raw, err := (&ptrace.ProtoMarshaler{}).MarshalTraces(td)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	got, err := newQuerier(sets{setOf(t, raw)}, newMemoryBlocks(nil)).Minutes(ctx, tenant.Single, allMinutes(minutes.Edges))
+	if err != nil || ctx.Err() != nil || len(got.Series) != 1 || got.Series[0].Client.Name != "shop" || got.Series[0].Points[0].Calls != uint64(n) {
+		t.Fatalf("%+v, %v, %v", got, err, ctx.Err())
 	}
 }

@@ -227,13 +227,16 @@ func (l *Links) Find(ctx context.Context, b storage.Batch, places []uint32) erro
 	}
 	ids := c.column(storage.Field{Of: storage.OfSpanID})
 	for _, at := range places {
-		wanted := l.into(&traces.IDs[at])
+		wanted, found := l.into(&traces.IDs[at]), map[trace.SpanID][]*linkEnd{}
 		for row := int(traces.First[at]); row < int(traces.First[at+1]); row++ {
 			var id trace.SpanID
 			copy(id[:], valueAt(ids, row).Text)
-			if list := linksTo(wanted, id); len(list) > 0 {
-				l.leadTo(list, c.linkEnd(row, kindProducer))
+			if len(linksTo(wanted, id)) > 0 {
+				found[id] = append(found[id], c.linkEnd(row, kindProducer))
 			}
+		}
+		for id, ends := range found {
+			l.leadTo(linksTo(wanted, id), ends...)
 		}
 	}
 	return c.err
@@ -242,11 +245,8 @@ func (l *Links) Find(ctx context.Context, b storage.Batch, places []uint32) erro
 // linksTo returns those of the links into a trace that name a span.
 func linksTo(links []link, id trace.SpanID) []link {
 	from := sort.Search(len(links), func(i int) bool { return bytes.Compare(links[i].span[:], id[:]) >= 0 })
-	to := from
-	for to < len(links) && links[to].span == id {
-		to++
-	}
-	return links[from:to]
+	links = links[from:]
+	return links[:sort.Search(len(links), func(i int) bool { return links[i].span != id })]
 }
 
 // into returns the links that lead into a trace.
@@ -259,15 +259,18 @@ func (l *Links) into(id *trace.ID) []link {
 	return l.links[from:to]
 }
 
-// leadTo notes a span that has the ID which some links name. Of several they lead to the first by what these
+// leadTo notes spans that have the ID which some links name. Of several they lead to the first by what these
 // say, so that it does not matter where they lie.
-func (l *Links) leadTo(list []link, e *linkEnd) {
+func (l *Links) leadTo(list []link, ends ...*linkEnd) {
+	slices.SortFunc(ends, (*linkEnd).compare)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for i := range list {
 		k := &list[i]
-		if first, last := LinkReach(k.from.start, k.from.start); e.start >= first && e.start <= last && (k.to == nil || e.before(k.to)) {
-			k.to = e
+		first, last := LinkReach(k.from.start, k.from.start)
+		at := sort.Search(len(ends), func(n int) bool { return ends[n].start >= first })
+		if at < len(ends) && ends[at].start <= last && (k.to == nil || ends[at].compare(k.to) < 0) {
+			k.to = ends[at]
 		}
 	}
 }
@@ -305,7 +308,14 @@ func (l *link) count() {
 	}
 }
 
-func (e *linkEnd) before(o *linkEnd) bool {
+// compare orders spans by their starts first. Of two that differ in nothing else, one that failed is the first.
+func (e *linkEnd) compare(o *linkEnd) int {
 	c := cmp.Or(cmp.Compare(e.start, o.start), cmp.Compare(e.service, o.service), cmp.Compare(e.kind, o.kind), cmp.Compare(e.duration, o.duration), cmp.Compare(e.queue, o.queue))
-	return c < 0 || c == 0 && e.failed && !o.failed
+	switch {
+	case c != 0 || e.failed == o.failed:
+		return c
+	case e.failed:
+		return -1
+	}
+	return 1
 }
