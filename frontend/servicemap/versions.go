@@ -24,27 +24,33 @@ type Mark struct {
 func Marks(series []minutes.Series, from minutes.Minute) []Mark {
 	marks := []Mark{}
 	for _, part := range byService(series) {
+		known, ok := minuteOfManyCalls(part)
 		for _, s := range part {
 			at, version := s.Points[0].Minute, cmp.Or(s.AttributeValues()...)
-			var earlier uint64
-			for i := range part {
-				for _, p := range part[i].Points {
-					if p.Minute >= at {
-						break
-					}
-					earlier += p.Calls
-				}
-				if earlier >= manyCalls {
-					break
-				}
-			}
-			if version != "" && at >= from && earlier >= manyCalls {
+			if version != "" && at >= from && ok && at > known {
 				marks = append(marks, Mark{s.Service, version, at.Time().UnixMilli()})
 			}
 		}
 	}
 	slices.SortStableFunc(marks, func(a, b Mark) int { return cmp.Compare(a.At, b.At) })
 	return marks
+}
+
+// minuteOfManyCalls returns the point with which some series have had manyCalls together.
+func minuteOfManyCalls(series []minutes.Series) (at minutes.Minute, ok bool) {
+	calls := map[minutes.Minute]uint64{}
+	for i := range series {
+		for _, p := range series[i].Points {
+			calls[p.Minute] += p.Calls
+		}
+	}
+	var sum uint64
+	for _, at := range slices.Sorted(maps.Keys(calls)) {
+		if sum += calls[at]; sum >= manyCalls {
+			return at, true
+		}
+	}
+	return 0, false
 }
 
 // Version is how one of a service does.
