@@ -20,6 +20,7 @@ func (c *compareCounter) memoryUsed() (n int64) {
 		of.keepsValues()
 		n += int64(c.fieldBytes(&of.field) + 8*(cap(of.counts)+cap(of.seen)) + of.valueBytes)
 	}
+	n += 4 * int64(cap(c.sums))
 	for _, t := range c.tables {
 		n += int64(cap(t.values))*int64(unsafe.Sizeof(groupValue{})) + 8*int64(len(t.byGroup))
 	}

@@ -30,7 +30,8 @@ type compareCounter struct {
 	// Scratch space.
 	numbers, cells, places []int32
 	hashes                 []uint64
-	groups, sums           []uint32
+	groups                 groupCells
+	sums                   []uint32
 	byRow                  [3][]uint32
 	best                   []int32
 	counters               []storage.ValueCounter
@@ -81,6 +82,9 @@ func (c *compareCounter) count(r *run, rows storage.Bitmap) error {
 	for _, f := range fields {
 		if err := c.countField(r, f, b); err != nil {
 			return err
+		}
+		if f.Intrinsic == traceql.NotIntrinsic { // there may be thousands
+			delete(r.columns, columnsOf(&f).columns[0])
 		}
 	}
 	return readInMemory(r, b.found)

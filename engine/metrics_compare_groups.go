@@ -5,10 +5,6 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// maxGroupCells bounds the counts of the groups of a batch, and those of its attributes. Batches
-// with more are counted by column.
-const maxGroupCells = 1 << 20
-
 // tableFields are the fields that the attributes of a table are, by key; nil: not met yet.
 type tableFields struct {
 	table  *storage.AttributeTable
@@ -65,7 +61,7 @@ func (c *compareCounter) countGroups(r *run, b *comparedBatch) (done bool, err e
 		if err != nil {
 			return false, err
 		}
-		if groups[i] == nil || max(len(groups[i].Table.Groups), len(groups[i].Table.Keys))*2*c.points > maxGroupCells {
+		if groups[i] == nil {
 			return false, nil
 		}
 		c.byRow[i] = groups[i].ByRow
@@ -86,11 +82,7 @@ func (c *compareCounter) countGroups(r *run, b *comparedBatch) (done bool, err e
 // rowsByGroup puts the rows of each group into c.groups, by cell, and into c.best 1 + the row that is
 // to be shown, by side.
 func (c *compareCounter) rowsByGroup(b *comparedBatch, g *storage.Groups) {
-	width := 2 * c.points
-	c.groups = zeroed(c.groups, len(g.Table.Groups)*width)
-	for row := range b.rows.Each {
-		c.groups[int(g.ByRow[row])*width+int(b.cells[row])]++
-	}
+	c.groups.count(b, g, 2*c.points)
 	if b.hashes == nil {
 		return
 	}
@@ -124,15 +116,6 @@ func zeroed[T any](s []T, n int) []T {
 	return s
 }
 
-func anyRows(counts []uint32) bool {
-	for _, n := range counts {
-		if n > 0 {
-			return true
-		}
-	}
-	return false
-}
-
 // countAttributes counts the attributes of resources, or of instrumentation scopes.
 func (c *compareCounter) countAttributes(r *run, b *comparedBatch, scope traceql.Scope, g *storage.Groups) error {
 	if len(g.Table.Keys) == 0 {
@@ -141,11 +124,8 @@ func (c *compareCounter) countAttributes(r *run, b *comparedBatch, scope traceql
 	c.rowsByGroup(b, g)
 	width := 2 * c.points
 	for group := range g.Table.Groups {
-		counts := c.groups[group*width:][:width]
-		if err := r.check.Step(passes(width)); err != nil {
-			return err
-		}
-		if !anyRows(counts) {
+		cells := c.groups.of(group)
+		if len(cells) == 0 {
 			continue
 		}
 		values, err := c.valuesOf(scope, g.Table, group)
@@ -153,15 +133,15 @@ func (c *compareCounter) countAttributes(r *run, b *comparedBatch, scope traceql
 			return err
 		}
 		for _, v := range values {
-			if err := r.check.Step(passes(width)); err != nil {
+			if err := r.check.Step(passes(len(cells))); err != nil {
 				return err
 			}
 			if v.first {
-				addCounts(v.field.totals, counts)
+				addCells(v.field.totals, cells)
 				c.showBest(r, b, group, v.field)
 			}
 			if !v.field.full {
-				addCounts(v.field.counts[int(v.place)*width:], counts)
+				addCells(v.field.counts[int(v.place)*width:], cells)
 			}
 		}
 	}

@@ -11,49 +11,50 @@ import (
 func (c *compareCounter) countSpans(r *run, b *comparedBatch, counted storage.Counted, g *storage.Groups) error {
 	c.rowsByGroup(b, g)
 	width, keys := 2*c.points, g.Table.Keys
-	c.sums = zeroed(c.sums, (len(keys)+1)*width) // by key; the last one has all rows
-	all := c.sums[len(keys)*width:]
+	// The rows by cell: all, then those with each key that is met. Its field bounds how many these are.
+	c.sums = zeroed(c.sums, width)
 	c.counters = c.counters[:0]
 	defer func() { // they refer to the batch
 		clear(c.counters)
 		clear(c.plain[:cap(c.plain)])
 	}()
-	isList, present := make([]bool, len(keys)), make([]bool, len(keys))
+	isList, sumsAt := make([]bool, len(keys)), make([]int, len(keys)) // 0: it is not met
 	for group, list := range g.Table.Groups {
-		counts := c.groups[group*width:][:width]
-		if !anyRows(counts) {
+		cells := c.groups.of(group)
+		if len(cells) == 0 {
 			continue
 		}
-		if err := r.check.Step(passes(width * len(list))); err != nil {
+		if err := r.check.Step(passes(len(cells) * len(list))); err != nil {
 			return err
 		}
-		addTo(all, counts)
+		addCells(c.sums, cells)
 		for _, a := range list {
 			switch a.Value.Type {
 			case storage.None, storage.Bytes:
 			case storage.List:
 				isList[a.Key] = true
 			default:
-				present[a.Key] = true
-				addTo(c.sums[int(a.Key)*width:][:width], counts)
+				if sumsAt[a.Key] == 0 {
+					if _, err := c.fieldOf(traceql.ScopeSpan, g.Table, a.Key); err != nil {
+						return err
+					}
+					sumsAt[a.Key], c.sums = len(c.sums), append(c.sums, make([]uint32, width)...)
+				}
+				addCells(c.sums[sumsAt[a.Key]:], cells)
 			}
 		}
 	}
 	count := &storage.ValueCount{Rows: b.rows, Cells: b.cells, Others: b.others, Width: width, Spans: g, Fields: c.counters}
 	for key := range keys {
-		if !present[key] && !isList[key] {
+		if sumsAt[key] == 0 && !isList[key] {
 			continue
 		}
 		f := storage.ValueCounter{Field: storage.Field{Of: storage.OfSpan, Key: keys[key]}, Key: int32(key)}
 		if isList[key] {
 			f.ByRow = c.byRowOf(r, b, traceql.Field{Scope: traceql.ScopeSpan, Name: keys[key]})
 		}
-		if present[key] {
-			to, err := c.fieldOf(traceql.ScopeSpan, g.Table, int32(key))
-			if err != nil {
-				return err
-			}
-			c.addField(&f, to, nil, c.sums[key*width:][:width])
+		if at := sumsAt[key]; at > 0 {
+			c.addField(&f, c.tables[traceql.ScopeSpan].fields[key], nil, c.sums[at:][:width])
 		}
 		if f.Places != nil || f.ByRow != nil {
 			count.Fields = append(count.Fields, f)
@@ -66,7 +67,7 @@ func (c *compareCounter) countSpans(r *run, b *comparedBatch, counted storage.Co
 		}
 		field := intrinsics[i].columns[0]
 		f := storage.ValueCounter{Field: field, Column: r.columns[field]}
-		if c.addField(&f, to, intrinsics[i].convert, all); f.Places != nil {
+		if c.addField(&f, to, intrinsics[i].convert, c.sums[:width]); f.Places != nil {
 			count.Fields = append(count.Fields, f)
 		}
 	}
@@ -102,12 +103,6 @@ func (c *compareCounter) byRowOf(r *run, b *comparedBatch, f traceql.Field) func
 				}
 			}
 		}, nil
-	}
-}
-
-func addTo(to, counts []uint32) {
-	for i, n := range counts {
-		to[i] += n
 	}
 }
 
@@ -158,17 +153,8 @@ func (c *compareCounter) countEvents(r *run, b *comparedBatch, counted storage.C
 		to    *comparedField
 		place int32 // -1: the total
 	}
-	var seen []counts // of the span at hand
+	var seen storage.Seen[counts] // of the span at hand
 	last := -1
-	again := func(n counts) bool {
-		for _, s := range seen {
-			if s == n {
-				return true
-			}
-		}
-		seen = append(seen, n)
-		return false
-	}
 	return r.whileReading(func() error {
 		return counted.EachEventAttribute(r.ctx, b.rows, func(row int, key string, value *storage.Value) error {
 			v := attributeValue(value)
@@ -176,7 +162,8 @@ func (c *compareCounter) countEvents(r *run, b *comparedBatch, counted storage.C
 				return nil
 			}
 			if row != last {
-				last, seen = row, seen[:0]
+				last = row
+				seen.Clear()
 			}
 			to := c.events[key]
 			if to == nil {
@@ -186,7 +173,7 @@ func (c *compareCounter) countEvents(r *run, b *comparedBatch, counted storage.C
 				}
 				c.events[to.field.Name] = to
 			}
-			if !again(counts{to, -1}) {
+			if !seen.Again(counts{to, -1}) {
 				to.totals[b.cells[row]]++
 				if b.hashes != nil {
 					c.show(r, b, to, row)
@@ -197,7 +184,7 @@ func (c *compareCounter) countEvents(r *run, b *comparedBatch, counted storage.C
 			}
 			c.places = c.placesOf(to, &v, c.places[:0])
 			for _, p := range c.places {
-				if !to.full && !again(counts{to, p}) {
+				if !to.full && !seen.Again(counts{to, p}) {
 					to.counts[int(p)*2*c.points+int(b.cells[row])]++
 				}
 			}

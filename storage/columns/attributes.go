@@ -17,14 +17,14 @@ func ScopeAttributes(raw []byte, yield func(key string, v storage.Value)) {
 }
 
 func attributesWithin(raw []byte, num uint32, yield func(key string, v storage.Value)) {
-	var seen []string
+	var seen storage.Seen[string]
 	for i := 0; i < len(raw); {
 		f, n := trace.NextField(raw, i)
 		if n < 0 {
 			return
 		}
 		if f.Num == 1 && f.Wire == 2 {
-			seen = attributes(f.Data, num, seen, yield)
+			attributes(f.Data, num, &seen, yield)
 		}
 		i = n
 	}
@@ -33,21 +33,21 @@ func attributesWithin(raw []byte, num uint32, yield func(key string, v storage.V
 // EventAttributes calls yield with the attributes of each event of a span. raw is the wire form of
 // the events. Of several with the same key on one event it has the first, as Lists has.
 func EventAttributes(raw []byte, yield func(key string, v storage.Value)) {
-	var room [16]string
+	var seen storage.Seen[string]
 	for i := 0; i < len(raw); {
 		f, n := trace.NextField(raw, i)
 		if n < 0 {
 			return
 		}
-		attributes(f.Data, 3, room[:0], yield)
+		seen.Clear()
+		attributes(f.Data, 3, &seen, yield)
 		i = n
 	}
 }
 
 // attributes calls yield with the KeyValues in field num of a message whose keys are not in seen, to which it
 // adds them. num is at most 15.
-func attributes(b []byte, num uint32, seen []string, yield func(key string, v storage.Value)) []string {
-next:
+func attributes(b []byte, num uint32, seen *storage.Seen[string], yield func(key string, v storage.Value)) {
 	for i := 0; i < len(b); {
 		var (
 			k    []byte
@@ -71,14 +71,8 @@ next:
 				continue
 			}
 		}
-		key := aliasOf(k)
-		for _, s := range seen {
-			if s == key {
-				continue next
-			}
+		if key := aliasOf(k); !seen.Again(key) {
+			yield(key, ValueOf(typ, val.bits, val.data))
 		}
-		seen = append(seen, key)
-		yield(key, ValueOf(typ, val.bits, val.data))
 	}
-	return seen
 }

@@ -113,14 +113,18 @@ func (b *batch) placesIn(key string) []place {
 
 // attribute reads an attribute of the spans themselves.
 func (b *batch) attribute(key string) storage.Column {
-	c := &coded{byRow: make([]int32, len(b.r.rows))}
 	places := b.placesIn(key)
 	if places == nil {
-		for i := range c.byRow {
-			c.byRow[i] = -1
-		}
-		return c
+		return newSparse(len(b.r.rows))
 	}
+	rows := 0
+	for _, shape := range b.r.shapes {
+		rows += int(min(places[shape].slot, 1))
+	}
+	if rows <= len(b.r.rows)/rareAttribute {
+		return b.sparseAttribute(places)
+	}
+	c := &coded{byRow: make([]int32, len(b.r.rows))}
 	memos := map[uint32]*memo{} // by attribute column
 	var m *memo
 	last := none
@@ -151,12 +155,32 @@ func (b *batch) attribute(key string) storage.Column {
 		}
 		n, known := m.number(k, len(c.values))
 		if !known {
-			bits, val := a.value(slots, int(p.slot-1))
-			c.values = append(c.values, ValueOf(a.Type, bits, val))
+			c.values = append(c.values, b.valueAt(i, p))
 		}
 		c.byRow[i] = n
 	}
 	return c
+}
+
+// rareAttribute is on one of how many rows at most an attribute stands that gets a sparse column. Keys that
+// hold IDs are as many as the spans: with a number for each row they would take the square.
+const rareAttribute = 32
+
+func (b *batch) sparseAttribute(places []place) storage.Column {
+	c := newSparse(len(b.r.rows))
+	for i, shape := range b.r.shapes {
+		if p := places[shape]; p.slot != 0 {
+			c.add(i, b.valueAt(i, p))
+		}
+	}
+	return c
+}
+
+// valueAt returns what a row has in a place.
+func (b *batch) valueAt(row int, p place) storage.Value {
+	a := b.s.attrs[p.attr]
+	bits, val := a.value(b.s.SlotsOf(b.s.Row(b.r.rows[row])), int(p.slot-1))
+	return ValueOf(a.Type, bits, val)
 }
 
 // rowsAhead is for how many rows the processor is told at once what they will need.

@@ -51,9 +51,7 @@ func (c *lazy) Value(i int) storage.Value {
 	if p.slot == 0 {
 		return storage.Value{}
 	}
-	a := c.s.attrs[p.attr]
-	bits, val := a.value(c.slots(i), int(p.slot-1))
-	return ValueOf(a.Type, bits, val)
+	return c.valueAt(i, p)
 }
 
 func (c *lazy) Number(row int) int {

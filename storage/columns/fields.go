@@ -9,10 +9,11 @@ import (
 // fields keeps what a snapshot knows of fields, so that it is found out once and not
 // for each batch.
 type fields struct {
-	mu     sync.Mutex
-	tables map[storage.Field]*table
-	attrs  map[string][]place
-	keys   map[storage.FieldOf][]string
+	tables storage.Memo[storage.Field, table]
+	attrs  storage.Memo[string, []place]
+
+	mu   sync.Mutex
+	keys map[storage.FieldOf][]string
 }
 
 // table has the values that the things of an interned table have of a field: of
@@ -24,23 +25,15 @@ type table struct {
 }
 
 // table returns the table of a field that does not stand on spans themselves.
-func (s *snapshot) table(f storage.Field) *table {
-	s.fields.mu.Lock()
-	defer s.fields.mu.Unlock()
-	t := s.fields.tables[f]
-	if t != nil {
-		return t
-	}
+func (s *snapshot) table(f storage.Field) *table { return s.fields.tables.Of(f, s.makeTable) }
+
+func (s *snapshot) makeTable(f storage.Field) table {
 	n, value := s.tableOf(f)
-	t = &table{values: make([]storage.Value, n), has: make([]bool, n), all: true}
+	t := table{values: make([]storage.Value, n), has: make([]bool, n), all: true}
 	for i := range t.values {
 		t.values[i], t.has[i] = value(uint32(i))
 		t.all = t.all && t.has[i]
 	}
-	if s.fields.tables == nil {
-		s.fields.tables = map[storage.Field]*table{}
-	}
-	s.fields.tables[f] = t
 	return t
 }
 
@@ -71,13 +64,9 @@ type place struct{ attr, slot uint32 }
 
 // places returns, by shape, where the first attribute with the key stands; nil if no
 // shape has it.
-func (s *snapshot) places(key string) []place {
-	s.fields.mu.Lock()
-	defer s.fields.mu.Unlock()
-	if p, ok := s.fields.attrs[key]; ok {
-		return p
-	}
-	var out []place
+func (s *snapshot) places(key string) []place { return *s.fields.attrs.Of(key, s.findPlaces) }
+
+func (s *snapshot) findPlaces(key string) (out []place) {
 	for _, a := range s.attrs {
 		if a.Key != key {
 			continue
@@ -91,10 +80,6 @@ func (s *snapshot) places(key string) []place {
 			}
 		}
 	}
-	if s.fields.attrs == nil {
-		s.fields.attrs = map[string][]place{}
-	}
-	s.fields.attrs[key] = out
 	return out
 }
 

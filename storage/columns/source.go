@@ -161,6 +161,8 @@ type summarizer struct {
 	ids  []trace.SpanID // sorted
 	lost []trace.SpanID // parents that are not among them
 	root *Row           // or nil
+	// services has by the number of a service 1 + its place in the summary at hand.
+	services []int32
 }
 
 // earlier orders rows as roots of a trace are chosen, see storage.Summary.
@@ -177,11 +179,11 @@ func (w *summarizer) sum(s *Set, t uint32) storage.Summary {
 	for _, r := range w.rows {
 		row := s.Row(r)
 		w.ids = append(w.ids, row.SpanID)
-		failed := row.Status == storage.StatusError
-		if failed {
+		service := w.service(s, &sum, row)
+		if service.Spans++; row.Status == storage.StatusError {
 			sum.Errors++
+			service.Errors++
 		}
-		sum.Services = countService(sum.Services, s.ops[row.Op].Service, failed)
 		if row.Parent.IsZero() && (w.root == nil || s.earlier(row, w.root)) {
 			w.root = row
 		}
@@ -204,17 +206,15 @@ func (w *summarizer) sum(s *Set, t uint32) storage.Summary {
 	return sum
 }
 
-func countService(list []storage.ServiceCount, name string, failed bool) []storage.ServiceCount {
-	e := 0
-	if failed {
-		e = 1
+// service returns the count of the service of a row, which it may have to add.
+func (w *summarizer) service(s *Set, sum *storage.Summary, row *Row) *storage.ServiceCount {
+	if w.services == nil {
+		w.services = make([]int32, len(s.serviceIndex))
 	}
-	for i := range list {
-		if list[i].Name == name {
-			list[i].Spans++
-			list[i].Errors += e
-			return list
-		}
+	at, name := &w.services[s.serviceNums[row.Resource]], s.services[row.Resource]
+	if *at == 0 || int(*at) > len(sum.Services) || sum.Services[*at-1].Name != name { // it is of an earlier summary
+		sum.Services = append(sum.Services, storage.ServiceCount{Name: name})
+		*at = int32(len(sum.Services))
 	}
-	return append(list, storage.ServiceCount{Name: name, Spans: 1, Errors: e})
+	return &sum.Services[*at-1]
 }

@@ -2,7 +2,6 @@ package remote
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -10,6 +9,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/remote/remotepb"
 	"github.com/clewtrace/clew/storage/rpc"
 )
@@ -188,8 +188,9 @@ func (b *batch) Column(ctx context.Context, f storage.Field) (storage.Column, er
 		return c, nil
 	}
 	fields := []storage.Field{f}
+	var asked storage.Seen[storage.Field]
 	for _, o := range storage.FieldsOf(ctx) {
-		if b.cachedColumns(o) == nil && !slices.Contains(fields, o) {
+		if o != f && b.cachedColumns(o) == nil && !asked.Again(o) {
 			fields = append(fields, o)
 		}
 	}
@@ -207,6 +208,9 @@ func (b *batch) Column(ctx context.Context, f storage.Field) (storage.Column, er
 			if err != nil {
 				return nil, err
 			}
+			if err := b.charge(ctx, m); err != nil {
+				return nil, err
+			}
 			if begun = rest; c == nil {
 				break
 			}
@@ -217,6 +221,20 @@ func (b *batch) Column(ctx context.Context, f storage.Field) (storage.Column, er
 			return c, nil // the others are fetched when they are asked for
 		}
 	}
+}
+
+// usualColumns is how many columns of a batch do not count as memory of the query. Minutes take fewer, but of
+// all batches at once: were these to count, a small querier would never get through them.
+const usualColumns = 64
+
+// charge counts a column, if it is one of very many, until the query ends.
+func (b *batch) charge(ctx context.Context, m *remotepb.Column) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if len(b.columns) < usualColumns {
+		return nil
+	}
+	return memory.Of(ctx).Query().Charge(columnBytes(m))
 }
 
 func (b *batch) cacheColumns(f storage.Field, c storage.Column) {

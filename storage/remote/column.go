@@ -3,6 +3,7 @@ package remote
 import (
 	"bytes"
 	"encoding/binary"
+	"unsafe"
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/columns"
@@ -101,6 +102,14 @@ func toColumn(m *remotepb.Column, before columnChunk, rows int) (c storage.Colum
 		return nil, columnChunk{numbers, values}, nil
 	}
 	return columns.NewColumn(numbers, values), rest, nil
+}
+
+// columnBytes is about what toColumn keeps of a message.
+func columnBytes(m *remotepb.Column) int64 {
+	if coded := m.GetCoded(); coded != nil {
+		return 4*int64(m.GetRows()) + int64(coded.GetDistinct())*int64(unsafe.Sizeof(storage.Value{})) + int64(len(coded.GetValues()))
+	}
+	return 8 * int64(m.GetRows())
 }
 
 // toFixed reads a column whose values are all of the same size.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"reflect"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -15,6 +16,7 @@ import (
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/remote/remotetest"
 	"github.com/clewtrace/clew/storage/rowstest"
 	"github.com/clewtrace/clew/storage/testseed"
@@ -253,5 +255,39 @@ func TestLongAnswers(t *testing.T) {
 		if fits := size <= 32<<20; fits && (err != nil || len(answer) != size) || !fits && !errors.Is(err, storage.ErrNotEvaluated) {
 			t.Errorf("%d bytes: got %d, %v", size, len(answer), err)
 		}
+	}
+}
+
+// TestColumnsCount reads columns, which are kept until the query ends: those beyond the usual ones count.
+func TestColumnsCount(t *testing.T) {
+	set, _ := anySet(t, rand.New(rand.NewPCG(1, 1)), 20)
+	parts := set.Parts()
+	sources := remotetest.New(t, nil).Sources(parts[:1])
+	defer release(sources)
+	batches, err := sources[0].(storage.Scanner).Batches(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	read := func(budget *memory.Budget) (held int64, err error) {
+		ctx, leave := budget.Account(t.Context())
+		defer leave()
+		step, done := memory.Step(ctx)
+		_, err = batches[0].Column(step, storage.Field{Of: storage.OfStart})
+		done()
+		return memory.Of(ctx).Held(), err
+	}
+	none, leave := memory.New(1, "key", nil, nil).Account(t.Context())
+	defer leave()
+	for i := range 64 {
+		if _, err := batches[0].Column(none, storage.Field{Of: storage.OfSpan, Key: strconv.Itoa(i)}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var full *memory.FullError
+	if _, err := read(memory.New(1, "key", nil, nil)); !errors.As(err, &full) {
+		t.Errorf("a column is read without memory: %v", err)
+	}
+	if held, err := read(memory.New(1<<30, "key", nil, nil)); err != nil || held != int64(8*batches[0].Rows()) {
+		t.Errorf("the starts of %d rows count as %d bytes: %v", batches[0].Rows(), held, err)
 	}
 }

@@ -78,9 +78,10 @@ type columnReader struct {
 	x *index.Index
 	f index.FixedColumns
 
+	tables storage.Memo[storage.Field, table]
+	attrs  storage.Memo[string, []attrPlace]
+
 	mu           sync.Mutex
-	tables       map[storage.Field]*table
-	attrs        map[string][]attrPlace
 	keys         map[storage.FieldOf][]string
 	lastList     weak.Pointer[traceList] // see traceList
 	lastTable    weak.Pointer[traces]    // see traceTable

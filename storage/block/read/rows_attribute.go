@@ -19,13 +19,9 @@ type attrPlace struct {
 }
 
 // attrPlaces returns where spans have an attribute, by shape; nil if none has it.
-func (r *columnReader) attrPlaces(key string) []attrPlace {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if s, ok := r.attrs[key]; ok {
-		return s
-	}
-	var out []attrPlace
+func (r *columnReader) attrPlaces(key string) []attrPlace { return *r.attrs.Of(key, r.findPlaces) }
+
+func (r *columnReader) findPlaces(key string) (out []attrPlace) {
 	shapes := r.x.Tables.Shapes
 	if !r.x.Named(index.ScopeSpan, key) {
 		shapes = nil
@@ -45,10 +41,6 @@ func (r *columnReader) attrPlaces(key string) []attrPlace {
 			}
 		}
 	}
-	if r.attrs == nil {
-		r.attrs = map[string][]attrPlace{}
-	}
-	r.attrs[key] = out
 	return out
 }
 

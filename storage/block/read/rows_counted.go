@@ -101,9 +101,10 @@ func (r *columnReader) attributeTable(of storage.FieldOf) *storage.AttributeTabl
 		r.groups.rest = make([][]restAttribute, len(tables.Shapes))
 		r.groups.inColumns = make([][]columnAttribute, len(tables.Shapes))
 		each(len(tables.Shapes), func(i int) {
+			var seen storage.Seen[int32]
 			for _, a := range tables.Shapes[i].Attrs {
 				n := number(a.Key)
-				again := slices.ContainsFunc(list, func(o storage.GroupAttribute) bool { return o.Key == n })
+				again := seen.Again(n)
 				if !again {
 					add(a.Key, storage.Value{Type: a.Type.Counted()})
 				}

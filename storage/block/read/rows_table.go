@@ -16,30 +16,22 @@ type table struct {
 	has    []bool
 }
 
-// table evaluates each resource or scope of the block once.
-func (r *columnReader) table(f storage.Field) *table {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	t := r.tables[f]
-	if t != nil {
-		return t
-	}
+// table has a field of each resource or scope of the block.
+func (r *columnReader) table(f storage.Field) *table { return r.tables.Of(f, r.makeTable) }
+
+func (r *columnReader) makeTable(f storage.Field) table {
 	n, value := len(r.x.Tables.Scopes), func(i int) (storage.Value, bool) { return columns.ScopeValue(r.x.Tables.Scopes[i], f) }
 	if f.Of == storage.OfResource {
 		n, value = len(r.x.Tables.Resources), func(i int) (storage.Value, bool) {
 			return columns.ResourceValue(r.x.Tables.Resources[i].Raw, f.Key)
 		}
 	}
-	t = &table{make([]storage.Value, n), make([]bool, n)}
+	t := table{make([]storage.Value, n), make([]bool, n)}
 	if of := f.Of == storage.OfResource || f.Of == storage.OfScope; !of || r.x.Named(scopeOf(f.Of), f.Key) {
 		for i := range n {
 			t.values[i], t.has[i] = value(i)
 		}
 	}
-	if r.tables == nil {
-		r.tables = map[storage.Field]*table{}
-	}
-	r.tables[f] = t
 	return t
 }
 
