@@ -1,0 +1,118 @@
+//go:build unix
+
+package querier_test
+
+import (
+	"encoding/binary"
+	"math"
+	"math/rand/v2"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/querier"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/block/blocktest"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// oddShapes are what faulty clients send. Each changes span i, which is in a trace of ten.
+var oddShapes = map[string]func(s *oSpan, i int){
+	"one ID": func(s *oSpan, _ int) { s.trace, s.id, s.parent = [16]byte{1}, [8]byte{1}, [8]byte{1} },
+	"one ID and start": func(s *oSpan, i int) {
+		s.trace, s.id, s.parent, s.start, s.attrs = [16]byte{1}, [8]byte{1}, [8]byte{}, base, []oAttr{{"n", int64(i)}}
+	},
+	"IDs in names of services": func(s *oSpan, i int) {
+		s.trace, s.service = [16]byte{1}, strconv.Itoa(i)
+		binary.BigEndian.PutUint32(s.id[:], uint32(i))
+	},
+	"IDs in keys":              func(s *oSpan, i int) { s.attrs = []oAttr{{strconv.Itoa(i), true}} },
+	"IDs in keys of resources": func(s *oSpan, i int) { s.resource = append(s.resource, oAttr{strconv.Itoa(i), true}) },
+}
+
+// oddQuery returns how many spans there are, -1 if it does not count them.
+type oddQuery func(t *testing.T, q *querier.Querier) (spans int, err error)
+
+var oddQueries = map[string]oddQuery{
+	"count": func(t *testing.T, q *querier.Querier) (int, error) { return countOf(t, q, `{ } | count_over_time()`) },
+	"whole traces": func(t *testing.T, q *querier.Querier) (int, error) {
+		return countOf(t, q, `{ trace:duration >= 0s } | count_over_time()`)
+	},
+	"compare": func(t *testing.T, q *querier.Querier) (int, error) {
+		_, err := q.QueryMetrics(t.Context(), tenant.Single, &traceql.MetricsRequest{Query: parse(t, `{ } | compare({ status = error })`), Start: base - 1, End: base + uint64(time.Hour), Step: uint64(time.Minute)})
+		return -1, err
+	},
+	"search": func(t *testing.T, q *querier.Querier) (int, error) {
+		_, _, err := q.Search(t.Context(), tenant.Single, &storage.Query{}, 20)
+		return -1, err
+	},
+	"service graph": func(t *testing.T, q *querier.Querier) (int, error) {
+		_, err := q.Minutes(t.Context(), tenant.Single, allMinutes(minutes.Edges))
+		return -1, err
+	},
+}
+
+func countOf(t *testing.T, q *querier.Querier, query string) (int, error) {
+	m, err := q.QueryMetrics(t.Context(), tenant.Single, &traceql.MetricsRequest{Query: parse(t, query), Start: base - 1, End: base + uint64(time.Hour), Instant: true})
+	if err != nil || len(m.Series) == 0 {
+		return 0, err
+	}
+	return int(m.Series[0].Points[0].Value), nil
+}
+
+// TestOddShapesCostNoSquare asks about few and many spans, of which a third are in a block, a third live,
+// and a third in both.
+func TestOddShapesCostNoSquare(t *testing.T) {
+	const few, times = 1000, 16
+	if testing.Short() {
+		t.Skip("it measures CPU")
+	}
+	for shape, change := range oddShapes {
+		small, large := newOddSpans(t, few, change), newOddSpans(t, times*few, change)
+		for name, ask := range oddQueries {
+			ratio := math.Inf(1) // of the time for each span
+			for try := 0; try < 3 && ratio > times/3; try++ {
+				ratio = large.cost(t, ask) / (times*small.cost(t, ask) + 0.02)
+			}
+			if ratio > times/3 {
+				t.Errorf("%s, %s: with %d times as many spans each takes %.1f times as long", shape, name, times, ratio)
+			}
+		}
+	}
+}
+
+type oddSpans struct {
+	n      int
+	live   []byte
+	blocks *memoryBlocks
+}
+
+func newOddSpans(t *testing.T, n int, change func(s *oSpan, i int)) oddSpans {
+	spans := make([]*oSpan, n)
+	for i := range spans {
+		spans[i] = &oSpan{trace: [16]byte{1, byte(i / 10), byte(i / 2560)}, id: [8]byte{7: byte(1 + i%10)}, parent: [8]byte{7: byte(i % 10)}, service: "a", name: "get", start: base + uint64(i), end: base + uint64(n)}
+		change(spans[i], i)
+	}
+	cache, err := block.NewCache(64<<20, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(cache.Close)
+	s := oddSpans{n, encode(t, spans[n/3:]), newMemoryBlocks(cache)}
+	e := s.blocks.writeGroups(t, rand.New(rand.NewPCG(1, 1)), setOf(t, encode(t, spans[:2*n/3])), 0, 0)
+	s.blocks.objects(e.ID).local = true
+	return s
+}
+
+// cost returns the CPU time of the first query, in seconds.
+func (s oddSpans) cost(t *testing.T, ask oddQuery) float64 {
+	q := newQuerier(sets{setOf(t, s.live)}, s.blocks)
+	return blocktest.Least(t, 1, func() {
+		if got, err := ask(t, q); err != nil || got >= 0 && got != s.n {
+			t.Fatalf("%d of %d spans: %v", got, s.n, err)
+		}
+	})
+}
