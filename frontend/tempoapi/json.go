@@ -15,9 +15,9 @@ type encoder struct{ *jsonenc.Encoder }
 // only the first scope of a batch.
 func (e encoder) batches(t *trace.Trace) {
 	e.Array()
-	for _, rs := range t.Data().ResourceSpans().All() {
+	for r, rs := range t.Data().ResourceSpans().All() {
 		for _, ss := range rs.ScopeSpans().All() {
-			e.beginResource(rs)
+			e.beginResource(rs, t.Resources[r].Raw)
 			e.scopeSpans(ss)
 			e.endResource(rs)
 		}
@@ -28,8 +28,8 @@ func (e encoder) batches(t *trace.Trace) {
 // resourceSpans writes one entry for each resource.
 func (e encoder) resourceSpans(t *trace.Trace) {
 	e.Array()
-	for _, rs := range t.Data().ResourceSpans().All() {
-		e.beginResource(rs)
+	for r, rs := range t.Data().ResourceSpans().All() {
+		e.beginResource(rs, t.Resources[r].Raw)
 		for _, ss := range rs.ScopeSpans().All() {
 			e.scopeSpans(ss)
 		}
@@ -38,12 +38,13 @@ func (e encoder) resourceSpans(t *trace.Trace) {
 	e.EndArray()
 }
 
-func (e encoder) beginResource(rs ptrace.ResourceSpans) {
+func (e encoder) beginResource(rs ptrace.ResourceSpans, raw []byte) {
 	e.Object()
 	e.Key("resource")
 	e.Object()
 	e.attributes(rs.Resource().Attributes())
 	e.count("droppedAttributesCount", rs.Resource().DroppedAttributesCount())
+	e.entityRefs(raw)
 	e.EndObject()
 	e.Key("scopeSpans")
 	e.Array()

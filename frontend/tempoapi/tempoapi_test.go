@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	commonpb "go.opentelemetry.io/proto/otlp/common/v1"
+	resourcepb "go.opentelemetry.io/proto/otlp/resource/v1"
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/encoding/protowire"
@@ -279,6 +281,20 @@ func TestJSONIsTheTrace(t *testing.T) {
 	for _, tr := range ft.Traces() {
 		checkJSON(t, tr)
 	}
+}
+
+func TestJSONHasEntities(t *testing.T) {
+	refs := []*commonpb.EntityRef{{SchemaUrl: "s", Type: "service", IdKeys: []string{"service.name", ""}, DescriptionKeys: []string{"a"}}, {}}
+	wire, err := proto.Marshal(&tracepb.TracesData{ResourceSpans: []*tracepb.ResourceSpans{{Resource: &resourcepb.Resource{EntityRefs: refs},
+		ScopeSpans: []*tracepb.ScopeSpans{{Spans: []*tracepb.Span{{TraceId: ft.ShopID[:], SpanId: []byte("12345678")}}}}}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	tr, err := trace.Assemble(wire)
+	if err != nil {
+		t.Fatal(err)
+	}
+	checkJSON(t, tr)
 }
 
 // What Kiali needs of a trace: one scope in a batch, times and IDs as strings,

@@ -1,0 +1,47 @@
+package tempoapi
+
+import "github.com/clewtrace/clew/storage/trace"
+
+// entityRefs writes those of a resource, given as trace.Resource.Raw: pdata does not show them.
+func (e encoder) entityRefs(resourceSpans []byte) {
+	var refs [][]byte
+	for _, resource := range occurrences(resourceSpans, 1) {
+		refs = append(refs, occurrences(resource, 3)...)
+	}
+	e.list("entityRefs", refs, func(ref []byte) {
+		e.Object()
+		for i, key := range []string{"schemaUrl", "type"} {
+			if all := occurrences(ref, uint32(1+i)); len(all) > 0 {
+				e.text(key, string(all[len(all)-1]))
+			}
+		}
+		for i, key := range []string{"idKeys", "descriptionKeys"} {
+			e.list(key, occurrences(ref, uint32(3+i)), func(text []byte) { e.Str(string(text)) })
+		}
+		e.EndObject()
+	})
+}
+
+// list writes a repeated field, unless it is empty.
+func (e encoder) list(key string, elements [][]byte, write func([]byte)) {
+	if len(elements) == 0 {
+		return
+	}
+	e.Key(key)
+	e.Array()
+	for _, element := range elements {
+		write(element)
+	}
+	e.EndArray()
+}
+
+// occurrences returns the texts or messages that a message has in a field.
+func occurrences(message []byte, num uint32) (out [][]byte) {
+	for i := 0; 0 <= i && i < len(message); {
+		var f trace.Field
+		if f, i = trace.NextField(message, i); i >= 0 && f.Num == num && f.Wire == 2 {
+			out = append(out, f.Data)
+		}
+	}
+	return out
+}
