@@ -2,6 +2,7 @@
 package remotetest
 
 import (
+	"errors"
 	"net"
 	"sync/atomic"
 	"testing"
@@ -74,7 +75,7 @@ func New(t testing.TB, evaluate remote.Evaluate) *Far {
 	t.Cleanup(func() {
 		f.conn.Close()
 		s.Stop()
-		if err := <-ended; err != nil {
+		if err := <-ended; err != nil && !errors.Is(err, grpc.ErrServerStopped) { // a short test ends before Serve begins
 			t.Error(err)
 		}
 		if n := f.open.Load(); n != 0 {
