@@ -15,7 +15,6 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
-	"github.com/clewtrace/clew/storage/block/blocktest"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -110,9 +109,9 @@ func newOddSpans(t *testing.T, n int, change func(s *oSpan, i int)) oddSpans {
 // cost returns the CPU time of the first query, in seconds.
 func (s oddSpans) cost(t *testing.T, ask oddQuery) float64 {
 	q := newQuerier(sets{setOf(t, s.live)}, s.blocks)
-	return blocktest.Least(t, 1, func() {
-		if got, err := ask(t, q); err != nil || got >= 0 && got != s.n {
-			t.Fatalf("%d of %d spans: %v", got, s.n, err)
-		}
-	})
+	began := cpu(t)
+	if got, err := ask(t, q); err != nil || got >= 0 && got != s.n {
+		t.Fatalf("%d of %d spans: %v", got, s.n, err)
+	}
+	return cpu(t) - began
 }

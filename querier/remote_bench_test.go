@@ -14,7 +14,7 @@ import (
 )
 
 // cpu is the time that this process has computed, in nanoseconds.
-func cpu(b *testing.B) float64 {
+func cpu(b testing.TB) float64 {
 	var u unix.Rusage
 	if err := unix.Getrusage(unix.RUSAGE_SELF, &u); err != nil {
 		b.Fatal(err)

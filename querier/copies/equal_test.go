@@ -1,6 +1,7 @@
 package copies
 
 import (
+	"bytes"
 	"context"
 	"maps"
 	"slices"
@@ -12,11 +13,27 @@ import (
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
-	"github.com/clewtrace/clew/storage/block/formattest"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/trace"
 	"github.com/clewtrace/clew/storage/traceindex"
 )
+
+// inMemory holds the objects of a block.
+type inMemory map[string]*object
+
+type object struct{ bytes.Buffer }
+
+func (*object) Sync() error  { return nil }
+func (*object) Close() error { return nil }
+
+func (m inMemory) Create(name string) (block.OutputObject, error) {
+	m[name] = &object{}
+	return m[name], nil
+}
+
+func (m inMemory) ReadRange(_ context.Context, name string, off, length int64) ([]byte, error) {
+	return m[name].Bytes()[off : off+length], nil
+}
 
 // watched counts the spans of a source that are asked what they mean.
 type watched struct {
@@ -94,7 +111,12 @@ func TestEqualSpans(t *testing.T) {
 		}
 		return set
 	}
-	objects, meta := formattest.WriteSet(t, setOf(false), formattest.TestOptions())
+	first, objects := setOf(false), inMemory{}
+	first.Seal()
+	meta, err := block.Write(t.Context(), objects, first, first.Order(), block.WriteOptions{Tenant: "t", ClusterID: "c"})
+	if err != nil {
+		t.Fatal(err)
+	}
 	b, err := block.Open(t.Context(), objects, meta, nil)
 	if err != nil {
 		t.Fatal(err)
