@@ -465,13 +465,14 @@ func TestModel(t *testing.T) {
 	for _, listMode := range []bool{false, true} {
 		t.Run(fmt.Sprintf("ListMode=%t", listMode), func(t *testing.T) {
 			versions, swept, n := uint64(0), 0, rounds(t, 10)
-			for round := range n {
+			// The seed does not tell in which order goroutines run: a few rounds may delete no chunk.
+			for round := 0; round < n || swept == 0 && !listMode && round < n+20; round++ {
 				testwait.Bubble(t, func(t *testing.T) {
 					w := model(t, listMode, first+uint64(round), 1000)
 					versions, swept = versions+w.version, swept+w.swept
 				})
 			}
-			t.Logf("CLEW_SEED=%d: %d rounds, %d versions, %d chunks deleted", first, n, versions, swept)
+			t.Logf("CLEW_SEED=%d: %d rounds or more, %d versions, %d chunks deleted", first, n, versions, swept)
 			if versions == 0 || swept == 0 && !listMode {
 				t.Error("nothing was tried")
 			}
