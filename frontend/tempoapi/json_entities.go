@@ -37,11 +37,6 @@ func (e encoder) list(key string, elements [][]byte, write func([]byte)) {
 
 // occurrences returns the texts or messages that a message has in a field.
 func occurrences(message []byte, num uint32) (out [][]byte) {
-	for i := 0; 0 <= i && i < len(message); {
-		var f trace.Field
-		if f, i = trace.NextField(message, i); i >= 0 && f.Num == num && f.Wire == 2 {
-			out = append(out, f.Data)
-		}
-	}
+	trace.EachOccurrence(message, num, func(data []byte) { out = append(out, data) })
 	return out
 }

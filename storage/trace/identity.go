@@ -218,9 +218,9 @@ func appendField(dst, b []byte, m *message, f *Field, depth int) []byte {
 			dst = dst[:before]
 		}
 	case texts:
-		eachOccurrence(b, f.Num, func(data []byte) { dst = appendValue(append(dst, num), data) })
+		EachOccurrence(b, f.Num, func(data []byte) { dst = appendValue(append(dst, num), data) })
 	case list:
-		eachOccurrence(b, f.Num, func(data []byte) { dst = appendNested(append(dst, num), data, sub, depth) })
+		EachOccurrence(b, f.Num, func(data []byte) { dst = appendNested(append(dst, num), data, sub, depth) })
 	case multiset:
 		dst = appendSorted(dst, b, f.Num, sub, depth)
 	}
@@ -233,7 +233,7 @@ func appendSorted(dst, b []byte, num uint32, sub *message, depth int) []byte {
 	var space [16][2]int
 	items := space[:0]
 	base := len(dst)
-	eachOccurrence(b, num, func(data []byte) {
+	EachOccurrence(b, num, func(data []byte) {
 		from := len(dst)
 		dst = appendNested(append(dst, byte(num)), data, sub, depth)
 		items = append(items, [2]int{from, len(dst)})
@@ -285,8 +285,8 @@ func appendValue(dst, v []byte) []byte {
 	return append(binary.BigEndian.AppendUint32(dst, uint32(len(v))), v...)
 }
 
-// eachOccurrence calls f with the data of each field num of b, which is sound.
-func eachOccurrence(b []byte, num uint32, f func(data []byte)) {
+// EachOccurrence calls f with the data of each field num of b, up to where b is damaged.
+func EachOccurrence(b []byte, num uint32, f func(data []byte)) {
 	for i := 0; i < len(b); {
 		fld, n := NextField(b, i)
 		if n < 0 {

@@ -20,7 +20,7 @@ var shownKeys = [...]string{"k8s.namespace.name", serviceNameKey}
 // bytes are a ResourceSpans message.
 func shownResource(dst, resourceSpans []byte) []byte {
 	var shown []byte // as a Resource
-	eachOccurrence(resourceSpans, 1, func(resource []byte) {
+	EachOccurrence(resourceSpans, 1, func(resource []byte) {
 		for i := 0; i < len(resource); {
 			f, n := NextField(resource, i)
 			if n < 0 {
