@@ -73,9 +73,12 @@ func (scan *columnScan) joinByColumn(ctx context.Context, list []candidate, how 
 			return err
 		}
 		var found []join.Fragment
-		if how != nil {
+		switch {
+		case how != nil:
 			found, err = scan.excerptedFragments(ctx, own, sources.ordinals[n], how)
-		} else {
+		case own.far(): // no cache has its columns, and every chunk has traces of every batch
+			found, err = scan.excerptedFragments(ctx, own, sources.ordinals[n], &excerpting{})
+		default:
 			found, err = own.fragments(ctx, sources.ordinals[n])
 		}
 		if err != nil {

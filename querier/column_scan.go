@@ -117,6 +117,11 @@ func inShard(ctx context.Context, all []storage.Batch, shard *storage.Shard) (so
 	return some, nil
 }
 
+// far reports whether the source is in another process.
+func (own *scannedSource) far() bool {
+	return slices.ContainsFunc(own.all, func(b storage.Batch) bool { _, ok := b.(storage.Evaluator); return ok })
+}
+
 // splitIn returns the traces of batch n that another source has too, nil if there are
 // none.
 func (own *scannedSource) splitIn(n int) storage.Bitmap {

@@ -24,6 +24,15 @@ type farBatch struct {
 	from storage.Source
 }
 
+// Excerpt implements storage.Excerpter.
+func (b *farBatch) Excerpt(ctx context.Context, places []uint32, fields []storage.Field) (storage.Batch, error) {
+	few, _, err := storage.ExcerptOf(ctx, b.Batch, places, fields)
+	if few == b.Batch || err != nil {
+		return nil, err
+	}
+	return &farBatch{few, b.from}, nil
+}
+
 // farSpan is what the rows of both sides are told apart by, and where it stands.
 type farSpan struct {
 	id    string

@@ -12,7 +12,7 @@ import (
 // these batches, and know their fields.
 type excerpting struct {
 	fields []storage.Field
-	// fragments gets each batch with the places of the traces that are joined, several at the same time.
+	// fragments gets each batch with the places of the traces that are joined, several at the same time. It may be nil.
 	fragments func(ctx context.Context, b storage.Batch, places []uint32) error
 }
 
@@ -39,6 +39,9 @@ func (scan *columnScan) excerptedFragments(ctx context.Context, own *scannedSour
 		}
 		for i, at := range places {
 			found[batchTrace{n, at}] = join.Fragment{Part: part, Trace: in[i]}
+		}
+		if how.fragments == nil {
+			return nil
 		}
 		return how.fragments(ctx, seen, in)
 	})

@@ -2,12 +2,12 @@ package storage
 
 import "context"
 
-// Excerpter is a Batch in a file, of which a few traces take less time and memory than all. Answers do
-// not depend on it.
+// Excerpter is a Batch in a file or in another process, of which a few traces take less time and memory than
+// all. Answers do not depend on it.
 type Excerpter interface {
 	Batch
-	// Excerpt returns the traces at some places, which ascend, as a batch that is an Identifier. It reads
-	// fields at once, and others when they are asked for. nil: the whole batch is the better one to read.
+	// Excerpt returns the traces at some places, which ascend, as a batch that is an Identifier if this one
+	// is. It reads fields at once, and others when they are asked for. nil: the whole batch is the better one to read.
 	Excerpt(ctx context.Context, places []uint32, fields []Field) (Batch, error)
 }
 

@@ -19,6 +19,7 @@ type Account struct {
 	mu     sync.Mutex
 	held   int64
 	closed bool
+	letGo  []func() // see AtEnd
 }
 
 type accountKey struct{}
@@ -59,6 +60,23 @@ func (a *Account) Charge(n int64) error {
 		return nil
 	}
 	return a.budget.full()
+}
+
+// AtEnd has something that outlives the step or the query let go what was charged for it, when that ends; at
+// once if it has. A nil *Account never ends.
+func (a *Account) AtEnd(letGo func()) {
+	if a == nil {
+		return
+	}
+	a.mu.Lock()
+	closed := a.closed
+	if !closed {
+		a.letGo = append(a.letGo, letGo)
+	}
+	a.mu.Unlock()
+	if closed {
+		letGo()
+	}
 }
 
 // HasRoom reports whether as much could be charged at the moment.
@@ -126,8 +144,12 @@ func (a *Account) close() {
 		a.ReleaseParts(func(any) bool { return true })
 	}
 	a.mu.Lock()
-	a.closed = true
+	held := a.letGo
+	a.closed, a.letGo = true, nil
 	a.mu.Unlock()
+	for _, letGo := range held {
+		letGo()
+	}
 	a.Release(a.Held())
 }
 

@@ -18,7 +18,7 @@ const maxCacheBytes = 32 << 20
 type columnCache struct {
 	mu       sync.Mutex
 	new, old map[uint64]*storage.TraceRows
-	bytes    int // of new
+	bytes    int64 // of new
 }
 
 func (k *columnCache) get(mark uint64) *storage.TraceRows {
@@ -47,10 +47,12 @@ func (k *columnCache) put(t *storage.TraceRows) {
 
 // add puts traces into the new half. The caller holds the lock.
 func (k *columnCache) add(t *storage.TraceRows) {
-	size := 40 * (len(t.IDs) + 10)
+	size := tracesBytes(t)
 	if k.new == nil || k.bytes+size > maxCacheBytes/2 {
 		k.old, k.new, k.bytes = k.new, map[uint64]*storage.TraceRows{}, 0
 	}
 	k.new[t.Mark] = t
 	k.bytes += size
 }
+
+func tracesBytes(t *storage.TraceRows) int64 { return 40 * int64(len(t.IDs)+10) }

@@ -17,15 +17,19 @@ const idSize = len(trace.SpanID{})
 func isID(f storage.Field) bool { return f.Of == storage.OfSpanID || f.Of == storage.OfParentID }
 
 // fromColumn returns the values that rows have from one on, of so many; all, unless the
-// values are large.
-func fromColumn(f storage.Field, c storage.Column, from, rows int) *remotepb.Column {
+// values are large. only, unless it is nil, says which rows of the column these are.
+func fromColumn(f storage.Field, c storage.Column, only []int32, from, rows int) *remotepb.Column {
 	out := &remotepb.Column{Rows: uint32(rows - from)}
 	if ints := c.Ints(); ints != nil {
-		out.Form = &remotepb.Column_Ints{Ints: put64(ints[from:])}
+		out.Form = &remotepb.Column_Ints{Ints: put64(picked(ints, only)[from:])}
 		return out
 	}
 	numbers := make([]int32, rows)
-	c.Numbers(numbers)
+	if only == nil {
+		c.Numbers(numbers)
+	} else {
+		storage.Pick(c, only, numbers)
+	}
 	numbers = numbers[from:]
 	if isID(f) {
 		ids := make([]byte, len(numbers)*idSize)

@@ -32,7 +32,7 @@ func TestKeptColumns(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if lines[fmt.Sprintf("%d %s", of, f.Key)], err = proto.Marshal(fromColumn(f, c, 0, b.Rows())); err != nil {
+			if lines[fmt.Sprintf("%d %s", of, f.Key)], err = proto.Marshal(fromColumn(f, c, nil, 0, b.Rows())); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"math/rand/v2"
 	"reflect"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -258,36 +257,68 @@ func TestLongAnswers(t *testing.T) {
 	}
 }
 
-// TestColumnsCount reads columns, which are kept until the query ends: those beyond the usual ones count.
-func TestColumnsCount(t *testing.T) {
+// TestExcerpts reads some traces of each batch.
+func TestExcerpts(t *testing.T) {
+	seed, far, made := testseed.New(t), remotetest.New(t, nil), 0
+	for i := range uint64(8) {
+		rng := rand.New(rand.NewPCG(seed, i))
+		set, _ := anySet(t, rng, 20)
+		parts := set.Parts()
+		sources := far.Sources(parts[:])
+		for _, s := range sources {
+			batches, err := s.(storage.Scanner).Batches(t.Context())
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, b := range batches {
+				if rowstest.CheckExcerpt(t, rng, b) {
+					made++
+				}
+			}
+		}
+		release(sources)
+	}
+	if made == 0 {
+		t.Error("no excerpt was made")
+	}
+}
+
+// TestFetchedCounts reads a column and the tree of a batch. They count as long as the step that fetched them, and
+// are kept no longer.
+func TestFetchedCounts(t *testing.T) {
 	set, _ := anySet(t, rand.New(rand.NewPCG(1, 1)), 20)
-	parts := set.Parts()
-	sources := remotetest.New(t, nil).Sources(parts[:1])
+	parts, far := set.Parts(), remotetest.New(t, nil)
+	sources := far.Sources(parts[:1])
 	defer release(sources)
 	batches, err := sources[0].(storage.Scanner).Batches(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	read := func(budget *memory.Budget) (held int64, err error) {
-		ctx, leave := budget.Account(t.Context())
-		defer leave()
-		step, done := memory.Step(ctx)
-		_, err = batches[0].Column(step, storage.Field{Of: storage.OfStart})
-		done()
-		return memory.Of(ctx).Held(), err
-	}
-	none, leave := memory.New(1, "key", nil, nil).Account(t.Context())
-	defer leave()
-	for i := range 64 {
-		if _, err := batches[0].Column(none, storage.Field{Of: storage.OfSpan, Key: strconv.Itoa(i)}); err != nil {
-			t.Fatal(err)
+	b, size := batches[0], int64(8*batches[0].Rows())
+	for name, read := range map[string]func(context.Context) error{
+		"starts": func(ctx context.Context) error {
+			_, err := b.Column(ctx, storage.Field{Of: storage.OfStart})
+			return err
+		},
+		"tree": func(ctx context.Context) error { _, err := b.Tree(ctx); return err },
+	} {
+		query, leave := memory.New(1<<30, "key", nil, nil).Account(t.Context())
+		for range 2 {
+			step, done := memory.Step(query)
+			before := far.Bytes()
+			if err := errors.Join(read(step), read(step)); err != nil {
+				t.Fatal(err)
+			}
+			if held, sent := memory.Of(query).Held(), far.Bytes()-before; held != size || sent < size || sent >= 2*size {
+				t.Errorf("%s of %d bytes, read twice: %d count, %d were sent", name, size, held, sent)
+			}
+			done()
 		}
-	}
-	var full *memory.FullError
-	if _, err := read(memory.New(1, "key", nil, nil)); !errors.As(err, &full) {
-		t.Errorf("a column is read without memory: %v", err)
-	}
-	if held, err := read(memory.New(1<<30, "key", nil, nil)); err != nil || held != int64(8*batches[0].Rows()) {
-		t.Errorf("the starts of %d rows count as %d bytes: %v", batches[0].Rows(), held, err)
+		leave()
+		none, leave := memory.New(1, "key", nil, nil).Account(t.Context())
+		if err := read(none); !errors.As(err, new(*memory.FullError)) {
+			t.Errorf("%s without memory: %v", name, err)
+		}
+		leave()
 	}
 }

@@ -40,7 +40,36 @@ func (s *Server) Tree(ctx context.Context, at *remotepb.BatchAt) (*remotepb.Tree
 	if err != nil {
 		return nil, err
 	}
-	return &remotepb.TreeResponse{Parents: put32(t.Parent), Subtrees: put32(t.Subtree)}, nil
+	rows, err := rowsAt(at, b)
+	if err != nil {
+		return nil, bad(err)
+	}
+	return &remotepb.TreeResponse{Parents: put32(picked(t.Parent, rows)), Subtrees: put32(picked(t.Subtree, rows))}, nil
+}
+
+// rowsAt returns the rows of a batch that a request is about; nil: all.
+func rowsAt(at *remotepb.BatchAt, b storage.Batch) ([]int32, error) {
+	if len(at.GetRows()) == 0 {
+		return nil, nil
+	}
+	set, err := toBitmap(at.GetRows(), b.Rows())
+	rows := make([]int32, 0, set.Count())
+	for row := range set.Each {
+		rows = append(rows, int32(row))
+	}
+	return rows, err
+}
+
+// picked returns what some rows have; of nil, all.
+func picked[T any](byRow []T, rows []int32) []T {
+	if rows == nil {
+		return byRow
+	}
+	out := make([]T, len(rows))
+	for i, row := range rows {
+		out[i] = byRow[row]
+	}
+	return out
 }
 
 // Keys implements remotepb.SourcesServer.
@@ -94,10 +123,17 @@ func (s *Server) Columns(ctx context.Context, m *remotepb.ColumnsRequest) (*remo
 	if err != nil {
 		return nil, bad(err)
 	}
+	only, err := rowsAt(m.GetAt(), b)
+	if err != nil {
+		return nil, bad(err)
+	}
 	ctx = storage.WithFields(ctx, fields)
-	from := int(m.GetFrom())
-	if from > b.Rows() {
-		return nil, bad(badMessage("row %d of %d", from, b.Rows()))
+	from, rows := int(m.GetFrom()), b.Rows()
+	if only != nil {
+		rows = len(only)
+	}
+	if from > rows {
+		return nil, bad(badMessage("row %d of %d", from, rows))
 	}
 	if err := s.slots.Acquire(ctx); err != nil {
 		return nil, err
@@ -109,9 +145,9 @@ func (s *Server) Columns(ctx context.Context, m *remotepb.ColumnsRequest) (*remo
 		if err != nil {
 			return nil, err
 		}
-		own := fromColumn(fields[i], c, from, b.Rows())
+		own := fromColumn(fields[i], c, only, from, rows)
 		out.Columns = append(out.Columns, own)
-		if size += sizeOf(own); from+int(own.Rows) < b.Rows() {
+		if size += sizeOf(own); from+int(own.Rows) < rows {
 			break
 		}
 		from = 0 // of the columns behind the one that was begun before

@@ -160,7 +160,7 @@ func (s *Server) Batches(ctx context.Context, at *remotepb.At) (*remotepb.Batche
 	out := &remotepb.BatchesResponse{Batches: make([]*remotepb.Batch, len(batches))}
 	for i, b := range batches {
 		t := b.Times()
-		out.Batches[i] = &remotepb.Batch{Number: uint32(first + i), Rows: uint32(b.Rows()), MinStart: t.MinStart, MaxStart: t.MaxStart, MinDuration: t.MinDuration, MaxDuration: t.MaxDuration}
+		out.Batches[i] = &remotepb.Batch{Number: uint32(first + i), Rows: uint32(b.Rows()), Excerpts: true, MinStart: t.MinStart, MaxStart: t.MaxStart, MinDuration: t.MinDuration, MaxDuration: t.MaxDuration}
 		if m, ok := b.(marked); ok {
 			out.Batches[i].Traces = m.Mark()
 			continue // traces of files are not read before they are asked for

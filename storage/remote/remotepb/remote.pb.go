@@ -1233,7 +1233,8 @@ type Batch struct {
 	MaxStart      uint64                 `protobuf:"fixed64,4,opt,name=max_start,json=maxStart,proto3" json:"max_start,omitempty"`
 	MinDuration   int64                  `protobuf:"zigzag64,5,opt,name=min_duration,json=minDuration,proto3" json:"min_duration,omitempty"`
 	MaxDuration   int64                  `protobuf:"zigzag64,6,opt,name=max_duration,json=maxDuration,proto3" json:"max_duration,omitempty"`
-	Traces        uint64                 `protobuf:"fixed64,7,opt,name=traces,proto3" json:"traces,omitempty"` // storage.TraceRows.Mark
+	Traces        uint64                 `protobuf:"fixed64,7,opt,name=traces,proto3" json:"traces,omitempty"`    // storage.TraceRows.Mark
+	Excerpts      bool                   `protobuf:"varint,8,opt,name=excerpts,proto3" json:"excerpts,omitempty"` // BatchAt.rows is understood
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1317,10 +1318,20 @@ func (x *Batch) GetTraces() uint64 {
 	return 0
 }
 
+func (x *Batch) GetExcerpts() bool {
+	if x != nil {
+		return x.Excerpts
+	}
+	return false
+}
+
 type BatchAt struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Session       uint64                 `protobuf:"fixed64,1,opt,name=session,proto3" json:"session,omitempty"`
-	Batch         uint32                 `protobuf:"varint,2,opt,name=batch,proto3" json:"batch,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Session uint64                 `protobuf:"fixed64,1,opt,name=session,proto3" json:"session,omitempty"`
+	Batch   uint32                 `protobuf:"varint,2,opt,name=batch,proto3" json:"batch,omitempty"`
+	// Of Tree and Columns: a storage.Bitmap with the rows of some traces. The answer is that of a
+	// batch which has no others. None: all.
+	Rows          []byte `protobuf:"bytes,3,opt,name=rows,proto3" json:"rows,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1367,6 +1378,13 @@ func (x *BatchAt) GetBatch() uint32 {
 		return x.Batch
 	}
 	return 0
+}
+
+func (x *BatchAt) GetRows() []byte {
+	if x != nil {
+		return x.Rows
+	}
+	return nil
 }
 
 type TracesResponse struct {
@@ -2078,7 +2096,7 @@ const file_storage_remote_remotepb_remote_proto_rawDesc = "" +
 	"\x02of\x18\x01 \x01(\rR\x02of\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\"B\n" +
 	"\x0fBatchesResponse\x12/\n" +
-	"\abatches\x18\x01 \x03(\v2\x15.clew.remote.v1.BatchR\abatches\"\xcb\x01\n" +
+	"\abatches\x18\x01 \x03(\v2\x15.clew.remote.v1.BatchR\abatches\"\xe7\x01\n" +
 	"\x05Batch\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\rR\x06number\x12\x12\n" +
 	"\x04rows\x18\x02 \x01(\rR\x04rows\x12\x1b\n" +
@@ -2086,10 +2104,12 @@ const file_storage_remote_remotepb_remote_proto_rawDesc = "" +
 	"\tmax_start\x18\x04 \x01(\x06R\bmaxStart\x12!\n" +
 	"\fmin_duration\x18\x05 \x01(\x12R\vminDuration\x12!\n" +
 	"\fmax_duration\x18\x06 \x01(\x12R\vmaxDuration\x12\x16\n" +
-	"\x06traces\x18\a \x01(\x06R\x06traces\"9\n" +
+	"\x06traces\x18\a \x01(\x06R\x06traces\x12\x1a\n" +
+	"\bexcerpts\x18\b \x01(\bR\bexcerpts\"M\n" +
 	"\aBatchAt\x12\x18\n" +
 	"\asession\x18\x01 \x01(\x06R\asession\x12\x14\n" +
-	"\x05batch\x18\x02 \x01(\rR\x05batch\"\xb2\x01\n" +
+	"\x05batch\x18\x02 \x01(\rR\x05batch\x12\x12\n" +
+	"\x04rows\x18\x03 \x01(\fR\x04rows\"\xb2\x01\n" +
 	"\x0eTracesResponse\x12\x10\n" +
 	"\x03ids\x18\x01 \x01(\fR\x03ids\x12\x14\n" +
 	"\x05first\x18\x02 \x01(\fR\x05first\x12\x16\n" +
