@@ -222,7 +222,7 @@ func (m *Metrics) Observe(ctx context.Context, b storage.Batch, only storage.Bit
 		return nil
 	}
 	if _, far := b.(storage.Evaluator); far && m.query.pipelines[0].roots != nil {
-		return m.observeFar(ctx, b, only, m.query.pipelines[0].roots)
+		return m.observeWithRoots(ctx, b, only, m.query.pipelines[0].roots)
 	}
 	return m.observe(ctx, b, only)
 }

@@ -22,7 +22,7 @@ type compareCounter struct {
 	drops int32 // of values, when fields have last let their counts go
 
 	wantExemplars bool // some are wanted
-	rootsAlone    bool // all else is counted elsewhere, see observeFar
+	rootsAlone    bool // all else is counted elsewhere, see observeWithRoots
 
 	tables map[traceql.Scope]*tableFields
 	events map[string]*comparedField // by key

@@ -262,9 +262,9 @@ func (c *compareCounter) rowsIn(set storage.Bitmap, from, to int) []int32 {
 	return rows
 }
 
-// observeFar is Observe of a batch in another process, which does not know the roots of split
+// observeWithRoots is Observe of a batch in another process, which does not know the roots of split
 // traces: these alone are counted here.
-func (m *Metrics) observeFar(ctx context.Context, b storage.Batch, only storage.Bitmap, known *SplitRoots) error {
+func (m *Metrics) observeWithRoots(ctx context.Context, b storage.Batch, only storage.Bitmap, known *SplitRoots) error {
 	traces, err := storage.TraceIDsOf(ctx, b)
 	if err != nil {
 		return err

@@ -29,6 +29,9 @@ type pushdownRequest struct {
 	Metrics *traceql.MetricsRequest // of metrics, with Query
 	Options MetricsOptions
 
+	Batches []CountedRows // of count, which is metrics of several batches
+	Roots   []splitRoot
+
 	Scope traceql.Scope // of names
 	Field traceql.Field // of values, with those that follow
 	Limit int
@@ -60,8 +63,8 @@ var Encoding, Decoding = func() (cbor.EncMode, cbor.DecMode) {
 }()
 
 // pushDown has a request answered where the batch is. done is false if b is here, or if the
-// other process cannot answer: then the caller does.
-func pushDown(ctx context.Context, b storage.Batch, req func() *pushdownRequest) (r *pushdownResponse, done bool, err error) {
+// other process cannot answer: then the caller does. with are more batches of its source.
+func pushDown(ctx context.Context, b storage.Batch, req func() *pushdownRequest, with ...storage.Batch) (r *pushdownResponse, done bool, err error) {
 	e, ok := b.(storage.Evaluator)
 	if !ok {
 		return nil, false, nil
@@ -70,7 +73,7 @@ func pushDown(ctx context.Context, b storage.Batch, req func() *pushdownRequest)
 	if err != nil {
 		return nil, true, err
 	}
-	raw, err := e.Evaluate(ctx, ask)
+	raw, err := e.Evaluate(ctx, ask, with...)
 	if errors.Is(err, storage.ErrNotEvaluated) {
 		return nil, false, nil
 	}

@@ -10,35 +10,37 @@ import (
 	"github.com/clewtrace/clew/storage/redact"
 )
 
-// Evaluate answers what the same functions of another process ask about a batch here, see
-// storage.Evaluator.
-func Evaluate(ctx context.Context, b storage.Batch, ask []byte) ([]byte, error) {
+// Evaluate answers what the same functions of another process ask about a batch here, or about
+// several, see storage.Evaluator.
+func Evaluate(ctx context.Context, batches []storage.Batch, ask []byte) ([]byte, error) {
 	var req pushdownRequest
 	if err := Decoding.Unmarshal(ask, &req); err != nil {
 		return nil, fmt.Errorf("request of another process: %w", err)
 	}
 	if req.What == redact.What {
-		b, ask, err := redact.Open(b, ask)
+		batches, ask, err := redact.Open(batches, ask)
 		if err != nil {
 			return nil, err
 		}
-		return Evaluate(ctx, b, ask)
+		return Evaluate(ctx, batches, ask)
 	}
 	if req.Most < 0 {
 		return nil, fmt.Errorf("request of another process: it wants %d spans", req.Most)
 	}
 	evaluate := evaluators[req.What]
-	if evaluate == nil {
+	if evaluate == nil && req.What != "count" {
 		return nil, storage.ErrNotEvaluated // of a newer version
 	}
 	query, err := traceql.ParseSent(req.Query)
 	if err != nil {
 		return nil, fmt.Errorf("query of another process: %w", err)
 	}
-	if err := req.check(ctx, b); err != nil {
-		return nil, err
+	var r *pushdownResponse
+	if evaluate == nil {
+		r, err = countHere(ctx, batches, &req, query)
+	} else if err = (&CountedRows{Only: req.Only}).check(ctx, batches[0]); err == nil {
+		r, err = evaluate(ctx, batches[0], &req, query)
 	}
-	r, err := evaluate(ctx, b, &req, query)
 	var refused *traceql.RequestError
 	if errors.As(err, &refused) {
 		r = &pushdownResponse{Refused: refused}
@@ -46,21 +48,6 @@ func Evaluate(ctx context.Context, b storage.Batch, ask []byte) ([]byte, error) 
 		return nil, err
 	}
 	return Encoding.Marshal(r)
-}
-
-// check looks whether the traces that are asked for can be in the batch.
-func (r *pushdownRequest) check(ctx context.Context, b storage.Batch) error {
-	if r.Only == nil {
-		return nil
-	}
-	t, err := b.Traces(ctx)
-	if err != nil {
-		return err
-	}
-	if n := len(t.IDs); len(r.Only) != len(storage.NewBitmap(n)) || n%64 != 0 && r.Only[len(r.Only)-1]>>(n%64) != 0 {
-		return fmt.Errorf("request of another process: a set of other traces than the %d of the batch", n)
-	}
-	return nil
 }
 
 var evaluators = map[string]func(context.Context, storage.Batch, *pushdownRequest, *traceql.Query) (*pushdownResponse, error){
@@ -87,22 +74,8 @@ var evaluators = map[string]func(context.Context, storage.Batch, *pushdownReques
 		return &pushdownResponse{Spansets: sets}, err
 	},
 	"metrics": func(ctx context.Context, b storage.Batch, req *pushdownRequest, q *traceql.Query) (*pushdownResponse, error) {
-		if req.Metrics == nil {
-			return nil, errRequest
-		}
-		req.Metrics.Query, req.Options.MaxPoints = q, min(req.Options.MaxPoints, maxPushdownPoints)
-		m, err := NewMetrics(req.Metrics, req.Options)
-		if err != nil {
-			return nil, err
-		}
-		if err := m.Observe(ctx, b, req.Only); err != nil {
-			return nil, err
-		}
-		part, err := m.Part(ctx)
-		if err == nil && part.cells() > b.Rows() {
-			return nil, storage.ErrNotEvaluated // the columns are smaller
-		}
-		return &pushdownResponse{Metrics: part}, err
+		req.Batches = []CountedRows{{Only: req.Only}}
+		return countHere(ctx, []storage.Batch{b}, req, q)
 	},
 	"names": func(ctx context.Context, b storage.Batch, req *pushdownRequest, q *traceql.Query) (*pushdownResponse, error) {
 		f, err := filterOf(q)

@@ -19,12 +19,16 @@ type elsewhere struct {
 	asked int
 }
 
-func (e *elsewhere) Evaluate(ctx context.Context, ask []byte) ([]byte, error) {
+func (e *elsewhere) Evaluate(ctx context.Context, ask []byte, with ...storage.Batch) ([]byte, error) {
 	e.asked++
 	if e.old {
 		return nil, storage.ErrNotEvaluated
 	}
-	return Evaluate(ctx, e.Batch, ask)
+	here := []storage.Batch{e.Batch}
+	for _, o := range with {
+		here = append(here, o.(*elsewhere).Batch)
+	}
+	return Evaluate(ctx, here, ask)
 }
 
 func (e *elsewhere) Column(ctx context.Context, f storage.Field) (storage.Column, error) {
@@ -127,7 +131,7 @@ func FuzzEvaluate(f *testing.F) {
 		f.Add(ask)
 	}
 	f.Fuzz(func(t *testing.T, ask []byte) {
-		answer, err := Evaluate(t.Context(), b, ask)
+		answer, err := Evaluate(t.Context(), []storage.Batch{b}, ask)
 		if err == nil && Decoding.Unmarshal(answer, new(pushdownResponse)) != nil {
 			t.Errorf("an answer that cannot be read: %x", answer)
 		}

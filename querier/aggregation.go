@@ -168,8 +168,15 @@ func (a *aggregation[A]) readBatches(ctx context.Context, i int32, s storage.Sou
 		g, each := errgroup.WithContext(ctx)
 		g.SetLimit(concurrency)
 		along := map[int]bool{} // batches that are counted with others
+		far := a.countsFar(own)
 		for n, b := range own.batches {
 			step.Spans += int64(b.Rows())
+			if far {
+				if n%farBatches == 0 && n < len(own.all) {
+					g.Go(func() error { return a.readFar(each, i, own, n, to) })
+				}
+				continue
+			}
 			if rest, ok := a.remainderAlong(own, n); ok {
 				along[rest] = true
 			} else if along[n] {
@@ -201,65 +208,6 @@ func (a *aggregation[A]) readBatches(ctx context.Context, i int32, s storage.Sou
 		}
 		return err
 	})
-}
-
-// readBatch gathers what a batch has of whole traces, and notes which others may matter.
-func (a *aggregation[A]) readBatch(ctx context.Context, i int32, own *scannedSource, n int, to *forks[A]) error {
-	b := own.batches[n]
-	ctx, leave := a.plan.limiter.enter(ctx, b)
-	defer leave()
-	traces := storage.TraceIDsOf
-	if own.splitIn(n) != nil { // then it matters when they were
-		traces = func(ctx context.Context, b storage.Batch) (*storage.TraceRows, error) { return b.Traces(ctx) }
-	}
-	t, err := traces(ctx, b)
-	if err != nil {
-		return err
-	}
-	whole, err := a.scan.wholeIn(ctx, own, n)
-	if err != nil {
-		return err
-	}
-	f := to.take()
-	defer to.put(f)
-	rest, err := a.observe(ctx, f.gathered, own, n, t, whole)
-	if err != nil {
-		return to.invalidate(err)
-	}
-	a.mu.Lock()
-	own.noteCounted(n, t)
-	if rest != nil {
-		own.noteCounted(own.remainders[n].batch, rest)
-		a.seen.Spans += int64(own.batches[own.remainders[n].batch].Rows())
-		a.seen.Traces += int64(len(rest.IDs))
-	}
-	a.mu.Unlock()
-	if err := f.charge(ctx); err != nil {
-		if to.perSource { // which takes more than to count the source with others
-			err = to.invalidate(engine.ErrSourceCounts)
-		}
-		return err
-	}
-	var mayMatter storage.Bitmap
-	if split := own.splitIn(n); split != nil {
-		if mayMatter, err = f.gathered.MayMatch(ctx, b, split); err != nil {
-			return err
-		}
-	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for at := range mayMatter.Each {
-		a.split = append(a.split, candidateAt(t, uint32(at), i))
-	}
-	a.noteGathered(f, i)
-	if a.finished != nil {
-		for at := range own.splitIn(n).Each { // also those that only another fragment makes a candidate
-			a.finished.addPending(t.Start[at], max(t.Start[at], t.End[at]), 1)
-		}
-	}
-	a.seen.Spans += int64(b.Rows())
-	a.seen.Traces += int64(len(t.IDs))
-	return nil
 }
 
 // readSplitTraces looks at the traces that lie in several sources.

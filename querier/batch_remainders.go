@@ -22,24 +22,3 @@ func (a *aggregation[A]) remainderAlong(own *scannedSource, n int) (batch int, o
 	_, skips := any(a.total).(rowSkipper)
 	return rest.batch, has && near && skips
 }
-
-// observe gathers the whole traces of batch n, which has the traces t. If it gathers another batch
-// along with it, it returns the traces of that.
-func (a *aggregation[A]) observe(ctx context.Context, to A, own *scannedSource, n int, t *storage.TraceRows, whole storage.Bitmap) (along *storage.TraceRows, err error) {
-	rest, ok := a.remainderAlong(own, n)
-	if !ok {
-		if whole != nil && !whole.Any() {
-			return nil, nil
-		}
-		return nil, to.Observe(ctx, own.batches[n], whole)
-	}
-	if along, err = own.batches[rest].Traces(ctx); err != nil {
-		return nil, err
-	}
-	for at := range own.skipped[n].Each {
-		if !a.plan.excludes(&t.IDs[at]) {
-			whole.Set(at)
-		}
-	}
-	return along, any(to).(rowSkipper).ObserveWithout(ctx, own.batches[n], whole, own.copied[n])
-}

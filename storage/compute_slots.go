@@ -32,11 +32,14 @@ type slotWaiter chan bool
 // slotTurn is about what a batch takes.
 const slotTurn = 5 * time.Millisecond
 
+// NewComputeSlots returns one for each processor.
+func NewComputeSlots() *ComputeSlots { return &ComputeSlots{free: runtime.GOMAXPROCS(0)} }
+
 type computeSlotsKey struct{}
 
 // WithComputeSlots returns the context of a query with slots of its own.
 func WithComputeSlots(ctx context.Context) context.Context {
-	return context.WithValue(ctx, computeSlotsKey{}, &ComputeSlots{free: runtime.GOMAXPROCS(0)})
+	return context.WithValue(ctx, computeSlotsKey{}, NewComputeSlots())
 }
 
 // ComputeSlotsOf returns the slots of the query, nil if it has none: then nobody waits.

@@ -119,8 +119,9 @@ type Gatherer interface {
 type Evaluator interface {
 	Batch
 	// Evaluate returns the answer to a request, both of which engine alone
-	// understands. ErrNotEvaluated: the other process does not know such requests.
-	Evaluate(ctx context.Context, ask []byte) ([]byte, error)
+	// understands. with are more batches of the same source that it is about.
+	// ErrNotEvaluated: the other process does not know such requests.
+	Evaluate(ctx context.Context, ask []byte, with ...Batch) ([]byte, error)
 }
 
 // ErrNotEvaluated reports a request that must be evaluated by the one who has it.

@@ -27,20 +27,24 @@ type limited struct {
 }
 
 // Evaluate implements storage.Evaluator.
-func (f *remoteBatch) Evaluate(ctx context.Context, ask []byte) ([]byte, error) {
+func (f *remoteBatch) Evaluate(ctx context.Context, ask []byte, with ...storage.Batch) ([]byte, error) {
 	b, err := cbor.Marshal(limited{What, f.reader.String(), ask})
 	if err != nil {
 		return nil, err
 	}
-	return f.remote.Evaluate(ctx, b)
+	others := make([]storage.Batch, len(with))
+	for i, o := range with {
+		others[i] = o.(*remoteBatch).remote
+	}
+	return f.remote.Evaluate(ctx, b, others...)
 }
 
-// Open returns what a request that is What asks about a batch, and the batch as the one
-// who asks sees it.
-func Open(b storage.Batch, request []byte) (storage.Batch, []byte, error) {
+// Open returns what a request that is What asks about some batches, and these as the one
+// who asks sees them.
+func Open(batches []storage.Batch, request []byte) ([]storage.Batch, []byte, error) {
 	var l limited
 	if err := cbor.Unmarshal(request, &l); err != nil {
 		return nil, nil, fmt.Errorf("request of a limited reader: %w", err)
 	}
-	return Parse(l.Namespaces).batch(b), l.Ask, nil
+	return Parse(l.Namespaces).Batches(batches), l.Ask, nil
 }

@@ -118,11 +118,21 @@ func (b *batch) keys(ctx context.Context, m *remotepb.KeysRequest) (keys []strin
 	return keys, rpc.Reason(err)
 }
 
+// decodedBytes is about what a byte of an answer takes once it is read: a small count is one, and becomes eight.
+const decodedBytes = 8
+
 // Evaluate implements storage.Evaluator.
-func (b *batch) Evaluate(ctx context.Context, ask []byte) ([]byte, error) {
-	r, err := b.rpc.Evaluate(ctx, &remotepb.EvaluateRequest{At: b.at, Ask: ask})
+func (b *batch) Evaluate(ctx context.Context, ask []byte, with ...storage.Batch) ([]byte, error) {
+	m := &remotepb.EvaluateRequest{At: b.at, Ask: ask}
+	for _, o := range with {
+		m.With = append(m.With, o.(*batch).at.GetBatch())
+	}
+	r, err := b.rpc.Evaluate(ctx, m)
 	if status.Code(err) == codes.Unimplemented {
 		return nil, storage.ErrNotEvaluated
 	}
-	return r.GetAnswer(), rpc.Reason(err)
+	if err != nil {
+		return nil, rpc.Reason(err)
+	}
+	return r.GetAnswer(), memory.Of(ctx).Charge(decodedBytes * int64(len(r.GetAnswer())))
 }

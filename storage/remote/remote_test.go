@@ -240,7 +240,7 @@ func TestLarge(t *testing.T) {
 // none: who asks reads the columns then.
 func TestLongAnswers(t *testing.T) {
 	size := 0
-	far := remotetest.New(t, func(context.Context, storage.Batch, []byte) ([]byte, error) { return make([]byte, size), nil })
+	far := remotetest.New(t, func(context.Context, []storage.Batch, []byte) ([]byte, error) { return make([]byte, size), nil })
 	set, _ := anySet(t, rand.New(rand.NewPCG(1, 1)), 3)
 	parts := set.Parts()
 	sources := far.Sources(parts[:])

@@ -169,11 +169,18 @@ func (s *Server) Evaluate(ctx context.Context, m *remotepb.EvaluateRequest) (*re
 		return nil, err
 	}
 	defer o.done()
-	if err := s.slots.Acquire(ctx); err != nil {
+	batches, slots := []storage.Batch{b}, s.slots
+	for _, n := range m.GetWith() {
+		if b, err = o.batch(n); err != nil {
+			return nil, err
+		}
+		batches, slots = append(batches, b), s.longSlots
+	}
+	if err := slots.Acquire(ctx); err != nil {
 		return nil, err
 	}
-	defer s.slots.Release()
-	answer, err := s.evaluate(ctx, b, m.GetAsk())
+	defer slots.Release()
+	answer, err := s.evaluate(ctx, batches, m.GetAsk())
 	if errors.Is(err, storage.ErrNotEvaluated) || len(answer) > maxAnswer {
 		return nil, errNotEvaluated
 	}

@@ -18,18 +18,20 @@ type Server struct {
 	remotepb.UnimplementedSourcesServer
 	evaluate Evaluate
 	slots    *storage.ComputeSlots // of all queries: an ingester has other things to do
+	// longSlots are for requests about many batches, so that no search waits for these.
+	longSlots *storage.ComputeSlots
 
 	mu       sync.Mutex
 	sessions map[uint64]*session
 }
 
-// Evaluate answers a request about a batch, see storage.Evaluator.
-type Evaluate func(ctx context.Context, b storage.Batch, ask []byte) ([]byte, error)
+// Evaluate answers a request about a batch, or several, see storage.Evaluator.
+type Evaluate func(ctx context.Context, batches []storage.Batch, ask []byte) ([]byte, error)
 
 // NewServer returns a server without sources. If evaluate is nil, queries are evaluated
 // by those who have them.
 func NewServer(evaluate Evaluate) *Server {
-	return &Server{evaluate: evaluate, slots: storage.ComputeSlotsOf(storage.WithComputeSlots(context.Background())), sessions: map[uint64]*session{}}
+	return &Server{evaluate: evaluate, slots: storage.NewComputeSlots(), longSlots: storage.NewComputeSlots(), sessions: map[uint64]*session{}}
 }
 
 // Register adds the service to s, which must have been made with the options of an
@@ -122,14 +124,20 @@ func (s *Server) batch(at *remotepb.BatchAt) (b storage.Batch, o *session, err e
 	if o, err = s.use(at.GetSession()); err != nil {
 		return nil, nil, err
 	}
-	o.mu.Lock()
-	batches := o.batches
-	o.mu.Unlock()
-	if n := at.GetBatch(); uint64(n) >= uint64(len(batches)) {
+	if b, err = o.batch(at.GetBatch()); err != nil {
 		o.done()
-		return nil, nil, status.Errorf(codes.InvalidArgument, "batch %d of %d", n, len(batches))
+		return nil, nil, err
 	}
-	return batches[at.GetBatch()], o, nil
+	return b, o, nil
+}
+
+func (o *session) batch(n uint32) (storage.Batch, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if uint64(n) >= uint64(len(o.batches)) {
+		return nil, status.Errorf(codes.InvalidArgument, "batch %d of %d", n, len(o.batches))
+	}
+	return o.batches[n], nil
 }
 
 func bad(err error) error { return status.Error(codes.InvalidArgument, err.Error()) }

@@ -1636,9 +1636,11 @@ func (x *KeysResponse) GetKeys() [][]byte {
 }
 
 type EvaluateRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	At            *BatchAt               `protobuf:"bytes,1,opt,name=at,proto3" json:"at,omitempty"`
-	Ask           []byte                 `protobuf:"bytes,2,opt,name=ask,proto3" json:"ask,omitempty"` // of engine
+	state protoimpl.MessageState `protogen:"open.v1"`
+	At    *BatchAt               `protobuf:"bytes,1,opt,name=at,proto3" json:"at,omitempty"`
+	Ask   []byte                 `protobuf:"bytes,2,opt,name=ask,proto3" json:"ask,omitempty"` // of engine
+	// More batches of the session. The first release passes over them, and knows no ask that has some.
+	With          []uint32 `protobuf:"varint,3,rep,packed,name=with,proto3" json:"with,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1683,6 +1685,13 @@ func (x *EvaluateRequest) GetAt() *BatchAt {
 func (x *EvaluateRequest) GetAsk() []byte {
 	if x != nil {
 		return x.Ask
+	}
+	return nil
+}
+
+func (x *EvaluateRequest) GetWith() []uint32 {
+	if x != nil {
+		return x.With
 	}
 	return nil
 }
@@ -2126,10 +2135,11 @@ const file_storage_remote_remotepb_remote_proto_rawDesc = "" +
 	"\x02of\x18\x02 \x01(\rR\x02of\x12\x12\n" +
 	"\x04rows\x18\x03 \x01(\fR\x04rows\"\"\n" +
 	"\fKeysResponse\x12\x12\n" +
-	"\x04keys\x18\x01 \x03(\fR\x04keys\"L\n" +
+	"\x04keys\x18\x01 \x03(\fR\x04keys\"`\n" +
 	"\x0fEvaluateRequest\x12'\n" +
 	"\x02at\x18\x01 \x01(\v2\x17.clew.remote.v1.BatchAtR\x02at\x12\x10\n" +
-	"\x03ask\x18\x02 \x01(\fR\x03ask\"*\n" +
+	"\x03ask\x18\x02 \x01(\fR\x03ask\x12\x12\n" +
+	"\x04with\x18\x03 \x03(\rR\x04with\"*\n" +
 	"\x10EvaluateResponse\x12\x16\n" +
 	"\x06answer\x18\x01 \x01(\fR\x06answer\"|\n" +
 	"\x0eColumnsRequest\x12'\n" +
