@@ -9,6 +9,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
+	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 )
@@ -44,6 +45,7 @@ type pushdownResponse struct {
 	Traces   []byte // places, packed
 	Spansets [][]traceql.Spanset
 	Metrics  MetricsPart
+	Edges    []minutes.Series
 	Names    []traceql.ScopeNames
 	Values   []traceql.Value
 	Refused  *traceql.RequestError

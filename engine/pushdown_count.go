@@ -11,6 +11,7 @@ import (
 
 // Another process counts many batches for one answer. Those of single batches repeat the same series, and
 // of compare() the same values: they took ten times as long to send as to count.
+const whatCount = "count"
 
 // CountedRows says what counts of a batch, as for Metrics.ObserveWithout.
 type CountedRows struct {
@@ -31,7 +32,7 @@ func (m *Metrics) ObserveFar(ctx context.Context, batches []storage.Batch, rows 
 	if q.noPushdown.Load() {
 		return false, nil
 	}
-	req := &pushdownRequest{What: "count", Query: q.request.Query.String(), Metrics: q.request, Options: q.options}
+	req := &pushdownRequest{What: whatCount, Query: q.request.Query.String(), Metrics: q.request, Options: q.options}
 	var asked []storage.Batch
 	for n, b := range batches {
 		if only := rows[n].Only; !q.mayCount(b) || only != nil && !only.Any() {

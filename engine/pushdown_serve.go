@@ -27,20 +27,7 @@ func Evaluate(ctx context.Context, batches []storage.Batch, ask []byte) ([]byte,
 	if req.Most < 0 {
 		return nil, fmt.Errorf("request of another process: it wants %d spans", req.Most)
 	}
-	evaluate := evaluators[req.What]
-	if evaluate == nil && req.What != "count" {
-		return nil, storage.ErrNotEvaluated // of a newer version
-	}
-	query, err := traceql.ParseSent(req.Query)
-	if err != nil {
-		return nil, fmt.Errorf("query of another process: %w", err)
-	}
-	var r *pushdownResponse
-	if evaluate == nil {
-		r, err = countHere(ctx, batches, &req, query)
-	} else if err = (&CountedRows{Only: req.Only}).check(ctx, batches[0]); err == nil {
-		r, err = evaluate(ctx, batches[0], &req, query)
-	}
+	r, err := req.answer(ctx, batches)
 	var refused *traceql.RequestError
 	if errors.As(err, &refused) {
 		r = &pushdownResponse{Refused: refused}
@@ -50,6 +37,28 @@ func Evaluate(ctx context.Context, batches []storage.Batch, ask []byte) ([]byte,
 	return Encoding.Marshal(r)
 }
 
+func (req *pushdownRequest) answer(ctx context.Context, batches []storage.Batch) (*pushdownResponse, error) {
+	if req.What == whatEdges {
+		return edgesHere(ctx, batches[0])
+	}
+	evaluate := evaluators[req.What]
+	if evaluate == nil && req.What != whatCount {
+		return nil, storage.ErrNotEvaluated // of a newer version
+	}
+	query, err := traceql.ParseSent(req.Query)
+	if err != nil {
+		return nil, fmt.Errorf("query of another process: %w", err)
+	}
+	if req.What == whatCount {
+		return countHere(ctx, batches, req, query)
+	}
+	if err := (&CountedRows{Only: req.Only}).check(ctx, batches[0]); err != nil {
+		return nil, err
+	}
+	return evaluate(ctx, batches[0], req, query)
+}
+
+// evaluators answer TraceQL about one batch.
 var evaluators = map[string]func(context.Context, storage.Batch, *pushdownRequest, *traceql.Query) (*pushdownResponse, error){
 	"match": func(ctx context.Context, b storage.Batch, req *pushdownRequest, q *traceql.Query) (*pushdownResponse, error) {
 		return places(ctx, b, req, q, (*Program).Match)

@@ -11,12 +11,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/engine"
 	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/engine/minutes/minutestest"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/redact"
+	"github.com/clewtrace/clew/storage/remote"
 	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/testseed"
@@ -50,8 +52,8 @@ func newFleet(t *testing.T, rng *rand.Rand) *fleet {
 	}
 	f.live.sets = sets{setOf(t, nil), setOf(t, nil)}
 	var recent querier.Recent = f.live
-	if rng.IntN(6) == 0 {
-		recent = overGRPC(t, recent, nil)
+	if rng.IntN(3) == 0 {
+		recent = overGRPC(t, recent, pick[remote.Evaluate](rng, nil, engine.Evaluate))
 	}
 	f.querier = newRemembering(recent, f.blocks, pick[setting.Bytes](rng, 0, 20<<10, 64<<20, 64<<20, 64<<20))
 	return f

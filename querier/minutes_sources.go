@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/clewtrace/clew/engine"
 	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
@@ -152,6 +153,11 @@ func (c *minuteCount) fromSpans(ctx context.Context, set *spanSet, s storage.Sou
 		step, fields, count = "count consumers", minutes.SpanFields, (*minutes.Counter).Consumers
 	}
 	return t, c.eachBatch(ctx, step, set, s, fields, t, func(ctx context.Context, _ int, b storage.Batch) error {
+		if c.req.Subject == minutes.Edges && !consumers && !c.plan.excludesAny() {
+			if done, err := engine.EdgesFar(ctx, b, t); done {
+				return err
+			}
+		}
 		return c.countBatch(ctx, new(minutes.Counter), b, t, count)
 	})
 }

@@ -97,6 +97,8 @@ func (h *Histogram) trim() {
 	}
 }
 
+func (h *Histogram) valid() bool { return int(h.First)+len(h.Counts) <= lastBucket+1 }
+
 func (h *Histogram) empty() bool { return len(h.Counts) == 0 && h.SumHigh == 0 && h.SumLow == 0 }
 
 // Count returns how many durations there are.

@@ -2,6 +2,7 @@ package minutes
 
 import (
 	"cmp"
+	"errors"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -144,6 +145,23 @@ func (r *row) each(yield func(*Point) bool) {
 			return
 		}
 	}
+}
+
+// AddSeries adds what Series of a table in another process has returned.
+func (t *Table) AddSeries(list []Series) error {
+	for i := range list {
+		r := t.row(list[i].Key)
+		for k := range list[i].Points {
+			p := &list[i].Points[k]
+			if !p.Durations.valid() || !p.ClientDurations.valid() {
+				return errors.New("durations beyond the last bucket")
+			}
+			if to := r.point(p.Minute); to != nil {
+				to.Add(p)
+			}
+		}
+	}
+	return nil
 }
 
 // Series returns what was counted, sorted, without points at which all is 0. The table is not used again.

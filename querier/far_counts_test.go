@@ -1,0 +1,63 @@
+package querier_test
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"reflect"
+	"slices"
+	"testing"
+
+	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/querier"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/redact"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// TestFarCounts has an ingester count more batches than one request covers. Each has traces whose root is in a
+// block, and copies of a block's spans. Answers are those of one process, and no columns of the batches are sent.
+func TestFarCounts(t *testing.T) {
+	const batches, traces = 34, 420
+	var live, stored [][]byte
+	for minute := range batches {
+		live = append(live, callsOfMinute(t, minute, traces, false), callsOfMinute(t, minute, 2, true))
+		stored = append(stored, callsOfMinute(t, minute, 4, true), callsOfMinute(t, minute, 1, false))
+	}
+	rng, blocks, here := rand.New(rand.NewPCG(1, 1)), newMemoryBlocks(nil), sets{setOf(t, slices.Concat(live...))}
+	blocks.create(rng) // the first ID is zero, which no real one is
+	blocks.writeGroups(t, rng, setOf(t, slices.Concat(stored...)), 0, 0)
+	metrics := func(query string, exemplars int) func(context.Context, *querier.Querier) any {
+		return func(ctx context.Context, q *querier.Querier) any {
+			got, err := q.QueryMetrics(ctx, tenant.Single, &traceql.MetricsRequest{Query: parse(t, query), Start: base - 60e9, End: base + 3600e9, Step: 1800e9, Exemplars: exemplars})
+			if err != nil || !got.Complete() || len(got.Series) == 0 {
+				t.Fatal(query, err, got)
+			}
+			return fmt.Sprint(got.Series)
+		}
+	}
+	graph := func(ctx context.Context, q *querier.Querier) any {
+		got, err := q.Minutes(ctx, tenant.Single, allMinutes(minutes.Edges))
+		if err != nil || !got.Completeness.Complete() || len(got.Series) == 0 {
+			t.Fatal(err, got)
+		}
+		return got.Series
+	}
+	for name, ask := range map[string]func(context.Context, *querier.Querier) any{
+		"compare":   metrics(`{ } | compare({ kind = client })`, 0),
+		"quantiles": metrics(`{ } | quantile_over_time(duration, .9) by (span.peer.service)`, 10),
+		"graph":     graph,
+	} {
+		for _, ctx := range []context.Context{t.Context(), redact.NewContext(t.Context(), redact.Parse("other"))} {
+			far := overGRPC(t, here, engine.Evaluate).(remoteRecent)
+			if got, want := ask(ctx, newQuerier(far, blocks)), ask(ctx, newQuerier(here, blocks)); !reflect.DeepEqual(got, want) {
+				t.Errorf("%s for %v:\n%.2000v\nwant\n%.2000v", name, redact.FromContext(ctx), got, want)
+			}
+			// Starts alone take 8 bytes.
+			if sent, spans := far.Bytes(), int64(batches*traces*40); sent > 4*spans {
+				t.Errorf("%s for %v: %d bytes were sent for %d spans", name, redact.FromContext(ctx), sent, spans)
+			}
+		}
+	}
+}
