@@ -72,10 +72,10 @@ func (c *compareCounter) count(r *run, rows storage.Bitmap) error {
 	if err := c.countRoots(r, b); err != nil || c.rootsAlone {
 		return err
 	}
-	if done, err := c.countGroups(r, b); done || err != nil {
+	if b, err = c.countByGroups(r, b); b == nil || err != nil {
 		return err // exemplars of files are read when it is known which are wanted
 	}
-	fields, err := c.comparableFields(r)
+	fields, err := c.comparableFields(r, b.rows)
 	if err != nil {
 		return err
 	}
@@ -156,8 +156,8 @@ func (c *compareCounter) pointOf(b storage.Batch) int {
 	return c.query.onePoint(times.MinStart, times.MaxStart)
 }
 
-// comparableFields are compareFields and the attributes that spans of the batch have.
-func (c *compareCounter) comparableFields(r *run) (out []traceql.Field, err error) {
+// comparableFields are compareFields and the attributes that some spans of the batch have.
+func (c *compareCounter) comparableFields(r *run, rows storage.Bitmap) (out []traceql.Field, err error) {
 	for _, i := range compareFields {
 		out = append(out, traceql.Field{Intrinsic: i})
 	}
@@ -167,7 +167,7 @@ func (c *compareCounter) comparableFields(r *run) (out []traceql.Field, err erro
 	} {
 		var keys []string
 		err := r.whileReading(func() (err error) {
-			keys, err = r.batch.Keys(r.ctx, of)
+			keys, err = r.batch.KeysOf(r.ctx, of, rows)
 			return err
 		})
 		if err != nil {

@@ -46,12 +46,47 @@ func (c *compareCounter) fieldOf(scope traceql.Scope, t *storage.AttributeTable,
 	return to, nil
 }
 
-// countGroups counts a batch that has groups. done is false if it has none.
-func (c *compareCounter) countGroups(r *run, b *comparedBatch) (done bool, err error) {
-	counted, ok := r.batch.(storage.Counted)
-	if !ok {
-		return false, nil
+// countByGroups counts the rows of a batch that have groups. It returns the others; nil if there are none.
+func (c *compareCounter) countByGroups(r *run, b *comparedBatch) (rest *comparedBatch, err error) {
+	counted, _ := r.batch.(storage.Counted)
+	grouped := b
+	if m, ok := r.batch.(storage.Masked); ok {
+		var seen storage.Bitmap
+		err := r.whileReading(func() (err error) {
+			counted, seen, err = m.Unmasked(r.ctx)
+			return err
+		})
+		if err != nil || counted == nil {
+			return b, err
+		}
+		grouped, rest = b.divided(r, seen)
 	}
+	if counted == nil {
+		return b, nil
+	}
+	if done, err := c.countGroups(r, grouped, counted); !done {
+		return b, err
+	}
+	if rest != nil && !rest.rows.Any() {
+		rest = nil
+	}
+	return rest, nil
+}
+
+// divided returns the batch with the rows of a set, and with the others.
+func (b *comparedBatch) divided(r *run, set storage.Bitmap) (in, out *comparedBatch) {
+	in, out = new(*b), new(*b)
+	in.rows, in.others, out.rows, out.others = r.bitmap(), r.bitmap(), r.bitmap(), r.bitmap()
+	out.found = nil
+	for i, w := range set {
+		in.rows[i], in.others[i] = b.rows[i]&w, b.others[i]&w
+		out.rows[i], out.others[i] = b.rows[i]&^w, b.others[i]&^w
+	}
+	return in, out
+}
+
+// countGroups counts rows by their groups. done is false after an error, or if the batch has none.
+func (c *compareCounter) countGroups(r *run, b *comparedBatch, counted storage.Counted) (done bool, err error) {
 	var groups [3]*storage.Groups
 	for i, of := range []storage.FieldOf{storage.OfSpan, storage.OfResource, storage.OfScope} {
 		err := r.whileReading(func() (err error) {
@@ -76,7 +111,8 @@ func (c *compareCounter) countGroups(r *run, b *comparedBatch) (done bool, err e
 	if err := c.countSpans(r, b, counted, spans); err != nil {
 		return false, err
 	}
-	return true, c.countEvents(r, b, counted)
+	err = c.countEvents(r, b, counted)
+	return err == nil, err
 }
 
 // rowsByGroup puts the rows of each group into c.groups, by cell, and into c.best 1 + the row that is

@@ -3,6 +3,7 @@
 package querier_test
 
 import (
+	"context"
 	"encoding/binary"
 	"math"
 	"math/rand/v2"
@@ -15,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/redact"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -40,9 +42,9 @@ var oddQueries = map[string]oddQuery{
 	"whole traces": func(t *testing.T, q *querier.Querier) (int, error) {
 		return countOf(t, q, `{ trace:duration >= 0s } | count_over_time()`)
 	},
-	"compare": func(t *testing.T, q *querier.Querier) (int, error) {
-		_, err := q.QueryMetrics(t.Context(), tenant.Single, &traceql.MetricsRequest{Query: parse(t, `{ } | compare({ status = error })`), Start: base - 1, End: base + uint64(time.Hour), Step: uint64(time.Minute)})
-		return -1, err
+	"compare": func(t *testing.T, q *querier.Querier) (int, error) { return compareAll(t.Context(), t, q) },
+	"compare for a limited reader": func(t *testing.T, q *querier.Querier) (int, error) {
+		return compareAll(redact.NewContext(t.Context(), redact.Parse("n0")), t, q)
 	},
 	"search": func(t *testing.T, q *querier.Querier) (int, error) {
 		_, _, err := q.Search(t.Context(), tenant.Single, &storage.Query{}, 20)
@@ -52,6 +54,11 @@ var oddQueries = map[string]oddQuery{
 		_, err := q.Minutes(t.Context(), tenant.Single, allMinutes(minutes.Edges))
 		return -1, err
 	},
+}
+
+func compareAll(ctx context.Context, t *testing.T, q *querier.Querier) (int, error) {
+	_, err := q.QueryMetrics(ctx, tenant.Single, &traceql.MetricsRequest{Query: parse(t, `{ } | compare({ status = error })`), Start: base - 1, End: base + uint64(time.Hour), Step: uint64(time.Minute)})
+	return -1, err
 }
 
 func countOf(t *testing.T, q *querier.Querier, query string) (int, error) {
@@ -93,6 +100,7 @@ func newOddSpans(t *testing.T, n int, change func(s *oSpan, i int)) oddSpans {
 	spans := make([]*oSpan, n)
 	for i := range spans {
 		spans[i] = &oSpan{trace: [16]byte{1, byte(i / 10), byte(i / 2560)}, id: [8]byte{7: byte(1 + i%10)}, parent: [8]byte{7: byte(i % 10)}, service: "a", name: "get", start: base + uint64(i), end: base + uint64(n)}
+		spans[i].resource = []oAttr{{"k8s.namespace.name", "n" + strconv.Itoa(i%2)}}
 		change(spans[i], i)
 	}
 	cache, err := block.NewCache(64<<20, nil)

@@ -23,6 +23,15 @@ type Counted interface {
 	EachEventAttribute(ctx context.Context, rows Bitmap, yield func(row int, key string, v *Value) error) error
 }
 
+// Masked is a Batch that hides most of what some spans of another one have.
+type Masked interface {
+	Batch
+	// Unmasked returns the other batch, if that is Counted, and the rows of which nothing is hidden. It is for
+	// counting these rows alone: what its tables have beside, and what it tells of other rows, must reach
+	// no answer.
+	Unmasked(ctx context.Context) (all Counted, rows Bitmap, err error)
+}
+
 // Groups are the rows of a batch by their attributes. Do not write.
 type Groups struct {
 	ByRow []uint32 // the number of the group of each row, in Table.Groups

@@ -112,6 +112,17 @@ func (b *batch) rows(ctx context.Context) (storage.Bitmap, error) {
 	return rows, nil
 }
 
+// Unmasked implements storage.Masked. Counting compares no value with those of a query, so the time that it
+// takes tells none.
+func (b *batch) Unmasked(ctx context.Context) (storage.Counted, storage.Bitmap, error) {
+	all, ok := b.all.(storage.Counted)
+	if !ok || b.blank {
+		return nil, nil, nil
+	}
+	rows, err := b.rows(ctx)
+	return all, rows, err
+}
+
 func every(rows int) storage.Bitmap {
 	all := storage.NewBitmap(rows)
 	all.SetRange(0, rows)
