@@ -169,20 +169,20 @@ func batchesOf(t testing.TB, s storage.Source) []storage.Batch {
 	return batches
 }
 
-// memory holds the objects of a block.
-type memory map[string]*object
+// inMemory holds the objects of a block.
+type inMemory map[string]*object
 
 type object struct{ bytes.Buffer }
 
 func (*object) Sync() error  { return nil }
 func (*object) Close() error { return nil }
 
-func (m memory) Create(name string) (block.OutputObject, error) {
+func (m inMemory) Create(name string) (block.OutputObject, error) {
 	m[name] = &object{}
 	return m[name], nil
 }
 
-func (m memory) ReadRange(_ context.Context, name string, off, length int64) ([]byte, error) {
+func (m inMemory) ReadRange(_ context.Context, name string, off, length int64) ([]byte, error) {
 	return m[name].Bytes()[off : off+length], nil
 }
 
@@ -196,7 +196,7 @@ func partsOf(t testing.TB, set *columns.Set, o block.WriteOptions) []storage.Sou
 	t.Helper()
 	set.Seal()
 	o.Tenant, o.ClusterID = "t", "c"
-	objects := memory{}
+	objects := inMemory{}
 	meta, err := block.Write(t.Context(), objects, set, set.Order(), o)
 	if err != nil {
 		t.Fatal(err)

@@ -16,7 +16,7 @@ import (
 )
 
 // localMemory is memory that passes for a disk.
-type localMemory struct{ memory }
+type localMemory struct{ inMemory }
 
 func (localMemory) Local() bool { return true }
 
@@ -71,11 +71,11 @@ func TestMetricsInUsedMemory(t *testing.T) {
 }
 
 // localBlock is a block of ten row groups.
-func localBlock(t *testing.T) (memory, *block.Meta) {
+func localBlock(t *testing.T) (inMemory, *block.Meta) {
 	t.Helper()
 	set := traceqltest.ManySpans(t, 20_000, epoch)
 	set.Seal()
-	objects := memory{}
+	objects := inMemory{}
 	meta, err := block.Write(t.Context(), objects, set, set.Order(), block.WriteOptions{Tenant: "t", ClusterID: "c", RowGroupRows: 2000})
 	if err != nil {
 		t.Fatal(err)

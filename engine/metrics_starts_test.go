@@ -36,7 +36,7 @@ func (b startsRead) Page(ctx context.Context, f storage.Field, row int) (c stora
 // Where steps are long beside traces, most starts are not read.
 func TestStartsByTrace(t *testing.T) {
 	const spans = 20_000
-	set, objects := traceqltest.ManySpans(t, spans, epoch), memory{}
+	set, objects := traceqltest.ManySpans(t, spans, epoch), inMemory{}
 	set.Seal()
 	meta, err := block.Write(t.Context(), objects, set, set.Order(), block.WriteOptions{Tenant: "t", ClusterID: "c", RowGroupRows: 2000, PageRows: 50})
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -59,6 +60,9 @@ func (m *Metrics) ObserveFar(ctx context.Context, batches []storage.Batch, rows 
 	return true, m.Add(ctx, r.Metrics)
 }
 
+// copiesOfCounts is how often they are in memory in the end: as counted, as a MetricsPart, and encoded.
+const copiesOfCounts = 3
+
 // countHere is the other side of ObserveFar.
 func countHere(ctx context.Context, batches []storage.Batch, req *pushdownRequest, q *traceql.Query) (*pushdownResponse, error) {
 	if req.Metrics == nil || len(req.Batches) != len(batches) {
@@ -76,16 +80,22 @@ func countHere(ctx context.Context, batches []storage.Batch, req *pushdownReques
 		}
 		roots.Set(r.Trace, r.Root)
 	}
-	rows := 0
+	rows, charged := 0, int64(0)
 	for n, b := range batches {
 		of := &req.Batches[n]
 		if err := of.check(ctx, b); err != nil {
 			return nil, err
 		}
-		if err := m.ObserveWithout(ctx, b, of.Only, of.Without); err != nil {
+		step, done := memory.Step(ctx)
+		err := m.ObserveWithout(step, b, of.Only, of.Without)
+		if done(); err != nil {
 			return nil, err
 		}
-		rows += b.Rows()
+		more := max(0, copiesOfCounts*m.MemoryUsed()-charged)
+		if err := memory.Of(ctx).Charge(more); err != nil {
+			return nil, err
+		}
+		rows, charged = rows+b.Rows(), charged+more
 	}
 	part, err := m.Part(ctx)
 	if err == nil && !m.query.compares && part.cells() > rows { // compare() reads all columns

@@ -122,6 +122,9 @@ func FuzzEvaluate(f *testing.F) {
 	for _, r := range []pushdownRequest{
 		{What: "match", Query: "{ }", Only: storage.Bitmap{1}}, {What: "spansets", Query: "{ }", Traces: []byte{1, 0, 0, 0}},
 		{What: "metrics", Query: "{ } | rate()", Metrics: &traceql.MetricsRequest{Start: epoch, End: epoch + 1e9, Step: 1e9}},
+		{What: whatCount, Query: "{ } | compare({ true })", Metrics: &traceql.MetricsRequest{Start: epoch, End: epoch + 1e9, Step: 1e9},
+			Batches: []CountedRows{{Without: storage.NewBitmap(b.Rows())}}, Roots: []splitRoot{{}}},
+		{What: whatEdges},
 		{What: "values", Query: "{ true }", Field: traceql.Field{Name: "a"}}, {What: "names", Query: "{ true }"},
 	} {
 		ask, err := Encoding.Marshal(&r)

@@ -12,7 +12,10 @@ import (
 	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/redact"
+	"github.com/clewtrace/clew/storage/remote/remotetest"
+	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -58,6 +61,27 @@ func TestFarCounts(t *testing.T) {
 			if sent, spans := far.Bytes(), int64(batches*traces*40); sent > 4*spans {
 				t.Errorf("%s for %v: %d bytes were sent for %d spans", name, redact.FromContext(ctx), sent, spans)
 			}
+		}
+	}
+}
+
+// TestFarCountsInLittleMemory has an ingester without memory for what it is to count. The querier does, from columns.
+func TestFarCountsInLittleMemory(t *testing.T) {
+	const traces = 100
+	here, none := sets{setOf(t, callsOfMinute(t, 0, traces, false))}, newMemoryBlocks(nil)
+	req := &traceql.MetricsRequest{Query: parse(t, `{ } | count_over_time() by (span.peer.service)`), Start: base - 60e9, End: base + 60e9, Instant: true}
+	want, err := newQuerier(here, none).QueryMetrics(t.Context(), tenant.Single, req)
+	if err != nil || len(want.Series) == 0 {
+		t.Fatal(err, want)
+	}
+	for bytes, byColumn := range map[setting.Bytes]bool{2: true, 64 << 20: false} {
+		far := remoteRecent{here, remotetest.NewWithin(t, engine.Evaluate, memory.New(bytes, "key", nil, nil))}
+		got, err := newQuerier(far, none).QueryMetrics(t.Context(), tenant.Single, req)
+		if err != nil || !got.Complete() || !reflect.DeepEqual(got.Series, want.Series) {
+			t.Errorf("in %v: %v, %v, want %v", bytes, got, err, want)
+		}
+		if sent := far.Bytes(); sent > 8*40*traces != byColumn {
+			t.Errorf("in %v: %d bytes were sent", bytes, sent)
 		}
 	}
 }

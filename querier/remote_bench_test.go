@@ -64,7 +64,7 @@ func BenchmarkRemote(b *testing.B) {
 			_, _, err := q.Search(b.Context(), tenant.Single, &storage.Query{Service: "service-3"}, 20)
 			return err
 		})
-		for _, text := range []string{`{ } | rate() by(resource.service.name)`, `{ status = error } | quantile_over_time(duration, .9)`} {
+		for _, text := range []string{`{ } | rate() by(resource.service.name)`, `{ status = error } | quantile_over_time(duration, .9)`, `{ } | compare({ status = error })`} {
 			query, err := traceql.Parse(text)
 			if err != nil {
 				b.Fatal(err)

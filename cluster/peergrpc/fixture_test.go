@@ -71,7 +71,7 @@ func serve(t testing.TB, n *rpc.Net, id portion.Identity, address string, p peer
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &process{id: id, address: l.Addr().String(), server: NewServer(id, p), grpc: grpc.NewServer(n.ServerOptions()...), ended: make(chan error, 1)}
+	s := &process{id: id, address: l.Addr().String(), server: NewServer(id, p, nil), grpc: grpc.NewServer(n.ServerOptions()...), ended: make(chan error, 1)}
 	s.server.Register(s.grpc)
 	go func() { s.ended <- s.grpc.Serve(l) }()
 	t.Cleanup(s.kill)

@@ -16,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/cluster/peergrpc/peerpb"
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/remote"
 )
 
@@ -39,9 +40,10 @@ type Server struct {
 	stopOnce sync.Once
 }
 
-// NewServer returns a server for an ingester with an identity.
-func NewServer(id portion.Identity, p peer.Peer) *Server {
-	return &Server{id: id, peer: p, sources: remote.NewServer(engine.Evaluate), memory: semaphore.NewWeighted(maxReceived), stop: make(chan struct{})}
+// NewServer returns a server for an ingester with an identity. What it counts for queriers is charged to
+// queries, which may be nil.
+func NewServer(id portion.Identity, p peer.Peer, queries *memory.Budget) *Server {
+	return &Server{id: id, peer: p, sources: remote.NewServer(engine.Evaluate, queries), memory: semaphore.NewWeighted(maxReceived), stop: make(chan struct{})}
 }
 
 // Register adds the services to s, which must have been made with the options of an

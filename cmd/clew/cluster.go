@@ -90,7 +90,7 @@ func (p *process) joinCluster(context.Context) error {
 	p.listeners = append(p.listeners, d)
 	if p.ingester != nil {
 		p.ingester.Join(ingester.Cluster{Ring: c.peers, Roster: c.roster, Zone: p.c.Ring.Zone, Accepted: r.Accepted, Replicas: p.c.Ring.ReplicationFactor})
-		s := peergrpc.NewServer(self, p.ingester)
+		s := peergrpc.NewServer(self, p.ingester, p.queryMemory())
 		s.Register(c.server)
 		stop := d.stop
 		d.stop = func(ctx context.Context) {

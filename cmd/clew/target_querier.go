@@ -24,8 +24,8 @@ func (p *process) buildQuerier(context.Context) error {
 	return nil
 }
 
-// queryMemory returns the one budget for all that queries hold: in the querier, and in PromQL for clients
-// and rules. It is called while the parts are built.
+// queryMemory returns the one budget for all that queries hold: in the querier, in PromQL for clients
+// and rules, and in the ingester for other processes. It is called while the parts are built.
 func (p *process) queryMemory() *memory.Budget {
 	if p.held == nil {
 		p.held = memory.New(p.c.Querier.MaxTotalMemoryBytes, "querier.max_total_memory_bytes", p.unusedMemory, p.reg)

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/remote/remotepb"
 )
 
@@ -180,8 +181,10 @@ func (s *Server) Evaluate(ctx context.Context, m *remotepb.EvaluateRequest) (*re
 		return nil, err
 	}
 	defer slots.Release()
+	ctx, leave := s.budget.Account(ctx)
+	defer leave()
 	answer, err := s.evaluate(ctx, batches, m.GetAsk())
-	if errors.Is(err, storage.ErrNotEvaluated) || len(answer) > maxAnswer {
+	if errors.Is(err, storage.ErrNotEvaluated) || errors.As(err, new(*memory.FullError)) || len(answer) > maxAnswer {
 		return nil, errNotEvaluated
 	}
 	return &remotepb.EvaluateResponse{Answer: answer}, err

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/remote/remotepb"
 )
 
@@ -17,6 +18,7 @@ import (
 type Server struct {
 	remotepb.UnimplementedSourcesServer
 	evaluate Evaluate
+	budget   *memory.Budget
 	slots    *storage.ComputeSlots // of all queries: an ingester has other things to do
 	// longSlots are for requests about many batches, so that no search waits for these.
 	longSlots *storage.ComputeSlots
@@ -29,9 +31,9 @@ type Server struct {
 type Evaluate func(ctx context.Context, batches []storage.Batch, ask []byte) ([]byte, error)
 
 // NewServer returns a server without sources. If evaluate is nil, queries are evaluated
-// by those who have them.
-func NewServer(evaluate Evaluate) *Server {
-	return &Server{evaluate: evaluate, slots: storage.NewComputeSlots(), longSlots: storage.NewComputeSlots(), sessions: map[uint64]*session{}}
+// by those who have them; so are those for which the budget, which may be nil, has no room.
+func NewServer(evaluate Evaluate, budget *memory.Budget) *Server {
+	return &Server{evaluate: evaluate, budget: budget, slots: storage.NewComputeSlots(), longSlots: storage.NewComputeSlots(), sessions: map[uint64]*session{}}
 }
 
 // Register adds the service to s, which must have been made with the options of an

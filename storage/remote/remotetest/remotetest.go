@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/remote"
 	"github.com/clewtrace/clew/storage/rpc"
 )
@@ -58,12 +59,18 @@ func (c countedConn) Write(b []byte) (int, error) {
 // New starts a server. evaluate is that of remote.NewServer.
 func New(t testing.TB, evaluate remote.Evaluate) *Far {
 	t.Helper()
+	return NewWithin(t, evaluate, nil)
+}
+
+// NewWithin is New with a budget.
+func NewWithin(t testing.TB, evaluate remote.Evaluate, budget *memory.Budget) *Far {
+	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	n := rpc.New(rpc.Options{MaxMessage: 64 << 20})
-	f := &Far{server: remote.NewServer(evaluate)}
+	f := &Far{server: remote.NewServer(evaluate, budget)}
 	s := grpc.NewServer(n.ServerOptions()...)
 	f.server.Register(s)
 	ended := make(chan error, 1)
