@@ -85,14 +85,15 @@ func selectivity(c condition) float64 {
 	return 0.5
 }
 
-// isPerSpan reports whether it takes but one span for a trace to match.
-func isPerSpan(p *traceql.Pipeline) bool {
+// isPerSpan reports whether it takes but one span for a trace to match. depends tells the expressions that
+// take more.
+func isPerSpan(p *traceql.Pipeline, depends func(traceql.FieldExpr) bool) bool {
 	for _, s := range p.Stages {
 		switch s := s.(type) {
 		case *traceql.ScalarFilter:
 			return false
 		case traceql.SpansetExpr:
-			if !isPerSpanSelection(s) {
+			if !isPerSpanSelection(s, depends) {
 				return false
 			}
 		}
@@ -100,14 +101,14 @@ func isPerSpan(p *traceql.Pipeline) bool {
 	return true
 }
 
-func isPerSpanSelection(e traceql.SpansetExpr) bool {
+func isPerSpanSelection(e traceql.SpansetExpr, depends func(traceql.FieldExpr) bool) bool {
 	switch e := e.(type) {
 	case *traceql.Filter:
-		return !exprDependsOnTrace(e.Expr)
+		return !depends(e.Expr)
 	case *traceql.Pipeline:
-		return isPerSpan(e)
+		return isPerSpan(e, depends)
 	case *traceql.SpansetOp:
-		return e.Op == traceql.OpOr && isPerSpanSelection(e.L) && isPerSpanSelection(e.R)
+		return e.Op == traceql.OpOr && isPerSpanSelection(e.L, depends) && isPerSpanSelection(e.R, depends)
 	}
 	return false
 }

@@ -168,17 +168,11 @@ func (c *compareCounter) countRoots(r *run, b *comparedBatch) (err error) {
 	if err := r.findTraces(); err != nil {
 		return err
 	}
-	var listed *storage.Roots
-	var byColumn func(t int) Root
-	if counted, ok := r.batch.(storage.Counted); ok {
-		err = r.whileReading(func() (err error) {
-			listed, err = counted.Roots(r.ctx)
-			return err
-		})
-		if err != nil {
-			return err
-		}
+	listed, err := r.listedRoots()
+	if err != nil {
+		return err
 	}
+	var byColumn func(t int) Root
 	split := c.roots.of(r.traces.IDs)
 	var fields [2]*comparedField
 	var places [2][]int32  // of the texts that are listed, from 1

@@ -45,7 +45,7 @@ func New(p *traceql.Pipeline, within storage.TimeRange) (*Program, error) {
 	for i := range fields {
 		shows = append(shows, readsOf(&fields[i])...)
 	}
-	return &Program{stages, match, mayMatch, isPerSpan(p), fields, within, reads, shows, p.String(), hasOf(p)}, nil
+	return &Program{stages, match, mayMatch, isPerSpan(p, exprDependsOnTrace), fields, within, reads, shows, p.String(), hasOf(p)}, nil
 }
 
 // Bytes estimates what looking for matches in a batch reads of files, at most.

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -72,6 +73,9 @@ func countHere(ctx context.Context, batches []storage.Batch, req *pushdownReques
 	m, err := NewMetrics(req.Metrics, req.Options)
 	if err != nil {
 		return nil, err
+	}
+	if len(req.Roots) > 0 { // then the querier counts single spans
+		m = cmp.Or(m.TrustingRoots(), m)
 	}
 	for _, r := range req.Roots {
 		roots := m.SplitRoots()

@@ -15,7 +15,7 @@ type run struct {
 	rows       int
 	traces     *storage.TraceRows // set by findTraces, perhaps without times
 	spanTree   *storage.Tree
-	parentless storage.Bitmap // see parentlessRows
+	parentless *storage.Parentless // see parentlessRows
 	columns    map[storage.Field]storage.Column
 	domains    map[storage.Field]domain
 	check      storage.CancelCheck // a step takes a microsecond at most

@@ -24,6 +24,18 @@ func (r *run) traceField(i traceql.Intrinsic) (func(t int) traceql.Value, error)
 			return traceql.Value{Type: traceql.Duration, N: trace.Duration(r.traces.Start[t], r.traces.End[t])}
 		}, nil
 	}
+	if listed, err := r.listedRoots(); listed != nil || err != nil {
+		return func(t int) traceql.Value {
+			at := listed.Name[t]
+			if i == traceql.TraceRootService {
+				at = listed.Service[t]
+			}
+			if at < 0 {
+				return traceql.Value{}
+			}
+			return traceql.Value{Type: traceql.String, S: listed.Texts[at]}
+		}, err
+	}
 	name := storage.OfName
 	if i == traceql.TraceRootService {
 		name = storage.OfService
@@ -47,10 +59,21 @@ func (r *run) traceField(i traceql.Intrinsic) (func(t int) traceql.Value, error)
 	}, nil
 }
 
+// listedRoots returns those that the batch knows without columns; nil if it does not.
+func (r *run) listedRoots() (listed *storage.Roots, err error) {
+	if counted, ok := r.batch.(storage.Counted); ok {
+		err = r.whileReading(func() (err error) {
+			listed, err = counted.Roots(r.ctx)
+			return err
+		})
+	}
+	return listed, err
+}
+
 // roots returns which row is the root of a trace, as storage.Summary says it; -1 if
 // every span names a parent.
 func (r *run) roots() (func(t int) int, error) {
-	first, err := r.parentlessRows()
+	parentless, err := r.parentlessRows()
 	if err != nil {
 		return nil, err
 	}
@@ -62,7 +85,7 @@ func (r *run) roots() (func(t int) int, error) {
 	if err != nil {
 		return nil, err
 	}
-	starts := start.Ints()
+	first, starts := parentless.All, start.Ints()
 	return func(t int) int {
 		from, to := r.bounds(t)
 		root := nextRow(first, from)
@@ -79,25 +102,13 @@ func (r *run) roots() (func(t int) int, error) {
 }
 
 // parentlessRows returns the spans that name no parent. Do not write.
-func (r *run) parentlessRows() (storage.Bitmap, error) {
+func (r *run) parentlessRows() (*storage.Parentless, error) {
 	if r.parentless != nil {
 		return r.parentless, nil
 	}
-	parents, err := r.column(storage.Field{Of: storage.OfParentID})
-	if err != nil {
-		return nil, err
-	}
-	defer r.release(r.mark())
-	all, have := r.bitmap(), r.bitmap()
-	all.SetRange(0, r.rows)
-	r.holdsFor = sized(r.holdsFor, parents.Values())
-	for i := range r.holdsFor {
-		r.holdsFor[i] = 1
-	}
-	parents.Select(r.holdsFor, all, have)
-	r.parentless = storage.NewBitmap(r.rows)
-	for i, w := range all {
-		r.parentless[i] = w &^ have[i]
-	}
-	return r.parentless, nil
+	err := r.whileReading(func() (err error) {
+		r.parentless, err = storage.ParentlessOf(r.ctx, r.batch)
+		return err
+	})
+	return r.parentless, err
 }

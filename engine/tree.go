@@ -42,12 +42,12 @@ func (r *run) treeReader(i traceql.Intrinsic) (reader, error) {
 	case traceql.NestedSetRight:
 		return integer(func(row int) int { return left(row) + 2*int(tree.Subtree[row]) - 1 }), nil
 	}
-	first, err := r.parentlessRows()
+	parentless, err := r.parentlessRows()
 	return integer(func(row int) int {
 		if up := int(tree.Parent[row]); up != 0 {
 			return left(row - up)
 		}
-		if first.Has(row) {
+		if parentless.All.Has(row) {
 			return -1
 		}
 		return 0
@@ -95,16 +95,20 @@ func (c *byParent) eval(r *run, in, out storage.Bitmap) error {
 		}
 		return r.check.Step(passes(r.rows))
 	}
-	first, err := r.parentlessRows()
+	parentless, err := r.parentlessRows()
 	if err != nil {
 		return err
 	}
-	if c.part {
+	first := parentless.All
+	if !c.part { // then the others have a parent in the tree
+		first = parentless.Roots
+	}
+	if c.part || c.orphan == c.child {
 		for i, w := range in {
-			if c.first || c.child {
+			if c.first {
 				out[i] |= w & first[i]
 			}
-			if c.orphan || c.child {
+			if c.orphan {
 				out[i] |= w &^ first[i]
 			}
 		}

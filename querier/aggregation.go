@@ -49,7 +49,7 @@ type aggregation[A aggregator[A]] struct {
 	unit    unit
 	total   A       // without what forks have
 	charged int64   // memory that was charged for it
-	order   []int32 // all sources that are read
+	order   []int32 // all sources that are read; run sets it if it is nil
 	// fromIndex, if not nil, gathers what a source knows without being read by column. It
 	// reports whether that is all.
 	fromIndex func(context.Context, *source) (bool, error)
@@ -75,7 +75,9 @@ type aggregation[A aggregator[A]] struct {
 const concurrentBatches = 8
 
 func (a *aggregation[A]) run(ctx context.Context, within storage.TimeRange) error {
-	a.order, a.forks.from = a.plan.inRange(within), a.total
+	if a.forks.from = a.total; a.order == nil {
+		a.order = a.plan.inRange(within)
+	}
 	for _, i := range a.order {
 		a.finished.sourcePending(i, &a.plan.sources[i].bounds)
 	}

@@ -101,11 +101,8 @@ func countCompared(ctx context.Context, counts *metricsAggregation, m *engine.Me
 	if err := run(counts, false); err != nil || !counts.total.LacksValues() {
 		return counts, err
 	}
-	first, now := p.completeness, &p.completeness // the sources are the same, and count once in the answer
-	now.SourcesRead = read
-	again := &metricsAggregation{plan: p, scan: newColumnScan(p, counts.scan.steps.wanted), unit: distinctSpans, total: m.Fork()}
+	p.completeness.SourcesRead = read // the sources are the same, and count once in the answer
+	again := &metricsAggregation{plan: p, scan: newColumnScan(p, counts.scan.steps.wanted), unit: distinctSpans, total: m.Fork(), order: counts.order}
 	again.scan.steps.list = counts.scan.steps.list
-	err := run(again, true)
-	now.SourcesPlanned, now.SourcesPruned, now.BlockBytes = first.SourcesPlanned, first.SourcesPruned, first.BlockBytes
-	return again, err
+	return again, run(again, true)
 }

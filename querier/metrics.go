@@ -75,10 +75,21 @@ func (q *Querier) countMetrics(ctx context.Context, id tenant.ID, req *traceql.M
 	if err != nil {
 		return storage.Completeness{}, err
 	}
-	roots := m.SplitRoots()
+	trusting := m.TrustingRoots()
 	return q.withPlan(ctx, id, "metrics", func(ctx context.Context, p *plan) error {
 		p.shard = req.Shard
-		counts := &metricsAggregation{plan: p, scan: newColumnScan(p, req.Explain), total: m.Fork()}
+		counts, m := &metricsAggregation{plan: p, scan: newColumnScan(p, req.Explain), order: p.inRange(m.Within())}, m
+		if trusting != nil && q.counts != nil && len(counts.order) > 0 {
+			hold, err := counts.scan.rootsHold(ctx, m.Within())
+			if err != nil {
+				return err
+			}
+			if hold {
+				m = trusting
+			}
+		}
+		roots := m.SplitRoots()
+		counts.total = m.Fork()
 		if m.PerSpan() {
 			counts.unit = distinctSpans
 			if c := newCountedSources(p, counts.scan, m); c != nil {

@@ -30,6 +30,7 @@ const (
 	linksPiece                      // calls that their links tell of
 	noLinksPiece                    // there if they have no links at all
 	ownLinksPiece                   // their links, and what these lead to among them: not counts
+	rootsPiece                      // not counts: a byte if a trace whose last fragment they have has a span that only seems a root
 	grownPiece                      // all spans of live columns, see minutes_live.go
 )
 
@@ -71,7 +72,7 @@ func newPieces(p *plan, req *minutes.Request) pieces {
 		}
 	}
 	named := func(v minutes.View) namedView {
-		return namedView{v, sha256.Sum256(fmt.Appendf(nil, "%d %#v %x %q %#v", req.Subject, req.Attributes, deleted, reader, v))}
+		return namedView{v, sha256.Sum256(fmt.Appendf(nil, "%d %#v %x %v %q %#v", req.Subject, req.Attributes, deleted, p.shard, reader, v))}
 	}
 	whole := req.View()
 	whole.Step, whole.Phase = 0, 0

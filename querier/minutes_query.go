@@ -105,6 +105,11 @@ func (c *minuteCount) prepare(ctx context.Context) error {
 	if c.req.Subject == minutes.Operations {
 		return c.scan.findSpanSets(ctx, c.order)
 	}
+	return c.prepareHomes(ctx)
+}
+
+// prepareHomes does what findHomes needs.
+func (c *minuteCount) prepareHomes(ctx context.Context) error {
 	if err := c.scan.markSplitTraces(ctx, nil); err != nil { // which makes all blocks sources
 		return err
 	}

@@ -155,11 +155,14 @@ func (c *minuteCount) addSplitTraces(ctx context.Context) error {
 			return err
 		}
 	}
-	slices.SortFunc(unknown, func(a, b *home) int { return b.set.Compare(a.set.Key) }) // neighbours share their sources
-	return inWaves(ctx, c, "calls between blocks", unknown, func(h *home) int32 { return h.set.source }, func(wave []*home) error {
-		return c.scan.steps.run(ctx, "count traces of several sources", "", func(ctx context.Context, _ *traceql.PlanStep) error {
-			return hs.correct(ctx, wave)
-		})
+	return hs.inWaves(ctx, "calls between blocks", "count traces of several sources", unknown, hs.correct)
+}
+
+// inWaves calls do with a few homes at a time, as steps of the plan.
+func (hs *homes) inWaves(ctx context.Context, what, step string, list []*home, do func(context.Context, []*home) error) error {
+	slices.SortFunc(list, func(a, b *home) int { return b.set.Compare(a.set.Key) }) // neighbours share their sources
+	return inWaves(ctx, hs.count, what, list, func(h *home) int32 { return h.set.source }, func(wave []*home) error {
+		return hs.count.scan.steps.run(ctx, step, "", func(ctx context.Context, _ *traceql.PlanStep) error { return do(ctx, wave) })
 	})
 }
 
@@ -167,23 +170,13 @@ func (c *minuteCount) addSplitTraces(ctx context.Context) error {
 func (hs *homes) correct(ctx context.Context, wave []*home) error {
 	c := hs.count
 	failed, tooLarge := c.plan.failures, c.plan.tooLargeTraces
-	sum := &splitEdges{mask: c.plan.split.mask, homeOf: map[uint64]int{}, view: c.fine.View}
-	listedIn := map[int32]bool{}
-	for k, h := range wave {
-		for _, hash := range slices.Concat(h.indexed...) {
-			if !hs.moved[hash] {
-				sum.homeOf[hash] = k
-			}
-		}
-		for _, hash := range h.others {
-			sum.homeOf[hash] = k
-		}
-		maps.Copy(listedIn, h.listedIn)
-		sum.tables = append(sum.tables, minutes.NewTable(c.fine.View))
-	}
-	list, err := c.splitTraces(ctx, slices.Collect(maps.Keys(listedIn)), sum)
+	list, homeOf, err := hs.tracesOf(ctx, wave)
 	if err != nil {
 		return err
+	}
+	sum := &splitEdges{homeOfTraces: homeOf, view: c.fine.View}
+	for range wave {
+		sum.tables = append(sum.tables, minutes.NewTable(c.fine.View))
 	}
 	if err := c.recount(ctx, list, sum); err != nil {
 		return err
@@ -197,8 +190,37 @@ func (hs *homes) correct(ctx context.Context, wave []*home) error {
 	return c.plan.checkReadLimit(0, 0)
 }
 
+// homeOfTraces tells which of some homes a trace belongs to.
+type homeOfTraces struct {
+	mask   uint64
+	byHash map[uint64]int
+}
+
+func (s homeOfTraces) home(id *trace.ID) (k int, ok bool) {
+	k, ok = s.byHash[traceindex.Hash(id)&s.mask]
+	return k, ok
+}
+
+// tracesOf returns the traces of some homes, sorted.
+func (hs *homes) tracesOf(ctx context.Context, wave []*home) ([]candidate, homeOfTraces, error) {
+	of, listedIn := homeOfTraces{hs.count.plan.split.mask, map[uint64]int{}}, map[int32]bool{}
+	for k, h := range wave {
+		for _, hash := range slices.Concat(h.indexed...) {
+			if !hs.moved[hash] {
+				of.byHash[hash] = k
+			}
+		}
+		for _, hash := range h.others {
+			of.byHash[hash] = k
+		}
+		maps.Copy(listedIn, h.listedIn)
+	}
+	list, err := hs.count.splitTraces(ctx, slices.Collect(maps.Keys(listedIn)), of)
+	return list, of, err
+}
+
 // splitTraces returns those traces of some sources, sorted, that are wanted and have several fragments.
-func (c *minuteCount) splitTraces(ctx context.Context, sources []int32, wanted *splitEdges) ([]candidate, error) {
+func (c *minuteCount) splitTraces(ctx context.Context, sources []int32, wanted homeOfTraces) ([]candidate, error) {
 	found := make([][]candidate, len(sources))
 	err := c.plan.readSources(ctx, sources, func(ctx context.Context, k int, s storage.Source) error {
 		own, err := c.scan.open(ctx, sources[k], s)
@@ -251,17 +273,11 @@ func (c *minuteCount) recount(ctx context.Context, list []candidate, sum *splitE
 
 // splitEdges are the pieces of some homes while they are counted. It is safe for concurrent use.
 type splitEdges struct {
-	mask   uint64
-	homeOf map[uint64]int // by hash of a trace
-	view   minutes.View
+	homeOfTraces
+	view minutes.View
 
 	mu     sync.Mutex
 	tables []*minutes.Table // by home
-}
-
-func (s *splitEdges) home(id *trace.ID) (k int, ok bool) {
-	k, ok = s.homeOf[traceindex.Hash(id)&s.mask]
-	return k, ok
 }
 
 // count has the edges of the traces at some places of a batch added or subtracted; nil: of all. After an

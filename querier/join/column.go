@@ -35,6 +35,17 @@ func (j *joined) Column(ctx context.Context, f storage.Field) (storage.Column, e
 	return c, nil
 }
 
+// Parentless implements storage.ParentlessLister. The parts have the IDs of parents at hand.
+func (j *joined) Parentless(context.Context) (*storage.Parentless, error) {
+	out := storage.NewParentless(len(j.rows))
+	for i, r := range j.rows {
+		if j.parts[r.part].parents.Number(int(r.row)) < 0 {
+			out.Add(i, j.tree.Parent[i] == 0)
+		}
+	}
+	return out, nil
+}
+
 // column has the values of the parts one after the other if they are fewer than the rows,
 // else one for each row, under the number of the row.
 type column struct {

@@ -38,3 +38,18 @@ type someRows struct{ joined }
 func (s *someRows) Tree(context.Context) (*storage.Tree, error) {
 	return nil, errors.New("some rows of a batch were asked how they hang together")
 }
+
+// Parentless implements storage.ParentlessLister: they are those of the whole batch.
+func (s *someRows) Parentless(ctx context.Context) (*storage.Parentless, error) {
+	whole, err := storage.ParentlessOf(ctx, s.parts[0].batch)
+	if err != nil {
+		return nil, err
+	}
+	out := storage.NewParentless(len(s.rows))
+	for i, r := range s.rows {
+		if whole.All.Has(int(r.row)) {
+			out.Add(i, whole.Roots.Has(int(r.row)))
+		}
+	}
+	return out, nil
+}

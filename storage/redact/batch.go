@@ -68,6 +68,11 @@ func (b *batch) Traces(ctx context.Context) (*storage.TraceRows, error) { return
 // Tree implements storage.Batch.
 func (b *batch) Tree(ctx context.Context) (*storage.Tree, error) { return b.all.Tree(ctx) }
 
+// Parentless implements storage.ParentlessLister. Parents are shown.
+func (b *batch) Parentless(ctx context.Context) (*storage.Parentless, error) {
+	return storage.ParentlessOf(ctx, b.all)
+}
+
 // Domain implements storage.Batch. Of hidden fields it is not known: if a value that only
 // hidden spans have made a query read more, the time that it takes would tell.
 func (b *batch) Domain(f storage.Field) (values []storage.Value, null, ok bool) {

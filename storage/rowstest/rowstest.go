@@ -108,6 +108,15 @@ func checkBatch(t testing.TB, s storage.Scanner, b storage.Batch, want map[trace
 			t.Errorf("%s: the summary of trace %s says from %d to %d, want %d to %d", s.Name(), rows.IDs[i], sums[i].Start, sums[i].End, rows.Start[i], rows.End[i])
 		}
 	}
+	parentless, err := storage.ParentlessOf(ctx, b)
+	if err != nil {
+		t.Fatalf("%s: %v", s.Name(), err)
+	}
+	for i := range spans {
+		if none := spans[i].span.ParentSpanID().IsEmpty(); parentless.All.Has(i) != none || parentless.Roots.Has(i) != (none && tree.Parent[i] == 0) {
+			t.Fatalf("%s: row %d names no parent: %t, and has it %d before; said is %t, %t", s.Name(), i, none, tree.Parent[i], parentless.All.Has(i), parentless.Roots.Has(i))
+		}
+	}
 	times := b.Times()
 	for i := range spans {
 		start := uint64(spans[i].span.StartTimestamp())

@@ -33,6 +33,32 @@ func expandCodes[T page.Code](codes []T, dict []int32, dst []uint32) {
 	}
 }
 
+// Zeros yields the rows whose Int32 is 0. All rows have one.
+func (v *Vector) Zeros(yield func(row int) bool) {
+	switch {
+	case v.Dict == nil:
+		for row, x := range v.Plain.I32 {
+			if x == 0 && !yield(row) {
+				return
+			}
+		}
+	case v.Dict.N <= 1<<8:
+		zeroCodes(v.codes8, v.Dict.I32, yield)
+	case v.Dict.N <= 1<<16:
+		zeroCodes(v.codes16, v.Dict.I32, yield)
+	default:
+		zeroCodes(v.codes32, v.Dict.I32, yield)
+	}
+}
+
+func zeroCodes[T page.Code](codes []T, dict []int32, yield func(row int) bool) {
+	for row, c := range codes {
+		if dict[c] == 0 && !yield(row) {
+			return
+		}
+	}
+}
+
 // NumberOrCode is the code of a row, or its number if there is no dictionary. All rows
 // have one.
 func (v *Vector) NumberOrCode(row int) int32 {
