@@ -76,10 +76,10 @@ func (scan *columnScan) joinByColumn(ctx context.Context, list []candidate, how 
 		switch {
 		case how != nil:
 			found, err = scan.excerptedFragments(ctx, own, sources.ordinals[n], how)
-		case own.far(): // no cache has its columns, and every chunk has traces of every batch
-			found, err = scan.excerptedFragments(ctx, own, sources.ordinals[n], &excerpting{})
-		default:
+		case inBucket(s): // only whole columns can be asked for ahead
 			found, err = own.fragments(ctx, sources.ordinals[n])
+		default:
+			found, err = scan.excerptedFragments(ctx, own, sources.ordinals[n], &excerpting{})
 		}
 		if err != nil {
 			return err
@@ -201,12 +201,17 @@ func (own *scannedSource) fragment(ctx context.Context, ordinal uint32) (f join.
 	part := &own.joinParts[t.batch]
 	if *part == nil {
 		b := own.batches[t.batch]
-		expect(ctx, func() int64 { // IDs are among what the parents take
-			return b.Bytes(storage.Field{Of: storage.OfParentID}) + b.Bytes(storage.Field{Of: storage.OfStart})
-		})
+		expectJoin(ctx, b)
 		if *part, err = join.Open(ctx, b, own.all[t.batch]); err != nil {
 			return f, err
 		}
 	}
 	return join.Fragment{Part: *part, Trace: t.at}, nil
+}
+
+// expectJoin notes what joining reads of a batch, at most.
+func expectJoin(ctx context.Context, b storage.Batch) {
+	expect(ctx, func() int64 { // IDs are among what the parents take
+		return b.Bytes(storage.Field{Of: storage.OfParentID}) + b.Bytes(storage.Field{Of: storage.OfStart})
+	})
 }

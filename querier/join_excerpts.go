@@ -8,8 +8,8 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// excerpting has traces joined from excerpts of their batches. It is for queries that read nothing else of
-// these batches, and know their fields.
+// excerpting has traces joined from excerpts of their batches. The fields that a query knows it needs are read
+// at once, others when they are asked for.
 type excerpting struct {
 	fields []storage.Field
 	// fragments gets each batch with the places of the traces that are joined, several at the same time. It may be nil.
@@ -29,6 +29,7 @@ func (scan *columnScan) excerpt(ctx context.Context, own *scannedSource, n int, 
 func (scan *columnScan) excerptedFragments(ctx context.Context, own *scannedSource, ordinals []uint32, how *excerpting) ([]join.Fragment, error) {
 	fields, found := slices.Concat(join.Fields, how.fields), make(map[batchTrace]join.Fragment, len(ordinals))
 	err := own.eachBatchOf(ctx, ordinals, fields, func(n int, places []uint32) error {
+		expectJoin(ctx, own.batches[n])
 		seen, all, in, err := scan.excerpt(ctx, own, n, places, fields)
 		if err != nil {
 			return err

@@ -123,7 +123,7 @@ func (c *minuteCount) countBatches(ctx context.Context, view *namedView, plus, m
 		if i < len(minus) {
 			into = less
 		}
-		if err := c.countBatch(ctx, &counter, b, into, (*minutes.Counter).Edges); err != nil {
+		if err := c.countBatch(ctx, &counter, b, into); err != nil {
 			return nil, err
 		}
 		if step.Spans += int64(b.Rows()); t.Bytes()+less.Bytes() < maxStepBytes && i+1 < len(minus)+len(plus) {

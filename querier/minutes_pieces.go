@@ -24,7 +24,7 @@ type pieceKind uint8
 
 const (
 	ownPiece       pieceKind = iota // the spans of the set, as if there were no others
-	consumersPiece                  // those of them that the index leaves out
+	unindexedPiece                  // those of them that the index leaves out
 	copiesPiece                     // less the copies among them
 	splitPiece                      // traces whose last fragment they have, less their fragments
 	linksPiece                      // calls that their links tell of

@@ -69,7 +69,7 @@ func (c *minuteCount) countSource(ctx context.Context, i int32, s storage.Source
 			}
 		}
 		if !ok {
-			t, err := c.fromSpans(ctx, set, s, false)
+			t, err := c.fromSpans(ctx, set, s, c.allSpans())
 			if err != nil {
 				return nil, err
 			}
@@ -97,76 +97,31 @@ func (c *minuteCount) overlaps(e extent) bool {
 	return minutes.OfNanos(e.from) < c.req.To && minutes.OfNanos(e.to) >= c.req.From
 }
 
-// fromIndex returns what the index of a block has counted; ok is false if that is not what is asked. An
-// index counts deleted traces too, and knows the peers of all namespaces.
-func (c *minuteCount) fromIndex(ctx context.Context, set *spanSet, s storage.Source) (v viewed, ok bool, err error) {
-	index, has := s.(storage.MinuteCounter)
-	if !has || c.plan.excludesAny() || len(c.req.Attributes) > 0 || c.req.Subject == minutes.Edges && c.plan.reader != nil {
-		return v, false, nil
-	}
-	t, consumers := c.newTable(set.starts), false
-	err = c.scan.steps.run(ctx, "", s.Name(), func(ctx context.Context, step *traceql.PlanStep) (err error) {
-		defer func() {
-			if step.Step = "read index"; ok {
-				step.Step, step.Spans = "count from the index", int64(c.plan.sources[set.source].bounds.Spans)
-			}
-		}()
-		if c.req.Subject == minutes.Operations {
-			var list []storage.SpanMinutes
-			if list, ok, err = index.Minutes(ctx); ok {
-				t.AddOperations(list)
-			}
-			return err
-		}
-		var calls *storage.Calls
-		if calls, ok, err = index.Calls(ctx); ok {
-			consumers = t.AddCalls(calls)
-		}
-		return err
-	})
-	if err != nil || !ok {
-		return v, false, err
-	}
-	if rest := (piece{set: set.Key, kind: consumersPiece}); consumers {
-		list, known := c.counted(rest)
-		if !known {
-			counted, err := c.fromSpans(ctx, set, s, true)
-			if err != nil {
-				return v, false, err
-			}
-			list = counted.Pack()
-			c.keepCounted(rest, list)
-		}
-		t.Add(list)
-	}
-	return c.keepViewed(piece{set: set.Key}, set.starts, t), true, nil
+// spanCounting is how the batches of a set are counted.
+type spanCounting struct {
+	step   string          // of the plan
+	fields []storage.Field // that it reads
+	count  func(context.Context, *minutes.Counter, storage.Batch, *minutes.Table) error
 }
 
-// fromSpans counts the spans of a set, or the calls of its consumers alone.
-func (c *minuteCount) fromSpans(ctx context.Context, set *spanSet, s storage.Source, consumers bool) (*minutes.Table, error) {
-	t := minutes.NewTable(c.fine.View)
-	step, fields, count := "count", minutes.EdgeFields, (*minutes.Counter).Edges
-	switch {
-	case c.req.Subject == minutes.Operations:
-		fields = minutes.OperationFields(c.req.Attributes)
-	case consumers:
-		step, fields, count = "count consumers", minutes.SpanFields, (*minutes.Counter).Consumers
+// allSpans counts all that the request asks for.
+func (c *minuteCount) allSpans() *spanCounting {
+	if c.req.Subject == minutes.Operations {
+		return &spanCounting{"count", minutes.OperationFields(c.req.Attributes), c.countBatch}
 	}
-	return t, c.eachBatch(ctx, step, set, s, fields, t, func(ctx context.Context, _ int, b storage.Batch) error {
-		if c.req.Subject == minutes.Edges && !consumers && !c.plan.excludesAny() {
-			if done, err := engine.EdgesFar(ctx, b, t); done {
-				return err
-			}
-		}
-		return c.countBatch(ctx, new(minutes.Counter), b, t, count)
+	return &spanCounting{"count", minutes.EdgeFields, c.countBatch}
+}
+
+// fromSpans counts spans of a set.
+func (c *minuteCount) fromSpans(ctx context.Context, set *spanSet, s storage.Source, how *spanCounting) (*minutes.Table, error) {
+	t, counter := minutes.NewTable(c.fine.View), new(minutes.Counter)
+	return t, c.eachBatch(ctx, how.step, set, s, how.fields, t, func(ctx context.Context, _ int, b storage.Batch) error {
+		return how.count(ctx, counter, b, t)
 	})
 }
 
-// countEdges is minutes.Counter.Edges, or Consumers.
-type countEdges func(*minutes.Counter, context.Context, storage.Batch, func(int) *minutes.Table) error
-
-// countBatch counts the operations of a batch, or has its edges counted.
-func (c *minuteCount) countBatch(ctx context.Context, counter *minutes.Counter, b storage.Batch, t *minutes.Table, edges countEdges) error {
+// countBatch counts the operations of a batch, or its edges.
+func (c *minuteCount) countBatch(ctx context.Context, counter *minutes.Counter, b storage.Batch, t *minutes.Table) error {
 	if c.req.Subject == minutes.Operations {
 		rows, err := c.keptRows(ctx, b)
 		if err != nil {
@@ -174,11 +129,16 @@ func (c *minuteCount) countBatch(ctx context.Context, counter *minutes.Counter, 
 		}
 		return counter.Operations(ctx, b, rows, c.req.Attributes, t)
 	}
+	if !c.plan.excludesAny() {
+		if done, err := engine.EdgesFar(ctx, b, t); done {
+			return err
+		}
+	}
 	traces, err := storage.TraceIDsOf(ctx, b)
 	if err != nil {
 		return err
 	}
-	return edges(counter, ctx, b, func(at int) *minutes.Table {
+	return counter.Edges(ctx, b, func(at int) *minutes.Table {
 		if c.plan.excludes(&traces.IDs[at]) {
 			return nil
 		}

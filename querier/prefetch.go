@@ -94,11 +94,17 @@ func (own *scannedSource) prefetchFragments(ctx context.Context, ordinals []uint
 	return nil
 }
 
+// inBucket reports whether a source is a block that is far away.
+func inBucket(s storage.Source) bool {
+	b, ok := s.(*block.Part)
+	return ok && !b.Block().Local()
+}
+
 // openFar opens those blocks of a list together that are far away, and asks for when their spans
 // start, before they are looked at one by one.
 func (scan *columnScan) openFar(ctx context.Context, list []int32) error {
 	return scan.plan.readSources(ctx, list, func(ctx context.Context, k int, s storage.Source) error {
-		if b, ok := s.(*block.Part); !ok || b.Block().Local() {
+		if !inBucket(s) {
 			return nil
 		}
 		own, err := scan.open(ctx, list[k], s)

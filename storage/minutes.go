@@ -11,6 +11,9 @@ type MinuteCounter interface {
 	Minutes(ctx context.Context) (list []SpanMinutes, ok bool, err error)
 	// Calls is the same for who calls whom, as far as the spans of the source alone tell.
 	Calls(ctx context.Context) (calls *Calls, ok bool, err error)
+	// EachResource calls yield with the service of each resource, and its values of some attributes: of type
+	// None where it has none. Some resources may be of no span. values is used again.
+	EachResource(ctx context.Context, attributes []Field, yield func(service string, values []Value)) error
 }
 
 // SpanMinutes counts spans that are alike, by the minute in which they start.

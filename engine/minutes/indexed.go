@@ -2,11 +2,11 @@ package minutes
 
 import "github.com/clewtrace/clew/storage"
 
-// AddOperations adds the spans that the index of a block has counted.
-func (t *Table) AddOperations(list []storage.SpanMinutes) {
+// AddOperations adds the spans that the index of a block has counted. usual may be nil.
+func (t *Table) AddOperations(list []storage.SpanMinutes, usual *UsualAttributes) {
 	for i := range list {
 		s := &list[i]
-		t.addCounts(Key{Service: s.Service, Name: s.Name, Kind: s.Kind, Status: s.Status}, s.Minutes, func(p *Point, m *storage.MinuteCount) {
+		t.addCounts(Key{Service: s.Service, Name: s.Name, Kind: s.Kind, Status: s.Status, Attributes: usual.forService(s.Service)}, s.Minutes, func(p *Point, m *storage.MinuteCount) {
 			p.Calls += uint64(m.Spans)
 			t.addDurations(&p.Durations, m)
 		})

@@ -150,18 +150,21 @@ func (r *row) each(yield func(*Point) bool) {
 // AddSeries adds what Series of a table in another process has returned.
 func (t *Table) AddSeries(list []Series) error {
 	for i := range list {
-		r := t.row(list[i].Key)
-		for k := range list[i].Points {
-			p := &list[i].Points[k]
-			if !p.Durations.valid() || !p.ClientDurations.valid() {
-				return errors.New("durations beyond the last bucket")
-			}
-			if to := r.point(p.Minute); to != nil {
-				to.Add(p)
-			}
+		if slices.ContainsFunc(list[i].Points, func(p Point) bool { return !p.Durations.valid() || !p.ClientDurations.valid() }) {
+			return errors.New("durations beyond the last bucket")
 		}
+		t.addSeries(&list[i])
 	}
 	return nil
+}
+
+func (t *Table) addSeries(s *Series) {
+	r := t.row(s.Key)
+	for i := range s.Points {
+		if to := r.point(s.Points[i].Minute); to != nil {
+			to.Add(&s.Points[i])
+		}
+	}
 }
 
 // Series returns what was counted, sorted, without points at which all is 0. The table is not used again.

@@ -71,7 +71,9 @@ var randomAttributes = []struct {
 func randomSpan(rng *rand.Rand, td ptrace.Traces, start time.Time) ptrace.Span {
 	rs := td.ResourceSpans().AppendEmpty()
 	if rng.IntN(20) > 0 {
-		rs.Resource().Attributes().PutStr("service.name", pick(rng, "a", "b", "c"))
+		service := pick(rng, "a", "b", "c")
+		rs.Resource().Attributes().PutStr("service.name", service)
+		rs.Resource().Attributes().PutStr("service.version", map[string]string{"a": "1", "b": "2", "c": pick(rng, "1", "3")}[service])
 	}
 	if rng.IntN(3) > 0 {
 		rs.Resource().Attributes().PutStr("k8s.namespace.name", pick(rng, "n1", "n2"))
@@ -112,7 +114,7 @@ func RandomRequest(rng *rand.Rand, at time.Time) *minutes.Request {
 		r.Services = pick(rng, []string{"a"}, []string{"b", "jobs"})
 	}
 	if r.Subject == minutes.Operations && rng.IntN(3) == 0 {
-		r.Attributes = []storage.Field{{Of: storage.OfSpan, Key: "code"}, {Of: storage.OfResource, Key: pick(rng, "pod", "k8s.namespace.name")}}[rng.IntN(2):]
+		r.Attributes = []storage.Field{{Of: storage.OfSpan, Key: "code"}, {Of: storage.OfResource, Key: pick(rng, "pod", "k8s.namespace.name")}, {Of: storage.OfResource, Key: "service.version"}}[rng.IntN(3):]
 	}
 	return r
 }

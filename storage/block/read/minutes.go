@@ -7,6 +7,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/block/object"
+	"github.com/clewtrace/clew/storage/columns"
 )
 
 var _ storage.MinuteCounter = (*Part)(nil)
@@ -50,6 +51,25 @@ func (p *Part) Minutes(ctx context.Context) (list []storage.SpanMinutes, ok bool
 		return nil, false, p.b.IndexError(err)
 	}
 	return known.list, known.complete, nil
+}
+
+// EachResource implements storage.MinuteCounter.
+func (p *Part) EachResource(ctx context.Context, attributes []storage.Field, yield func(service string, values []storage.Value)) error {
+	x, err := p.b.Index(ctx)
+	if err != nil {
+		return err
+	}
+	values, check := make([]storage.Value, len(attributes)), storage.NewCancelCheck(ctx)
+	for _, r := range x.Tables.Resources {
+		if err := check.Step(len(attributes)); err != nil {
+			return err
+		}
+		for i, f := range attributes {
+			values[i], _ = columns.ResourceValue(r.Raw, f.Key)
+		}
+		yield(r.Service, values)
+	}
+	return nil
 }
 
 // spanMinutes is what Minutes returns.
