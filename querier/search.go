@@ -6,10 +6,12 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"unsafe"
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/ctxsort"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -27,6 +29,8 @@ type search struct {
 	newest   *newestTraces
 	progress *progress         // nil: nobody listens
 	verified map[trace.ID]bool // traces of which all fragments were looked at, with matches or not
+	// thinOut, if not nil, gets all matches of a wave, by source, and may leave out those that cannot be in the answer.
+	thinOut func(ctx context.Context, found [][]candidate) error
 	// truncated says why older traces are missing, if the query has read all that it may.
 	truncated string
 }
@@ -157,23 +161,35 @@ func (s *search) readWave(ctx context.Context, wave []int32) ([]candidate, error
 	if err := s.finder.prepare(ctx, wave); err != nil {
 		return nil, err
 	}
-	found := make([][]candidate, len(wave))
-	err := s.plan.readSources(block.WithRowGroups(ctx, max(1, concurrentRowGroups/len(wave))), wave, func(ctx context.Context, k int, src storage.Source) (err error) {
+	ctx, done := memory.Step(ctx)
+	defer done()
+	found, held := make([][]candidate, len(wave)), memory.Of(ctx)
+	err := s.plan.readSources(block.WithRowGroups(ctx, max(1, concurrentRowGroups/len(wave))), wave, func(ctx context.Context, k int, src storage.Source) error {
 		own := &s.plan.sources[wave[k]]
 		own.matchLimit = max(2*s.newest.limit, 8*own.matchLimit)
-		found[k], err = s.finder.find(ctx, wave[k], src, own.matchLimit)
+		list, err := s.finder.find(ctx, wave[k], src, own.matchLimit)
+		if err == nil {
+			err = held.Charge(int64(cap(list)) * int64(unsafe.Sizeof(candidate{})))
+		}
+		if err == nil {
+			found[k] = list
+		}
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
+	all := true
 	for k, list := range found {
 		own := &s.plan.sources[wave[k]]
 		if own.hasMore = len(list) >= own.matchLimit; own.hasMore {
-			own.oldestMatch = oldest(list)
+			own.oldestMatch, all = oldest(list), false
 		}
 	}
-	return slices.Concat(found...), nil
+	if s.thinOut != nil && all {
+		err = s.thinOut(ctx, found)
+	}
+	return slices.Concat(found...), err
 }
 
 // withMore returns those sources of a wave that have left matches out which could be among

@@ -9,6 +9,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/ctxsort"
 	"github.com/clewtrace/clew/storage/reasons"
+	"github.com/clewtrace/clew/storage/traceindex"
 )
 
 // orderedBytes is about what a trace takes in memory until all that match are found.
@@ -27,6 +28,15 @@ type orderedTrace struct {
 // the query asks for; those that are equal in it come newest first. Some of them would
 // tell nothing: they are refused.
 func (s *traceSearch) findInOrder(ctx context.Context, out *traceql.SearchAnswer) ([]candidate, error) {
+	var after traceql.Key
+	if s.req.After != nil {
+		after = *s.req.After
+	}
+	by, limit := s.req.Query.Pipeline.Order(), s.req.Limit
+	if by.Limit > 0 {
+		limit = max(0, min(limit, by.Limit-int(after.Nth)))
+	}
+	s.search.thinOut = func(ctx context.Context, found [][]candidate) error { return s.thinOut(ctx, found, limit) }
 	room := s.plan.querier.cfg.MaxMemoryBytes
 	most := int(min(room/orderedBytes, math.MaxInt32))
 	s.search.newest = &newestTraces{limit: most}
@@ -42,14 +52,6 @@ func (s *traceSearch) findInOrder(ctx context.Context, out *traceql.SearchAnswer
 		return nil, &traceql.RequestError{Field: "q", Reason: fmt.Sprintf("more traces match than can be put in order in %s (querier.max_memory_bytes); ask for less time, or for a minimum duration", room)}
 	}
 	out.Completeness = s.completeness()
-	var after traceql.Key
-	if s.req.After != nil {
-		after = *s.req.After
-	}
-	by, limit := s.req.Query.Pipeline.Order(), s.req.Limit
-	if by.Limit > 0 {
-		limit = max(0, min(limit, by.Limit-int(after.Nth)))
-	}
 	var first []orderedTrace
 	more := false
 	err = s.scan.steps.run(ctx, "order traces", "", func(ctx context.Context, _ *traceql.PlanStep) (err error) {
@@ -68,6 +70,43 @@ func (s *traceSearch) findInOrder(ctx context.Context, out *traceql.SearchAnswer
 		found[i] = first[i].candidate
 	}
 	return found, nil
+}
+
+// thinOut leaves of the matches of each source those that lie in others too, and of the rest the first in order:
+// one more than an answer has, which tells that it goes on. That takes knowing which traces lie in several
+// sources, so few matches stay as they are.
+func (s *traceSearch) thinOut(ctx context.Context, found [][]candidate, limit int) error {
+	all := 0
+	for _, list := range found {
+		all += len(list)
+	}
+	if all <= max(orderedAtOnce, 2*limit) {
+		return nil
+	}
+	if err := s.scan.markSplitTraces(ctx, nil); err != nil {
+		return err
+	}
+	return s.scan.steps.run(ctx, "order traces", "", func(ctx context.Context, _ *traceql.PlanStep) error {
+		for k, list := range found {
+			var split []candidate
+			whole := slices.DeleteFunc(list, func(c candidate) bool {
+				inSeveral := c.unsure || s.plan.split.has(traceindex.Hash(&c.id))
+				if inSeveral {
+					split = append(split, c)
+				}
+				return inSeveral || s.plan.excludes(&c.id)
+			})
+			first, _, err := s.firstInOrder(ctx, whole, limit+1)
+			if err != nil {
+				return err
+			}
+			for i := range first {
+				split = append(split, first[i].candidate)
+			}
+			found[k] = split
+		}
+		return nil
+	})
 }
 
 // firstInOrder returns the first traces behind those that the client has. more reports
