@@ -156,7 +156,7 @@ func (c *compareCounter) pointOf(b storage.Batch) int {
 	return c.query.onePoint(times.MinStart, times.MaxStart)
 }
 
-// comparableFields are compareFields and the attributes that some spans of the batch have.
+// comparableFields are compareFields and the attributes that some spans of the batch have, and maybe more.
 func (c *compareCounter) comparableFields(r *run, rows storage.Bitmap) (out []traceql.Field, err error) {
 	for _, i := range compareFields {
 		out = append(out, traceql.Field{Intrinsic: i})
@@ -167,7 +167,11 @@ func (c *compareCounter) comparableFields(r *run, rows storage.Bitmap) (out []tr
 	} {
 		var keys []string
 		err := r.whileReading(func() (err error) {
-			keys, err = r.batch.KeysOf(r.ctx, of, rows)
+			if _, masked := r.batch.(storage.Masked); masked { // the rows that are left have few
+				keys, err = r.batch.KeysOf(r.ctx, of, rows)
+			} else { // which reads nothing
+				keys, err = r.batch.Keys(r.ctx, of)
+			}
 			return err
 		})
 		if err != nil {
