@@ -70,6 +70,7 @@ func later(path func(interval) string) func(interval) string {
 
 const (
 	rateByService = `{} | rate() by (resource.service.name)`
+	rateOfRoots   = `{ nestedSetParent < 0 } | rate() by (resource.service.name)` // as Traces Drilldown asks
 	countAll      = `{} | count_over_time()`
 )
 
@@ -85,6 +86,9 @@ func questions() []question {
 			path: within("/api/metrics/query", url.Values{"q": {`{ kind = server } | compare({ status = error })`}}), check: checkSeries(sameCompared), times: 1, heavy: true},
 		{what: "dependencies", port: portJaeger, path: graphPath, check: checkCalls, times: 1, heavy: true},
 		{what: "… refreshed", port: portJaeger, path: later(graphPath), times: 3},
+		{what: "`" + rateOfRoots + "`", port: portTempo, path: ranged(rateOfRoots), times: 1, heavy: true},
+		{what: "… refreshed", port: portTempo, path: later(ranged(rateOfRoots)), times: 3},
+		{what: "the slowest traces", port: portTempo, path: within("/api/search", url.Values{"q": {`{} | order by duration desc`}}), times: 1, heavy: true},
 		{what: "values of `span.user.id`", port: portTempo, path: within("/api/v2/search/tag/span.user.id/values", url.Values{"limit": {"10000000"}}), check: checkUsers, times: 1, heavy: true},
 	}
 }
