@@ -12,7 +12,7 @@ import (
 )
 
 // Another process counts many batches for one answer. Those of single batches repeat the same series, and
-// of compare() the same values: they took ten times as long to send as to count.
+// of compare() the same values, which cost more to send than to count.
 const whatCount = "count"
 
 // CountedRows says what counts of a batch, as for Metrics.ObserveWithout.

@@ -12,8 +12,8 @@ type farCounter interface {
 	ObserveFar(ctx context.Context, batches []storage.Batch, rows []engine.CountedRows) (done bool, err error)
 }
 
-// farBatches is how many: half a million spans, which take one processor of the ingester for a third of a
-// second at most.
+// farBatches is how many: half a million spans, of which compare() takes one processor of the ingester
+// for about a third of a second.
 const farBatches = 32
 
 func (a *aggregation[A]) countsFar(own *scannedSource) bool {

@@ -63,10 +63,15 @@ func (a *UsualAttributes) OtherRows(ctx context.Context, b storage.Batch) (stora
 			return nil, err
 		}
 		values.Numbers(valueOf)
-		// Values are mostly numbered by resource, and so are of one service.
-		checked := make([]checkedValue, 1+values.Values())
+		// Values are mostly numbered by resource, and so are of one service. Rows without one go by their service.
+		missing := int32(1 + values.Values())
+		checked := make([]checkedValue, int(missing)+services.Values())
 		for row, service := range serviceOf {
-			c := &checked[1+valueOf[row]]
+			at := valueOf[row]
+			if at < 0 {
+				at = missing + service
+			}
+			c := &checked[at]
 			if c.service != 2+service {
 				usual := Key{Attributes: a.forService(valueAt(services, row).Text)}
 				texts := usual.AttributeValues()
