@@ -126,7 +126,7 @@ func (scan *columnScan) newHashes(ctx context.Context, i int32, s storage.Source
 // others.
 func (scan *columnScan) lookUp(ctx context.Context, unindexed, indexed []int32) ([][]uint64, error) {
 	p := scan.plan
-	key, failed := overlapKey{p.tenant, p.shard}, len(p.completeness.Failed)
+	key := overlapKey{p.tenant, p.shard}
 	known := p.querier.lookUps.get(key, p.split.index)
 	var mu sync.Mutex
 	lists, sets := make([][]uint64, len(unindexed)), map[traceSet]bool{}
@@ -149,7 +149,7 @@ func (scan *columnScan) lookUp(ctx context.Context, unindexed, indexed []int32) 
 		}
 		out[k] = append(out[k][:len(out[k]):len(out[k])], known.found[part]...)
 	}
-	if len(sets) > 0 && failed == len(p.completeness.Failed) {
+	if len(sets) > 0 && p.failures == 0 { // also a source that has failed before may lack here
 		p.querier.lookUps.put(key, known.with(sets, found))
 	}
 	return out, nil

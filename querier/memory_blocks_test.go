@@ -132,7 +132,8 @@ func (s *memoryBlocks) list() []*manifest.Entry {
 func (s *memoryBlocks) create(rng *rand.Rand) (ulid.ULID, *objects) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	id := ulid.ULID{14: byte(len(s.files) >> 8), 15: byte(len(s.files))}
+	n := len(s.files) + 1 // to a table of traces, 0 is no block
+	id := ulid.ULID{14: byte(n >> 8), 15: byte(n)}
 	s.files[id] = &objects{data: map[string]*bytes.Buffer{}, local: rng.IntN(2) == 0, read: s.read}
 	return id, s.files[id]
 }
