@@ -43,6 +43,8 @@ type metricsQuery struct {
 	ofSource   bool
 	needed     int    // of its points, the first ones
 	inOnePoint uint64 // when a span starts, if the same point has all others; 0: there may be several
+	// related is when the spans of the source start that filters select from, if that matters: see relatesSpans.
+	related storage.TimeRange
 
 	// Of batches in other processes.
 	request    *traceql.MetricsRequest

@@ -3,23 +3,31 @@ package engine
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 )
 
-// What a source contributes to a query that counts single spans depends on the source and the
-// query alone. SourceCounts are that by points of absolute time, so that a later query over
-// another time can take the points that it needs.
+// What some spans or whole traces, a source, contribute to a query depends on them and the query
+// alone. SourceCounts are that by points of absolute time, so that a later query over another time
+// can take the points that it needs.
 
 // ErrSourceCounts says that what a source contributes takes more memory than OfSource allows. A
 // part of it was counted then.
 var ErrSourceCounts = errors.New("what a source contributes to a query takes too much memory to be kept")
 
-// HasSourceCounts reports whether what one source contributes can be counted apart: each span counts
-// for itself, and for a series.
-func (m *Metrics) HasSourceCounts() bool { return !m.query.compares && m.PerSpan() }
+// HasSourceCounts reports whether what one source contributes can be counted apart: spans count for series.
+func (m *Metrics) HasSourceCounts() bool { return !m.query.compares }
+
+// relatesSpans reports whether a span counts by which others were selected, as with >> or count(). Filters
+// select spans of the time of the query alone, so each point then depends on where that begins and ends.
+func (q *metricsQuery) relatesSpans() bool {
+	return slices.ContainsFunc(q.pipelines, func(p *metricsPipeline) bool {
+		return !isPerSpan(p.Pipeline, func(traceql.FieldExpr) bool { return false })
+	})
+}
 
 // SourceKey names what sources contribute, but for the length of a step: queries with the same key
 // can use the same SourceCounts.
@@ -43,18 +51,21 @@ func (m *Metrics) SourceKey() string {
 func (m *Metrics) OfSource(b *storage.Bounds, maxBytes int64) *Metrics {
 	all := m.query
 	steps, within := all.steps, all.within()
-	first, _ := steps.Of(max(b.MinStart, within.Start))
-	last, _ := steps.Of(min(b.MaxStart, within.End-1))
+	seen := storage.TimeRange{Start: max(b.MinStart, within.Start), End: min(b.MaxStart, within.End-1) + 1}
+	first, _ := steps.Of(seen.Start)
+	last, _ := steps.Of(seen.End - 1)
 	// A query that is asked again later needs more of a source that goes on behind its end: some of
 	// that is counted already, or each time the whole source was counted anew.
-	behind := 0
-	if b.MaxStart >= within.End {
+	behind, related := 0, storage.TimeRange{}
+	if all.relatesSpans() {
+		related = seen
+	} else if b.MaxStart >= within.End {
 		behind = int(min((b.MaxStart-within.End)/steps.Step+1, uint64(steps.Points/8)))
 	}
 	q := &metricsQuery{
 		expr: all.expr, reads: all.reads, maxExemplars: all.maxExemplars, maxSeries: all.maxSeries,
 		steps: traceql.Steps{First: steps.First + uint64(first)*steps.Step, Step: steps.Step, Points: last - first + 1 + behind}, needed: last - first + 1,
-		maxBytes: min(maxBytes, all.maxBytes), request: all.request, options: all.options, ofSource: true,
+		maxBytes: min(maxBytes, all.maxBytes), request: all.request, options: all.options, ofSource: true, related: related,
 	}
 	if first == last && b.MinStart >= within.Start && b.MaxStart < within.End {
 		q.inOnePoint = b.MinStart
@@ -81,7 +92,8 @@ func (m *Metrics) SourceStep() uint64 {
 // which spans its exemplars are once that was read. They are safe for concurrent use.
 type SourceCounts struct {
 	steps      traceql.Steps
-	inOnePoint uint64 // see metricsQuery
+	inOnePoint uint64            // see metricsQuery
+	related    storage.TimeRange // the same
 	counters   []*sourceCounter
 	bytes      int64
 }
@@ -92,10 +104,33 @@ type sourceCounter struct {
 	exemplars      *sourceExemplars
 }
 
-// SourceCounts returns what m, which is of OfSource, has counted in the batches of its source. m is
-// not used again.
+// ReadExemplars reads those that m has, so that it needs the batches no more. Those that cannot be read are left
+// out; it reports whether there are none.
+func (m *Metrics) ReadExemplars(ctx context.Context) (all bool, err error) {
+	all = true
+	for _, c := range m.counts {
+		x := c.(*seriesCounter).exemplars
+		if x == nil {
+			continue
+		}
+		found := slices.DeleteFunc(slices.Clone(x.bySlot), func(e *exemplar) bool { return e == nil })
+		if err := readExemplars(ctx, byOrigin(found)); err != nil {
+			return false, err
+		}
+		for slot, e := range x.bySlot {
+			if e != nil && e.from != nil {
+				x.bySlot[slot], x.minRank[slot], all = nil, noHash, false
+				x.count--
+			}
+		}
+	}
+	return all, nil
+}
+
+// SourceCounts returns what m, which is of OfSource, has counted in the batches of its source; none are
+// needed after ReadExemplars. m is not used again.
 func (m *Metrics) SourceCounts(batches []storage.Batch) *SourceCounts {
-	out := &SourceCounts{steps: m.query.steps, inOnePoint: m.query.inOnePoint}
+	out := &SourceCounts{steps: m.query.steps, inOnePoint: m.query.inOnePoint, related: m.query.related}
 	numbers := make(map[storage.Batch]int32, len(batches))
 	for n, b := range batches {
 		numbers[b] = int32(n)
@@ -133,6 +168,9 @@ func (c *SourceCounts) Bytes() int64 {
 // Cover reports whether they have all points that m needs, which is of OfSource for the same source
 // and has the same key and step.
 func (c *SourceCounts) Cover(m *Metrics) bool {
+	if c.related != m.query.related {
+		return false
+	}
 	if c.inOnePoint != 0 || m.query.inOnePoint != 0 {
 		return c.inOnePoint == m.query.inOnePoint
 	}

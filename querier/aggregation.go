@@ -1,7 +1,6 @@
 package querier
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"slices"
@@ -127,6 +126,15 @@ func (a *aggregation[A]) markSplit(ctx context.Context, wave []int32) ([]int32, 
 		}
 		return left, a.scan.skipCopies(ctx, left)
 	}
+	if a.memory != nil {
+		err := a.scan.findCopiedTraces(ctx, wave, a.order)
+		if err != nil {
+			return nil, err
+		}
+		if wave, err = a.recall(ctx, wave); err != nil {
+			return nil, err
+		}
+	}
 	if err := a.scan.markSplitTraces(ctx, wave); err != nil {
 		return nil, err
 	}
@@ -212,6 +220,9 @@ func (a *aggregation[A]) readBatches(ctx context.Context, i int32, s storage.Sou
 	})
 }
 
+// countSplitStep is what a plan calls it that traces are put together and counted.
+const countSplitStep = "count traces of several sources"
+
 // readSplitTraces looks at the traces that lie in several sources.
 func (a *aggregation[A]) readSplitTraces(ctx context.Context) error {
 	again, err := a.scan.skippedAfterAll(ctx)
@@ -219,18 +230,23 @@ func (a *aggregation[A]) readSplitTraces(ctx context.Context) error {
 		return err
 	}
 	a.split = append(a.split, again...)
-	if err := ctxsort.Func(ctx, a.split, func(a, b candidate) int { return bytes.Compare(a.id[:], b.id[:]) }); err != nil {
+	if err := ctxsort.Func(ctx, a.split, compareIDs); err != nil {
 		return err
 	}
 	list := slices.DeleteFunc(a.split, func(c candidate) bool { return a.plan.excludes(&c.id) })
 	list = slices.CompactFunc(list, func(a, b candidate) bool { return a.id == b.id })
+	if by, ok := a.memory.(splitMemory[A]); ok {
+		if list, err = by.addSplitTraces(ctx, list, a.total); err != nil {
+			return err
+		}
+	}
 	if err := a.plan.locateFragments(ctx, list); err != nil {
 		return err
 	}
 	if len(list) == 0 {
 		return nil
 	}
-	return a.scan.steps.run(ctx, "count traces of several sources", "", func(ctx context.Context, step *traceql.PlanStep) error {
+	return a.scan.steps.run(ctx, countSplitStep, "", func(ctx context.Context, step *traceql.PlanStep) error {
 		var adding sync.Mutex // guards the total
 		return a.scan.assemble(ctx, list, func(ctx context.Context, b storage.Batch) error {
 			expect(ctx, func() int64 { return a.total.Bytes(b) })

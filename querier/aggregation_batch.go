@@ -97,7 +97,10 @@ func (a *aggregation[A]) noteSplit(ctx context.Context, i int32, own *scannedSou
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for at := range mayMatter.Each {
-		a.split = append(a.split, candidateAt(t, uint32(at), i))
+		c := candidateAt(t, uint32(at), i)
+		if a.split = append(a.split, c); a.memory != nil {
+			own.candidates = append(own.candidates, c)
+		}
 	}
 	a.noteGathered(f, i)
 	if a.finished != nil {

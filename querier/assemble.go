@@ -1,13 +1,17 @@
 package querier
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"iter"
 	"runtime"
 	"slices"
+	"sync"
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/clewtrace/clew/engine"
 	"github.com/clewtrace/clew/querier/join"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
@@ -43,8 +47,8 @@ func (scan *columnScan) assembleWith(ctx context.Context, list []candidate, how 
 		if err != nil {
 			return err
 		}
-		for chunk := range slices.Chunk(rest, assembleChunk) {
-			if err := scan.assembleFromBytes(ctx, chunk, yield); err != nil {
+		for from, to := range eachGroup(rest, assembleChunk) {
+			if err := scan.assembleFromBytes(ctx, rest[from:to], yield); err != nil {
 				return err
 			}
 		}
@@ -96,25 +100,57 @@ func (scan *columnScan) joinByColumn(ctx context.Context, list []candidate, how 
 		scan.markKnownCopies(list[k].fragments(), fragments[k])
 		fragments[k] = slices.DeleteFunc(fragments[k], func(f join.Fragment) bool { return f.Part == nil }) // of sources that failed
 	}
+	list, fragments = byGroup(list, fragments)
 	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(runtime.GOMAXPROCS(0))
 	step, cancel := withHalfTheTime(ctx)
 	defer cancel()
-	each := max(joinAtLeast, (len(list)+runtime.GOMAXPROCS(0)-1)/runtime.GOMAXPROCS(0))
-	unjoined := make([][]candidate, (len(list)+each-1)/each)
-	for i := range unjoined {
-		from, to := i*each, min(i*each+each, len(list))
-		g.Go(func() (err error) {
-			unjoined[i], err = joinWithin(step, list[from:to], fragments[from:to], yield)
+	var mu sync.Mutex // guards rest
+	for from, to := range eachGroup(list, max(joinAtLeast, (len(list)+runtime.GOMAXPROCS(0)-1)/runtime.GOMAXPROCS(0))) {
+		g.Go(func() error {
+			unjoined, err := joinWithin(step, list[from:to], fragments[from:to], yield)
 			var bad *traceql.RequestError
 			var full *memory.FullError
-			if err != nil && ctx.Err() == nil && !errors.As(err, &bad) && !errors.As(err, &full) {
-				unjoined[i], err = list[from:to], nil // a column cannot be read: reading whole traces shows of which source
+			if err != nil && ctx.Err() == nil && !errors.As(err, &bad) && !errors.As(err, &full) && !errors.Is(err, engine.ErrSourceCounts) {
+				unjoined, err = list[from:to], nil // a column cannot be read: reading whole traces shows of which source
 			}
+			mu.Lock()
+			defer mu.Unlock()
+			rest = append(rest, unjoined...)
 			return err
 		})
 	}
 	err = g.Wait()
-	return slices.Concat(unjoined...), err
+	slices.SortFunc(rest, func(a, b candidate) int { return cmp.Or(cmp.Compare(a.group, b.group), compareIDs(a, b)) })
+	return rest, err
+}
+
+// byGroup returns traces and their fragments in the order of their groups, and within each as they were.
+func byGroup(list []candidate, fragments [][]join.Fragment) ([]candidate, [][]join.Fragment) {
+	order := make([]int, len(list))
+	for k := range order {
+		order[k] = k
+	}
+	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(list[a].group, list[b].group) })
+	sorted, theirs := make([]candidate, len(list)), make([][]join.Fragment, len(list))
+	for k, from := range order {
+		sorted[k], theirs[k] = list[from], fragments[from]
+	}
+	return sorted, theirs
+}
+
+// eachGroup yields the places [from, to) of neighbours in a list that are of one group, so many at most.
+func eachGroup(list []candidate, most int) iter.Seq2[int, int] {
+	return func(yield func(from, to int) bool) {
+		for from, to := 0, 1; from < len(list); from, to = to, to+1 {
+			for to < min(len(list), from+most) && list[to].group == list[from].group {
+				to++
+			}
+			if !yield(from, to) {
+				return
+			}
+		}
+	}
 }
 
 // joinAndYield returns the traces that cannot be joined.

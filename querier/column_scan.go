@@ -46,6 +46,9 @@ type scannedSource struct {
 	remainders map[int]batchRemainder // by batch, if their traces have other spans too
 	counted    map[int]countedTraces  // by batch
 
+	// Of queries on whole traces that remember the source: its split traces that may matter.
+	candidates []candidate
+
 	// Of searches.
 	matches [][]uint32 // by batch: traces that match, or may match with other fragments
 	matched bool       // matches is complete

@@ -1,7 +1,6 @@
 package querier
 
 import (
-	"bytes"
 	"context"
 	"crypto/sha256"
 	"slices"
@@ -109,7 +108,7 @@ func (f *rootFinder) splitIn(ctx context.Context, wave []int32, all [][]trace.ID
 		return nil, err
 	}
 	list := slices.Concat(found...)
-	if err := ctxsort.Func(ctx, list, func(a, b candidate) int { return bytes.Compare(a.id[:], b.id[:]) }); err != nil {
+	if err := ctxsort.Func(ctx, list, compareIDs); err != nil {
 		return nil, err
 	}
 	return slices.CompactFunc(list, func(a, b candidate) bool { return a.id == b.id }), nil

@@ -67,7 +67,7 @@ func (c *comparedSources) recall(ctx context.Context, i int32, total *engine.Met
 	c.cache.hits.Inc()
 	return e, c.scan.steps.run(ctx, c.recallStep(), c.scan.plan.name(s), func(ctx context.Context, step *traceql.PlanStep) error {
 		step.Spans = e.spans
-		c.scan.recall(i)
+		c.scan.recall(i, c.scan.copied[i])
 		return total.AddComparedSource(ctx, e.compared, from)
 	})
 }

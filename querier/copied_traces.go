@@ -2,6 +2,8 @@ package querier
 
 import (
 	"context"
+	"hash/maphash"
+	"slices"
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/traceindex"
@@ -55,6 +57,38 @@ func (scan *columnScan) skipCopiedTraces(ctx context.Context, wave, order []int3
 		}
 	}
 	return nil
+}
+
+// findCopiedTraces finds what skipCopiedTraces goes by, without marking the sources of the wave.
+func (scan *columnScan) findCopiedTraces(ctx context.Context, wave, order []int32) error {
+	if err := scan.markSplitTraces(ctx, nil); err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(wave, func(i int32) bool { return scan.plan.splitDigest(i) != 0 }) {
+		return nil
+	}
+	err := scan.compareSpans(ctx, wave, order)
+	scan.findWhollyCopied()
+	return err
+}
+
+// copiedDigest stands for the traces that skipWhollyCopied has a source skip, or take as whole.
+func (scan *columnScan) copiedDigest(i int32) (digest uint64) {
+	for later, list := range scan.copied {
+		for _, from := range list {
+			if later != i && from.earlier.source != i {
+				continue
+			}
+			for t := range from.copies.Each {
+				if _, skipped := scan.fullCopies[whollyCopied{t.Hash, i}]; skipped {
+					digest += maphash.Comparable(digestSeed, t.Hash)
+				} else if scan.aloneIn(t.Hash, i) {
+					digest -= maphash.Comparable(digestSeed, t.Hash)
+				}
+			}
+		}
+	}
+	return digest
 }
 
 // skipWhollyCopied has a source skip all traces of which it has copies alone: others count on it.
@@ -113,15 +147,15 @@ func (scan *columnScan) findWhollyCopied() {
 	}
 }
 
-// aloneIn reports whether all other sources have copies alone of a trace.
+// aloneIn reports whether other sources have a trace, and all of them copies alone.
 func (scan *columnScan) aloneIn(hash uint64, i int32) bool {
-	alone := true
+	var copies, more bool
 	scan.plan.split.eachSource(hash, func(source int32) {
-		if _, copied := scan.fullCopies[whollyCopied{hash, source}]; source != i && !copied {
-			alone = false
+		if _, copied := scan.fullCopies[whollyCopied{hash, source}]; source != i {
+			copies, more = copies || copied, more || !copied
 		}
 	})
-	return alone
+	return copies && !more
 }
 
 // skippedAfterAll returns traces that were skipped because a source has them that failed before it
@@ -129,6 +163,17 @@ func (scan *columnScan) aloneIn(hash uint64, i int32) bool {
 func (scan *columnScan) skippedAfterAll(ctx context.Context) (out []candidate, err error) {
 	if !scan.anyFailed() {
 		return nil, nil
+	}
+	for i := range scan.recalled { // it is not remembered which traces they skip
+		if len(scan.copied[i]) == 0 {
+			continue
+		}
+		if err := scan.markSplitTraces(ctx, []int32{i}); err != nil {
+			return nil, err
+		}
+		if err := scan.skipCopiedTraces(ctx, []int32{i}, nil); err != nil {
+			return nil, err
+		}
 	}
 	for i, own := range scan.sources {
 		if scan.plan.sources[i].failed {
@@ -144,7 +189,7 @@ func (scan *columnScan) skippedAfterAll(ctx context.Context) (out []candidate, e
 			}
 			for at := range skipped.Each {
 				first := scan.firstOf(traceindex.Hash(&t.IDs[at]), i)
-				if scan.plan.sources[first.set.source].failed && !scan.wasJudged(first) {
+				if in := first.set.source; scan.plan.sources[in].failed && scan.recalled[in] == nil && !scan.wasJudged(first) {
 					out = append(out, candidateAt(t, uint32(at), i))
 				}
 			}

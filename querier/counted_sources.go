@@ -15,16 +15,17 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// countedSources has a metrics query that counts single spans remember what blocks contribute, and
-// take it from there the next time. Blocks never change, so a dashboard that is refreshed counts
-// only what is new.
+// countedSources has a metrics query remember what blocks contribute, and take it from there the next
+// time. Blocks never change, so a dashboard that is refreshed counts only what is new.
 //
-// What a block contributes depends on the spans that it has copies of, too: an earlier block counts
-// them. So an entry holds for the same copies alone (copiesKey).
+// What a block contributes depends on other sources too. An earlier block counts the spans that it has
+// copies of; a query on whole traces leaves out those that others have too (split_counts.go). So an
+// entry holds as long as these are the same (others).
 type countedSources struct {
 	scan  *columnScan
 	query *engine.Metrics // has counted nothing
 	cache *countsCache
+	whole bool        // it counts whole traces
 	text  string      // of the query, and who asks
 	off   atomic.Bool // what sources contribute is too much to be kept
 
@@ -51,8 +52,8 @@ func rememberSources(p *plan, scan *columnScan, m *engine.Metrics) *countedSourc
 	if p.reader != nil {
 		reader = "namespaces " + p.reader.String()
 	}
-	c := &countedSources{scan: scan, query: m, cache: cache, keys: map[uint64][32]byte{},
-		text: fmt.Sprintf("%s\n%d/%d\n%s", m.SourceKey(), p.shard.N, max(p.shard.Of, 1), reader)}
+	c := &countedSources{scan: scan, query: m, cache: cache, whole: !m.PerSpan(), keys: map[uint64][32]byte{},
+		text: fmt.Sprintf("%s\n%t %d/%d\n%s", m.SourceKey(), m.PerSpan(), p.shard.N, max(p.shard.Of, 1), reader)}
 	if cache.get(c.tooMuch()) != nil {
 		return nil
 	}
@@ -108,7 +109,7 @@ func (c *countedSources) recall(ctx context.Context, i int32, total *engine.Metr
 		return nil, nil
 	}
 	e := c.find(i)
-	if copies, ok := c.scan.copiesKey(i); e == nil || !ok || e.copies != copies {
+	if copies, ok := c.others(i); e == nil || !ok || e.copies != copies {
 		if known, err := c.fromMinutes(ctx, i, total); known != nil || err != nil {
 			return known, err
 		}
@@ -118,7 +119,11 @@ func (c *countedSources) recall(ctx context.Context, i int32, total *engine.Metr
 	c.cache.hits.Inc()
 	return e, c.scan.steps.run(ctx, c.recallStep(), c.scan.plan.name(s), func(ctx context.Context, step *traceql.PlanStep) error {
 		step.Spans = e.spans
-		return total.AddSourceCounts(ctx, e.counts, c.scan.recall(i))
+		copied := c.scan.copied[i]
+		if c.whole { // which has no batches for what traces have beside copies
+			copied = nil
+		}
+		return total.AddSourceCounts(ctx, e.counts, c.scan.recall(i, copied))
 	})
 }
 
@@ -132,9 +137,10 @@ func (c *countedSources) recallStep() string {
 
 // add implements sourceMemory.
 func (c *countedSources) add(ctx context.Context, i int32, own *scannedSource, apart, total *engine.Metrics, all bool) error {
-	e := &keptCounts{key: c.key(i, apart), counts: apart.SourceCounts(own.batches)}
+	e := &keptCounts{key: c.key(i, apart), counts: apart.SourceCounts(own.batches), candidates: slices.Clone(own.candidates)}
+	own.candidates = nil
 	e.spans, e.traces = own.looked()
-	if copies, ok := c.scan.copiesKey(i); all && ok {
+	if copies, ok := c.others(i); all && ok && int64(candidateBytes*len(e.candidates)) <= c.cache.largest() {
 		e.copies = copies
 		c.cache.put(e)
 	}
@@ -145,6 +151,15 @@ func (c *countedSources) add(ctx context.Context, i int32, own *scannedSource, a
 func (c *countedSources) giveUp() {
 	c.off.Store(true)
 	c.cache.put(&keptCounts{key: c.tooMuch()})
+}
+
+// others names what a block's contribution depends on in other sources. ok is false if that is not sure.
+func (c *countedSources) others(i int32) (key string, ok bool) {
+	if c.whole {
+		p := c.scan.plan
+		return fmt.Sprintf("%x %x %x", p.split.mask, p.splitDigest(i), c.scan.copiedDigest(i)), true
+	}
+	return c.scan.copiesKey(i)
 }
 
 // copiesKey names the spans of a block that do not count there, as earlier sources have them too. ok

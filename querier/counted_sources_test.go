@@ -56,6 +56,8 @@ var panels = []string{
 	`{ } | rate() by (name) | topk(1)`,
 	`{ } | compare({ status = error })`,
 	`{ } | count() > 1 | rate()`,
+	`{ } >> { name = "get" } | count_over_time() by (resource.service.name)`,
+	`{ } | count_over_time() by (trace:rootService)`,
 }
 
 // request is one panel at one time.

@@ -39,8 +39,9 @@ type countsKey struct {
 // keptCounts is what a part of a block contributes. It does not change while it is in use.
 type keptCounts struct {
 	key           countsKey
-	copies        string // of other blocks that do not count here, see copiesKey
+	copies        string // of other blocks that do not count here, see countedSources.others
 	counts        *engine.SourceCounts
+	candidates    []candidate            // split traces that may matter, which counts leave out
 	compared      *engine.ComparedSource // in place of counts, see comparedSources
 	packed        minutes.Packed         // or of a piece
 	grown         []grownTo              // the steps of packed, for live columns
@@ -54,6 +55,9 @@ type keptCounts struct {
 
 // keptCountsBytes is what an entry takes without its counts.
 const keptCountsBytes = 400
+
+// candidateBytes is the size of a candidate.
+const candidateBytes = 56
 
 func newCountsCache(most int64, r prometheus.Registerer) *countsCache {
 	f := promauto.With(r)
@@ -109,7 +113,7 @@ func (c *countsCache) forget(k countsKey) {
 
 // resize counts what an entry takes now: it grows as its exemplars are read.
 func (c *countsCache) resize(e *keptCounts) {
-	n := int64(keptCountsBytes + len(e.copies) + cap(e.packed))
+	n := int64(keptCountsBytes + len(e.copies) + cap(e.packed) + candidateBytes*cap(e.candidates))
 	if e.counts != nil {
 		n += e.counts.Bytes()
 	}

@@ -92,9 +92,9 @@ func (q *Querier) countMetrics(ctx context.Context, id tenant.ID, req *traceql.M
 		counts.total = m.Fork()
 		if m.PerSpan() {
 			counts.unit = distinctSpans
-			if c := newCountedSources(p, counts.scan, m); c != nil {
-				counts.memory = c
-			}
+		}
+		if c := newCountedSources(p, counts.scan, m); c != nil {
+			counts.memory = c
 		}
 		if progress {
 			counts.finished = newFinishedPoints(m)

@@ -34,7 +34,7 @@ func (c *countedSources) fromMinutes(ctx context.Context, i int32, total *engine
 			of := &p.sources[i].bounds
 			known = &keptCounts{spans: int64(of.Spans), traces: int64(of.Traces)}
 			step.Spans = known.spans
-			c.scan.recall(i)
+			c.scan.recall(i, nil)
 			return nil
 		})
 	})

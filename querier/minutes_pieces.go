@@ -31,6 +31,7 @@ const (
 	noLinksPiece                    // there if they have no links at all
 	ownLinksPiece                   // their links, and what these lead to among them: not counts
 	rootsPiece                      // not counts: a byte if a trace whose last fragment they have has a span that only seems a root
+	tracesPiece                     // not of minutes, and of no set: split traces, see split_counts.go
 	grownPiece                      // all spans of live columns, see minutes_live.go
 )
 

@@ -1,7 +1,6 @@
 package querier
 
 import (
-	"bytes"
 	"context"
 	"maps"
 	"slices"
@@ -155,7 +154,7 @@ func (c *minuteCount) addSplitTraces(ctx context.Context) error {
 			return err
 		}
 	}
-	return hs.inWaves(ctx, "calls between blocks", "count traces of several sources", unknown, hs.correct)
+	return hs.inWaves(ctx, "calls between blocks", countSplitStep, unknown, hs.correct)
 }
 
 // inWaves calls do with a few homes at a time, as steps of the plan.
@@ -244,7 +243,7 @@ func (c *minuteCount) splitTraces(ctx context.Context, sources []int32, wanted h
 		return nil, err
 	}
 	list := slices.Concat(found...)
-	if err := ctxsort.Func(ctx, list, func(a, b candidate) int { return bytes.Compare(a.id[:], b.id[:]) }); err != nil {
+	if err := ctxsort.Func(ctx, list, compareIDs); err != nil {
 		return nil, err
 	}
 	list = slices.CompactFunc(list, func(a, b candidate) bool { return a.id == b.id })

@@ -22,9 +22,9 @@ type recalledSource struct {
 }
 
 // recall notes that a source counts as it is remembered. It returns its batches, which can tell what
-// exemplars are.
-func (scan *columnScan) recall(i int32) func(n int) storage.Batch {
-	r := &recalledSource{scan: scan, source: i, copied: scan.copied[i]}
+// exemplars are. copied is what it had passed over single spans for.
+func (scan *columnScan) recall(i int32, copied []copiedFrom) func(n int) storage.Batch {
+	r := &recalledSource{scan: scan, source: i, copied: copied}
 	if scan.recalled == nil {
 		scan.recalled = map[int32]*recalledSource{}
 	}

@@ -48,6 +48,15 @@ func (p *occurrences) of(hash uint64) []occurrence {
 	return p.list[from:to]
 }
 
+// hasLike reports whether a trace is among them whose hash has the same first bits, those in mask.
+func (p *occurrences) hasLike(hash, mask uint64) bool {
+	if len(p.list) == 0 || !p.hashes.has(hash) { // which goes by fewer
+		return false
+	}
+	_, found := slices.BinarySearchFunc(p.list, hash&mask, func(o occurrence, h uint64) int { return cmp.Compare(o.hash&mask, h) })
+	return found
+}
+
 // each calls yield for every trace in every list.
 func (p *occurrences) each(yield func(hash uint64, list int) bool) {
 	for _, o := range p.list {

@@ -43,7 +43,10 @@ type candidate struct {
 	split      *split   // all fragments, if there are several; else nil
 	spans      uint32   // of found; not known in searches by conditions
 	unsure     bool     // it may match, if it has other fragments
+	group      uint8    // it is put into one batch with traces of the same alone
 }
+
+func compareIDs(a, b candidate) int { return bytes.Compare(a.id[:], b.id[:]) }
 
 // fragment is what one source has of a trace.
 type fragment struct {

@@ -21,6 +21,12 @@ type sourceMemory[A any] interface {
 	giveUp()
 }
 
+// splitMemory is a sourceMemory that remembers what traces of several sources contribute, too.
+type splitMemory[A any] interface {
+	// addSplitTraces adds to total those of a sorted list that can be remembered, and returns the others.
+	addSplitTraces(ctx context.Context, list []candidate, total A) ([]candidate, error)
+}
+
 // mayRecall reports whether a source need not be opened.
 func (a *aggregation[A]) mayRecall(i int32) bool { return a.memory != nil && a.memory.find(i) != nil }
 
@@ -55,6 +61,13 @@ func (a *aggregation[A]) recallSource(ctx context.Context, i int32) (bool, error
 	a.seen.Spans += known.spans
 	a.seen.Traces += known.traces
 	a.noteGathered(f, i)
+	for _, c := range known.candidates {
+		c.found.source = i
+		a.split = append(a.split, c)
+	}
+	if of := &a.plan.sources[i].bounds; a.finished != nil && a.unit == wholeTraces && a.plan.splitDigest(i) != 0 {
+		a.finished.addPending(of.MinStart, of.MaxStart, 1) // it is not known when its split traces were
+	}
 	a.mu.Unlock()
 	a.sourceRead(i)
 	return true, f.charge(ctx)

@@ -2,6 +2,8 @@ package querier
 
 import (
 	"context"
+	"hash/maphash"
+	"sync"
 
 	"github.com/oklog/ulid/v2"
 
@@ -27,6 +29,9 @@ type splitTraces struct {
 	mask      uint64
 	table     *traceindex.Table // says which indexed parts have a trace; nil: all must be asked
 	unindexed *occurrences      // traces that other sources have and a second one too; nil: not looked for
+
+	digestsOnce sync.Once
+	digests     map[int32]uint64 // by source, see splitDigest
 }
 
 // eachSource calls yield for every source that is known to have a trace that lies in several.
@@ -44,9 +49,33 @@ func (t *splitTraces) eachSource(hash uint64, yield func(source int32)) {
 }
 
 // has reports whether a trace may lie in more than one source. It is asked of every
-// trace of a query.
+// trace of a query. It goes by the bits in mask alone, so that it says the same when more blocks are indexed.
 func (t *splitTraces) has(hash uint64) bool {
-	return t.inSeveralParts(hash) || t.unindexed != nil && len(t.unindexed.of(hash)) > 0
+	return t.inSeveralParts(hash) || t.unindexed != nil && t.unindexed.hasLike(hash, t.mask)
+}
+
+// splitDigest stands for the set of those traces of a source that others have too, wherever that is; 0 if there
+// are none. Unindexed sources have been compared. It is safe for concurrent use.
+func (p *plan) splitDigest(source int32) uint64 {
+	t := p.split
+	t.digestsOnce.Do(func() {
+		t.digests = map[int32]uint64{}
+		for _, m := range t.overlaps() {
+			sum := uint64(0) // m.Digest goes by fewer bits than mask may have
+			for _, hash := range m.Hashes {
+				sum += maphash.Comparable(digestSeed, hash)
+			}
+			for _, part := range m.Parts {
+				t.digests[t.sourceOf[part]] += sum
+			}
+		}
+		for _, o := range t.unindexed.list {
+			if !t.indexed.has(int(o.list)) || !t.inSeveralParts(o.hash) {
+				t.digests[o.list] += maphash.Comparable(digestSeed, o.hash&t.mask)
+			}
+		}
+	})
+	return t.digests[source]
 }
 
 // useIndex makes all blocks sources, and notes which of them are indexed.

@@ -71,6 +71,7 @@ func later(path func(interval) string) func(interval) string {
 const (
 	rateByService = `{} | rate() by (resource.service.name)`
 	rateOfRoots   = `{ nestedSetParent < 0 } | rate() by (resource.service.name)` // as Traces Drilldown asks
+	rateBelow     = `{ kind = server } >> { status = error } | rate() by (resource.service.name)`
 	countAll      = `{} | count_over_time()`
 )
 
@@ -88,6 +89,8 @@ func questions() []question {
 		{what: "… refreshed", port: portJaeger, path: later(graphPath), times: 3},
 		{what: "`" + rateOfRoots + "`", port: portTempo, path: ranged(rateOfRoots), times: 1, heavy: true},
 		{what: "… refreshed", port: portTempo, path: later(ranged(rateOfRoots)), times: 3},
+		{what: "`" + rateBelow + "`", port: portTempo, path: ranged(rateBelow), times: 1, heavy: true},
+		{what: "… refreshed", port: portTempo, path: later(ranged(rateBelow)), times: 3},
 		{what: "the slowest traces", port: portTempo, path: within("/api/search", url.Values{"q": {`{} | order by duration desc`}}), times: 1, heavy: true},
 		{what: "values of `span.user.id`", port: portTempo, path: within("/api/v2/search/tag/span.user.id/values", url.Values{"limit": {"10000000"}}), check: checkUsers, times: 1, heavy: true},
 	}
