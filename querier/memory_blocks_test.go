@@ -33,6 +33,8 @@ func newQuerier(recent querier.Recent, blocks querier.Blocks) *querier.Querier {
 
 // objects is a block in memory: what is written to it can be read.
 type objects struct {
+	refuse atomic.Pointer[func() bool] // says of each read whether it fails
+
 	data  map[string]*bytes.Buffer
 	local bool
 	fail  atomic.Bool // reads fail
@@ -65,7 +67,7 @@ func (o *objects) ReadRange(ctx context.Context, name string, off, length int64)
 		return nil, fmt.Errorf("read %s: %w", name, fs.ErrNotExist)
 	}
 	b := o.data[name].Bytes()
-	if o.fail.Load() || off < 0 || length < 0 || off+length > int64(len(b)) {
+	if refuse := o.refuse.Load(); o.fail.Load() || refuse != nil && (*refuse)() || off < 0 || length < 0 || off+length > int64(len(b)) {
 		return nil, fmt.Errorf("%s: cannot read %d+%d", name, off, length)
 	}
 	o.gets.Add(1)

@@ -19,6 +19,7 @@ import (
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/redact"
 	"github.com/clewtrace/clew/storage/remote"
+	"github.com/clewtrace/clew/storage/remote/remotetest"
 	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/testseed"
@@ -32,6 +33,7 @@ type fleet struct {
 	t       *testing.T
 	rng     *rand.Rand
 	live    *changingSets
+	far     *remotetest.Far // nil: live columns are in the same process
 	blocks  *memoryBlocks
 	querier *querier.Querier
 	spans   [][]byte // not pushed yet
@@ -53,7 +55,8 @@ func newFleet(t *testing.T, rng *rand.Rand) *fleet {
 	f.live.sets = sets{setOf(t, nil), setOf(t, nil)}
 	var recent querier.Recent = f.live
 	if rng.IntN(3) == 0 {
-		recent = overGRPC(t, recent, pick[remote.Evaluate](rng, nil, engine.Evaluate))
+		f.far = remotetest.New(t, pick[remote.Evaluate](rng, nil, engine.Evaluate))
+		recent = remoteRecent{recent, f.far}
 	}
 	f.querier = newRemembering(recent, f.blocks, pick[setting.Bytes](rng, 0, 20<<10, 64<<20, 64<<20, 64<<20))
 	return f

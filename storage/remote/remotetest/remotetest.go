@@ -2,12 +2,16 @@
 package remotetest
 
 import (
+	"context"
 	"errors"
 	"net"
 	"sync/atomic"
 	"testing"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/grpc/tap"
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/memory"
@@ -18,6 +22,9 @@ import (
 // Far is a server of sources with a connection to it. At the end of the test all that
 // it opened must have been released.
 type Far struct {
+	// Refuse, unless it is nil, says of each request whether it fails.
+	Refuse atomic.Pointer[func() bool]
+
 	server *remote.Server
 	conn   *grpc.ClientConn
 	client *remote.Client
@@ -71,7 +78,7 @@ func NewWithin(t testing.TB, evaluate remote.Evaluate, budget *memory.Budget) *F
 	}
 	n := rpc.New(rpc.Options{MaxMessage: 64 << 20})
 	f := &Far{server: remote.NewServer(evaluate, budget)}
-	s := grpc.NewServer(n.ServerOptions()...)
+	s := grpc.NewServer(append(n.ServerOptions(), grpc.InTapHandle(f.admit))...)
 	f.server.Register(s)
 	ended := make(chan error, 1)
 	go func() { ended <- s.Serve(counted{l, &f.bytes}) }()
@@ -90,6 +97,13 @@ func NewWithin(t testing.TB, evaluate remote.Evaluate, budget *memory.Budget) *F
 		}
 	})
 	return f
+}
+
+func (f *Far) admit(ctx context.Context, _ *tap.Info) (context.Context, error) {
+	if refuse := f.Refuse.Load(); refuse != nil && (*refuse)() {
+		return nil, status.Error(codes.Unavailable, "refused by the test")
+	}
+	return ctx, nil
 }
 
 // Sources returns sources as another process sees them. Releasing them releases the
