@@ -124,8 +124,8 @@ test-race: ## the tests under the race detector, on less data
 	@CGO_ENABLED=1 $(RERUN) -to build/tests/race.json -- -race -short -vet=off -timeout=40m ./cmd/clew ./querier ./integration $(filter-out ./cmd/clew ./querier ./integration,$(PACKAGES))
 	@CGO_ENABLED=1 $(RERUN) -again build/tests/race.json
 
-test-released: ## from the last release to this one and back, on the same data (needs the history in git)
-	CLEW_RELEASED=1 $(GO) test -count 1 -v -run 'TestReleased$$' ./integration
+test-released: ## from the last release to this one and back, one process and a cluster (needs the history in git)
+	CLEW_RELEASED=1 $(GO) test -count 1 -v -run '^TestReleased' ./integration
 
 test-summary:
 	@$(RERUN) -sum build/tests/*.json

@@ -45,6 +45,8 @@ type fleet struct {
 	// except for one that stays with the oldest.
 	releases []string
 	behind   *member
+
+	released string // the program of releasedCommit, which has no shutdown_delay
 }
 
 const (
@@ -240,8 +242,12 @@ func (m *member) arguments() []string {
 	for _, i := range c.of("ingester")[:3] {
 		join = append(join, i.host.addr+":7946")
 	}
-	return append(onS3(&c.bucket.Server), "--target", m.target, "--data-dir", m.dir,
-		"--set", "listen_host="+m.host.addr, "--set", "self_tracing.enabled=false", "--set", "shutdown_delay="+shutdownDelay.String(),
+	args := onS3(&c.bucket.Server)
+	if m.bin != c.released {
+		args = append(args, "--set", "shutdown_delay="+shutdownDelay.String())
+	}
+	return append(args, "--target", m.target, "--data-dir", m.dir,
+		"--set", "listen_host="+m.host.addr, "--set", "self_tracing.enabled=false",
 		"--set", "ring.enabled=true", "--set", "ring.name="+m.name, "--set", "ring.zone="+m.zone, "--set", "ring.join=["+strings.Join(join, ", ")+"]",
 		// Much is in blocks, and much is not; others soon build in place of who is away.
 		"--set", "ingester.block.max_age=10s", "--set", "ingester.block.max_idle=5s", "--set", "ingester.log.segment_bytes=65536", "--set", "ingester.log.min_free_bytes=0",

@@ -44,10 +44,9 @@ var released = sync.OnceValues(func() (string, error) {
 	return bin, nil
 })
 
-// TestReleased updates a released program, goes back to it, and updates again, on one data
-// directory. Each finds whole what the others have stored, in blocks and in the log, and merges
-// their blocks.
-func TestReleased(t *testing.T) {
+// bothReleases returns the released program and the present one, for a test that runs beside others.
+func bothReleases(t *testing.T) (old, present string) {
+	t.Helper()
 	if os.Getenv("CLEW_RELEASED") == "" {
 		t.Skip("builds another release: make test-released")
 	}
@@ -59,10 +58,17 @@ func TestReleased(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	present, err := clew()
-	if err != nil {
+	if present, err = clew(); err != nil {
 		t.Fatal(err)
 	}
+	return old, present
+}
+
+// TestReleased updates a released program, goes back to it, and updates again, on one data
+// directory. Each finds whole what the others have stored, in blocks and in the log, and merges
+// their blocks.
+func TestReleased(t *testing.T) {
+	old, present := bothReleases(t)
 	dir, tr, pushed := t.TempDir(), newTraffic(), 0
 	for round, of := range []struct {
 		bin    string
