@@ -2,6 +2,7 @@ package integration
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -142,7 +143,7 @@ func (r *rollingUpdate) wholeAnswer(url string) string {
 			if err == nil && res.StatusCode == http.StatusOK && res.Header.Get("Clew-Completeness") == "" {
 				return string(body)
 			}
-			err = fmt.Errorf("%s, %s: %.300s, %v", res.Status, res.Header.Get("Clew-Completeness"), body, err)
+			err = errors.Join(fmt.Errorf("%s, %s: %.300s", res.Status, res.Header.Get("Clew-Completeness"), body), err)
 		}
 		if try == 3 {
 			r.t.Fatalf("%s: %v", url, err)
