@@ -110,19 +110,15 @@ func countHere(ctx context.Context, batches []storage.Batch, req *pushdownReques
 
 // check looks whether the traces and rows that are asked for can be in a batch.
 func (r *CountedRows) check(ctx context.Context, b storage.Batch) error {
-	if r.Without != nil && !isSetOf(r.Without, b.Rows()) {
+	if r.Without != nil && !r.Without.IsSetOf(b.Rows()) {
 		return fmt.Errorf("request of another process: a set of other rows than the %d of the batch", b.Rows())
 	}
 	if r.Only == nil {
 		return nil
 	}
 	t, err := b.Traces(ctx)
-	if err == nil && !isSetOf(r.Only, len(t.IDs)) {
+	if err == nil && !r.Only.IsSetOf(len(t.IDs)) {
 		err = fmt.Errorf("request of another process: a set of other traces than the %d of the batch", len(t.IDs))
 	}
 	return err
-}
-
-func isSetOf(set storage.Bitmap, n int) bool {
-	return len(set) == (n+63)/64 && (n%64 == 0 || set[len(set)-1]>>(n%64) == 0)
 }

@@ -108,16 +108,17 @@ func (scan *columnScan) joinByColumn(ctx context.Context, list []candidate, how 
 	var mu sync.Mutex // guards rest
 	for from, to := range eachGroup(list, max(joinAtLeast, (len(list)+runtime.GOMAXPROCS(0)-1)/runtime.GOMAXPROCS(0))) {
 		g.Go(func() error {
-			unjoined, err := joinWithin(step, list[from:to], fragments[from:to], yield)
+			done, err := joinWithin(step, fragments[from:to], yield)
 			var bad *traceql.RequestError
 			var full *memory.FullError
-			if err != nil && ctx.Err() == nil && !errors.As(err, &bad) && !errors.As(err, &full) && !errors.Is(err, engine.ErrSourceCounts) {
-				unjoined, err = list[from:to], nil // a column cannot be read: reading whole traces shows of which source
+			if err == nil || ctx.Err() != nil || errors.As(err, &bad) || errors.As(err, &full) || errors.Is(err, engine.ErrSourceCounts) {
+				return err
 			}
+			// A column cannot be read, and reading whole traces shows of which source; or an ingester tells no identities.
 			mu.Lock()
 			defer mu.Unlock()
-			rest = append(rest, unjoined...)
-			return err
+			rest = append(rest, list[from+done:to]...)
+			return nil
 		})
 	}
 	err = g.Wait()
@@ -153,19 +154,12 @@ func eachGroup(list []candidate, most int) iter.Seq2[int, int] {
 	}
 }
 
-// joinAndYield returns the traces that cannot be joined.
-func joinAndYield(ctx context.Context, list []candidate, fragments [][]join.Fragment, yield batchReader) (rest []candidate, err error) {
-	b, places, err := join.Traces(ctx, fragments)
-	if err != nil {
-		return nil, err
+func joinAndYield(ctx context.Context, fragments [][]join.Fragment, yield batchReader) error {
+	b, err := join.Traces(ctx, fragments)
+	if err != nil || b.Rows() == 0 {
+		return err
 	}
-	for _, k := range places {
-		rest = append(rest, list[k])
-	}
-	if b.Rows() == 0 {
-		return rest, nil
-	}
-	return rest, yield(ctx, b)
+	return yield(ctx, b)
 }
 
 // assembleFromBytes assembles traces from the wire bytes of their spans.

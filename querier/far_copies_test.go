@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/clewtrace/clew/engine"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -36,8 +37,9 @@ func (p fetchedPart) Fragment(ctx context.Context, dst []byte, id trace.ID) ([]b
 }
 
 // TestCopiesInIngesters counts spans that are in a block of the list, and again in blocks and live
-// columns of another process, as after an ingester was killed. To compare them fetches each trace,
-// which is done twice at most while the columns grow: which of two has the copies may change.
+// columns of another process, as after an ingester was killed. Like the first release, that process tells no
+// identities, so each trace is fetched to compare them. This is done twice at most while the columns grow: which of
+// two has the copies may change.
 func TestCopiesInIngesters(t *testing.T) {
 	const each = 60
 	rng := rand.New(rand.NewPCG(1, 1))
@@ -46,7 +48,6 @@ func TestCopiesInIngesters(t *testing.T) {
 		spans[i] = &oSpan{trace: [16]byte{0: byte(i), 15: 1}, id: [8]byte{7: 1}, service: "a", name: "get", start: base + uint64(i%7), end: base + 10}
 	}
 	listed, local, staged := newMemoryBlocks(nil), newMemoryBlocks(nil), fetchedParts{fetched: new(atomic.Int64)}
-	listed.create(rng) // the first ID is zero, which no real one is
 	listed.write(t, rng, setOf(t, encode(t, spans[:each])))
 	for _, from := range []int{each / 2, each} {
 		b, err := local.Open(tenant.Single, local.writeGroups(t, rng, setOf(t, encode(t, spans[from:from+each])), each/3, 0))
@@ -83,5 +84,31 @@ func TestCopiesInIngesters(t *testing.T) {
 	}
 	if all := staged.fetched.Load(); first < each || all > 2*first+1 {
 		t.Errorf("%d traces fetched by the first query, and %d by all", first, all)
+	}
+}
+
+// TestIngestersIdentifySpans: a block has client spans, and another process the same again, and servers with the
+// same IDs. No trace is fetched to count them, or to put them together.
+func TestIngestersIdentifySpans(t *testing.T) {
+	const traces = 50
+	var clients, servers []*oSpan
+	for i := range traces {
+		client := oSpan{trace: [16]byte{0: byte(i), 15: 1}, id: [8]byte{7: 1}, service: "a", name: "get", kind: 3, start: base, end: base + 10}
+		server := client
+		server.service, server.kind = "b", 2
+		clients, servers = append(clients, &client), append(servers, &server)
+	}
+	listed := newMemoryBlocks(nil)
+	listed.write(t, rand.New(rand.NewPCG(1, 1)), setOf(t, encode(t, clients)))
+	live := fetchedParts{[]storage.Source{setOf(t, encode(t, append(servers, clients...))).Parts()[0]}, new(atomic.Int64)}
+	q := newQuerier(overGRPC(t, live, engine.Evaluate), listed)
+	for query, want := range map[string]float64{`{ }`: 2 * traces, `{ kind = client } > { kind = server }`: traces} {
+		m, err := q.QueryMetrics(t.Context(), tenant.Single, &traceql.MetricsRequest{Query: parse(t, query+` | count_over_time()`), Start: base - 1, End: base + 1e9, Instant: true})
+		if err != nil || !m.Complete() {
+			t.Fatal(m, err)
+		}
+		if got, fetched := m.Series[0].Points[0].Value, live.fetched.Load(); got != want || fetched > 0 {
+			t.Errorf("%s: %v spans, want %v; %d traces were fetched", query, got, want, fetched)
+		}
 	}
 }

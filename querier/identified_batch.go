@@ -3,6 +3,7 @@ package querier
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/clewtrace/clew/storage"
@@ -10,15 +11,15 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// identified returns a batch of a source as a storage.Identifier.
+// identified returns a batch of a source as a storage.Identifier that can tell in any case.
 func identified(b storage.Batch, from storage.Source) storage.Batch {
-	if _, ok := b.(storage.Identifier); ok {
-		return b
+	if _, far := b.(storage.Evaluator); far {
+		return &farBatch{b, from}
 	}
-	return &farBatch{b, from}
+	return b
 }
 
-// farBatch is a batch in another process. It fetches the traces whose spans are to be identified.
+// farBatch is a batch in another process. If that does not identify spans, it fetches their traces.
 type farBatch struct {
 	storage.Batch
 	from storage.Source
@@ -47,6 +48,9 @@ func compareFar(a, b farSpan) int {
 // Identities implements storage.Identifier. Spans of a trace have the same order in both
 // processes, also those that share ID and start. The other one may have got more meanwhile.
 func (b *farBatch) Identities(ctx context.Context, by trace.Likeness, rows []uint32) ([][32]byte, error) {
+	if ids, err := b.Batch.(storage.Identifier).Identities(ctx, by, rows); !errors.Is(err, storage.ErrNotEvaluated) {
+		return ids, err
+	}
 	t, err := b.Traces(ctx)
 	if err != nil {
 		return nil, err

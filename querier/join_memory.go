@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"iter"
-	"slices"
 
 	"github.com/clewtrace/clew/querier/join"
 	"github.com/clewtrace/clew/storage/memory"
@@ -59,19 +58,23 @@ func (scan *columnScan) dropJoinParts(sources []int32) {
 	}
 }
 
-// joinWithin is joinAndYield for as many traces at once as there is memory for.
-func joinWithin(ctx context.Context, list []candidate, fragments [][]join.Fragment, yield batchReader) (rest []candidate, err error) {
+// joinWithin is joinAndYield for as many traces at once as there is memory for. It returns how many were yielded,
+// the first ones.
+func joinWithin(ctx context.Context, fragments [][]join.Fragment, yield batchReader) (yielded int, err error) {
 	step, done := memory.Step(ctx)
-	rest, err = joinAndYield(step, list, fragments, yield)
+	err = joinAndYield(step, fragments, yield)
 	done()
+	if err == nil {
+		return len(fragments), nil
+	}
 	var full *memory.FullError
-	if len(list) < 2 || !errors.As(err, &full) {
-		return rest, err
+	if len(fragments) < 2 || !errors.As(err, &full) {
+		return 0, err
 	}
-	half := len(list) / 2
-	if rest, err = joinWithin(ctx, list[:half], fragments[:half], yield); err != nil {
-		return nil, err
+	half := len(fragments) / 2
+	if yielded, err = joinWithin(ctx, fragments[:half], yield); err != nil {
+		return yielded, err
 	}
-	more, err := joinWithin(ctx, list[half:], fragments[half:], yield)
-	return slices.Concat(rest, more), err
+	yielded, err = joinWithin(ctx, fragments[half:], yield)
+	return half + yielded, err
 }

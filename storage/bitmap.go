@@ -70,3 +70,8 @@ func (b Bitmap) Each(yield func(row int) bool) {
 		}
 	}
 }
+
+// IsSetOf reports whether it is what NewBitmap(n) returns, with any of the n in it. One of another process may not be.
+func (b Bitmap) IsSetOf(n int) bool {
+	return len(b) == (n+63)/64 && (n%64 == 0 || b[len(b)-1]>>(n%64) == 0)
+}

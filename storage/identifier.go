@@ -7,7 +7,7 @@ import (
 )
 
 // Identifier is a Batch that tells which of its spans are equal to those of other batches.
-// All batches of this process are one.
+// One of another process returns ErrNotEvaluated if that is of a release which cannot tell.
 type Identifier interface {
 	Batch
 	// Identities returns hashes of some rows, which ascend: trace.Identity, if by is trace.SameMeaning.

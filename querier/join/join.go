@@ -74,12 +74,11 @@ func (f *Fragment) rows() (from, to uint32) {
 }
 
 // Traces joins traces, each given by its fragments; the batch has those last in which spans
-// share an ID, and equal spans once. If such a trace has fragments whose batch is no
-// storage.Identifier it is left out: rest has the places of those in list.
-func Traces(ctx context.Context, list [][]Fragment) (b storage.Batch, rest []int, err error) {
+// share an ID, and equal spans once. For that their batches must be a storage.Identifier.
+func Traces(ctx context.Context, list [][]Fragment) (storage.Batch, error) {
 	j := &joined{numbers: map[*Part]int32{}}
 	var shared []int
-	err = computing(ctx, func() error {
+	err := computing(ctx, func() error {
 		for k, fragments := range list {
 			if k&1023 == 1023 && ctx.Err() != nil {
 				return ctx.Err()
@@ -95,13 +94,13 @@ func Traces(ctx context.Context, list [][]Fragment) (b storage.Batch, rest []int
 		return nil
 	})
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	if rest, err = j.addShared(ctx, list, shared); err != nil {
-		return nil, nil, err
+	if err := j.addShared(ctx, list, shared); err != nil {
+		return nil, err
 	}
 	j.traces.First = append(j.traces.First, uint32(len(j.rows)))
-	return j, rest, nil
+	return j, nil
 }
 
 // computing takes a slot of the query for a step that reads nothing.

@@ -82,12 +82,9 @@ func TestTraces(t *testing.T) {
 		for i, tr := range all {
 			list[i] = fragments[tr.ID]
 		}
-		b, rest, err := join.Traces(t.Context(), list)
+		b, err := join.Traces(t.Context(), list)
 		if err != nil {
 			t.Fatal(err)
-		}
-		if len(rest) > 0 {
-			t.Errorf("%d traces were left out", len(rest))
 		}
 		rows, err := b.Traces(t.Context())
 		if err != nil {

@@ -2,6 +2,7 @@ package join
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -26,8 +27,8 @@ func (s *sharedIDs) Alike(_, _ uint32) bool { return false }
 const identifiedRows = 64 << 10
 
 // addShared adds traces in which spans share an ID or are each other's parents, given by their
-// places in list. It returns those that it cannot add.
-func (j *joined) addShared(ctx context.Context, list [][]Fragment, places []int) (rest []int, err error) {
+// places in list.
+func (j *joined) addShared(ctx context.Context, list [][]Fragment, places []int) error {
 	for len(places) > 0 {
 		n, rows := 0, 0
 		for ; n < len(places) && (n == 0 || rows < identifiedRows); n++ {
@@ -35,37 +36,30 @@ func (j *joined) addShared(ctx context.Context, list [][]Fragment, places []int)
 				rows += list[places[n]][i].Spans()
 			}
 		}
-		left, err := j.addIdentified(ctx, list, places[:n])
-		if err != nil {
-			return nil, err
+		if err := j.addIdentified(ctx, list, places[:n]); err != nil {
+			return err
 		}
-		rest, places = append(rest, left...), places[n:]
+		places = places[n:]
 	}
-	return rest, nil
+	return nil
 }
 
-func (j *joined) addIdentified(ctx context.Context, list [][]Fragment, places []int) (rest []int, err error) {
+func (j *joined) addIdentified(ctx context.Context, list [][]Fragment, places []int) error {
 	spans := &identified{joined: j, parts: make([]identifiedPart, len(j.parts))}
-	var some []int
-	err = computing(ctx, func() error {
+	err := computing(ctx, func() error {
 		for _, k := range places {
-			if slices.ContainsFunc(list[k], func(f Fragment) bool { _, ok := f.all.(storage.Identifier); return !ok }) {
-				rest = append(rest, k)
-				continue
-			}
-			some = append(some, k)
 			spans.want(list[k])
 		}
 		return ctx.Err()
 	})
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if err := spans.read(ctx); err != nil {
-		return nil, err
+		return err
 	}
-	return rest, computing(ctx, func() error {
-		for _, k := range some {
+	return computing(ctx, func() error {
+		for _, k := range places {
 			if err := j.add(ctx, list[k], spans, func() bool { return true }); err != nil {
 				return err
 			}
@@ -112,7 +106,7 @@ func (s *identified) read(ctx context.Context) error {
 		p, all := &s.parts[i], s.joined.parts[i].all
 		b, ok := all.(storage.Identifier)
 		if !ok {
-			continue
+			return fmt.Errorf("a batch of type %T does not tell which spans are equal", all)
 		}
 		slices.Sort(p.rows)
 		var err error

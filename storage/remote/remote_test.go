@@ -6,6 +6,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -259,7 +260,7 @@ func TestLongAnswers(t *testing.T) {
 
 // TestExcerpts reads some traces of each batch.
 func TestExcerpts(t *testing.T) {
-	seed, far, made := testseed.New(t), remotetest.New(t, nil), 0
+	seed, far, made := testseed.New(t), remotetest.New(t, noEvaluation), 0
 	for i := range uint64(8) {
 		rng := rand.New(rand.NewPCG(seed, i))
 		set, _ := anySet(t, rng, 20)
@@ -280,6 +281,35 @@ func TestExcerpts(t *testing.T) {
 	}
 	if made == 0 {
 		t.Error("no excerpt was made")
+	}
+}
+
+func noEvaluation(context.Context, []storage.Batch, []byte) ([]byte, error) {
+	return nil, storage.ErrNotEvaluated
+}
+
+// TestIdentities: those of another process are the ones that it finds itself.
+func TestIdentities(t *testing.T) {
+	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
+	set, _ := anySet(t, rng, 20)
+	parts := set.Parts()
+	sources := remotetest.New(t, noEvaluation).Sources(parts[:1])
+	defer release(sources)
+	here, err := parts[0].(storage.Scanner).Batches(t.Context())
+	there, errThere := sources[0].(storage.Scanner).Batches(t.Context())
+	if err != nil || errThere != nil || len(here) == 0 {
+		t.Fatal(len(here), err, errThere)
+	}
+	rows := []uint32{0}
+	for row := 1; row < here[0].Rows(); row += 1 + rng.IntN(3) {
+		rows = append(rows, uint32(row))
+	}
+	for _, by := range []trace.Likeness{trace.SameMeaning, trace.SameBytes} {
+		want, err := here[0].(storage.Identifier).Identities(t.Context(), by, rows)
+		got, errThere := there[0].(storage.Identifier).Identities(t.Context(), by, rows)
+		if err != nil || errThere != nil || !slices.Equal(got, want) {
+			t.Errorf("likeness %d: %x, %v; want %x, %v", by, got, errThere, want, err)
+		}
 	}
 }
 

@@ -107,7 +107,7 @@ func toBitmap(b []byte, n int) (storage.Bitmap, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(words) != (n+63)/64 || n%64 != 0 && words[len(words)-1]>>(n%64) != 0 {
+	if !storage.Bitmap(words).IsSetOf(n) {
 		return nil, badMessage("%d bytes are no set of %d", len(b), n)
 	}
 	return words, nil

@@ -13,6 +13,10 @@ const (
 	SameBytes
 )
 
+// IdentityVersion stands for how the hashes of both kinds are computed. Processes compare theirs only if they have
+// the same, so it changes with that.
+const IdentityVersion = 1
+
 // Identities computes the identities of many spans. It hashes each resource and each scope
 // once. The zero value is ready. Not for concurrent use.
 type Identities struct {

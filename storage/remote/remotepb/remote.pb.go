@@ -1330,7 +1330,7 @@ type BatchAt struct {
 	Session uint64                 `protobuf:"fixed64,1,opt,name=session,proto3" json:"session,omitempty"`
 	Batch   uint32                 `protobuf:"varint,2,opt,name=batch,proto3" json:"batch,omitempty"`
 	// Of Tree and Columns: a storage.Bitmap with the rows of some traces. The answer is that of a
-	// batch which has no others. None: all.
+	// batch which has no others. None: all. Of Identities: any rows.
 	Rows          []byte `protobuf:"bytes,3,opt,name=rows,proto3" json:"rows,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1740,6 +1740,110 @@ func (x *EvaluateResponse) GetAnswer() []byte {
 	return nil
 }
 
+type IdentitiesRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	At            *BatchAt               `protobuf:"bytes,1,opt,name=at,proto3" json:"at,omitempty"`
+	Likeness      uint32                 `protobuf:"varint,2,opt,name=likeness,proto3" json:"likeness,omitempty"` // trace.Likeness
+	Version       uint32                 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"`   // trace.IdentityVersion; another one is Unimplemented
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *IdentitiesRequest) Reset() {
+	*x = IdentitiesRequest{}
+	mi := &file_storage_remote_remotepb_remote_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *IdentitiesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*IdentitiesRequest) ProtoMessage() {}
+
+func (x *IdentitiesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_storage_remote_remotepb_remote_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use IdentitiesRequest.ProtoReflect.Descriptor instead.
+func (*IdentitiesRequest) Descriptor() ([]byte, []int) {
+	return file_storage_remote_remotepb_remote_proto_rawDescGZIP(), []int{27}
+}
+
+func (x *IdentitiesRequest) GetAt() *BatchAt {
+	if x != nil {
+		return x.At
+	}
+	return nil
+}
+
+func (x *IdentitiesRequest) GetLikeness() uint32 {
+	if x != nil {
+		return x.Likeness
+	}
+	return 0
+}
+
+func (x *IdentitiesRequest) GetVersion() uint32 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+type IdentitiesResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Identities    []byte                 `protobuf:"bytes,1,opt,name=identities,proto3" json:"identities,omitempty"` // 32 bytes for each row
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *IdentitiesResponse) Reset() {
+	*x = IdentitiesResponse{}
+	mi := &file_storage_remote_remotepb_remote_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *IdentitiesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*IdentitiesResponse) ProtoMessage() {}
+
+func (x *IdentitiesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_storage_remote_remotepb_remote_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use IdentitiesResponse.ProtoReflect.Descriptor instead.
+func (*IdentitiesResponse) Descriptor() ([]byte, []int) {
+	return file_storage_remote_remotepb_remote_proto_rawDescGZIP(), []int{28}
+}
+
+func (x *IdentitiesResponse) GetIdentities() []byte {
+	if x != nil {
+		return x.Identities
+	}
+	return nil
+}
+
 type ColumnsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	At            *BatchAt               `protobuf:"bytes,1,opt,name=at,proto3" json:"at,omitempty"`
@@ -1751,7 +1855,7 @@ type ColumnsRequest struct {
 
 func (x *ColumnsRequest) Reset() {
 	*x = ColumnsRequest{}
-	mi := &file_storage_remote_remotepb_remote_proto_msgTypes[27]
+	mi := &file_storage_remote_remotepb_remote_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1763,7 +1867,7 @@ func (x *ColumnsRequest) String() string {
 func (*ColumnsRequest) ProtoMessage() {}
 
 func (x *ColumnsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_storage_remote_remotepb_remote_proto_msgTypes[27]
+	mi := &file_storage_remote_remotepb_remote_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1776,7 +1880,7 @@ func (x *ColumnsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ColumnsRequest.ProtoReflect.Descriptor instead.
 func (*ColumnsRequest) Descriptor() ([]byte, []int) {
-	return file_storage_remote_remotepb_remote_proto_rawDescGZIP(), []int{27}
+	return file_storage_remote_remotepb_remote_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ColumnsRequest) GetAt() *BatchAt {
@@ -1811,7 +1915,7 @@ type ColumnsResponse struct {
 
 func (x *ColumnsResponse) Reset() {
 	*x = ColumnsResponse{}
-	mi := &file_storage_remote_remotepb_remote_proto_msgTypes[28]
+	mi := &file_storage_remote_remotepb_remote_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1823,7 +1927,7 @@ func (x *ColumnsResponse) String() string {
 func (*ColumnsResponse) ProtoMessage() {}
 
 func (x *ColumnsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_storage_remote_remotepb_remote_proto_msgTypes[28]
+	mi := &file_storage_remote_remotepb_remote_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1836,7 +1940,7 @@ func (x *ColumnsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ColumnsResponse.ProtoReflect.Descriptor instead.
 func (*ColumnsResponse) Descriptor() ([]byte, []int) {
-	return file_storage_remote_remotepb_remote_proto_rawDescGZIP(), []int{28}
+	return file_storage_remote_remotepb_remote_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ColumnsResponse) GetColumns() []*Column {
@@ -1861,7 +1965,7 @@ type Column struct {
 
 func (x *Column) Reset() {
 	*x = Column{}
-	mi := &file_storage_remote_remotepb_remote_proto_msgTypes[29]
+	mi := &file_storage_remote_remotepb_remote_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1873,7 +1977,7 @@ func (x *Column) String() string {
 func (*Column) ProtoMessage() {}
 
 func (x *Column) ProtoReflect() protoreflect.Message {
-	mi := &file_storage_remote_remotepb_remote_proto_msgTypes[29]
+	mi := &file_storage_remote_remotepb_remote_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1886,7 +1990,7 @@ func (x *Column) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Column.ProtoReflect.Descriptor instead.
 func (*Column) Descriptor() ([]byte, []int) {
-	return file_storage_remote_remotepb_remote_proto_rawDescGZIP(), []int{29}
+	return file_storage_remote_remotepb_remote_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Column) GetForm() isColumn_Form {
@@ -1965,7 +2069,7 @@ type Coded struct {
 
 func (x *Coded) Reset() {
 	*x = Coded{}
-	mi := &file_storage_remote_remotepb_remote_proto_msgTypes[30]
+	mi := &file_storage_remote_remotepb_remote_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1977,7 +2081,7 @@ func (x *Coded) String() string {
 func (*Coded) ProtoMessage() {}
 
 func (x *Coded) ProtoReflect() protoreflect.Message {
-	mi := &file_storage_remote_remotepb_remote_proto_msgTypes[30]
+	mi := &file_storage_remote_remotepb_remote_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1990,7 +2094,7 @@ func (x *Coded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Coded.ProtoReflect.Descriptor instead.
 func (*Coded) Descriptor() ([]byte, []int) {
-	return file_storage_remote_remotepb_remote_proto_rawDescGZIP(), []int{30}
+	return file_storage_remote_remotepb_remote_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Coded) GetNumbers() []byte {
@@ -2141,7 +2245,15 @@ const file_storage_remote_remotepb_remote_proto_rawDesc = "" +
 	"\x03ask\x18\x02 \x01(\fR\x03ask\x12\x12\n" +
 	"\x04with\x18\x03 \x03(\rR\x04with\"*\n" +
 	"\x10EvaluateResponse\x12\x16\n" +
-	"\x06answer\x18\x01 \x01(\fR\x06answer\"|\n" +
+	"\x06answer\x18\x01 \x01(\fR\x06answer\"r\n" +
+	"\x11IdentitiesRequest\x12'\n" +
+	"\x02at\x18\x01 \x01(\v2\x17.clew.remote.v1.BatchAtR\x02at\x12\x1a\n" +
+	"\blikeness\x18\x02 \x01(\rR\blikeness\x12\x18\n" +
+	"\aversion\x18\x03 \x01(\rR\aversion\"4\n" +
+	"\x12IdentitiesResponse\x12\x1e\n" +
+	"\n" +
+	"identities\x18\x01 \x01(\fR\n" +
+	"identities\"|\n" +
 	"\x0eColumnsRequest\x12'\n" +
 	"\x02at\x18\x01 \x01(\v2\x17.clew.remote.v1.BatchAtR\x02at\x12-\n" +
 	"\x06fields\x18\x02 \x03(\v2\x15.clew.remote.v1.FieldR\x06fields\x12\x12\n" +
@@ -2157,7 +2269,7 @@ const file_storage_remote_remotepb_remote_proto_rawDesc = "" +
 	"\x05Coded\x12\x18\n" +
 	"\anumbers\x18\x01 \x01(\fR\anumbers\x12\x1a\n" +
 	"\bdistinct\x18\x02 \x01(\rR\bdistinct\x12\x16\n" +
-	"\x06values\x18\x03 \x01(\fR\x06values2\xc9\x06\n" +
+	"\x06values\x18\x03 \x01(\fR\x06values2\x9e\a\n" +
 	"\aSources\x12O\n" +
 	"\bFragment\x12\x1f.clew.remote.v1.FragmentRequest\x1a .clew.remote.v1.FragmentResponse0\x01\x12?\n" +
 	"\x06Search\x12\x1d.clew.remote.v1.SearchRequest\x1a\x16.clew.remote.v1.Places\x12?\n" +
@@ -2171,7 +2283,9 @@ const file_storage_remote_remotepb_remote_proto_rawDesc = "" +
 	"\x04Tree\x12\x17.clew.remote.v1.BatchAt\x1a\x1c.clew.remote.v1.TreeResponse\x12A\n" +
 	"\x04Keys\x12\x1b.clew.remote.v1.KeysRequest\x1a\x1c.clew.remote.v1.KeysResponse\x12J\n" +
 	"\aColumns\x12\x1e.clew.remote.v1.ColumnsRequest\x1a\x1f.clew.remote.v1.ColumnsResponse\x12M\n" +
-	"\bEvaluate\x12\x1f.clew.remote.v1.EvaluateRequest\x1a .clew.remote.v1.EvaluateResponseB3Z1github.com/clewtrace/clew/storage/remote/remotepbb\x06proto3"
+	"\bEvaluate\x12\x1f.clew.remote.v1.EvaluateRequest\x1a .clew.remote.v1.EvaluateResponse\x12S\n" +
+	"\n" +
+	"Identities\x12!.clew.remote.v1.IdentitiesRequest\x1a\".clew.remote.v1.IdentitiesResponseB3Z1github.com/clewtrace/clew/storage/remote/remotepbb\x06proto3"
 
 var (
 	file_storage_remote_remotepb_remote_proto_rawDescOnce sync.Once
@@ -2185,7 +2299,7 @@ func file_storage_remote_remotepb_remote_proto_rawDescGZIP() []byte {
 	return file_storage_remote_remotepb_remote_proto_rawDescData
 }
 
-var file_storage_remote_remotepb_remote_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
+var file_storage_remote_remotepb_remote_proto_msgTypes = make([]protoimpl.MessageInfo, 33)
 var file_storage_remote_remotepb_remote_proto_goTypes = []any{
 	(*Session)(nil),            // 0: clew.remote.v1.Session
 	(*Source)(nil),             // 1: clew.remote.v1.Source
@@ -2214,10 +2328,12 @@ var file_storage_remote_remotepb_remote_proto_goTypes = []any{
 	(*KeysResponse)(nil),       // 24: clew.remote.v1.KeysResponse
 	(*EvaluateRequest)(nil),    // 25: clew.remote.v1.EvaluateRequest
 	(*EvaluateResponse)(nil),   // 26: clew.remote.v1.EvaluateResponse
-	(*ColumnsRequest)(nil),     // 27: clew.remote.v1.ColumnsRequest
-	(*ColumnsResponse)(nil),    // 28: clew.remote.v1.ColumnsResponse
-	(*Column)(nil),             // 29: clew.remote.v1.Column
-	(*Coded)(nil),              // 30: clew.remote.v1.Coded
+	(*IdentitiesRequest)(nil),  // 27: clew.remote.v1.IdentitiesRequest
+	(*IdentitiesResponse)(nil), // 28: clew.remote.v1.IdentitiesResponse
+	(*ColumnsRequest)(nil),     // 29: clew.remote.v1.ColumnsRequest
+	(*ColumnsResponse)(nil),    // 30: clew.remote.v1.ColumnsResponse
+	(*Column)(nil),             // 31: clew.remote.v1.Column
+	(*Coded)(nil),              // 32: clew.remote.v1.Coded
 }
 var file_storage_remote_remotepb_remote_proto_depIdxs = []int32{
 	1,  // 0: clew.remote.v1.Session.sources:type_name -> clew.remote.v1.Source
@@ -2234,39 +2350,42 @@ var file_storage_remote_remotepb_remote_proto_depIdxs = []int32{
 	19, // 11: clew.remote.v1.BatchesResponse.batches:type_name -> clew.remote.v1.Batch
 	20, // 12: clew.remote.v1.KeysRequest.at:type_name -> clew.remote.v1.BatchAt
 	20, // 13: clew.remote.v1.EvaluateRequest.at:type_name -> clew.remote.v1.BatchAt
-	20, // 14: clew.remote.v1.ColumnsRequest.at:type_name -> clew.remote.v1.BatchAt
-	17, // 15: clew.remote.v1.ColumnsRequest.fields:type_name -> clew.remote.v1.Field
-	29, // 16: clew.remote.v1.ColumnsResponse.columns:type_name -> clew.remote.v1.Column
-	30, // 17: clew.remote.v1.Column.coded:type_name -> clew.remote.v1.Coded
-	4,  // 18: clew.remote.v1.Sources.Fragment:input_type -> clew.remote.v1.FragmentRequest
-	6,  // 19: clew.remote.v1.Sources.Search:input_type -> clew.remote.v1.SearchRequest
-	9,  // 20: clew.remote.v1.Sources.Locate:input_type -> clew.remote.v1.LocateRequest
-	10, // 21: clew.remote.v1.Sources.Summaries:input_type -> clew.remote.v1.SummariesRequest
-	3,  // 22: clew.remote.v1.Sources.Operations:input_type -> clew.remote.v1.At
-	3,  // 23: clew.remote.v1.Sources.Names:input_type -> clew.remote.v1.At
-	3,  // 24: clew.remote.v1.Sources.Batches:input_type -> clew.remote.v1.At
-	20, // 25: clew.remote.v1.Sources.Traces:input_type -> clew.remote.v1.BatchAt
-	20, // 26: clew.remote.v1.Sources.Tree:input_type -> clew.remote.v1.BatchAt
-	23, // 27: clew.remote.v1.Sources.Keys:input_type -> clew.remote.v1.KeysRequest
-	27, // 28: clew.remote.v1.Sources.Columns:input_type -> clew.remote.v1.ColumnsRequest
-	25, // 29: clew.remote.v1.Sources.Evaluate:input_type -> clew.remote.v1.EvaluateRequest
-	5,  // 30: clew.remote.v1.Sources.Fragment:output_type -> clew.remote.v1.FragmentResponse
-	8,  // 31: clew.remote.v1.Sources.Search:output_type -> clew.remote.v1.Places
-	8,  // 32: clew.remote.v1.Sources.Locate:output_type -> clew.remote.v1.Places
-	11, // 33: clew.remote.v1.Sources.Summaries:output_type -> clew.remote.v1.SummariesResponse
-	14, // 34: clew.remote.v1.Sources.Operations:output_type -> clew.remote.v1.OperationsResponse
-	16, // 35: clew.remote.v1.Sources.Names:output_type -> clew.remote.v1.Fields
-	18, // 36: clew.remote.v1.Sources.Batches:output_type -> clew.remote.v1.BatchesResponse
-	21, // 37: clew.remote.v1.Sources.Traces:output_type -> clew.remote.v1.TracesResponse
-	22, // 38: clew.remote.v1.Sources.Tree:output_type -> clew.remote.v1.TreeResponse
-	24, // 39: clew.remote.v1.Sources.Keys:output_type -> clew.remote.v1.KeysResponse
-	28, // 40: clew.remote.v1.Sources.Columns:output_type -> clew.remote.v1.ColumnsResponse
-	26, // 41: clew.remote.v1.Sources.Evaluate:output_type -> clew.remote.v1.EvaluateResponse
-	30, // [30:42] is the sub-list for method output_type
-	18, // [18:30] is the sub-list for method input_type
-	18, // [18:18] is the sub-list for extension type_name
-	18, // [18:18] is the sub-list for extension extendee
-	0,  // [0:18] is the sub-list for field type_name
+	20, // 14: clew.remote.v1.IdentitiesRequest.at:type_name -> clew.remote.v1.BatchAt
+	20, // 15: clew.remote.v1.ColumnsRequest.at:type_name -> clew.remote.v1.BatchAt
+	17, // 16: clew.remote.v1.ColumnsRequest.fields:type_name -> clew.remote.v1.Field
+	31, // 17: clew.remote.v1.ColumnsResponse.columns:type_name -> clew.remote.v1.Column
+	32, // 18: clew.remote.v1.Column.coded:type_name -> clew.remote.v1.Coded
+	4,  // 19: clew.remote.v1.Sources.Fragment:input_type -> clew.remote.v1.FragmentRequest
+	6,  // 20: clew.remote.v1.Sources.Search:input_type -> clew.remote.v1.SearchRequest
+	9,  // 21: clew.remote.v1.Sources.Locate:input_type -> clew.remote.v1.LocateRequest
+	10, // 22: clew.remote.v1.Sources.Summaries:input_type -> clew.remote.v1.SummariesRequest
+	3,  // 23: clew.remote.v1.Sources.Operations:input_type -> clew.remote.v1.At
+	3,  // 24: clew.remote.v1.Sources.Names:input_type -> clew.remote.v1.At
+	3,  // 25: clew.remote.v1.Sources.Batches:input_type -> clew.remote.v1.At
+	20, // 26: clew.remote.v1.Sources.Traces:input_type -> clew.remote.v1.BatchAt
+	20, // 27: clew.remote.v1.Sources.Tree:input_type -> clew.remote.v1.BatchAt
+	23, // 28: clew.remote.v1.Sources.Keys:input_type -> clew.remote.v1.KeysRequest
+	29, // 29: clew.remote.v1.Sources.Columns:input_type -> clew.remote.v1.ColumnsRequest
+	25, // 30: clew.remote.v1.Sources.Evaluate:input_type -> clew.remote.v1.EvaluateRequest
+	27, // 31: clew.remote.v1.Sources.Identities:input_type -> clew.remote.v1.IdentitiesRequest
+	5,  // 32: clew.remote.v1.Sources.Fragment:output_type -> clew.remote.v1.FragmentResponse
+	8,  // 33: clew.remote.v1.Sources.Search:output_type -> clew.remote.v1.Places
+	8,  // 34: clew.remote.v1.Sources.Locate:output_type -> clew.remote.v1.Places
+	11, // 35: clew.remote.v1.Sources.Summaries:output_type -> clew.remote.v1.SummariesResponse
+	14, // 36: clew.remote.v1.Sources.Operations:output_type -> clew.remote.v1.OperationsResponse
+	16, // 37: clew.remote.v1.Sources.Names:output_type -> clew.remote.v1.Fields
+	18, // 38: clew.remote.v1.Sources.Batches:output_type -> clew.remote.v1.BatchesResponse
+	21, // 39: clew.remote.v1.Sources.Traces:output_type -> clew.remote.v1.TracesResponse
+	22, // 40: clew.remote.v1.Sources.Tree:output_type -> clew.remote.v1.TreeResponse
+	24, // 41: clew.remote.v1.Sources.Keys:output_type -> clew.remote.v1.KeysResponse
+	30, // 42: clew.remote.v1.Sources.Columns:output_type -> clew.remote.v1.ColumnsResponse
+	26, // 43: clew.remote.v1.Sources.Evaluate:output_type -> clew.remote.v1.EvaluateResponse
+	28, // 44: clew.remote.v1.Sources.Identities:output_type -> clew.remote.v1.IdentitiesResponse
+	32, // [32:45] is the sub-list for method output_type
+	19, // [19:32] is the sub-list for method input_type
+	19, // [19:19] is the sub-list for extension type_name
+	19, // [19:19] is the sub-list for extension extendee
+	0,  // [0:19] is the sub-list for field type_name
 }
 
 func init() { file_storage_remote_remotepb_remote_proto_init() }
@@ -2274,7 +2393,7 @@ func file_storage_remote_remotepb_remote_proto_init() {
 	if File_storage_remote_remotepb_remote_proto != nil {
 		return
 	}
-	file_storage_remote_remotepb_remote_proto_msgTypes[29].OneofWrappers = []any{
+	file_storage_remote_remotepb_remote_proto_msgTypes[31].OneofWrappers = []any{
 		(*Column_Ints)(nil),
 		(*Column_Ids)(nil),
 		(*Column_Coded)(nil),
@@ -2285,7 +2404,7 @@ func file_storage_remote_remotepb_remote_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_storage_remote_remotepb_remote_proto_rawDesc), len(file_storage_remote_remotepb_remote_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   31,
+			NumMessages:   33,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -34,6 +34,7 @@ const (
 	Sources_Keys_FullMethodName       = "/clew.remote.v1.Sources/Keys"
 	Sources_Columns_FullMethodName    = "/clew.remote.v1.Sources/Columns"
 	Sources_Evaluate_FullMethodName   = "/clew.remote.v1.Sources/Evaluate"
+	Sources_Identities_FullMethodName = "/clew.remote.v1.Sources/Identities"
 )
 
 // SourcesClient is the client API for Sources service.
@@ -56,6 +57,8 @@ type SourcesClient interface {
 	Keys(ctx context.Context, in *KeysRequest, opts ...grpc.CallOption) (*KeysResponse, error)
 	Columns(ctx context.Context, in *ColumnsRequest, opts ...grpc.CallOption) (*ColumnsResponse, error)
 	Evaluate(ctx context.Context, in *EvaluateRequest, opts ...grpc.CallOption) (*EvaluateResponse, error)
+	// The first release does not know it.
+	Identities(ctx context.Context, in *IdentitiesRequest, opts ...grpc.CallOption) (*IdentitiesResponse, error)
 }
 
 type sourcesClient struct {
@@ -195,6 +198,16 @@ func (c *sourcesClient) Evaluate(ctx context.Context, in *EvaluateRequest, opts 
 	return out, nil
 }
 
+func (c *sourcesClient) Identities(ctx context.Context, in *IdentitiesRequest, opts ...grpc.CallOption) (*IdentitiesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(IdentitiesResponse)
+	err := c.cc.Invoke(ctx, Sources_Identities_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // SourcesServer is the server API for Sources service.
 // All implementations must embed UnimplementedSourcesServer
 // for forward compatibility.
@@ -215,6 +228,8 @@ type SourcesServer interface {
 	Keys(context.Context, *KeysRequest) (*KeysResponse, error)
 	Columns(context.Context, *ColumnsRequest) (*ColumnsResponse, error)
 	Evaluate(context.Context, *EvaluateRequest) (*EvaluateResponse, error)
+	// The first release does not know it.
+	Identities(context.Context, *IdentitiesRequest) (*IdentitiesResponse, error)
 	mustEmbedUnimplementedSourcesServer()
 }
 
@@ -260,6 +275,9 @@ func (UnimplementedSourcesServer) Columns(context.Context, *ColumnsRequest) (*Co
 }
 func (UnimplementedSourcesServer) Evaluate(context.Context, *EvaluateRequest) (*EvaluateResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Evaluate not implemented")
+}
+func (UnimplementedSourcesServer) Identities(context.Context, *IdentitiesRequest) (*IdentitiesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Identities not implemented")
 }
 func (UnimplementedSourcesServer) mustEmbedUnimplementedSourcesServer() {}
 func (UnimplementedSourcesServer) testEmbeddedByValue()                 {}
@@ -491,6 +509,24 @@ func _Sources_Evaluate_Handler(srv interface{}, ctx context.Context, dec func(in
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Sources_Identities_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(IdentitiesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(SourcesServer).Identities(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Sources_Identities_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(SourcesServer).Identities(ctx, req.(*IdentitiesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Sources_ServiceDesc is the grpc.ServiceDesc for Sources service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -541,6 +577,10 @@ var Sources_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Evaluate",
 			Handler:    _Sources_Evaluate_Handler,
+		},
+		{
+			MethodName: "Identities",
+			Handler:    _Sources_Identities_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{
