@@ -216,3 +216,36 @@ func TestRememberedCopiesOfFailingBlock(t *testing.T) {
 		t.Errorf("%v spans while the earlier block fails, complete: %v", n, complete)
 	}
 }
+
+// TestTracesHashedAlikeGoOn: a block has two traces that a table of traces takes for one. The first goes on in a
+// block that the table lacks, then the second too. What is remembered of the block must not have the second as whole.
+func TestTracesHashedAlikeGoOn(t *testing.T) {
+	rng, blocks := rand.New(rand.NewPCG(1, 1)), newMemoryBlocks(nil)
+	first := trace.ID{15: 1}
+	second := hashedLike(trace.ID{15: 2}, first, 2)
+	span := func(id trace.ID, n byte) *oSpan {
+		return &oSpan{trace: id, id: [8]byte{7: n}, name: "get", start: base + uint64(n)*1e9, end: base + uint64(n)*1e9}
+	}
+	q := newQuerier(sets(nil), blocks)
+	alone := func() (spans float64) {
+		a, err := q.QueryMetrics(t.Context(), tenant.Single, &traceql.MetricsRequest{Query: parse(t, `{ } | count() = 1 | count_over_time()`), Start: base, End: base + 200e9, Instant: true})
+		if err != nil || !a.Complete() {
+			t.Fatal(a, err)
+		}
+		for _, s := range a.Series {
+			spans += s.Points[0].Value
+		}
+		return spans
+	}
+	blocks.write(t, rng, setOf(t, encode(t, []*oSpan{span(first, 1), span(second, 2)})))
+	blocks.buildTraceTable(t)
+	blocks.write(t, rng, setOf(t, encode(t, []*oSpan{span(first, 3)})))
+	if n := alone(); n != 1 {
+		t.Fatalf("%v traces of one span, want the second", n)
+	}
+	blocks.write(t, rng, setOf(t, encode(t, []*oSpan{span(second, 4)})))
+	blocks.buildTraceTable(t)
+	if n := alone(); n != 0 {
+		t.Errorf("%v traces of one span after both went on", n)
+	}
+}
