@@ -57,10 +57,10 @@ func (c countedConn) Read(b []byte) (int, error) {
 	return n, err
 }
 
+// Write counts first: the other side may have the bytes, and a test ask for their number, before it returns.
 func (c countedConn) Write(b []byte) (int, error) {
-	n, err := c.Conn.Write(b)
-	c.bytes.Add(int64(n))
-	return n, err
+	c.bytes.Add(int64(len(b)))
+	return c.Conn.Write(b)
 }
 
 // New starts a server. evaluate is that of remote.NewServer.
