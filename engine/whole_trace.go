@@ -6,6 +6,7 @@ import (
 	"math"
 
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -16,6 +17,11 @@ type Relatives struct{ Ancestors, Descendants int }
 // Spans returns which spans of a whole trace the pipeline leaves, with their relatives, by
 // their places in t.Spans.
 func (p *Program) Spans(ctx context.Context, t *trace.Trace, with Relatives) ([]bool, error) {
+	ctx, done := memory.Step(ctx)
+	defer done()
+	if err := memory.Of(ctx).Charge(2 * int64(t.WireSize())); err != nil { // on the wire, and by column
+		return nil, err
+	}
 	set, err := columns.Assemble(t.Wire())
 	if err != nil {
 		return nil, err

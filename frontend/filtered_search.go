@@ -2,9 +2,11 @@ package frontend
 
 import (
 	"context"
+	"slices"
 
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -18,9 +20,9 @@ const (
 
 // SearchFiltered finds traces by a condition that TraceQL cannot express. req selects candidates, which are
 // read whole, newest first; yield gets those that fit, at most req.Limit. fits gets the time range in which
-// a span must start. SearchFiltered changes req.
+// a span must start. SearchFiltered changes req. Who keeps a trace charges for it, see KeepTrace.
 func (f *Frontend) SearchFiltered(ctx context.Context, q Querier, ql TraceQL, id tenant.ID, req *traceql.SearchRequest,
-	fits func(*trace.Trace, storage.TimeRange) bool, yield func(*trace.Trace, *storage.Summary)) (c storage.Completeness, err error) {
+	fits func(*trace.Trace, storage.TimeRange) bool, yield func(*trace.Trace, *storage.Summary) error) (c storage.Completeness, err error) {
 	wanted, most := req.Limit, min(f.cfg.MaxTraceQLResults, maxFilteredResults)
 	if own := f.opts.Limits.Of(id).Query.MaxResults; own > 0 {
 		most = min(most, own)
@@ -39,23 +41,16 @@ func (f *Frontend) SearchFiltered(ctx context.Context, q Querier, ql TraceQL, id
 		} else {
 			c = MergeCompleteness(&c, &found.Completeness.Completeness)
 		}
-		for list := found.Traces; len(list) > 0; {
-			now := list[:min(filterBatch, len(list))]
-			list = list[len(now):]
-			ids, within := IDsAndRange(now)
-			whole, second, err := q.Traces(ctx, id, ids, within)
-			if err != nil {
-				return c, err
-			}
-			c = MergeCompleteness(&c, &second)
-			for i, t := range whole {
-				if t != nil && fits(t, storage.TimeRange{Start: req.Start, End: req.End}) {
-					if yield(t, &now[i].Summary); wanted == 1 {
-						return c, nil
-					}
-					wanted--
+		for now := range slices.Chunk(found.Traces, filterBatch) {
+			second, err := eachWhole(ctx, q, id, now, func(t *trace.Trace, s *storage.Summary) error {
+				if wanted == 0 || !fits(t, storage.TimeRange{Start: req.Start, End: req.End}) {
+					return nil
 				}
-				whole[i] = nil // free memory
+				wanted--
+				return yield(t, s)
+			})
+			if c = MergeCompleteness(&c, &second); err != nil || wanted == 0 {
+				return c, err
 			}
 		}
 		if found.Next == nil || req.After != nil && *found.Next == *req.After {
@@ -65,6 +60,23 @@ func (f *Frontend) SearchFiltered(ctx context.Context, q Querier, ql TraceQL, id
 		req.After, req.Limit = found.Next, min(4*req.Limit, most)
 	}
 }
+
+// eachWhole calls yield with those traces of a list that are still there. They count until it returns.
+func eachWhole(ctx context.Context, q Querier, id tenant.ID, list []traceql.TraceMatch, yield func(*trace.Trace, *storage.Summary) error) (storage.Completeness, error) {
+	ctx, done := memory.Step(ctx)
+	defer done()
+	ids, within := IDsAndRange(list)
+	whole, c, err := q.Traces(ctx, id, ids, within)
+	for i := 0; i < len(whole) && err == nil; i++ {
+		if whole[i] != nil {
+			err = yield(whole[i], &list[i].Summary)
+		}
+	}
+	return c, err
+}
+
+// KeepTrace charges the request for a trace of SearchFiltered.
+func KeepTrace(ctx context.Context, t *trace.Trace) error { return memory.Of(ctx).Keep(t.Bytes()) }
 
 // IDsAndRange returns the IDs of traces, and the time range of all of them, for Querier.Traces.
 func IDsAndRange(list []traceql.TraceMatch) (ids []trace.ID, within storage.TimeRange) {

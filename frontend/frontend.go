@@ -4,7 +4,7 @@
 //
 // What a request meets, in this order:
 //
-//	Wrap      deadline, compression, limit of the URL, recovery from panics, metrics, log of slow queries
+//	Wrap      deadline, account of memory, compression, limit of the URL, recovery from panics, metrics, log of slow queries
 //	Route     tenant and namespaces from the headers, a slot of the tenant (limits.query.concurrency)
 //	the API   reads parameters, and asks the Querier
 //	limits    WithLimits holds the query to the limits of its tenant
@@ -27,6 +27,7 @@ import (
 	"github.com/klauspost/compress/gzhttp"
 
 	"github.com/clewtrace/clew/storage/limits"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/redact"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -44,6 +45,8 @@ type Options struct {
 	Multitenancy bool
 	// Limits are those of the tenants; nil: there are none but those of Config.
 	Limits *limits.Source
+	// Memory is where requests are charged for their answers, until these are sent; nil: nowhere.
+	Memory *memory.Budget
 	// MaxMetricsRange is querier.max_metrics_range, for tenants without a limit of their own;
 	// 0: none.
 	MaxMetricsRange time.Duration
@@ -104,11 +107,13 @@ var errTimeout = fmt.Errorf("query timeout: %w", context.DeadlineExceeded)
 func (f *Frontend) beginRequest(parent context.Context, api string) (ctx context.Context, q *query, end func(code int)) {
 	f.opts.Metrics.inflight.Inc()
 	ctx, stop := context.WithTimeoutCause(parent, f.cfg.QueryTimeout, errTimeout)
+	ctx, leave := f.opts.Memory.Request(ctx)
 	q = &query{api: api, started: time.Now()}
 	ctx, q.cancel = context.WithCancelCause(ctx)
 	return context.WithValue(ctx, queryKey{}, q), q, func(code int) {
 		q.cancel(nil)
 		stop()
+		leave()
 		if q.releaseSlot != nil {
 			q.releaseSlot()
 		}
@@ -141,7 +146,7 @@ func (f *Frontend) Wrap(api string, h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ctx, q, end := f.beginRequest(r.Context(), api)
 		q.text = queryText(r.URL.Path, r.URL.RawQuery)
-		rec := &recorder{ResponseWriter: w}
+		rec := &recorder{ResponseWriter: w, patience: f.cfg.sendTimeout()}
 		defer func() {
 			p := recover()
 			if p == nil {

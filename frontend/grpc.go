@@ -30,6 +30,7 @@ func NewGRPCServer(c Config, o ...grpc.ServerOption) *grpc.Server {
 	return grpc.NewServer(append([]grpc.ServerOption{
 		grpc.ForceServerCodecV2(Codec{encoding.GetCodecV2(proto.Name)}),
 		grpc.MaxRecvMsgSize(max(MaxMessage, int(c.MaxURLBytes))), grpc.MaxHeaderListSize(64 << 10), grpc.MaxConcurrentStreams(maxStreams),
+		grpc.ChainStreamInterceptor(endStalled(c.sendTimeout())),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: time.Minute, Timeout: 20 * time.Second}),
 	}, o...)...)
 }

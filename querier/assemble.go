@@ -103,7 +103,7 @@ func (scan *columnScan) joinByColumn(ctx context.Context, list []candidate, how 
 	list, fragments = byGroup(list, fragments)
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(runtime.GOMAXPROCS(0))
-	step, cancel := withHalfTheTime(ctx)
+	step, cancel := memory.WithHalfTheTime(ctx)
 	defer cancel()
 	var mu sync.Mutex // guards rest
 	for from, to := range eachGroup(list, max(joinAtLeast, (len(list)+runtime.GOMAXPROCS(0)-1)/runtime.GOMAXPROCS(0))) {
@@ -164,6 +164,9 @@ func joinAndYield(ctx context.Context, fragments [][]join.Fragment, yield batchR
 
 // assembleFromBytes assembles traces from the wire bytes of their spans.
 func (scan *columnScan) assembleFromBytes(ctx context.Context, list []candidate, yield batchReader) error {
+	ctx, done := memory.Step(ctx)
+	defer done()
+	held := memory.Of(ctx)
 	var jobs []int32
 	var of [][]trace.ID         // by job; more than one of a storage.Gatherer
 	together := map[int32]int{} // jobs of such sources
@@ -183,18 +186,13 @@ func (scan *columnScan) assembleFromBytes(ctx context.Context, list []candidate,
 	fragments := make([][][]byte, len(jobs))
 	err := scan.plan.readSources(ctx, jobs, func(ctx context.Context, n int, s storage.Source) (err error) {
 		expectOf(ctx, s, func(e storage.Estimator) int64 { return e.FragmentBytes(ctx) })
-		if g, several := s.(storage.Gatherer); several {
-			fragments[n], err = g.Fragments(ctx, of[n])
-			return err
-		}
-		one, _, err := s.Fragment(ctx, nil, of[n][0])
-		fragments[n] = [][]byte{one}
+		fragments[n], err = readFragments(ctx, s, of[n], held)
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	set, err := columns.Assemble(slices.Concat(fragments...)...)
+	set, err := columns.Assemble(slices.Concat(fragments...)...) // which take less than the fragments, and outlive them
 	if err != nil {
 		return err
 	}

@@ -45,10 +45,10 @@ func (p *plan) tooLarge() error {
 }
 
 // enter waits until there is memory for a query, and returns the context that it charges memory
-// to. Look-ups by ID and lists of names take little, and wait for nobody.
+// to. Look-ups by ID and lists of names mostly take little, and begin at once.
 func (q *Querier) enter(ctx context.Context, id tenant.ID, kind string) (_ context.Context, leave func(), err error) {
 	if kind == "trace" || kind == "names" {
-		ctx, leave = q.memory.Account(ctx)
+		ctx, leave = q.memory.Request(ctx)
 		return ctx, leave, nil
 	}
 	ctx, leave, err = q.memory.Enter(ctx, id)

@@ -289,7 +289,7 @@ func (scan *columnScan) copiesIn(ctx context.Context, earlier, later *spanSet, s
 				return nil, false, err
 			}
 		}
-		step, cancel := withHalfTheTime(ctx)
+		step, cancel := memory.WithHalfTheTime(ctx)
 		defer cancel()
 		if found, err = c.Run(step, shared); err != nil {
 			set := later

@@ -9,6 +9,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/ctxsort"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/trace"
 	"github.com/clewtrace/clew/storage/traceindex"
 )
@@ -127,7 +128,7 @@ func (t *splitTraces) lookupsByTable(ctx context.Context, traces []ctxsort.Key, 
 	for i := range traces {
 		hashes[i] = traces[i].Key
 	}
-	reading, cancel := withHalfTheTime(ctx)
+	reading, cancel := memory.WithHalfTheTime(ctx)
 	places, err := t.table.Find(reading, hashes)
 	cancel()
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -118,20 +119,9 @@ func (b *farBatch) fetch(ctx context.Context, t *storage.TraceRows, list []int) 
 	for i, at := range list {
 		ids[i] = t.IDs[at]
 	}
-	var fragments [][]byte
-	if g, ok := b.from.(storage.Gatherer); ok {
-		var err error
-		if fragments, err = g.Fragments(ctx, ids); err != nil {
-			return nil, err
-		}
-	} else {
-		for _, id := range ids {
-			one, _, err := b.from.Fragment(ctx, nil, id)
-			if err != nil {
-				return nil, err
-			}
-			fragments = append(fragments, one)
-		}
+	fragments, err := readFragments(ctx, b.from, ids, memory.Of(ctx))
+	if err != nil {
+		return nil, err
 	}
 	set, err := columns.Assemble(fragments...)
 	if err != nil {

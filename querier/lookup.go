@@ -3,9 +3,11 @@ package querier
 import (
 	"context"
 	"math"
+	"runtime"
 	"slices"
-	"sync"
 	"sync/atomic"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
@@ -25,10 +27,30 @@ func (q *Querier) Trace(ctx context.Context, id tenant.ID, tid trace.ID, within 
 }
 
 // Traces returns whole traces in the order of ids, nil where there is none. within
-// is as for Trace, for all of them.
+// is as for Trace, for all of them. They are charged to the account of ctx; if there is no room for
+// them, it waits.
 func (q *Querier) Traces(ctx context.Context, id tenant.ID, ids []trace.ID, within storage.TimeRange) (out []*trace.Trace, c storage.Completeness, err error) {
+	if memory.Of(ctx) == nil {
+		var leave func()
+		ctx, leave = q.memory.Request(ctx)
+		defer leave()
+	}
+	err = q.turns.Do(ctx, id, func(ctx context.Context) (err error) {
+		out, c, err = q.readTraces(ctx, id, ids, within)
+		return err
+	})
+	return out, c, err
+}
+
+func (q *Querier) readTraces(ctx context.Context, id tenant.ID, ids []trace.ID, within storage.TimeRange) (out []*trace.Trace, c storage.Completeness, err error) {
+	caller := memory.Of(ctx)
 	c, err = q.withPlan(ctx, id, "trace", func(ctx context.Context, p *plan) error {
-		if out, err = p.lookUp(ctx, ids, within); err != nil {
+		fragments, err := p.lookUp(ctx, ids, within, caller)
+		if err != nil {
+			return err
+		}
+		ctx = memory.With(ctx, caller)
+		if out, err = assembleTraces(ctx, fragments); err != nil {
 			return err
 		}
 		for i, t := range out {
@@ -38,12 +60,20 @@ func (q *Querier) Traces(ctx context.Context, id tenant.ID, ids []trace.ID, with
 		}
 		return nil
 	})
-	return out, c, err
+	if err != nil {
+		return nil, c, err
+	}
+	return out, c, nil
 }
 
+// lookUpBytes is about what reading a trace of a block takes, with room for the result: a row group, or its
+// dictionaries.
+const lookUpBytes = 4 << 20
+
 // lookUp looks traces up by ID: in what is live, and in the blocks whose ranges of
-// IDs allow it, and whose times if it is said when the traces were.
-func (p *plan) lookUp(ctx context.Context, ids []trace.ID, within storage.TimeRange) ([]*trace.Trace, error) {
+// IDs allow it, and whose times if it is said when the traces were. It returns the fragments of each,
+// which are charged to account.
+func (p *plan) lookUp(ctx context.Context, ids []trace.ID, within storage.TimeRange, account *memory.Account) ([][][]byte, error) {
 	near := extent{within.Start, math.MaxUint64}
 	if within.End > 0 {
 		near.to = within.End
@@ -70,20 +100,20 @@ func (p *plan) lookUp(ctx context.Context, ids []trace.ID, within storage.TimeRa
 	}
 	fragments := make([][]byte, len(jobs))
 	var held atomic.Int64
-	account := memory.Of(ctx)
-	err := p.readSources(ctx, jobs, func(ctx context.Context, k int, s storage.Source) (err error) {
+	atOnce := p.querier.cfg.Concurrency
+	for len(wanted) > 1 && atOnce > 1 && !account.HasRoom(int64(atOnce)*lookUpBytes) { // one trace is in few blocks
+		atOnce /= 2
+	}
+	err := p.readSomeAtOnce(ctx, jobs, atOnce, func(ctx context.Context, k int, s storage.Source) (err error) {
 		if len(wanted) > 1 && held.Load() > int64(p.querier.cfg.MaxMemoryBytes) { // one trace is whole, however large it is
 			return p.tooLarge()
 		}
+		var from fragmentReader = s
 		if part, ok := s.(*block.Part); ok {
-			fragments[k], _, err = part.Block().Fragment(ctx, nil, ids[of[k]])
-		} else {
-			fragments[k], _, err = s.Fragment(ctx, nil, ids[of[k]])
+			from = part.Block()
 		}
+		fragments[k], err = readFragment(ctx, from, ids[of[k]], account)
 		held.Add(int64(len(fragments[k])))
-		if err == nil {
-			err = account.Charge(2 * int64(len(fragments[k]))) // and as much when it is put together
-		}
 		return err
 	})
 	if err != nil {
@@ -96,7 +126,7 @@ func (p *plan) lookUp(ctx context.Context, ids []trace.ID, within storage.TimeRa
 			found[of[k]] = append(found[of[k]], b)
 		}
 	}
-	return assembleTraces(ctx, found)
+	return found, nil
 }
 
 // addHolders adds the blocks that may have one of the wanted traces, and spans near. Each is
@@ -115,18 +145,16 @@ func (p *plan) addHolders(ids []trace.ID, wanted []int, near extent) {
 
 // assembleTraces puts the fragments of each trace together, nil where there are none.
 func assembleTraces(ctx context.Context, found [][][]byte) ([]*trace.Trace, error) {
-	out, errs := make([]*trace.Trace, len(found)), make([]error, len(found))
-	var wg sync.WaitGroup
+	out := make([]*trace.Trace, len(found))
+	var g errgroup.Group
+	g.SetLimit(runtime.GOMAXPROCS(0))
 	for n, fragments := range found {
 		if len(fragments) > 0 {
-			wg.Go(func() { out[n], errs[n] = trace.AssembleFor(ctx, fragments...) })
+			g.Go(func() (err error) {
+				out[n], err = trace.AssembleFor(ctx, fragments...)
+				return err
+			})
 		}
 	}
-	wg.Wait()
-	for _, err := range errs {
-		if err != nil {
-			return nil, err
-		}
-	}
-	return out, nil
+	return out, g.Wait()
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/limits"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/redact"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
@@ -155,7 +156,7 @@ func (p *plan) pin(ctx context.Context, id tenant.ID) error {
 	q := p.querier
 	for atLeast, try := uint64(0), 1; ; try++ {
 		began := time.Now()
-		read, cancel := withHalfTheTime(ctx)
+		read, cancel := memory.WithHalfTheTime(ctx)
 		list, err := q.blocks.View(read, id, atLeast)
 		cancel()
 		if ctx.Err() != nil {

@@ -137,11 +137,16 @@ func extentOf(b *storage.Bounds) extent { return extent{b.MinStart, max(b.MaxSta
 // that job k reads. What a source cannot do is noted in the answer: an error means
 // that there is none, or that another plan is needed.
 func (p *plan) readSources(ctx context.Context, jobs []int32, read func(ctx context.Context, k int, s storage.Source) error) error {
+	return p.readSomeAtOnce(ctx, jobs, p.querier.cfg.Concurrency, read)
+}
+
+// readSomeAtOnce is readSources for so many jobs at the same time.
+func (p *plan) readSomeAtOnce(ctx context.Context, jobs []int32, atOnce int, read func(ctx context.Context, k int, s storage.Source) error) error {
 	if len(jobs) == 0 {
 		return nil
 	}
 	p.open(jobs)
-	step, cancel := withHalfTheTime(ctx)
+	step, cancel := memory.WithHalfTheTime(ctx)
 	defer cancel()
 	errs := make([]error, len(jobs))
 	var next atomic.Int64
@@ -155,11 +160,14 @@ func (p *plan) readSources(ctx context.Context, jobs []int32, read func(ctx cont
 				job, done := memory.Step(step)
 				errs[k] = read(job, k, s.Source)
 				done()
+				if memory.IsTentative(errs[k]) { // all is read again
+					next.Store(int64(len(jobs)))
+				}
 			}
 		}
 	}
 	var wg sync.WaitGroup
-	for range min(len(jobs), p.querier.cfg.Concurrency) - 1 {
+	for range min(len(jobs), atOnce) - 1 {
 		wg.Go(work)
 	}
 	work()
@@ -175,17 +183,6 @@ func (p *plan) readSources(ctx context.Context, jobs []int32, read func(ctx cont
 		}
 	}
 	return nil
-}
-
-// withHalfTheTime is the context of a step of a query. It ends when half of the time is over
-// that the query still has: whatever hangs, there is time left to answer from what
-// could be read, and to name what could not.
-func withHalfTheTime(ctx context.Context) (context.Context, context.CancelFunc) {
-	deadline, ok := ctx.Deadline()
-	if !ok {
-		return context.WithCancel(ctx)
-	}
-	return context.WithTimeout(ctx, time.Until(deadline)/2)
 }
 
 var errNoTime = errors.New("not read: the time for the query was nearly over")
@@ -204,7 +201,7 @@ func (p *plan) sourceError(ctx context.Context, s *source, err error) error {
 		return fmt.Errorf("query %s: %w", p.name(s), context.Cause(ctx))
 	}
 	var bad *traceql.RequestError
-	if errors.As(err, &bad) {
+	if errors.As(err, &bad) || memory.IsTentative(err) {
 		return err // whatever the source
 	}
 	var full *memory.FullError
@@ -222,7 +219,7 @@ func (p *plan) sourceError(ctx context.Context, s *source, err error) error {
 func (p *plan) leftList(ctx context.Context, s *source) bool {
 	of := p.listOf(s.entry)
 	if of.newer == nil {
-		ctx, cancel := withHalfTheTime(ctx)
+		ctx, cancel := memory.WithHalfTheTime(ctx)
 		defer cancel()
 		list, err := p.querier.blocks.View(ctx, of.tenant, of.list.Version+1)
 		if err != nil {

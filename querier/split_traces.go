@@ -9,6 +9,7 @@ import (
 
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/traceindex"
 )
@@ -112,7 +113,7 @@ func (p *plan) knownSplitTraces(ctx context.Context) *splitTraces {
 		return p.split
 	}
 	if from := p.traceIndexes(); from != nil {
-		ctx, cancel := withHalfTheTime(ctx)
+		ctx, cancel := memory.WithHalfTheTime(ctx)
 		defer cancel()
 		if t := from.TraceIndex(ctx, p.tenant); t != nil && p.mostlyIndexed(t) {
 			p.useIndex(t.Parts(), t.Part, &splitTraces{index: t, inSeveralParts: t.Several, eachPart: t.Shared, overlaps: t.Overlaps, mask: traceindex.Mask, table: t})

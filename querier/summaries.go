@@ -2,10 +2,12 @@ package querier
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -99,14 +101,12 @@ func (p *plan) summarizeSplit(ctx context.Context, found []candidate, ks []int, 
 		c := &found[k]
 		sum, ok := storage.SummarizeOutlines(c.id, fragments[n])
 		if !ok {
-			t, err := p.readTrace(ctx, c)
-			if err != nil {
+			if sum, err = p.summarizeWhole(ctx, c); err != nil {
 				return err
 			}
-			if t == nil {
+			if sum.Spans == 0 {
 				continue
 			}
-			sum = storage.Summarize(t)
 		}
 		out[k] = sum
 		if key, ok := p.summaryKey(c); ok && len(p.completeness.Failed) == 0 {
@@ -155,20 +155,31 @@ func (p *plan) outlines(ctx context.Context, found []candidate, ks []int, starts
 	return out, nil
 }
 
-// readTrace reads all spans of a candidate from the sources that have it.
-func (p *plan) readTrace(ctx context.Context, c *candidate) (*trace.Trace, error) {
-	places := c.fragments()
+// summarizeWhole sums up a candidate on all of its spans. The summary has none if they cannot be read, or if
+// there is no room for them, which the answer says.
+func (p *plan) summarizeWhole(ctx context.Context, c *candidate) (storage.Summary, error) {
+	ctx, done := memory.Step(ctx)
+	defer done()
+	held, places := memory.Of(ctx), c.fragments()
 	jobs, fragments := make([]int32, len(places)), make([][]byte, len(places))
 	for k, f := range places {
 		jobs[k] = f.source
 	}
 	err := p.readSources(ctx, jobs, func(ctx context.Context, k int, s storage.Source) (err error) {
 		expectOf(ctx, s, func(e storage.Estimator) int64 { return e.FragmentBytes(ctx) })
-		fragments[k], _, err = s.Fragment(ctx, nil, c.id)
+		fragments[k], err = readFragment(ctx, s, c.id, held)
 		return err
 	})
 	if err != nil {
-		return nil, err
+		return storage.Summary{}, err
 	}
-	return trace.AssembleFor(ctx, fragments...)
+	t, err := trace.AssembleFor(ctx, fragments...)
+	if errors.As(err, new(*memory.FullError)) {
+		p.completeness.Failed = append(p.completeness.Failed, storage.FailedSource{Name: "trace " + c.id.String(), Reason: err.Error()})
+		return storage.Summary{}, nil
+	}
+	if t == nil {
+		return storage.Summary{}, err
+	}
+	return storage.Summarize(t), nil
 }

@@ -116,6 +116,7 @@ type Source interface {
 	// Fragment appends the spans of one trace to dst as OTLP TracesData wire
 	// bytes (a sequence of resource_spans fields, so that appended fragments
 	// are one message). found is false, and dst unchanged, if it has none.
+	// What it holds meanwhile is charged to the account of ctx; what it returns is not.
 	Fragment(ctx context.Context, dst []byte, id trace.ID) (out []byte, found bool, err error)
 	// Search returns the fragments that match q, in no particular order.
 	Search(ctx context.Context, q *Query) ([]Match, error)

@@ -1,6 +1,7 @@
 package querygrpc
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/redact"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
@@ -81,9 +83,11 @@ func receive[A any](ctx context.Context, c *Client, method string, req []byte, i
 	if err := s.CloseSend(); err != nil {
 		return nil, &streamError{err}
 	}
-	var all []byte
-	var b message
+	var pieces [][]byte // of an answer
+	held, size := memory.NewMeter(ctx), 0
+	defer held.Release()
 	for {
+		var b message
 		if err := s.RecvMsg(&b); err != nil {
 			if errors.Is(err, io.EOF) {
 				err = io.ErrUnexpectedEOF
@@ -93,13 +97,19 @@ func receive[A any](ctx context.Context, c *Client, method string, req []byte, i
 		if len(b) == 0 || b[0] > kindFailed {
 			return nil, &streamError{errors.New("it speaks another language: are the versions too far apart?")}
 		}
-		if len(all)+len(b) > c.maxAnswerBytes {
+		if size+len(b) > c.maxAnswerBytes {
 			return nil, fmt.Errorf("answer of querier %s: more than %d bytes (frontend.queriers.max_answer_bytes)", c.name, c.maxAnswerBytes)
 		}
 		kind := b[0]
-		if all = append(all, b[1:]...); kind == kindPart {
+		pieces, size = append(pieces, b[1:]), size+len(b)-1
+		if err := held.Reach(2 * size); err != nil { // and as much to join, then to decode them
+			return nil, err
+		}
+		if kind == kindPart {
 			continue
 		}
+		all := bytes.Join(pieces, nil)
+		pieces, size = nil, 0
 		if kind == kindFailed {
 			var f failure
 			if err := engine.Decoding.Unmarshal(all, &f); err != nil {
@@ -115,20 +125,25 @@ func receive[A any](ctx context.Context, c *Client, method string, req []byte, i
 			return out, nil
 		}
 		interims(out)
-		all = nil
+		held.Release()
 	}
 }
 
-// Traces implements Querier.
+// Traces implements Querier. They are charged to the account of ctx.
 func (c *Client) Traces(ctx context.Context, id tenant.ID, ids []trace.ID, within storage.TimeRange) ([]*trace.Trace, storage.Completeness, error) {
 	a, err := call[answer[[]byte]](ctx, c, "Traces", id, lookup{ids, within})
 	if err != nil {
 		return nil, storage.Completeness{}, err
 	}
+	for _, b := range a.List {
+		if err := memory.Of(ctx).Charge(int64(cap(b))); err != nil {
+			return nil, a.Completeness, err
+		}
+	}
 	out := make([]*trace.Trace, len(ids))
 	for i, b := range a.List[:min(len(a.List), len(ids))] {
 		if len(b) > 0 {
-			if out[i], err = trace.Assemble(b); err != nil {
+			if out[i], err = trace.AssembleFor(ctx, b); err != nil {
 				return nil, a.Completeness, err
 			}
 		}

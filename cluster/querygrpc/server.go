@@ -15,6 +15,7 @@ import (
 	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/redact"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -26,8 +27,8 @@ const tenantKey = "clew-tenant"
 const readerKey = "clew-namespaces-bin"
 
 // Register gives q to the clients of a server. Who reaches the server reads the spans of
-// all tenants.
-func Register(s grpc.ServiceRegistrar, q Querier, log *slog.Logger) {
+// all tenants. Answers count in budget, which may be nil, until they are sent.
+func Register(s grpc.ServiceRegistrar, q Querier, budget *memory.Budget, log *slog.Logger) {
 	for _, as := range []string{service, limitedService} {
 		d := &grpc.ServiceDesc{ServiceName: as, HandlerType: (*any)(nil)}
 		for name, serve := range methods {
@@ -36,6 +37,8 @@ func Register(s grpc.ServiceRegistrar, q Querier, log *slog.Logger) {
 				if err != nil {
 					return err
 				}
+				ctx, leave := budget.Request(ctx)
+				defer leave()
 				return handle(ctx, stream, name, q, serve, log)
 			}})
 		}
@@ -67,13 +70,7 @@ var methods = map[string]serve{
 			return nil, err
 		}
 		found, c, err := q.Traces(ctx, id, r.IDs, r.Within)
-		out := answer[[]byte]{make([][]byte, len(found)), c}
-		for i, t := range found {
-			if t != nil {
-				out.List[i] = t.AppendWire(nil)
-			}
-		}
-		return out, err
+		return tracesAnswer{found, c}, err
 	},
 	"Search": func(ctx context.Context, q Querier, id tenant.ID, b []byte, _ func(any)) (any, error) {
 		var r jaegerSearch
@@ -200,7 +197,17 @@ func handle(ctx context.Context, stream grpc.ServerStream, name string, q Querie
 	if err != nil {
 		return sendAs(stream, kindFailed, failureOf(err))
 	}
-	return sendAs(stream, kindLast, out)
+	if traces, ok := out.(tracesAnswer); ok {
+		return traces.send(stream)
+	}
+	b, err := engine.Encoding.Marshal(out)
+	if err == nil {
+		err = memory.Of(ctx).Keep(int64(cap(b)))
+	}
+	if err != nil {
+		return sendAs(stream, kindFailed, failureOf(err))
+	}
+	return send(stream, kindLast, b)
 }
 
 func sendAs(s grpc.ServerStream, kind byte, v any) error {

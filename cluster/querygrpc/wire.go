@@ -43,18 +43,42 @@ func (m *message) Parse(b mem.Buffer) error {
 
 // send sends an answer in pieces.
 func send(s grpc.ServerStream, kind byte, data []byte) error {
-	for {
-		n, k := min(len(data), maxMessageBytes), kindPart
-		if n == len(data) {
-			k = kind
+	w := &answerWriter{stream: s}
+	_, _ = w.Write(data) // end tells
+	return w.end(kind)
+}
+
+// answerWriter cuts an answer into messages. After an error it sends no more.
+type answerWriter struct {
+	stream grpc.ServerStream
+	next   message // with a byte for its kind
+	err    error
+}
+
+func (w *answerWriter) Write(data []byte) (int, error) {
+	for rest := data; len(rest) > 0 && w.err == nil; {
+		if len(w.next) > maxMessageBytes {
+			w.flush(kindPart)
 		}
-		m := append(make(message, 0, n+1), k)
-		m = append(m, data[:n]...)
-		if err := s.SendMsg(&m); err != nil {
-			return err
+		if w.next == nil {
+			w.next = make(message, 1, 1+min(len(rest), maxMessageBytes))
 		}
-		if data = data[n:]; k == kind {
-			return nil
-		}
+		n := min(len(rest), 1+maxMessageBytes-len(w.next))
+		w.next, rest = append(w.next, rest[:n]...), rest[n:]
 	}
+	return len(data), w.err
+}
+
+// end sends the last message of an answer, which has some bytes.
+func (w *answerWriter) end(kind byte) error {
+	w.flush(kind)
+	return w.err
+}
+
+func (w *answerWriter) flush(kind byte) {
+	if m := w.next; w.err == nil {
+		m[0] = kind
+		w.err = w.stream.SendMsg(&m)
+	}
+	w.next = nil
 }

@@ -32,7 +32,7 @@ func (p *process) fullQuerier() frontend.FullQuerier {
 func (p *process) buildFrontend(context.Context) error {
 	p.queries = frontend.NewQueries(p.limits)
 	build := readBuildInfo()
-	o := frontend.Options{Logger: p.component("frontend"), Metrics: frontend.NewMetrics(p.reg), Queries: p.queries, Multitenancy: p.c.Multitenancy, Limits: p.limits, MaxMetricsRange: p.c.Querier.MaxMetricsRange,
+	o := frontend.Options{Logger: p.component("frontend"), Metrics: frontend.NewMetrics(p.reg), Queries: p.queries, Multitenancy: p.c.Multitenancy, Limits: p.limits, Memory: p.queryMemory(), MaxMetricsRange: p.c.Querier.MaxMetricsRange,
 		Ready: (&ops{process: p}).readiness, Version: build.Version, Revision: build.Revision, Time: build.Time}
 	q := frontend.WithLimits(p.fullQuerier(), o)
 	o.Own = p.clewAPI(q, o)
@@ -44,7 +44,7 @@ func (p *process) buildFrontend(context.Context) error {
 		return err
 	}
 	zipkin := traceQueries(p.tracing, "zipkin", zipkinapi.New(p.c.Frontend, q, o))
-	streams := jaeger.NewGRPCServer(traceStreams(p.tracing, "jaeger_grpc"))
+	streams := frontend.OverHTTP(p.c.Frontend, jaeger.NewGRPCServer(traceStreams(p.tracing, "jaeger_grpc")))
 	prom := traceQueries(p.tracing, "prometheus", p.prometheusAPI(q, o))
 	app = mountAPI(app, clewapi.Prefix, traceQueries(p.tracing, "clew", o.Own), p.c.UI.BasePath)
 	app = mountAPI(app, "/tempo/api", http.StripPrefix("/tempo", tempoHTTP), p.c.UI.BasePath)
@@ -62,7 +62,7 @@ func (p *process) buildFrontend(context.Context) error {
 			return err
 		}
 	}
-	h := newOpsHandler(&ops{p, mountAPI(tempoHTTP, promapi.Prefix, prom, p.c.Frontend.TempoPrefix), tempo.NewGRPCServer(traceStreams(p.tracing, "tempo_grpc"))})
+	h := newOpsHandler(&ops{p, mountAPI(tempoHTTP, promapi.Prefix, prom, p.c.Frontend.TempoPrefix), frontend.OverHTTP(p.c.Frontend, tempo.NewGRPCServer(traceStreams(p.tracing, "tempo_grpc")))})
 	p.local.Jaeger, p.local.JaegerGRPC, p.local.Tempo = app, streams, h
 	if err := p.openHTTP("Tempo API, /metrics, /status", "ports.tempo", p.c.Ports.Tempo, h); err != nil {
 		return err
@@ -72,7 +72,7 @@ func (p *process) buildFrontend(context.Context) error {
 
 // prometheusAPI answers PromQL.
 func (p *process) prometheusAPI(q frontend.FullQuerier, o frontend.Options) http.Handler {
-	return promapi.New(p.c.Frontend, q, o, promapi.Options{Memory: p.queryMemory(), Extra: p.ruler.Series(q), Routes: p.rulerRoutes()})
+	return promapi.New(p.c.Frontend, q, o, promapi.Options{Extra: p.ruler.Series(q), Routes: p.rulerRoutes()})
 }
 
 // mountAPI has the paths below prefix answered by api on the port of another one, and below the base of that too.

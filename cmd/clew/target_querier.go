@@ -19,13 +19,13 @@ func (p *process) buildQuerier(context.Context) error {
 	}
 	p.querier = querier.New(p.c.Querier, from, p.blocks, querier.Options{Limits: p.limits, Memory: p.queryMemory(), Logger: p.component("querier"), Registerer: p.reg})
 	if p.cluster != nil {
-		querygrpc.Register(p.cluster.server, p.querier, p.component("querier"))
+		querygrpc.Register(p.cluster.server, p.querier, p.queryMemory(), p.component("querier"))
 	}
 	return nil
 }
 
-// queryMemory returns the one budget for all that queries hold: in the querier, in PromQL for clients
-// and rules, and in the ingester for other processes. It is called while the parts are built.
+// queryMemory returns the one budget for all that queries hold: in the querier, in answers, in PromQL for
+// clients and rules, and in the ingester for other processes. It is called while the parts are built.
 func (p *process) queryMemory() *memory.Budget {
 	if p.held == nil {
 		p.held = memory.New(p.c.Querier.MaxTotalMemoryBytes, "querier.max_total_memory_bytes", p.unusedMemory, p.reg)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -85,6 +86,9 @@ func (a *api) serve(w http.ResponseWriter, r *http.Request, route Route) {
 			v.base().finish(w.Header())
 		}
 		body, err = json.Marshal(value)
+	}
+	if err == nil {
+		err = memory.Of(r.Context()).Keep(int64(cap(body)))
 	}
 	code := http.StatusOK
 	if err != nil {

@@ -26,6 +26,7 @@ import (
 	"github.com/clewtrace/clew/engine"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/fairqueue"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -53,6 +54,7 @@ type Dispatcher struct {
 	opts    Options
 	workers func() []Worker
 	queue   *fairqueue.Queue
+	turns   *memory.Turns // of whole traces
 	metrics *metrics
 
 	mu           sync.Mutex
@@ -63,7 +65,7 @@ type Dispatcher struct {
 
 // New returns a Dispatcher. workers returns the queriers that are there now.
 func New(cfg Config, workers func() []Worker, o Options) *Dispatcher {
-	d := &Dispatcher{cfg: cfg, opts: o, workers: workers, running: map[string]int{}, metrics: newMetrics(o.Registerer)}
+	d := &Dispatcher{cfg: cfg, opts: o, workers: workers, turns: memory.NewTurns(), running: map[string]int{}, metrics: newMetrics(o.Registerer)}
 	d.queue = fairqueue.New(func() int { return cfg.Concurrency * len(workers()) }, func(tenant.ID) int { return cfg.TenantConcurrency })
 	return d
 }

@@ -41,15 +41,19 @@ func (d *Dispatcher) Trace(ctx context.Context, id tenant.ID, tid trace.ID, with
 	return out[0], c, nil
 }
 
-// Traces implements frontend.Querier.
-func (d *Dispatcher) Traces(ctx context.Context, id tenant.ID, ids []trace.ID, within storage.TimeRange) ([]*trace.Trace, storage.Completeness, error) {
+// Traces implements frontend.Querier. If there is no room for them, it asks again when there is.
+func (d *Dispatcher) Traces(ctx context.Context, id tenant.ID, ids []trace.ID, within storage.TimeRange) (out []*trace.Trace, c storage.Completeness, err error) {
 	part := storage.Shard{Of: lookupShards}
 	for len(ids) > 0 && !part.Has(&ids[0]) {
 		part.N++
 	}
-	return runUnsharded(ctx, d, id, affinityKey(id, part), func(ctx context.Context, q querygrpc.Querier) ([]*trace.Trace, storage.Completeness, error) {
-		return q.Traces(ctx, id, ids, within)
+	err = d.turns.Do(ctx, id, func(ctx context.Context) (err error) {
+		out, c, err = runUnsharded(ctx, d, id, affinityKey(id, part), func(ctx context.Context, q querygrpc.Querier) ([]*trace.Trace, storage.Completeness, error) {
+			return q.Traces(ctx, id, ids, within)
+		})
+		return err
 	})
+	return out, c, err
 }
 
 // Search implements frontend.Querier.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -180,11 +181,16 @@ func (f *finder) search(ctx context.Context, text string, within storage.TimeRan
 // pair reads the exceptions of unpaired spans out of their traces, one trace at a time.
 func (f *finder) pair(ctx context.Context, spans []span) error {
 	var whole *trace.Trace
+	letGo := func() {} // of whole
+	defer func() { letGo() }()
 	for i := range spans {
 		s := &spans[i]
 		if s.unpaired && (whole == nil || whole.ID != s.trace) && f.wholeTraces > 0 {
 			f.wholeTraces--
-			t, c, err := f.q.Trace(ctx, f.tenant, s.trace, storage.TimeRange{})
+			letGo()
+			step, done := memory.Step(ctx)
+			letGo = done
+			t, c, err := f.q.Trace(step, f.tenant, s.trace, storage.TimeRange{})
 			if err != nil {
 				return err
 			}

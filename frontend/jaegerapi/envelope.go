@@ -1,8 +1,6 @@
 package jaegerapi
 
 import (
-	"bytes"
-	"encoding/json"
 	"net/http"
 
 	"github.com/clewtrace/clew/frontend"
@@ -104,25 +102,3 @@ func (e encoder) operations(list []operation) {
 	}
 	e.EndArray()
 }
-
-// pretty returns a writer that indents what is written to it, if asked to, once
-// done is called.
-func pretty(w http.ResponseWriter, on bool) (out http.ResponseWriter, done func()) {
-	if !on {
-		return w, func() {}
-	}
-	p := &prettyWriter{ResponseWriter: w}
-	return p, func() {
-		var b bytes.Buffer
-		if json.Indent(&b, p.buf.Bytes(), "", "    ") == nil {
-			w.Write(b.Bytes())
-		}
-	}
-}
-
-type prettyWriter struct {
-	http.ResponseWriter
-	buf bytes.Buffer
-}
-
-func (p *prettyWriter) Write(b []byte) (int, error) { return p.buf.Write(b) }

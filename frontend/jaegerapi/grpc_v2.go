@@ -76,21 +76,19 @@ func (c *call) sendSpans(t *trace.Trace, raw bool) error {
 // eachModelSpan calls yield with the spans of a trace in Jaeger's model, with the same content as the JSON of
 // encoder.trace. Each has its process.
 func eachModelSpan(t *trace.Trace, raw bool, yield func(*model.Span) error) error {
+	resources := decodeResources(t)
 	var warn *warnings
 	if !raw {
 		t = t.Unshare()
-		warn = newWarnings(t)
+		warn = newWarnings(t, resources)
 	}
 	processes := make([]*model.Process, len(t.Resources))
-	data := t.Data().ResourceSpans()
 	for r := range processes {
 		var tags keyValues
-		processTags(&tags, t.Resources[r].Service, data.At(r).Resource().Attributes(), raw)
+		processTags(&tags, t.Resources[r].Service, resources[r], raw)
 		processes[r] = &model.Process{ServiceName: valid(t.Resources[r].Service), Tags: tags}
 	}
-	spans := flatten(t)
-	for _, k := range byStart(t) {
-		s := &spans[k]
+	for s := range byStart(t) {
 		start, end := uint64(s.StartTimestamp()), uint64(s.EndTimestamp())
 		var tags keyValues
 		stored := s.tags(&tags, raw)

@@ -189,13 +189,11 @@ func (a *api) trace(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	notes := []string{frontend.IncompleteMessage(&c), a.fe.LargeTraceWarning(w.Header(), tenantOf(r), t)}
-	out, done := pretty(w, form.pretty)
-	e := beginEnvelope(out, &c)
+	e := beginEnvelope(pretty(w, form.pretty), &c)
 	e.Array()
 	e.trace(t, form.raw, notes...)
 	e.EndArray()
 	e.endEnvelope(0, incompleteErrors(&c))
-	done()
 }
 
 func (a *api) traces(w http.ResponseWriter, r *http.Request) {
@@ -212,8 +210,7 @@ func (a *api) traces(w http.ResponseWriter, r *http.Request) {
 	}
 	errs := incompleteErrors(&c)
 	found := 0
-	out, done := pretty(w, req.pretty)
-	e := beginEnvelope(out, &c)
+	e := beginEnvelope(pretty(w, req.pretty), &c)
 	e.Array()
 	for i, t := range whole {
 		if t == nil {
@@ -228,7 +225,6 @@ func (a *api) traces(w http.ResponseWriter, r *http.Request) {
 	}
 	e.EndArray()
 	e.endEnvelope(found, errs)
-	done()
 }
 
 // incompleteErrors returns the error entry of an incomplete answer.

@@ -2,6 +2,7 @@ package jaegerapi
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 	"strconv"
 
@@ -16,36 +17,34 @@ import (
 // attributes are sorted, and warnings are added. Times are never changed. notes are warnings about the trace;
 // empty ones are left out.
 func (e encoder) trace(t *trace.Trace, raw bool, notes ...string) {
+	resources := decodeResources(t)
 	var warn *warnings
 	if !raw {
 		t = t.Unshare()
-		warn = newWarnings(t)
+		warn = newWarnings(t, resources)
 	}
 	id := t.ID.String()
-	spans := flatten(t)
 	e.Object()
 	e.Key("traceID")
 	e.Str(id)
 	e.Key("spans")
 	e.Array()
 	process := make([]int, len(t.Resources)) // number by resource, 0 = none yet
-	var resources []int
-	for _, k := range byStart(t) {
-		s := &spans[k]
+	var numbered []int
+	for s := range byStart(t) {
 		r := int(t.Scopes[t.Spans[s.index].Scope].Resource)
 		if process[r] == 0 {
-			resources = append(resources, r)
-			process[r] = len(resources)
+			numbered = append(numbered, r)
+			process[r] = len(numbered)
 		}
 		e.span(s, id, process[r], warn)
 	}
 	e.EndArray()
 	e.Key("processes")
 	e.Object()
-	data := t.Data().ResourceSpans()
-	for k, r := range resources {
+	for k, r := range numbered {
 		e.Key("p" + strconv.Itoa(k+1))
-		e.process(t.Resources[r].Service, data.At(r).Resource().Attributes(), raw)
+		e.process(t.Resources[r].Service, resources[r], raw)
 	}
 	e.EndObject()
 	e.Key("warnings")
@@ -60,29 +59,37 @@ type span struct {
 	index int
 }
 
-// flatten lists the spans of a trace in its order.
-func flatten(t *trace.Trace) []span {
-	spans := make([]span, 0, len(t.Spans))
-	for _, rs := range t.Data().ResourceSpans().All() {
-		for _, ss := range rs.ScopeSpans().All() {
-			for _, s := range ss.Spans().All() {
-				spans = append(spans, span{s, ss.Scope(), len(spans)})
+// decodeResources returns the attributes of the resources of a trace.
+func decodeResources(t *trace.Trace) []pcommon.Map {
+	out := make([]pcommon.Map, len(t.Resources))
+	for r := range out {
+		out[r] = t.DecodeResource(r).Resource().Attributes()
+	}
+	return out
+}
+
+// byStart yields the spans of a trace in the order in which they are written: by (start, place). Each is
+// valid until the next one.
+func byStart(t *trace.Trace) iter.Seq[*span] {
+	return func(yield func(*span) bool) {
+		scopes := make([]pcommon.InstrumentationScope, len(t.Scopes))
+		for s := range scopes {
+			scopes[s] = t.DecodeScope(s).Scope()
+		}
+		order := make([]int32, len(t.Spans))
+		for i := range order {
+			order[i] = int32(i)
+		}
+		slices.SortFunc(order, func(a, b int32) int {
+			return cmp.Or(cmp.Compare(t.Spans[a].Start, t.Spans[b].Start), cmp.Compare(a, b))
+		})
+		var s span
+		for i, decoded := range t.DecodeSpans(order) {
+			if s = (span{decoded, scopes[t.Spans[i].Scope], i}); !yield(&s) {
+				return
 			}
 		}
 	}
-	return spans
-}
-
-// byStart is the order in which spans are written: by (start, place).
-func byStart(t *trace.Trace) []int {
-	order := make([]int, len(t.Spans))
-	for i := range order {
-		order[i] = i
-	}
-	slices.SortFunc(order, func(a, b int) int {
-		return cmp.Or(cmp.Compare(t.Spans[a].Start, t.Spans[b].Start), a-b)
-	})
-	return order
 }
 
 func (e encoder) process(service string, attributes pcommon.Map, raw bool) {

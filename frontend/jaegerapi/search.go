@@ -17,8 +17,9 @@ func (a *api) find(ctx context.Context, id tenant.ID, req request) ([]*trace.Tra
 	var within storage.TimeRange
 	if req.filter != nil {
 		var whole []*trace.Trace
-		c, err := a.searchFiltered(ctx, id, req, func(t *trace.Trace, s *storage.Summary) {
+		c, err := a.searchFiltered(ctx, id, req, func(t *trace.Trace, s *storage.Summary) error {
 			whole, ids = append(whole, t), append(ids, s.ID)
+			return frontend.KeepTrace(ctx, t)
 		})
 		return whole, ids, c, err
 	}
@@ -53,7 +54,10 @@ func (a *api) find(ctx context.Context, id tenant.ID, req request) ([]*trace.Tra
 // search returns the traces that a request searches for, each in a line.
 func (a *api) search(ctx context.Context, id tenant.ID, req request) (found []storage.Summary, c storage.Completeness, err error) {
 	if req.filter != nil {
-		c, err = a.searchFiltered(ctx, id, req, func(_ *trace.Trace, s *storage.Summary) { found = append(found, *s) })
+		c, err = a.searchFiltered(ctx, id, req, func(_ *trace.Trace, s *storage.Summary) error {
+			found = append(found, *s)
+			return nil
+		})
 		return found, c, err
 	}
 	found, c, err = a.q.Search(ctx, id, &req.query, req.limit)
@@ -68,7 +72,7 @@ func (a *api) search(ctx context.Context, id tenant.ID, req request) (found []st
 }
 
 // searchFiltered calls yield with the traces that match the filter of a request.
-func (a *api) searchFiltered(ctx context.Context, id tenant.ID, req request, yield func(*trace.Trace, *storage.Summary)) (storage.Completeness, error) {
+func (a *api) searchFiltered(ctx context.Context, id tenant.ID, req request, yield func(*trace.Trace, *storage.Summary) error) (storage.Completeness, error) {
 	ask := &traceql.SearchRequest{Query: req.filter.Superset(), Start: req.query.Start, End: req.query.End, Limit: req.limit}
 	return a.fe.SearchFiltered(ctx, a.q, a.ql, id, ask, req.filter.Matches, yield)
 }

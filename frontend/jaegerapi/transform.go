@@ -1,6 +1,7 @@
 package jaegerapi
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,13 +12,18 @@ import (
 
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
 // transform renders OTLP JSON that a user uploads, one entry for each trace by
 // ID. The content type does not matter.
 func (a *api) transform(w http.ResponseWriter, r *http.Request) {
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, int64(a.cfg.MaxUploadBytes)))
+	body, err := io.ReadAll(&chargedReader{Reader: http.MaxBytesReader(w, r.Body, int64(a.cfg.MaxUploadBytes)), held: memory.NewMeter(r.Context())})
+	if errors.As(err, new(*memory.FullError)) {
+		a.fail(w, r, err)
+		return
+	}
 	if err != nil {
 		var tooLarge *http.MaxBytesError
 		if errors.As(err, &tooLarge) {
@@ -39,6 +45,23 @@ func (a *api) transform(w http.ResponseWriter, r *http.Request) {
 	}
 	e.EndArray()
 	e.endEnvelope(len(traces), nil)
+}
+
+// uploadFactor is how many times its bytes an upload takes: as it came, without its envelope, decoded, as
+// protobuf and as traces.
+const uploadFactor = 5
+
+// chargedReader charges for what will be made of the bytes that it reads.
+type chargedReader struct {
+	io.Reader
+	held memory.Meter
+	read int
+}
+
+func (r *chargedReader) Read(b []byte) (int, error) {
+	n, err := r.Reader.Read(b)
+	r.read += n
+	return n, cmp.Or(r.held.Reach(uploadFactor*r.read), err)
 }
 
 // parseOTLP reads OTLP JSON. A decoder that panics on odd input must not take

@@ -1,7 +1,10 @@
 package jaegerapi
 
 import (
+	"bytes"
+	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
@@ -164,19 +167,7 @@ func (a *api) v3Traces(w http.ResponseWriter, r *http.Request) {
 // v3Answer writes traces as one OTLP JSON document under "result": IDs in
 // hexadecimal, enums as numbers.
 func (a *api) v3Answer(w http.ResponseWriter, r *http.Request, traces []*trace.Trace, raw bool, c *storage.Completeness) {
-	all := ptrace.NewTraces()
-	for _, t := range traces {
-		if t == nil {
-			continue
-		}
-		if !raw {
-			t = t.Unshare()
-		}
-		for _, rs := range t.Data().ResourceSpans().All() {
-			rs.CopyTo(all.ResourceSpans().AppendEmpty())
-		}
-	}
-	if all.ResourceSpans().Len() == 0 {
+	if !slices.ContainsFunc(traces, func(t *trace.Trace) bool { return t != nil }) {
 		err := frontend.NotFoundError(c)
 		if c.Complete() {
 			err = &frontend.Error{Code: http.StatusNotFound, Msg: "No traces found"}
@@ -185,12 +176,32 @@ func (a *api) v3Answer(w http.ResponseWriter, r *http.Request, traces []*trace.T
 		a.failV3(w, r, err)
 		return
 	}
-	b, err := (&ptrace.JSONMarshaler{}).MarshalTraces(all)
-	if err != nil {
-		a.failV3(w, r, err)
-		return
-	}
 	e := beginV3(w, c, "result")
-	e.Raw(b)
+	e.Object()
+	e.Key("resourceSpans")
+	e.Array()
+	for _, t := range traces {
+		if t == nil {
+			continue
+		}
+		if !raw {
+			t = t.Unshare()
+		}
+		for part := range t.Parts() {
+			e.Raw(resourceSpansJSON(part))
+		}
+	}
+	e.EndArray()
+	e.EndObject()
 	e.endV3()
+}
+
+// resourceSpansJSON returns the members of the list "resourceSpans" of a trace.
+func resourceSpansJSON(t *trace.Trace) []byte {
+	b, err := (&ptrace.JSONMarshaler{}).MarshalTraces(t.Data())
+	list, ok := bytes.CutPrefix(b, []byte(`{"resourceSpans":[`))
+	if err != nil || !ok { // it writes to memory, and a trace has spans
+		panic(fmt.Errorf("OTLP JSON begins with %.40q: %w", b, err))
+	}
+	return bytes.TrimSuffix(list, []byte("]}"))
 }

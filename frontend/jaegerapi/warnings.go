@@ -30,7 +30,7 @@ func (w *warnings) add(span int, format string, args ...any) {
 
 // newWarnings finds duplicate span IDs, missing parents, and spans of another host that do not lie within their
 // parent.
-func newWarnings(t *trace.Trace) *warnings {
+func newWarnings(t *trace.Trace, resources []pcommon.Map) *warnings {
 	w := &warnings{bySpan: map[int][]string{}}
 	ids := make(map[trace.SpanID]bool, len(t.Spans))
 	for i := range t.Spans {
@@ -45,16 +45,16 @@ func newWarnings(t *trace.Trace) *warnings {
 			w.add(i, "parent span ID=%s is not in the trace; skipping clock skew adjustment", p)
 		}
 	}
-	w.skew(t)
+	w.skew(t, resources)
 	return w
 }
 
 // skew computes clock skew from the roots down. A span on its parent's host has the parent's skew; for others it
 // follows from how the span lies within its parent.
-func (w *warnings) skew(t *trace.Trace) {
+func (w *warnings) skew(t *trace.Trace, resources []pcommon.Map) {
 	hosts := make([]string, len(t.Resources))
-	for r, rs := range t.Data().ResourceSpans().All() {
-		hosts[r] = hostOf(rs.Resource().Attributes())
+	for r := range hosts {
+		hosts[r] = hostOf(resources[r])
 	}
 	host := func(i int32) string { return hosts[t.Scopes[t.Spans[i].Scope].Resource] }
 

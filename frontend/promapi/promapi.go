@@ -19,7 +19,6 @@ import (
 	"github.com/clewtrace/clew/engine/promeval"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/storage/limits"
-	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/reasons"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -35,8 +34,6 @@ type Querier interface {
 
 // Options are what the API gets beside frontend.Options. All may be nil.
 type Options struct {
-	// Memory bounds what the queries hold together.
-	Memory *memory.Budget
 	// Extra is promeval.Options.Extra.
 	Extra func(context.Context, tenant.ID) promstorage.Queryable
 	// Routes are more handlers by pattern, such as "GET /prometheus/api/v1/rules", or others in place of
@@ -118,9 +115,7 @@ func (a *api) serve(e endpoint) http.HandlerFunc {
 		if err != nil {
 			panic(err) // frontend.Route has put it there
 		}
-		ctx, leave := a.opts.Memory.Account(r.Context())
-		defer leave()
-		got, err := a.ask(ctx, e, r, id)
+		got, err := a.ask(r.Context(), e, r, id)
 		if err == nil {
 			got.write(w)
 			return

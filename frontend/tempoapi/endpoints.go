@@ -9,6 +9,7 @@ import (
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/tempopb"
 	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -17,17 +18,22 @@ type answer struct {
 	tempopb.Answer
 	completeness *traceql.Completeness
 	// next continues behind the answer; empty: there is no more.
-	next string
+	next  string
+	bytes int64 // of memory
 }
 
 // endpoint reads the parameters of a request, and answers it. progress, if not nil, gets partial answers now
 // and then.
 type endpoint func(ctx context.Context, a *api, who tenant.ID, v url.Values, progress func(tempopb.Answer)) (answer, error)
 
-// run calls an endpoint, and makes its errors those of a parameter where one is wrong.
+// run calls an endpoint, and makes its errors those of a parameter where one is wrong. The request is
+// charged for the answer.
 func (a *api) run(ctx context.Context, q endpoint, who tenant.ID, v url.Values, progress func(tempopb.Answer)) (answer, error) {
 	got, err := q(ctx, a, who, v, progress)
-	return got, badRequest(err)
+	if err != nil {
+		return got, badRequest(err)
+	}
+	return got, memory.Of(ctx).Keep(got.bytes)
 }
 
 // badRequest turns an error of the engine about the request into one that names the parameter.
@@ -63,7 +69,7 @@ func search(ctx context.Context, a *api, who tenant.ID, v url.Values, progress f
 	}
 	next := encodeCursor(got.Next, queryHash(who, req.Query, false, 0), req.Start, req.End)
 	extra := tempopb.Extra{Show: show || req.Explain, Next: next, Plan: got.Plan}
-	return answer{tempopb.Search{SearchAnswer: got, Extra: extra}, &got.Completeness, next}, nil
+	return answer{tempopb.Search{SearchAnswer: got, Extra: extra}, &got.Completeness, next, got.MemoryUsed()}, nil
 }
 
 func metricsRange(ctx context.Context, a *api, who tenant.ID, v url.Values, progress func(tempopb.Answer)) (answer, error) {
@@ -100,7 +106,7 @@ func (a *api) metrics(ctx context.Context, who tenant.ID, v url.Values, instant 
 		got.Series = append(got.Series, sent.missing(got.Series)...)
 	}
 	next := encodeCursor(got.Next, queryHash(who, req.Query, instant, req.Step), req.Start, req.End)
-	return answer{as(got, tempopb.Extra{Show: show || req.Explain, Next: next, Plan: got.Plan}), &got.Completeness, next}, nil
+	return answer{as(got, tempopb.Extra{Show: show || req.Explain, Next: next, Plan: got.Plan}), &got.Completeness, next, got.MemoryUsed()}, nil
 }
 
 func tagNames(ctx context.Context, a *api, who tenant.ID, v url.Values, progress func(tempopb.Answer)) (answer, error) {
@@ -126,7 +132,7 @@ func (a *api) tagNames(ctx context.Context, who tenant.ID, v url.Values, progres
 	}
 	if req == nil {
 		got := &traceql.Completeness{}
-		return answer{as(withScopeNames(nil, intrinsic), got), got, ""}, nil
+		return answer{as(withScopeNames(nil, intrinsic), got), got, "", 0}, nil
 	}
 	render := func(n *traceql.TagNamesAnswer) tempopb.Answer {
 		return as(withScopeNames(n.Scopes, intrinsic), &n.Completeness)
@@ -136,7 +142,7 @@ func (a *api) tagNames(ctx context.Context, who tenant.ID, v url.Values, progres
 	if err != nil {
 		return answer{}, err
 	}
-	return answer{render(got), &got.Completeness, ""}, nil
+	return answer{render(got), &got.Completeness, "", got.MemoryUsed()}, nil
 }
 
 // tagValues answers with texts, for a name without a scope: tagNames has those of all scopes.
@@ -180,7 +186,7 @@ func (a *api) tagValues(ctx context.Context, who tenant.ID, v url.Values, field 
 			}
 		}
 	}
-	return answer{as(got), &got.Completeness, ""}, nil
+	return answer{as(got), &got.Completeness, "", got.MemoryUsed()}, nil
 }
 
 // unescapeName removes the escapes of a name. Some clients escape it twice.

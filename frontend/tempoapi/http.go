@@ -10,6 +10,7 @@ import (
 	"github.com/clewtrace/clew/frontend/tempopb"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -68,6 +69,11 @@ func (a *api) answer(ask endpoint) http.HandlerFunc {
 			v.Set("tagName", tag)
 		}
 		got, err := a.run(r.Context(), ask, tenantOf(r), v, nil)
+		var wire []byte
+		if err == nil && wantsProto(r) {
+			wire = tempopb.Marshal(got)
+			err = memory.Of(r.Context()).Keep(int64(cap(wire)))
+		}
 		if err != nil {
 			a.fail(w, r, err)
 			return
@@ -81,7 +87,7 @@ func (a *api) answer(ask endpoint) http.HandlerFunc {
 		h.Set("Vary", "Accept")
 		if wantsProto(r) {
 			h.Set("Content-Type", typeProto)
-			w.Write(tempopb.Marshal(got))
+			w.Write(wire)
 			return
 		}
 		if values, ok := got.Answer.(tempopb.TagValuesV2); ok && wantsLLM(r) {

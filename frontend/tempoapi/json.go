@@ -1,6 +1,8 @@
 package tempoapi
 
 import (
+	"iter"
+
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
@@ -15,10 +17,11 @@ type encoder struct{ *jsonenc.Encoder }
 // only the first scope of a batch.
 func (e encoder) batches(t *trace.Trace) {
 	e.Array()
-	for r, rs := range t.Data().ResourceSpans().All() {
-		for _, ss := range rs.ScopeSpans().All() {
+	for r := range t.Resources {
+		rs := t.DecodeResource(r)
+		for ss, spans := range t.DecodeScopes(r) {
 			e.beginResource(rs, t.Resources[r].Raw)
-			e.scopeSpans(ss)
+			e.scopeSpans(ss, spans)
 			e.endResource(rs)
 		}
 	}
@@ -28,10 +31,11 @@ func (e encoder) batches(t *trace.Trace) {
 // resourceSpans writes one entry for each resource.
 func (e encoder) resourceSpans(t *trace.Trace) {
 	e.Array()
-	for r, rs := range t.Data().ResourceSpans().All() {
+	for r := range t.Resources {
+		rs := t.DecodeResource(r)
 		e.beginResource(rs, t.Resources[r].Raw)
-		for _, ss := range rs.ScopeSpans().All() {
-			e.scopeSpans(ss)
+		for ss, spans := range t.DecodeScopes(r) {
+			e.scopeSpans(ss, spans)
 		}
 		e.endResource(rs)
 	}
@@ -56,7 +60,7 @@ func (e encoder) endResource(rs ptrace.ResourceSpans) {
 	e.EndObject()
 }
 
-func (e encoder) scopeSpans(ss ptrace.ScopeSpans) {
+func (e encoder) scopeSpans(ss ptrace.ScopeSpans, spans iter.Seq[ptrace.Span]) {
 	e.Object()
 	e.Key("scope")
 	e.Object()
@@ -67,7 +71,7 @@ func (e encoder) scopeSpans(ss ptrace.ScopeSpans) {
 	e.EndObject()
 	e.Key("spans")
 	e.Array()
-	for _, s := range ss.Spans().All() {
+	for s := range spans {
 		e.span(s)
 	}
 	e.EndArray()

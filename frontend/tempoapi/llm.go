@@ -39,7 +39,8 @@ func writeLLM(w io.Writer, t *trace.Trace, inspected int64, partial string) {
 	e.text("traceId", t.ID.String())
 	e.Key("services")
 	e.Array()
-	for _, rs := range t.Data().ResourceSpans().All() {
+	for r := range t.Resources {
+		rs := t.DecodeResource(r)
 		e.Object()
 		if name, ok := rs.Resource().Attributes().Get("service.name"); ok {
 			e.text("serviceName", name.AsString())
@@ -47,13 +48,13 @@ func writeLLM(w io.Writer, t *trace.Trace, inspected int64, partial string) {
 		e.members("resource", rs.Resource().Attributes(), "service.name")
 		e.Key("scopes")
 		e.Array()
-		for _, ss := range rs.ScopeSpans().All() {
+		for ss, spans := range t.DecodeScopes(r) {
 			e.Object()
 			e.text("name", ss.Scope().Name())
 			e.text("version", ss.Scope().Version())
 			e.Key("spans")
 			e.Array()
-			for _, s := range ss.Spans().All() {
+			for s := range spans {
 				e.span(s)
 			}
 			e.EndArray()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/tempopb"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -95,6 +96,13 @@ func (a *api) send(ctx context.Context, s grpc.ServerStream, most int, ask func(
 }
 
 func sendAll(ctx context.Context, s grpc.ServerStream, messages [][]byte) error {
+	ctx, done := memory.Step(ctx)
+	defer done()
+	for _, m := range messages {
+		if err := memory.Of(ctx).Keep(int64(cap(m))); err != nil {
+			return err
+		}
+	}
 	for _, m := range messages {
 		if err := ctx.Err(); err != nil {
 			return err

@@ -52,7 +52,7 @@ func (a *api) traceV1(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusNotFound)
 	case wantsProto(r):
 		w.Header().Set("Content-Type", typeProto)
-		w.Write(t.Wire())
+		_, _ = t.WriteTo(w) // the client is gone
 	default:
 		w.Header().Set("Content-Type", typeJSON)
 		e := encoder{jsonenc.New(w)}
@@ -97,7 +97,7 @@ func (a *api) traceV2(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Vary", "Accept")
 	if wantsProto(r) {
 		w.Header().Set("Content-Type", typeProto)
-		w.Write(responseV2(t, c.Bytes, partial))
+		writeResponseV2(w, t, c.Bytes, partial)
 		return
 	}
 	if wantsLLM(r) {
@@ -132,23 +132,22 @@ func (a *api) traceV2(w http.ResponseWriter, r *http.Request) {
 	e.Close()
 }
 
-// responseV2 is a TraceByIDResponse on the wire: trace = 1, metrics = 2 with
-// inspectedBytes = 1, status = 3, message = 4. The trace is there even if it is empty.
-func responseV2(t *trace.Trace, inspected int64, partial string) []byte {
-	var wire, metrics []byte
-	if t != nil {
-		wire = t.Wire()
+// writeResponseV2 writes a TraceByIDResponse: trace = 1, metrics = 2 with inspectedBytes = 1,
+// status = 3, message = 4. The trace is there even if it is empty.
+func writeResponseV2(w http.ResponseWriter, t *trace.Trace, inspected int64, partial string) {
+	if t == nil {
+		t = &trace.Trace{}
 	}
+	w.Write(binary.AppendUvarint([]byte{1<<3 | 2}, uint64(t.WireSize())))
+	_, _ = t.WriteTo(w) // the client is gone
+	var metrics []byte
 	if inspected > 0 {
 		metrics = binary.AppendUvarint([]byte{1 << 3}, uint64(inspected))
 	}
-	b := make([]byte, 0, len(wire)+len(partial)+32)
-	b = binary.AppendUvarint(append(b, 1<<3|2), uint64(len(wire)))
-	b = append(append(b, wire...), 2<<3|2, byte(len(metrics)))
-	b = append(b, metrics...)
+	b := append([]byte{2<<3 | 2, byte(len(metrics))}, metrics...)
 	if partial != "" {
 		b = append(b, 3<<3, 1)
 		b = append(binary.AppendUvarint(append(b, 4<<3|2), uint64(len(partial))), partial...)
 	}
-	return b
+	w.Write(b)
 }

@@ -27,6 +27,14 @@ func (e encoder) writeTrace(t *trace.Trace) {
 			clients[s.ID] = true
 		}
 	}
+	for part := range t.Parts() {
+		e.writeSpans(part, clients)
+	}
+	e.EndArray()
+}
+
+// writeSpans writes the spans of a part of a trace. clients has the IDs of all clients of the trace.
+func (e encoder) writeSpans(t *trace.Trace, clients map[trace.SpanID]bool) {
 	i := 0
 	for r, rs := range t.Data().ResourceSpans().All() {
 		for _, ss := range rs.ScopeSpans().All() {
@@ -57,7 +65,6 @@ func (e encoder) writeTrace(t *trace.Trace) {
 			}
 		}
 	}
-	e.EndArray()
 }
 
 // restore sets the tag error to its text, which the translator replaces.

@@ -185,7 +185,10 @@ func (a *api) traces(w http.ResponseWriter, r *http.Request) error {
 		var whole []*trace.Trace
 		c, err := a.fe.SearchFiltered(r.Context(), a.q, a.ql, tenantOf(r), req, func(t *trace.Trace, within storage.TimeRange) bool {
 			return !slices.ContainsFunc(lists, func(f *filter.Filter) bool { return !f.Matches(t, within) })
-		}, func(t *trace.Trace, _ *storage.Summary) { whole = append(whole, t) })
+		}, func(t *trace.Trace, _ *storage.Summary) error {
+			whole = append(whole, t)
+			return frontend.KeepTrace(r.Context(), t)
+		})
 		if err != nil {
 			return err
 		}

@@ -1,16 +1,20 @@
 package columns
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
 // Emitter writes spans as OTLP TracesData wire bytes. Spans that follow each
 // other with the same resource and scope share one ResourceSpans and one
-// ScopeSpans. Use: Reset, then for each span Begin, Attr…, Raw, End; Finish.
+// ScopeSpans, as long as that is short. Use: Reset, then for each span Begin, Attr…, Raw, End; Finish.
 type Emitter struct {
+	full               [][]byte // what comes before dst, so that no long message is copied while it grows
+	fullBytes          int
 	dst                []byte
 	resBuf, scopeBuf   []byte // body of the open ResourceSpans, ScopeSpans
 	span               []byte // body of the open Span
@@ -19,9 +23,12 @@ type Emitter struct {
 	nested, name       []byte
 }
 
+// pieceBytes is about how long the buffers of an Emitter grow.
+const pieceBytes = 256 << 10
+
 // Reset starts a new message that is appended to dst.
 func (e *Emitter) Reset(dst []byte) {
-	e.dst = dst
+	e.dst, e.full, e.fullBytes = dst, nil, 0
 	e.resBuf, e.scopeBuf, e.span = e.resBuf[:0], e.scopeBuf[:0], e.span[:0]
 	e.resOpen, e.scopeOpen = false, false
 }
@@ -41,7 +48,7 @@ type Fixed struct {
 // Begin starts a span. res and scope are any numbers that tell resources and
 // scopes apart; resRaw and scopeRaw are their wire bytes (see Set.Resource).
 func (e *Emitter) Begin(res, scope uint32, resRaw, scopeRaw []byte, f *Fixed) {
-	if !e.resOpen || res != e.res {
+	if !e.resOpen || res != e.res || len(e.resBuf)+len(e.scopeBuf) > pieceBytes+8*(len(resRaw)+len(scopeRaw)) {
 		e.closeResource()
 		e.res, e.resOpen = res, true
 		e.resBuf = append(e.resBuf[:0], resRaw...)
@@ -146,6 +153,10 @@ func (e *Emitter) closeResource() {
 		return
 	}
 	e.resOpen = false
+	if len(e.dst) >= pieceBytes/2 && len(e.dst)+len(e.resBuf)+1+binary.MaxVarintLen32 > cap(e.dst) {
+		e.full, e.fullBytes = append(e.full, e.dst), e.fullBytes+cap(e.dst)
+		e.dst = make([]byte, 0, max(pieceBytes, len(e.resBuf)+1+binary.MaxVarintLen32))
+	}
 	e.dst = binary.AppendUvarint(append(e.dst, 1<<3|2), uint64(len(e.resBuf)))
 	e.dst = append(e.dst, e.resBuf...)
 }
@@ -154,8 +165,16 @@ func (e *Emitter) closeResource() {
 func (e *Emitter) Finish() []byte {
 	e.closeResource()
 	d := e.dst
-	e.dst = nil
+	if e.full != nil {
+		d = bytes.Join(append(e.full, d), nil)
+	}
+	e.dst, e.full, e.fullBytes = nil, nil, 0
 	return d
+}
+
+// Bytes is about how much memory the message takes so far, and Finish at most.
+func (e *Emitter) Bytes() int {
+	return 2 * (e.fullBytes + len(e.dst) + len(e.resBuf) + len(e.scopeBuf))
 }
 
 func appendBytesField(b []byte, field byte, val []byte) []byte {
@@ -222,9 +241,11 @@ func (s *Set) appendSpanBytes(dst []byte, row *Row) []byte {
 }
 
 // appendTrace appends the spans of trace t, in arrival order. An error is that of the
-// context; then there is nothing new in dst.
+// context or of its account; then there is nothing new in dst.
 func (s *Set) appendTrace(ctx context.Context, e *Emitter, dst []byte, t uint32) ([]byte, error) {
 	e.Reset(dst)
+	held := memory.NewMeter(ctx)
+	defer held.Release()
 	rows := s.distinctRows(ctx, t, nil)
 	for i, r := range rows {
 		if cancelled(ctx, i) {
@@ -232,6 +253,9 @@ func (s *Set) appendTrace(ctx context.Context, e *Emitter, dst []byte, t uint32)
 		}
 		s.emit(e, s.Row(r))
 		e.End()
+		if err := held.Reach(e.Bytes()); err != nil {
+			return dst, err
+		}
 	}
 	return e.Finish(), ctx.Err()
 }

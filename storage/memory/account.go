@@ -16,6 +16,9 @@ type Account struct {
 	budget *Budget
 	share  int64 // what the query may hold however much the others do
 
+	light     bool // it has not waited for a share
+	tentative bool // it is part of an attempt that Turns makes again
+
 	mu     sync.Mutex
 	held   int64
 	closed bool
@@ -41,7 +44,7 @@ func Step(ctx context.Context) (_ context.Context, done func()) {
 	if parent == nil {
 		return ctx, func() {}
 	}
-	a := &Account{parent: parent, budget: parent.budget}
+	a := &Account{parent: parent, budget: parent.budget, tentative: parent.tentative}
 	return With(ctx, a), a.close
 }
 
@@ -59,7 +62,35 @@ func (a *Account) Charge(n int64) error {
 	if a.Try(n) {
 		return nil
 	}
-	return a.budget.full()
+	return a.budget.full(n, a.tentative)
+}
+
+// Keep is Charge for an answer that is in memory already. Queries that run do not stand in its way: they
+// end soon, and get no more until then. Other answers do.
+func (a *Account) Keep(n int64) error {
+	if a.Try(n) {
+		return nil
+	}
+	if b := a.budget; b.light.Load()+n > b.capacity() {
+		return b.full(n, a.tentative)
+	}
+	a.inherit(n)
+	return nil
+}
+
+// inherit charges what is in memory anyway, whatever the budget has left.
+func (a *Account) inherit(n int64) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	switch {
+	case a.closed:
+		return
+	case a.parent != nil:
+		a.parent.inherit(n)
+	default:
+		a.budget.taken.Add(a.ofRest(n))
+	}
+	a.add(n)
 }
 
 // AtEnd has something that outlives the step or the query let go what was charged for it, when that ends; at
@@ -106,10 +137,10 @@ func (a *Account) Try(n int64) bool {
 	switch {
 	case a.closed: // what is left of the query ends as well
 		return true
-	case a.parent != nil && !a.parent.Try(n), a.parent == nil && !a.budget.take(a.beyondShare(a.held+n)-a.beyondShare(a.held)):
+	case a.parent != nil && !a.parent.Try(n), a.parent == nil && !a.budget.take(a.ofRest(n)):
 		return false
 	}
-	a.held += n
+	a.add(n)
 	return true
 }
 
@@ -122,9 +153,9 @@ func (a *Account) Release(n int64) {
 	defer a.mu.Unlock()
 	n = min(n, a.held) // close has given everything back
 	if a.parent == nil {
-		a.budget.taken.Add(a.beyondShare(a.held-n) - a.beyondShare(a.held))
+		a.budget.taken.Add(a.ofRest(-n))
 	}
-	a.held -= n
+	a.add(-n)
 	a.parent.Release(n)
 }
 
@@ -153,16 +184,27 @@ func (a *Account) close() {
 	a.Release(a.Held())
 }
 
-func (a *Account) beyondShare(n int64) int64 { return max(0, n-a.share) }
+// ofRest is how much of n more bytes, or fewer, lies beyond the share. The caller holds mu.
+func (a *Account) ofRest(n int64) int64 { return max(0, a.held+n-a.share) - max(0, a.held-a.share) }
+
+// add notes n more bytes, or fewer. The caller holds mu.
+func (a *Account) add(n int64) {
+	if a.light {
+		a.budget.light.Add(a.ofRest(n))
+	}
+	a.held += n
+}
 
 // FullError says that queries hold as much as they may.
 type FullError struct {
-	key string
-	max setting.Bytes
+	key       string
+	max       setting.Bytes
+	wanted    int64 // what would have been taken beside the shares
+	tentative bool
 }
 
 func (e *FullError) Error() string {
-	return fmt.Sprintf("queries hold all of the %s that they may take together (%s): ask for less time or for fewer attributes, or try again when others have ended", e.max, e.key)
+	return fmt.Sprintf("queries hold all of the %s that they may take together (%s): ask for less time, or for fewer traces or attributes, or try again when others have ended", e.max, e.key)
 }
 
 // HTTPStatus is that of a process which has too much to do.

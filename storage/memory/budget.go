@@ -5,6 +5,9 @@
 // share a query takes of what is left to all, and never waits for that: queries that hold memory and wait
 // for more would wait for each other. It does less at once instead, or goes without a source, which its
 // answer names.
+//
+// A request has an Account of its own, which outlives its queries: answers count until they are sent. Work that
+// cannot do with less, such as reading a whole trace, lets go what it has and tries again, see Turns.
 package memory
 
 import (
@@ -27,6 +30,9 @@ const (
 	maxQueries = 64
 	// minShare is what reading a batch of columns takes. In a small budget fewer queries run at the same time.
 	minShare = 16 << 20
+	// lightShare is what a request may hold without being counted, about what its connection takes. So ordinary
+	// answers go out whatever others hold.
+	lightShare = 256 << 10
 )
 
 // Budget is what the queries of a process may hold together. It is safe for concurrent use. A nil *Budget
@@ -36,6 +42,7 @@ type Budget struct {
 	key              string       // that changes max
 	running          atomic.Int64 // queries with a share
 	taken            atomic.Int64 // of the rest
+	light            atomic.Int64 // of that, by accounts that have not waited for a share
 	queue            *fairqueue.Queue
 	parts            parts
 	unused           func() int64
@@ -85,19 +92,16 @@ func (b *Budget) Enter(ctx context.Context, id tenant.ID) (_ context.Context, le
 	if b == nil {
 		return ctx, func() {}, nil
 	}
-	began, wait := time.Now(), ctx
-	if deadline, ok := ctx.Deadline(); ok {
-		var cancel context.CancelFunc
-		wait, cancel = context.WithTimeout(ctx, deadline.Sub(began)/2)
-		defer cancel()
-	}
+	began := time.Now()
+	wait, cancel := WithHalfTheTime(ctx)
+	defer cancel()
 	next, err := b.queue.Enter(wait, id)
 	b.waits.Observe(time.Since(began).Seconds())
 	switch {
 	case ctx.Err() != nil && err != nil:
 		return ctx, nil, fmt.Errorf("wait for memory: %w", context.Cause(ctx))
 	case err != nil:
-		return ctx, nil, b.full()
+		return ctx, nil, b.full(0, false)
 	}
 	b.running.Add(1)
 	a := &Account{budget: b, share: b.share}
@@ -108,26 +112,53 @@ func (b *Budget) Enter(ctx context.Context, id tenant.ID) (_ context.Context, le
 	}, nil
 }
 
-// Account returns the context of a query that begins at once, as it takes little: it has no share.
+// WithHalfTheTime is the context of a step of a query. It ends when half of the time is over
+// that the query still has: whatever hangs, there is time left to answer from what
+// could be read, and to name what could not.
+func WithHalfTheTime(ctx context.Context) (context.Context, context.CancelFunc) {
+	deadline, ok := ctx.Deadline()
+	if !ok {
+		return context.WithCancel(ctx)
+	}
+	return context.WithTimeout(ctx, time.Until(deadline)/2)
+}
+
+// Account returns the context of a query that begins at once, as it mostly takes little: it has no share.
 func (b *Budget) Account(ctx context.Context) (_ context.Context, leave func()) {
+	return b.atOnce(ctx, 0)
+}
+
+// Request is Account for what a client waits for, from its arrival until it is answered. A little is always there
+// for it.
+func (b *Budget) Request(ctx context.Context) (_ context.Context, leave func()) {
+	return b.atOnce(ctx, lightShare)
+}
+
+func (b *Budget) atOnce(ctx context.Context, share int64) (_ context.Context, leave func()) {
 	if b == nil {
 		return ctx, func() {}
 	}
-	a := &Account{budget: b}
+	outer := Of(ctx)
+	a := &Account{budget: b, share: share, light: true, tentative: outer != nil && outer.tentative}
 	return With(ctx, a), a.close
 }
 
-// full counts a refusal, and returns its error.
-func (b *Budget) full() error {
-	b.refusals.Inc()
-	return &FullError{b.key, setting.Bytes(b.max)}
+// full returns the error for so many bytes that could not be had, and counts it unless Turns tries again.
+func (b *Budget) full(n int64, tentative bool) error {
+	if !tentative {
+		b.refusals.Inc()
+	}
+	return &FullError{key: b.key, max: setting.Bytes(b.max), wanted: b.taken.Load() + n, tentative: tentative}
 }
+
+// capacity is what may be taken beside the shares, at the moment.
+func (b *Budget) capacity() int64 { return b.rest + max(0, b.unused()/2) }
 
 // take takes bytes of the rest, if there are so many.
 func (b *Budget) take(n int64) bool {
 	for {
 		taken := b.taken.Load()
-		if n > b.rest-taken && n > b.rest+max(0, b.unused()/2)-taken {
+		if n > b.rest-taken && n > b.capacity()-taken {
 			return n <= 0
 		}
 		if b.taken.CompareAndSwap(taken, taken+n) {

@@ -85,11 +85,3 @@ func (a *Account) ReleaseParts(of func(key any) bool) {
 		}
 	}
 }
-
-// inherit charges what is in memory anyway, whatever the budget has left.
-func (a *Account) inherit(n int64) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.budget.taken.Add(a.beyondShare(a.held+n) - a.beyondShare(a.held))
-	a.held += n
-}

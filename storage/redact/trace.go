@@ -6,6 +6,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -33,7 +34,11 @@ func (r *Reader) Trace(ctx context.Context, t *trace.Trace) (*trace.Trace, error
 	if len(w.out) == 0 {
 		return t, nil
 	}
-	return trace.AssembleFor(ctx, t.Only(keep).Wire(), w.out)
+	seen := t.Only(keep)
+	if err := memory.Of(ctx).Charge(int64(seen.WireSize() + cap(w.out))); err != nil {
+		return nil, err
+	}
+	return trace.AssembleFor(ctx, seen.Wire(), w.out)
 }
 
 // writer writes spans of which little is left, as OTLP TracesData.

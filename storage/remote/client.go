@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -10,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/remote/remotepb"
 	"github.com/clewtrace/clew/storage/rpc"
 	"github.com/clewtrace/clew/storage/trace"
@@ -97,6 +99,9 @@ func (s *source) Fragment(ctx context.Context, dst []byte, id trace.ID) ([]byte,
 	if err != nil || len(found) == 0 {
 		return dst, false, err
 	}
+	if len(dst) == 0 {
+		return found[0], true, nil
+	}
 	return append(dst, found[0]...), true, nil
 }
 
@@ -108,9 +113,21 @@ func (s *source) Fragments(ctx context.Context, ids []trace.ID) (out [][]byte, e
 	if err != nil {
 		return nil, rpc.Reason(err)
 	}
+	held, size := memory.NewMeter(ctx), 0
+	defer held.Release()
+	var pieces [][]byte // of the last trace
+	endTrace := func() {
+		if len(pieces) == 1 {
+			out = append(out, pieces[0])
+		} else if len(pieces) > 1 {
+			out = append(out, bytes.Join(pieces, nil))
+		}
+		pieces = nil
+	}
 	for last := -1; ; {
 		r, err := stream.Recv()
 		if errors.Is(err, io.EOF) {
+			endTrace()
 			return out, nil
 		}
 		if err != nil {
@@ -120,9 +137,13 @@ func (s *source) Fragments(ctx context.Context, ids []trace.ID) (out [][]byte, e
 			if n < last || n >= len(ids) {
 				return nil, badMessage("trace %d of %d behind trace %d", n, len(ids), last)
 			}
-			out, last = append(out, nil), n
+			endTrace()
+			last = n
 		}
-		out[len(out)-1] = append(out[len(out)-1], r.GetSpans()...)
+		pieces, size = append(pieces, r.GetSpans()), size+len(r.GetSpans())
+		if err := held.Reach(2 * size); err != nil {
+			return nil, err
+		}
 	}
 }
 

@@ -2,6 +2,7 @@ package remote
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc"
@@ -9,7 +10,9 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/remote/remotepb"
+	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -25,23 +28,39 @@ func (s *Server) Fragment(m *remotepb.FragmentRequest, stream grpc.ServerStreami
 		return bad(err)
 	}
 	for i, id := range ids {
-		spans, found, err := src.Fragment(stream.Context(), nil, id)
-		if err != nil {
+		if err := s.sendFragment(stream, src, id, uint32(i)); err != nil {
 			return err
-		}
-		for found {
-			n := min(len(spans), maxPiece)
-			if err := stream.Send(&remotepb.FragmentResponse{Spans: spans[:n], Nth: uint32(i)}); err != nil {
-				return err
-			}
-			spans = spans[n:]
-			found = len(spans) > 0
 		}
 	}
 	return nil
 }
 
-// maxPiece is how many bytes of a trace, or about how many of columns, one message has.
+// sendFragment sends what a source has of a trace, when there is room for it.
+func (s *Server) sendFragment(stream grpc.ServerStreamingServer[remotepb.FragmentResponse], src storage.Source, id trace.ID, nth uint32) error {
+	ctx, leave := s.budget.Request(stream.Context())
+	defer leave()
+	var spans []byte
+	err := s.turns.Do(ctx, tenant.Single, func(ctx context.Context) (err error) { // queriers have let tenants take turns
+		if spans, _, err = src.Fragment(ctx, nil, id); err == nil {
+			err = memory.Of(ctx).Charge(int64(cap(spans) + min(len(spans), 2*fragmentPiece)))
+		}
+		if err != nil {
+			spans = nil
+		}
+		return err
+	})
+	for piece := range slices.Chunk(spans, fragmentPiece) {
+		if err := stream.Send(&remotepb.FragmentResponse{Spans: piece, Nth: nth}); err != nil {
+			return err
+		}
+	}
+	return err
+}
+
+// fragmentPiece is how many bytes of a trace one message has. With its other fields it fits a buffer of 1 MiB.
+const fragmentPiece = 1<<20 - 64
+
+// maxPiece is about how many bytes of columns one message has.
 const maxPiece = 4 << 20
 
 // Search implements remotepb.SourcesServer.

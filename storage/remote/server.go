@@ -19,6 +19,7 @@ type Server struct {
 	remotepb.UnimplementedSourcesServer
 	evaluate Evaluate
 	budget   *memory.Budget
+	turns    *memory.Turns         // of whole traces
 	slots    *storage.ComputeSlots // of all queries: an ingester has other things to do
 	// longSlots are for requests about many batches, so that no search waits for these.
 	longSlots *storage.ComputeSlots
@@ -33,7 +34,7 @@ type Evaluate func(ctx context.Context, batches []storage.Batch, ask []byte) ([]
 // NewServer returns a server without sources. If evaluate is nil, queries are evaluated
 // by those who have them; so are those for which the budget, which may be nil, has no room.
 func NewServer(evaluate Evaluate, budget *memory.Budget) *Server {
-	return &Server{evaluate: evaluate, budget: budget, slots: storage.NewComputeSlots(), longSlots: storage.NewComputeSlots(), sessions: map[uint64]*session{}}
+	return &Server{evaluate: evaluate, budget: budget, turns: memory.NewTurns(), slots: storage.NewComputeSlots(), longSlots: storage.NewComputeSlots(), sessions: map[uint64]*session{}}
 }
 
 // Register adds the service to s, which must have been made with the options of an

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/clewtrace/clew/storage/memory"
 )
 
 // Assemble makes one whole trace of fragments, each the OTLP TracesData wire
@@ -25,7 +27,8 @@ func Assemble(fragments ...[]byte) (*Trace, error) {
 }
 
 // AssembleFor is Assemble for a client that may leave meanwhile: it ends soon after ctx,
-// with its error. A million spans take a second or more.
+// with its error. A million spans take a second or more. What the trace takes beside its fragments
+// is charged to the account of ctx.
 func AssembleFor(ctx context.Context, fragments ...[]byte) (*Trace, error) {
 	a := assembly{ctx: ctx}
 	if err := a.addAll(fragments); err != nil {
@@ -39,7 +42,15 @@ func AssembleFor(ctx context.Context, fragments ...[]byte) (*Trace, error) {
 			return nil, fmt.Errorf("assemble trace %s: span %s belongs to trace %s", a.spans[0].trace, a.spans[i].ID, a.spans[i].trace)
 		}
 	}
-	return a.assemble(pointers(a.spans))
+	t, err := a.assemble(pointers(a.spans))
+	if err != nil {
+		return nil, err
+	}
+	t.bytes = a.charged
+	for _, b := range fragments {
+		t.bytes += int64(cap(b))
+	}
+	return t, nil
 }
 
 // AssembleAll is Assemble for fragments that hold any number of traces; the
@@ -97,6 +108,21 @@ type assembly struct {
 	ctx               context.Context
 	spans             []piece
 	resources, scopes envelopes
+	charged           int64
+}
+
+const (
+	// spanBytes is what a span takes beside its wire form: as a Span, and as a piece or while it is written.
+	spanBytes = 256
+	// usualEnvelopes is how many distinct resources, and scopes, take too little to be counted.
+	usualEnvelopes = 64
+	// An envelope takes envelopeBytes, and envelopeFactor times its wire form: here, or decoded.
+	envelopeBytes, envelopeFactor = 512, 3
+)
+
+func (a *assembly) charge(n int) error {
+	a.charged += int64(n)
+	return memory.Of(a.ctx).Charge(int64(n))
 }
 
 type envelopes struct {
@@ -105,9 +131,14 @@ type envelopes struct {
 	byRaw map[string]int32
 }
 
-func (e *envelopes) intern(raw []byte) (int32, error) {
+func (a *assembly) intern(e *envelopes, raw []byte) (int32, error) {
 	if i, ok := e.byRaw[string(raw)]; ok {
 		return i, nil
+	}
+	if len(e.all) >= usualEnvelopes {
+		if err := a.charge(envelopeBytes + envelopeFactor*len(raw)); err != nil {
+			return 0, err
+		}
 	}
 	h, err := contentHash(raw, e.m)
 	if err != nil {
@@ -127,12 +158,34 @@ func (e *envelopes) intern(raw []byte) (int32, error) {
 
 func (a *assembly) addAll(fragments [][]byte) error {
 	a.resources.m, a.scopes.m = resourceSpansMessage, scopeSpansMessage
+	spans := 0
+	for _, b := range fragments {
+		spans += countNested(b, 1, 2, 2)
+	}
+	if err := a.charge(spans * spanBytes); err != nil {
+		return err
+	}
+	a.spans = make([]piece, 0, spans)
 	for i, b := range fragments {
 		if err := a.add(b); err != nil {
 			return fmt.Errorf("fragment %d of %d bytes: %w", i, len(b), err)
 		}
 	}
 	return nil
+}
+
+// countNested counts the messages at a path of field numbers, as far as b is sound.
+func countNested(b []byte, path ...int) (n int) {
+	if len(path) == 0 {
+		return 1
+	}
+	_ = eachField(b, func(f Field) error { // damage is named when it is read
+		if int(f.Num) == path[0] && f.Wire == 2 {
+			n += countNested(f.Data, path[1:]...)
+		}
+		return nil
+	})
+	return n
 }
 
 func (a *assembly) add(tracesData []byte) error {
@@ -146,7 +199,7 @@ func (a *assembly) add(tracesData []byte) error {
 				return nil
 			}
 			if resource < 0 {
-				if resource, err = a.resources.intern(withEnvelope(withoutChildren(f.Data))); err != nil {
+				if resource, err = a.intern(&a.resources, withEnvelope(withoutChildren(f.Data))); err != nil {
 					return err
 				}
 			}
@@ -156,7 +209,7 @@ func (a *assembly) add(tracesData []byte) error {
 					return nil
 				}
 				if scope < 0 {
-					if scope, err = a.scopes.intern(withEnvelope(withoutChildren(g.Data))); err != nil {
+					if scope, err = a.intern(&a.scopes, withEnvelope(withoutChildren(g.Data))); err != nil {
 						return err
 					}
 				}

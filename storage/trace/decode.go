@@ -1,6 +1,8 @@
 package trace
 
 import (
+	"iter"
+
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 )
@@ -9,69 +11,141 @@ import (
 // is no OTLP; its value says what was left out.
 const UndecodedAttribute = "clew.undecoded"
 
-// Data returns the trace decoded: resources, scopes and spans in the order of
-// the Trace. It is decoded at the first call and must not be written to.
+// Data returns the trace decoded: resources, scopes and spans in the order of the Trace. That takes
+// several times the memory of the trace, so it is for few spans: see Parts and DecodeSpans.
 //
 // Fields that are unknown to this version of OTLP are in Wire only. A span that
 // cannot be decoded keeps its IDs, name, kind, times and status code and gets
 // UndecodedAttribute: one odd span does not make a trace unreadable.
 func (t *Trace) Data() ptrace.Traces {
-	t.decode.Do(func() {
-		td, err := (&ptrace.ProtoUnmarshaler{}).UnmarshalTraces(t.Wire())
-		if err != nil {
-			td = t.decodeEachPart()
-		}
-		td.MarkReadOnly()
-		t.data = td
-	})
-	return t.data
-}
-
-// decodeEachPart decodes what can be decoded, each part by itself.
-func (t *Trace) decodeEachPart() ptrace.Traces {
-	td := ptrace.NewTraces()
+	td, err := (&ptrace.ProtoUnmarshaler{}).UnmarshalTraces(t.Wire())
+	if err == nil {
+		return td
+	}
+	td = ptrace.NewTraces()
 	for r := range t.Resources {
-		res := &t.Resources[r]
 		rs := td.ResourceSpans().AppendEmpty()
-		if one, ok := decodeOne(appendMessageField(nil, 1, res.Raw)); ok {
-			one.CopyTo(rs)
-		} else {
-			rs.Resource().Attributes().PutStr("service.name", res.Service)
-			rs.Resource().Attributes().PutStr(UndecodedAttribute, "resource")
-		}
-		for s := res.First; s < res.End; s++ {
-			t.decodeScope(&t.Scopes[s], rs.ScopeSpans().AppendEmpty())
+		t.DecodeResource(r).MoveTo(rs)
+		for scope, spans := range t.DecodeScopes(r) {
+			ss := rs.ScopeSpans().AppendEmpty()
+			scope.MoveTo(ss)
+			for s := range spans {
+				s.MoveTo(ss.Spans().AppendEmpty())
+			}
 		}
 	}
 	return td
 }
 
-func (t *Trace) decodeScope(scope *Scope, ss ptrace.ScopeSpans) {
-	wrap := func(scopeSpans []byte) []byte {
-		return appendMessageField(nil, 1, appendMessageField(nil, 2, scopeSpans))
+// DecodeResource returns t.Resources[r] as Data has it, without its scopes.
+func (t *Trace) DecodeResource(r int) ptrace.ResourceSpans {
+	rs, ok := decodeOne(appendMessageField(nil, 1, t.Resources[r].Raw))
+	if !ok {
+		rs = ptrace.NewResourceSpans()
+		rs.Resource().Attributes().PutStr("service.name", t.Resources[r].Service)
+		rs.Resource().Attributes().PutStr(UndecodedAttribute, "resource")
 	}
-	if one, ok := decodeOne(wrap(scope.Raw)); ok {
-		one.ScopeSpans().At(0).CopyTo(ss)
-	} else {
-		ss.Scope().Attributes().PutStr(UndecodedAttribute, "scope")
+	return rs
+}
+
+// DecodeScope returns t.Scopes[s] as Data has it, without its spans.
+func (t *Trace) DecodeScope(s int) ptrace.ScopeSpans {
+	raw := t.Scopes[s].Raw
+	rs, ok := decodeOne(append(inScope(len(raw)), raw...))
+	if ok {
+		return rs.ScopeSpans().At(0)
 	}
-	for i := scope.First; i < scope.End; i++ {
-		s := &t.Spans[i]
-		dest := ss.Spans().AppendEmpty()
-		if one, ok := decodeOne(wrap(appendMessageField(nil, 2, s.Raw))); ok {
-			one.ScopeSpans().At(0).Spans().At(0).CopyTo(dest)
-			continue
+	ss := ptrace.NewScopeSpans()
+	ss.Scope().Attributes().PutStr(UndecodedAttribute, "scope")
+	return ss
+}
+
+// DecodeScopes yields the scopes of t.Resources[r], each without its spans and beside them.
+func (t *Trace) DecodeScopes(r int) iter.Seq2[ptrace.ScopeSpans, iter.Seq[ptrace.Span]] {
+	return func(yield func(ptrace.ScopeSpans, iter.Seq[ptrace.Span]) bool) {
+		for s := t.Resources[r].First; s < t.Resources[r].End; s++ {
+			if !yield(t.DecodeScope(int(s)), t.spansOf(&t.Scopes[s])) {
+				return
+			}
 		}
-		dest.SetTraceID([16]byte(t.ID))
-		dest.SetSpanID([8]byte(s.ID))
-		dest.SetParentSpanID([8]byte(s.Parent))
-		dest.SetName(s.Name())
-		dest.SetKind(ptrace.SpanKind(s.Kind))
-		dest.SetStartTimestamp(pcommon.Timestamp(s.Start))
-		dest.SetEndTimestamp(pcommon.Timestamp(s.End))
-		dest.Status().SetCode(ptrace.StatusCode(s.Status))
-		dest.Attributes().PutStr(UndecodedAttribute, "attributes, events, links, status message")
 	}
+}
+
+func (t *Trace) spansOf(scope *Scope) iter.Seq[ptrace.Span] {
+	return func(yield func(ptrace.Span) bool) {
+		places := make([]int32, scope.End-scope.First)
+		for i := range places {
+			places[i] = scope.First + int32(i)
+		}
+		for _, s := range t.DecodeSpans(places) {
+			if !yield(s) {
+				return
+			}
+		}
+	}
+}
+
+// decodedAtOnce is about how many bytes of spans DecodeSpans decodes together.
+const decodedAtOnce = 64 << 10
+
+// DecodeSpans yields the spans at some places of t.Spans as Data has them, with their places. It decodes a few
+// at a time, so a trace of any size takes little memory.
+func (t *Trace) DecodeSpans(places []int32) iter.Seq2[int, ptrace.Span] {
+	return func(yield func(int, ptrace.Span) bool) {
+		for rest := places; len(rest) > 0; {
+			n := 0
+			for size := 0; n < len(rest) && size < decodedAtOnce; n++ {
+				size += len(t.Spans[rest[n]].Raw)
+			}
+			spans, ok := t.decodeTogether(rest[:n])
+			for k, i := range rest[:n] {
+				if ok && !yield(int(i), spans.At(k)) || !ok && !yield(int(i), t.decodeAlone(i)) {
+					return
+				}
+			}
+			rest = rest[n:]
+		}
+	}
+}
+
+// decodeTogether decodes some spans. ok is false if one of them is no OTLP.
+func (t *Trace) decodeTogether(places []int32) (spans ptrace.SpanSlice, ok bool) {
+	size := 0
+	for _, i := range places {
+		size += fieldSize(len(t.Spans[i].Raw))
+	}
+	wire := inScope(size)
+	for _, i := range places {
+		wire = appendMessageField(wire, 2, t.Spans[i].Raw)
+	}
+	rs, ok := decodeOne(wire)
+	if !ok {
+		return spans, false
+	}
+	return rs.ScopeSpans().At(0).Spans(), true
+}
+
+// decodeAlone decodes a span, or returns what is known of it without that.
+func (t *Trace) decodeAlone(i int32) ptrace.Span {
+	if one, ok := t.decodeTogether([]int32{i}); ok {
+		return one.At(0)
+	}
+	s, out := &t.Spans[i], ptrace.NewSpan()
+	out.SetTraceID([16]byte(t.ID))
+	out.SetSpanID([8]byte(s.ID))
+	out.SetParentSpanID([8]byte(s.Parent))
+	out.SetName(s.Name())
+	out.SetKind(ptrace.SpanKind(s.Kind))
+	out.SetStartTimestamp(pcommon.Timestamp(s.Start))
+	out.SetEndTimestamp(pcommon.Timestamp(s.End))
+	out.Status().SetCode(ptrace.StatusCode(s.Status))
+	out.Attributes().PutStr(UndecodedAttribute, "attributes, events, links, status message")
+	return out
+}
+
+// inScope begins a TracesData that has nothing but a ScopeSpans of so many bytes.
+func inScope(size int) []byte {
+	return appendHeader(appendHeader(make([]byte, 0, fieldSize(fieldSize(size))), 1, fieldSize(size)), 2, size)
 }
 
 func decodeOne(tracesData []byte) (ptrace.ResourceSpans, bool) {

@@ -1,36 +1,48 @@
 package trace
 
+import (
+	"slices"
+)
+
 // Only returns the trace with the spans for which keep is true, by their places in
 // t.Spans, in the order that they have there. Scopes and resources without a span are
 // left out. t itself does not change, and is returned if all spans are kept.
 func (t *Trace) Only(keep []bool) *Trace {
+	if !slices.Contains(keep, false) {
+		return t
+	}
+	return t.only(0, len(t.Spans), func(i int) bool { return keep[i] })
+}
+
+// slice is Only for t.Spans[from:to].
+func (t *Trace) slice(from, to int) *Trace {
+	if to-from == len(t.Spans) {
+		return t
+	}
+	return t.only(from, to, func(int) bool { return true })
+}
+
+// only is Only of t.Spans[from:to].
+func (t *Trace) only(from, to int, keep func(int) bool) *Trace {
 	out := &Trace{ID: t.ID}
-	resource := int32(-1) // the last that has a span
-	for s := range t.Scopes {
-		scope := t.Scopes[s]
-		first := int32(len(out.Spans))
-		for i := scope.First; i < scope.End; i++ {
-			if keep[i] {
-				span := t.Spans[i]
-				span.Scope = int32(len(out.Scopes))
-				out.Spans = append(out.Spans, span)
-			}
-		}
-		if int(first) == len(out.Spans) {
+	scope, resource := int32(-1), int32(-1) // of the last span that is kept, in t
+	for i := from; i < to; i++ {
+		span := t.Spans[i]
+		if !keep(i) {
 			continue
 		}
-		if scope.Resource != resource {
-			resource = scope.Resource
-			r := t.Resources[resource]
-			r.First = int32(len(out.Scopes))
-			out.Resources = append(out.Resources, r)
+		if span.Scope != scope {
+			scope = span.Scope
+			if r := t.Scopes[scope].Resource; r != resource {
+				resource = r
+				out.Resources = append(out.Resources, Resource{Raw: t.Resources[r].Raw, Service: t.Resources[r].Service, First: int32(len(out.Scopes))})
+			}
+			out.Scopes = append(out.Scopes, Scope{Raw: t.Scopes[scope].Raw, Resource: int32(len(out.Resources) - 1), First: int32(len(out.Spans))})
+			out.Resources[len(out.Resources)-1].End = int32(len(out.Scopes))
 		}
-		scope.First, scope.End, scope.Resource = first, int32(len(out.Spans)), int32(len(out.Resources)-1)
-		out.Scopes = append(out.Scopes, scope)
-		out.Resources[scope.Resource].End = int32(len(out.Scopes))
-	}
-	if len(out.Spans) == len(t.Spans) {
-		return t
+		span.Scope = int32(len(out.Scopes) - 1)
+		out.Spans = append(out.Spans, span)
+		out.Scopes[span.Scope].End = int32(len(out.Spans))
 	}
 	return out
 }

@@ -1,11 +1,15 @@
 package trace
 
+import (
+	"iter"
+)
+
 // EachPart calls yield with the trace as one TracesData or, if that is longer than most
 // bytes, as several with some of the spans each. Only a part with a single span may be
 // longer.
 func (t *Trace) EachPart(most int, yield func([]byte) error) error {
-	if wire := t.Wire(); len(wire) <= most {
-		return yield(wire)
+	if t.WireSize() <= most {
+		return yield(t.Wire())
 	}
 	const headers = 3 * 6 // of a resource, its scope, and the length of both
 	var part []byte
@@ -39,4 +43,22 @@ func (t *Trace) EachPart(most int, yield func([]byte) error) error {
 		}
 	}
 	return yield(part)
+}
+
+// partBytes is about how many bytes of spans one of Parts has.
+const partBytes = 1 << 20
+
+// Parts yields the trace in parts that can be decoded as a whole, in the order of its spans. Most traces
+// are one.
+func (t *Trace) Parts() iter.Seq[*Trace] {
+	return func(yield func(*Trace) bool) {
+		for from, to := 0, 0; from < len(t.Spans); from = to {
+			for size := 0; to < len(t.Spans) && size < partBytes; to++ {
+				size += len(t.Spans[to].Raw)
+			}
+			if !yield(t.slice(from, to)) {
+				return
+			}
+		}
+	}
 }

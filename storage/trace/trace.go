@@ -1,18 +1,11 @@
 package trace
 
-import (
-	"encoding/binary"
-	"sync"
-
-	"go.opentelemetry.io/collector/pdata/ptrace"
-)
-
 // Trace is one whole trace: every distinct span once, in an order that is a
 // function of the set of spans alone. It is made by Assemble and never changes;
 // it may be read by many goroutines at once.
 //
 // The spans stay on the wire, so that nothing a client sent is lost, and are
-// decoded as a whole only if somebody asks for Data. Resources, scopes and states
+// decoded only for whoever asks. Resources, scopes and states
 // of spans that nobody sent are there, empty, which means the same: Tempo and Jaeger
 // write them always, and clients such as Grafana read them unchecked.
 type Trace struct {
@@ -24,9 +17,11 @@ type Trace struct {
 	Scopes    []Scope
 	Spans     []Span
 
-	decode sync.Once
-	data   ptrace.Traces
+	bytes int64
 }
+
+// Bytes is about how much memory a trace of AssembleFor takes with its fragments, also while it is written.
+func (t *Trace) Bytes() int64 { return t.bytes }
 
 // Resource is a resource with its schema URL.
 type Resource struct {
@@ -70,68 +65,6 @@ func (s *Span) Name() string { return string(s.name) }
 
 // Service returns the service name of a span of t.
 func (t *Trace) Service(s *Span) string { return t.Resources[t.Scopes[s.Scope].Resource].Service }
-
-// AppendWire appends the trace as OTLP TracesData: one resource_spans for each
-// resource, one scope_spans in it for each scope.
-func (t *Trace) AppendWire(dst []byte) []byte {
-	for r := range t.Resources {
-		dst = t.appendResource(dst, r)
-	}
-	return dst
-}
-
-// Wire returns the trace as OTLP TracesData.
-func (t *Trace) Wire() []byte {
-	size := 0
-	for i := range t.Spans {
-		size += len(t.Spans[i].Raw) + 6
-	}
-	return t.AppendWire(make([]byte, 0, size+512*len(t.Scopes)))
-}
-
-func (t *Trace) appendResource(dst []byte, r int) []byte {
-	res := &t.Resources[r]
-	size := len(res.Raw)
-	for s := res.First; s < res.End; s++ {
-		size += fieldSize(t.scopeSize(int(s)))
-	}
-	dst = appendHeader(dst, 1, size)
-	dst = append(dst, res.Raw...)
-	for s := res.First; s < res.End; s++ {
-		scope := &t.Scopes[s]
-		dst = appendHeader(dst, 2, t.scopeSize(int(s)))
-		dst = append(dst, scope.Raw...)
-		for i := scope.First; i < scope.End; i++ {
-			dst = appendHeader(dst, 2, len(t.Spans[i].Raw))
-			dst = append(dst, t.Spans[i].Raw...)
-		}
-	}
-	return dst
-}
-
-func (t *Trace) scopeSize(s int) int {
-	scope := &t.Scopes[s]
-	size := len(scope.Raw)
-	for i := scope.First; i < scope.End; i++ {
-		size += fieldSize(len(t.Spans[i].Raw))
-	}
-	return size
-}
-
-// appendHeader appends tag and length of a length-delimited field with a
-// number below 16.
-func appendHeader(dst []byte, num byte, length int) []byte {
-	return binary.AppendUvarint(append(dst, num<<3|2), uint64(length))
-}
-
-// fieldSize is the size of a field of n bytes with its header.
-func fieldSize(n int) int {
-	size := 2 + n
-	for v := n; v >= 0x80; v >>= 7 {
-		size++
-	}
-	return size
-}
 
 // Nodes appends what the tree of t is built from, in the order of Spans.
 func (t *Trace) Nodes(dst []Node) []Node {

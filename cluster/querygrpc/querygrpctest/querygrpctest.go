@@ -21,7 +21,7 @@ func Serve(t testing.TB, q querygrpc.Querier) (*grpc.ClientConn, *grpc.Server) {
 	}
 	n := rpc.New(rpc.Options{MaxMessage: 4 << 20})
 	s := grpc.NewServer(n.ServerOptions()...)
-	querygrpc.Register(s, q, slog.New(slog.DiscardHandler))
+	querygrpc.Register(s, q, nil, slog.New(slog.DiscardHandler))
 	go func() { _ = s.Serve(l) }()
 	conn, err := n.Dial(l.Addr().String())
 	if err != nil {

@@ -84,9 +84,10 @@ func (f *Filter) Superset() *traceql.Query {
 
 // Matches reports whether the trace has a matching span that starts within a time range.
 func (f *Filter) Matches(t *trace.Trace, within storage.TimeRange) bool {
-	for r, rs := range t.Data().ResourceSpans().All() {
-		for _, ss := range rs.ScopeSpans().All() {
-			for _, s := range ss.Spans().All() {
+	for r := range t.Resources {
+		rs := t.DecodeResource(r)
+		for ss, spans := range t.DecodeScopes(r) {
+			for s := range spans {
 				start := uint64(s.StartTimestamp())
 				if start < within.Start || within.End != 0 && start >= within.End {
 					continue

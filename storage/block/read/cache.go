@@ -10,6 +10,7 @@ import (
 	"github.com/dgraph-io/ristretto/v2"
 	"github.com/oklog/ulid/v2"
 	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/memory"
@@ -28,6 +29,7 @@ const DefaultCacheBytes = 256 << 20
 // So a search through many columns pushes out other columns, and never filters or
 // indexes.
 type Cache struct {
+	decoders   *semaphore.Weighted // see newDecoders
 	partitions [numPartitions]*ristretto.Cache[uint64, *cacheEntry]
 	seed       maphash.Seed
 	metrics    *cacheMetrics
@@ -112,7 +114,7 @@ func NewCache(bytes int64, reg prometheus.Registerer) (*Cache, error) {
 	if bytes <= 0 {
 		return nil, fmt.Errorf("block cache of %d bytes: want more than none", bytes)
 	}
-	c := &Cache{seed: maphash.MakeSeed(), metrics: newCacheMetrics(reg), flights: map[cacheKey]*flight{}}
+	c := &Cache{decoders: newDecoders(), seed: maphash.MakeSeed(), metrics: newCacheMetrics(reg), flights: map[cacheKey]*flight{}}
 	for i := range c.partitions {
 		share := max(bytes/8*partitionShares[i], 1)
 		store, err := ristretto.NewCache(&ristretto.Config[uint64, *cacheEntry]{

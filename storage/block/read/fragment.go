@@ -4,8 +4,11 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"runtime"
 	"sort"
 	"sync"
+
+	"golang.org/x/sync/semaphore"
 
 	"github.com/clewtrace/clew/storage/block/bloom"
 	"github.com/clewtrace/clew/storage/block/index"
@@ -13,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/block/vector"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -34,15 +38,13 @@ func (b *Block) Fragment(ctx context.Context, dst []byte, id trace.ID) (out []by
 }
 
 func (b *Block) fragment(ctx context.Context, dst []byte, id trace.ID, want meta.Kinds) (out []byte, found bool, err error) {
-	f := traceReaders.Get().(*traceReader)
-	defer traceReaders.Put(f)
 	for n := range b.meta.Blooms {
 		if !b.meta.MayHold(n, &id, want) {
 			continue
 		}
 		groups, err := b.locate(ctx, n, &id, want)
 		if err == nil && len(groups) > 0 {
-			out, found, err = f.read(ctx, dst, b, groups, id)
+			out, found, err = b.readTrace(ctx, dst, groups, id)
 		}
 		if found || err != nil {
 			return out, found, err
@@ -51,49 +53,107 @@ func (b *Block) fragment(ctx context.Context, dst []byte, id trace.ID, want meta
 	return dst, false, nil
 }
 
-var traceReaders = sync.Pool{New: func() any { return new(traceReader) }}
+var (
+	traceReaders = sync.Pool{New: func() any { return new(traceReader) }}
+	traceWriters = sync.Pool{New: func() any { return new(traceWriter) }}
+)
 
-// traceReader is the scratch space of one reading of one trace.
+// newDecoders bounds the row groups of which a process decodes traces at the same time. The pages of each take
+// a MiB or two that no query is charged for, and more of them would only wait for processors.
+func newDecoders() *semaphore.Weighted {
+	return semaphore.NewWeighted(int64(max(16, 2*runtime.GOMAXPROCS(0))))
+}
+
+// usualPageBytes is what the pages of a decoder may take without being charged for.
+const usualPageBytes = 2 << 20
+
+// traceReader is the scratch space of decoding spans.
 type traceReader struct {
+	traceWriter
+	cols   []vector.Vector // by column, for the current pages
+	loaded []bool
+	want   []int // columns to read
+	inPage []int // rows to read, counted from the first one of their page
+}
+
+// traceWriter is what there is of a trace so far.
+type traceWriter struct {
 	em      columns.Emitter
-	cols    []vector.Vector // by column, for the current pages
-	loaded  []bool
-	want    []int          // columns to read
-	inPage  []int          // rows to read, counted from the first one of their page
-	spanIDs []trace.SpanID // of the rows of the trace so far
+	held    memory.Meter   // of em
+	spanIDs []trace.SpanID // of its rows
 	id      trace.ID
 }
 
-// read appends the rows of a trace, which may be in some row groups that follow each
+// readTrace appends the rows of a trace, which may be in some row groups that follow each
 // other. found is false if there are none: a bloom filter may have been wrong.
-func (f *traceReader) read(ctx context.Context, dst []byte, b *Block, groups []bloom.RowGroupPlace, id trace.ID) (out []byte, found bool, err error) {
-	f.spanIDs, f.id = f.spanIDs[:0], id
-	f.em.Reset(dst)
+func (b *Block) readTrace(ctx context.Context, dst []byte, groups []bloom.RowGroupPlace, id trace.ID) (out []byte, found bool, err error) {
+	w := traceWriters.Get().(*traceWriter)
+	w.spanIDs, w.id, w.held = w.spanIDs[:0], id, memory.NewMeter(ctx)
+	w.em.Reset(dst)
+	defer func() {
+		w.held.Release()
+		w.held = memory.Meter{}
+		w.em.Reset(nil)
+		traceWriters.Put(w)
+	}()
 	var ahead ByteRange
 	for i := range groups {
-		if err := ctx.Err(); err != nil {
+		if err := w.addGroup(ctx, b, groups[i:], &ahead); err != nil {
 			return dst, false, err
-		}
-		r, groupIndex, err := b.lookUp(ctx, &groups[i], groups[i+1:], &ahead)
-		if err != nil {
-			return dst, false, err
-		}
-		fixed, err := r.index.Fixed()
-		if err != nil {
-			return dst, false, r.GroupError(err)
-		}
-		f.grow(r.index)
-		from, to := groupIndex.Pages(&id)
-		for page := from; page < to; page++ {
-			if err := f.page(ctx, r, &fixed, page); err != nil {
-				return dst, false, err
-			}
 		}
 	}
-	if len(f.spanIDs) == 0 {
+	if len(w.spanIDs) == 0 {
 		return dst, false, nil
 	}
-	return f.em.Finish(), true, nil
+	return w.em.Finish(), true, nil
+}
+
+// addGroup adds the rows of the first of some row groups.
+func (w *traceWriter) addGroup(ctx context.Context, b *Block, groups []bloom.RowGroupPlace, ahead *ByteRange) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	request := memory.Of(ctx) // pays for what is read ahead
+	ctx, done := memory.Step(ctx)
+	defer done()
+	r, groupIndex, err := b.lookUp(ctx, &groups[0], b.affordable(request, groups, ahead), ahead)
+	if err != nil {
+		return err
+	}
+	fixed, err := r.index.Fixed()
+	if err != nil {
+		return r.GroupError(err)
+	}
+	if c := b.cache; c != nil {
+		if err := c.decoders.Acquire(ctx, 1); err != nil {
+			return err
+		}
+		defer c.decoders.Release(1)
+	}
+	f := traceReaders.Get().(*traceReader)
+	f.traceWriter, *w = *w, f.traceWriter
+	defer func() {
+		f.traceWriter, *w = *w, f.traceWriter
+		traceReaders.Put(f)
+	}()
+	f.grow(r.index)
+	pages := memory.NewMeter(ctx)
+	for page, end := groupIndex.Pages(&f.id); page < end && err == nil; page++ {
+		if err = f.page(ctx, r, &fixed, page); err == nil {
+			err = pages.Reach(f.pageBytes() - usualPageBytes)
+		}
+	}
+	return err
+}
+
+// pageBytes is what the pages take that are loaded.
+func (f *traceReader) pageBytes() (n int) {
+	for col, loaded := range f.loaded {
+		if loaded {
+			n += int(f.cols[col].Cost())
+		}
+	}
+	return n
 }
 
 // grow makes room for the columns of a block.
@@ -225,7 +285,7 @@ func (f *traceReader) span(r *RowGroupReader, c *index.FixedColumns, i, row int)
 		return err
 	}
 	f.em.End()
-	return nil
+	return f.held.Reach(f.em.Bytes())
 }
 
 // emit writes one row of page i, whose columns are loaded, up to but without its end. It
