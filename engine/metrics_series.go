@@ -94,6 +94,8 @@ func (t *seriesCounter) count(r *run, rows storage.Bitmap) error {
 			return err
 		}
 	}
+	grown := t.meter(r.ctx)
+	defer grown.release()
 	// put counts the first n rows of the chunk, which have values and groups.
 	put := func(n int) error {
 		at := c.rows[:n]
@@ -119,7 +121,10 @@ func (t *seriesCounter) count(r *run, rows storage.Bitmap) error {
 				return err
 			}
 		}
-		return t.enforceLimit(r.ctx, t.slack())
+		if err := t.enforceLimit(r.ctx, t.slack()); err != nil {
+			return err
+		}
+		return grown.charge()
 	}
 	for from := nextRow(rows, 0); from >= 0; {
 		if err := r.ctx.Err(); err != nil {
@@ -197,7 +202,7 @@ func (t *seriesCounter) rowsAtOnce() int {
 	if len(t.By) == 0 {
 		return chunkRows
 	}
-	return int(min(max(t.slack()/t.seriesBytes(), 64), chunkRows))
+	return int(min(max(min(t.slack(), maxUncharged)/t.seriesBytes(), 64), chunkRows))
 }
 
 // Instead of the place of a group.

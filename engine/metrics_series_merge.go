@@ -15,19 +15,20 @@ func (t *seriesCounter) merge(ctx context.Context, other counter) error {
 			return err
 		}
 	}
-	return t.mergeCells(ctx, o, cells{to: t.points}, func(to, from int) {
+	return t.mergeCells(ctx, o, cells{to: t.points}, func(to, from int) error {
 		if t.exemplars != nil {
 			t.exemplars.merge(to, o.exemplars, from)
 		}
+		return nil
 	})
 }
 
 // cells are the points [from, to) of another counter of the same pipeline. The first one goes to at.
 type cells struct{ from, to, at int }
 
-// mergeCells adds what another counter has at some points. mergeExemplars does so for those of a
-// series.
-func (t *seriesCounter) mergeCells(ctx context.Context, o *seriesCounter, c cells, mergeExemplars func(to, from int)) error {
+// mergeCells adds what another counter has at some points. merged is called with each series, for its
+// exemplars.
+func (t *seriesCounter) mergeCells(ctx context.Context, o *seriesCounter, c cells, merged func(to, from int) error) error {
 	check := storage.NewCancelCheck(ctx)
 	var key []byte
 	groups := make([]int32, len(o.groups))
@@ -62,7 +63,9 @@ func (t *seriesCounter) mergeCells(ctx context.Context, o *seriesCounter, c cell
 			to = t.inBucket(to, s.bucket)
 		}
 		t.mergeSeries(int(to), o, i, c)
-		mergeExemplars(int(to), i)
+		if err := merged(int(to), i); err != nil {
+			return err
+		}
 		if t.memoryUsed() > t.query.maxBytes+t.slack() {
 			if err := t.enforceLimit(ctx, t.slack()); err != nil {
 				return err

@@ -191,11 +191,14 @@ func (m *Metrics) AddSourceCounts(ctx context.Context, c *SourceCounts, batch fu
 	}
 	for i, o := range c.counters {
 		t := m.counts[i].(*seriesCounter)
-		err := t.mergeCells(ctx, o.seriesCounter, own, func(to, from int) {
+		grown := t.meter(ctx)
+		err := t.mergeCells(ctx, o.seriesCounter, own, func(to, from int) error {
 			if t.exemplars != nil {
 				t.exemplars.mergeSource(to, o.exemplars, from, own, open)
 			}
+			return grown.charge()
 		})
+		grown.release()
 		if err != nil {
 			return err
 		}

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
@@ -14,7 +15,7 @@ import (
 // Spansets returns what the answer has of some traces of a batch, given by ascending
 // places in Traces: for each its spansets, with at most most spans each (0: all).
 // Spans come with the fields that the query names and that they have, in the order of the
-// query. Fields that the answer has anyway are left out.
+// query. Fields that the answer has anyway are left out. Nothing of it refers to the batch.
 func (p *Program) Spansets(ctx context.Context, b storage.Batch, traces []uint32, most int) ([][]traceql.Spanset, error) {
 	if sets, done, err := p.pushDownSpansets(ctx, b, traces, most); done {
 		return sets, err
@@ -75,10 +76,11 @@ type spanWriter struct {
 	fields            []reader
 	perEvent          []bool                      // by field: it is of events or links
 	found             map[int][]traceql.Attribute // see placesFound
+	texts             map[string]string           // copies, by themselves
 }
 
 func newSpanWriter(r *run, fields []traceql.Field, order order) (*spanWriter, error) {
-	w := &spanWriter{r: r, order: order}
+	w := &spanWriter{r: r, order: order, texts: map[string]string{}}
 	for _, f := range []struct {
 		of   storage.FieldOf
 		ints *[]int64
@@ -107,7 +109,7 @@ func newSpanWriter(r *run, fields []traceql.Field, order order) (*spanWriter, er
 }
 
 func (w *spanWriter) spanset(s *spanset, most int) (traceql.Spanset, error) {
-	out := traceql.Spanset{Matched: len(s.rows), Attributes: s.attributes}
+	out := traceql.Spanset{Matched: len(s.rows), Attributes: w.ownAll(slices.Clone(s.attributes))}
 	rows, err := w.first(s.rows, most)
 	out.Spans = make([]traceql.SpanMatch, len(rows))
 	for i, row := range rows {
@@ -164,7 +166,7 @@ func (w *spanWriter) compare(a, b uint32) int {
 
 func (w *spanWriter) span(row int) traceql.SpanMatch {
 	start := uint64(w.starts[row])
-	s := traceql.SpanMatch{Name: w.name(row).S, Start: start, End: start + uint64(w.durations[row])}
+	s := traceql.SpanMatch{Name: w.own(w.name(row).S), Start: start, End: start + uint64(w.durations[row])}
 	copy(s.ID[:], idAt(w.ids, row))
 	for i, read := range w.fields {
 		switch v := expressible(read(row)); {
@@ -179,8 +181,29 @@ func (w *spanWriter) span(row int) traceql.SpanMatch {
 			s.Attributes = append(s.Attributes, traceql.Attribute{Name: w.names[i], Value: v})
 		}
 	}
-	s.Attributes = append(s.Attributes, w.found[row]...)
+	s.Attributes = w.ownAll(append(s.Attributes, w.found[row]...))
 	return s
+}
+
+// own returns a copy of a text, the same for equal ones. An answer would else keep whole columns in memory.
+func (w *spanWriter) own(text string) string {
+	own, ok := w.texts[text]
+	if !ok {
+		own = strings.Clone(text)
+		w.texts[own] = own
+	}
+	return own
+}
+
+func (w *spanWriter) ownAll(list []traceql.Attribute) []traceql.Attribute {
+	for i := range list {
+		if v := &list[i].Value; v.A != nil {
+			*v = owned(*v)
+		} else if v.S != "" {
+			v.S = w.own(v.S)
+		}
+	}
+	return list
 }
 
 // idAt returns the 8 bytes of the span ID of a row.

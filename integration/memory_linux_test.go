@@ -16,6 +16,9 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/clewtrace/clew/storage/backend/s3test"
+	"github.com/clewtrace/clew/storage/testwait"
 )
 
 // memoryGroup makes a cgroup whose processes are killed beyond a limit of memory. The test is passed
@@ -74,7 +77,6 @@ var heavyQueries = []string{
 // more than a sixth of what its spans took on the wire: a twentieth with CLEW_HEAVY_SPANS=6300000.
 func TestHeavyQueriesInLittleMemory(t *testing.T) {
 	inOtherProcesses(t)
-	const limit, bytesOfSpan = 128 << 20, 420 // at least
 	spans := int64(2_000_000)
 	if s := os.Getenv("CLEW_HEAVY_SPANS"); s != "" {
 		var err error
@@ -82,45 +84,84 @@ func TestHeavyQueriesInLittleMemory(t *testing.T) {
 			t.Fatalf("CLEW_HEAVY_SPANS: %v", err)
 		}
 	}
-	group := memoryGroup(t, limit)
-	bin, err := clew()
-	if err != nil {
-		t.Fatal(err)
-	}
-	dir := t.TempDir()
-	p := start(t, dir)
+	group, dir := memoryGroup(t, 128<<20), t.TempDir()
+	within := loadAnHour(t, dir, spans)
+	p := startInGroup(t, group, "--data-dir", dir, "--set", "ingester.log.min_free_bytes=0", "--set", "compactor.interval=1h")
+	p.outlives(t, 50, heavyQueries, within)
+}
+
+// TestQuerierOfABucketInLittleMemory is that for a querier, which has most of its memory for queries, so that many
+// run side by side. They read ahead, and count many series.
+func TestQuerierOfABucketInLittleMemory(t *testing.T) {
+	inOtherProcesses(t)
+	group, bucket := memoryGroup(t, 256<<20), onS3(s3test.Start(t))
+	within := loadAnHour(t, t.TempDir(), 1_200_000, append(bucket[:len(bucket):len(bucket)], "--set", "ingester.block.max_bytes=16MiB", "--set", "compactor.interval=1h")...)
+	p := startInGroup(t, group, append(bucket, "--data-dir", t.TempDir(), "--target=frontend,querier", "--set", "ring.enabled=true", "--set", "ring.port=0")...)
+	testwait.Until(t, "the querier is in the ring", func() bool {
+		status, _ := get(t, "http://"+p.jaeger+"/api/services")
+		return status == http.StatusOK
+	})
+	p.outlives(t, 20, []string{
+		heavyQueries[0],
+		"/api/metrics/query_range?q={} | rate() by (span.user.id)",
+		"/api/metrics/query_range?q={} | quantile_over_time(duration, .9) by (name, resource.k8s.pod.name)",
+		"/api/metrics/query_range?q={} | compare({ status = error })",
+		"/api/search?limit=3000&spss=10&q={}",
+	}, within)
+}
+
+// loadAnHour has a process put spans into blocks, and returns the parameters that ask for their time.
+func loadAnHour(t *testing.T, dir string, spans int64, args ...string) (within string) {
+	t.Helper()
+	const bytesOfSpan = 420 // at least
+	p := start(t, dir, args...)
 	began := time.Now().Add(-2 * time.Hour).Truncate(time.Second)
-	load := exec.CommandContext(t.Context(), bin, "load", "--replay", "--quiet", "--output=json", fmt.Sprint("--spans=", spans), "--window=1h", "--at="+began.Add(time.Hour).UTC().Format(time.RFC3339), "--endpoint="+p.otlpGRPC)
+	load := exec.CommandContext(t.Context(), p.cmd.Path, "load", "--replay", "--quiet", "--output=json", fmt.Sprint("--spans=", spans), "--window=1h", "--at="+began.Add(time.Hour).UTC().Format(time.RFC3339), "--endpoint="+p.otlpGRPC)
 	out, err := load.Output()
 	var report struct{ Bytes int64 }
 	if err != nil || json.Unmarshal(out, &report) != nil || report.Bytes < spans*bytesOfSpan {
 		t.Fatalf("%v: %d bytes were sent\n%s", err, report.Bytes, out)
 	}
+	t.Logf("%d MiB were sent", report.Bytes>>20)
 	p.flush(t)
 	p.stop(t, syscall.SIGTERM)
+	return fmt.Sprintf("&start=%d&end=%d&step=60s", began.Unix(), began.Add(time.Hour).Unix())
+}
 
-	args := slices.Concat([]string{"--data-dir", dir, "--set", "ingester.log.min_free_bytes=0", "--set", "compactor.interval=1h"}, freePorts())
-	if p, err = launchCommand(t, inMemoryGroup(t, group, bin, args...)); err != nil {
+// startInGroup runs clew with free ports in a cgroup.
+func startInGroup(t *testing.T, group string, args ...string) *process {
+	t.Helper()
+	bin, err := clew()
+	if err != nil {
 		t.Fatal(err)
 	}
-	within := fmt.Sprintf("&start=%d&end=%d&step=60s", began.Unix(), began.Add(time.Hour).Unix())
-	answers := make([]string, 50)
+	p, err := launchCommand(t, inMemoryGroup(t, group, bin, slices.Concat(freePorts(), args)...))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p
+}
+
+// outlives asks so many queries of a list at once, then the first one alone, and stops the process.
+func (p *process) outlives(t *testing.T, atOnce int, queries []string, within string) {
+	t.Helper()
+	answers := make([]string, atOnce)
 	var wg sync.WaitGroup
 	for i := range answers {
-		wg.Go(func() { answers[i] = p.askHeavy(heavyQueries[i%len(heavyQueries)] + within) })
+		wg.Go(func() { answers[i] = p.askHeavy(queries[i%len(queries)] + within) })
 	}
 	wg.Wait()
 	count := map[string]int{}
 	for i, a := range answers {
 		if count[a]++; a != "whole" && a != "part" && a != "refused" {
-			t.Errorf("%s: %s", heavyQueries[i%len(heavyQueries)], a)
+			t.Errorf("%s: %s", queries[i%len(queries)], a)
 		}
 	}
-	t.Logf("%d MiB were sent, and of 50 answers are %v", report.Bytes>>20, count)
+	t.Logf("of %d answers are %v", atOnce, count)
 	if count["whole"]+count["part"] == 0 {
 		t.Error("all queries were refused")
 	}
-	if a := p.askHeavy(heavyQueries[0] + within); a != "whole" && a != "part" {
+	if a := p.askHeavy(queries[0] + within); a != "whole" && a != "part" {
 		t.Errorf("a query that is alone afterwards: %s", a)
 	}
 	select {

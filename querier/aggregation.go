@@ -259,7 +259,11 @@ func (a *aggregation[A]) readSplitTraces(ctx context.Context) error {
 			adding.Lock()
 			defer adding.Unlock()
 			step.Spans += int64(b.Rows())
-			return a.total.Merge(ctx, f)
+			if err := a.total.Merge(ctx, f); err != nil {
+				return err
+			}
+			_ = a.chargeTotal(ctx) // it counts anyway; after an error these traces would be joined and added again
+			return nil
 		})
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 	"github.com/clewtrace/clew/storage/traceindex"
@@ -72,10 +73,10 @@ func (m *overlapCache) put(k overlapKey, s *blockOverlap) {
 		m.bytes -= old.bytes()
 		delete(m.overlaps, k)
 	}
-	if s.bytes() > maxOverlapBytes {
+	if s.bytes() > memory.Fit(maxOverlapBytes) {
 		return
 	}
-	if m.overlaps == nil || m.bytes+s.bytes() > maxOverlapBytes {
+	if m.overlaps == nil || m.bytes+s.bytes() > memory.Fit(maxOverlapBytes) {
 		m.overlaps, m.bytes = map[overlapKey]*blockOverlap{}, 0
 	}
 	m.overlaps[k] = s

@@ -23,12 +23,11 @@ func (f *fork[A]) charge(ctx context.Context) error {
 		return nil
 	}
 	query, used := memory.Of(ctx).Query(), of.MemoryUsed()
-	if used <= f.charged {
-		query.Release(f.charged - used)
-	} else if err := query.Charge(used - f.charged); err != nil {
-		return err
+	more := used - f.charged
+	if f.charged = used; more > 0 {
+		return query.Grown(more)
 	}
-	f.charged = used
+	query.Release(-more)
 	return nil
 }
 
@@ -86,14 +85,20 @@ func (a *aggregation[A]) mergeForks(ctx context.Context) error {
 			return err
 		}
 		memory.Of(ctx).Query().Release(f.charged)
-		total := fork[A]{gathered: a.total, charged: a.charged}
-		if err := total.charge(ctx); err != nil {
+		if err := a.chargeTotal(ctx); err != nil {
 			return err
 		}
-		a.charged = total.charged
 		a.mu.Lock()
 		a.finished.forkMerged(f.of)
 		a.mu.Unlock()
 	}
 	return nil
+}
+
+// chargeTotal charges what the total has grown by.
+func (a *aggregation[A]) chargeTotal(ctx context.Context) error {
+	total := fork[A]{gathered: a.total, charged: a.charged}
+	err := total.charge(ctx)
+	a.charged = total.charged
+	return err
 }

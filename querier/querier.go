@@ -71,7 +71,7 @@ type Querier struct {
 // New returns a Querier over what is in blocks and what is not yet. cfg must be
 // valid.
 func New(cfg Config, recent Recent, blocks Blocks, o Options) *Querier {
-	return &Querier{cfg: cfg, recent: recent, blocks: blocks, limits: o.Limits, memory: o.Memory, turns: memory.NewTurns(), report: newReporter(o), summaries: summaryCache{seed: maphash.MakeSeed()}, copies: copies.NewIndex(maxCopiesBytes),
+	return &Querier{cfg: cfg, recent: recent, blocks: blocks, limits: o.Limits, memory: o.Memory, turns: memory.NewTurns(), report: newReporter(o), summaries: summaryCache{seed: maphash.MakeSeed()}, copies: copies.NewIndex(memory.Fit(maxCopiesBytes)),
 		counts:        newCountsCache(int64(cfg.CountsCacheBytes), o.Registerer),
 		progressEvery: cmp.Or(o.ProgressEvery, defaultProgressEvery)}
 }

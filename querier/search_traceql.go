@@ -11,6 +11,7 @@ import (
 	"github.com/clewtrace/clew/engine"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/reasons"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
@@ -167,7 +168,7 @@ func (s *traceSearch) describe(ctx context.Context, found []candidate) ([]traceq
 // spansets returns what the query selects of each trace.
 func (s *traceSearch) spansets(ctx context.Context, found []candidate) (map[trace.ID][]traceql.Spanset, error) {
 	r := &spansetReader{search: s, memory: traceql.NewMemory(s.plan.querier.cfg.MaxMemoryBytes), readBefore: s.plan.usage.Bytes.Load(),
-		found: make(map[trace.ID][]traceql.Spanset, len(found))}
+		held: memory.Of(ctx), found: make(map[trace.ID][]traceql.Spanset, len(found))}
 	var whole sourceFragments
 	var split []candidate
 	for k := range found {
@@ -204,6 +205,7 @@ func (s *traceSearch) spansets(ctx context.Context, found []candidate) (map[trac
 type spansetReader struct {
 	search     *traceSearch
 	memory     *traceql.Memory
+	held       *memory.Account
 	readBefore int64 // bytes that were read to find the traces
 
 	mu    sync.Mutex
@@ -224,10 +226,15 @@ func (r *spansetReader) read(ctx context.Context, b storage.Batch, places []uint
 	if err != nil {
 		return err
 	}
+	bytes := int64(0)
 	for _, list := range sets {
 		if err := r.memory.Take(list); err != nil {
 			return err
 		}
+		bytes += traceql.SpansetBytes(list)
+	}
+	if err := r.held.Charge(bytes); err != nil {
+		return err
 	}
 	t, err := b.Traces(ctx)
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -66,7 +67,7 @@ func (m *summaryCache) put(k summaryKey, s storage.Summary) {
 	s.Services = slices.Clone(s.Services)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.sums == nil || len(m.sums) >= maxSummaries {
+	if m.sums == nil || len(m.sums) >= memory.Fit(maxSummaries) {
 		m.sums = map[summaryKey]*storage.Summary{}
 	}
 	m.sums[k] = &s

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -121,7 +122,7 @@ func (c *tagNameCache) trim(id tenant.ID, list *manifest.State) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	switch {
-	case n.bytes > maxTagNameBytes:
+	case n.bytes > memory.Fit(maxTagNameBytes):
 		delete(c.tenants, id)
 	case len(n.blocks) > 2*len(list.Blocks)+64:
 		c.tenants[id] = &tenantTagNames{numbers: maps.Clone(n.numbers), fields: slices.Clone(n.fields), sets: maps.Clone(n.sets), blocks: maps.Clone(n.blocks), bytes: n.bytes}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/memory"
 )
 
 // batchTrace is a trace of a source: its batch, and its place in that.
@@ -61,10 +62,14 @@ func (own *scannedSource) numberTraces(ctx context.Context) error {
 	return nil
 }
 
-// eachPlace calls yield with the places of traces in each batch that has some. It reads fields.
-// One goroutine at a time may ask.
+// eachPlace calls yield with the places of traces in each batch that has some. It reads fields, and
+// keeps none of their columns. One goroutine at a time may ask.
 func (own *scannedSource) eachPlace(ctx context.Context, ordinals []uint32, fields []storage.Field, yield func(context.Context, storage.Batch, []uint32) error) error {
-	return own.eachBatchOf(ctx, ordinals, fields, func(n int, places []uint32) error { return yield(ctx, own.batches[n], places) })
+	return own.eachBatchOf(ctx, ordinals, fields, func(n int, places []uint32) error {
+		ctx, done := memory.Step(ctx)
+		defer done()
+		return yield(ctx, own.batches[n], places)
+	})
 }
 
 // eachBatchOf is eachPlace with the numbers of the batches.

@@ -62,6 +62,10 @@ func outgoing(ctx context.Context, id tenant.ID) context.Context {
 	return ctx
 }
 
+// decodedCounts is what a byte of an answer with counts takes while it is decoded: a small count is one, and
+// becomes eight.
+const decodedCounts = 1 + 8
+
 // streamError is an error of gRPC.
 type streamError struct{ err error }
 
@@ -118,6 +122,11 @@ func receive[A any](ctx context.Context, c *Client, method string, req []byte, i
 			return nil, f.error()
 		}
 		out := new(A)
+		if _, counts := any(out).(*engine.MetricsCount); counts {
+			if err := held.Reach(decodedCounts * len(all)); err != nil {
+				return nil, err
+			}
+		}
 		if err := engine.Decoding.Unmarshal(all, out); err != nil {
 			return nil, &streamError{fmt.Errorf("answer to %s: %w", method, err)}
 		}

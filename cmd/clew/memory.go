@@ -13,6 +13,7 @@ import (
 	"github.com/KimMachineGun/automemlimit/memlimit"
 
 	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/setting"
 )
 
@@ -115,6 +116,7 @@ func processMemoryLimit(c *config) memoryLimit {
 
 // use puts the limit in force, and says so.
 func (m memoryLimit) use(c *config, log *slog.Logger) {
+	memory.SetLimit(int64(m.bytes))
 	if m.apply {
 		debug.SetMemoryLimit(int64(m.bytes))
 	}

@@ -2,13 +2,11 @@ package main
 
 import (
 	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/setting"
 )
 
 const (
-	// heldPercent is the part of the memory limit that may be held all the time. The rest is what the
-	// garbage collector needs: with less it would run without pause.
-	heldPercent = 70
 	// mergeBytes is what merging blocks takes beside them.
 	mergeBytes = 128 << 20
 	// minCounted is what a query may hold while it counts, however little memory there is: some thousand series.
@@ -47,7 +45,7 @@ func (c *config) fitBudgets(m memoryLimit) {
 		c.Querier.CountsCacheBytes = min(c.Querier.CountsCacheBytes, limit/32)
 	}
 	if c.Querier.MaxTotalMemoryBytes == 0 {
-		c.Querier.MaxTotalMemoryBytes = max((limit/100*heldPercent-c.heldBesideQueries())&^(1<<20-1), limit/8)
+		c.Querier.MaxTotalMemoryBytes = max((limit/100*memory.HeldPercent-c.heldBesideQueries())&^(1<<20-1), limit/8)
 	}
 	if unset("querier.max_memory_bytes") {
 		c.Querier.MaxMemoryBytes = max(min(c.Querier.MaxMemoryBytes, c.Querier.MaxTotalMemoryBytes/4), minCounted)

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/clewtrace/clew/cluster/querygrpc"
+	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/recent"
 	"github.com/clewtrace/clew/storage/memory"
@@ -28,7 +29,11 @@ func (p *process) buildQuerier(context.Context) error {
 // clients and rules, and in the ingester for other processes. It is called while the parts are built.
 func (p *process) queryMemory() *memory.Budget {
 	if p.held == nil {
-		p.held = memory.New(p.c.Querier.MaxTotalMemoryBytes, "querier.max_total_memory_bytes", p.unusedMemory, p.reg)
+		newBudget := memory.New
+		if p.c.roles()&ring.Querier == 0 {
+			newBudget = memory.NewForRequests
+		}
+		p.held = newBudget(p.c.Querier.MaxTotalMemoryBytes, "querier.max_total_memory_bytes", p.unusedMemory, p.reg)
 	}
 	return p.held
 }

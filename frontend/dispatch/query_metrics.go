@@ -7,6 +7,7 @@ import (
 	"github.com/clewtrace/clew/engine"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -23,6 +24,8 @@ func (d *Dispatcher) QueryMetrics(ctx context.Context, id tenant.ID, req *traceq
 			return nil, err
 		}
 	}
+	ctx, done := memory.Step(ctx) // of the parts; the caller charges for the answer
+	defer done()
 	soFar := newInterimAnswers(func(all []*engine.MetricsCount) {
 		if a, err := joinMetrics(ctx, m, all, finishedPoints(m, all, len(shards))); err == nil { // else the last answer will say so
 			req.Progress(a)
@@ -33,6 +36,9 @@ func (d *Dispatcher) QueryMetrics(ctx context.Context, id tenant.ID, req *traceq
 		own := *req
 		own.Shard, own.Progress = p.shard, nil
 		count, err := q.CountMetrics(ctx, id, &own, soFar.progress(p, req.Progress != nil))
+		if err == nil {
+			err = memory.Of(ctx).Charge(count.Part.MemoryUsed())
+		}
 		if err == nil {
 			soFar.note(p.n, count)
 		}
@@ -48,11 +54,16 @@ func (d *Dispatcher) QueryMetrics(ctx context.Context, id tenant.ID, req *traceq
 // which all of them have counted everything; nil: these are all points.
 func joinMetrics(ctx context.Context, m *engine.Metrics, parts []*engine.MetricsCount, finished storage.Bitmap) (out *traceql.MetricsAnswer, err error) {
 	total := m.Fork()
+	held := memory.NewMeter(ctx)
+	defer held.Release()
 	var completeness []traceql.Completeness
 	var plan []traceql.PlanStep
 	for _, p := range parts {
 		if finished == nil || finished.Any() {
-			if err := total.Add(ctx, p.Part); err != nil {
+			if err = total.Add(ctx, p.Part); err == nil {
+				err = held.Reach(int(total.MemoryUsed()))
+			}
+			if err != nil {
 				return nil, err
 			}
 		}

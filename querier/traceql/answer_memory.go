@@ -17,11 +17,14 @@ func (a *Attribute) bytes() int64 { return a.Value.bytes() }
 
 // MemoryUsed is about how much memory the answer takes.
 func (a *SearchAnswer) MemoryUsed() int64 {
-	return bytesOf(a.Traces, func(t *TraceMatch) int64 {
-		return bytesOf(t.Services, nil) + bytesOf(t.Spansets, func(set *Spanset) int64 {
-			return bytesOf(set.Attributes, (*Attribute).bytes) + bytesOf(set.Spans, func(s *SpanMatch) int64 {
-				return int64(len(s.Name)) + bytesOf(s.Attributes, (*Attribute).bytes)
-			})
+	return bytesOf(a.Traces, func(t *TraceMatch) int64 { return bytesOf(t.Services, nil) + SpansetBytes(t.Spansets) })
+}
+
+// SpansetBytes is about how much memory spansets take.
+func SpansetBytes(sets []Spanset) int64 {
+	return bytesOf(sets, func(set *Spanset) int64 {
+		return bytesOf(set.Attributes, (*Attribute).bytes) + bytesOf(set.Spans, func(s *SpanMatch) int64 {
+			return int64(len(s.Name)) + bytesOf(s.Attributes, (*Attribute).bytes)
 		})
 	})
 }

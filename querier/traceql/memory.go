@@ -25,7 +25,7 @@ type MemoryError struct{ *RequestError }
 func (e *MemoryError) Unwrap() error { return e.RequestError }
 
 // Take notes spansets that are kept for the answer. It is an error from the moment on that
-// there are too many. Texts do not count: most lie in memory that others read as well.
+// there are too many. Texts do not count: many spans share one.
 func (m *Memory) Take(sets []Spanset) error {
 	attributes, spans := 0, 0
 	for i := range sets {

@@ -14,7 +14,7 @@ import (
 type Account struct {
 	parent *Account // of a step; nil: the account is that of a query
 	budget *Budget
-	share  int64 // what the query may hold however much the others do
+	share  int64 // what it may hold however much the others do; that of a step is charged to its parent
 
 	light     bool // it has not waited for a share
 	tentative bool // it is part of an attempt that Turns makes again
@@ -48,6 +48,20 @@ func Step(ctx context.Context) (_ context.Context, done func()) {
 	return With(ctx, a), a.close
 }
 
+// ReservedStep is Step with room for so many bytes, if they are to Spare: then steps that begin together do not
+// all count on the same memory.
+func ReservedStep(ctx context.Context, n int64) (_ context.Context, done func(), ok bool) {
+	parent := Of(ctx)
+	if parent == nil {
+		return ctx, func() {}, true
+	}
+	if !parent.Spare(n) {
+		return ctx, nil, false
+	}
+	a := &Account{parent: parent, budget: parent.budget, share: n, tentative: parent.tentative}
+	return With(ctx, a), sync.OnceFunc(func() { a.close(); parent.Release(n) }), true
+}
+
 // Query returns the account of the whole query, for what outlives the step.
 func (a *Account) Query() *Account {
 	for a != nil && a.parent != nil {
@@ -78,6 +92,16 @@ func (a *Account) Keep(n int64) error {
 	return nil
 }
 
+// Grown is Charge for what is in memory already, and cannot be let go before the query or the step ends: it
+// counts after an error too, so that others do not get the same room.
+func (a *Account) Grown(n int64) error {
+	err := a.Charge(n)
+	if err != nil {
+		a.inherit(n)
+	}
+	return err
+}
+
 // inherit charges what is in memory anyway, whatever the budget has left.
 func (a *Account) inherit(n int64) {
 	a.mu.Lock()
@@ -86,7 +110,7 @@ func (a *Account) inherit(n int64) {
 	case a.closed:
 		return
 	case a.parent != nil:
-		a.parent.inherit(n)
+		a.parent.inherit(a.ofRest(n))
 	default:
 		a.budget.taken.Add(a.ofRest(n))
 	}
@@ -127,8 +151,14 @@ func (a *Account) Share() int64 {
 	return a.budget.share
 }
 
-// Try is Charge for what a query can do without, such as doing several things at the same time.
-func (a *Account) Try(n int64) bool {
+// Try is Charge for what a query can do without.
+func (a *Account) Try(n int64) bool { return a.try(n, false) }
+
+// Spare is Try for what only makes a query quicker, such as reading ahead or several things at the same time. It
+// leaves half of the share, and half of what all queries have beyond, to what they cannot do without.
+func (a *Account) Spare(n int64) bool { return a.try(n, true) }
+
+func (a *Account) try(n int64, spare bool) bool {
 	if a == nil || n <= 0 {
 		return true
 	}
@@ -137,11 +167,21 @@ func (a *Account) Try(n int64) bool {
 	switch {
 	case a.closed: // what is left of the query ends as well
 		return true
-	case a.parent != nil && !a.parent.Try(n), a.parent == nil && !a.budget.take(a.ofRest(n)):
+	case a.parent != nil:
+		if !a.parent.try(a.ofRest(n), spare) {
+			return false
+		}
+	case spare && !a.canSpare(n), !a.light && a.ofRest(n) > 0 && a.budget.overfull(), !a.budget.take(a.ofRest(n)):
 		return false
 	}
 	a.add(n)
 	return true
+}
+
+// canSpare is the rule of Spare, for the account of a query. The caller holds mu.
+func (a *Account) canSpare(n int64) bool {
+	b := a.budget
+	return (a.held+n <= a.share/2 || b.taken.Load()+n <= b.capacity()/2) && !b.tight()
 }
 
 // Release gives back what was charged to the same account.
@@ -152,11 +192,12 @@ func (a *Account) Release(n int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	n = min(n, a.held) // close has given everything back
+	beyond := -a.ofRest(-n)
 	if a.parent == nil {
-		a.budget.taken.Add(a.ofRest(-n))
+		a.budget.taken.Add(-beyond)
 	}
 	a.add(-n)
-	a.parent.Release(n)
+	a.parent.Release(beyond)
 }
 
 // Held returns what counts.

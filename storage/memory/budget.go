@@ -46,6 +46,7 @@ type Budget struct {
 	queue            *fairqueue.Queue
 	parts            parts
 	unused           func() int64
+	heapPercent      func() int64
 	waits            prometheus.Histogram
 	refusals         prometheus.Counter
 }
@@ -54,15 +55,24 @@ type Budget struct {
 // unused, if not nil, returns how much of the other budgets of the process is not used at the moment. Queries may
 // take half of that too: they end before much of it can be needed.
 func New(bytes setting.Bytes, key string, unused func() int64, reg prometheus.Registerer) *Budget {
+	return newBudget(bytes, key, unused, reg, maxQueries)
+}
+
+// NewForRequests is New for a process without a querier: its requests have the room that shares would take.
+func NewForRequests(bytes setting.Bytes, key string, unused func() int64, reg prometheus.Registerer) *Budget {
+	return newBudget(bytes, key, unused, reg, 1)
+}
+
+func newBudget(bytes setting.Bytes, key string, unused func() int64, reg prometheus.Registerer, queries int64) *Budget {
 	if bytes == 0 {
 		return nil
 	}
 	if unused == nil {
 		unused = func() int64 { return 0 }
 	}
-	b := &Budget{max: int64(bytes), key: key, unused: unused}
+	b := &Budget{max: int64(bytes), key: key, unused: unused, heapPercent: heapPercent}
 	b.share = min(max(b.max/2/maxQueries, minShare), b.max)
-	shares := max(1, b.max/2/b.share)
+	shares := min(max(1, b.max/2/b.share), queries)
 	b.rest = b.max - shares*b.share
 	b.queue = fairqueue.New(func() int { return int(shares) }, func(tenant.ID) int { return 0 })
 	f := promauto.With(reg)
@@ -96,6 +106,11 @@ func (b *Budget) Enter(ctx context.Context, id tenant.ID) (_ context.Context, le
 	wait, cancel := WithHalfTheTime(ctx)
 	defer cancel()
 	next, err := b.queue.Enter(wait, id)
+	if err == nil {
+		if err = b.begin(wait); err != nil {
+			next()
+		}
+	}
 	b.waits.Observe(time.Since(began).Seconds())
 	switch {
 	case ctx.Err() != nil && err != nil:
@@ -103,7 +118,6 @@ func (b *Budget) Enter(ctx context.Context, id tenant.ID) (_ context.Context, le
 	case err != nil:
 		return ctx, nil, b.full(0, false)
 	}
-	b.running.Add(1)
 	a := &Account{budget: b, share: b.share}
 	return With(ctx, a), func() {
 		a.close()
@@ -111,6 +125,29 @@ func (b *Budget) Enter(ctx context.Context, id tenant.ID) (_ context.Context, le
 		next()
 	}, nil
 }
+
+// begin counts a query as running, once the heap has room or no other one runs.
+func (b *Budget) begin(ctx context.Context) error {
+	for !b.running.CompareAndSwap(0, 1) {
+		if !b.tight() {
+			b.running.Add(1)
+			break
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(lookAgain):
+		}
+	}
+	return nil
+}
+
+// tight reports whether the process holds more than it should for long, whatever the accounts say.
+func (b *Budget) tight() bool { return b.heapPercent() > HeldPercent }
+
+// overfull reports whether it is about to hold too much. What the heap had says nothing about a query that
+// is alone: others may have ended since.
+func (b *Budget) overfull() bool { return b.running.Load() > 1 && b.heapPercent() > fullPercent }
 
 // WithHalfTheTime is the context of a step of a query. It ends when half of the time is over
 // that the query still has: whatever hangs, there is time left to answer from what

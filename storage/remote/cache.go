@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/memory"
 )
 
 // maxCacheBytes bounds the traces that are kept of one process, in bytes: of some ten million
@@ -48,7 +49,7 @@ func (k *columnCache) put(t *storage.TraceRows) {
 // add puts traces into the new half. The caller holds the lock.
 func (k *columnCache) add(t *storage.TraceRows) {
 	size := tracesBytes(t)
-	if k.new == nil || k.bytes+size > maxCacheBytes/2 {
+	if k.new == nil || k.bytes+size > int64(memory.Fit(maxCacheBytes/2)) {
 		k.old, k.new, k.bytes = k.new, map[uint64]*storage.TraceRows{}, 0
 	}
 	k.new[t.Mark] = t

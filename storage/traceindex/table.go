@@ -16,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -149,7 +150,7 @@ func newTable(all *Tables, object string, r *root) *Table {
 
 // reserve notes that so many bytes more are kept. It is false if there is no room.
 func (t *Table) reserve(n int64) bool {
-	if t.all.kept.Add(n) > maxKept || t.kept.Add(n) < 0 {
+	if t.all.kept.Add(n) > int64(memory.Fit(maxKept)) || t.kept.Add(n) < 0 {
 		t.all.kept.Add(-n)
 		return false
 	}

@@ -2,6 +2,8 @@ package diskcache
 
 import (
 	"time"
+
+	"github.com/clewtrace/clew/storage/memory"
 )
 
 // write is a part on its way to the disk. Its bytes are shared with who has read them.
@@ -25,7 +27,7 @@ const (
 func (c *Cache) keep(key string, off int64, data []byte) {
 	n := int64(len(data))
 	c.mu.Lock()
-	fits := n > 0 && n < c.limit/8 && c.queued+n <= maxQueuedBytes && !time.Now().Before(c.paused)
+	fits := n > 0 && n < c.limit/8 && c.queued+n <= int64(memory.Fit(maxQueuedBytes)) && !time.Now().Before(c.paused)
 	if fits {
 		c.queued += n
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/block/object"
+	"github.com/clewtrace/clew/storage/memory"
 )
 
 // Pages are of no use once they are decoded: no vector and no dictionary refers to their bytes. So those of
@@ -29,11 +30,12 @@ func (b *Block) pooledGroup(x *index.Index, g int) *RowGroupReader {
 
 // usedBuffer has ranges that begin from one offset to before another.
 type usedBuffer struct {
-	bytes    *[]byte
+	bytes    *[]byte // of the pool; nil: they came from far, and payer was charged
+	payer    *memory.Account
 	from, to uint64
 }
 
-// release forgets all pages that were read. The reader can be used again.
+// release forgets all pages that were read, and gives back what was charged for them. The reader can be used again.
 func (r *RowGroupReader) release() {
 	r.ranges = nil
 	r.releaseUnused()
@@ -45,7 +47,10 @@ func (r *RowGroupReader) releaseUnused() {
 		if slices.ContainsFunc(r.ranges, func(s ByteRange) bool { return b.from <= s.Off && s.Off < b.to }) {
 			return false
 		}
-		buffers[bufferClass(len(*b.bytes))].Put(b.bytes)
+		if b.bytes != nil {
+			buffers[bufferClass(len(*b.bytes))].Put(b.bytes)
+		}
+		b.payer.Release(int64(b.to - b.from))
 		return true
 	})
 }
@@ -56,12 +61,27 @@ func (r *RowGroupReader) readSpans(ctx context.Context, list []span) error {
 		return r.readPooled(ctx, list, int(n))
 	}
 	for _, s := range list {
-		data, err := r.block.Read(ctx, object.Data, s.from, s.to-s.from)
-		if err != nil {
+		if err := r.readSpan(ctx, s); err != nil {
 			return err
 		}
-		r.ranges = append(r.ranges, ByteRange{s.from, data})
 	}
+	return nil
+}
+
+// readSpan reads into memory of its own. What comes from far is charged before it is asked for: many requests
+// are under way at once, and each brings what lies between the columns too.
+func (r *RowGroupReader) readSpan(ctx context.Context, s span) error {
+	if payer := memory.Of(ctx); payer != nil && !r.block.Local() && r.block.ahead.find(object.Data, s.from, s.to) == nil {
+		if err := payer.Charge(int64(s.to - s.from)); err != nil {
+			return err
+		}
+		r.buffers = append(r.buffers, usedBuffer{payer: payer, from: s.from, to: s.to})
+	}
+	data, err := r.block.Read(ctx, object.Data, s.from, s.to-s.from)
+	if err != nil {
+		return err
+	}
+	r.ranges = append(r.ranges, ByteRange{s.from, data})
 	return nil
 }
 
@@ -71,7 +91,7 @@ func (r *RowGroupReader) readPooled(ctx context.Context, list []span, bytes int)
 	if buf == nil {
 		buf = new(make([]byte, 1<<class))
 	}
-	r.buffers = append(r.buffers, usedBuffer{buf, list[0].from, list[len(list)-1].to})
+	r.buffers = append(r.buffers, usedBuffer{bytes: buf, from: list[0].from, to: list[len(list)-1].to})
 	ranges, free := make([]object.Range, len(list)), *buf
 	for i, s := range list {
 		n := s.to - s.from

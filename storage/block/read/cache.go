@@ -216,10 +216,16 @@ func load[T any](ctx context.Context, c *Cache, k cacheKey, read func() (T, int6
 		if f.err == nil {
 			return f.val.(T), charge(ctx, &k, f.val, f.cost)
 		}
-		if ctx.Err() != nil || !errors.Is(f.err, context.Canceled) && !errors.Is(f.err, context.DeadlineExceeded) {
+		if ctx.Err() != nil || !isOfReader(f.err) {
 			return zero, f.err
 		}
 	}
+}
+
+// isOfReader reports whether an error says nothing about what was read: another query may have time and memory for it.
+func isOfReader(err error) bool {
+	var full *memory.FullError
+	return errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) || errors.As(err, &full)
 }
 
 // charge has the query pay for what was not in the cache, which may drop it while the query holds

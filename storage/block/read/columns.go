@@ -199,11 +199,10 @@ func (r *RowGroupReader) appendPage(ctx context.Context, v *vector.Vector, col, 
 
 // ReadAll reads the whole row group at once.
 func (r *RowGroupReader) ReadAll(ctx context.Context) error {
-	data, err := r.block.Read(ctx, object.Data, r.group.Offset, r.group.Bytes)
-	if err != nil {
+	r.release()
+	if err := r.readSpan(ctx, span{from: r.group.Offset, to: r.group.Offset + r.group.Bytes}); err != nil {
 		return r.GroupError(err)
 	}
-	r.ranges = []ByteRange{{r.group.Offset, data}}
 	return nil
 }
 

@@ -43,7 +43,9 @@ func (b *batch) EachValue(ctx context.Context, f storage.Field, yield func(v *st
 		c := &g.group.Chunks[cols[i]]
 		n, value := len(c.Small), func(i int) []byte { return c.Small[i] }
 		if c.Small == nil {
-			d, err := dictionary(ctx, b.b.Group(b.x, g.number, 0), cols[i], c)
+			r := b.b.Group(b.x, g.number, 0)
+			d, err := dictionary(ctx, r, cols[i], c)
+			r.release()
 			if err != nil {
 				return false, err
 			}

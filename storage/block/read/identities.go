@@ -48,6 +48,7 @@ func (b *batch) identities(ctx context.Context, by trace.Likeness, rows []uint32
 			}
 			rows, first = rows[n:], end
 		}
+		r.release()
 	}
 	return m.out, nil
 }

@@ -113,6 +113,7 @@ func (b *Block) outline(ctx context.Context, x *index.Index, c *index.FixedColum
 		return err
 	}
 	r := b.Group(x, pieces[0].group, 0)
+	defer r.release()
 	f := traceReaders.Get().(*traceReader)
 	defer traceReaders.Put(f)
 	f.grow(x)

@@ -66,10 +66,10 @@ func (a *readahead) reserve(ctx context.Context, bytes int64, wait bool) bool {
 	if !a.room.TryAcquire(bytes) && (!wait || a.room.Acquire(ctx, bytes) != nil) {
 		return false
 	}
-	if a.held.Try(bytes) {
+	if a.held.Spare(bytes) {
 		return true
 	}
-	a.room.Release(bytes) // the process has no memory for it: what is needed is read when it is
+	a.room.Release(bytes) // the process has no memory to spare: what is needed is read when it is
 	return false
 }
 

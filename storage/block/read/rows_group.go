@@ -8,6 +8,7 @@ import (
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/vector"
+	"github.com/clewtrace/clew/storage/memory"
 )
 
 // rowGroup reads the columns of a row group for batches. It is safe for concurrent use.
@@ -45,6 +46,7 @@ func (g *rowGroup) column(ctx context.Context, col int, with ...int) (*vector.Ve
 	v, ahead, err := g.decode(ctx, col, with)
 	if ahead {
 		g.block.cache.ahead.add(g)
+		memory.Of(ctx).AtEnd(g.dropUnlessRead)
 	}
 	return v, err
 }
@@ -55,7 +57,7 @@ func (g *rowGroup) decode(ctx context.Context, col int, with []int) (v *vector.V
 	defer g.mu.Unlock()
 	if key := g.block.key(partVector, g.number, col); g.block.cache.has(&key) {
 		v, err = g.Vector(ctx, col)
-		return v, false, err
+		return v, g.readsAhead(), err
 	}
 	g.want = append(g.want[:0], with...)
 	for _, f := range storage.FieldsOf(ctx) {
@@ -71,7 +73,19 @@ func (g *rowGroup) decode(ctx context.Context, col int, with []int) (v *vector.V
 		})
 	})
 	g.releaseUnused()
-	return v, len(g.ranges) > 0 && g.block.cache != nil, err
+	return v, g.readsAhead(), err
+}
+
+func (g *rowGroup) readsAhead() bool { return len(g.ranges) > 0 && g.block.cache != nil }
+
+// dropUnlessRead is dropReadAhead at the end of a step, which has paid for it. Another step that is reading
+// the group takes it over.
+func (g *rowGroup) dropUnlessRead() {
+	if g.mu.TryLock() {
+		defer g.mu.Unlock()
+		g.release()
+		g.read = nil
+	}
 }
 
 // dropReadAhead lets go what was read along.
@@ -82,8 +96,8 @@ func (g *rowGroup) dropReadAhead() {
 	g.read = nil
 }
 
-// aheadList has the row groups that hold columns which nobody has asked for yet. Batches
-// live as long as a query, so those bytes are let go when many other row groups have come.
+// aheadList has the row groups that hold columns which nobody has asked for yet. They are let go
+// with the step that has read them, or, if that goes through many row groups, when many others have come.
 type aheadList struct {
 	mu    sync.Mutex
 	list  [64]weak.Pointer[rowGroup]

@@ -102,6 +102,7 @@ func (b *batch) AttributesWith(ctx context.Context, sought *storage.Sought) ([]s
 
 // seekIn reads what a plan says.
 func (r *columnReader) seekIn(ctx context.Context, g *RowGroupReader, p *seekPlan, s *columns.Seek) error {
+	defer g.release()
 	if err := g.fetch(ctx, p.pages); err != nil {
 		return err
 	}

@@ -147,6 +147,7 @@ type searcher struct {
 func (s *searcher) group(ctx context.Context, b *Block, p *plan, g int) ([]uint32, error) {
 	usageOf(ctx).rowGroup()
 	r := b.Group(p.x, g, 0)
+	defer r.release()
 	r.want = p.want
 	rows := int(r.group.Rows)
 	s.live, s.hits, s.left = emptied(s.live, rows), emptied(s.hits, rows), emptied(s.left, rows)

@@ -40,6 +40,7 @@ func (b *Block) traceEnds(ctx context.Context, x *index.Index, h *index.TraceTab
 			if err != nil {
 				return nil, 0, err
 			}
+			r.release()
 			if starts.N != starts.Rows || durations.N != starts.Rows {
 				return nil, 0, r.GroupError(object.Corruptf("rows without times"))
 			}

@@ -1,0 +1,48 @@
+package dispatch_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"testing"
+
+	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/frontend/dispatch"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/memory"
+	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// manyCounts is a querier that has counted 1,000 series, which take 8 MB.
+type manyCounts struct{ large }
+
+func (manyCounts) CountMetrics(_ context.Context, _ tenant.ID, r *traceql.MetricsRequest, _ func(*engine.MetricsCount)) (*engine.MetricsCount, error) {
+	steps, err := r.Steps(10_000)
+	var p engine.CounterPart
+	for i := range int32(1000) {
+		p.Groups = append(p.Groups, []traceql.Value{{Type: traceql.String, S: fmt.Sprint(i)}})
+		p.Series = append(p.Series, engine.SeriesPart{Group: i})
+	}
+	p.Spans = make([]uint64, len(p.Series)*steps.Points)
+	return &engine.MetricsCount{Part: engine.MetricsPart{p}}, err
+}
+
+// TestCountsOfQueriersAreCharged has a frontend add up what is much more than the answer.
+func TestCountsOfQueriersAreCharged(t *testing.T) {
+	query, err := traceql.Parse("{ } | rate() by (span.k) | topk(1)")
+	if err != nil {
+		t.Fatal(err)
+	}
+	workers := []dispatch.Worker{{Name: "querier", Querier: manyCounts{}}}
+	d := dispatch.New(config(), func() []dispatch.Worker { return workers }, dispatch.Options{Logger: slog.New(slog.DiscardHandler)})
+	for budget, fits := range map[setting.Bytes]bool{28 << 20: false, 64 << 20: true} { // of which 16 MiB are a share
+		ctx, leave := memory.NewForRequests(budget, "some.key", nil, nil).Request(t.Context())
+		_, err := d.QueryMetrics(ctx, tenant.Single, &traceql.MetricsRequest{Query: query, Start: 1000e9, End: 2000e9, Step: 1e9})
+		if errors.As(err, new(*memory.FullError)) == fits || fits && err != nil || memory.Of(ctx).Held() != 0 {
+			t.Errorf("with %s: %v; %d bytes are held afterwards", budget, err, memory.Of(ctx).Held())
+		}
+		leave()
+	}
+}

@@ -1,0 +1,36 @@
+package read
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/clewtrace/clew/storage/memory"
+)
+
+// TestLoadOfQueryWithoutMemory has a query wait for a part that another one has no room to read.
+func TestLoadOfQueryWithoutMemory(t *testing.T) {
+	c, err := NewCache(1<<20, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	poor, leave := memory.New(1, "some.key", nil, nil).Account(t.Context())
+	defer leave()
+	key, reading, failed := cacheKey{part: partVector}, make(chan struct{}), make(chan error)
+	go func() {
+		_, err := load(poor, c, key, func() (int, int64, error) {
+			close(reading)
+			time.Sleep(50 * time.Millisecond) // until the other one waits
+			return 0, 0, memory.Of(poor).Charge(100)
+		})
+		failed <- err
+	}()
+	<-reading
+	if v, err := load(t.Context(), c, key, func() (int, int64, error) { return 7, 1, nil }); v != 7 || err != nil {
+		t.Errorf("%d, %v", v, err)
+	}
+	if err := <-failed; !errors.As(err, new(*memory.FullError)) {
+		t.Error(err)
+	}
+}
