@@ -1,5 +1,7 @@
 package columns
 
+import "github.com/clewtrace/clew/storage/prefetch"
+
 // Ref names bytes in an arena. The zero Ref is the empty string.
 type Ref struct{ chunk, off, len uint32 }
 
@@ -24,7 +26,7 @@ func (a *arena) put(b []byte) Ref {
 		if last < 0 {
 			size = max(16<<10, len(b)) // many tenants are small
 		}
-		a.chunks = append(a.chunks, make([]byte, 0, size))
+		a.chunks = append(a.chunks, prefetch.Pages(make([]byte, 0, size)))
 		a.bytes += int64(size)
 		last++
 	}
@@ -61,7 +63,7 @@ func (a *slotArena) reserve(n int) (uint32, []uint32) {
 		if last < 0 {
 			size = max(4<<10, n)
 		}
-		a.chunks = append(a.chunks, make([]uint32, 0, size))
+		a.chunks = append(a.chunks, prefetch.Pages(make([]uint32, 0, size)))
 		a.bytes += int64(size) * 4
 		last++
 	}

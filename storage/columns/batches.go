@@ -115,7 +115,6 @@ type batch struct {
 
 	findEnds sync.Once
 	ends     []storage.LinkEnd
-	touched  byte // see Set.Touch
 }
 
 // Rows implements storage.Batch.

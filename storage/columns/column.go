@@ -186,7 +186,7 @@ func (b *batch) valueAt(row int, p place) storage.Value {
 // rowsAhead is for how many rows the processor is told at once what they will need.
 const rowsAhead = 256
 
-// slotsAhead fetches the slots of an attribute as Set.Touch does rows.
+// slotsAhead fetches the slots of an attribute for many rows at once: one by one, each would be waited for.
 type slotsAhead struct {
 	rows, slots [rowsAhead]uint32
 	sum         uint32

@@ -20,6 +20,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/clewtrace/clew/storage/prefetch"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -196,14 +197,11 @@ func (s *Set) Seal() {
 // Row returns row r. The pointer is valid as long as the Set; do not write.
 func (s *Set) Row(r uint32) *Row { return &s.rows[r>>rowChunkBits][r&(rowChunk-1)] }
 
-// Touch has the processor fetch rows that lie all over memory and will be read soon, many at
-// once: one by one, each would be waited for. The result means nothing, and has to be kept.
-func (s *Set) Touch(rows []uint32) (sum byte) {
+// Prefetch asks for rows that lie all over memory and will be read soon.
+func (s *Set) Prefetch(rows []uint32) {
 	for _, r := range rows {
-		row := s.Row(r)
-		sum += row.SpanID[0] + byte(row.Status) // its two ends
+		prefetch.Value(s.Row(r))
 	}
-	return sum
 }
 
 // TraceAt returns trace t. Do not write.
@@ -259,29 +257,33 @@ func (s *Set) nextRow() *Row {
 		panic("columns: too many rows in one Set") // 2^32 rows are 300 GiB; the byte budget cuts long before
 	}
 	if int(s.nrows>>rowChunkBits) == len(s.rows) {
-		s.rows = append(s.rows, new([rowChunk]Row))
+		chunk := new([rowChunk]Row)
+		if s.nrows > 0 { // many tenants are small
+			prefetch.Pages(chunk[:])
+		}
+		s.rows = append(s.rows, chunk)
 		s.bytes += rowChunk * rowSize
 	}
 	return &s.rows[s.nrows>>rowChunkBits][s.nrows&(rowChunk-1)]
 }
 
-// addRow appends the row that nextRow has given and links it to its trace.
-func (s *Set) addRow(r *Row, outOfWindow bool) {
-	t, over := s.traces.at(r.Trace), r.EffectiveEnd()
-	r.Prev, t.Last = t.Last, s.nrows+1
+// link makes a row the newest of a trace.
+func (s *Set) link(row, of uint32) {
+	r, t := s.Row(row), s.traces.at(of)
+	over := r.EffectiveEnd()
+	r.Trace, r.Prev, t.Last = of, t.Last, row+1
 	if t.Rows == 0 {
 		t.Start, t.End = r.Start, over
 	} else {
 		t.Start, t.End = min(t.Start, r.Start), max(t.End, over)
 	}
 	t.Rows++
-	if outOfWindow {
+	if r.Start < s.dec.earliest || r.Start > s.dec.latest {
 		if !t.OutOfWindow {
-			t.OutOfWindow, t.outOfWindowSince = true, s.nrows
+			t.OutOfWindow, t.outOfWindowSince = true, row
 		}
 		s.bounds[1].add(r.Start, over)
 	} else {
 		s.bounds[0].add(r.Start, over)
 	}
-	s.nrows++
 }

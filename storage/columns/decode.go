@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/clewtrace/clew/storage/prefetch"
 	"github.com/clewtrace/clew/storage/reasons"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -32,6 +33,7 @@ func (s *Set) Append(otlp []byte, receivedUnixNano uint64) (AppendResult, error)
 		panic("columns: Append to a sealed Set")
 	}
 	d := &s.dec
+	defer s.finishLookups() // also after an error or a panic: the rows before it stay
 	d.result = AppendResult{}
 	d.earliest, d.latest = 0, ^uint64(0)
 	if age := uint64(s.opts.MaxAge); age > 0 && receivedUnixNano > age {
@@ -41,6 +43,7 @@ func (s *Set) Append(otlp []byte, receivedUnixNano uint64) (AppendResult, error)
 		d.latest = receivedUnixNano + ahead
 	}
 	for i := 0; i < len(otlp); {
+		d.coming = otlp[min(len(otlp), i+requestAhead):]
 		f, n := trace.NextField(otlp, i)
 		if n < 0 {
 			return d.result, fmt.Errorf("%w: TracesData at byte %d", ErrMalformed, i)
@@ -59,6 +62,7 @@ func (s *Set) Append(otlp []byte, receivedUnixNano uint64) (AppendResult, error)
 type decoder struct {
 	result           AppendResult
 	earliest, latest uint64
+	coming           []byte // of the request, not asked for yet
 	envelope         []byte
 	scopes, spans    [][]byte // of the open ResourceSpans, ScopeSpans
 	attrs            []uint32 // scratch of storeAttrs
@@ -66,9 +70,7 @@ type decoder struct {
 	extra            []byte
 	lastName         []byte
 	lastNameIdx      uint32
-	lastTrace        trace.ID
-	lastTraceIdx     uint32
-	haveTrace        bool
+	lookups          lookups
 	badEnvelope      string // why the spans of the open ResourceSpans are left out
 	templates        templates
 }
@@ -77,6 +79,17 @@ type decoder struct {
 type value struct {
 	bits uint64
 	data []byte
+}
+
+// requestAhead is how far before decoding the bytes of a request are asked for. Often another processor
+// has read it, and envelopes are walked in jumps that no processor foresees.
+const requestAhead = 8 << 10
+
+// prefetchRequest asks for the next bytes of the request.
+func (d *decoder) prefetchRequest(n int) {
+	n = min(n, len(d.coming))
+	prefetch.Slice(d.coming[:n])
+	d.coming = d.coming[n:]
 }
 
 func (d *decoder) reject(reason string) {
@@ -182,11 +195,15 @@ func (s *Set) appendScopeSpans(b []byte, res uint32) (err error) {
 		bad = reasons.MalformedScope
 	}
 	for _, span := range d.spans {
+		d.prefetchRequest(len(span))
 		reason := bad
 		if reason == "" {
 			reason = s.appendSpan(span, res, scope)
 			if t := d.edit.t; t != nil {
 				d.templates.settle(t)
+			}
+			if d.lookups.full() {
+				s.finishLookups()
 			}
 		}
 		if reason != "" {

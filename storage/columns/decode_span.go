@@ -30,7 +30,7 @@ const (
 // trace.NextField at the end of the loop.
 func (s *Set) appendSpan(b []byte, res, scope uint32) (reason string) {
 	d := &s.dec
-	r := s.nextRow() // not part of the Set before addRow
+	r := s.nextRow() // not part of the Set before it is counted
 	*r = Row{Resource: res, Scope: scope}
 	var (
 		id       trace.ID
@@ -198,11 +198,8 @@ func (s *Set) appendSpan(b []byte, res, scope uint32) (reason string) {
 	if len(d.extra) > 0 {
 		r.Extra = s.blobs.put(d.extra)
 	}
-	if !d.haveTrace || id != d.lastTrace {
-		d.lastTraceIdx, d.lastTrace, d.haveTrace = s.traces.intern(&id), id, true
-	}
-	r.Trace = d.lastTraceIdx
-	s.addRow(r, r.Start < d.earliest || r.Start > d.latest)
+	s.lookUpTrace(&id)
+	s.nrows++
 	d.result.Spans++
 	return ""
 }

@@ -3,6 +3,8 @@ package columns
 import (
 	"bytes"
 	"hash/maphash"
+
+	"github.com/clewtrace/clew/storage/prefetch"
 )
 
 // internTable gives equal byte strings equal numbers, counted from 0.
@@ -10,7 +12,7 @@ type internTable struct {
 	seed   maphash.Seed
 	blobs  *arena
 	values []Ref
-	slots  []uint64 // hash high half << 32 | 1 + number; power of two, at most 3/4 full
+	slots  []uint64 // hash << 32 | 1 + number; power of two, at most 3/4 full
 }
 
 func (t *internTable) init(seed maphash.Seed, blobs *arena) {
@@ -24,52 +26,72 @@ func (t *internTable) value(i uint32) []byte { return t.blobs.get(t.values[i]) }
 
 func (t *internTable) bytes() int64 { return int64(len(t.slots))*8 + int64(cap(t.values))*12 }
 
-// find returns the number of b, if it has one.
-func (t *internTable) find(b []byte) (uint32, bool) {
-	h := maphash.Bytes(t.seed, b)
-	mask := uint64(len(t.slots) - 1)
-	for i := h >> 32 & mask; ; i = (i + 1) & mask {
-		e := t.slots[i]
-		if e == 0 {
-			return 0, false
-		}
-		if e>>32 == h>>32 {
-			if n := uint32(e) - 1; bytes.Equal(t.value(n), b) {
-				return n, true
-			}
+// hash is the same for all tables of a Set.
+func (t *internTable) hash(b []byte) uint32 { return uint32(maphash.Bytes(t.seed, b)) }
+
+// place returns the slot that has b, or the empty one that would.
+func (t *internTable) place(b []byte, hash uint32) *uint64 {
+	mask := uint32(len(t.slots) - 1)
+	for i := hash & mask; ; i = (i + 1) & mask {
+		if e := t.slots[i]; e == 0 || uint32(e>>32) == hash && bytes.Equal(t.value(uint32(e)-1), b) {
+			return &t.slots[i]
 		}
 	}
 }
 
-// intern returns the number of b, giving it the next one if it is new.
-func (t *internTable) intern(b []byte) uint32 {
-	h := maphash.Bytes(t.seed, b)
-	mask := uint64(len(t.slots) - 1)
-	i := h >> 32 & mask
-	for ; ; i = (i + 1) & mask {
-		e := t.slots[i]
-		if e == 0 {
-			break
-		}
-		if e>>32 == h>>32 {
-			if n := uint32(e) - 1; bytes.Equal(t.value(n), b) {
-				return n
-			}
-		}
+// find returns the number of b, if it has one.
+func (t *internTable) find(b []byte) (uint32, bool) {
+	if e := *t.place(b, t.hash(b)); e != 0 {
+		return uint32(e) - 1, true
 	}
-	n := uint32(len(t.values))
-	t.values = append(t.values, t.blobs.put(b))
-	t.slots[i] = h>>32<<32 | uint64(n+1)
+	return 0, false
+}
+
+// intern returns the number of b, giving it the next one if it is new.
+func (t *internTable) intern(b []byte) uint32 { return t.internHashed(b, t.hash(b)) }
+
+func (t *internTable) internHashed(b []byte, hash uint32) uint32 {
+	slot := t.place(b, hash)
+	if *slot != 0 {
+		return uint32(*slot) - 1
+	}
+	n := t.put(b)
+	*slot = uint64(hash)<<32 | uint64(n+1)
 	if len(t.values)*4 > len(t.slots)*3 {
 		t.slots = doubled(t.slots)
 	}
 	return n
 }
 
+// put gives b the next number.
+func (t *internTable) put(b []byte) uint32 {
+	if n := len(t.values); n == cap(t.values) { // append would copy a long list five times over
+		t.values = append(make([]Ref, 0, max(1, 2*n)), t.values...)
+	}
+	t.values = append(t.values, t.blobs.put(b))
+	return uint32(len(t.values) - 1)
+}
+
+// home returns the slot at which the search for a hash begins.
+func home(slots []uint64, hash uint32) *uint64 { return &slots[hash&uint32(len(slots)-1)] }
+
+// guess returns the number in the first slot with a hash, or none.
+func guess(slots []uint64, hash uint32) uint32 {
+	if len(slots) == 0 {
+		return none
+	}
+	mask := uint32(len(slots) - 1)
+	for i := hash & mask; ; i = (i + 1) & mask {
+		if e := slots[i]; uint32(e>>32) == hash || e == 0 {
+			return uint32(e) - 1
+		}
+	}
+}
+
 // doubled returns twice as many slots with the same entries. The high half of an entry, a hash, says
 // where it belongs; 0 is none.
 func doubled(old []uint64) []uint64 {
-	slots := make([]uint64, 2*len(old))
+	slots := prefetch.Pages(make([]uint64, 2*len(old)))
 	mask := uint64(len(slots) - 1)
 	for _, e := range old {
 		if e == 0 {
@@ -113,13 +135,12 @@ func (d *Dict) Distinct() bool { return !d.unhashed }
 
 // add returns the code of b. check says that it is time to compare the number
 // of codes with that of values, and perhaps to call stopHashing.
-func (d *Dict) add(b []byte) (code uint32, check bool) {
+func (d *Dict) add(b []byte, hash uint32) (code uint32, check bool) {
 	if d.unhashed {
-		d.tab.values = append(d.tab.values, d.tab.blobs.put(b))
-		return uint32(len(d.tab.values) - 1), false
+		return d.tab.put(b), false
 	}
 	before := len(d.tab.values)
-	code = d.tab.intern(b)
+	code = d.tab.internHashed(b, hash)
 	n := len(d.tab.values)
 	return code, n > before && n >= unhashedAfter && n%unhashedEvery == 0
 }

@@ -28,7 +28,7 @@ func (b *batch) linkEnds() []storage.LinkEnd {
 	if len(rows) > storage.MaxLinkEnds(len(b.r.rows)) {
 		return nil
 	}
-	b.touched = b.s.Touch(rows)
+	b.s.Prefetch(rows)
 	list, queues := make([]storage.LinkEnd, len(rows)), b.queuePlaces()
 	for k, i := range places {
 		row, op, flags := b.s.Row(rows[k]), &b.s.ops[b.r.ops[i]], b.r.flags[i]

@@ -33,7 +33,7 @@ type combinations struct {
 	blobs   arena
 
 	key     []uint32
-	touched uint32 // see Set.Touch
+	touched uint32 // keeps the reads that only fetch memory
 }
 
 type shapeSlots struct {

@@ -6,6 +6,8 @@ import (
 	"encoding/binary"
 	"slices"
 	"sort"
+
+	"github.com/clewtrace/clew/storage/prefetch"
 )
 
 // Order is the order of a sealed Set in a block: traces of normal times by ID,
@@ -38,8 +40,6 @@ type orderer struct {
 	rows     []uint32 // of the trace, in the order of arrival
 	tree     Tree
 	arrivals chains // may be empty
-
-	touched byte // see Set.Touch
 }
 
 // chains has Row.Prev of the rows from one on, close together: in the rows each would be waited for
@@ -48,6 +48,9 @@ type chains struct {
 	from uint32
 	prev []uint32
 }
+
+// orderAhead is how far before they are put in order rows are asked for.
+const orderAhead = 32
 
 // Order computes the block order of a sealed Set. It takes about 0.2 µs a
 // span, less for traces that queries have put in order, and keeps the result: later calls return the same. Queries go on
@@ -65,9 +68,9 @@ func (s *Set) Order() *Order {
 		return s.ordering
 	}
 	o := &Order{
-		Rows:    make([]uint32, s.nrows),
-		Parent:  make([]uint32, s.nrows),
-		Subtree: make([]uint32, s.nrows),
+		Rows:    prefetch.Pages(make([]uint32, s.nrows)),
+		Parent:  prefetch.Pages(make([]uint32, s.nrows)),
+		Subtree: prefetch.Pages(make([]uint32, s.nrows)),
 		Traces:  make([]OrderedTrace, 0, s.traces.n),
 	}
 	w := &orderer{s: s}
@@ -87,6 +90,7 @@ func (s *Set) Order() *Order {
 		n := o.addKnown(runs, t, tr.Last, at)
 		if n == 0 {
 			if runs == nil {
+				s.Prefetch(o.Rows[min(from+orderAhead, s.nrows):min(from+orderAhead+tr.Rows, s.nrows)])
 				w.rows = append(w.rows[:0], o.Rows[from:from+tr.Rows]...)
 			} else {
 				w.follow(tr.Last)
@@ -127,7 +131,7 @@ func (w *orderer) follow(last uint32) {
 	for ; last > w.arrivals.from && w.arrivals.prev != nil; last = w.arrivals.prev[last-1-w.arrivals.from] {
 		rows = append(rows, last-1)
 	}
-	w.touched += w.s.Touch(rows)
+	w.s.Prefetch(rows)
 	for ; last != 0; last = w.s.Row(last - 1).Prev {
 		rows = append(rows, last-1)
 	}

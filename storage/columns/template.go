@@ -2,9 +2,12 @@ package columns
 
 import (
 	"encoding/binary"
+	"math"
 	"math/bits"
 	"slices"
 	"unsafe"
+
+	"github.com/clewtrace/clew/storage/prefetch"
 )
 
 // template is the attributes of the last span of one operation, as they were written and as they
@@ -18,6 +21,7 @@ type template struct {
 	bound         bool // the four fields around are set; else it stands for any operation
 	op            uint32
 
+	open    bool // it is among lookups.templates
 	shaped  bool // shape is that of entries
 	shape   uint32
 	entries []templateEntry
@@ -34,6 +38,9 @@ type templateEntry struct {
 	size        uint16 // in raw
 	typ         ValueType
 	slots       uint8
+	open        bool // first is a place in lookups.values, and no code yet
+	// A text lies behind head bytes of its field and before tail bytes. head is 0 if that is not known.
+	head, tail uint8
 }
 
 const (
@@ -76,6 +83,8 @@ type pending struct {
 // stays without raw.
 func (e *edit) begin(t *template, from int) {
 	e.t, e.at, e.old, e.off, e.from, e.size, e.pending = t, 0, t.raw, 0, from, 0, e.pending[:0]
+	prefetch.Slice(t.raw)
+	prefetch.Slice(t.entries)
 	t.raw = t.raw[:0]
 }
 
@@ -91,7 +100,10 @@ func (s *Set) usualAttrs(span []byte, i int) int {
 		if size == 0 {
 			break
 		}
-		s.setAttr(key, typ, v, size)
+		n := s.setAttr(key, typ, v, size)
+		if head := cap(span) - i - cap(v.data); len(v.data) > 0 && size-len(v.data) <= math.MaxUint8 {
+			n.head, n.tail = uint8(head), uint8(size-head-len(v.data))
+		}
 		i += size
 	}
 	e.to, e.size = i, e.size+i-from
@@ -110,14 +122,27 @@ func (s *Set) otherAttr(kv []byte, from, to int) bool {
 	return ok
 }
 
-// skipSame passes the entries that b begins with, and returns their bytes.
+// skipSame passes the entries that b begins with, and returns their bytes. A text may be another one of
+// the same length, as IDs are.
 func (e *edit) skipSame(b []byte) (n int) {
 	if e.off >= len(e.old) {
 		return 0
 	}
-	same, entries, at := commonPrefix(b, e.old[e.off:]), e.t.entries, e.at
-	for ; at < len(entries) && n+int(entries[at].size) <= same; at++ {
-		n += int(entries[at].size)
+	old, entries, at := e.old[e.off:], e.t.entries, e.at
+	for same := commonPrefix(b, old); at < len(entries); at++ {
+		entry := &entries[at]
+		end := n + int(entry.size)
+		if end > same {
+			from, to := n+int(entry.head), end-int(entry.tail)
+			if entry.head == 0 || from > same || end > len(b) {
+				break
+			}
+			if same = to + commonPrefix(b[to:], old[to:]); end > same {
+				break
+			}
+			e.pending = append(e.pending, pending{b[from:to], at})
+		}
+		n = end
 	}
 	e.at, e.off = at, e.off+n
 	return n
@@ -149,8 +174,8 @@ func commonPrefix(a, b []byte) (i int) {
 	return i
 }
 
-// setAttr makes the next entry an attribute whose field has size bytes.
-func (s *Set) setAttr(key []byte, typ ValueType, v value, size int) {
+// setAttr makes the next entry an attribute whose field has size bytes, and returns it.
+func (s *Set) setAttr(key []byte, typ ValueType, v value, size int) *templateEntry {
 	e := &s.dec.edit
 	t := e.t
 	if e.at < len(t.entries) && s.isAttr(&t.entries[e.at], key, typ) {
@@ -160,12 +185,14 @@ func (s *Set) setAttr(key []byte, typ ValueType, v value, size int) {
 	}
 	n := &t.entries[e.at]
 	n.size, n.first, n.last = uint16(size), uint32(v.bits), uint32(v.bits>>32)
+	n.open, n.head = false, 0
 	if typ.HasDict() {
 		e.pending = append(e.pending, pending{v.data, e.at})
 	} else if typ == Bool {
 		n.last = n.first
 	}
 	e.at++
+	return n
 }
 
 func (s *Set) isAttr(e *templateEntry, key []byte, typ ValueType) bool {
@@ -205,32 +232,42 @@ func (s *Set) storeAttrs(r *Row, span []byte) {
 	for k := range e.pending {
 		p := &e.pending[k]
 		n := &entries[p.entry]
-		dict := &s.attrs[n.attr].Dict
-		code, check := dict.add(p.data)
-		if check && 2*uint64(dict.Len()) > s.AttrCount(n.attr) {
-			dict.stopHashing()
-		}
-		n.first, n.last, p.data = code, code, nil
+		n.first, n.open, p.data = s.lookUpValue(n.attr, p.data), true, nil
+		n.last = n.first
+	}
+	if len(e.pending) > 0 && !t.open {
+		t.open, d.lookups.templates = true, append(d.lookups.templates, t)
 	}
 	if shape.Slots > 0 {
 		var slots []uint32
 		r.Slots, slots = s.slots.reserve(shape.Slots)
-		fillSlots(slots, entries)
+		d.lookups.slots = fillSlots(slots, entries, d.lookups.slots)
 	}
 	if e.size == e.to-e.from && e.size <= maxRaw { // no other field stands between them
 		t.raw = append(t.raw, span[e.from:e.to]...)
 	}
 }
 
-func fillSlots(slots []uint32, entries []templateEntry) {
-	at := 0
+// fillSlots sets the slots of a row, and appends those of open entries to a list.
+func fillSlots(slots []uint32, entries []templateEntry, open []*uint32) []*uint32 {
+	at, k := 0, len(open)
+	open = slices.Grow(open, len(entries))[:k+len(entries)]
 	for i := range entries {
 		if n := &entries[i]; n.slots > 0 {
-			slots[at] = n.first
+			slots[at], open[k] = n.first, &slots[at] // it stays if it is open: no branch, which could not be predicted
 			at += int(n.slots)
 			slots[at-1] = n.last
+			k += count(n.open)
 		}
 	}
+	return open[:k]
+}
+
+func count(b bool) int {
+	if b {
+		return 1
+	}
+	return 0
 }
 
 // settle bounds a template that a span has changed, and counts its memory.

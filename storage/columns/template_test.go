@@ -9,9 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
-	"google.golang.org/protobuf/proto"
-
 	"github.com/clewtrace/clew/storage/testseed"
 )
 
@@ -89,16 +86,7 @@ func TestSpansLikeTheLast(t *testing.T) {
 		if !sound {
 			continue
 		}
-		var want, got tracepb.Span
-		if err := proto.Unmarshal(span, &want); err != nil {
-			t.Fatal(err)
-		}
-		if err := proto.Unmarshal(s.appendSpanBytes(nil, s.Row(uint32(s.Len()-1))), &got); err != nil {
-			t.Fatal(err)
-		}
-		if want.Status, got.Status = nil, nil; !proto.Equal(&want, &got) {
-			t.Fatalf("span %d:\n%.2000s\nis kept as\n%.2000s", n, &want, &got)
-		}
+		checkRow(t, s, uint32(s.Len()-1), span)
 		if most := 2 * (2*maxEntries*templateEntrySize + 2*maxRaw + templateSize + 16); s.dec.templates.bytes > most {
 			t.Fatalf("span %d: two templates take %d bytes, more than %d", n, s.dec.templates.bytes, most)
 		}

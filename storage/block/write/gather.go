@@ -37,7 +37,7 @@ const readAhead = 256
 func (c *gatherer) fetch() {
 	set, g := c.l.set, &c.group
 	next := c.order.Rows[c.at:min(c.at+readAhead, len(c.order.Rows))]
-	c.touched += set.Touch(next)
+	set.Prefetch(next)
 	from := len(g.Rows)
 	g.Rows = slices.Grow(g.Rows, len(next))[:from+len(next)]
 	rows := g.Rows[from:]
