@@ -15,21 +15,45 @@ import (
 // copiedSpans are pushed twice in the middle of the day.
 const copiedSpans = 100_000
 
-// copies counts all spans before and after some of them are there twice: that may not change
+// copies has two servers count the day and some more spans, which one of them has got twice: that may not change
 // their number, and hardly what it costs to count them. The day itself stays as it was.
 func (d *day) copies(out io.Writer) (err error) {
 	d.close()
-	apart := *d
-	apart.dir = d.dir + "-copies"
-	defer func() { err = errors.Join(err, os.RemoveAll(apart.dir)) }()
-	if err := cloneData(d.dir, apart.dir); err != nil {
-		return err
+	once, twice := &copiedDay{day: *d}, &copiedDay{day: *d}
+	both := []*copiedDay{once, twice}
+	for i, c := range both {
+		c.dir = fmt.Sprintf("%s-copies-%d", d.dir, i)
+		defer func() {
+			c.close()
+			err = errors.Join(err, os.RemoveAll(c.dir))
+		}()
+		if err := cloneData(d.dir, c.dir); err != nil {
+			return err
+		}
+		if err := c.push(1 + i); err != nil {
+			return err
+		}
 	}
-	defer apart.close()
-	if err := apart.restart(); err != nil {
-		return err
+	if twice.spans != once.spans {
+		return fmt.Errorf("%.0f spans are counted where some were pushed twice, and %.0f where not", twice.spans, once.spans)
 	}
-	return apart.countCopies(out)
+	for i := range laterCounts { // in turn, so that the machine is the same for both
+		for _, c := range both {
+			_, r, err := c.count(1 + i%beginnings)
+			if err != nil {
+				return err
+			}
+			c.later = append(c.later, float64(r.took))
+		}
+	}
+	fmt.Fprintf(out, "\n| `{} \\| count_over_time()`, the whole day and %d spans more | the first time (CPU time) | after that |\n|---|---|---|\n", copiedSpans)
+	for i, what := range []string{"pushed once", "pushed twice"} {
+		c := both[i]
+		fmt.Fprintf(out, "| %s | %s (%s) | %s |\n", what, seconds(c.first.took), seconds(c.first.cpu), seconds(time.Duration(median(c.later))))
+	}
+	fmt.Fprintf(out, "| twice over once; reach ≤ 1.2 × | %.1f × | %.2f × |\n", float64(twice.first.took)/float64(once.first.took), median(twice.later)/median(once.later))
+	fmt.Fprintf(out, "\nBefore that, the first count of a process that had just started took %s (%s).\n", seconds(twice.cold.took), seconds(twice.cold.cpu))
+	return nil
 }
 
 // cloneData copies a data folder. Objects of blocks never change, so they are linked.
@@ -57,60 +81,50 @@ func cloneData(from, to string) error {
 	})
 }
 
-func (d *day) countCopies(out io.Writer) error {
-	fmt.Fprintf(out, "\n| `%s`, the whole day | the first time (CPU time) | after that | spans |\n|---|---|---|---|\n", "{} \\| count_over_time()")
-	more := traffic{to: []*server{d.server}, seed: d.l.seed + 1, spans: copiedSpans, window: 30 * time.Minute, end: d.to.Add(-d.length / 2)}
-	var before float64
-	for i, what := range []string{"as it is", fmt.Sprintf("%d spans more", copiedSpans), "the same spans again"} {
-		if i > 0 {
-			if _, err := d.l.send(d.l.ctx, more); err != nil {
-				return err
-			}
-			if err := d.server.flush(d.l.ctx); err != nil {
-				return err
-			}
-		}
-		n, first, later, err := d.count()
-		verdict := fmt.Sprintf("%.0f: right", n)
-		switch {
-		case err != nil:
-			verdict = firstLine(err.Error())
-		case i == 1 && n < before+copiedSpans || i == 2 && n != before:
-			verdict = fmt.Sprintf("%.0f: wrong after %.0f", n, before)
-		}
-		fmt.Fprintf(out, "| %s | %s (%s) | %s | %s |\n", what, seconds(first.took), seconds(first.cpu), seconds(later), verdict)
-		before = n
-	}
-	return nil
+// copiedDay is a day with copiedSpans more.
+type copiedDay struct {
+	day
+	spans       float64
+	cold, first *reply    // counts without these spans, and with them
+	later       []float64 // times of the counts after that
 }
 
-// laterCounts is how often it is counted after the first time.
-const laterCounts = 9
-
-// count asks some times how many spans there are, each time with another beginning, so that no
-// answer is only remembered. It returns the number in the whole day, the first reply, and the median
-// time of the others. It gives up at the first answer that is not whole.
-func (d *day) count() (n float64, first reply, later time.Duration, err error) {
-	var times []float64
-	for i := range 1 + laterCounts {
-		in := d.newest(d.length)
-		in.length -= time.Duration(i) * in.step
-		r, err := d.server.ask(d.l.ctx, portTempo, ranged(countAll)(in))
-		if i == 0 && r != nil {
-			first = *r
+// push starts a server and sends it the spans some times, each into a block. It counts before and after.
+func (c *copiedDay) push(times int) error {
+	if err := c.restart(); err != nil {
+		return err
+	}
+	before, cold, err := c.count(0)
+	if err != nil {
+		return err
+	}
+	c.cold = cold
+	more := traffic{to: []*server{c.server}, seed: c.l.seed + 1, spans: copiedSpans, window: 30 * time.Minute, end: c.to.Add(-c.length / 2)}
+	for range times {
+		if _, err := c.l.send(c.l.ctx, more); err != nil {
+			return err
 		}
-		if err = cmp.Or(err, incomplete(r)); err != nil {
-			return 0, first, 0, err
-		}
-		all, err := seriesOf(r.body)
-		if err != nil {
-			return 0, first, 0, err
-		}
-		if i == 0 {
-			n = sumOf(all)
-		} else {
-			times = append(times, float64(r.took))
+		if err := c.server.flush(c.l.ctx); err != nil {
+			return err
 		}
 	}
-	return n, first, time.Duration(median(times)), nil
+	if c.spans, c.first, err = c.count(0); err == nil && c.spans < before+copiedSpans {
+		err = fmt.Errorf("%.0f spans are counted after %d have come to %.0f", c.spans, copiedSpans, before)
+	}
+	return err
+}
+
+// laterCounts is how often it is counted after the first time, with so many beginnings: a window moves.
+const laterCounts, beginnings = 200, 9
+
+// count asks how many spans the day has but for some steps at its beginning. An answer that is not whole is an error.
+func (d *day) count(without int) (float64, *reply, error) {
+	in := d.newest(d.length)
+	in.length -= time.Duration(without) * in.step
+	r, err := d.server.ask(d.l.ctx, portTempo, ranged(countAll)(in))
+	if err = cmp.Or(err, incomplete(r)); err != nil {
+		return 0, nil, err
+	}
+	all, err := seriesOf(r.body)
+	return sumOf(all), r, err
 }
