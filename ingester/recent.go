@@ -26,10 +26,10 @@ func (i *Ingester) Recent(ctx context.Context, ask *peer.RecentRequest) (*peer.R
 	if v.Dropped > ask.Version {
 		return &peer.Recent{Newer: v.Dropped}, nil
 	}
-	r.Sources = v.Sources(ask.Version)
+	r.Sources = i.spans.Sources(ctx, v, ask.Version)
 	r.Failed = append(r.Failed, v.Quarantined...)
 	if len(gaps) > 0 {
-		r.Sources = append(r.Sources, v.StandbySources()...)
+		r.Sources = append(r.Sources, i.spans.StandbySources(ctx, v)...)
 		r.Failed = append(r.Failed, standby.UnreadGaps(v, gaps)...)
 	}
 	return r, nil

@@ -22,8 +22,7 @@ func (s *Spans) Append(a *ledger.Arrival, p *portion.Portion) (c *wal.Commit, lo
 	defer s.reserved.Add(-int64(p.RawSize))
 	if !ok {
 		s.CutUnder("memory")
-		return nil, nil, &portion.Refusal{Reason: reasons.LiveBytes, RetryAfter: time.Second,
-			Detail: fmt.Sprintf("spans that are in no block yet take %d bytes of at most %d (ingester.max_live_bytes)", have, s.opts.MaxBytes)}
+		return nil, nil, s.noMemory(have)
 	}
 	raw, err := s.log.Decompress(p)
 	if err != nil {

@@ -23,6 +23,8 @@ type Head struct {
 	rows     int64          // as counted in Spans.rows
 	commit   *wal.Commit    // of the last portion that was pushed
 	promoted int64          // bytes of portions that others should have built, as in Spans.promoted
+
+	readers readers // has a lock of its own
 }
 
 // NewHead returns an empty head, which belongs to the caller.

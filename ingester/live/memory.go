@@ -9,8 +9,12 @@ import (
 	"github.com/clewtrace/clew/storage/reasons"
 )
 
-// Bytes is the memory of all live columns.
-func (s *Spans) Bytes() int64 { return s.bytes.Load() }
+// Bytes is the memory of all live columns, and of those that queries retain.
+func (s *Spans) Bytes() int64 { return s.bytes.Load() + s.retained.Load() }
+
+// TakeMoreThan reports whether live columns take more than n bytes, or have used up their budget. What queries
+// retain is soon free, so it counts toward the latter alone.
+func (s *Spans) TakeMoreThan(n int64) bool { return s.bytes.Load() > n || s.Bytes() > s.opts.MaxBytes }
 
 // checkTenant refuses a portion of a tenant that has too much in memory already, and cuts
 // what it has, so that there is room soon.
@@ -40,8 +44,17 @@ func (s *Spans) checkTenant(p *portion.Portion) error {
 // portion becomes is known only once it is decoded; the columns of ordinary
 // spans are smaller than their wire form. The caller gives the n bytes back.
 func (s *Spans) reserve(n int64) (have int64, ok bool) {
-	have = s.bytes.Load() + s.reserved.Add(n)
+	have = s.Bytes() + s.reserved.Add(n)
 	return have, have <= s.opts.MaxBytes
+}
+
+// noMemory is the refusal of a portion with which so many bytes would be taken.
+func (s *Spans) noMemory(have int64) *portion.Refusal {
+	detail := fmt.Sprintf("spans that are in no block yet take %d bytes of at most %d (ingester.max_live_bytes)", have, s.opts.MaxBytes)
+	if n := s.retained.Load(); n > 0 {
+		detail += fmt.Sprintf(", counting %d that are free when the queries end which began before their blocks were built", n)
+	}
+	return &portion.Refusal{Reason: reasons.LiveBytes, RetryAfter: time.Second, Detail: detail}
 }
 
 // awaitMemory waits until building has freed memory for n more bytes. Replay may
@@ -49,7 +62,7 @@ func (s *Spans) reserve(n int64) (have int64, ok bool) {
 func (s *Spans) awaitMemory(ctx context.Context, n int) error {
 	for {
 		freed := s.freed.next()
-		have := s.bytes.Load()
+		have := s.Bytes()
 		ok := have+int64(n) <= s.opts.MaxBytes
 		if !s.replayComesFirst() {
 			s.builds.signal()
@@ -66,8 +79,9 @@ func (s *Spans) awaitMemory(ctx context.Context, n int) error {
 	}
 }
 
-// Release gives the memory of a head back that nothing refers to any more.
+// Release gives the memory of a head back that is in no new View, once no query reads it.
 func (s *Spans) Release(h *Head) {
+	s.changeReaders(&h.readers, 0, h.size)
 	s.bytes.Add(-h.size)
 	s.rows.Add(-h.rows)
 	s.promoted.Add(-h.promoted)

@@ -33,7 +33,7 @@ func (s *Spans) SetStandby(id tenant.ID, heads []*Head) {
 func (t *tenantState) setStandby(heads []*Head, change func(v *View)) {
 	var standby []standbyView
 	for _, h := range heads {
-		now := standbyView{set: h.set}
+		now := standbyView{head: h}
 		for stream, seqs := range h.portions {
 			now.portions = append(now.portions, portion.Set{Stream: stream, Seqs: slices.Clone(*seqs)})
 		}

@@ -1,12 +1,12 @@
 package live
 
 import (
+	"context"
 	"slices"
 
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
-	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -26,7 +26,7 @@ type View struct {
 
 // standbyView are standby columns, and what they have at least.
 type standbyView struct {
-	set      *columns.Set
+	head     *Head
 	portions []portion.Set
 }
 
@@ -37,11 +37,11 @@ func (v *View) removeHead(h *Head) {
 	v.heads = slices.DeleteFunc(v.heads, func(o *Head) bool { return o == h })
 }
 
-// Sources returns what the ingester builds, and what no block of a version of the list has.
-func (v *View) Sources(version uint64) (out []storage.Source) {
+// Sources returns what the ingester builds, and what no block of a version of the list has. The
+// caller releases them.
+func (s *Spans) Sources(ctx context.Context, v *View, version uint64) (out []storage.Source) {
 	for _, h := range v.heads {
-		parts := h.set.Parts()
-		out = append(out, parts[:]...)
+		out = s.appendSources(ctx, out, h)
 	}
 	for _, b := range v.staged {
 		if in := b.listedIn.Load(); in == 0 || in > version { // else the query has it in the list
@@ -52,10 +52,9 @@ func (v *View) Sources(version uint64) (out []storage.Source) {
 }
 
 // StandbySources returns what the ingester has read of what others build.
-func (v *View) StandbySources() (out []storage.Source) {
-	for _, s := range v.standby {
-		parts := s.set.Parts()
-		out = append(out, parts[:]...)
+func (s *Spans) StandbySources(ctx context.Context, v *View) (out []storage.Source) {
+	for _, of := range v.standby {
+		out = s.appendSources(ctx, out, of.head)
 	}
 	return out
 }
