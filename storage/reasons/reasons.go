@@ -41,7 +41,7 @@ var (
 	InFlightBytes   = pushes.add("in_flight_bytes", "more requests at once than memory for them, or the disk is slow", "smaller batches, fewer senders; raise `distributor.max_in_flight_bytes`; look at fsync times at `/status/log`")
 	RateBytes       = pushes.add("rate_bytes", "the tenant sends more than `limits.ingest.rate_bytes`", "send less, or raise the limit; see `/status/tenants`")
 	TenantLiveBytes = pushes.add("tenant_live_bytes", "spans of the tenant that are in no block yet take more than `limits.ingest.max_live_bytes`", "send less, or raise the limit; see `/status/tenants`")
-	LiveBytes       = pushes.add("live_bytes", "spans come faster than blocks are built, or blocks cannot be built", "look for `block cannot be built` in the log; raise `ingester.max_live_bytes`")
+	LiveBytes       = pushes.add("live_bytes", "spans come faster than blocks are built, blocks cannot be built, or slow queries still read what was built (`clew_ingester_retained_bytes`)", "look for `block cannot be built` in the log; raise `ingester.max_live_bytes`")
 	LogBytes        = pushes.add("log_bytes", "the log is at its budget; blocks are being cut of what it holds", "wait; if it comes again and again, raise `ingester.log.max_bytes`")
 	LogSegments     = pushes.add("log_segments", "the log has as many segments as there can be", "wait: it shrinks as blocks are stored")
 	TenantLogBytes  = pushes.add("tenant_log_bytes", "the log has too much of one tenant that is in no block yet", "look for errors with the tenant's name in the log, or raise `ingester.log.max_tenant_bytes`")
