@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/trace"
 )
 
 // changingSpans makes spans of some operations, whose attributes change a little from one to the next: mostly
@@ -42,10 +43,27 @@ func (c *changingSpans) next() (span []byte, sound bool) {
 	if op%2 == 1 {
 		span, _ = backwards(span)
 	}
+	if c.n/10%5 == 0 { // in ten in a row texts lie further from the beginning of their fields
+		span = longLengths(span)
+	}
 	if rng.IntN(20) == 0 {
 		return span[:len(span)-1], false
 	}
 	return span, true
+}
+
+// longLengths writes the lengths of the attributes of a span in three bytes, as protobuf allows.
+func longLengths(span []byte) (out []byte) {
+	for i := 0; i < len(span); {
+		f, next := trace.NextField(span, i)
+		if n := len(f.Data); f.Num == 9 {
+			out = append(append(out, tagAttribute, byte(n)|0x80, byte(n>>7)|0x80, byte(n>>14)), f.Data...)
+		} else {
+			out = append(out, span[i:next]...)
+		}
+		i = next
+	}
+	return out
 }
 
 // TestRowsAreCompleteAfterAppend has spans share look-ups, while others are refused between them, templates
