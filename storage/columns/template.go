@@ -101,6 +101,7 @@ func (s *Set) usualAttrs(span []byte, i int) int {
 			break
 		}
 		n := s.setAttr(key, typ, v, size)
+		// The text is a part of span, so their capacities tell where it begins.
 		if head := cap(span) - i - cap(v.data); len(v.data) > 0 && size-len(v.data) <= math.MaxUint8 {
 			n.head, n.tail = uint8(head), uint8(size-head-len(v.data))
 		}
