@@ -10,7 +10,7 @@ import (
 )
 
 // Bytes is the memory of all live columns, and of those that queries retain.
-func (s *Spans) Bytes() int64 { return s.bytes.Load() + s.retained.Load() }
+func (s *Spans) Bytes() int64 { return s.retained.Load() + s.bytes.Load() }
 
 // TakeMoreThan reports whether live columns take more than n bytes, or have used up their budget. What queries
 // retain is soon free, so it counts toward the latter alone.
@@ -81,8 +81,8 @@ func (s *Spans) awaitMemory(ctx context.Context, n int) error {
 
 // Release gives the memory of a head back that is in no new View, once no query reads it.
 func (s *Spans) Release(h *Head) {
+	s.bytes.Add(-h.size) // first, and Bytes reads it last: a head that counted twice would have pushes refused
 	s.changeReaders(&h.readers, 0, h.size)
-	s.bytes.Add(-h.size)
 	s.rows.Add(-h.rows)
 	s.promoted.Add(-h.promoted)
 	s.freed.signal()
