@@ -10,7 +10,7 @@ import (
 
 // The minutes of a source count its copies of other sources' spans too, and name no exemplars. Both takes
 // few of its spans: the copies, and the traces with the smallest IDs, which come first in a block. Exemplars
-// of rare series lie anywhere: see rowsOfLacking.
+// of rare series lie anywhere: see lackingExemplars.
 
 // pass says what seriesCounter.count does with spans.
 type pass uint8
@@ -68,22 +68,11 @@ func (m *Metrics) Unobserve(ctx context.Context, b storage.Batch, t *storage.Tra
 // Metrics of OfSource, traces with larger IDs than those of FindExemplars change nothing.
 func (m *Metrics) LacksExemplars() bool {
 	for _, c := range m.counts {
-		if t := c.(*seriesCounter); t.exemplars != nil {
-			for series := range t.series {
-				if t.lacksExemplar(series) {
-					return true
-				}
+		t := c.(*seriesCounter)
+		for series := range t.series {
+			for range t.lackingPoints(series) {
+				return true
 			}
-		}
-	}
-	return false
-}
-
-func (t *seriesCounter) lacksExemplar(series int) bool {
-	x := t.exemplars
-	for point, n := range t.spans[series*t.points:][:t.points] {
-		if n > 0 && x.bySlot[series*x.slots+int(x.slotOf[point])] == nil {
-			return true
 		}
 	}
 	return false

@@ -69,13 +69,17 @@ func (t *seriesCounter) count(r *run, rows storage.Bitmap) error {
 	var severals *multiValued
 	var groups func(rows []int32) error
 	var measure func(rows []int32, dst []amount) (lists bool)
+	var lacking *lackingExemplars
 	gaps := false // some rows may have no number
 	if !lists {
 		if groups, err = t.group(r, rows); err != nil {
 			return err
 		}
 		if t.pass == showing {
-			if rows, err = t.rowsOfLacking(r, rows, groups); err != nil || !rows.Any() {
+			if lacking, err = t.lacking(r); err != nil {
+				return err
+			}
+			if rows, err = lacking.ofSeries(r, rows, groups); err != nil || !rows.Any() {
 				return err
 			}
 		}
@@ -133,7 +137,14 @@ func (t *seriesCounter) count(r *run, rows storage.Bitmap) error {
 		var n int
 		n, from = fill(&c.rows, most, rows, from)
 		at := c.rows[:n]
-		if lists || measure != nil && measure(at, c.values[:n]) {
+		if lacking != nil && point < 0 {
+			if err := groups(at); err != nil {
+				return err
+			}
+			t.pointsOf(at, starts.byRow)
+			at = lacking.atPoints(at)
+		}
+		if lists || measure != nil && measure(at, c.values[:len(at)]) {
 			if severals == nil {
 				if severals, err = t.multiValued(r); err != nil {
 					return err
