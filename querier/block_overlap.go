@@ -22,6 +22,7 @@ type blockOverlap struct {
 	numbers  map[partKey]int32 // of the parts that were compared with each other
 	traces   occurrences
 	overlaps func() []traceindex.Overlap // the same, by parts
+	digest   uint64                      // of comparedIDs, if it has the traces of their newer blocks alone, as a list and no more
 }
 
 // partKey names the normal or the out-of-window traces of a block.

@@ -38,47 +38,6 @@ func (scan *columnScan) traceHashes(ctx context.Context, i int32, s storage.Sour
 // more, the IDs of all traces in the blocks are read.
 const maxLocated = 1000
 
-// compareUnindexed finds the traces of unindexed sources that another source has too.
-func (scan *columnScan) compareUnindexed(ctx context.Context) error {
-	var unindexed, indexed []int32
-	for i := range scan.plan.sources {
-		switch {
-		case scan.plan.sources[i].failed:
-		case scan.plan.split.indexed.has(i):
-			indexed = append(indexed, int32(i))
-		default:
-			unindexed = append(unindexed, int32(i))
-		}
-	}
-	lists := make([][]uint64, len(unindexed), len(unindexed)+len(indexed))
-	err := scan.plan.readSources(ctx, unindexed, func(ctx context.Context, k int, s storage.Source) (err error) {
-		if b, ok := s.(*block.Part); ok {
-			lists[k], err = scan.blockHashes(ctx, b, func(uint64) bool { return true })
-		} else {
-			lists[k], err = scan.traceHashes(ctx, unindexed[k], s)
-		}
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	found, err := scan.lookUp(ctx, unindexed, indexed)
-	if err != nil {
-		return err
-	}
-	some, err := inSeveralLists(ctx, narrowLongest(append(lists, found...)))
-	if err != nil {
-		return err
-	}
-	sources := append(unindexed, indexed...)
-	for i := range some {
-		some[i].list = sources[some[i].list]
-	}
-	all := newOccurrences(some)
-	scan.plan.split.unindexed = &all
-	return nil
-}
-
 // blockHashes returns those of the traces of a block that are wanted.
 func (scan *columnScan) blockHashes(ctx context.Context, b *block.Part, wanted func(hash uint64) bool) ([]uint64, error) {
 	ids, _, err := b.TraceIDs(ctx)
@@ -120,11 +79,7 @@ func (scan *columnScan) findInIndexed(ctx context.Context, unindexed []int32, li
 		scan.plan.split.table = nil // another has taken its place; what it said of blocks holds
 	}
 	var few []trace.ID
-	var some hashFilter
-	some.reset(len(all))
-	for _, h := range all {
-		some.add(h)
-	}
+	some := filterOf(all)
 	if len(all) <= maxLocated {
 		var err error
 		if few, err = scan.traceIDs(ctx, unindexed, some.has); err != nil {

@@ -61,7 +61,8 @@ type Querier struct {
 	report        *reporter
 	summaries     summaryCache
 	tagNames      tagNameCache
-	overlaps      overlapCache
+	overlaps      overlapCache // of all blocks, where the compactor has no table
+	newerOverlaps overlapCache // of those that its table lacks
 	copies        *copies.Index
 	counts        *countsCache
 	lookUps       lookUpCache

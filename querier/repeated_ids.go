@@ -66,6 +66,38 @@ func (p *occurrences) each(yield func(hash uint64, list int) bool) {
 	}
 }
 
+// renumbered gives the lists of occurrences other numbers, in place.
+func renumbered(list []occurrence, numbers []int32) []occurrence {
+	for i := range list {
+		list[i].list = numbers[list[i].list]
+	}
+	return list
+}
+
+// mergeOccurrences returns those of two lists, each once. All are sorted by hash.
+func mergeOccurrences(a, b []occurrence) []occurrence {
+	if len(b) == 0 {
+		return a
+	}
+	out := make([]occurrence, 0, len(a)+len(b))
+	for len(b) > 0 {
+		hash := b[0].hash
+		for ; len(a) > 0 && a[0].hash < hash; a = a[1:] {
+			out = append(out, a[0])
+		}
+		from := len(out)
+		for ; len(a) > 0 && a[0].hash == hash; a = a[1:] {
+			out = append(out, a[0])
+		}
+		for ; len(b) > 0 && b[0].hash == hash; b = b[1:] {
+			out = append(out, b[0])
+		}
+		slices.SortFunc(out[from:], func(x, y occurrence) int { return cmp.Compare(x.list, y.list) })
+		out = out[:from+len(slices.Compact(out[from:]))]
+	}
+	return append(out, a...)
+}
+
 // appendHashes adds those of the IDs that are wanted.
 func appendHashes(ctx context.Context, out []uint64, ids []trace.ID, wanted func(*trace.ID, uint64) bool) ([]uint64, error) {
 	for some := range slices.Chunk(ids, storage.StepsPerCheck) {
@@ -123,13 +155,7 @@ func narrowLongest(lists [][]uint64) [][]uint64 {
 	if all == 0 || 2*len(lists[longest]) < all {
 		return lists
 	}
-	var others hashFilter
-	others.reset(all - len(lists[longest]))
-	for k, list := range lists {
-		for i := 0; k != longest && i < len(list); i++ {
-			others.add(list[i])
-		}
-	}
+	others := filterOf(slices.Concat(lists[:longest], lists[longest+1:])...)
 	lists[longest] = slices.DeleteFunc(lists[longest], func(h uint64) bool { return !others.has(h) })
 	return lists
 }
@@ -195,6 +221,21 @@ const (
 type hashFilter struct {
 	bits  []uint64
 	shift uint
+}
+
+// filterOf returns the set of all hashes in some lists.
+func filterOf(lists ...[]uint64) *hashFilter {
+	t, n := new(hashFilter), 0
+	for _, list := range lists {
+		n += len(list)
+	}
+	t.reset(n)
+	for _, list := range lists {
+		for _, h := range list {
+			t.add(h)
+		}
+	}
+	return t
 }
 
 // reset makes room for n IDs: 32 bits for each, or up to twice as many. Then about one in
