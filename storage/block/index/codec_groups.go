@@ -2,6 +2,7 @@ package index
 
 import (
 	"math"
+	"slices"
 
 	"github.com/clewtrace/clew/storage/block/page"
 )
@@ -90,7 +91,7 @@ func ParseRowGroups(p *Parser, x *Index) {
 		texts[i] = p.bytes()
 	}
 	x.RowGroups = make([]RowGroup, p.Count(10+2*len(x.Columns)))
-	row := uint64(0)
+	row, lists := uint64(0), &valueLists{texts: texts}
 	for i := range x.RowGroups {
 		g := &x.RowGroups[i]
 		g.FirstRow, g.Rows, g.Wild = uint32(row), p.Uint32v(), p.Bool()
@@ -106,7 +107,7 @@ func ParseRowGroups(p *Parser, x *Index) {
 		}
 		g.Chunks = make([]Chunk, len(x.Columns))
 		for j := range g.Chunks {
-			parseChunk(p, &g.Chunks[j], g.Rows, x.Columns[j].Physical, texts)
+			parseChunk(p, &g.Chunks[j], g.Rows, x.Columns[j].Physical, lists)
 		}
 		if p.bad {
 			return
@@ -150,7 +151,7 @@ func parseGroupShapes(p *Parser, g *RowGroup, shapes int) bool {
 }
 
 // parseChunk reads what is said of a column that has rows rows.
-func parseChunk(p *Parser, c *Chunk, rows uint32, physical page.Physical, texts [][]byte) {
+func parseChunk(p *Parser, c *Chunk, rows uint32, physical page.Physical, lists *valueLists) {
 	c.Nulls, c.DictValues = p.Uint32v(), p.Uint32v()
 	if c.Nulls >= rows {
 		if c.Nulls > rows || c.DictValues > 0 {
@@ -158,17 +159,45 @@ func parseChunk(p *Parser, c *Chunk, rows uint32, physical page.Physical, texts 
 		}
 		return
 	}
-	switch physical {
+	switch from := p.B; physical {
 	case page.Int32, page.Int64:
 		c.Min = p.varint()
 		c.Max = int64(uint64(c.Min) + p.Uvarint())
-		c.Ints = parseInts(p, c.Min, c.Max)
+		list := parseInts(p, c.Min, c.Max, lists.ints.scratch[:])
+		c.Ints = lists.ints.share(list, from[:len(from)-len(p.B)])
 	case page.ByteArray:
-		c.Small = parseSmall(p, texts)
+		list := parseSmall(p, lists.texts, lists.small.scratch[:])
+		c.Small = lists.small.share(list, from[:len(from)-len(p.B)])
 	}
 }
 
-func parseSmall(p *Parser, texts [][]byte) [][]byte {
+// valueLists are Chunk.Ints and Chunk.Small of a block. They would be most of its index in memory, and row groups
+// mostly have the same.
+type valueLists struct {
+	texts [][]byte
+	ints  sharedLists[int64]
+	small sharedLists[[]byte]
+}
+
+type sharedLists[T any] struct {
+	known   map[string][]T // by how they are stored
+	scratch [MaxSmallValues]T
+}
+
+// share returns a copy of a list: the same one for all that are stored alike.
+func (s *sharedLists[T]) share(list []T, stored []byte) []T {
+	if known, ok := s.known[string(stored)]; ok || list == nil {
+		return known
+	}
+	if s.known == nil {
+		s.known = map[string][]T{}
+	}
+	list = slices.Clip(slices.Clone(list))
+	s.known[UnsafeString(stored)] = list
+	return list
+}
+
+func parseSmall(p *Parser, texts, room [][]byte) [][]byte {
 	n := p.Uvarint()
 	if n == 0 {
 		return nil
@@ -177,7 +206,7 @@ func parseSmall(p *Parser, texts [][]byte) [][]byte {
 		p.Fail()
 		return nil
 	}
-	out := make([][]byte, n)
+	out := room[:n]
 	for i := range out {
 		t := p.Uvarint()
 		if t >= uint64(len(texts)) {
@@ -197,7 +226,7 @@ func appendInts(e *Encoder, list []int64) {
 	}
 }
 
-func parseInts(p *Parser, lo, hi int64) []int64 {
+func parseInts(p *Parser, lo, hi int64, room []int64) []int64 {
 	n := p.Uvarint()
 	if n == 0 {
 		return nil
@@ -206,7 +235,7 @@ func parseInts(p *Parser, lo, hi int64) []int64 {
 		p.Fail()
 		return nil
 	}
-	out := make([]int64, n)
+	out := room[:n]
 	out[0], out[n-1] = lo, hi
 	for i := 1; i < len(out)-1; i++ {
 		out[i] = int64(uint64(out[i-1]) + p.Uvarint())

@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"slices"
 	"sort"
+	"unsafe"
 
 	"github.com/clewtrace/clew/storage/block/object"
 )
 
 // Cost is about what a search index takes in memory, in bytes.
+// The texts of Chunk.Small do not count: they are a part of SectionRowGroups.
 func (x *Index) Cost() int64 {
 	n := int64(4096)
 	for i := range x.Tables.Resources {
@@ -20,18 +22,25 @@ func (x *Index) Cost() int64 {
 	for i := range x.Tables.Shapes {
 		n += int64(len(x.Tables.Shapes[i].Attrs))*24 + 32
 	}
+	ints, small := map[*int64]bool{}, map[*[]byte]bool{}
 	for i := range x.RowGroups {
 		g := &x.RowGroups[i]
 		n += 200 + int64(len(g.Pages))*40 + int64(len(g.Shapes))*4
 		for k := range g.Chunks {
 			c := &g.Chunks[k]
-			n += 100 + int64(len(c.Pages))*16
-			for _, v := range c.Small {
-				n += int64(len(v)) + 24
-			}
+			n += int64(unsafe.Sizeof(*c)) + int64(len(c.Pages))*16 + 8*int64(len(unmet(ints, c.Ints))) + 24*int64(len(unmet(small, c.Small)))
 		}
 	}
 	return n + int64(len(x.Names))*64
+}
+
+// unmet returns a list that chunks may share when it is met for the first time, and else nil.
+func unmet[T any](met map[*T]bool, list []T) []T {
+	if len(list) == 0 || met[&list[0]] {
+		return nil
+	}
+	met[&list[0]] = true
+	return list
 }
 
 // GroupOf returns the row group of a row, or their number if there is no such row.

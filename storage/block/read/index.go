@@ -103,7 +103,7 @@ func (b *Block) Index(ctx context.Context) (*index.Index, error) {
 		if uint64(x.Rows) != b.meta.Rows {
 			return nil, 0, object.Corruptf("%d rows: %s says %d", x.Rows, object.Meta, b.meta.Rows)
 		}
-		return x, x.Cost(), nil
+		return x, x.Cost() + int64(len(raw[index.SectionRowGroups])), nil
 	})
 	if err != nil {
 		return nil, b.IndexError(err)
