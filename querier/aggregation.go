@@ -11,7 +11,6 @@ import (
 	"github.com/clewtrace/clew/engine"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/ctxsort"
 )
 
@@ -90,8 +89,9 @@ func (a *aggregation[A]) run(ctx context.Context, within storage.TimeRange) erro
 		if err != nil {
 			return err
 		}
-		err = a.plan.readSources(ctx, wave, func(ctx context.Context, k int, s storage.Source) error {
-			return a.readSource(ctx, wave[k], s, max(1, concurrentBatches/len(wave)))
+		atOnce := a.plan.atOnce(ctx, wave)
+		err = a.plan.readSomeAtOnce(ctx, wave, atOnce, func(ctx context.Context, k int, s storage.Source) error {
+			return a.readSource(ctx, wave[k], s, max(1, concurrentBatches/atOnce))
 		})
 		if err != nil {
 			return err
@@ -212,9 +212,6 @@ func (a *aggregation[A]) readBatches(ctx context.Context, i int32, s storage.Sou
 		}
 		if err == nil {
 			a.sourceRead(i)
-		}
-		if part, ok := s.(*block.Part); ok {
-			part.ForgetTraces(ctx, own.batches)
 		}
 		return err
 	})

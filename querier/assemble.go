@@ -42,7 +42,7 @@ func (scan *columnScan) assemble(ctx context.Context, list []candidate, yield ba
 
 // assembleWith is assemble from excerpts, unless how is nil.
 func (scan *columnScan) assembleWith(ctx context.Context, list []candidate, how *excerpting, yield batchReader) error {
-	for chunk := range scan.joinChunks(ctx, list) {
+	for chunk := range scan.joinChunks(ctx, list, how) {
 		rest, err := scan.joinByColumn(ctx, chunk, how, yield)
 		if err != nil {
 			return err

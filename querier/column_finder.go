@@ -22,10 +22,14 @@ type columnFinder struct {
 	scan    *columnScan
 	program *engine.Program
 	width   int // batches of a source that are read at the same time
+
+	mu    sync.Mutex
+	spans map[int32]int64 // by source, how many were looked at
 }
 
 // prepare implements traceFinder.
 func (f *columnFinder) prepare(ctx context.Context, wave []int32) error {
+	f.scan.makeRoom(ctx)
 	f.width = max(1, concurrentRowGroups/len(wave))
 	if f.program.PerSpan() {
 		return nil
@@ -47,8 +51,22 @@ func (f *columnFinder) find(ctx context.Context, i int32, s storage.Source, newe
 			return nil, err
 		}
 		own.matched = true
+		f.noteMatched(i, own)
 	}
 	return own.newest(ctx, i, newest)
+}
+
+func (f *columnFinder) noteMatched(i int32, own *scannedSource) {
+	spans := int64(0)
+	for _, b := range own.batches {
+		spans += int64(b.Rows())
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.spans == nil {
+		f.spans = map[int32]int64{}
+	}
+	f.spans[i] = spans
 }
 
 // matchSource looks at every batch of a source.

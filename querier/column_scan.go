@@ -8,6 +8,7 @@ import (
 	"github.com/clewtrace/clew/querier/join"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/trace"
 	"github.com/clewtrace/clew/storage/traceindex"
 )
@@ -87,6 +88,9 @@ func (scan *columnScan) open(ctx context.Context, i int32, s storage.Source) (*s
 		return nil, err
 	}
 	own := &scannedSource{batches: scan.plan.reader.Batches(batches), all: batches, matches: make([][]uint32, len(batches))}
+	if b, ok := s.(*block.Part); ok {
+		scan.plan.held.opened(b, own)
+	}
 	scan.mu.Lock()
 	defer scan.mu.Unlock()
 	scan.sources[i] = own

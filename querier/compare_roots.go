@@ -59,7 +59,9 @@ func (f *rootFinder) set(ctx context.Context, list []candidate) error {
 				return err
 			}
 		}
-		return newColumnScan(p, false).assemble(ctx, list, f.roots.SetAll) // f.scan has batches of what is no copy
+		whole := newColumnScan(p, false) // f.scan has batches of what is no copy
+		defer whole.closeBlocks(ctx)
+		return whole.assemble(ctx, list, f.roots.SetAll)
 	})
 	if err != nil {
 		return err

@@ -275,7 +275,7 @@ func (scan *columnScan) copiesIn(ctx context.Context, earlier, later *spanSet, s
 	ctx, done := memory.Step(ctx)
 	defer done()
 	if len(shared) > 0 {
-		defer scan.plan.forgetTraces(ctx, earlier.source, later.source)
+		defer scan.plan.doneWith(ctx, earlier.source, later.source)
 		c := copies.Comparison{Index: scan.plan.querier.copies, MaxSpans: scan.plan.maxTraceSpans()}
 		for _, side := range []struct {
 			set   *spanSet

@@ -46,17 +46,8 @@ func (scan *columnScan) skipCopiedTraces(ctx context.Context, wave, order []int3
 	if len(scan.fullCopies) == 0 {
 		return nil
 	}
-	for _, i := range wave {
-		if scan.plan.sources[i].failed {
-			continue
-		}
-		if err := scan.skipWhollyCopied(ctx, i); err != nil {
-			if err := scan.plan.sourceError(ctx, &scan.plan.sources[i], err); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
+	wave = slices.DeleteFunc(slices.Clone(wave), func(i int32) bool { return scan.plan.sources[i].failed })
+	return scan.plan.readSources(ctx, wave, func(ctx context.Context, k int, _ storage.Source) error { return scan.skipWhollyCopied(ctx, wave[k]) })
 }
 
 // findCopiedTraces finds what skipCopiedTraces goes by, without marking the sources of the wave.

@@ -112,7 +112,6 @@ func (a *aggregation[A]) readPerSource(ctx context.Context, i int32, s storage.S
 		apart.put(f)
 		return a.readBatches(ctx, i, s, own, concurrency, apart)
 	}
-	defer s.(*block.Part).ForgetTraces(ctx, own.batches)
 	if err := a.noteWhole(ctx, i, own, f); err != nil {
 		return err
 	}

@@ -15,14 +15,37 @@ import (
 // the IDs of the span and of its parent, its start and its place in the tree.
 const joinedRowBytes = 40
 
+// An excerpt takes so much for each of its own rows, with the columns that are read at once; and for each row
+// of its batch, for dictionaries.
+const excerptRowBytes, excerptedRowBytes = 160, 2
+
+// joinedBytes is about what it would take to join some traces at once if every batch of their sources had some.
+func (scan *columnScan) joinedBytes(list []candidate, how *excerpting) int64 {
+	var own, whole, excerpted int64 // spans
+	met := make(bits, len(scan.plan.sources)/64+1)
+	for k := range list {
+		if own += int64(list[k].spans); list[k].split != nil {
+			own += int64(list[k].split.spans)
+		}
+		for _, f := range list[k].fragments() {
+			switch s := &scan.plan.sources[f.source]; {
+			case met.has(int(f.source)):
+			case s.entry != nil && (how != nil || s.Source != nil && !inBucket(s.Source)):
+				excerpted += int64(s.bounds.Spans)
+			default:
+				whole += int64(s.bounds.Spans)
+			}
+			met.set(int(f.source))
+		}
+	}
+	return whole*joinedRowBytes + min(excerpted*joinedRowBytes, excerpted*excerptedRowBytes+own*excerptRowBytes)
+}
+
 // joinChunks divides traces, which are sorted by ID, into those that are joined at once. Blocks are
 // sorted by ID too. So the share of all IDs that a chunk spans tells how many rows it takes of each
 // source, and these are a quarter of what the query may hold at the moment.
-func (scan *columnScan) joinChunks(ctx context.Context, list []candidate) iter.Seq[[]candidate] {
-	all := int64(0) // what joining would take of all rows
-	for i := range scan.plan.sources {
-		all += int64(scan.plan.sources[i].bounds.Spans) * joinedRowBytes
-	}
+func (scan *columnScan) joinChunks(ctx context.Context, list []candidate, how *excerpting) iter.Seq[[]candidate] {
+	all := scan.joinedBytes(list, how)
 	width, account := ^uint64(0), memory.Of(ctx)
 	if most := account.Share() / 4; most > 0 && most < all {
 		for most < all && account.HasRoom(8*most) {

@@ -114,7 +114,6 @@ func (c *minuteCount) gatherLinks(ctx context.Context, wave []*linking) ([]*link
 			return nil, err
 		}
 	}
-	defer c.plan.forgetTraces(ctx, sources...)
 	err := c.plan.readSources(ctx, sources, func(ctx context.Context, k int, s storage.Source) error {
 		l := unknown[k]
 		err := c.eachBatch(memory.With(ctx, held), "read links", l.of, s, minutes.LinkFields, l.links, func(ctx context.Context, n int, b storage.Batch) error {
@@ -189,7 +188,6 @@ func (c *minuteCount) findLinked(ctx context.Context, links *minutes.Links, live
 		}
 	}
 	sources := slices.Sorted(maps.Keys(starts))
-	defer c.plan.forgetTraces(ctx, sources...)
 	return c.plan.readSources(ctx, sources, func(ctx context.Context, k int, s storage.Source) error {
 		return c.findIn(ctx, links, sources[k], s, starts[sources[k]])
 	})

@@ -8,7 +8,6 @@ import (
 	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/memory"
 )
 
@@ -37,6 +36,7 @@ func (c *minuteCount) addSources(ctx context.Context) error {
 			}
 			continue
 		}
+		c.scan.makeRoom(ctx)
 		found := make([][]viewed, len(wave))
 		err := c.plan.readSources(ctx, wave, func(ctx context.Context, k int, s storage.Source) (err error) {
 			found[k], err = c.countSource(ctx, wave[k], s)
@@ -156,8 +156,6 @@ func (c *minuteCount) eachBatch(ctx context.Context, name string, set *spanSet, 
 	first, batches := 0, own.batches
 	if set.live() {
 		first, batches = set.batch, batches[set.batch:][:1]
-	} else if part, ok := s.(*block.Part); ok {
-		defer part.ForgetTraces(ctx, batches)
 	}
 	return c.scan.steps.run(ctx, name, s.Name(), func(ctx context.Context, step *traceql.PlanStep) error {
 		ahead, charged := newPrefetch(batches, func(context.Context, storage.Batch) []storage.Field { return fields }), grows.Bytes()

@@ -253,13 +253,6 @@ func (c *minuteCount) splitTraces(ctx context.Context, sources []int32, wanted h
 
 // recount adds the edges of whole traces, and takes away what each source has counted of them.
 func (c *minuteCount) recount(ctx context.Context, list []candidate, sum *splitEdges) error {
-	var in sourceFragments
-	for k := range list {
-		for _, f := range list[k].fragments() {
-			in.add(f, k)
-		}
-	}
-	defer c.plan.forgetTraces(ctx, in.sources...)
 	subtract := func(ctx context.Context, b storage.Batch, places []uint32) error {
 		ctx, leave := c.plan.limiter.enter(ctx, b)
 		defer leave()

@@ -29,6 +29,7 @@ func inWaves[T any](ctx context.Context, c *minuteCount, what string, list []T, 
 			c.plan.nameMissing(storage.FailedSource{Name: what, Reason: errAskAgain.Error()})
 			return nil
 		}
+		c.scan.makeRoom(ctx)
 		began := time.Now()
 		if err := do(list[:n:n]); err != nil || failed != c.plan.failures {
 			return err

@@ -43,6 +43,7 @@ type plan struct {
 	tooLargeTraces int // how often one was not looked at as a whole
 
 	limiter    batchLimiter
+	held       heldBlocks
 	split      *splitTraces // traces that lie in several sources; nil: nothing is known
 	splitAsked bool         // knownSplitTraces was called
 }

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"unsafe"
 
@@ -29,6 +30,7 @@ type search struct {
 	newest   *newestTraces
 	progress *progress         // nil: nobody listens
 	verified map[trace.ID]bool // traces of which all fragments were looked at, with matches or not
+	rejected int               // those of them without
 	// thinOut, if not nil, gets all matches of a wave, by source, and may leave out those that cannot be in the answer.
 	thinOut func(ctx context.Context, found [][]candidate) error
 	// truncated says why older traces are missing, if the query has read all that it may.
@@ -55,7 +57,10 @@ type fragment struct {
 }
 
 // split is the fragments of a trace that lies in several sources. Few candidates have one.
-type split struct{ fragments []fragment }
+type split struct {
+	fragments []fragment
+	spans     int // of all but the one that was found
+}
 
 // fragments returns those that are known.
 func (c *candidate) fragments() []fragment {
@@ -69,9 +74,9 @@ func (c *candidate) fragments() []fragment {
 func (c *candidate) addFragment(f fragment, at storage.Location) {
 	c.start, c.end = min(c.start, at.Start), max(c.end, at.Start, at.End)
 	if c.split == nil {
-		c.split = &split{[]fragment{c.found}}
+		c.split = &split{fragments: []fragment{c.found}}
 	}
-	c.split.fragments = append(c.split.fragments, f)
+	c.split.fragments, c.split.spans = append(c.split.fragments, f), c.split.spans+at.Spans
 }
 
 // traceFinder says which traces match.
@@ -108,7 +113,7 @@ func (s *search) run(ctx context.Context, within storage.TimeRange) ([]candidate
 			}
 			break
 		}
-		wave := unread[:s.nextWave(unread, width)]
+		wave := unread[:s.nextWave(ctx, unread, width)]
 		found, err := s.readWave(ctx, wave)
 		if err != nil {
 			if err := s.truncate(err, unread); err != nil {
@@ -140,14 +145,21 @@ func (s *search) run(ctx context.Context, within storage.TimeRange) ([]candidate
 	return s.newest.sorted(ctx)
 }
 
+// matchBytes is what an open source keeps of a trace that matches.
+const matchBytes = 4
+
 // nextWave is how many sources to read next: width of them, and all that are needed even
 // if every trace of the first one matches.
-func (s *search) nextWave(unread []int32, width int) int {
+func (s *search) nextWave(ctx context.Context, unread []int32, width int) int {
 	sources := s.plan.sources
 	first := &sources[unread[0]].bounds
 	long := float64(first.MaxTraceStart - min(first.MinStart, first.MaxTraceStart))
 	near := first.MaxTraceStart - uint64(long*min(1, float64(s.newest.limit)/float64(max(first.Traces, 1))))
-	most := min(len(unread), s.plan.querier.cfg.Concurrency)
+	traceBytes := int64(matchBytes)
+	if s.thinOut != nil {
+		traceBytes += candidateBytes
+	}
+	most := s.plan.roomFor(ctx, unread[:min(len(unread), s.plan.querier.cfg.Concurrency)], traceBytes)
 	for n, i := range unread[:most] {
 		if n >= width && sources[i].bounds.MaxTraceStart < near {
 			return n
@@ -169,7 +181,9 @@ func (s *search) readWave(ctx context.Context, wave []int32) ([]candidate, error
 	found, held := make([][]candidate, len(wave)), memory.Of(ctx)
 	err := s.plan.readSources(block.WithRowGroups(ctx, max(1, concurrentRowGroups/len(wave))), wave, func(ctx context.Context, k int, src storage.Source) error {
 		own := &s.plan.sources[wave[k]]
-		own.matchLimit = max(2*s.newest.limit, 8*own.matchLimit)
+		if own.matchLimit = max(2*s.newest.limit, 8*own.matchLimit); s.thinOut != nil {
+			own.matchLimit = math.MaxInt32
+		}
 		list, err := s.finder.find(ctx, wave[k], src, own.matchLimit)
 		if err == nil {
 			err = held.Charge(int64(cap(list)) * int64(unsafe.Sizeof(candidate{})))
@@ -182,14 +196,13 @@ func (s *search) readWave(ctx context.Context, wave []int32) ([]candidate, error
 	if err != nil {
 		return nil, err
 	}
-	all := true
 	for k, list := range found {
 		own := &s.plan.sources[wave[k]]
 		if own.hasMore = len(list) >= own.matchLimit; own.hasMore {
-			own.oldestMatch, all = oldest(list), false
+			own.oldestMatch = oldest(list)
 		}
 	}
-	if s.thinOut != nil && all {
+	if s.thinOut != nil {
 		err = s.thinOut(ctx, found)
 	}
 	return slices.Concat(found...), err
@@ -232,6 +245,7 @@ func (s *search) verifyCandidates(ctx context.Context, list []candidate) error {
 		if len(list) == 0 {
 			return ctx.Err()
 		}
+		batch = max(batch, 4*s.rejected) // each one reads the same sources again
 		now := list
 		if batch > 0 && batch < len(list) {
 			selectNewest(list, batch)
@@ -254,9 +268,11 @@ func (s *search) verifyCandidates(ctx context.Context, list []candidate) error {
 			}
 			s.verified[now[k].id] = true
 		}
+		asked := len(now)
 		if now, err = s.finder.verify(ctx, now); err != nil {
 			return err
 		}
+		s.rejected += asked - len(now)
 		for k := range now {
 			if err := check.Step(1); err != nil {
 				return err

@@ -49,13 +49,14 @@ type traceSearch struct {
 	plan    *plan
 	scan    *columnScan
 	program *engine.Program
+	finder  *columnFinder
 	search  *search
 }
 
 func newTraceSearch(p *plan, program *engine.Program, req *traceql.SearchRequest, within storage.TimeRange) *traceSearch {
 	scan := newColumnScan(p, req.Explain)
 	find := &columnFinder{plan: p, scan: scan, program: program}
-	return &traceSearch{req: req, within: within, plan: p, scan: scan, program: program, search: &search{plan: p, finder: find}}
+	return &traceSearch{req: req, within: within, plan: p, scan: scan, program: program, finder: find, search: &search{plan: p, finder: find}}
 }
 
 func (s *traceSearch) run(ctx context.Context) (*traceql.SearchAnswer, error) {
@@ -118,14 +119,8 @@ func (s *traceSearch) reportProgress(ctx context.Context) error {
 
 // completeness says what was looked at.
 func (s *traceSearch) completeness() (c traceql.Completeness) {
-	for i, src := range s.scan.sources {
-		if !src.matched {
-			continue
-		}
-		c.Traces += int64(s.plan.sources[i].bounds.Traces)
-		for _, b := range src.batches {
-			c.Spans += int64(b.Rows())
-		}
+	for i, spans := range s.finder.spans {
+		c.Spans, c.Traces = c.Spans+spans, c.Traces+int64(s.plan.sources[i].bounds.Traces)
 	}
 	c.Oldest, c.Newest = s.within.Start, math.MaxUint64
 	if s.within.End != 0 {

@@ -54,7 +54,7 @@ func (scan *columnScan) placesOf(ctx context.Context, set *spanSet) (p tracePlac
 		if set.live() && n != set.batch {
 			continue
 		}
-		if p.traces[n], err = b.Traces(ctx); err != nil {
+		if p.traces[n], err = storage.TraceIDsOf(ctx, b); err != nil {
 			return p, err
 		}
 		p.first[n] = scan.firstPlace(set, p.traces[n].Ordinal)
@@ -99,7 +99,7 @@ func (own *scannedSource) skipCopied(ctx context.Context) error {
 		if copied == nil {
 			continue
 		}
-		t, err := own.all[n].Traces(ctx)
+		t, err := storage.TraceIDsOf(ctx, own.all[n])
 		if err != nil {
 			return err
 		}

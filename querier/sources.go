@@ -137,7 +137,7 @@ func extentOf(b *storage.Bounds) extent { return extent{b.MinStart, max(b.MaxSta
 // that job k reads. What a source cannot do is noted in the answer: an error means
 // that there is none, or that another plan is needed.
 func (p *plan) readSources(ctx context.Context, jobs []int32, read func(ctx context.Context, k int, s storage.Source) error) error {
-	return p.readSomeAtOnce(ctx, jobs, p.querier.cfg.Concurrency, read)
+	return p.readSomeAtOnce(ctx, jobs, p.atOnce(ctx, jobs), read)
 }
 
 // readSomeAtOnce is readSources for so many jobs at the same time.
@@ -157,9 +157,7 @@ func (p *plan) readSomeAtOnce(ctx context.Context, jobs []int32, atOnce int, rea
 				return
 			}
 			if s := &p.sources[jobs[k]]; s.Source != nil {
-				job, done := memory.Step(step)
-				errs[k] = read(job, k, s.Source)
-				done()
+				errs[k] = p.readSource(step, k, s.Source, read)
 				if memory.IsTentative(errs[k]) { // all is read again
 					next.Store(int64(len(jobs)))
 				}
@@ -183,6 +181,17 @@ func (p *plan) readSomeAtOnce(ctx context.Context, jobs []int32, atOnce int, rea
 		}
 	}
 	return nil
+}
+
+// readSource does job k.
+func (p *plan) readSource(ctx context.Context, k int, s storage.Source, read func(ctx context.Context, k int, s storage.Source) error) error {
+	if b, ok := s.(*block.Part); ok {
+		p.held.reading(b)
+		defer p.held.done(ctx, b)
+	}
+	ctx, done := memory.Step(ctx)
+	defer done()
+	return read(ctx, k, s)
 }
 
 var errNoTime = errors.New("not read: the time for the query was nearly over")
@@ -228,15 +237,6 @@ func (p *plan) leftList(ctx context.Context, s *source) bool {
 		of.newer = list
 	}
 	return of.newer.Block(s.entry.ID) == nil
-}
-
-// forgetTraces has blocks let go their trace tables, which are read again when they are needed.
-func (p *plan) forgetTraces(ctx context.Context, list ...int32) {
-	for _, i := range list {
-		if part, ok := p.sources[i].Source.(*block.Part); ok {
-			part.ForgetTraces(ctx, nil)
-		}
-	}
 }
 
 func (p *plan) noteFailure(s *source, err error) {

@@ -46,7 +46,7 @@ func (own *scannedSource) traceAt(ctx context.Context, ordinal uint32) (t batchT
 func (own *scannedSource) numberTraces(ctx context.Context) error {
 	places, ranges := map[uint32]batchTrace{}, []ordinalRange(nil)
 	for n, b := range own.batches {
-		t, err := b.Traces(ctx)
+		t, err := storage.TraceIDsOf(ctx, b)
 		if err != nil {
 			return err
 		}

@@ -29,9 +29,12 @@ var Fields = []storage.Field{{Of: storage.OfSpanID}, {Of: storage.OfParentID}, {
 func Open(ctx context.Context, b, all storage.Batch) (p *Part, err error) {
 	ctx = storage.WithFields(ctx, Fields)
 	p = &Part{batch: b, all: all}
-	if p.traces, err = b.Traces(ctx); err != nil {
+	t, err := b.Traces(ctx)
+	if err != nil {
 		return nil, err
 	}
+	// Copies, or they would keep those of the whole block in memory.
+	p.traces = &storage.TraceRows{IDs: slices.Clone(t.IDs), First: t.First, Start: slices.Clone(t.Start), End: slices.Clone(t.End)}
 	if p.ids, err = b.Column(ctx, storage.Field{Of: storage.OfSpanID}); err != nil {
 		return nil, err
 	}

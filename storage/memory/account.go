@@ -3,6 +3,7 @@ package memory
 import (
 	"context"
 	"fmt"
+	"math"
 	"net/http"
 	"sync"
 
@@ -141,6 +142,24 @@ func (a *Account) HasRoom(n int64) bool {
 	}
 	a.Release(n)
 	return true
+}
+
+// Room is about how much more the query could charge at the moment.
+func (a *Account) Room() int64 {
+	if a = a.Query(); a == nil {
+		return math.MaxInt64
+	}
+	return max(0, a.share-a.Held()) + max(0, a.budget.capacity()-a.budget.taken.Load())
+}
+
+// Plentiful reports whether a query may keep what it can read again. That gets half as much as Spare allows, so
+// that it does not stand in the way of reading ahead.
+func (a *Account) Plentiful() bool {
+	if a = a.Query(); a == nil {
+		return true
+	}
+	b, held := a.budget, a.Held()
+	return (held <= a.share/4 || b.taken.Load()+min(held, a.share) <= b.capacity()/4) && !b.tight()
 }
 
 // Share is what the query may hold however much the others do; 0: there is no bound.

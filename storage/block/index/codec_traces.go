@@ -119,16 +119,11 @@ func appendPlanes(dst []byte, v []uint64) []byte {
 }
 
 func parsePlanes(b []byte, n int) ([]uint64, bool) {
-	if len(b) == 0 || b[0] > 8 || len(b)-1 != int(b[0])*n {
+	if !arePlanes(b, n) {
 		return nil, false
 	}
 	out := make([]uint64, n)
-	for k := range int(b[0]) {
-		plane := b[1+k*n : 1+(k+1)*n]
-		for i, c := range plane {
-			out[i] |= uint64(c) << (8 * k)
-		}
-	}
+	readPlanes(out, b[1:], n, 0)
 	return out, true
 }
 

@@ -32,20 +32,29 @@ var frontDecoders = func() chan *zstd.Decoder {
 // UnpackRows returns how many rows each trace has, as the first row of each and, behind them,
 // the number of rows. It takes SectionTraces from a range of the object that begins at off, and
 // decompresses no more of it than it needs, which is a thirtieth. traces is how many there are.
-func (s *SectionPlace) UnpackRows(data []byte, off uint64, traces int) ([]uint32, error) {
+func (s *SectionPlace) UnpackRows(data []byte, off uint64, traces int) (first []uint32, err error) {
+	err = s.unpackFront(data, off, uint64(traces)+uint64(traces)/16, func(front []byte) (whole, ok bool) {
+		first, whole, ok = parseRows(front, traces)
+		return whole, ok
+	})
+	return first, err
+}
+
+// unpackFront gives parse ever more of a section, at first about so many bytes, until what it wants is whole.
+func (s *SectionPlace) unpackFront(data []byte, off, guess uint64, parse func(front []byte) (whole, ok bool)) error {
 	if s.Offset < off || s.Offset-off > uint64(len(data)) || s.Length > uint64(len(data))-(s.Offset-off) {
-		return nil, object.Corruptf("section %d lies outside of what was read", s.ID)
+		return object.Corruptf("section %d lies outside of what was read", s.ID)
 	}
 	stored := data[s.Offset-off:][:s.Length]
 	if crc32.Checksum(stored, object.Castagnoli) != s.CRC {
-		return nil, fmt.Errorf("section %d: %w", s.ID, object.ErrChecksum)
+		return fmt.Errorf("section %d: %w", s.ID, object.ErrChecksum)
 	}
 	var from io.Reader = bytes.NewReader(stored)
 	switch s.Codec {
 	case codecRaw:
 	case CodecZstd:
 		if s.RawLength > MaxRaw(s.Length) {
-			return nil, object.Corruptf("section %d: %d bytes claim to hold %d", s.ID, s.Length, s.RawLength)
+			return object.Corruptf("section %d: %d bytes claim to hold %d", s.ID, s.Length, s.RawLength)
 		}
 		z := <-frontDecoders
 		defer func() {
@@ -53,25 +62,25 @@ func (s *SectionPlace) UnpackRows(data []byte, off uint64, traces int) ([]uint32
 			frontDecoders <- z
 		}()
 		if err := z.Reset(from); err != nil {
-			return nil, object.Corruptf("section %d: decompress: %v", s.ID, err)
+			return object.Corruptf("section %d: decompress: %v", s.ID, err)
 		}
 		from = z
 	default:
-		return nil, object.Corruptf("section %d: codec %d", s.ID, s.Codec)
+		return object.Corruptf("section %d: codec %d", s.ID, s.Codec)
 	}
-	front := make([]byte, 0, min(s.RawLength, uint64(traces)+uint64(traces)/16+4<<10))
+	front := make([]byte, 0, min(s.RawLength, guess+4<<10))
 	for {
 		n, err := io.ReadFull(from, front[len(front):cap(front)])
 		front = front[:len(front)+n]
 		if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
-			return nil, object.Corruptf("section %d: decompress: %v", s.ID, err)
+			return object.Corruptf("section %d: decompress: %v", s.ID, err)
 		}
-		first, whole, ok := parseRows(front, traces)
+		whole, ok := parse(front)
 		if ok {
-			return first, nil
+			return nil
 		}
 		if whole || err != nil || uint64(len(front)) >= s.RawLength {
-			return nil, object.Corruptf("section %d: rows of %d traces", s.ID, traces)
+			return object.Corruptf("section %d: rows or times of traces", s.ID)
 		}
 		front = append(make([]byte, 0, min(s.RawLength, 2*uint64(cap(front)))), front...)
 	}

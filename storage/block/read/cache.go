@@ -58,6 +58,7 @@ const (
 	partTraceIDs               // []trace.ID
 	partTraces                 // *traces
 	partTraceRows              // []uint32, see traceList
+	partTraceTimes             // *traceTimes
 	partTraceEnds              // []uint64, by first row group, see Block.over
 	partOperations             // []OperationStats
 	partMinutes                // *spanMinutes
@@ -83,7 +84,7 @@ const (
 )
 
 var (
-	partitionOf = [numParts]partition{partHeader: partitionIndex, partIndex: partitionIndex, partTraceIDs: partitionIndex, partTraces: partitionIndex, partTraceRows: partitionIndex, partTraceEnds: partitionIndex, partOperations: partitionIndex, partMinutes: partitionIndex, partLinkEnds: partitionIndex,
+	partitionOf = [numParts]partition{partHeader: partitionIndex, partIndex: partitionIndex, partTraceIDs: partitionIndex, partTraces: partitionIndex, partTraceRows: partitionIndex, partTraceTimes: partitionIndex, partTraceEnds: partitionIndex, partOperations: partitionIndex, partMinutes: partitionIndex, partLinkEnds: partitionIndex,
 		partBloom: partitionLookup, partShard: partitionLookup, partRowGroup: partitionColumns, partDict: partitionColumns, partVector: partitionColumns, partTree: partitionColumns, partShapes: partitionColumns}
 	// partitionShares are in eighths of the budget. Filters take 2 bytes a trace, what
 	// searches need beside columns 70, and a column up to 8 a span.
@@ -91,7 +92,7 @@ var (
 )
 
 func (p part) String() string {
-	return [numParts]string{"index_header", "index", "trace_ids", "traces", "trace_rows", "trace_ends", "operations", "minutes", "link_ends", "bloom", "shard", "row_group", "dictionary", "column", "tree", "shapes"}[p]
+	return [numParts]string{"index_header", "index", "trace_ids", "traces", "trace_rows", "trace_times", "trace_ends", "operations", "minutes", "link_ends", "bloom", "shard", "row_group", "dictionary", "column", "tree", "shapes"}[p]
 }
 
 type cacheEntry struct {
@@ -240,22 +241,29 @@ func charge(ctx context.Context, k *cacheKey, v any, cost int64) error {
 
 // staysWithBatches reports whether batches refer to the part as long as the query has them.
 func (k *cacheKey) staysWithBatches() bool {
-	return k.part == partIndex || k.part == partTraces || k.part == partTraceEnds
+	switch k.part {
+	case partIndex, partTraceIDs, partTraces, partTraceRows, partTraceTimes, partTraceEnds:
+		return true
+	}
+	return false
 }
 
-// ForgetTraces has batches of the part let go the traces that they have returned. They read them
-// again if they are asked once more.
+// ForgetTraces has the query, and what Batches has returned to it, let go the traces of the block. They are read
+// again if they are asked for once more.
 func (p *Part) ForgetTraces(ctx context.Context, batches []storage.Batch) {
 	for _, b := range batches {
-		own, ok := b.(*batch)
-		if !ok {
-			return // another one refers to it
-		}
-		own.traces.Store(nil)
+		b.(*batch).traces.Store(nil)
 	}
-	memory.Of(ctx).ReleaseParts(func(part any) bool {
-		k, ok := part.(cacheKey)
-		return ok && k.block == p.b.id && k.tenant == p.b.tenant && k.part != partIndex
+	p.b.release(ctx, func(of part) bool { return of != partIndex })
+}
+
+// Forget has a query that holds no batches of the block let go its index and its traces.
+func (p *Part) Forget(ctx context.Context) { p.b.release(ctx, func(part) bool { return true }) }
+
+func (b *Block) release(ctx context.Context, which func(part) bool) {
+	memory.Of(ctx).ReleaseParts(func(key any) bool {
+		k, ok := key.(cacheKey)
+		return ok && k.block == b.id && k.tenant == b.tenant && which(k.part)
 	})
 }
 

@@ -18,15 +18,16 @@ func (b *batch) Identities(ctx context.Context, by trace.Likeness, rows []uint32
 	if err != nil {
 		return nil, err
 	}
-	return b.identities(ctx, by, rows, parents, rows)
-}
-
-// identities is Identities where the parent ID of rows[i] is in row at[i] of a column.
-func (b *batch) identities(ctx context.Context, by trace.Likeness, rows []uint32, parents storage.Column, at []uint32) ([][32]byte, error) {
 	t, err := b.TraceIDs(ctx)
 	if err != nil {
 		return nil, err
 	}
+	return b.identities(ctx, by, t, rows, parents, rows)
+}
+
+// identities is Identities where the parent ID of rows[i] is in row at[i] of a column. t has at least the traces
+// of the rows.
+func (b *batch) identities(ctx context.Context, by trace.Likeness, t *storage.TraceRows, rows []uint32, parents storage.Column, at []uint32) ([][32]byte, error) {
 	f := traceReaders.Get().(*traceReader)
 	defer traceReaders.Put(f)
 	m := identifier{traceReader: f, traces: t, parents: parents, at: at, ids: trace.Identities{By: by}, out: make([][32]byte, 0, len(rows))}

@@ -49,6 +49,12 @@ func (p *Part) Locate(ctx context.Context, ids []trace.ID) ([]storage.Location, 
 	if !any {
 		return nil, nil
 	}
+	if p.b.timesAlone() {
+		if err := p.b.locateByTimes(ctx, out); err != nil {
+			return nil, err
+		}
+		return out, nil
+	}
 	t, err := p.b.traces(ctx)
 	if err != nil {
 		return nil, err

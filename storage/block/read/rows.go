@@ -85,6 +85,7 @@ type columnReader struct {
 	keys         map[storage.FieldOf][]string
 	lastList     weak.Pointer[traceList] // see traceList
 	lastTable    weak.Pointer[traces]    // see traceTable
+	lastTimes    weak.Pointer[traceTimes]
 	lastLinkEnds weak.Pointer[index.LinkEnds]
 	groups       attributeTables
 }
@@ -123,6 +124,9 @@ func (b *batch) Times() storage.Times {
 func (b *batch) Traces(ctx context.Context) (*storage.TraceRows, error) {
 	if t := b.traces.Load(); t != nil {
 		return t, nil
+	}
+	if b.byTimesAlone() {
+		return b.tracesByTimes(ctx)
 	}
 	t, err := b.traceTable(ctx)
 	if err != nil {

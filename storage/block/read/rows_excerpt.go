@@ -6,6 +6,7 @@ import (
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/vector"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -50,7 +51,7 @@ func (b *batch) Excerpt(ctx context.Context, places []uint32, fields []storage.F
 	if b.b.Local() { // it is large, and shapes tell whether any of the rows has a field there
 		cols = slices.DeleteFunc(cols, func(col int) bool { return col == b.f.Rest })
 	}
-	if 2*rows.rows > b.rows || b.askedAgain(cols) {
+	if 2*rows.rows > b.rows || b.askedAgain(cols) && memory.Of(ctx).Plentiful() {
 		return nil, nil
 	}
 	if len(cols) > 0 {
@@ -131,5 +132,6 @@ func (e *excerpt) Identities(ctx context.Context, by trace.Likeness, rows []uint
 	for i, row := range rows {
 		there[i] = e.rowInWhole(row)
 	}
-	return e.whole.identities(ctx, by, there, parents, rows)
+	inWhole := &storage.TraceRows{IDs: e.traces.IDs, First: append(slices.Clip(e.from), uint32(e.whole.rows))}
+	return e.whole.identities(ctx, by, inWhole, there, parents, rows)
 }

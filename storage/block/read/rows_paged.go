@@ -40,7 +40,8 @@ func (b *batch) ByPage(ctx context.Context, f storage.Field) bool {
 		return true
 	}
 	// To decode the trace table takes as long as the starts do. Of inverted spans see trace_ends.go.
-	if table := b.b.key(partTraces, 0, 0); g.group.Inverted() || b.traces.Load() == nil && !c.has(&table) {
+	table, times := b.b.key(partTraces, 0, 0), b.b.key(partTraceTimes, 0, 0)
+	if g.group.Inverted() || b.traces.Load() == nil && !c.has(&table) && !c.has(&times) {
 		return false
 	}
 	// Starts that are asked for again and again belong into the cache, as columns that pass do.

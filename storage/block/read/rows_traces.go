@@ -28,7 +28,11 @@ func (b *Block) traceList(ctx context.Context) (*traceList, error) {
 		return nil, err
 	}
 	first, err := load(ctx, b.cache, b.key(partTraceRows, 0, 0), func() ([]uint32, int64, error) {
-		first, err := b.readTraceRows(ctx, len(ids))
+		var first []uint32
+		err := b.readTraceSection(ctx, func(s *index.SectionPlace, data []byte) (err error) {
+			first, err = s.UnpackRows(data, s.Offset, len(ids))
+			return err
+		})
 		if err != nil {
 			return nil, 0, b.IndexError(err)
 		}
@@ -40,27 +44,22 @@ func (b *Block) traceList(ctx context.Context) (*traceList, error) {
 	return &traceList{ids, first}, err
 }
 
-func (b *Block) readTraceRows(ctx context.Context, traces int) (first []uint32, err error) {
+// readTraceSection gives unpack the trace table as it is stored.
+func (b *Block) readTraceSection(ctx context.Context, unpack func(s *index.SectionPlace, data []byte) error) error {
 	h, err := b.Header(ctx)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	for i := range h.Sections {
-		s := &h.Sections[i]
-		if s.ID != index.SectionTraces {
-			continue
+		if s := &h.Sections[i]; s.ID == index.SectionTraces {
+			data, err := b.Read(ctx, object.Index, s.Offset, s.Length)
+			if err != nil {
+				return err
+			}
+			return withSlot(ctx, func() error { return unpack(s, data) })
 		}
-		data, err := b.Read(ctx, object.Index, s.Offset, s.Length)
-		if err != nil {
-			return nil, err
-		}
-		err = withSlot(ctx, func() (err error) {
-			first, err = s.UnpackRows(data, s.Offset, traces)
-			return err
-		})
-		return first, err
 	}
-	return nil, object.Corruptf("no section %s", index.SectionTraces)
+	return object.Corruptf("no section %s", index.SectionTraces)
 }
 
 // traceList returns that of the block.

@@ -1,0 +1,58 @@
+package index
+
+// TraceTimes are the starts and ends in SectionTraces, as they are stored: any of them can be read alone.
+type TraceTimes struct {
+	base              uint64
+	traces            int
+	starts, durations []byte // planes, without their number
+	bytes             int
+}
+
+// usualFrontBytes is what rows, start and duration of a trace take, mostly at most.
+const usualFrontBytes = 14
+
+// UnpackTimes is UnpackRows for the times, which lie behind the rows and hardly are compressed.
+func (s *SectionPlace) UnpackTimes(data []byte, off uint64, traces int) (*TraceTimes, error) {
+	t := &TraceTimes{traces: traces}
+	return t, s.unpackFront(data, off, usualFrontBytes*uint64(traces), t.parse)
+}
+
+func (t *TraceTimes) parse(front []byte) (whole, ok bool) {
+	p := Parser{B: front}
+	n, _, base := p.Uvarint(), p.Uvarint(), p.Uvarint()
+	for range p.Count(1) {
+		p.bytes()
+	}
+	_, starts, durations := p.bytes(), p.bytes(), p.bytes()
+	if p.bad || n != uint64(t.traces) || !arePlanes(starts, t.traces) || !arePlanes(durations, t.traces) {
+		return !p.bad, false
+	}
+	t.base, t.starts, t.durations, t.bytes = base, starts[1:], durations[1:], cap(front)
+	return true, true
+}
+
+// Cost is their memory in bytes.
+func (t *TraceTimes) Cost() int64 { return int64(t.bytes) }
+
+// Read fills two lists of one length with the times of the traces from one on.
+func (t *TraceTimes) Read(from int, starts, ends []uint64) {
+	readPlanes(starts, t.starts, t.traces, from)
+	readPlanes(ends, t.durations, t.traces, from)
+	for i := range starts {
+		starts[i] = t.base + uint64(unzigzag(starts[i]))
+		ends[i] = starts[i] + uint64(unzigzag(ends[i]))
+	}
+}
+
+// arePlanes reports whether b is n numbers in planes.
+func arePlanes(b []byte, n int) bool { return len(b) > 0 && b[0] <= 8 && len(b)-1 == int(b[0])*n }
+
+// readPlanes fills dst with some of the n numbers in planes, from one on.
+func readPlanes(dst []uint64, planes []byte, n, from int) {
+	clear(dst)
+	for shift := 0; len(planes) > 0; planes, shift = planes[n:], shift+8 {
+		for i, c := range planes[from:n][:len(dst)] {
+			dst[i] |= uint64(c) << (shift & 63)
+		}
+	}
+}

@@ -1,0 +1,102 @@
+package read
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/block/index"
+)
+
+// The trace table of a merged block takes 50 MB and a tenth of a second, and a query may come back to it for a few
+// traces again and again. Where it will hardly stay in the cache, its times are read without the rest, and
+// decoded where they are asked for.
+
+const (
+	// usualTraceBytes is what the trace table takes for a trace, without its ID.
+	usualTraceBytes = 64
+	// cachedTables is for how many such tables the cache must have room.
+	cachedTables = 32
+)
+
+// timesAlone reports whether to do without the trace table where times are all that is needed of it.
+func (b *Block) timesAlone() bool {
+	table := b.key(partTraces, 0, 0)
+	return b.cache != nil && int64(b.meta.Traces)*usualTraceBytes*cachedTables > b.cache.partitions[partitionIndex].MaxCost() && !b.cache.has(&table)
+}
+
+// traceTimes are those of a block, with what was decoded of them. They are safe for concurrent use.
+type traceTimes struct {
+	*index.TraceTimes
+	mu      sync.Mutex
+	decoded map[uint32][]uint64 // by the first trace of a batch: starts, then ends
+}
+
+func (b *Block) traceTimes(ctx context.Context) (*traceTimes, error) {
+	return load(ctx, b.cache, b.key(partTraceTimes, 0, 0), func() (*traceTimes, int64, error) {
+		t := &traceTimes{decoded: map[uint32][]uint64{}}
+		err := b.readTraceSection(ctx, func(s *index.SectionPlace, data []byte) (err error) {
+			t.TraceTimes, err = s.UnpackTimes(data, s.Offset, int(b.meta.Traces))
+			return err
+		})
+		if err != nil {
+			return nil, 0, b.IndexError(err)
+		}
+		return t, t.Cost() + 16*int64(b.meta.Traces), nil
+	})
+}
+
+// of returns the times of the n traces of a batch.
+func (t *traceTimes) of(first uint32, n int) (starts, ends []uint64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	both := t.decoded[first]
+	if both == nil {
+		both = make([]uint64, 2*n)
+		t.Read(int(first), both[:n], both[n:])
+		t.decoded[first] = both
+	}
+	return both[:n:n], both[n:]
+}
+
+// byTimesAlone reports whether tracesByTimes is the way. Of inverted spans see trace_ends.go.
+func (b *batch) byTimesAlone() bool {
+	return b.b.timesAlone() && !slices.ContainsFunc(b.groups, func(g *rowGroup) bool { return g.group.Inverted() })
+}
+
+// tracesByTimes is Traces without the trace table.
+func (b *batch) tracesByTimes(ctx context.Context) (*storage.TraceRows, error) {
+	listed, err := b.TraceIDs(ctx)
+	if err != nil {
+		return nil, err
+	}
+	times, err := whileInMemory(b.columnReader, &b.lastTimes, func() (*traceTimes, error) { return b.b.traceTimes(ctx) })
+	if err != nil {
+		return nil, err
+	}
+	out := *listed
+	out.Start, out.End = times.of(out.Ordinal, len(out.IDs))
+	b.traces.Store(&out)
+	return &out, nil
+}
+
+// locateByTimes says of the traces that were found when they were, and how many spans they have.
+func (b *Block) locateByTimes(ctx context.Context, list []storage.Location) error {
+	rows, err := b.traceList(ctx)
+	if err != nil {
+		return err
+	}
+	times, err := b.traceTimes(ctx)
+	if err != nil {
+		return err
+	}
+	for i := range list {
+		if at := &list[i]; at.Found {
+			var start, end [1]uint64
+			times.Read(int(at.Ordinal), start[:], end[:])
+			at.Start, at.End, at.Spans = start[0], end[0], int(rows.first[at.Ordinal+1]-rows.first[at.Ordinal])
+		}
+	}
+	return nil
+}
