@@ -74,7 +74,7 @@ func (c *Comparison) Run(ctx context.Context, list []Shared) (*Copies, error) {
 		return nil, nil
 	}
 	slices.SortFunc(c.out.traces, func(a, b copied) int { return cmp.Compare(a.trace, b.trace) })
-	return &c.out, nil
+	return new(c.out), nil // &c.out would keep both sources in memory
 }
 
 // add notes which spans of a trace may be equal.
