@@ -13,6 +13,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/redact"
 	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -25,10 +26,14 @@ func newForgetful(recent querier.Recent, blocks querier.Blocks) *querier.Querier
 }
 
 func newRemembering(recent querier.Recent, blocks querier.Blocks, bytes setting.Bytes) *querier.Querier {
+	return newWithin(nil, recent, blocks, bytes)
+}
+
+func newWithin(budget *memory.Budget, recent querier.Recent, blocks querier.Blocks, bytes setting.Bytes) *querier.Querier {
 	cfg := querier.DefaultConfig()
 	cfg.MaxMetricsRange, cfg.MaxBy = 100*365*24*time.Hour, 100
 	cfg.CountsCacheBytes = bytes
-	return querier.New(cfg, recent, blocks, querier.Options{ProgressEvery: time.Nanosecond})
+	return querier.New(cfg, recent, blocks, querier.Options{ProgressEvery: time.Nanosecond, Memory: budget})
 }
 
 // dashboard is panels that are refreshed while spans come, and move into blocks that are merged.
@@ -164,7 +169,7 @@ func TestRefreshedDashboards(t *testing.T) {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		d := &dashboard{t: t, rng: rng, live: new(changingSets), blocks: newMemoryBlocks(newCache(t, rng))}
 		room := pick[setting.Bytes](rng, 64<<20, 64<<20, 100<<10, 10<<10)
-		d.remembers, d.forgetful = newRemembering(d.live, d.blocks, room), newForgetful(d.live, d.blocks)
+		d.remembers, d.forgetful = newWithin(anyBudget(rng), d.live, d.blocks, room), newForgetful(d.live, d.blocks)
 		spans := randomSpans(rng)
 		for range 40 {
 			for range rng.IntN(4) {

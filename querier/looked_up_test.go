@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -35,4 +36,40 @@ func TestFailureIsNotRemembered(t *testing.T) {
 			t.Fatalf("after the block has failed at read %d: %+v, %v; want the two spans of one trace", good+1, a, err)
 		}
 	}
+}
+
+// TestNewerBlocksAreComparedOnce has blocks that the table of traces lacks. Asked again, a query reads nothing of
+// them; and it follows when a trace goes on in another block or in what is live, and when a block leaves.
+func TestNewerBlocksAreComparedOnce(t *testing.T) {
+	rng, blocks, live := rand.New(rand.NewPCG(1, 1)), newMemoryBlocks(nil), make(sets, 1)
+	spansOf := func(id byte, traces ...byte) []byte {
+		var spans []*oSpan
+		for _, trace := range traces {
+			spans = append(spans, &oSpan{trace: [16]byte{15: trace}, id: [8]byte{7: id}, name: "get", start: base + uint64(id)*1e9, end: base + uint64(id)*1e9})
+		}
+		return encode(t, spans)
+	}
+	live[0] = setOf(t, nil)
+	blocks.write(t, rng, setOf(t, spansOf(1, 1, 2, 3, 4, 5, 6, 7, 8, 9)))
+	blocks.buildTraceTable(t)
+	second := blocks.write(t, rng, setOf(t, spansOf(2, 1, 20, 21)))
+	q := newQuerier(live, blocks)
+	ask := func(when string, want float64) (gets int64) {
+		t.Helper()
+		a, err := q.QueryMetrics(t.Context(), tenant.Single, &traceql.MetricsRequest{Query: parse(t, `{ } | count() > 1 | count_over_time()`), Start: base, End: base + 10e9, Instant: true})
+		if err != nil || !a.Complete() || len(a.Series) != 1 || a.Series[0].Points[0].Value != want {
+			t.Fatalf("%s: %+v, %v; want %v spans", when, a, err, want)
+		}
+		return a.Gets
+	}
+	ask("at first", 2)
+	blocks.write(t, rng, setOf(t, spansOf(3, 1, 2, 20)))
+	ask("with a third block", 7)
+	if gets := ask("again", 7); gets > 0 {
+		t.Errorf("a refresh takes %d reads", gets)
+	}
+	live[0] = setOf(t, spansOf(4, 1, 3, 21))
+	ask("with live spans", 12)
+	blocks.replace([]*manifest.Entry{second})
+	ask("without the second block", 7)
 }

@@ -58,7 +58,7 @@ func newFleet(t *testing.T, rng *rand.Rand) *fleet {
 		f.far = remotetest.New(t, pick[remote.Evaluate](rng, nil, engine.Evaluate))
 		recent = remoteRecent{recent, f.far}
 	}
-	f.querier = newRemembering(recent, f.blocks, pick[setting.Bytes](rng, 0, 20<<10, 64<<20, 64<<20, 64<<20))
+	f.querier = newWithin(anyBudget(rng), recent, f.blocks, pick[setting.Bytes](rng, 0, 20<<10, 64<<20, 64<<20, 64<<20))
 	return f
 }
 

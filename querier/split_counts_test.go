@@ -91,7 +91,7 @@ func TestRefreshedWholeTraces(t *testing.T) {
 	for round := range shorter(18, 5) {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		d := &dashboard{t: t, rng: rng, live: new(changingSets), blocks: newMemoryBlocks(newCache(t, rng))}
-		d.remembers, d.forgetful = newRemembering(d.live, d.blocks, pick[setting.Bytes](rng, 64<<20, 64<<20, 64<<20, 30<<10)), newForgetful(d.live, d.blocks)
+		d.remembers, d.forgetful = newWithin(anyBudget(rng), d.live, d.blocks, pick[setting.Bytes](rng, 64<<20, 64<<20, 64<<20, 30<<10)), newForgetful(d.live, d.blocks)
 		ctx, fleet, minutes := t.Context(), &pausingFleet{rng: rng, alike: rng.IntN(2) == 0}, uint64(2+rng.IntN(8))
 		if rng.IntN(4) == 0 {
 			ctx = redact.NewContext(ctx, redact.Parse("n1"))

@@ -105,14 +105,14 @@ func everywhere() []traceqltest.Place {
 					live = append(live, set)
 				}
 			}
-			return traceqltest.EngineOf(newQuerier(live, blocks))
+			return traceqltest.EngineOf(newWithin(anyBudget(rng), live, blocks, 64<<20))
 		}},
 		{Name: "merged", Put: func(t testing.TB, rng *rand.Rand, pushes [][]byte) traceqltest.Engine {
 			live, blocks := mix(t, rng, pushes, newCache(t, rng))
 			for range 1 + rng.IntN(2) {
 				blocks.merge(t, rng)
 			}
-			return traceqltest.EngineOf(newQuerier(live, blocks))
+			return traceqltest.EngineOf(newWithin(anyBudget(rng), live, blocks, 64<<20))
 		}},
 	}
 }
