@@ -2,10 +2,10 @@ package main
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"sync"
 )
 
@@ -13,9 +13,9 @@ import (
 const atOnce = 6
 
 // memory asks heavy questions about the whole day, one after the other and then many at once,
-// with the limit that the server finds for itself and with 2 GiB.
+// with the limit that the server finds for itself and with less. Each time the server has just started: it would remember the answers.
 func (d *day) memory(out io.Writer) error {
-	fmt.Fprintf(out, "\n| resident memory, the whole day | just started | one query at a time: then, at most | %d at once: then, at most | answers at once |\n|---|---|---|---|---|\n", atOnce)
+	fmt.Fprintf(out, "\n| resident memory, the whole day | just started | one query at a time: then, at most | answers | %d at once: then, at most | answers |\n|---|---|---|---|---|---|\n", atOnce)
 	given := "no limit given"
 	if limit := os.Getenv("GOMEMLIMIT"); limit != "" {
 		given = "GOMEMLIMIT=" + limit
@@ -23,7 +23,7 @@ func (d *day) memory(out io.Writer) error {
 	for _, c := range []struct {
 		what     string
 		settings []string
-	}{{given, nil}, {"`memory_limit_bytes: 2GiB`", []string{"memory_limit_bytes=2GiB"}}} {
+	}{{given, nil}, {"`memory_limit_bytes: 2GiB`", []string{"memory_limit_bytes=2GiB"}}, {"`memory_limit_bytes: 1GiB`", []string{"memory_limit_bytes=1GiB"}}} {
 		if err := d.memoryOf(out, c.what, c.settings); err != nil {
 			return err
 		}
@@ -46,36 +46,34 @@ func (d *day) memoryOf(out io.Writer, what string, settings []string) error {
 	if err := seen.add(d.server); err != nil {
 		return err
 	}
-	for _, q := range heavy {
+	ask := func(q question) error {
 		r, err := d.server.ask(d.l.ctx, q.port, q.path(in))
 		if err = cmp.Or(err, incomplete(r)); err != nil {
 			d.l.progress("%s: %v", q.what, err)
 		}
+		return err
+	}
+	var alone []error
+	for _, q := range heavy {
+		alone = append(alone, ask(q))
 	}
 	if err := seen.add(d.server); err != nil {
 		return fmt.Errorf("%s, one query at a time: %w: %s", what, err, d.server.logTail())
 	}
-	verdicts := make([]error, atOnce)
+	if err := d.restart(settings...); err != nil {
+		return err
+	}
+	together := make([]error, atOnce)
 	var all sync.WaitGroup
 	for i := range atOnce {
-		all.Go(func() {
-			q := heavy[i%len(heavy)]
-			r, err := d.server.ask(d.l.ctx, q.port, q.path(in))
-			verdicts[i] = cmp.Or(err, incomplete(r))
-		})
+		all.Go(func() { together[i] = ask(heavy[i%len(heavy)]) })
 	}
 	all.Wait()
-	whole := 0
-	for _, err := range verdicts {
-		if err == nil {
-			whole++
-		}
-	}
 	if err := seen.add(d.server); err != nil {
 		return fmt.Errorf("%s, %d queries at once: %w: %s", what, atOnce, err, d.server.logTail())
 	}
-	_, err := fmt.Fprintf(out, "| %s | %s | %s, %s | %s, %s | %d of %d whole%s |\n", what, gib(seen.now[0]), gib(seen.now[1]), gib(seen.peak[1]), gib(seen.now[2]), gib(seen.peak[2]),
-		whole, atOnce, reasons(verdicts))
+	_, err := fmt.Fprintf(out, "| %s | %s | %s, %s | %s | %s, %s | %s |\n", what, gib(seen.now[0]), gib(seen.now[1]), gib(seen.peak[1]), wholeOf(alone),
+		gib(seen.now[2]), gib(seen.peak[2]), wholeOf(together))
 	return err
 }
 
@@ -86,12 +84,14 @@ func incomplete(r *reply) error {
 	return nil
 }
 
-// reasons names the first of some errors.
-func reasons(all []error) string {
-	if err := errors.Join(all...); err != nil {
-		return "; " + firstLine(err.Error())
+// wholeOf says how many answers have no error, and names the first that there is.
+func wholeOf(all []error) string {
+	failed := slices.DeleteFunc(slices.Clone(all), func(err error) bool { return err == nil })
+	text := fmt.Sprintf("%d of %d whole", len(all)-len(failed), len(all))
+	if len(failed) > 0 {
+		text += "; " + firstLine(failed[0].Error())
 	}
-	return ""
+	return text
 }
 
 // usage is the resident memory of a process at some moments, and the most since the one before.
