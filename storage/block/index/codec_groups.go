@@ -65,8 +65,8 @@ func AppendRowGroups(e *Encoder, groups []RowGroup, cols []Column) {
 					list.Uvarint(0)
 					continue
 				}
-				list.Uvarint(1 + uint64(len(c.Small)))
-				for _, v := range c.Small {
+				list.Uvarint(1 + uint64(c.Small.Len()))
+				for v := range c.Small.Each {
 					n, ok := number[string(v)]
 					if !ok {
 						n = uint64(len(number))
@@ -166,17 +166,17 @@ func parseChunk(p *Parser, c *Chunk, rows uint32, physical page.Physical, lists 
 		list := parseInts(p, c.Min, c.Max, lists.ints.scratch[:])
 		c.Ints = lists.ints.share(list, from[:len(from)-len(p.B)])
 	case page.ByteArray:
-		list := parseSmall(p, lists.texts, lists.small.scratch[:])
-		c.Small = lists.small.share(list, from[:len(from)-len(p.B)])
+		if list := parseSmall(p, len(lists.texts), lists.small.scratch[:]); list != nil {
+			c.Small = &Texts{lists.texts, lists.small.share(list, from[:len(from)-len(p.B)])}
+		}
 	}
 }
 
-// valueLists are Chunk.Ints and Chunk.Small of a block. They would be most of its index in memory, and row groups
-// mostly have the same.
+// valueLists are Chunk.Ints and Chunk.Small of a block. Row groups often have the same.
 type valueLists struct {
 	texts [][]byte
 	ints  sharedLists[int64]
-	small sharedLists[[]byte]
+	small sharedLists[uint32]
 }
 
 type sharedLists[T any] struct {
@@ -197,7 +197,8 @@ func (s *sharedLists[T]) share(list []T, stored []byte) []T {
 	return list
 }
 
-func parseSmall(p *Parser, texts, room [][]byte) [][]byte {
+// parseSmall returns numbers of so many texts.
+func parseSmall(p *Parser, texts int, room []uint32) []uint32 {
 	n := p.Uvarint()
 	if n == 0 {
 		return nil
@@ -209,11 +210,11 @@ func parseSmall(p *Parser, texts, room [][]byte) [][]byte {
 	out := room[:n]
 	for i := range out {
 		t := p.Uvarint()
-		if t >= uint64(len(texts)) {
+		if t >= uint64(texts) {
 			p.Fail()
 			return nil
 		}
-		out[i] = texts[t]
+		out[i] = uint32(t)
 	}
 	return out
 }

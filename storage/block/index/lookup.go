@@ -22,16 +22,19 @@ func (x *Index) Cost() int64 {
 	for i := range x.Tables.Shapes {
 		n += int64(len(x.Tables.Shapes[i].Attrs))*24 + 32
 	}
-	ints, small := map[*int64]bool{}, map[*[]byte]bool{}
+	ints, small, texts := map[*int64]bool{}, map[*uint32]bool{}, 0
 	for i := range x.RowGroups {
 		g := &x.RowGroups[i]
 		n += 200 + int64(len(g.Pages))*40 + int64(len(g.Shapes))*4
 		for k := range g.Chunks {
 			c := &g.Chunks[k]
-			n += int64(unsafe.Sizeof(*c)) + int64(len(c.Pages))*16 + 8*int64(len(unmet(ints, c.Ints))) + 24*int64(len(unmet(small, c.Small)))
+			n += int64(unsafe.Sizeof(*c)) + int64(len(c.Pages))*16 + 8*int64(len(unmet(ints, c.Ints)))
+			if t := c.Small; t != nil {
+				n, texts = n+int64(unsafe.Sizeof(*t))+4*int64(len(unmet(small, t.numbers))), len(t.all)
+			}
 		}
 	}
-	return n + int64(len(x.Names))*64
+	return n + int64(texts)*24 + int64(len(x.Names))*64
 }
 
 // unmet returns a list that chunks may share when it is met for the first time, and else nil.

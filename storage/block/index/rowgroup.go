@@ -36,7 +36,7 @@ type Chunk struct {
 	Min, Max int64
 	// Small lists the values of the dictionary in code order if there are at
 	// most 256 and at most 8 KiB of them; else nil. ByteArray columns only.
-	Small [][]byte
+	Small *Texts
 	// Ints lists the values of an Int32 or Int64 column, ascending, if there are
 	// at most 256; else nil.
 	Ints []int64
@@ -94,15 +94,7 @@ func (c *Chunk) MayHold(v int64) bool {
 
 // SmallMayHold reports whether a text may be among the values of a column of byte arrays.
 func SmallMayHold(c *Chunk, text string) bool {
-	if c.Small == nil {
-		return true
-	}
-	for _, v := range c.Small {
-		if string(v) == text {
-			return true
-		}
-	}
-	return false
+	return c.Small == nil || c.Small.Any(func(v []byte) bool { return string(v) == text })
 }
 
 // Inverted reports whether a span ends before it starts.

@@ -274,7 +274,7 @@ func checkZones(t *testing.T, s *columns.Set, m *meta.Meta, x *index.Index) {
 				continue
 			}
 			small := map[string]bool{}
-			for _, v := range c.Small {
+			for v := range c.Small.Each {
 				small[string(v)] = true
 			}
 			if !reflect.DeepEqual(small, values[col.Name]) {

@@ -136,9 +136,6 @@ func describe(c *index.Chunk, v *vector.Vector) {
 		if v.Dict == nil || all.N > index.MaxSmallValues || len(all.Data)-4*all.N > index.MaxSmallBytes {
 			return
 		}
-		c.Small = make([][]byte, all.N)
-		for i := range c.Small {
-			c.Small[i] = all.Bytes(i)
-		}
+		c.Small = index.NewTexts(all.N, all.Bytes)
 	}
 }

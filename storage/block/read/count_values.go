@@ -146,8 +146,8 @@ func (s *countedColumns) findKeys(b *batch, c *storage.ValueCount) (all pageSet)
 // onlyValue reports whether the index says that a chunk has one text or number, and makes it the first of values.
 func (s *countedColumns) onlyValue(c *index.Chunk, typ columns.ValueType) bool {
 	switch {
-	case typ == columns.String && len(c.Small) == 1:
-		s.values[0] = columns.ValueOf(typ, 0, c.Small[0])
+	case typ == columns.String && c.Small.Len() == 1:
+		s.values[0] = columns.ValueOf(typ, 0, c.Small.At(0))
 	case typ == columns.Int && c.Min == c.Max:
 		s.values[0] = columns.ValueOf(typ, uint64(c.Min), nil)
 	default:

@@ -41,7 +41,7 @@ func (b *batch) EachValue(ctx context.Context, f storage.Field, yield func(v *st
 			continue
 		}
 		c := &g.group.Chunks[cols[i]]
-		n, value := len(c.Small), func(i int) []byte { return c.Small[i] }
+		n, value := c.Small.Len(), c.Small.At
 		if c.Small == nil {
 			r := b.b.Group(b.x, g.number, 0)
 			d, err := dictionary(ctx, r, cols[i], c)

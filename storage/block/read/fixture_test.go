@@ -273,10 +273,7 @@ func (f *fixture) groups(t testing.TB, cols []*formattest.TestColumn, cuts []int
 				if err != nil {
 					t.Fatal(err)
 				}
-				ch.Small = make([][]byte, 0, n)
-				for v := range n {
-					ch.Small = append(ch.Small, d.Bytes(v))
-				}
+				ch.Small = index.NewTexts(n, d.Bytes)
 			}
 			rg.Chunks = append(rg.Chunks, ch)
 		}

@@ -68,7 +68,7 @@ func columnDomain(dst []storage.Value, rg *index.RowGroup, col int, typ columns.
 	case typ == columns.Bool:
 		dst = append(dst, columns.ValueOf(typ, 0, nil), columns.ValueOf(typ, 1, nil))
 	case typ.HasDict() && c.Small != nil:
-		for _, v := range c.Small {
+		for v := range c.Small.Each {
 			dst = append(dst, columns.ValueOf(typ, 0, v))
 		}
 	case typ == columns.Int && c.Ints != nil:

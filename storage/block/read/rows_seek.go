@@ -47,7 +47,7 @@ func (r *columnReader) planSeek(g *rowGroup, s *columns.Seek) *seekPlan {
 		case info.Type == columns.Int && c.Ints != nil:
 			s.Add(storage.OfSpan, info.Key)
 		case c.Small != nil:
-			if slices.ContainsFunc(c.Small, func(v []byte) bool { return s.Fits(info.Type, 0, v) }) {
+			if c.Small.Any(func(v []byte) bool { return s.Fits(info.Type, 0, v) }) {
 				s.Add(storage.OfSpan, info.Key)
 			}
 		default:

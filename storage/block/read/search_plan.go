@@ -201,7 +201,7 @@ func (t *tagPlan) smallMayHold(c *index.Chunk, typ columns.ValueType) bool {
 	if typ != columns.Any || c.Small == nil {
 		return index.SmallMayHold(c, t.m.Text)
 	}
-	return slices.ContainsFunc(c.Small, func(v []byte) bool { return t.m.Value(typ, 0, v) })
+	return c.Small.Any(func(v []byte) bool { return t.m.Value(typ, 0, v) })
 }
 
 func (t *tagPlan) intsMayHold(c *index.Chunk) bool {

@@ -135,10 +135,7 @@ func (m *chunkWriter) coded(rows indexer.Presence, codes []uint32, n int, value 
 	w.Dictionary(len(m.local))
 	c, err := m.writeCodes(rows, local, len(m.local))
 	if len(m.local) <= index.MaxSmallValues && size <= index.MaxSmallBytes {
-		c.Small = make([][]byte, len(m.local))
-		for i, code := range m.local {
-			c.Small[i] = value(code)
-		}
+		c.Small = index.NewTexts(len(m.local), func(i int) []byte { return value(m.local[i]) })
 	}
 	return c, err
 }
