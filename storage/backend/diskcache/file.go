@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 // A file has the bytes of a part in pieces of pieceBytes, the last one shorter, and behind each its
@@ -58,6 +59,11 @@ func partBytes(size int64) int64 {
 	return length
 }
 
+// readBuffer has so few pieces that they stay in the cache of the processor until they are checked and copied.
+type readBuffer [4 * storedPiece]byte
+
+var readBuffers = sync.Pool{New: func() any { return new(readBuffer) }}
+
 // readPart reads bytes [from, to) of the object into dst, from the file of a part that has them and
 // begins at off.
 func readPart(file, key string, off, length, from, to int64, dst []byte) error {
@@ -66,14 +72,18 @@ func readPart(file, key string, off, length, from, to int64, dst []byte) error {
 		return err
 	}
 	defer f.Close()
-	first := (from - off) / pieceBytes
-	begin := off + first*pieceBytes // of the pieces that are read, in the object
+	begin := from - (from-off)%pieceBytes // of the pieces that are read, in the object
 	end := min(off+length, begin+(to-begin+pieceBytes-1)/pieceBytes*pieceBytes)
-	stored := make([]byte, storedBytes(end-begin))
-	if _, err := f.ReadAt(stored, first*storedPiece); err != nil {
-		return err
-	}
+	buf := readBuffers.Get().(*readBuffer)
+	defer readBuffers.Put(buf)
+	var stored []byte
 	for at := begin; at < end; at += pieceBytes {
+		if len(stored) == 0 {
+			stored = buf[:min(int64(len(buf)), storedBytes(end-at))]
+			if _, err := f.ReadAt(stored, storedBytes(at-off)); err != nil {
+				return err
+			}
+		}
 		n := min(pieceBytes, end-at)
 		piece := stored[:n]
 		if binary.LittleEndian.Uint32(stored[n:]) != checksum(key, at, piece) {
