@@ -9,7 +9,7 @@ import (
 	"github.com/clewtrace/clew/storage/memory"
 )
 
-// Beside columns, reading a block takes its index and its trace table, together a tenth of its size. A query
+// Beside columns, reading a block takes its index and its trace table: 70 MB for 12 million spans. A query
 // comes back to a block several times, and keeps both while memory is plentiful. Else it has the trace tables of
 // the blocks that it is reading, and the indexes of those that are open; and it reads fewer at the same time.
 
