@@ -68,7 +68,7 @@ func (scan *columnScan) sharedByNewer(ctx context.Context, c *comparedIDs) ([]oc
 	p, blocks := scan.plan, slices.Concat(c.newer, c.indexed)
 	key := overlapKey{p.tenant, p.shard}
 	known := p.querier.newerOverlaps.get(key)
-	if known == nil || known.digest != c.digest {
+	if known == nil || known.digest != c.digest || len(known.numbers) != len(blocks) {
 		failures := p.failures
 		list, err := scan.compareNewer(ctx, c)
 		if err != nil {
