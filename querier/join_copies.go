@@ -1,9 +1,9 @@
 package querier
 
 import (
-	"github.com/clewtrace/clew/querier/copies"
 	"github.com/clewtrace/clew/querier/join"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/copies"
 )
 
 // maxPairedFragments is of how many fragments of a trace each pair is looked up. Of more, as a constant ID has

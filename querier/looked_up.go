@@ -5,9 +5,9 @@ import (
 	"maps"
 	"sync"
 
-	"github.com/clewtrace/clew/querier/copies"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/copies"
 	"github.com/clewtrace/clew/storage/traceindex"
 )
 

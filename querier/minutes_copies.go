@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/engine/minutes"
-	"github.com/clewtrace/clew/querier/copies"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/copies"
 	"github.com/clewtrace/clew/storage/traceindex"
 )
 

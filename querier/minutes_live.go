@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/engine/minutes"
-	"github.com/clewtrace/clew/querier/copies"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/copies"
 	"github.com/clewtrace/clew/storage/memory"
 )
 

@@ -7,8 +7,8 @@ import (
 	"hash/maphash"
 
 	"github.com/clewtrace/clew/engine/minutes"
-	"github.com/clewtrace/clew/querier/copies"
 	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/copies"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

@@ -24,9 +24,9 @@ import (
 	"hash/maphash"
 	"time"
 
-	"github.com/clewtrace/clew/querier/copies"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/copies"
 	"github.com/clewtrace/clew/storage/limits"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/memory"
