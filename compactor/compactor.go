@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/loglimit"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/versions"
@@ -50,12 +51,17 @@ type Compactor struct {
 	reads         backend.Store // the same, for merges
 	opts          Options
 	log           *slog.Logger
+	logLimit      loglimit.Limiter
 	m             *metrics
 	clock         storeClock
 	lastDiscovery time.Time        // of tenants; for merges alone
 	now           func() time.Time // by our own clock, which is monotonic; tests have another
 	// started is when no other process wrote to a local store.
 	started time.Time
+
+	// For compareAll alone.
+	compared    map[tenant.ID]map[ulid.ULID]bool // blocks in the table of copies, as far as that is known
+	nextCompare time.Time
 
 	mu             sync.Mutex
 	tenants        map[tenant.ID]*tenantState
@@ -97,6 +103,7 @@ func New(lists *manifest.Manifests, store backend.Store, cfg Config, o Options) 
 		o.Writes = versions.Newest
 	}
 	c := &Compactor{cfg: cfg, store: store, lists: lists, opts: o, log: o.Logger, now: time.Now, started: time.Now(), tenants: map[tenant.ID]*tenantState{}}
+	c.compared = map[tenant.ID]map[ulid.ULID]bool{}
 	if c.reads = store; o.Busy != nil {
 		c.reads = &yieldingStore{Store: store, busy: o.Busy}
 	}
@@ -110,7 +117,7 @@ func (c *Compactor) Run(ctx context.Context) {
 	often := func(error) time.Duration { return c.cfg.Interval }
 	var wg sync.WaitGroup
 	wg.Go(func() { c.repeat(ctx, "searching for unfinished blocks", 0, nextSweep, c.sweep) })
-	wg.Go(func() { c.repeat(ctx, "merging", c.cfg.Interval, often, c.mergeAll) })
+	wg.Go(func() { c.repeat(ctx, "merging", c.cfg.Interval, often, c.mergeAndCompare) })
 	wg.Go(func() { c.repeat(ctx, "noting traces", c.cfg.Interval, often, c.indexAllTraces) })
 	wg.Go(func() { c.repeat(ctx, "retention", c.cfg.Interval, often, c.retireAll) })
 	wg.Go(func() {

@@ -42,6 +42,9 @@ func (scan *columnScan) assemble(ctx context.Context, list []candidate, yield ba
 
 // assembleWith is assemble from excerpts, unless how is nil.
 func (scan *columnScan) assembleWith(ctx context.Context, list []candidate, how *excerpting, yield batchReader) error {
+	if len(list) >= joinAtLeast { // for fewer it takes less to compare their spans
+		scan.plan.readCopiesTables(ctx)
+	}
 	for chunk := range scan.joinChunks(ctx, list, how) {
 		rest, err := scan.joinByColumn(ctx, chunk, how, yield)
 		if err != nil {

@@ -42,7 +42,10 @@ type copiedFrom struct {
 // findCopies notes which spans of the sources of a wave an earlier one of order has too. Those that
 // closed is true of are opened only if it takes that.
 func (scan *columnScan) findCopies(ctx context.Context, wave, order []int32, closed func(int32) bool) error {
-	if err := scan.openFar(ctx, slices.DeleteFunc(slices.Clone(wave), closed)); err != nil {
+	if err := scan.findSpanSets(ctx, order); err != nil {
+		return err
+	}
+	if err := scan.openFar(ctx, slices.DeleteFunc(slices.Clone(wave), func(i int32) bool { return closed(i) || !scan.toCompare(i) })); err != nil {
 		return err
 	}
 	if err := scan.compareSpans(ctx, wave, order); err != nil {
@@ -78,10 +81,8 @@ func (scan *columnScan) skipCopies(ctx context.Context, wave []int32) error {
 
 // compareSpans notes which spans of the sources of a wave are in another one of order too.
 func (scan *columnScan) compareSpans(ctx context.Context, wave, order []int32) error {
-	if scan.spanSets == nil {
-		if err := scan.findSpanSets(ctx, order); err != nil {
-			return err
-		}
+	if err := scan.findSpanSets(ctx, order); err != nil {
+		return err
 	}
 	for _, i := range wave {
 		for n := range scan.spanSets[i] {
@@ -93,8 +94,12 @@ func (scan *columnScan) compareSpans(ctx context.Context, wave, order []int32) e
 	return nil
 }
 
-// findSpanSets lists the sets of all sources in a list. It opens what is live.
+// findSpanSets lists the sets of all sources in a list, unless that was done. It opens what is live.
 func (scan *columnScan) findSpanSets(ctx context.Context, list []int32) error {
+	if scan.spanSets != nil {
+		return nil
+	}
+	scan.plan.readCopiesTables(ctx)
 	scan.spanSets, scan.copied = map[int32][]spanSet{}, map[int32][]copiedFrom{}
 	var live []int32
 	for _, i := range list {
@@ -153,11 +158,11 @@ func (scan *columnScan) compareSet(ctx context.Context, set *spanSet) error {
 	var unknown []*spanSet
 	set.compared = true
 	for _, o := range scan.allSets {
-		if o.compared || !o.starts.overlaps(set.starts) || o.source == set.source || scan.plan.sources[o.source].failed {
+		if o.compared || !scan.mayShareSpans(set, o) {
 			continue
 		}
 		earlier, later := inOrder(set, o)
-		if c, ok := scan.plan.querier.copies.Get(earlier.Key, later.Key); ok {
+		if c, ok := scan.plan.knownCopies(earlier.Key, later.Key); ok {
 			scan.noteCopies(earlier, later, c)
 		} else {
 			unknown = append(unknown, o)
@@ -167,6 +172,11 @@ func (scan *columnScan) compareSet(ctx context.Context, set *spanSet) error {
 		return nil
 	}
 	return scan.compareSets(ctx, set, unknown)
+}
+
+// mayShareSpans reports whether another set, whose source has not failed, may have the same spans as a set.
+func (scan *columnScan) mayShareSpans(set, other *spanSet) bool {
+	return other.starts.overlaps(set.starts) && other.source != set.source && !scan.plan.sources[other.source].failed
 }
 
 func inOrder(a, b *spanSet) (earlier, later *spanSet) {

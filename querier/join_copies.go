@@ -30,7 +30,7 @@ func (scan *columnScan) markKnownCopies(where []fragment, fragments []join.Fragm
 			if !there || earlier.Compare(later) >= 0 {
 				continue
 			}
-			known, _ := scan.plan.querier.copies.Get(earlier, later)
+			known, _ := scan.plan.knownCopies(earlier, later)
 			if t, found := known.At(where[i].ordinal); found {
 				markCopies(&fragments[i], t.Spans)
 			}

@@ -19,6 +19,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/copies"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
@@ -95,7 +96,9 @@ type memoryBlocks struct {
 	cache *block.Cache
 	read  func() // of the objects of new blocks
 
-	table atomic.Pointer[traceindex.Table] // nil: none
+	table       atomic.Pointer[traceindex.Table] // nil: none
+	copies      atomic.Pointer[copies.Table]
+	copiesStore backendtest.Memory
 
 	mu    sync.Mutex
 	state *manifest.State // its Blocks are replaced, never written to
@@ -209,7 +212,7 @@ func (s *memoryBlocks) merge(t testing.TB, rng *rand.Rand) {
 	}
 }
 
-// buildTraceTable makes a table of the traces that the blocks have now.
+// buildTraceTable makes a table of the traces that the blocks have now, and one of their copies.
 func (s *memoryBlocks) buildTraceTable(t testing.TB) *backendtest.Memory {
 	t.Helper()
 	store := new(backendtest.Memory)
@@ -225,10 +228,33 @@ func (s *memoryBlocks) buildTraceTable(t testing.TB) *backendtest.Memory {
 		t.Fatal(err)
 	}
 	s.table.Store(traceindex.New(store, nil).Of(t.Context(), tenant.Single))
+	s.updateCopiesTable(t)
 	return store
 }
 
-// Whereabouts is that of blocklist.List.
+// updateCopiesTable compares the blocks that have come since the last time.
+func (s *memoryBlocks) updateCopiesTable(t testing.TB) {
+	t.Helper()
+	u := copies.Update{Store: &s.copiesStore, Tenant: tenant.Single, List: s.list(), Time: time.Hour, Open: func(e *manifest.Entry) (*block.Block, error) {
+		return block.Open(t.Context(), s.objects(e.ID), e.Meta(tenant.Single), nil)
+	}}
+	for range 2 { // the second time it is as the store has it
+		done, err := u.Run(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.copies.Store(done.Table)
+	}
+}
+
+func (s *memoryBlocks) CopiesTable(_ context.Context, id tenant.ID, _ []*manifest.Entry) *copies.Table {
+	if id != tenant.Single {
+		return nil
+	}
+	return s.copies.Load()
+}
+
+// TraceIndex is that of blocklist.List.
 func (s *memoryBlocks) TraceIndex(_ context.Context, id tenant.ID) *traceindex.Table {
 	if id != tenant.Single {
 		return nil

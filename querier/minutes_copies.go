@@ -116,10 +116,10 @@ func (c *minuteCount) copiedLinks(ctx context.Context, l *linking) (list []copie
 		return nil, nil
 	}
 	for _, o := range c.scan.allSets {
-		if o.source == l.of.source || !o.starts.overlaps(l.of.starts) || o.Compare(l.of.Key) > 0 || c.plan.sources[o.source].failed {
+		if !c.scan.mayShareSpans(l.of, o) || o.Compare(l.of.Key) > 0 {
 			continue
 		}
-		found, known := c.plan.querier.copies.Get(o.Key, l.of.Key)
+		found, known := c.plan.knownCopies(o.Key, l.of.Key)
 		if !known {
 			if found, err = c.copiesAmong(ctx, o, l.of, wanted); err != nil {
 				return nil, err

@@ -11,6 +11,7 @@ import (
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/copies"
 	"github.com/clewtrace/clew/storage/limits"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/memory"
@@ -46,6 +47,8 @@ type plan struct {
 	held       heldBlocks
 	split      *splitTraces // traces that lie in several sources; nil: nothing is known
 	splitAsked bool         // knownSplitTraces was called
+
+	copiesTables []*copies.Table // by place in pinned; nil: not read
 }
 
 // pinnedList is the list of one tenant in the version that a query goes by.

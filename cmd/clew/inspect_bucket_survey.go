@@ -16,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/copies"
 	"github.com/clewtrace/clew/storage/limits"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -131,7 +132,7 @@ func (r *storeReport) sort(found map[tenant.ID]*listed, o backend.Object) {
 	r.Bytes += o.Size
 	part := strings.Split(o.Key, "/")
 	id, err := tenant.Parse(part[0])
-	if err == nil && len(part) == 2 && part[1] == limits.Object || err == nil && len(part) == 3 && part[1] == duty.Folder {
+	if err == nil && len(part) == 2 && (part[1] == limits.Object || o.Key == copies.TableKey(id)) || err == nil && len(part) == 3 && part[1] == duty.Folder {
 		return
 	}
 	if err != nil || len(part) < 3 {

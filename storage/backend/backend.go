@@ -9,6 +9,7 @@
 //	TENANT/manifest/…                  its immutable parts
 //	TENANT/blocks/ULID/OBJECT          the objects of a block
 //	TENANT/traces/…                    which blocks have which traces
+//	TENANT/copies                      which spans several blocks have
 //	TENANT/overrides.json              limits that were set for the tenant, replaced by Swap
 //	TENANT/state/DUTY                  where remote write and rules are, replaced by Swap
 package backend

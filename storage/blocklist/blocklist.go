@@ -17,6 +17,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/copies"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/traceindex"
@@ -37,6 +38,7 @@ type List struct {
 	opts         Options
 	m            *metrics
 	traceIndexes *traceindex.Tables
+	copiesTables *copies.Tables
 }
 
 // New returns the list of the blocks in a store.
@@ -47,7 +49,7 @@ func New(store backend.Store, lists *manifest.Manifests, opts Options) *List {
 	if opts.Now == nil {
 		opts.Now = time.Now
 	}
-	l := &List{store: store, lists: lists, opts: opts, traceIndexes: traceindex.New(store, opts.Logger)}
+	l := &List{store: store, lists: lists, opts: opts, traceIndexes: traceindex.New(store, opts.Logger), copiesTables: copies.NewTables(store, opts.Logger)}
 	l.m = newMetrics(opts.Registerer, l)
 	return l
 }
@@ -85,6 +87,12 @@ func (l *List) Open(id tenant.ID, e *manifest.Entry) (*block.Block, error) {
 // the list may be missing there.
 func (l *List) TraceIndex(ctx context.Context, id tenant.ID) *traceindex.Table {
 	return l.traceIndexes.Of(ctx, id)
+}
+
+// CopiesTable says which spans several blocks of a list have; nil if that is not known. Some blocks may be
+// missing there.
+func (l *List) CopiesTable(ctx context.Context, id tenant.ID, list []*manifest.Entry) *copies.Table {
+	return l.copiesTables.Of(ctx, id, list)
 }
 
 // Since returns a version of the tenant's list that was the newest at some time after t.

@@ -5,14 +5,12 @@
 //	hashes of trace IDs ─► traces in both ─► spans with the same start ─► and ID ─► trace.Identity
 //
 // What was found holds for ever, as the spans that are compared never change. So it is
-// remembered for each pair (Index), and a query that counts single spans passes over the copies
-// in the later one, without putting traces together.
+// remembered for each pair (Index), of blocks in the store too (Table). A query that counts single
+// spans passes over the copies in the later one, without putting traces together.
 package copies
 
 import (
 	"cmp"
-	"context"
-	"math"
 	"slices"
 
 	"github.com/clewtrace/clew/storage"
@@ -88,28 +86,6 @@ func (c *Copies) bytes() int {
 		return 0
 	}
 	return 24*len(c.traces) + 4*len(c.spans) + 16*len(c.tooLarge)
-}
-
-// Between compares all spans of two sources, such as the parts of two blocks. With the batches of
-// later, whose traces are numbered one behind the other, the copies lead to their minutes,
-// services and names.
-func Between(ctx context.Context, earlier, later storage.Scanner) (*Copies, error) {
-	var sides [2]*Spans
-	var hashes [2][]uint64
-	for i, s := range []storage.Scanner{earlier, later} {
-		batches, err := s.Batches(ctx)
-		if err != nil {
-			return nil, err
-		}
-		if sides[i], err = Open(ctx, Key{}, batches); err != nil {
-			return nil, err
-		}
-		for _, t := range sides[i].traces {
-			hashes[i] = AppendHashes(hashes[i], t)
-		}
-	}
-	c := Comparison{Earlier: sides[0], Later: sides[1], MaxSpans: math.MaxInt}
-	return c.Run(ctx, NewHashes(hashes[0]).In(NewHashes(hashes[1])))
 }
 
 // Len returns how many traces have copies.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"maps"
+	"math"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -60,6 +61,26 @@ func (b watchedBatch) Identities(ctx context.Context, by trace.Likeness, rows []
 		b.asked.Add(int64(len(rows)))
 	}
 	return b.Identifier.Identities(ctx, by, rows)
+}
+
+// between compares all spans of two sources, as a query does.
+func between(ctx context.Context, earlier, later storage.Scanner) (*Copies, error) {
+	var sides [2]*Spans
+	var hashes [2][]uint64
+	for i, s := range []storage.Scanner{earlier, later} {
+		batches, err := s.Batches(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if sides[i], err = Open(ctx, Key{}, batches); err != nil {
+			return nil, err
+		}
+		for _, t := range sides[i].traces {
+			hashes[i] = AppendHashes(hashes[i], t)
+		}
+	}
+	c := Comparison{Earlier: sides[0], Later: sides[1], MaxSpans: math.MaxInt}
+	return c.Run(ctx, NewHashes(hashes[0]).In(NewHashes(hashes[1])))
 }
 
 // TestEqualSpans compares a block with live spans of the same IDs and times. Those of a retry are not
@@ -123,7 +144,7 @@ func TestEqualSpans(t *testing.T) {
 	}
 	earlier, _ := b.Part(false)
 	var asked atomic.Int64
-	found, err := Between(t.Context(), earlier, watched{setOf(true).Parts()[0].(storage.Scanner), &asked})
+	found, err := between(t.Context(), earlier, watched{setOf(true).Parts()[0].(storage.Scanner), &asked})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -110,3 +110,11 @@ func (g *generations[K, V]) put(k K, v V) {
 	g.young[k] = v
 	g.bytes += n
 }
+
+func (g *generations[K, V]) remove(k K) {
+	if v, ok := g.young[k]; ok {
+		g.bytes -= g.cost(v)
+	}
+	delete(g.young, k)
+	delete(g.old, k)
+}

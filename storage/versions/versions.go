@@ -12,6 +12,9 @@ import (
 // Nobody agrees on it: who cannot read them does without.
 const TraceIndex = 1
 
+// CopiesTable is the same for the object that says which spans several blocks have.
+const CopiesTable = 1
+
 // Set has a version of each. Whoever reads one reads all before it, too.
 type Set struct {
 	RPC   int `json:"rpc"`   // messages between processes

@@ -1,0 +1,87 @@
+package compactor
+
+import (
+	"context"
+	"time"
+
+	"github.com/oklog/ulid/v2"
+
+	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/copies"
+	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/memory"
+	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+const (
+	// Blocks are compared for about compareTime at once. The rest after it is compareRest times as long as it took.
+	compareTime, compareRest = 30 * time.Second, 9
+	// What comparing may hold, and the cache that it has meanwhile.
+	compareBytes, compareCacheBytes = 192 << 20, 64 << 20
+)
+
+// mergeAndCompare compares the blocks that merges have left. One comes after the other, so they share their memory.
+func (c *Compactor) mergeAndCompare(ctx context.Context) error {
+	merged := c.mergeAll(ctx)
+	if err := c.compareAll(ctx); err != nil && ctx.Err() == nil && c.logLimit.Allow("compare") {
+		c.log.Warn("it is not noted which spans several blocks have; it is tried again, and queries compare the blocks until then", "store", c.store, "err", err)
+	}
+	return merged
+}
+
+// compareAll updates the tables of copies of the tenants that this compactor owns, where they are outdated.
+func (c *Compactor) compareAll(ctx context.Context) error {
+	began := c.now()
+	if began.Before(c.nextCompare) {
+		return nil
+	}
+	defer func() { c.nextCompare = c.now().Add(compareRest * c.now().Sub(began)) }()
+	return eachTenant(ctx, c.knownTenants(), func(id tenant.ID) error {
+		left := compareTime - c.now().Sub(began)
+		if !c.owns(id) {
+			delete(c.compared, id)
+			return nil
+		} else if left <= 0 {
+			return nil
+		}
+		s, err := c.readList(ctx, id)
+		if err != nil || !copies.Outdated(s.Blocks, func(b ulid.ULID) bool { return c.compared[id][b] }) {
+			return err
+		}
+		return c.compare(ctx, id, s, left)
+	})
+}
+
+func (c *Compactor) compare(ctx context.Context, id tenant.ID, s *manifest.State, most time.Duration) error {
+	cache, err := block.NewCache(int64(memory.Fit(compareCacheBytes)), nil)
+	if err != nil {
+		return err
+	}
+	defer cache.Close()
+	ctx, leave, err := memory.NewForRequests(setting.Bytes(memory.Fit(compareBytes)), "memory_limit_bytes", nil, nil).Enter(ctx, id)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	u := copies.Update{Store: c.store, Tenant: id, List: s.Blocks, Time: most, Open: func(e *manifest.Entry) (*block.Block, error) {
+		if int(e.MinReader) > block.FormatVersion() {
+			return nil, block.ErrNewer
+		}
+		return block.Open(ctx, backend.BlockObjects(c.reads, id, e.ID), e.Meta(id), cache)
+	}}
+	began := time.Now()
+	done, err := u.Run(ctx)
+	if err != nil {
+		return err
+	}
+	c.compared[id] = map[ulid.ULID]bool{}
+	for _, e := range s.Blocks {
+		c.compared[id][e.ID] = done.Table.Has(e.ID) || done.Full // then they are no reason to try again
+	}
+	c.m.compared.Add(float64(done.Blocks))
+	c.m.leftOpen.Add(float64(done.LeftOpen))
+	c.log.Debug("it is noted which spans several blocks have", "tenant", id, "blocks", done.Blocks, "pairs_left_open", done.LeftOpen, "full", done.Full, "took", time.Since(began))
+	return nil
+}
