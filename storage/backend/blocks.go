@@ -15,11 +15,14 @@ func BlockPrefix(id tenant.ID, b ulid.ULID) string {
 	return string(id) + "/blocks/" + b.String() + "/"
 }
 
-// BlockObjects reads the objects of a block, as block.LocalObjects. They are a block.RangeReader if the
-// store is one, whose objects are named by their keys.
+// BlockObjects reads the objects of a block, as block.LocalObjects. They are a block.RangeReader or
+// block.CachedObjects if the store is, whose objects are named by their keys.
 func BlockObjects(s Store, id tenant.ID, b ulid.ULID) block.Objects {
 	o := objects{s, BlockPrefix(id, b)}
-	if r, ok := s.(block.RangeReader); ok {
+	switch r := s.(type) {
+	case block.CachedObjects:
+		return cachedObjects{rangeObjects{o, r}, r}
+	case block.RangeReader:
 		return rangeObjects{o, r}
 	}
 	return o
@@ -46,6 +49,16 @@ type rangeObjects struct {
 // ReadRanges implements block.RangeReader.
 func (o rangeObjects) ReadRanges(ctx context.Context, object string, ranges []block.Range) error {
 	return o.r.ReadRanges(ctx, o.prefix+object, ranges)
+}
+
+type cachedObjects struct {
+	rangeObjects
+	c block.CachedObjects
+}
+
+// Cached implements block.CachedObjects.
+func (o cachedObjects) Cached(ctx context.Context, object string, off, length int64) bool {
+	return o.c.Cached(ctx, o.prefix+object, off, length)
 }
 
 // BlockOutput makes the objects of a block, as block.Output.

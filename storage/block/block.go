@@ -21,13 +21,14 @@ import (
 
 // The objects of a block: where they are read from, and written to.
 type (
-	Objects      = object.Objects
-	LocalObjects = object.LocalObjects
-	Range        = object.Range
-	RangeReader  = object.RangeReader
-	Output       = object.Output
-	OutputObject = object.OutputObject
-	ObjectMeta   = object.Info
+	Objects       = object.Objects
+	LocalObjects  = object.LocalObjects
+	CachedObjects = object.CachedObjects
+	Range         = object.Range
+	RangeReader   = object.RangeReader
+	Output        = object.Output
+	OutputObject  = object.OutputObject
+	ObjectMeta    = object.Info
 )
 
 // Names of the objects that a block has once.
@@ -203,3 +204,6 @@ const (
 
 // DecodeIndex decodes a whole index object. The Index keeps parts of data.
 func DecodeIndex(data []byte) (*Index, error) { return index.Decode(data) }
+
+// Parser reads uvarints and counted lists, as the index and objects about blocks have them.
+type Parser = index.Parser

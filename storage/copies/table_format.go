@@ -11,7 +11,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
-	"github.com/clewtrace/clew/storage/block/index"
+	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/versions"
 )
@@ -81,7 +81,7 @@ func decodeTable(b []byte) (*Table, error) {
 	if crc32.Checksum(b[headerBytes:], castagnoli) != binary.LittleEndian.Uint32(b[12:]) {
 		return nil, errCorrupt
 	}
-	t, p := newTable(), index.Parser{B: b[headerBytes:]}
+	t, p := newTable(), block.Parser{B: b[headerBytes:]}
 	blocks := make([]ulid.ULID, p.Count(16))
 	for i := range blocks {
 		copy(blocks[i][:], p.Raw(16))
@@ -100,7 +100,7 @@ func decodeTable(b []byte) (*Table, error) {
 	return t, nil
 }
 
-func parseCopies(p *index.Parser) *Copies {
+func parseCopies(p *block.Parser) *Copies {
 	n := p.Count(11)
 	if n == 0 {
 		return nil

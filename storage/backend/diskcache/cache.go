@@ -133,8 +133,8 @@ func blockOf(key string) string { return key[:strings.LastIndexByte(key, '/')+1]
 func (c *Cache) add(p *part) bool {
 	block := blockOf(p.key)
 	parts := c.blocks[block][p.key]
-	at, _ := slices.BinarySearchFunc(parts, p.off, func(q *part, off int64) int { return int(min(max(q.off-off, -1), 1)) })
-	if at > 0 && parts[at-1].off+parts[at-1].length > p.off || at < len(parts) && parts[at].off < p.off+p.length {
+	at := firstBehind(parts, p.off)
+	if at < len(parts) && parts[at].off < p.off+p.length {
 		return false
 	}
 	if c.blocks[block] == nil {
@@ -160,7 +160,8 @@ func (c *Cache) drop(p *part) {
 	c.held -= p.size()
 	c.m.bytes.Set(float64(c.held))
 	block := blockOf(p.key)
-	parts := slices.DeleteFunc(c.blocks[block][p.key], func(q *part) bool { return q == p })
+	at := firstBehind(c.blocks[block][p.key], p.off)
+	parts := slices.Delete(c.blocks[block][p.key], at, at+1)
 	if c.blocks[block][p.key] = parts; len(parts) == 0 {
 		if delete(c.blocks[block], p.key); len(c.blocks[block]) == 0 {
 			delete(c.blocks, block)

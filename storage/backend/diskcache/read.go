@@ -5,28 +5,48 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"slices"
+	"sort"
+
+	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/block"
 )
 
 // span is the bytes [from, to) of an object.
 type span struct{ from, to int64 }
 
-// covering returns the parts that have some of the bytes [from, to) of an object, and notes that they
-// were asked for.
-func (c *Cache) covering(key string, from, to int64) (out []*part) {
+// firstBehind returns the place of the first of sorted parts that ends behind off.
+func firstBehind(parts []*part, off int64) int {
+	return sort.Search(len(parts), func(i int) bool { return parts[i].off+parts[i].length > off })
+}
+
+// partsOf returns the parts that have some of the bytes [from, to) of an object. They are valid while c.mu is held.
+func (c *Cache) partsOf(key string, from, to int64) []*part {
+	parts := c.blocks[blockOf(key)][key]
+	parts = parts[firstBehind(parts, from):]
+	n := 0
+	for n < len(parts) && parts[n].off < to {
+		n++
+	}
+	return parts[:n]
+}
+
+// covering is partsOf, and notes that they were asked for.
+func (c *Cache) covering(key string, from, to int64) []*part {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, p := range c.blocks[blockOf(key)][key] {
-		if p.off < to && from < p.off+p.length {
-			p.asked = true
-			out = append(out, p)
-		}
+	parts := slices.Clone(c.partsOf(key, from, to))
+	for _, p := range parts {
+		p.asked = true
 	}
-	return out
+	return parts
 }
 
 // missing returns which of the bytes [from, to) of an object no part has.
 func (c *Cache) missing(key string, from, to int64) []span {
-	return between(c.covering(key, from, to), from, to)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return between(c.partsOf(key, from, to), from, to)
 }
 
 // between returns what is left of [from, to) beside parts, which are sorted.
@@ -43,52 +63,86 @@ func between(parts []*part, from, to int64) (out []span) {
 	return out
 }
 
-// readRange returns bytes of an object from the disk, and those that are not there with one request to
-// the store. cached is how many came from the disk.
-func (c *Cache) readRange(ctx context.Context, key string, off, length int64, store func(ctx context.Context, off, length int64) ([]byte, error)) (data []byte, cached int64, err error) {
-	end := off + length
-	parts := c.covering(key, off, end)
-	if len(parts) > 0 {
-		data = make([]byte, length)
-		parts = c.readParts(parts, off, end, data)
+// reader reads ranges of one object. Not for concurrent use.
+type reader struct {
+	cache *Cache
+	store backend.Store
+	key   string
+
+	// The part that was read last: the pages of a column lie in one.
+	part *part
+	file *os.File
+}
+
+func (r *reader) close() {
+	if r.file != nil {
+		_ = r.file.Close() // it was only read
 	}
-	lacks := between(parts, off, end)
+	r.part, r.file = nil, nil
+}
+
+// read returns bytes of the object from the disk, and those that are not there with one request to the store.
+// They are in dst, unless that is nil.
+func (r *reader) read(ctx context.Context, off, length int64, dst []byte) ([]byte, error) {
+	c, end := r.cache, off+length
+	parts := c.covering(r.key, off, end)
+	if dst == nil && len(parts) > 0 {
+		dst = make([]byte, length)
+	}
+	lacks := between(r.readParts(parts, off, dst), off, end)
 	if len(lacks) == 0 {
 		c.m.hits.Inc()
-		return data, length, nil
+		block.CountCached(ctx, length, true)
+		return dst, nil
 	}
 	c.m.misses.Inc()
 	from, to := lacks[0].from, lacks[len(lacks)-1].to
-	more, err := store(ctx, from, to-from)
+	more, err := r.store.ReadRange(ctx, r.key, from, to-from)
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
-	c.keep(key, from, more)
-	if to-from == length {
-		return more, 0, nil
+	c.keep(r.key, from, more)
+	block.CountCached(ctx, length-(to-from), false)
+	if dst == nil {
+		return more, nil
 	}
-	copy(data[from-off:], more)
-	return data, length - (to - from), nil
+	copy(dst[from-off:], more)
+	return dst, nil
 }
 
-// readParts reads what parts have of the bytes [from, to), and returns those that could be read.
-// The others are forgotten.
-func (c *Cache) readParts(parts []*part, from, to int64, dst []byte) []*part {
-	good := parts[:0]
-	for _, p := range parts {
-		lo, hi := max(from, p.off), min(to, p.off+p.length)
-		err := readPart(c.fileName(p.key, p.off), p.key, p.off, p.length, lo, hi, dst[lo-from:hi-from])
+// readParts reads what parts have of the bytes at from, and returns those that could be read. The others are
+// forgotten.
+func (r *reader) readParts(parts []*part, from int64, dst []byte) []*part {
+	return slices.DeleteFunc(parts, func(p *part) bool {
+		lo, hi := max(from, p.off), min(from+int64(len(dst)), p.off+p.length)
+		err := r.open(p)
 		if err == nil {
-			good = append(good, p)
-			continue
+			err = readPart(r.file, p, lo, dst[lo-from:hi-from])
 		}
-		c.mu.Lock()
-		c.drop(p)
-		c.mu.Unlock()
-		if !errors.Is(err, fs.ErrNotExist) { // else somebody has emptied the folder, as they may
-			c.failed("read", err)
-			_ = os.Remove(c.fileName(p.key, p.off))
+		if err != nil {
+			r.close()
+			r.cache.lose(p, err)
 		}
+		return err != nil
+	})
+}
+
+func (r *reader) open(p *part) (err error) {
+	if r.part != p {
+		r.close()
+		r.part = p
+		r.file, err = os.Open(r.cache.fileName(p.key, p.off))
 	}
-	return good
+	return err
+}
+
+// lose forgets a part that could not be read.
+func (c *Cache) lose(p *part, cause error) {
+	c.mu.Lock()
+	c.drop(p)
+	c.mu.Unlock()
+	if !errors.Is(cause, fs.ErrNotExist) { // else somebody has emptied the folder, as they may
+		c.failed("read", cause)
+		_ = os.Remove(c.fileName(p.key, p.off))
+	}
 }

@@ -31,11 +31,28 @@ func (s *Store) ReadRange(ctx context.Context, key string, off, length int64) ([
 	if off < 0 || length <= 0 || !block.IsQuery(ctx) || !isPart(key) {
 		return s.Store.ReadRange(ctx, key, off, length)
 	}
-	data, cached, err := s.cache.readRange(ctx, key, off, length, func(ctx context.Context, off, length int64) ([]byte, error) {
-		return s.Store.ReadRange(ctx, key, off, length)
-	})
-	block.CountCached(ctx, cached, cached == length)
-	return data, err
+	r := reader{cache: s.cache, store: s.Store, key: key}
+	defer r.close()
+	return r.read(ctx, off, length, nil)
+}
+
+var _ block.CachedObjects = (*Store)(nil)
+
+// Cached implements block.CachedObjects.
+func (s *Store) Cached(ctx context.Context, key string, off, length int64) bool {
+	return len(s.cache.missing(key, off, off+length)) == 0 && block.IsQuery(ctx)
+}
+
+// ReadRanges implements block.CachedObjects.
+func (s *Store) ReadRanges(ctx context.Context, key string, ranges []block.Range) error {
+	r := reader{cache: s.cache, store: s.Store, key: key}
+	defer r.close()
+	for _, one := range ranges {
+		if _, err := r.read(ctx, one.Off, int64(len(one.Into)), one.Into); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Delete implements backend.Store. What the cache has of blocks goes first.

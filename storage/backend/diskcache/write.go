@@ -70,7 +70,7 @@ func (c *Cache) run() {
 
 // write makes the file of a part, and then room for it.
 func (c *Cache) write(key string, off int64, data []byte) {
-	if err := writePart(c.fileName(key, off), encode(key, off, data)); err != nil {
+	if err := writePart(c.fileName(key, off), key, off, data); err != nil {
 		c.mu.Lock()
 		c.paused = time.Now().Add(pause)
 		c.mu.Unlock()

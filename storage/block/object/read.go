@@ -31,3 +31,11 @@ type RangeReader interface {
 	// ReadRanges fills all ranges. Fewer bytes are an error.
 	ReadRanges(ctx context.Context, object string, ranges []Range) error
 }
+
+// CachedObjects are far away, and have parts on the local disk. These are read as local files are: when they are
+// needed, page by page, with ReadRanges. That still works if they have gone since.
+type CachedObjects interface {
+	RangeReader
+	// Cached reports whether a read of some bytes would take no request at the moment.
+	Cached(ctx context.Context, object string, off, length int64) bool
+}
