@@ -18,6 +18,7 @@ type Program struct {
 	within   storage.TimeRange
 	reads    []storage.Field // columns of match
 	shows    []storage.Field // columns of answers
+	hints    []storage.Field // what else both read, see hintsOf
 	text     string          // of the pipeline, for other processes
 	has      []*hasCondition
 }
@@ -45,7 +46,7 @@ func New(p *traceql.Pipeline, within storage.TimeRange) (*Program, error) {
 	for i := range fields {
 		shows = append(shows, readsOf(&fields[i])...)
 	}
-	return &Program{stages, match, mayMatch, isPerSpan(p, exprDependsOnTrace), fields, within, reads, shows, p.String(), hasOf(p)}, nil
+	return &Program{stages, match, mayMatch, isPerSpan(p, exprDependsOnTrace), fields, within, reads, shows, hintsOf(p), p.String(), hasOf(p)}, nil
 }
 
 // Bytes estimates what looking for matches in a batch reads of files, at most.
@@ -99,7 +100,7 @@ func (p *Program) MayMatch(ctx context.Context, b storage.Batch, only storage.Bi
 		return nil, err
 	}
 	defer r.done()
-	in, err := r.inTime(only, p.within)
+	in, err := p.selectable(r, only)
 	if err != nil {
 		return nil, err
 	}
@@ -139,12 +140,28 @@ func (p *Program) selectRows(ctx context.Context, b storage.Batch, only storage.
 }
 
 func (p *Program) rows(r *run, only storage.Bitmap) (storage.Bitmap, error) {
-	in, err := r.inTime(only, p.within)
+	in, err := p.selectable(r, only)
 	if err != nil {
 		return nil, err
 	}
 	rows := r.bitmap()
 	return rows, p.match.eval(r, in, rows)
+}
+
+// selectable is inTime, and reads no starts where nothing can match anyway.
+func (p *Program) selectable(r *run, only storage.Bitmap) (storage.Bitmap, error) {
+	if p.cutsTime(r.batch) {
+		if v, err := p.mayMatch.prune(r); err != nil || v == never {
+			return r.bitmap(), err
+		}
+	}
+	return r.inTime(only, p.within)
+}
+
+// cutsTime reports whether a batch may have spans of another time than that of the query.
+func (p *Program) cutsTime(b storage.Batch) bool {
+	t := b.Times()
+	return t.MinStart < p.within.Start || t.MaxStart > p.within.End-1
 }
 
 // inTime returns the rows that filters may select.

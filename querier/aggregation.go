@@ -23,6 +23,8 @@ type aggregator[A any] interface {
 	Observe(ctx context.Context, b storage.Batch, only storage.Bitmap) error
 	// Bytes estimates what Observe reads of files.
 	Bytes(b storage.Batch) int64
+	// Reads returns what Observe may read, for storage.Prefetcher. It is safe for concurrent use.
+	Reads(ctx context.Context, b storage.Batch) []storage.Field
 	// MayMatch returns the traces that may matter if they have other spans elsewhere.
 	MayMatch(ctx context.Context, b storage.Batch, only storage.Bitmap) (storage.Bitmap, error)
 	// Merge adds what a fork has gathered, which is not used again.
@@ -173,7 +175,7 @@ func (a *aggregation[A]) readSource(ctx context.Context, i int32, s storage.Sour
 func (a *aggregation[A]) readBatches(ctx context.Context, i int32, s storage.Source, own *scannedSource, concurrency int, to *forks[A]) error {
 	return a.scan.steps.run(ctx, "count", s.Name(), func(ctx context.Context, step *traceql.PlanStep) error {
 		expectTraces(ctx, s)
-		ahead := newPrefetch(own.batches, a.reads)
+		ahead := newPrefetch(own.batches, a.total.Reads)
 		ahead.start(ctx)
 		g, each := errgroup.WithContext(ctx)
 		g.SetLimit(concurrency)
@@ -199,8 +201,7 @@ func (a *aggregation[A]) readBatches(ctx context.Context, i int32, s storage.Sou
 				return err
 			}
 			g.Go(func() error {
-				ahead.need(each, n)
-				if err := a.readBatch(each, i, own, n, to); err != nil {
+				if err := ahead.read(each, n, func() error { return a.readBatch(each, i, own, n, to) }); err != nil {
 					return err
 				}
 				return a.reportIfDue()

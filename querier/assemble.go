@@ -37,15 +37,15 @@ type batchReader func(ctx context.Context, b storage.Batch) error
 // that have them, several at the same time. If yield fails because
 // something cannot be read, it must forget what it got: the traces come again.
 func (scan *columnScan) assemble(ctx context.Context, list []candidate, yield batchReader) error {
-	return scan.assembleWith(ctx, list, nil, yield)
+	return scan.assembleWith(ctx, list, &excerpting{}, yield)
 }
 
-// assembleWith is assemble from excerpts, unless how is nil.
+// assembleWith is assemble for a query that knows what it reads.
 func (scan *columnScan) assembleWith(ctx context.Context, list []candidate, how *excerpting, yield batchReader) error {
-	if len(list) >= joinAtLeast { // for fewer it takes less to compare their spans
+	if len(list) > 0 {
 		scan.plan.readCopiesTables(ctx)
 	}
-	for chunk := range scan.joinChunks(ctx, list, how) {
+	for chunk := range scan.joinChunks(ctx, list) {
 		rest, err := scan.joinByColumn(ctx, chunk, how, yield)
 		if err != nil {
 			return err
@@ -71,7 +71,6 @@ func (scan *columnScan) joinByColumn(ctx context.Context, list []candidate, how 
 			sources.add(f, k<<32|n)
 		}
 	}
-	defer scan.dropJoinParts(sources.sources)
 	held := memory.Of(ctx)
 	err = scan.plan.readSources(ctx, sources.sources, func(ctx context.Context, n int, s storage.Source) error {
 		ctx = memory.With(ctx, held) // as long as the traces are joined
@@ -79,15 +78,7 @@ func (scan *columnScan) joinByColumn(ctx context.Context, list []candidate, how 
 		if err != nil {
 			return err
 		}
-		var found []join.Fragment
-		switch {
-		case how != nil:
-			found, err = scan.excerptedFragments(ctx, own, sources.ordinals[n], how)
-		case inBucket(s): // only whole columns can be asked for ahead
-			found, err = own.fragments(ctx, sources.ordinals[n])
-		default:
-			found, err = scan.excerptedFragments(ctx, own, sources.ordinals[n], &excerpting{})
-		}
+		found, err := scan.excerptedFragments(ctx, own, sources.ordinals[n], how)
 		if err != nil {
 			return err
 		}
@@ -209,35 +200,6 @@ func (scan *columnScan) assembleFromBytes(ctx context.Context, list []candidate,
 		}
 	}
 	return nil
-}
-
-// fragments returns the traces with some ordinals, ready to be joined with others. One
-// goroutine at a time may ask.
-func (own *scannedSource) fragments(ctx context.Context, ordinals []uint32) ([]join.Fragment, error) {
-	out, err := make([]join.Fragment, len(ordinals)), own.prefetchFragments(ctx, ordinals)
-	for i := 0; err == nil && i < len(out); i++ {
-		out[i], err = own.fragment(ctx, ordinals[i])
-	}
-	return out, err
-}
-
-func (own *scannedSource) fragment(ctx context.Context, ordinal uint32) (f join.Fragment, err error) {
-	if own.joinParts == nil {
-		own.joinParts = make([]*join.Part, len(own.batches))
-	}
-	t, found, err := own.traceAt(ctx, ordinal)
-	if err != nil || !found {
-		return f, err
-	}
-	part := &own.joinParts[t.batch]
-	if *part == nil {
-		b := own.batches[t.batch]
-		expectJoin(ctx, b)
-		if *part, err = join.Open(ctx, b, own.all[t.batch]); err != nil {
-			return f, err
-		}
-	}
-	return join.Fragment{Part: *part, Trace: t.at}, nil
 }
 
 // expectJoin notes what joining reads of a batch, at most.

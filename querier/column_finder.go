@@ -83,10 +83,11 @@ func (f *columnFinder) matchSource(ctx context.Context, own *scannedSource, step
 			_ = g.Wait()
 			return err
 		}
-		g.Go(func() (err error) {
-			ahead.need(ctx, n)
-			own.matches[n], err = f.matchBatch(ctx, own, n)
-			return err
+		g.Go(func() error {
+			return ahead.read(ctx, n, func() (err error) {
+				own.matches[n], err = f.matchBatch(ctx, own, n)
+				return err
+			})
 		})
 	}
 	return g.Wait()

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/clewtrace/clew/querier/join"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
@@ -34,12 +33,11 @@ type columnScan struct {
 
 // scannedSource is what a query knows of a source.
 type scannedSource struct {
-	batches   []storage.Batch       // as the reader sees them
-	all       []storage.Batch       // the same, whole
-	split     []storage.Bitmap      // by batch: traces that another source has too; nil: none
-	joinParts []*join.Part          // by batch, once traces of it are joined with others
-	places    map[uint32]batchTrace // by ordinal, of traces whose ordinals do not follow each other
-	ranges    []ordinalRange        // of other batches, sorted
+	batches []storage.Batch       // as the reader sees them
+	all     []storage.Batch       // the same, whole
+	split   []storage.Bitmap      // by batch: traces that another source has too; nil: none
+	places  map[uint32]batchTrace // by ordinal, of traces whose ordinals do not follow each other
+	ranges  []ordinalRange        // of other batches, sorted
 
 	// Of queries that count single spans. Batches behind those of all have some rows of them.
 	copied     []storage.Bitmap       // by batch: rows that another source has too

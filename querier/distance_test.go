@@ -15,9 +15,22 @@ import (
 	"github.com/clewtrace/clew/storage/testwait"
 )
 
-// alone is set in the process of its own that TestDistance runs in: decoders that other tests have left
+// alone is set in the process of its own that a test runs in: decoders that other tests have left
 // cannot be used where time is simulated.
 const alone = "CLEW_TEST_DISTANCE"
+
+func inSimulatedTime(t *testing.T, test func(*testing.T)) {
+	if os.Getenv(alone) != "" {
+		testwait.Bubble(t, test)
+		return
+	}
+	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v")
+	cmd.Env = append(os.Environ(), alone+"=1")
+	out, err := cmd.CombinedOutput()
+	if t.Logf("%s", out); err != nil {
+		t.Fatal(err)
+	}
+}
 
 // away is how long each read of a block takes.
 const away = 30 * time.Millisecond
@@ -25,16 +38,7 @@ const away = 30 * time.Millisecond
 // TestDistance counts how often a query waits for a far store. Nothing else takes time here, so that
 // it is the time of the answer divided by that of a read.
 func TestDistance(t *testing.T) {
-	if os.Getenv(alone) == "" {
-		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestDistance$", "-test.v")
-		cmd.Env = append(os.Environ(), alone+"=1")
-		out, err := cmd.CombinedOutput()
-		if t.Logf("%s", out); err != nil {
-			t.Fatal(err)
-		}
-		return
-	}
-	testwait.Bubble(t, func(t *testing.T) {
+	inSimulatedTime(t, func(t *testing.T) {
 		for _, c := range []struct {
 			query        string
 			most, shared int // where blocks have nothing in common, and where each shares traces with others. Most queries wait less; a busy machine adds a few
@@ -94,7 +98,7 @@ func farBlocks(t *testing.T, cache *block.Cache, blocks int, shared bool) *memor
 			spans[i] = s
 		}
 		o := store.objects(store.writeGroups(t, rng, setOf(t, encode(t, spans)), spansOfBlock/groups, 0).ID)
-		o.local, o.read = false, func() { time.Sleep(away) }
+		o.local, o.cached, o.read = false, nil, func() { time.Sleep(away) }
 	}
 	return store
 }

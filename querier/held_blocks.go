@@ -33,7 +33,7 @@ func (p *plan) roomFor(ctx context.Context, list []int32, traceBytes int64) int 
 		}
 	}
 	most := min(len(list), p.querier.cfg.Concurrency)
-	return min(most, others+int(min(max(1, memory.Of(ctx).Room()/2/largest), int64(most))))
+	return min(most, others+memory.Of(ctx).AtOnce(most, largest))
 }
 
 // heldBlocks are those of which a query may hold something. It is safe for concurrent use.

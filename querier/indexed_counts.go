@@ -47,8 +47,7 @@ func (c *countedSources) subtractCopies(ctx context.Context, own *scannedSource,
 		if own.copiedIn(n) == nil {
 			continue
 		}
-		ahead.need(ctx, n)
-		err := c.readBatch(ctx, b, func(ctx context.Context) error {
+		err := c.readBatch(ctx, ahead, n, func(ctx context.Context) error {
 			t, err := storage.TraceIDsOf(ctx, b)
 			if err != nil {
 				return err
@@ -70,17 +69,17 @@ func (c *countedSources) findExemplars(ctx context.Context, own *scannedSource, 
 		if n == 2 {
 			ahead.start(ctx)
 		}
-		ahead.need(ctx, n)
 		b := own.batches[n]
-		if err := c.readBatch(ctx, b, func(ctx context.Context) error { return of.FindExemplars(ctx, b, own.copiedIn(n)) }); err != nil {
+		if err := c.readBatch(ctx, ahead, n, func(ctx context.Context) error { return of.FindExemplars(ctx, b, own.copiedIn(n)) }); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// readBatch has a batch read within the limits of the query.
-func (c *countedSources) readBatch(ctx context.Context, b storage.Batch, read func(context.Context) error) error {
+// readBatch has batch n read within the limits of the query.
+func (c *countedSources) readBatch(ctx context.Context, of *prefetch, n int, read func(context.Context) error) error {
+	b := of.batches[n]
 	bytes := c.query.Bytes(b)
 	expect(ctx, func() int64 { return bytes })
 	if err := c.scan.plan.checkReadLimit(0, bytes); err != nil {
@@ -88,7 +87,7 @@ func (c *countedSources) readBatch(ctx context.Context, b storage.Batch, read fu
 	}
 	ctx, leave := c.scan.plan.limiter.enter(ctx, b)
 	defer leave()
-	return read(ctx)
+	return of.read(ctx, n, func() error { return read(ctx) })
 }
 
 // copiedIn returns the rows of batch n that another source has too, nil if there are none.

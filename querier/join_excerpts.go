@@ -6,9 +6,10 @@ import (
 
 	"github.com/clewtrace/clew/querier/join"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/memory"
 )
 
-// excerpting has traces joined from excerpts of their batches. The fields that a query knows it needs are read
+// excerpting says how traces are joined from excerpts of their batches. The fields that a query knows it needs are read
 // at once, others when they are asked for.
 type excerpting struct {
 	fields []storage.Field
@@ -34,6 +35,7 @@ func (scan *columnScan) excerptedFragments(ctx context.Context, own *scannedSour
 		if err != nil {
 			return err
 		}
+		memory.Of(ctx).AtEnd(func() { storage.UsePrefetched(all)() }) // what the query asks for later, and does not read
 		part, err := join.Open(ctx, seen, all)
 		if err != nil {
 			return err

@@ -20,7 +20,7 @@ const joinedRowBytes = 40
 const excerptRowBytes, excerptedRowBytes = 160, 2
 
 // joinedBytes is about what it would take to join some traces at once if every batch of their sources had some.
-func (scan *columnScan) joinedBytes(list []candidate, how *excerpting) int64 {
+func (scan *columnScan) joinedBytes(list []candidate) int64 {
 	var own, whole, excerpted int64 // spans
 	met := make(bits, len(scan.plan.sources)/64+1)
 	for k := range list {
@@ -30,7 +30,7 @@ func (scan *columnScan) joinedBytes(list []candidate, how *excerpting) int64 {
 		for _, f := range list[k].fragments() {
 			switch s := &scan.plan.sources[f.source]; {
 			case met.has(int(f.source)):
-			case s.entry != nil && (how != nil || s.Source != nil && !inBucket(s.Source)):
+			case s.entry != nil:
 				excerpted += int64(s.bounds.Spans)
 			default:
 				whole += int64(s.bounds.Spans)
@@ -44,8 +44,8 @@ func (scan *columnScan) joinedBytes(list []candidate, how *excerpting) int64 {
 // joinChunks divides traces, which are sorted by ID, into those that are joined at once. Blocks are
 // sorted by ID too. So the share of all IDs that a chunk spans tells how many rows it takes of each
 // source, and these are a quarter of what the query may hold at the moment.
-func (scan *columnScan) joinChunks(ctx context.Context, list []candidate, how *excerpting) iter.Seq[[]candidate] {
-	all := scan.joinedBytes(list, how)
+func (scan *columnScan) joinChunks(ctx context.Context, list []candidate) iter.Seq[[]candidate] {
+	all := scan.joinedBytes(list)
 	width, account := ^uint64(0), memory.Of(ctx)
 	if most := account.Share() / 4; most > 0 && most < all {
 		for most < all && account.HasRoom(8*most) {
@@ -71,15 +71,6 @@ func (scan *columnScan) joinChunks(ctx context.Context, list []candidate, how *e
 
 // idPlace is where an ID stands among all.
 func idPlace(id *trace.ID) uint64 { return binary.BigEndian.Uint64(id[:8]) }
-
-// dropJoinParts lets go what joining took of sources: others follow, or the same can be read again.
-func (scan *columnScan) dropJoinParts(sources []int32) {
-	for _, i := range sources {
-		if own := scan.opened(i); own != nil {
-			own.joinParts = nil
-		}
-	}
-}
 
 // joinWithin is joinAndYield for as many traces at once as there is memory for. It returns how many were yielded,
 // the first ones.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/copies"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/memory"
@@ -13,6 +14,15 @@ import (
 // copiesTables are Blocks that have what the compactor has noted of copies.
 type copiesTables interface {
 	CopiesTable(ctx context.Context, id tenant.ID, list []*manifest.Entry) *copies.Table
+}
+
+// askCopiesTables has the tables read that readCopiesTables may need later.
+func (p *plan) askCopiesTables(ctx context.Context) {
+	if from, ok := p.querier.blocks.(copiesTables); ok {
+		for _, of := range p.pinned {
+			block.Ahead(ctx, func(ctx context.Context) { from.CopiesTable(ctx, of.tenant, of.list.Blocks) })
+		}
+	}
 }
 
 // readCopiesTables has knownCopies go by the tables of the compactor too.

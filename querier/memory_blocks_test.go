@@ -36,12 +36,13 @@ func newQuerier(recent querier.Recent, blocks querier.Blocks) *querier.Querier {
 type objects struct {
 	refuse atomic.Pointer[func() bool] // says of each read whether it fails
 
-	data  map[string]*bytes.Buffer
-	local bool
-	fail  atomic.Bool // reads fail
-	gone  atomic.Bool // there are no objects
-	hang  atomic.Bool // reads wait for the end of their context
-	read  func()      // called before each read, if it is there
+	data   map[string]*bytes.Buffer
+	local  bool
+	cached func(off, length int64) bool // what is on the local disk; nil: there is no such cache
+	fail   atomic.Bool                  // reads fail
+	gone   atomic.Bool                  // there are no objects
+	hang   atomic.Bool                  // reads wait for the end of their context
+	read   func()                       // called before each read, if it is there
 	// What was read.
 	gets, bytes atomic.Int64
 }
@@ -88,6 +89,13 @@ func (o *objects) ReadRanges(ctx context.Context, name string, ranges []block.Ra
 	return nil
 }
 
+// cachedObjects are far ones with a cache on the local disk.
+type cachedObjects struct{ *objects }
+
+func (o cachedObjects) Cached(_ context.Context, _ string, off, length int64) bool {
+	return o.cached(off, length)
+}
+
 func (o *objects) Local() bool { return o.local }
 
 // memoryBlocks is a Blocks over blocks in memory. Its list changes as a manifest does, and
@@ -119,6 +127,9 @@ func (s *memoryBlocks) View(_ context.Context, id tenant.ID, _ uint64) (*manifes
 }
 
 func (s *memoryBlocks) Open(id tenant.ID, e *manifest.Entry) (*block.Block, error) {
+	if o := s.objects(e.ID); o != nil && o.cached != nil {
+		return block.Open(context.Background(), cachedObjects{o}, e.Meta(id), s.cache)
+	}
 	return block.Open(context.Background(), s.objects(e.ID), e.Meta(id), s.cache)
 }
 
@@ -140,6 +151,9 @@ func (s *memoryBlocks) create(rng *rand.Rand) (ulid.ULID, *objects) {
 	n := len(s.files) + 1 // to a table of traces, 0 is no block
 	id := ulid.ULID{14: byte(n >> 8), 15: byte(n)}
 	s.files[id] = &objects{data: map[string]*bytes.Buffer{}, local: rng.IntN(2) == 0, read: s.read}
+	if n%3 > 0 { // answers do not fit together, as where parts come and go
+		s.files[id].cached = func(off, length int64) bool { return (off+length)%5 > 0 }
+	}
 	return id, s.files[id]
 }
 

@@ -88,7 +88,13 @@ func (c *minuteCount) countCopies(ctx context.Context, set *spanSet, s storage.S
 		return nil, err
 	}
 	t := minutes.NewTable(c.fine.View)
-	return t, c.eachBatch(ctx, "count copies", set, s, nil, t, func(ctx context.Context, n int, b storage.Batch) error {
+	fields := func(n int) []storage.Field {
+		if copied[n] == nil {
+			return nil
+		}
+		return minutes.OperationFields(c.req.Attributes)
+	}
+	return t, c.eachBatch(ctx, "count copies", set, s, fields, t, func(ctx context.Context, n int, b storage.Batch) error {
 		if copied[n] == nil {
 			return nil
 		}

@@ -19,7 +19,7 @@ func (c *minuteCount) exemplars(ctx context.Context) ([]minutes.Exemplar, error)
 			continue
 		}
 		err := c.scan.readSet(ctx, set, func(ctx context.Context, s storage.Source) error {
-			return c.eachBatch(ctx, "find exemplars", set, s, fields, found, func(ctx context.Context, _ int, b storage.Batch) error {
+			return c.eachBatch(ctx, "find exemplars", set, s, ofAll(fields), found, func(ctx context.Context, _ int, b storage.Batch) error {
 				rows, err := c.keptRows(ctx, b)
 				if err != nil {
 					return err

@@ -116,7 +116,7 @@ func (c *minuteCount) gatherLinks(ctx context.Context, wave []*linking) ([]*link
 	}
 	err := c.plan.readSources(ctx, sources, func(ctx context.Context, k int, s storage.Source) error {
 		l := unknown[k]
-		err := c.eachBatch(memory.With(ctx, held), "read links", l.of, s, minutes.LinkFields, l.links, func(ctx context.Context, n int, b storage.Batch) error {
+		err := c.eachBatch(memory.With(ctx, held), "read links", l.of, s, ofAll(minutes.LinkFields), l.links, func(ctx context.Context, n int, b storage.Batch) error {
 			rows, err := c.keptRows(ctx, b)
 			if err != nil {
 				return err

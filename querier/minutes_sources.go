@@ -115,7 +115,7 @@ func (c *minuteCount) allSpans() *spanCounting {
 // fromSpans counts spans of a set.
 func (c *minuteCount) fromSpans(ctx context.Context, set *spanSet, s storage.Source, how *spanCounting) (*minutes.Table, error) {
 	t, counter := minutes.NewTable(c.fine.View), new(minutes.Counter)
-	return t, c.eachBatch(ctx, how.step, set, s, how.fields, t, func(ctx context.Context, _ int, b storage.Batch) error {
+	return t, c.eachBatch(ctx, how.step, set, s, ofAll(how.fields), t, func(ctx context.Context, _ int, b storage.Batch) error {
 		return how.count(ctx, counter, b, t)
 	})
 }
@@ -146,9 +146,9 @@ func (c *minuteCount) countBatch(ctx context.Context, counter *minutes.Counter, 
 	})
 }
 
-// eachBatch has the batches of a set read one after the other, as a step of the plan. fields are asked for
-// ahead. What grows meanwhile is charged to the context.
-func (c *minuteCount) eachBatch(ctx context.Context, name string, set *spanSet, s storage.Source, fields []storage.Field, grows interface{ Bytes() int64 }, read func(ctx context.Context, n int, b storage.Batch) error) error {
+// eachBatch has the batches of a set read one after the other, as a step of the plan. fields, by batch, are asked
+// for ahead. What grows meanwhile is charged to the context.
+func (c *minuteCount) eachBatch(ctx context.Context, name string, set *spanSet, s storage.Source, fields func(n int) []storage.Field, grows interface{ Bytes() int64 }, read func(ctx context.Context, n int, b storage.Batch) error) error {
 	own, err := c.scan.openAsStep(ctx, set.source, s)
 	if err != nil {
 		return err
@@ -158,16 +158,17 @@ func (c *minuteCount) eachBatch(ctx context.Context, name string, set *spanSet, 
 		first, batches = set.batch, batches[set.batch:][:1]
 	}
 	return c.scan.steps.run(ctx, name, s.Name(), func(ctx context.Context, step *traceql.PlanStep) error {
-		ahead, charged := newPrefetch(batches, func(context.Context, storage.Batch) []storage.Field { return fields }), grows.Bytes()
+		ahead, charged := prefetchByNumber(batches, func(_ context.Context, n int) []storage.Field { return fields(first + n) }), grows.Bytes()
 		ahead.start(ctx)
 		for n, b := range batches {
 			if err := c.plan.checkReadLimit(0, 0); err != nil {
 				return err
 			}
-			ahead.need(ctx, n)
-			one, leave := c.plan.limiter.enter(ctx, b)
-			err := read(one, first+n, b)
-			leave()
+			err := ahead.read(ctx, n, func() error {
+				one, leave := c.plan.limiter.enter(ctx, b)
+				defer leave()
+				return read(one, first+n, b)
+			})
 			if err != nil {
 				return err
 			}
@@ -181,6 +182,10 @@ func (c *minuteCount) eachBatch(ctx context.Context, name string, set *spanSet, 
 		}
 		return nil
 	})
+}
+
+func ofAll(fields []storage.Field) func(int) []storage.Field {
+	return func(int) []storage.Field { return fields }
 }
 
 // keptRows returns the rows of a batch but for those of deleted traces.

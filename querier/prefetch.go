@@ -4,7 +4,6 @@ import (
 	"context"
 	"sync/atomic"
 
-	"github.com/clewtrace/clew/querier/join"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
 )
@@ -17,11 +16,15 @@ const readaheadBytes = 64 << 20
 // many are on their way must not.
 type prefetch struct {
 	batches []storage.Batch
-	fields  func(context.Context, storage.Batch) []storage.Field
+	fields  func(ctx context.Context, n int) []storage.Field
 	asked   []atomic.Bool
 }
 
 func newPrefetch(batches []storage.Batch, fields func(context.Context, storage.Batch) []storage.Field) *prefetch {
+	return prefetchByNumber(batches, func(ctx context.Context, n int) []storage.Field { return fields(ctx, batches[n]) })
+}
+
+func prefetchByNumber(batches []storage.Batch, fields func(ctx context.Context, n int) []storage.Field) *prefetch {
 	return &prefetch{batches, fields, make([]atomic.Bool, len(batches))}
 }
 
@@ -50,12 +53,14 @@ func (f *prefetch) startSome(ctx context.Context, wanted func(n int) bool) {
 	})
 }
 
-// need is called before batch n is looked at: all that it takes is asked for at once.
-func (f *prefetch) need(ctx context.Context, n int) {
+// read has batch n looked at. All that it takes is asked for at once, and let go afterwards.
+func (f *prefetch) read(ctx context.Context, n int, look func() error) error {
+	defer storage.UsePrefetched(f.batches[n])()
 	if !f.asked[n].Load() {
 		f.ask(ctx, n, false)
 		f.asked[n].Store(true)
 	}
+	return look()
 }
 
 func (f *prefetch) ask(ctx context.Context, n int, wait bool) {
@@ -63,35 +68,9 @@ func (f *prefetch) ask(ctx context.Context, n int, wait bool) {
 	if !ok || f.asked[n].Load() {
 		return
 	}
-	if fields := f.fields(ctx, b); len(fields) > 0 {
+	if fields := f.fields(ctx, n); len(fields) > 0 {
 		b.Prefetch(ctx, fields, wait, func() bool { return !f.asked[n].Swap(true) })
 	}
-}
-
-// reads returns the fields that an aggregation may read of a batch; none if it does not tell.
-func (a *aggregation[A]) reads(ctx context.Context, b storage.Batch) []storage.Field {
-	if r, ok := any(a.total).(interface {
-		Reads(context.Context, storage.Batch) []storage.Field
-	}); ok {
-		return r.Reads(ctx, b)
-	}
-	return nil
-}
-
-// prefetchFragments asks for what joining traces with others takes, in all batches that have some.
-func (own *scannedSource) prefetchFragments(ctx context.Context, ordinals []uint32) error {
-	asked := make([]bool, len(own.batches))
-	for _, ordinal := range ordinals {
-		t, found, err := own.traceAt(ctx, ordinal)
-		if err != nil {
-			return err
-		}
-		if found && !asked[t.batch] {
-			asked[t.batch] = true
-			join.Prefetch(ctx, own.batches[t.batch])
-		}
-	}
-	return nil
 }
 
 // inBucket reports whether a source is a block that is far away.

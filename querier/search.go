@@ -98,6 +98,7 @@ func (s *search) run(ctx context.Context, within storage.TimeRange) ([]candidate
 	p := s.plan
 	unread := p.inRange(within)
 	p.askTraceIndex(ctx)
+	p.askCopiesTables(ctx)
 	var pending []candidate // matches of which the other fragments are not known
 	for width := 1; len(unread) > 0; width *= 2 {
 		// A trace with a match in a source that is not read starts at or before

@@ -97,20 +97,23 @@ func (p *plan) summarizeSplit(ctx context.Context, found []candidate, ks []int, 
 	for i, n := range places {
 		fragments[n] = more[i]
 	}
+	var unclear []int
 	for n, k := range ks {
-		c := &found[k]
-		sum, ok := storage.SummarizeOutlines(c.id, fragments[n])
-		if !ok {
-			if sum, err = p.summarizeWhole(ctx, c); err != nil {
-				return err
-			}
-			if sum.Spans == 0 {
-				continue
-			}
+		var ok bool
+		if out[k], ok = storage.SummarizeOutlines(found[k].id, fragments[n]); !ok {
+			unclear = append(unclear, k)
 		}
-		out[k] = sum
-		if key, ok := p.summaryKey(c); ok && len(p.completeness.Failed) == 0 {
-			p.querier.summaries.put(key, sum)
+	}
+	for len(unclear) > 0 {
+		n := wholeAtOnce(ctx, found, unclear)
+		if err := p.summarizeWhole(ctx, found, unclear[:n], out); err != nil {
+			return err
+		}
+		unclear = unclear[n:]
+	}
+	for _, k := range ks {
+		if key, ok := p.summaryKey(&found[k]); ok && out[k].Spans > 0 && len(p.completeness.Failed) == 0 {
+			p.querier.summaries.put(key, out[k])
 		}
 	}
 	return nil
@@ -155,27 +158,58 @@ func (p *plan) outlines(ctx context.Context, found []candidate, ks []int, starts
 	return out, nil
 }
 
-// summarizeWhole sums up a candidate on all of its spans. The summary has none if they cannot be read, or if
-// there is no room for them, which the answer says.
-func (p *plan) summarizeWhole(ctx context.Context, c *candidate) (storage.Summary, error) {
+// So many traces, with so many spans, are read whole at the same time. Of a bucket each takes row groups.
+const wholeTracesAtOnce, wholeSpansAtOnce, wholeTraceBytes = 32, 16 << 10, 16 << 20
+
+// wholeAtOnce returns how many of found[k], k in ks, to give to summarizeWhole: the first ones, one at least.
+func wholeAtOnce(ctx context.Context, found []candidate, ks []int) int {
+	ks = ks[:memory.Of(ctx).AtOnce(min(len(ks), wholeTracesAtOnce), wholeTraceBytes)]
+	spans := 0
+	for n, k := range ks {
+		if spans += int(found[k].spans) + found[k].split.spans; spans > wholeSpansAtOnce {
+			return max(1, n)
+		}
+	}
+	return len(ks)
+}
+
+// summarizeWhole sums up found[k], k in ks, on all of their spans. A summary has none if they cannot be read, or
+// if there is no room for them, which the answer says.
+func (p *plan) summarizeWhole(ctx context.Context, found []candidate, ks []int, out []storage.Summary) error {
 	ctx, done := memory.Step(ctx)
 	defer done()
-	held, places := memory.Of(ctx), c.fragments()
-	jobs, fragments := make([]int32, len(places)), make([][]byte, len(places))
-	for k, f := range places {
-		jobs[k] = f.source
+	var jobs []int32
+	var ids []trace.ID // by job
+	for _, k := range ks {
+		for _, f := range found[k].fragments() {
+			jobs, ids = append(jobs, f.source), append(ids, found[k].id)
+		}
 	}
-	err := p.readSources(ctx, jobs, func(ctx context.Context, k int, s storage.Source) (err error) {
+	held, fragments := memory.Of(ctx), make([][]byte, len(jobs))
+	err := p.readSomeAtOnce(ctx, jobs, held.AtOnce(p.querier.cfg.Concurrency, wholeTraceBytes/2), func(ctx context.Context, n int, s storage.Source) (err error) {
 		expectOf(ctx, s, func(e storage.Estimator) int64 { return e.FragmentBytes(ctx) })
-		fragments[k], err = readFragment(ctx, s, c.id, held)
+		fragments[n], err = readFragment(ctx, s, ids[n], held)
 		return err
 	})
 	if err != nil {
-		return storage.Summary{}, err
+		return err
 	}
+	for _, k := range ks {
+		n := len(found[k].fragments())
+		if out[k], err = p.summaryOf(ctx, found[k].id, fragments[:n]); err != nil {
+			return err
+		}
+		fragments = fragments[n:]
+	}
+	return nil
+}
+
+func (p *plan) summaryOf(ctx context.Context, id trace.ID, fragments [][]byte) (storage.Summary, error) {
+	ctx, done := memory.Step(ctx)
+	defer done()
 	t, err := trace.AssembleFor(ctx, fragments...)
 	if errors.As(err, new(*memory.FullError)) {
-		p.completeness.Failed = append(p.completeness.Failed, storage.FailedSource{Name: "trace " + c.id.String(), Reason: err.Error()})
+		p.completeness.Failed = append(p.completeness.Failed, storage.FailedSource{Name: "trace " + id.String(), Reason: err.Error()})
 		return storage.Summary{}, nil
 	}
 	if t == nil {

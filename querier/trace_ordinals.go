@@ -90,9 +90,8 @@ func (own *scannedSource) eachBatchOf(ctx context.Context, ordinals []uint32, fi
 		if len(list) == 0 {
 			continue
 		}
-		ahead.need(ctx, n)
 		slices.Sort(list)
-		if err := yield(n, list); err != nil {
+		if err := ahead.read(ctx, n, func() error { return yield(n, list) }); err != nil {
 			return err
 		}
 	}

@@ -11,17 +11,18 @@ import (
 func (j *joined) Column(ctx context.Context, f storage.Field) (storage.Column, error) {
 	c := &column{rows: j.rows, parts: make([]storage.Column, len(j.parts)), first: make([]int, len(j.parts)+1)}
 	ints := true
-	for _, p := range j.parts {
-		prefetch(ctx, p.batch, append(slices.Clip(storage.FieldsOf(ctx)), f))
-	}
-	for i, p := range j.parts {
-		part, err := p.batch.Column(ctx, f)
+	err := j.eachPart(ctx, []storage.Field{f}, func(i int, b storage.Batch) error {
+		part, err := b.Column(ctx, f)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		c.parts[i] = part
 		c.first[i+1] = c.first[i] + part.Values()
 		ints = ints && part.Ints() != nil
+		return nil
+	})
+	if err != nil {
+		return nil, err
 	}
 	if ints || c.first[len(j.parts)] > len(j.rows) {
 		c.first = nil // integers have the numbers of their rows

@@ -223,12 +223,17 @@ func (j *joined) Bytes(f storage.Field) (n int64) {
 }
 
 func (j *joined) Keys(ctx context.Context, of storage.FieldOf) (out []string, err error) {
-	for _, p := range j.parts {
-		keys, err := p.batch.Keys(ctx, of)
-		if err != nil {
-			return nil, err
-		}
+	var reads []storage.Field
+	if slices.ContainsFunc(j.parts, func(p *Part) bool { _, masked := p.batch.(storage.Masked); return masked }) { // only these read spans for it
+		reads = append(reads, storage.KeysField(of))
+	}
+	err = j.eachPart(ctx, reads, func(_ int, b storage.Batch) error {
+		keys, err := b.Keys(ctx, of)
 		out = append(out, keys...)
+		return err
+	})
+	if err != nil {
+		return nil, err
 	}
 	slices.Sort(out)
 	return slices.Compact(out), nil
@@ -243,15 +248,16 @@ func (j *joined) KeysOf(ctx context.Context, of storage.FieldOf, rows storage.Bi
 		}
 		sets[r.part].Set(int(r.row))
 	}
-	for i, set := range sets {
-		if set == nil {
-			continue
+	err = j.eachPart(ctx, []storage.Field{storage.KeysField(of)}, func(i int, b storage.Batch) error {
+		if sets[i] == nil {
+			return nil
 		}
-		keys, err := j.parts[i].batch.KeysOf(ctx, of, set)
-		if err != nil {
-			return nil, err
-		}
+		keys, err := b.KeysOf(ctx, of, sets[i])
 		out = append(out, keys...)
+		return err
+	})
+	if err != nil {
+		return nil, err
 	}
 	slices.Sort(out)
 	return slices.Compact(out), nil

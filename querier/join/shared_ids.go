@@ -6,7 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -76,9 +79,10 @@ type identified struct {
 
 // identifiedPart is what is known of rows that share their ID with others of the trace.
 type identifiedPart struct {
-	rows  []uint32
-	ids   [][32]byte
-	kinds storage.Column
+	wanted bool // it has spans of such a trace
+	rows   []uint32
+	ids    [][32]byte
+	kinds  storage.Column
 }
 
 // want notes the rows of a trace whose identities are needed.
@@ -94,30 +98,40 @@ func (s *identified) want(fragments []Fragment) {
 	}
 	slices.SortFunc(rows, func(a, b ref) int { return strings.Compare(id(a), id(b)) })
 	for i, r := range rows {
+		p := &s.parts[r.part]
+		p.wanted = true
 		if i > 0 && id(rows[i-1]) == id(r) || i+1 < len(rows) && id(rows[i+1]) == id(r) {
-			p := &s.parts[r.part]
 			p.rows = append(p.rows, r.row)
 		}
 	}
 }
 
+// identifiedAtOnce is how many parts are read at the same time at most. Of a bucket each takes a whole row
+// group, and its pages decoded.
+const identifiedAtOnce, identifyingBytes = 8, 16 << 20
+
 func (s *identified) read(ctx context.Context) error {
+	var g errgroup.Group
+	g.SetLimit(memory.Of(ctx).AtOnce(identifiedAtOnce, identifyingBytes))
 	for i := range s.parts {
-		p, all := &s.parts[i], s.joined.parts[i].all
-		b, ok := all.(storage.Identifier)
-		if !ok {
-			return fmt.Errorf("a batch of type %T does not tell which spans are equal", all)
-		}
-		slices.Sort(p.rows)
-		var err error
-		if p.ids, err = b.Identities(ctx, trace.SameMeaning, p.rows); err != nil {
-			return err
-		}
-		if p.kinds, err = b.Column(ctx, storage.Field{Of: storage.OfKind}); err != nil {
-			return err
+		if p := &s.parts[i]; p.wanted {
+			g.Go(func() error { return p.read(ctx, s.joined.parts[i].all) })
 		}
 	}
-	return nil
+	return g.Wait()
+}
+
+func (p *identifiedPart) read(ctx context.Context, all storage.Batch) (err error) {
+	b, ok := all.(storage.Identifier)
+	if !ok {
+		return fmt.Errorf("a batch of type %T does not tell which spans are equal", all)
+	}
+	slices.Sort(p.rows)
+	if p.ids, err = b.Identities(ctx, trace.SameMeaning, p.rows); err != nil {
+		return err
+	}
+	p.kinds, err = b.Column(ctx, storage.Field{Of: storage.OfKind})
+	return err
 }
 
 // Kind implements columns.TreeSpans.

@@ -152,6 +152,11 @@ func (a *Account) Room() int64 {
 	return max(0, a.share-a.Held()) + max(0, a.budget.capacity()-a.budget.taken.Load())
 }
 
+// AtOnce returns how many things of so many bytes to do at the same time, one at least. They get half of the Room.
+func (a *Account) AtOnce(most int, each int64) int {
+	return int(max(1, min(a.Room()/2/each, int64(most))))
+}
+
 // Plentiful reports whether a query may keep what it can read again. That gets half as much as Spare allows, so
 // that it does not stand in the way of reading ahead.
 func (a *Account) Plentiful() bool {

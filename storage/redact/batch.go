@@ -93,6 +93,25 @@ func (b *batch) Bytes(f storage.Field) int64 {
 	return b.all.Bytes(f) + b.all.Bytes(namespace)
 }
 
+// Prefetch implements storage.Prefetcher. It asks for what Column reads, and looks at no value.
+func (b *batch) Prefetch(ctx context.Context, fields []storage.Field, wait bool, claim func() bool) {
+	all, ok := b.all.(storage.Prefetcher)
+	if !ok {
+		return
+	}
+	hidden := func(f storage.Field) bool { return !shown(f) && f != storage.KeysField(storage.OfResource) }
+	switch {
+	case b.blank:
+		fields = slices.DeleteFunc(slices.Clone(fields), hidden)
+	case b.whole.Load() == nil && slices.ContainsFunc(fields, hidden):
+		fields = append(slices.Clip(fields), namespace)
+	}
+	all.Prefetch(ctx, fields, wait, claim)
+}
+
+// UsePrefetched implements storage.PrefetchUser.
+func (b *batch) UsePrefetched() (done func()) { return storage.UsePrefetched(b.all) }
+
 // rows returns those that are seen whole. Do not write.
 func (b *batch) rows(ctx context.Context) (storage.Bitmap, error) {
 	if rows := b.whole.Load(); rows != nil {

@@ -64,7 +64,8 @@ func FromContext(ctx context.Context) *Reader {
 // shown reports whether a field is seen of every span.
 func shown(f storage.Field) bool {
 	switch f.Of {
-	case storage.OfStart, storage.OfDuration, storage.OfName, storage.OfService, storage.OfKind, storage.OfStatus, storage.OfSpanID, storage.OfParentID:
+	case storage.OfStart, storage.OfDuration, storage.OfName, storage.OfService, storage.OfKind, storage.OfStatus, storage.OfSpanID, storage.OfParentID,
+		storage.OfTree, storage.OfParentless:
 		return true
 	case storage.OfResource:
 		return f.Key == namespaceKey || f.Key == serviceKey

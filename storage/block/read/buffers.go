@@ -12,7 +12,7 @@ import (
 )
 
 // Pages are of no use once they are decoded: no vector and no dictionary refers to their bytes. So those of
-// local files are read into buffers that the next row group gets.
+// the local disk are read into buffers that the next row group gets.
 
 // Buffers have 2^smallestBuffer to 2^largestBuffer bytes. More at once is read into memory of its own.
 const smallestBuffer, largestBuffer = 14, 22
@@ -57,7 +57,7 @@ func (r *RowGroupReader) releaseUnused() {
 
 // readSpans adds parts of data.parquet, which ascend, to what the reader has.
 func (r *RowGroupReader) readSpans(ctx context.Context, list []span) error {
-	if n := lengthOf(list); r.pooled != nil && r.block.Local() && n > 0 && n <= 1<<largestBuffer {
+	if n := lengthOf(list); r.pooled != nil && n > 0 && n <= 1<<largestBuffer && r.block.allOnDisk(ctx, list) {
 		return r.readPooled(ctx, list, int(n))
 	}
 	for _, s := range list {
@@ -103,7 +103,9 @@ func (r *RowGroupReader) readPooled(ctx context.Context, list []span, bytes int)
 	usage := usageOf(ctx)
 	for _, read := range ranges {
 		usage.read(len(read.Into))
-		usage.localRead()
+		if r.block.Local() {
+			usage.localRead()
+		}
 		r.ranges = append(r.ranges, ByteRange{uint64(read.Off), read.Into})
 	}
 	return nil

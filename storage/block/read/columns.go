@@ -48,16 +48,22 @@ func (r *RowGroupReader) Bytes(ctx context.Context, col int, p page.Place) ([]by
 		return data, nil
 	}
 	from, to := r.group.Chunks[col].Extent()
+	gap, onDisk := r.block.gap, r.block.onDisk(ctx, from, to)
+	if onDisk {
+		gap = localGap
+	}
 	// What was asked for ahead is there already, with all its neighbours.
 	for grown := r.block.ahead.find(object.Data, from, to) == nil; grown; {
 		grown = false
 		for _, c := range r.want {
 			f, t := r.group.Chunks[c].Extent()
 			key := r.block.key(partVector, r.number, c)
-			if f == t || f >= from && t <= to || f > to+r.block.gap || t+r.block.gap < from || r.block.cache.has(&key) {
+			if f == t || f >= from && t <= to || f > to+gap || t+gap < from || r.block.cache.has(&key) {
 				continue
 			}
-			from, to, grown = min(from, f), max(to, t), true
+			if !onDisk || r.onDisk(ctx, c) && r.block.onDisk(ctx, min(from, f), max(to, t)) {
+				from, to, grown = min(from, f), max(to, t), true
+			}
 		}
 	}
 	if err := r.readSpans(ctx, []span{{from: from, to: to}}); err != nil {
@@ -237,7 +243,7 @@ func (r *RowGroupReader) fetch(ctx context.Context, pages []page.Place) error {
 	for i, p := range pages {
 		list[i] = span{from: p.Offset, to: p.Offset + uint64(p.Size)}
 	}
-	if err := r.readSpans(ctx, joinSpans(list, r.block.gap)); err != nil {
+	if err := r.readSpans(ctx, r.block.joined(ctx, list)); err != nil {
 		return r.GroupError(err)
 	}
 	return nil

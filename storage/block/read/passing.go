@@ -50,7 +50,7 @@ const maxPassing = 4 << 20
 // request to a store, and where values may be texts, which others refer to.
 func (r *RowGroupReader) passingVector(ctx context.Context, col int, d *vector.Values) (v *vector.Vector, ok bool, err error) {
 	s, c := storage.ScratchOf(ctx), r.block.cache
-	if s == nil || c == nil || !r.block.Local() || d == nil && r.index.Columns[col].Physical != page.Int64 {
+	if s == nil || c == nil || d == nil && r.index.Columns[col].Physical != page.Int64 {
 		return nil, false, nil
 	}
 	key := r.block.key(partVector, r.number, col)
@@ -58,7 +58,7 @@ func (r *RowGroupReader) passingVector(ctx context.Context, col int, d *vector.V
 	if d == nil {
 		bytes *= 8
 	}
-	if c.has(&key) || c.passing.miss(c.hash(&key), bytes, c.partitions[partitionColumns].MaxCost()) {
+	if c.has(&key) || !r.onDisk(ctx, col) || c.passing.miss(c.hash(&key), bytes, c.partitions[partitionColumns].MaxCost()) {
 		return nil, false, nil
 	}
 	c.metrics.misses[partVector].Inc()

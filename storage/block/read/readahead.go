@@ -5,14 +5,16 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/memory"
 )
 
 // readahead is what a query asks for before it needs it, in all of its blocks. Bytes that
-// nobody has taken are held until the query ends, so there is a bound on them.
+// nobody takes may be held until the query ends, so there is a bound on them.
 type readahead struct {
 	ctx   context.Context
 	bytes int64
@@ -89,12 +91,14 @@ type aheadRange struct {
 	err      error
 	untaken  int64    // bytes that are wanted of it
 	took     []uint64 // where ranges begin that were taken; some are read again before the cache has them
+	released atomic.Int32
 }
 
 // aheadRanges are those of one block.
 type aheadRanges struct {
 	mu   sync.Mutex
 	list []*aheadRange
+	used []span // of data.parquet, see use
 }
 
 // find returns one that has bytes [off, end) of an object, or will.
@@ -123,17 +127,44 @@ func (r *aheadRanges) taken(a *aheadRange, off uint64, wanted int64) {
 		return
 	}
 	a.took = append(a.took, off)
-	if a.untaken -= wanted; a.untaken > 0 {
+	if a.untaken -= wanted; a.untaken > 0 || slices.ContainsFunc(r.used, a.within) {
 		return
 	}
-	for i := range r.list {
-		if r.list[i] == a {
-			r.list[i] = r.list[len(r.list)-1]
-			r.list[len(r.list)-1] = nil
-			r.list = r.list[:len(r.list)-1]
-			a.query.release(int64(a.end - a.off))
+	if at := slices.Index(r.list, a); at >= 0 {
+		r.list = slices.Delete(r.list, at, at+1)
+		a.release()
+	}
+}
+
+// use keeps the ranges within a part of data.parquet until done is called, and forgets them then.
+func (r *aheadRanges) use(s span) (done func()) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.used = append(r.used, s)
+	return func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		at := slices.Index(r.used, s)
+		if r.used = slices.Delete(r.used, at, at+1); slices.Contains(r.used, s) {
 			return
 		}
+		r.list = slices.DeleteFunc(r.list, func(a *aheadRange) bool {
+			if a.within(s) {
+				a.release()
+			}
+			return a.within(s)
+		})
+	}
+}
+
+func (a *aheadRange) within(s span) bool {
+	return a.object == object.Data && s.from <= a.off && a.end <= s.to
+}
+
+// release is called when the range has come, and when it is forgotten. After both it takes no room.
+func (a *aheadRange) release() {
+	if a.released.Add(1) == 2 {
+		a.query.release(int64(a.end - a.off))
 	}
 }
 
@@ -164,6 +195,7 @@ func (b *Block) askAhead(ctx context.Context, a *readahead, object string, range
 		b.ahead.add(r)
 		a.run(ctx, func(ctx context.Context) {
 			defer close(r.done)
+			defer r.release()
 			r.data, r.err = b.fetch(ctx, r.object, r.off, r.end-r.off)
 		})
 	}

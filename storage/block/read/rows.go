@@ -47,7 +47,7 @@ func (p *Part) Batches(ctx context.Context) ([]storage.Batch, error) {
 			last = &batch{columnReader: r, first: rg.FirstRow}
 			out = append(out, last)
 		}
-		last.groups = append(last.groups, &rowGroup{RowGroupReader: p.b.pooledGroup(x, g), columns: r})
+		last.groups = append(last.groups, &rowGroup{mu: newReadLock(), RowGroupReader: p.b.pooledGroup(x, g), columns: r})
 		last.rows += int(rg.Rows)
 	}
 	return out, nil

@@ -170,7 +170,21 @@ func (r *columnReader) columnsOf(rg *index.RowGroup, f storage.Field) []int {
 	case storage.OfSpanID:
 		return []int{r.f.SpanID}
 	case storage.OfParentID:
-		return []int{r.f.SpanID, r.f.ParentSpanID, r.f.ParentDelta}
+		return []int{r.f.SpanID, r.f.ParentSpanID, r.f.ParentDelta, r.f.Subtree}
+	case storage.OfTree:
+		return []int{r.f.ParentDelta, r.f.Subtree}
+	case storage.OfParentless:
+		return []int{r.f.ParentDelta, r.f.ParentSpanID}
+	case storage.OfSpanKeys:
+		return []int{r.f.Shape}
+	case storage.OfAttributes:
+		out := []int{r.f.Shape, r.f.Rest}
+		for col := range r.x.Columns {
+			if r.x.Columns[col].Attr && rg.Chunks[col].Nulls < rg.Rows {
+				out = append(out, col)
+			}
+		}
+		return out
 	case storage.OfResource:
 		return []int{r.f.Resource}
 	case storage.OfScope, storage.OfScopeName, storage.OfScopeVersion:

@@ -13,6 +13,7 @@ import (
 var (
 	_ storage.Excerpter   = (*batch)(nil)
 	_ storage.Identifier  = (*excerpt)(nil)
+	_ storage.Prefetcher  = (*excerpt)(nil)
 	_ storage.TraceLister = (*excerpt)(nil)
 )
 
@@ -34,7 +35,7 @@ func (b *batch) Excerpt(ctx context.Context, places []uint32, fields []storage.F
 	if err != nil {
 		return nil, err
 	}
-	e, rows := &excerpt{whole: b, places: places}, &pickedRows{vectors: map[int]*vector.Vector{}}
+	e, rows := &excerpt{whole: b, places: places}, &pickedRows{reading: newReadLock(), vectors: map[int]*vector.Vector{}}
 	for _, at := range places {
 		from, to := t.First[at], t.First[at+1]
 		e.from, e.traces.First = append(e.from, from), append(e.traces.First, uint32(rows.rows))
@@ -48,10 +49,9 @@ func (b *batch) Excerpt(ctx context.Context, places []uint32, fields []storage.F
 	for _, f := range fields {
 		cols = append(cols, b.columnsOf(g.group, f)...)
 	}
-	if b.b.Local() { // it is large, and shapes tell whether any of the rows has a field there
-		cols = slices.DeleteFunc(cols, func(col int) bool { return col == b.f.Rest })
-	}
-	if 2*rows.rows > b.rows || b.askedAgain(cols) && memory.Of(ctx).Plentiful() {
+	// The rest is large, and shapes tell whether any of the rows has a field there.
+	cols = slices.DeleteFunc(cols, func(col int) bool { return col == b.f.Rest && g.onDisk(ctx, col) })
+	if 2*rows.rows > b.rows || (b.b.alwaysFar() || b.askedAgain(cols)) && memory.Of(ctx).Plentiful() {
 		return nil, nil
 	}
 	if len(cols) > 0 {
@@ -92,6 +92,12 @@ func (e *excerpt) Keys(ctx context.Context, of storage.FieldOf) ([]string, error
 func (e *excerpt) Column(ctx context.Context, f storage.Field) (storage.Column, error) {
 	return e.picked.Column(ctx, f)
 }
+
+func (e *excerpt) Prefetch(ctx context.Context, fields []storage.Field, wait bool, claim func() bool) {
+	e.picked.Prefetch(ctx, fields, wait, claim)
+}
+
+func (e *excerpt) UsePrefetched() (done func()) { return e.whole.UsePrefetched() }
 
 func (e *excerpt) Tree(ctx context.Context) (*storage.Tree, error) { return e.picked.Tree(ctx) }
 

@@ -13,7 +13,7 @@ import (
 
 // rowGroup reads the columns of a row group for batches. It is safe for concurrent use.
 type rowGroup struct {
-	mu sync.Mutex
+	mu readLock // nil in an excerpt
 	*RowGroupReader
 	columns *columnReader
 	read    []int       // columns of spans that were decoded
@@ -53,8 +53,10 @@ func (g *rowGroup) column(ctx context.Context, col int, with ...int) (*vector.Ve
 
 // decode reports whether the group holds bytes of other columns too.
 func (g *rowGroup) decode(ctx context.Context, col int, with []int) (v *vector.Vector, ahead bool, err error) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
+	if err := g.mu.lock(ctx); err != nil {
+		return nil, false, err
+	}
+	defer g.mu.unlock()
 	if key := g.block.key(partVector, g.number, col); g.block.cache.has(&key) {
 		v, err = g.Vector(ctx, col)
 		return v, g.readsAhead(), err
@@ -78,22 +80,13 @@ func (g *rowGroup) decode(ctx context.Context, col int, with []int) (v *vector.V
 
 func (g *rowGroup) readsAhead() bool { return len(g.ranges) > 0 && g.block.cache != nil }
 
-// dropUnlessRead is dropReadAhead at the end of a step, which has paid for it. Another step that is reading
-// the group takes it over.
+// dropUnlessRead lets go what was read along. A step that is reading the group takes it over.
 func (g *rowGroup) dropUnlessRead() {
-	if g.mu.TryLock() {
-		defer g.mu.Unlock()
+	if g.mu.tryLock() {
+		defer g.mu.unlock()
 		g.release()
 		g.read = nil
 	}
-}
-
-// dropReadAhead lets go what was read along.
-func (g *rowGroup) dropReadAhead() {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.release()
-	g.read = nil
 }
 
 // aheadList has the row groups that hold columns which nobody has asked for yet. They are let go
@@ -116,6 +109,6 @@ func (a *aheadList) add(g *rowGroup) {
 	a.place = (a.place + 1) % len(a.list)
 	a.mu.Unlock()
 	if g := old.Value(); g != nil {
-		g.dropReadAhead()
+		g.dropUnlessRead()
 	}
 }

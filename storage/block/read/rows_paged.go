@@ -33,7 +33,7 @@ func (b *batch) ByPage(ctx context.Context, f storage.Field) bool {
 	col, _ := b.pagedColumn(f)
 	g, c := b.groups[0], b.b.cache
 	key := b.b.key(partVector, g.number, col)
-	if col < 0 || len(b.groups) > 1 || len(g.group.Pages) < 2 || !b.b.Local() || c.has(&key) {
+	if col < 0 || len(b.groups) > 1 || len(g.group.Pages) < 2 || c.has(&key) || !g.onDisk(ctx, col) {
 		return false
 	}
 	if f.Of != storage.OfStart {

@@ -19,14 +19,17 @@ type pickedRows struct {
 	ranges []rowRun // ascending, and not empty
 	rows   int
 
-	mu      sync.Mutex
+	reading readLock
+	mu      sync.Mutex             // who writes to vectors holds both
 	vectors map[int]*vector.Vector // by column
 }
 
 // column returns a column of the row group that r reads. Those of with are read along.
 func (p *pickedRows) column(ctx context.Context, r *RowGroupReader, col int, with ...int) (*vector.Vector, error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
+	if err := p.reading.lock(ctx); err != nil {
+		return nil, err
+	}
+	defer p.reading.unlock()
 	if v := p.vectors[col]; v != nil {
 		return v, nil
 	}
@@ -37,10 +40,8 @@ func (p *pickedRows) column(ctx context.Context, r *RowGroupReader, col int, wit
 			r.want = append(r.want, c)
 		}
 	}
-	if r.block.Local() { // else whole columns come with one request, or were asked for ahead
-		if err := r.fetch(ctx, p.missing(r)); err != nil {
-			return nil, err
-		}
+	if err := r.fetch(ctx, p.missing(ctx, r)); err != nil {
+		return nil, err
 	}
 	for _, c := range r.want {
 		v, err := p.decode(ctx, r, c)
@@ -50,9 +51,21 @@ func (p *pickedRows) column(ctx context.Context, r *RowGroupReader, col int, wit
 		if err != nil {
 			return nil, err
 		}
+		p.mu.Lock()
 		p.vectors[c] = v
+		p.mu.Unlock()
 	}
 	return p.vectors[col], nil
+}
+
+// has reports whether a column was read. Nil has none.
+func (p *pickedRows) has(col int) bool {
+	if p == nil {
+		return false
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.vectors[col] != nil
 }
 
 // pages yields those with some of the rows, and these, counted from the first one of the page. They are
@@ -77,11 +90,12 @@ func (p *pickedRows) pages(r *RowGroupReader, yield func(i int, rows []rowRun) e
 	return nil
 }
 
-// missing returns what has to be read for the columns that r wants.
-func (p *pickedRows) missing(r *RowGroupReader) (list []page.Place) {
+// missing returns what has to be read from the local disk for the columns that r wants. The others come whole,
+// with one request, or were asked for ahead.
+func (p *pickedRows) missing(ctx context.Context, r *RowGroupReader) (list []page.Place) {
 	cols := slices.DeleteFunc(slices.Clone(r.want), func(col int) bool {
 		key := r.block.key(partVector, r.number, col)
-		return r.block.cache.has(&key)
+		return r.block.cache.has(&key) || !r.onDisk(ctx, col)
 	})
 	_ = p.pages(r, func(i int, _ []rowRun) error {
 		list = r.missing(list, cols, i)

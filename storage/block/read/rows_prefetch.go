@@ -21,7 +21,7 @@ func (b *batch) Prefetch(ctx context.Context, fields []storage.Field, wait bool,
 	}
 	var all []span
 	for _, g := range b.groups {
-		all = append(all, g.missingColumns(fields)...)
+		all = append(all, g.missingColumns(ctx, fields)...)
 	}
 	if len(all) == 0 || !a.reserve(ctx, lengthOf(all), wait) {
 		return
@@ -33,13 +33,22 @@ func (b *batch) Prefetch(ctx context.Context, fields []storage.Field, wait bool,
 	b.b.askAhead(ctx, a, object.Data, all)
 }
 
-// missingColumns returns where the columns of fields lie that are not in memory.
-func (g *rowGroup) missingColumns(fields []storage.Field) []span {
+// UsePrefetched implements storage.PrefetchUser.
+func (b *batch) UsePrefetched() (done func()) {
+	if b.b.Local() {
+		return func() {}
+	}
+	last := b.groups[len(b.groups)-1].group
+	return b.b.ahead.use(span{from: b.groups[0].group.Offset, to: last.Offset + last.Bytes})
+}
+
+// missingColumns returns where the columns of fields lie that are neither in memory nor on the local disk.
+func (g *rowGroup) missingColumns(ctx context.Context, fields []storage.Field) []span {
 	var list []span
 	for _, f := range fields {
 		for _, col := range g.columns.columnsOf(g.group, f) {
 			from, to := g.group.Chunks[col].Extent()
-			if key := g.block.key(partVector, g.number, col); from < to && !g.block.cache.has(&key) {
+			if key := g.block.key(partVector, g.number, col); from < to && !g.block.cache.has(&key) && !g.only.has(col) && !g.onDisk(ctx, col) {
 				list = append(list, span{from, to, int64(to - from)})
 			}
 		}

@@ -1,0 +1,31 @@
+package read
+
+import "context"
+
+// readLock is a mutex that is held while a store is read: who waits for it can give up.
+type readLock chan struct{}
+
+func newReadLock() readLock { return make(readLock, 1) }
+
+func (l readLock) lock(ctx context.Context) error {
+	if l.tryLock() {
+		return nil
+	}
+	select {
+	case l <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+func (l readLock) tryLock() bool {
+	select {
+	case l <- struct{}{}:
+		return true
+	default:
+		return false
+	}
+}
+
+func (l readLock) unlock() { <-l }
