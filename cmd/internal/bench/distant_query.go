@@ -31,7 +31,12 @@ func (l *lab) newDistantStore() (*distantStore, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &distantStore{remote: *r}
+	return l.moveAway(r)
+}
+
+// moveAway has the servers of a dataset go through a distantBucket.
+func (l *lab) moveAway(r *remote) (d *distantStore, err error) {
+	d = &distantStore{remote: *r}
 	if d.bucket, err = newDistantBucket(l.bucket.value.Endpoint); err != nil {
 		return nil, err
 	}

@@ -25,6 +25,7 @@ var parts = []part{
 	{"scale-searches", "searches that find few, among as many", onDay((*day).searches)},
 	{"scale-copies", "counting 100 million spans, of which some came twice", onDay((*day).copies)},
 	{"scale-memory", "resident memory after heavy queries on 100 million spans", onDay((*day).memory)},
+	{"scale-bucket", "the same queries where these lie in a bucket that is far away", onDay((*day).inBucket)},
 	{"duties", "CPU that remote write and rules add to ingest, 17 minutes", dutiesCPU},
 	{"ui", "pages of the web app in Chromium, on 400,000 spans", uiPart},
 }

@@ -3,11 +3,16 @@ package main
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"time"
 
+	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/local"
+	"github.com/clewtrace/clew/storage/copies"
+	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
@@ -89,7 +94,7 @@ func (d *day) make() error {
 	return d.truth.save(d.dir)
 }
 
-// settle puts everything into blocks, and merges those that are due.
+// settle puts everything into blocks, and waits until those that are due are merged and compared.
 func (d *day) settle() error {
 	s, err := d.l.newServer(d.dir, mergeSoon...)
 	if err != nil {
@@ -104,13 +109,41 @@ func (d *day) settle() error {
 	}
 	err = s.waitFor(d.l.ctx, "merge blocks", time.Hour, time.Second, func() bool {
 		v, err := s.metrics()
-		return err == nil && v[blocksListed] > 0 && v[blocksToMerge] == 0
+		return err == nil && v[blocksListed] > 0 && v[blocksToMerge] == 0 && d.compared()
 	})
 	if err != nil {
 		return err
 	}
 	_, err = s.stop()
 	return err
+}
+
+// compared reports whether the compactor has noted the copies among the blocks.
+func (d *day) compared() (done bool) {
+	err := d.read(func(store backend.Store, list *manifest.State) error {
+		table := copies.NewTables(store, slog.New(slog.DiscardHandler)).Of(d.l.ctx, tenant.Single, list.Blocks)
+		done = !copies.Outdated(list.Blocks, table.Has)
+		return nil
+	})
+	return err == nil && done
+}
+
+// read gives the store of the day, and its list of blocks.
+func (d *day) read(to func(backend.Store, *manifest.State) error) (err error) {
+	store, err := local.OpenReadOnly(vfs.OS{}, filepath.ToSlash(filepath.Join(d.dir, storeDir)))
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, store.Close()) }()
+	lists, err := manifest.Open(store, manifest.Options{})
+	if err != nil {
+		return err
+	}
+	list, err := lists.Read(d.l.ctx, tenant.Single, 0)
+	if err != nil {
+		return err
+	}
+	return to(store, list)
 }
 
 // measure finds the time of the spans. Where that was not noted, it is the part of the newest
@@ -169,17 +202,15 @@ func busyRange(all []series) (from, to time.Time) {
 
 // newestStart is when the last span in a block starts.
 func (d *day) newestStart() (time.Time, error) {
-	store, err := local.OpenReadOnly(vfs.OS{}, filepath.ToSlash(filepath.Join(d.dir, storeDir)))
+	var newest uint64
+	err := d.read(func(_ backend.Store, list *manifest.State) error {
+		for _, e := range list.Blocks {
+			newest = max(newest, e.Normal.MaxStart)
+		}
+		return nil
+	})
 	if err != nil {
 		return time.Time{}, err
-	}
-	metas, err := readMetas(d.l.ctx, store)
-	if err = errors.Join(err, store.Close()); err != nil {
-		return time.Time{}, err
-	}
-	var newest uint64
-	for _, m := range metas {
-		newest = max(newest, m.Normal.MaxStart)
 	}
 	if newest == 0 {
 		return time.Time{}, fmt.Errorf("%s has no blocks", d.dir)
