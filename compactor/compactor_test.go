@@ -19,7 +19,7 @@ func newMemoryLab(t *testing.T, seed uint64) (*lab, *backendtest.Memory) {
 // pass does once what Run does again and again.
 func (l *lab) pass(c *Compactor) {
 	l.t.Helper()
-	if err := c.mergeAll(l.t.Context()); err != nil {
+	if err := c.mergeAndCompare(l.t.Context()); err != nil {
 		l.t.Fatal(err)
 	}
 	if err := c.retireAll(l.t.Context()); err != nil {

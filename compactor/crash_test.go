@@ -88,7 +88,7 @@ func (l *lab) live() (merges int) {
 	c := l.compactor(DefaultConfig())
 	_ = c.sweep(l.t.Context())
 	for range 3 {
-		_, _ = c.mergeAll(l.t.Context()), c.retireAll(l.t.Context())
+		_, _ = c.mergeAndCompare(l.t.Context()), c.retireAll(l.t.Context())
 		l.now = l.now.Add(c.cfg.Grace)
 	}
 	for _, m := range c.Status().Last {

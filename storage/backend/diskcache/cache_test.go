@@ -112,8 +112,12 @@ func TestRandomReads(t *testing.T) {
 		for range 20 {
 			k := key(rng.IntN(blocks), rng.IntN(objects))
 			off := rng.IntN(len(truth[k]))
-			n := 1 + rng.IntN(min(len(truth[k])-off, 1+rng.IntN(200_000)))
+			n := 1 + rng.IntN(min(len(truth[k])-off, 1+rng.IntN(400_000)))
 			got, err := s.ReadRange(ctx, k, int64(off), int64(n))
+			if cut := n / 2; err == nil && cut > 0 && rng.IntN(2) == 0 { // whether it is on the disk by now or not
+				got = make([]byte, n)
+				err = s.ReadRanges(ctx, k, []block.Range{{Off: int64(off), Into: got[:cut]}, {Off: int64(off + cut), Into: got[cut:]}})
+			}
 			if err != nil || !bytes.Equal(got, truth[k][off:off+n]) {
 				t.Fatalf("%s, %d bytes at %d: not as they are in the store, %v", k, n, off, err)
 			}
@@ -181,6 +185,10 @@ func TestRestart(t *testing.T) {
 		t.Fatal(err)
 	}
 	store.reads.Store(0)
+	earlier := filepath.Join(dir, key(1, 0)+"@250000")
+	if err := os.WriteFile(earlier, data[:1004], 0o600); err != nil {
+		t.Fatal(err)
+	}
 	c = open(t, dir, 1<<30, 1<<40)
 	testwait.Until(t, "the cache has found its files", func() bool { return len(c.Blocks()) == 1 })
 	got, err := c.Before(store).ReadRange(ctx, key(1, 0), 10, 200_990)
@@ -189,6 +197,12 @@ func TestRestart(t *testing.T) {
 	}
 	if n := store.reads.Load(); n != 0 {
 		t.Errorf("%d reads of the store after a restart", n)
+	}
+	if s := c.Before(store); !s.Cached(ctx, key(1, 0), 0, 201_000) || s.Cached(ctx, key(1, 0), 1, 201_000) || s.Cached(ctx, key(2, 0), 0, 1) || s.Cached(t.Context(), key(1, 0), 0, 1) {
+		t.Error("want that a query is told of what was read before, and of no more")
+	}
+	if _, err := os.Stat(earlier); !os.IsNotExist(err) {
+		t.Errorf("a file of the earlier layout is left: %v", err)
 	}
 	// Merges and checks read the store itself.
 	if _, err := c.Before(store).ReadRange(t.Context(), key(1, 0), 0, 10); err != nil || store.reads.Load() != 1 {

@@ -8,6 +8,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/storage/block/meta"
+	"github.com/clewtrace/clew/storage/block/object"
 )
 
 // answers has an object of which each byte tells where it stands.
@@ -96,5 +97,31 @@ func TestReadaheadEnds(t *testing.T) {
 	end()
 	if !ended {
 		t.Error("a read goes on after the query")
+	}
+}
+
+// TestReadaheadOfABatch keeps what was asked for as long as its batch is looked at, whether it is read twice
+// or never.
+func TestReadaheadOfABatch(t *testing.T) {
+	o := &answers{asked: make(chan struct{}, 100)}
+	b := aheadBlock(o)
+	ctx, end := WithReadahead(t.Context(), 90)
+	defer end()
+	a := readaheadOf(ctx)
+	a.reserve(ctx, 90, false)
+	b.askAhead(ctx, a, object.Data, []span{{0, 30, 30}, {50, 80, 30}, {100, 130, 30}})
+	done := b.ahead.use(span{from: 0, to: 100})
+	for range 2 {
+		if _, err := b.Read(ctx, object.Data, 0, 30); err != nil {
+			t.Fatal(err)
+		}
+	}
+	done()
+	a.wg.Wait()
+	if len(o.asked) != 3 {
+		t.Errorf("%d requests: want those asked for ahead", len(o.asked))
+	}
+	if !a.reserve(ctx, 60, false) || a.reserve(ctx, 1, false) {
+		t.Error("want the room of the batch back, and not that of the next one")
 	}
 }

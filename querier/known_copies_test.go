@@ -1,0 +1,35 @@
+package querier_test
+
+import (
+	"reflect"
+	"testing"
+
+	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// TestCopiesOfTheCompactor has queriers that have just started count spans of which some were pushed twice. With
+// the table of the compactor the answer is the same, for a part of the reading.
+func TestCopiesOfTheCompactor(t *testing.T) {
+	store := farTraces(t, 4)
+	for _, o := range store.files {
+		o.local, o.read = true, nil
+	}
+	count := func() *minutes.Answer {
+		from := minutes.OfNanos(base)
+		got, err := newQuerier(sets(nil), store).Minutes(t.Context(), tenant.Single, &minutes.Request{From: from, To: from + farMinutes, Step: 1, By: minutes.ByAll})
+		if err != nil || len(got.Series) == 0 || len(got.Completeness.Failed) > 0 {
+			t.Fatal(got, err)
+		}
+		return got
+	}
+	with := count()
+	store.copies.Store(nil)
+	without := count()
+	if !reflect.DeepEqual(with.Series, without.Series) {
+		t.Errorf("with the table %v, without %v", with.Series, without.Series)
+	}
+	if a, b := with.Completeness.Bytes, without.Completeness.Bytes; 3*a > b {
+		t.Errorf("%d bytes are read with the table, and %d without", a, b)
+	}
+}
