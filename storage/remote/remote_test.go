@@ -40,6 +40,9 @@ func anySet(t testing.TB, rng *rand.Rand, requests int) (*columns.Set, [][]byte)
 			t.Fatal(err)
 		}
 	}
+	if b, err := s.Parts()[0].(storage.Scanner).Batches(t.Context()); err == nil && len(b) == 0 && requests > 0 { // all traces are out of window, and tests look at the others
+		return anySet(t, rng, requests)
+	}
 	return s, sent
 }
 
