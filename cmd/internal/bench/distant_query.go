@@ -1,12 +1,19 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"net/url"
 	"os"
 	"path/filepath"
 	"strconv"
 	"time"
+
+	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/copies"
+	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/tenant"
 )
 
 // distantBlocks is how many blocks lie in the distant bucket, with half as many spans each as a
@@ -123,6 +130,33 @@ func onDistant(question func(*dataset) query, pick func(first, refresh, restarte
 		}
 		return measured{values: []float64{pick(first.ms, refresh.ms, restarted.ms)}, format: "%.0f ms",
 			note: fmt.Sprintf("%d blocks; first %s, refreshed %s, after a restart %s", d.blocks, first, refresh, restarted)}, nil
+	}
+}
+
+// withCopiesNoted measures with the table that a compactor would have written. Servers here have none at work,
+// as that would merge the blocks.
+func withCopiesNoted(measure func(*lab) (measured, error)) func(*lab) (measured, error) {
+	return func(l *lab) (m measured, err error) {
+		d, err := l.distant.get(l.newDistantStore)
+		if err != nil {
+			return m, err
+		}
+		store, err := d.place.open()
+		if err != nil {
+			return m, err
+		}
+		defer func() { err = errors.Join(err, store.Delete(l.ctx, copies.TableKey(tenant.Single)), store.Close()) }()
+		list, err := readList(l.ctx, store)
+		if err != nil {
+			return m, err
+		}
+		u := copies.Update{Store: store, Tenant: tenant.Single, List: list.Blocks, Time: time.Hour, Open: func(e *manifest.Entry) (*block.Block, error) {
+			return block.Open(l.ctx, backend.BlockObjects(store, tenant.Single, e.ID), e.Meta(tenant.Single), nil)
+		}}
+		if _, err := u.Run(l.ctx); err != nil {
+			return m, err
+		}
+		return measure(l)
 	}
 }
 

@@ -135,11 +135,7 @@ func (d *day) read(to func(backend.Store, *manifest.State) error) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, store.Close()) }()
-	lists, err := manifest.Open(store, manifest.Options{})
-	if err != nil {
-		return err
-	}
-	list, err := lists.Read(d.l.ctx, tenant.Single, 0)
+	list, err := readList(d.l.ctx, store)
 	if err != nil {
 		return err
 	}

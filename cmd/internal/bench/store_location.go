@@ -77,6 +77,14 @@ func (p *storeLocation) fill(ctx context.Context, s *cachedStore, metas []*block
 	return errors.Join(copyBlocks(ctx, store, s.store, metas), store.Close())
 }
 
+func readList(ctx context.Context, store backend.Store) (*manifest.State, error) {
+	lists, err := manifest.Open(store, manifest.Options{})
+	if err != nil {
+		return nil, err
+	}
+	return lists.Read(ctx, tenant.Single, 0)
+}
+
 // readMetas returns what the blocks of a store say of themselves, in the order of
 // their IDs.
 func readMetas(ctx context.Context, store backend.Store) (out []*block.Meta, err error) {
