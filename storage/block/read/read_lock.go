@@ -1,6 +1,9 @@
 package read
 
-import "context"
+import (
+	"context"
+	"sync"
+)
 
 // readLock is a mutex that is held while a store is read: who waits for it can give up.
 type readLock chan struct{}
@@ -29,3 +32,15 @@ func (l readLock) tryLock() bool {
 }
 
 func (l readLock) unlock() { <-l }
+
+// readOnce is sync.OnceValues with a readLock.
+func readOnce[T any](ctx context.Context, read func() (T, error)) func() (T, error) {
+	l, once := newReadLock(), sync.OnceValues(read)
+	return func() (v T, err error) {
+		if err := l.lock(ctx); err != nil {
+			return v, err
+		}
+		defer l.unlock()
+		return once()
+	}
+}

@@ -2,14 +2,10 @@ package read
 
 import (
 	"context"
-	"math"
-	"slices"
 	"sync"
-	"sync/atomic"
 
 	"golang.org/x/sync/semaphore"
 
-	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/memory"
 )
 
@@ -21,6 +17,15 @@ type readahead struct {
 	room  *semaphore.Weighted
 	held  *memory.Account // of the query
 	wg    sync.WaitGroup
+
+	mu         sync.Mutex
+	indexes    []askedIndex // the oldest first
+	indexBytes int64
+}
+
+type askedIndex struct {
+	of    *Block
+	bytes int64
 }
 
 type readaheadKey struct{}
@@ -75,142 +80,23 @@ func (a *readahead) reserve(ctx context.Context, bytes int64, wait bool) bool {
 	return false
 }
 
+// reserveIndex is reserve for the index of a block. Whether all of it will be needed is not known, so indexes get
+// half of the room, and the oldest go for new ones.
+func (a *readahead) reserveIndex(ctx context.Context, b *Block, bytes int64) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for ; len(a.indexes) > 0 && a.indexBytes+bytes > a.bytes/2; a.indexes = a.indexes[1:] {
+		a.indexes[0].of.ahead.forgetIndex()
+		a.indexBytes -= a.indexes[0].bytes
+	}
+	a.indexes, a.indexBytes = append(a.indexes, askedIndex{b, bytes}), a.indexBytes+bytes
+	return a.reserve(ctx, bytes, false)
+}
+
 // release gives room back.
 func (a *readahead) release(bytes int64) {
 	a.room.Release(bytes)
 	a.held.Release(bytes)
-}
-
-// aheadRange is a part of an object that was asked for ahead.
-type aheadRange struct {
-	object   string
-	off, end uint64
-	query    *readahead
-	done     chan struct{} // closed when data and err are set
-	data     []byte
-	err      error
-	untaken  int64    // bytes that are wanted of it
-	took     []uint64 // where ranges begin that were taken; some are read again before the cache has them
-	released atomic.Int32
-}
-
-// aheadRanges are those of one block.
-type aheadRanges struct {
-	mu   sync.Mutex
-	list []*aheadRange
-	used []span // of data.parquet, see use
-}
-
-// find returns one that has bytes [off, end) of an object, or will.
-func (r *aheadRanges) find(object string, off, end uint64) *aheadRange {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, a := range r.list {
-		if a.object == object && a.off <= off && end <= a.end {
-			return a
-		}
-	}
-	return nil
-}
-
-func (r *aheadRanges) add(a *aheadRange) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.list = append(r.list, a)
-}
-
-// taken notes that wanted bytes were taken, from off on, and forgets a range of which all were.
-func (r *aheadRanges) taken(a *aheadRange, off uint64, wanted int64) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if slices.Contains(a.took, off) {
-		return
-	}
-	a.took = append(a.took, off)
-	if a.untaken -= wanted; a.untaken > 0 || slices.ContainsFunc(r.used, a.within) {
-		return
-	}
-	if at := slices.Index(r.list, a); at >= 0 {
-		r.list = slices.Delete(r.list, at, at+1)
-		a.release()
-	}
-}
-
-// use keeps the ranges within a part of data.parquet until done is called, and forgets them then.
-func (r *aheadRanges) use(s span) (done func()) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.used = append(r.used, s)
-	return func() {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		at := slices.Index(r.used, s)
-		if r.used = slices.Delete(r.used, at, at+1); slices.Contains(r.used, s) {
-			return
-		}
-		r.list = slices.DeleteFunc(r.list, func(a *aheadRange) bool {
-			if a.within(s) {
-				a.release()
-			}
-			return a.within(s)
-		})
-	}
-}
-
-func (a *aheadRange) within(s span) bool {
-	return a.object == object.Data && s.from <= a.off && a.end <= s.to
-}
-
-// release is called when the range has come, and when it is forgotten. After both it takes no room.
-func (a *aheadRange) release() {
-	if a.released.Add(1) == 2 {
-		a.query.release(int64(a.end - a.off))
-	}
-}
-
-// takeAhead returns bytes that were asked for ahead, of which so many are wanted; nil if they were not,
-// or did not come.
-func (b *Block) takeAhead(ctx context.Context, object string, off, length uint64, wanted int64) ([]byte, error) {
-	a := b.ahead.find(object, off, off+length)
-	if a == nil {
-		return nil, nil
-	}
-	select {
-	case <-a.done:
-	case <-ctx.Done():
-		return nil, context.Cause(ctx)
-	}
-	if a.err != nil {
-		b.ahead.taken(a, math.MaxUint64, math.MaxInt64)
-		return nil, nil // who needs it asks again, and is told why it fails
-	}
-	defer b.ahead.taken(a, off, wanted)
-	return a.data[off-a.off:][:length:length], nil
-}
-
-// askAhead asks for ranges, for which there is room.
-func (b *Block) askAhead(ctx context.Context, a *readahead, object string, ranges []span) {
-	for _, s := range ranges {
-		r := &aheadRange{object: object, off: s.from, end: s.to, query: a, done: make(chan struct{}), untaken: s.wanted}
-		b.ahead.add(r)
-		a.run(ctx, func(ctx context.Context) {
-			defer close(r.done)
-			defer r.release()
-			r.data, r.err = b.fetch(ctx, r.object, r.off, r.end-r.off)
-		})
-	}
-}
-
-// expect sets how many bytes are wanted of an object that was asked for from its beginning, when
-// that is known.
-func (r *aheadRanges) expect(object string, bytes int64) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, a := range r.list {
-		if a.object == object && a.off == 0 {
-			a.untaken = bytes
-		}
-	}
 }
 
 // span is the bytes [from, to) of an object, of which so many are wanted.

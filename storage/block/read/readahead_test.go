@@ -125,3 +125,20 @@ func TestReadaheadOfABatch(t *testing.T) {
 		t.Error("want the room of the batch back, and not that of the next one")
 	}
 }
+
+// TestIndexesLeaveRoom: a search that finds nothing takes no trace table, however many blocks it opens.
+func TestIndexesLeaveRoom(t *testing.T) {
+	o := &answers{asked: make(chan struct{}, 100)}
+	ctx, end := WithReadahead(t.Context(), 100)
+	defer end()
+	a := readaheadOf(ctx)
+	for range 30 {
+		b := aheadBlock(o)
+		b.meta.Objects = []object.Info{{Name: object.Index, Size: 10}}
+		b.prefetchIndex(ctx)
+		a.wg.Wait()
+	}
+	if room := a.reserve(ctx, 50, false); len(o.asked) != 30 || !room {
+		t.Errorf("%d of 30 indexes were asked for ahead; room for columns: %v", len(o.asked), room)
+	}
+}

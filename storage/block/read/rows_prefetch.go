@@ -60,29 +60,19 @@ func (g *rowGroup) missingColumns(ctx context.Context, fields []storage.Field) [
 }
 
 // wholeIndex is the size of an index up to which all of it is read with one request: that of a
-// million spans. Of larger ones the header says where to find what is needed.
+// million spans. Larger ones are mostly trace tables, which are read when they are needed.
 const wholeIndex = 2 << 20
 
-// prefetchIndex asks for what reading the block by column takes of the index, unless the block was
-// read before: then it is in memory, or what is missing is little.
+// prefetchIndex asks for a small index, unless the block was read before: then it is in memory, or what is
+// missing is little.
 func (b *Block) prefetchIndex(ctx context.Context) {
 	a := readaheadOf(ctx)
 	if key := b.key(partIndex, 0, 0); a == nil || b.Local() || b.cache.has(&key) || b.indexAsked.Swap(true) {
 		return
 	}
 	o, _ := b.meta.Object(object.Index)
-	all := []span{{0, o.Size, int64(o.Size)}}
-	if o.Size > wholeIndex {
-		h, err := b.Header(ctx)
-		if err != nil {
-			return // who needs it is told
-		}
-		all = scannedSections(h)
-		slices.SortFunc(all, func(a, b span) int { return cmp.Compare(a.from, b.from) })
-		all = joinSpans(all, b.gap)
-	}
-	if a.reserve(ctx, lengthOf(all), false) {
-		b.askAhead(ctx, a, object.Index, all)
+	if o.Size <= wholeIndex && a.reserveIndex(ctx, b, int64(o.Size)) {
+		b.askAhead(ctx, a, object.Index, []span{{0, o.Size, int64(o.Size)}})
 	}
 }
 

@@ -45,7 +45,7 @@ func (b *Block) search(ctx context.Context, x *index.Index, outOfWindow bool, q 
 	if p == nil {
 		return nil, nil
 	}
-	p.traces = sync.OnceValues(func() (*traces, error) { return b.traces(ctx) })
+	p.traces = readOnce(ctx, func() (*traces, error) { return b.traces(ctx) })
 	var groups []int
 	for g := range x.RowGroups {
 		if rg := &x.RowGroups[g]; rg.Wild == outOfWindow && rg.Rows > 0 && !p.prune(rg) {
