@@ -3,7 +3,6 @@ package traceindex
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"slices"
 	"sync"
@@ -11,9 +10,7 @@ import (
 	"time"
 
 	"github.com/oklog/ulid/v2"
-	"golang.org/x/sync/errgroup"
 
-	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/memory"
@@ -26,8 +23,6 @@ const (
 	// maxKept is how many bytes of pages, and of what tables have beside, are kept of all
 	// tenants together.
 	maxKept = 64 << 20
-	// readers is how many pages a query reads at the same time.
-	readers = 16
 )
 
 // Tables are those of all tenants of a store. It is safe for concurrent use.
@@ -185,88 +180,4 @@ func (t *Table) Shared(hash uint64, yield func(part int)) {
 	for ; at < len(t.shared) && t.shared[at].trace() == hash>>partBits; at++ {
 		yield(t.shared[at].part())
 	}
-}
-
-// Place is a part of a block that has a trace, or one with the same hash.
-type Place struct {
-	Hash uint64
-	Part int
-}
-
-// Find returns the parts that have traces, which are given by their hashes, sorted. It
-// reads the pages where they would stand.
-func (t *Table) Find(ctx context.Context, hashes []uint64) ([]Place, error) {
-	type job struct {
-		page   int
-		hashes []uint64
-	}
-	var jobs []job
-	for at := 0; at < len(hashes); {
-		// The page with the last key that is not greater. All keys of a trace may lie in
-		// several pages.
-		n, _ := slices.BinarySearchFunc(t.pages, keyOf(hashes[at], 0), func(p page, k key) int { return compareKeys(p.first, k) })
-		n = max(0, n-1)
-		end := at + 1
-		if n+1 < len(t.pages) {
-			for end < len(hashes) && hashes[end]>>partBits < t.pages[n+1].first.trace() {
-				end++
-			}
-		} else {
-			end = len(hashes)
-		}
-		for p := n; p < len(t.pages) && (p == n || t.pages[p].first.trace() <= hashes[end-1]>>partBits); p++ {
-			jobs = append(jobs, job{p, hashes[at:end]})
-		}
-		at = end
-	}
-	found := make([][]Place, len(jobs))
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(readers)
-	for i, j := range jobs {
-		g.Go(func() error {
-			keys, err := t.page(ctx, j.page)
-			if err != nil {
-				return err
-			}
-			at := 0
-			for _, h := range j.hashes {
-				for at < len(keys) && keys[at].trace() < h>>partBits {
-					at++
-				}
-				for k := at; k < len(keys) && keys[k].trace() == h>>partBits; k++ {
-					found[i] = append(found[i], Place{h, keys[k].part()})
-				}
-			}
-			return nil
-		})
-	}
-	err := g.Wait()
-	return slices.Concat(found...), err
-}
-
-// page returns the keys of a page.
-func (t *Table) page(ctx context.Context, n int) ([]key, error) {
-	slots := storage.ComputeSlotsOf(ctx)
-	p := &t.pages[n]
-	b := t.read[n].Load()
-	if b == nil {
-		data, err := t.all.store.ReadRange(ctx, t.object, p.offset, int64(p.length))
-		if err != nil {
-			return nil, err
-		}
-		block.Count(ctx, len(data))
-		b = &data
-	}
-	if err := slots.Acquire(ctx); err != nil {
-		return nil, err
-	}
-	defer slots.Release()
-	keys, err := p.decode(*b)
-	if err != nil {
-		return nil, fmt.Errorf("%s, page %d: %w", t.object, n, err)
-	}
-	if t.read[n].Load() == nil && t.reserve(int64(len(*b))) && !t.read[n].CompareAndSwap(nil, b) {
-		t.reserve(-int64(len(*b))) // another was first
-	}
-	return keys, nil
 }

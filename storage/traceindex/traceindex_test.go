@@ -118,7 +118,11 @@ func TestPages(t *testing.T) {
 	}
 	table := New(store, nil).Of(t.Context(), tenant.Single)
 	for _, ask := range [][]uint64{{0}, {2 << 40}, {4 << 40}, {1 << 40, 3 << 40}, {0, 1 << 40, 2 << 40, 3 << 40, 4 << 40}, {7, 5 << 40}} {
-		found, err := table.Find(t.Context(), ask)
+		var u block.Usage
+		found, err := table.Find(block.WithUsage(t.Context(), &u), ask)
+		if n := u.Gets.Load(); len(ask) == 1 && n != 1 {
+			t.Errorf("%x: %d requests for pages that follow each other", ask, n)
+		}
 		want := 9000 * len(ask)
 		if ask[0] == 7 { // the same as 0 in 48 bits
 			want = 9000
