@@ -61,13 +61,14 @@ func (c *countedSources) subtractCopies(ctx context.Context, own *scannedSource,
 	return nil
 }
 
-// findExemplars goes through a block in the order of its traces. For rates mostly the first batch has all; if
-// the second does not either, the others are asked for ahead.
+// findExemplars goes through a block in the order of its traces. For rates mostly the first batch has all. It
+// may end at any, so it asks ahead for about as many as it has read.
 func (c *countedSources) findExemplars(ctx context.Context, own *scannedSource, of *engine.Metrics) error {
 	ahead := newPrefetch(own.batches[:len(own.all)], of.Reads)
-	for n := 0; n < len(own.all) && of.LacksExemplars(); n++ {
-		if n == 2 {
-			ahead.start(ctx)
+	defer ahead.drop()
+	for n, next := 0, 0; n < len(own.all) && of.LacksExemplars(); n++ {
+		for ; next < min(2*n+1, len(own.all)); next++ {
+			ahead.ask(ctx, next, false)
 		}
 		b := own.batches[n]
 		if err := c.readBatch(ctx, ahead, n, func(ctx context.Context) error { return of.FindExemplars(ctx, b, own.copiedIn(n)) }); err != nil {

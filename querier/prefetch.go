@@ -63,6 +63,13 @@ func (f *prefetch) read(ctx context.Context, n int, look func() error) error {
 	return look()
 }
 
+// drop lets go what was asked for of batches that will not be looked at.
+func (f *prefetch) drop() {
+	for _, b := range f.batches {
+		storage.UsePrefetched(b)()
+	}
+}
+
 func (f *prefetch) ask(ctx context.Context, n int, wait bool) {
 	b, ok := f.batches[n].(storage.Prefetcher)
 	if !ok || f.asked[n].Load() {
