@@ -81,6 +81,7 @@ type tenantState struct {
 	excluded   map[ulid.ULID]*exclusion    // blocks that are not merged now
 	removed    map[ulid.ULID]*removedBlock // blocks that left the list
 	traceIndex traceIndexState
+	medians    map[ulid.ULID]time.Time // of blocks that may be a backlog; for mergeNext alone, without mu
 
 	// In real time, as the ages of lists are.
 	notified     time.Time // when another process was last heard to have changed the list
@@ -181,7 +182,7 @@ func eachTenant(ctx context.Context, ids []tenant.ID, fn func(tenant.ID) error) 
 func (c *Compactor) state(id tenant.ID) *tenantState {
 	w := c.tenants[id]
 	if w == nil {
-		w = &tenantState{changed: c.now(), excluded: map[ulid.ULID]*exclusion{}, removed: map[ulid.ULID]*removedBlock{}}
+		w = &tenantState{changed: c.now(), excluded: map[ulid.ULID]*exclusion{}, removed: map[ulid.ULID]*removedBlock{}, medians: map[ulid.ULID]time.Time{}}
 		c.tenants[id] = w
 	}
 	return w

@@ -2,6 +2,7 @@
 // process with that role; of several on one store each owns some tenants.
 //
 //	merge.go        Plan says which merges a list needs; they are done one at a time
+//	backlog.go      spans of many hours that were stored in one stay apart
 //	retire.go       blocks whose retention has passed leave the list; later their objects go
 //	sweep.go        what crashes have left is deleted
 //	tombstones.go   blocks with deleted traces are written anew without them

@@ -2,6 +2,7 @@ package compactor
 
 import (
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -65,11 +66,24 @@ func (l *lab) compactor(cfg Config) *Compactor {
 // returns them, and what adds it to the list.
 func (l *lab) build(id tenant.ID, requests int) (manifest.Add, map[[32]byte]int) {
 	l.t.Helper()
-	ctx, now := l.t.Context(), uint64(l.now.UnixNano())
+	return l.buildOf(id, l.randomRequests(requests))
+}
+
+func (l *lab) randomRequests(n int) (out [][]byte) {
+	now := uint64(l.now.UnixNano())
 	gen := tracetest.New(rand.New(rand.NewPCG(l.rng.Uint64N(50), 1)), tracetest.Config{Traces: 20, Now: now - now%uint64(time.Hour)})
+	for range n {
+		out = append(out, slices.Clone(gen.Request()))
+	}
+	return out
+}
+
+// buildOf is build for the spans of some requests.
+func (l *lab) buildOf(id tenant.ID, requests [][]byte) (manifest.Add, map[[32]byte]int) {
+	l.t.Helper()
+	ctx, now := l.t.Context(), uint64(l.now.UnixNano())
 	set, spans := columns.New("lab", columns.DefaultOptions()), map[[32]byte]int{}
-	for range requests {
-		b := gen.Request()
+	for _, b := range requests {
 		if _, err := set.Append(b, now); err != nil {
 			l.t.Fatal(err)
 		}
@@ -105,7 +119,13 @@ func (l *lab) commit(id tenant.ID, ops ...manifest.Op) error {
 // add puts a block of random spans into the list.
 func (l *lab) add(id tenant.ID, requests int) ulid.ULID {
 	l.t.Helper()
-	a, spans := l.build(id, requests)
+	return l.addRequests(id, l.randomRequests(requests)...)
+}
+
+// addRequests puts a block of the spans of some requests into the list.
+func (l *lab) addRequests(id tenant.ID, requests ...[]byte) ulid.ULID {
+	l.t.Helper()
+	a, spans := l.buildOf(id, requests)
 	if err := l.commit(id, a); err != nil {
 		l.t.Fatal(err)
 	}

@@ -52,7 +52,7 @@ func (c *Compactor) mergeNext(ctx context.Context, id tenant.ID) (bool, error) {
 		return false, err
 	}
 	excluded, damaged := c.excludedBlocks(id, s)
-	limits := Limits{Now: now, Retention: c.cfg.retention(id), BlockBytes: uint64(c.cfg.BlockBytes), Exclude: excluded}
+	limits := Limits{Now: now, Retention: c.cfg.retention(id), BlockBytes: uint64(c.cfg.BlockBytes), Exclude: excluded, MedianStart: c.medianStarts(ctx, id, s)}
 	jobs := Plan(s, limits)
 	debt := jobs
 	if len(excluded) > len(damaged) { // merges that have failed and will be tried again count as debt too

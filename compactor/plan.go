@@ -21,14 +21,16 @@ type Job struct {
 	MaxSpans uint64
 }
 
-// Limits are what a plan depends on beside the list. Times of spans are not among
-// them: blocks are neighbours if they were stored one after the other, whatever
-// the clocks of clients say.
+// Limits are what a plan depends on beside the list. Blocks are neighbours if they were
+// stored one after the other, whatever the clocks of clients say. Times of spans only
+// keep apart what would be large enough without the other.
 type Limits struct {
 	Now        time.Time          // by the clock of the store, or earlier
 	Retention  time.Duration      // 0: for ever
 	BlockBytes uint64             // of a full output
 	Exclude    map[ulid.ULID]bool // blocks that are left out
+	// MedianStart returns when half of the spans of a block have started, if that is known. It may be nil.
+	MedianStart func(*manifest.Entry) (time.Time, bool)
 }
 
 // window is a stage in the life of blocks: when the time in which they were stored
@@ -61,7 +63,8 @@ const (
 //
 // Spans are rewritten twice where traffic is heavy, and four times at most. From
 // level 2 on a block is left alone once it has a quarter of BlockBytes: in a larger
-// one of a longer time, queries for a short one would have more to read.
+// one of a longer time, queries for a short one would have more to read. For the same
+// reason a backlog is merged by the hours of its spans (backlog.go).
 func Plan(s *manifest.State, l Limits) []Job {
 	p := planner{Limits: l}
 	var blocks []*manifest.Entry
@@ -92,7 +95,15 @@ type planner struct {
 	jobs []Job
 }
 
-func (p *planner) small(e *manifest.Entry) bool { return e.Bytes() < p.BlockBytes/4 }
+// smallBytes is the size from which on a block is not merged with those of another time.
+func (p *planner) smallBytes() uint64 { return p.BlockBytes / 4 }
+
+func (p *planner) small(e *manifest.Entry) bool { return e.Bytes() < p.smallBytes() }
+
+// allSmall reports whether some blocks together are small.
+func (p *planner) allSmall(in []*manifest.Entry) bool {
+	return jobOf(in, 0, p.BlockBytes).Bytes < p.smallBytes()
+}
 
 // each calls plan with the blocks of each window, and whether it is over. It
 // returns the small blocks that are left for longer windows.
@@ -140,10 +151,15 @@ func below(in []*manifest.Entry, level uint8) (out []*manifest.Entry) {
 
 // hour merges all blocks of an hour that is over, and many young ones of another.
 func (p *planner) hour(in []*manifest.Entry, level uint8, over bool) {
-	if over {
-		p.merge(in, level)
-	} else if young := below(in, 1); len(young) >= youngInputs {
-		p.merge(young, 1)
+	if !over {
+		if in, level = below(in, 1), 1; len(in) < youngInputs {
+			return
+		}
+	}
+	for _, part := range p.byHourOfSpans(in, over) {
+		if over || len(part) >= youngInputs || !p.allSmall(part) {
+			p.merge(part, level)
+		}
 	}
 }
 
@@ -152,7 +168,7 @@ func (p *planner) hour(in []*manifest.Entry, level uint8, over bool) {
 func (p *planner) fill(in []*manifest.Entry, level uint8, over bool) {
 	first, size := 0, uint64(0)
 	for i, e := range in {
-		if size += e.Bytes(); size >= p.BlockBytes/4 || i+1-first == maxInputs {
+		if size += e.Bytes(); size >= p.smallBytes() || i+1-first == maxInputs {
 			p.merge(in[first:i+1], level)
 			first, size = i+1, 0
 		}

@@ -27,6 +27,12 @@ func randomWorld(rng *rand.Rand) *world {
 			w.limits.Exclude[e.ID] = true
 		}
 	}
+	if spread := uint64(rng.IntN(3) * 15); spread > 0 { // hours by which spans are late
+		w.limits.MedianStart = func(e *manifest.Entry) (time.Time, bool) {
+			n := uint64(e.ID[15]) * 7
+			return time.Unix(0, e.Committed).Add(-time.Duration(n%spread) * time.Hour), n%11 != 0
+		}
+	}
 	return w
 }
 

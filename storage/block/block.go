@@ -92,6 +92,7 @@ func Write(ctx context.Context, out Output, set *columns.Set, order *columns.Ord
 type (
 	Block          = read.Block
 	Part           = read.Part
+	StartMinutes   = read.StartMinutes
 	Cache          = read.Cache
 	CacheStats     = read.CacheStats
 	CachePartStats = read.CachePartStats

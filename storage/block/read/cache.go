@@ -53,23 +53,24 @@ type cacheKey struct {
 type part uint8
 
 const (
-	partHeader     part = iota // *IndexHeader
-	partIndex                  // *Index without its trace table and statistics
-	partTraceIDs               // []trace.ID
-	partTraces                 // *traces
-	partTraceRows              // []uint32, see traceList
-	partTraceTimes             // *traceTimes
-	partTraceEnds              // []uint64, by first row group, see Block.over
-	partOperations             // []OperationStats
-	partMinutes                // *spanMinutes
-	partLinkEnds               // *index.LinkEnds
-	partBloom                  // *bloom.Filter, by shard
-	partShard                  // *BloomTail, by shard
-	partRowGroup               // []byte, by row group: its bytes in data.parquet
-	partDict                   // *values, by row group and column
-	partVector                 // *Vector, by row group and column
-	partTree                   // *storage.Tree, by row group
-	partShapes                 // *shapeRows, by row group
+	partHeader       part = iota // *IndexHeader
+	partIndex                    // *Index without its trace table and statistics
+	partTraceIDs                 // []trace.ID
+	partTraces                   // *traces
+	partTraceRows                // []uint32, see traceList
+	partTraceTimes               // *traceTimes
+	partTraceEnds                // []uint64, by first row group, see Block.over
+	partOperations               // []OperationStats
+	partMinutes                  // *spanMinutes
+	partStartMinutes             // *StartMinutes
+	partLinkEnds                 // *index.LinkEnds
+	partBloom                    // *bloom.Filter, by shard
+	partShard                    // *BloomTail, by shard
+	partRowGroup                 // []byte, by row group: its bytes in data.parquet
+	partDict                     // *values, by row group and column
+	partVector                   // *Vector, by row group and column
+	partTree                     // *storage.Tree, by row group
+	partShapes                   // *shapeRows, by row group
 	numParts
 )
 
@@ -84,7 +85,7 @@ const (
 )
 
 var (
-	partitionOf = [numParts]partition{partHeader: partitionIndex, partIndex: partitionIndex, partTraceIDs: partitionIndex, partTraces: partitionIndex, partTraceRows: partitionIndex, partTraceTimes: partitionIndex, partTraceEnds: partitionIndex, partOperations: partitionIndex, partMinutes: partitionIndex, partLinkEnds: partitionIndex,
+	partitionOf = [numParts]partition{partHeader: partitionIndex, partIndex: partitionIndex, partTraceIDs: partitionIndex, partTraces: partitionIndex, partTraceRows: partitionIndex, partTraceTimes: partitionIndex, partTraceEnds: partitionIndex, partOperations: partitionIndex, partMinutes: partitionIndex, partStartMinutes: partitionIndex, partLinkEnds: partitionIndex,
 		partBloom: partitionLookup, partShard: partitionLookup, partRowGroup: partitionColumns, partDict: partitionColumns, partVector: partitionColumns, partTree: partitionColumns, partShapes: partitionColumns}
 	// partitionShares are in eighths of the budget. Filters take 2 bytes a trace, what
 	// searches need beside columns 70, and a column up to 8 a span.
@@ -92,7 +93,7 @@ var (
 )
 
 func (p part) String() string {
-	return [numParts]string{"index_header", "index", "trace_ids", "traces", "trace_rows", "trace_times", "trace_ends", "operations", "minutes", "link_ends", "bloom", "shard", "row_group", "dictionary", "column", "tree", "shapes"}[p]
+	return [numParts]string{"index_header", "index", "trace_ids", "traces", "trace_rows", "trace_times", "trace_ends", "operations", "minutes", "start_minutes", "link_ends", "bloom", "shard", "row_group", "dictionary", "column", "tree", "shapes"}[p]
 }
 
 type cacheEntry struct {

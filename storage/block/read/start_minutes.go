@@ -1,0 +1,75 @@
+package read
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/block/index"
+	"github.com/clewtrace/clew/storage/block/object"
+)
+
+// StartMinutes are the minutes in which the spans of a block start. Its bounds say less: one span of
+// another time moves them.
+type StartMinutes struct {
+	minutes []uint32 // since the epoch, ascending
+	median  uint32
+}
+
+// Median returns the minute up to which half of the spans have started.
+func (s *StartMinutes) Median() time.Time { return time.Unix(60*int64(s.median), 0) }
+
+// AnyWithin reports whether one of the minutes is in a time, wholly or in part.
+func (s *StartMinutes) AnyWithin(t storage.TimeRange) bool {
+	const minute = uint64(time.Minute)
+	i, _ := slices.BinarySearch(s.minutes, uint32(t.Start/minute))
+	return i < len(s.minutes) && uint64(s.minutes[i]) <= (t.End-1)/minute // the largest number if there is no end
+}
+
+// StartMinutes reads one section of the index. It counts all spans, also those out of window.
+func (b *Block) StartMinutes(ctx context.Context) (*StartMinutes, error) {
+	s, err := load(ctx, b.cache, b.key(partStartMinutes, 0, 0), func() (s *StartMinutes, cost int64, err error) {
+		const want = 1 << index.SectionOperations
+		raw, err := b.Sections(ctx, want)
+		if err != nil {
+			return nil, 0, err
+		}
+		err = withSlot(ctx, func() error {
+			x, err := raw.Decode(want)
+			if err == nil {
+				s, err = startMinutesOf(x.Operations, b.meta.Rows)
+			}
+			return err
+		})
+		if err != nil {
+			return nil, 0, err
+		}
+		return s, 64 + 4*int64(cap(s.minutes)), nil
+	})
+	if err != nil {
+		return nil, b.IndexError(err)
+	}
+	return s, nil
+}
+
+func startMinutesOf(operations []index.OperationStats, rows uint64) (*StartMinutes, error) {
+	spans := map[uint32]uint64{}
+	for i := range operations {
+		for _, m := range operations[i].Minutes {
+			spans[m.Minute] += uint64(m.Spans)
+		}
+	}
+	s, sum := &StartMinutes{minutes: slices.Sorted(maps.Keys(spans))}, uint64(0)
+	for _, minute := range s.minutes {
+		if 2*sum < rows {
+			s.median = minute
+		}
+		sum += spans[minute]
+	}
+	if sum != rows {
+		return nil, object.Corruptf("operations have %d spans: %s says %d", sum, object.Meta, rows)
+	}
+	return s, nil
+}
