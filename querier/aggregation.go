@@ -76,7 +76,10 @@ const concurrentBatches = 8
 
 func (a *aggregation[A]) run(ctx context.Context, within storage.TimeRange) error {
 	if a.forks.from = a.total; a.order == nil {
-		a.order = a.plan.inRange(within)
+		var err error
+		if a.order, err = a.plan.withSpansIn(ctx, within); err != nil {
+			return err
+		}
 	}
 	for _, i := range a.order {
 		a.finished.sourcePending(i, &a.plan.sources[i].bounds)

@@ -78,7 +78,11 @@ func (q *Querier) countMetrics(ctx context.Context, id tenant.ID, req *traceql.M
 	trusting := m.TrustingRoots()
 	return q.withPlan(ctx, id, "metrics", func(ctx context.Context, p *plan) error {
 		p.shard = req.Shard
-		counts, m := &metricsAggregation{plan: p, scan: newColumnScan(p, req.Explain), order: p.inRange(m.Within())}, m
+		order, err := p.withSpansIn(ctx, m.Within())
+		if err != nil {
+			return err
+		}
+		counts, m := &metricsAggregation{plan: p, scan: newColumnScan(p, req.Explain), order: order}, m
 		if trusting != nil && q.counts != nil && len(counts.order) > 0 {
 			hold, err := counts.scan.rootsHold(ctx, m.Within())
 			if err != nil {
@@ -100,7 +104,6 @@ func (q *Querier) countMetrics(ctx context.Context, id tenant.ID, req *traceql.M
 			counts.finished = newFinishedPoints(m)
 			counts.onProgress(ctx, func() error { return answer(ctx, counts, false) })
 		}
-		var err error
 		if roots != nil {
 			counts, err = countCompared(ctx, counts, m, roots)
 		} else {

@@ -96,7 +96,10 @@ func (s *search) run(ctx context.Context, within storage.TimeRange) ([]candidate
 		return nil, nil
 	}
 	p := s.plan
-	unread := p.inRange(within)
+	unread, err := p.withSpansIn(ctx, within)
+	if err != nil {
+		return nil, err
+	}
 	p.askTraceIndex(ctx)
 	p.askCopiesTables(ctx)
 	var pending []candidate // matches of which the other fragments are not known
