@@ -35,6 +35,10 @@ func (q *Querier) Minutes(ctx context.Context, id tenant.ID, req *minutes.Reques
 	var err error
 	out.Completeness, err = q.withPlan(ctx, id, "minutes", func(ctx context.Context, p *plan) (err error) {
 		c := newMinuteCount(p, req)
+		if c.without, err = p.withoutSpansIn(ctx, c.order, req.Within()); err != nil {
+			return err
+		}
+		c.order = p.prune(c.order, c.without)
 		if req.Exemplars > 0 {
 			out.Exemplars, err = c.exemplars(ctx)
 		} else if err = c.run(ctx); err == nil {
@@ -55,6 +59,8 @@ type minuteCount struct {
 	scan  *columnScan
 	req   *minutes.Request
 	order []int32 // the sources with spans of its time
+	// without are sources that have no span of its time, although their bounds say that they may.
+	without map[int32]bool
 	pieces
 
 	mu      sync.Mutex

@@ -90,7 +90,9 @@ func (c *minuteCount) setsInRange(i int32) (out []*spanSet) {
 	return out
 }
 
-func (c *minuteCount) inRange(set *spanSet) bool { return c.overlaps(set.starts) }
+func (c *minuteCount) inRange(set *spanSet) bool {
+	return c.overlaps(set.starts) && !c.without[set.source]
+}
 
 // overlaps reports whether a time has a minute of the request.
 func (c *minuteCount) overlaps(e extent) bool {

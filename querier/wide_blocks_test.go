@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/testseed"
@@ -55,6 +56,10 @@ func TestWideBlocks(t *testing.T) {
 		}
 		if counted != spans || m.SourcesRead != needed || m.SourcesPruned != count-needed {
 			t.Fatalf("[%d, %d): %d spans in %d blocks, %d not needed; want %d in %d", from, to, counted, m.SourcesRead, m.SourcesPruned, spans, needed)
+		}
+		req := &minutes.Request{From: minutes.OfNanos(from), To: minutes.OfNanos(to-1) + 1, Step: 1, Subject: pick(rng, minutes.Operations, minutes.Edges)}
+		if a, err := q.Minutes(t.Context(), tenant.Single, req); err != nil || !a.Completeness.Complete() || a.Completeness.SourcesRead != needed {
+			t.Fatalf("[%d, %d): minutes %+v, want those of %d blocks: %v", from, to, a, needed, err)
 		}
 		found, err := q.SearchTraceQL(t.Context(), tenant.Single, &traceql.SearchRequest{Query: parse(t, `{ duration > 1ns }`), Start: from, End: to, Limit: 1000})
 		if err != nil || !found.Complete() || len(found.Traces) != spans || found.SourcesRead != needed {
