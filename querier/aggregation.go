@@ -77,7 +77,7 @@ const concurrentBatches = 8
 func (a *aggregation[A]) run(ctx context.Context, within storage.TimeRange) error {
 	if a.forks.from = a.total; a.order == nil {
 		var err error
-		if a.order, err = a.plan.withSpansIn(ctx, within); err != nil {
+		if a.order, err = a.plan.withSpansIn(ctx, within, mayLack); err != nil {
 			return err
 		}
 	}

@@ -22,7 +22,7 @@ type comparedSources struct {
 func (c *comparedSources) key(i int32) (key countsKey, from uint64, ok bool) {
 	p := c.scan.plan
 	s := &p.sources[i]
-	from, to, ok := c.query.ComparedIn(&s.bounds)
+	from, to, ok := c.query.ComparedIn(s.boundsIn(c.query.Within()))
 	if !ok || s.entry == nil || c.off.Load() {
 		return key, 0, false
 	}

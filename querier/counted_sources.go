@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
+	"hash/maphash"
 	"slices"
 	"strings"
 	"sync"
@@ -82,12 +83,16 @@ func (c *countedSources) apart(i int32) (*engine.Metrics, bool) {
 	if c.off.Load() || s.entry == nil {
 		return nil, false
 	}
-	return c.query.OfSource(&s.bounds, c.cache.largest()), true
+	return c.query.OfSource(s.boundsIn(c.query.Within()), c.cache.largest()), true
 }
 
 func (c *countedSources) key(i int32, apart *engine.Metrics) countsKey {
 	s := &c.scan.plan.sources[i]
-	return countsKey{tenant: c.scan.plan.listOf(s.entry).tenant, partKey: partKey{s.entry.ID, s.outOfWindow}, query: c.queryKey(apart.SourceStep())}
+	key := countsKey{tenant: c.scan.plan.listOf(s.entry).tenant, partKey: partKey{s.entry.ID, s.outOfWindow}, query: c.queryKey(apart.SourceStep())}
+	if apart.SourceStep() == 0 { // no points tell which of its spans were counted
+		key.piece.depends = maphash.Comparable(digestSeed, startsOf(s.boundsIn(c.query.Within())))
+	}
+	return key
 }
 
 // find implements sourceMemory.

@@ -78,7 +78,7 @@ func (q *Querier) countMetrics(ctx context.Context, id tenant.ID, req *traceql.M
 	trusting := m.TrustingRoots()
 	return q.withPlan(ctx, id, "metrics", func(ctx context.Context, p *plan) error {
 		p.shard = req.Shard
-		order, err := p.withSpansIn(ctx, m.Within())
+		order, err := p.withSpansIn(ctx, m.Within(), isCut) // see boundsIn
 		if err != nil {
 			return err
 		}

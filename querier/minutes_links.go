@@ -187,12 +187,10 @@ func (c *minuteCount) findLinked(ctx context.Context, links *minutes.Links, live
 			}
 		}
 	}
-	sources := slices.Sorted(maps.Keys(starts))
-	without, err := c.plan.withoutSpansIn(ctx, sources, storage.TimeRange{Start: reach.from, End: reach.to + 1}) // 0 if there is no end
+	sources, err := c.plan.keepWithSpansIn(ctx, slices.Sorted(maps.Keys(starts)), storage.TimeRange{Start: reach.from, End: reach.to + 1}, mayLack)
 	if err != nil {
 		return err
 	}
-	sources = slices.DeleteFunc(sources, func(i int32) bool { return without[i] })
 	return c.plan.readSources(ctx, sources, func(ctx context.Context, k int, s storage.Source) error {
 		return c.findIn(ctx, links, sources[k], s, starts[sources[k]])
 	})

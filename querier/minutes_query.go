@@ -34,11 +34,11 @@ func (q *Querier) Minutes(ctx context.Context, id tenant.ID, req *minutes.Reques
 	}
 	var err error
 	out.Completeness, err = q.withPlan(ctx, id, "minutes", func(ctx context.Context, p *plan) (err error) {
-		c := newMinuteCount(p, req)
-		if c.without, err = p.withoutSpansIn(ctx, c.order, req.Within()); err != nil {
+		order, err := p.withSpansIn(ctx, req.Within(), mayLack)
+		if err != nil {
 			return err
 		}
-		c.order = p.prune(c.order, c.without)
+		c := newMinuteCount(p, req, order)
 		if req.Exemplars > 0 {
 			out.Exemplars, err = c.exemplars(ctx)
 		} else if err = c.run(ctx); err == nil {
@@ -59,8 +59,6 @@ type minuteCount struct {
 	scan  *columnScan
 	req   *minutes.Request
 	order []int32 // the sources with spans of its time
-	// without are sources that have no span of its time, although their bounds say that they may.
-	without map[int32]bool
 	pieces
 
 	mu      sync.Mutex
@@ -68,8 +66,8 @@ type minuteCount struct {
 	charged int64 // memory that was charged for it
 }
 
-func newMinuteCount(p *plan, req *minutes.Request) *minuteCount {
-	return &minuteCount{plan: p, scan: newColumnScan(p, req.Explain), req: req, order: p.inRange(req.Within()), pieces: newPieces(p, req)}
+func newMinuteCount(p *plan, req *minutes.Request, order []int32) *minuteCount {
+	return &minuteCount{plan: p, scan: newColumnScan(p, req.Explain), req: req, order: order, pieces: newPieces(p, req)}
 }
 
 // run counts. Corrections take away what a source has counted, so they must go by the same sources: if one

@@ -91,7 +91,7 @@ func (c *minuteCount) setsInRange(i int32) (out []*spanSet) {
 }
 
 func (c *minuteCount) inRange(set *spanSet) bool {
-	return c.overlaps(set.starts) && !c.without[set.source]
+	return c.overlaps(set.starts) && !c.plan.sources[set.source].lacks(c.req.Within())
 }
 
 // overlaps reports whether a time has a minute of the request.

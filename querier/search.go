@@ -96,7 +96,7 @@ func (s *search) run(ctx context.Context, within storage.TimeRange) ([]candidate
 		return nil, nil
 	}
 	p := s.plan
-	unread, err := p.withSpansIn(ctx, within)
+	unread, err := p.withSpansIn(ctx, within, mayLack)
 	if err != nil {
 		return nil, err
 	}

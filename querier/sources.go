@@ -28,9 +28,10 @@ type source struct {
 	failed         bool
 
 	// Of searches.
-	matchLimit  int    // how many matches it was asked for; 0: none yet
-	hasMore     bool   // it had more of them
-	oldestMatch uint64 // none of these starts after it
+	matchLimit  int                 // how many matches it was asked for; 0: none yet
+	hasMore     bool                // it had more of them
+	oldestMatch uint64              // none of these starts after it
+	minutes     *block.StartMinutes // of a wide block, if it was asked
 }
 
 // bits is a set of numbers.

@@ -102,7 +102,7 @@ func (s *splitCounts) divide(ctx context.Context, list []candidate) (grouped, re
 func (s *splitCounts) place(t *candidate, sources []int32) bool {
 	type where struct {
 		partKey
-		inTime bool
+		starts extent // of its spans in the time of the query, if it has any
 	}
 	blocks, starts := uint64(0), extent{from: ^uint64(0)}
 	for _, i := range sources {
@@ -110,10 +110,12 @@ func (s *splitCounts) place(t *candidate, sources []int32) bool {
 		if of.entry == nil || of.failed {
 			return false
 		}
-		inTime := of.bounds.MaxStart >= s.within.Start && of.bounds.MinStart < s.within.End
-		if blocks += maphash.Comparable(digestSeed, where{partKey{of.entry.ID, of.outOfWindow}, inTime}); inTime {
-			starts = starts.with(startsOf(&of.bounds))
+		in := where{partKey: partKey{of.entry.ID, of.outOfWindow}}
+		if of.bounds.MaxStart >= s.within.Start && of.bounds.MinStart < s.within.End && !of.lacks(s.within) {
+			in.starts = startsOf(of.boundsIn(s.within))
+			starts = starts.with(in.starts)
 		}
+		blocks += maphash.Comparable(digestSeed, in)
 	}
 	if t.group = edgeGroup; starts.from >= s.within.Start && starts.to < s.within.End {
 		t.group = uint8(starts.to/s.width - s.within.Start/s.width)

@@ -3,50 +3,82 @@ package querier
 import (
 	"context"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
 )
 
-// wideBlock is from how much time between its first and its last span on a block may have long gaps. One that
-// is days late is enough for that, or one of Clew's own beside old ones that are loaded.
-const wideBlock = 2 * time.Hour
+// One span that is days late stretches the bounds of a block, and so does one of Clew's own beside old ones
+// that are loaded. Its index tells in which minutes it really has spans.
 
-// withSpansIn is inRange without the sources that withoutSpansIn names.
-func (p *plan) withSpansIn(ctx context.Context, within storage.TimeRange) ([]int32, error) {
-	order := p.inRange(within)
-	without, err := p.withoutSpansIn(ctx, order, within)
-	return p.prune(order, without), err
+const (
+	// wideBlock is from how much time between its first and its last span on a block is asked for them.
+	wideBlock = uint64(2 * time.Hour)
+	// clearGap is how far from an end of a query's time the spans of a block must be that it is taken to
+	// lie within. One that is nearer may be cut at the next refresh, and is better remembered as such.
+	clearGap = uint64(10 * time.Minute)
+)
+
+// mayLack reports whether a block may have no span of a time that its bounds overlap.
+func mayLack(b *storage.Bounds, t storage.TimeRange) bool {
+	return b.MinStart < t.Start && b.MaxStart > t.End-1
 }
 
-// prune takes some sources out of a list of those that are to be read.
-func (p *plan) prune(order []int32, without map[int32]bool) []int32 {
-	p.completeness.SourcesPruned += len(without)
-	return slices.DeleteFunc(order, func(i int32) bool { return without[i] })
+// isCut reports whether a block has spans before or behind a time.
+func isCut(b *storage.Bounds, t storage.TimeRange) bool {
+	return b.MinStart < t.Start || b.MaxStart > t.End-1
 }
 
-// withoutSpansIn returns those of some sources whose index says that they have no span of a time. Only wide blocks
-// are asked, and only if the time lies between their first span and their last.
-func (p *plan) withoutSpansIn(ctx context.Context, sources []int32, within storage.TimeRange) (map[int32]bool, error) {
+// withSpansIn is inRange without wide blocks that have no span of the time. Those are asked for which worth
+// holds.
+func (p *plan) withSpansIn(ctx context.Context, t storage.TimeRange, worth func(*storage.Bounds, storage.TimeRange) bool) ([]int32, error) {
+	order := p.inRange(t)
+	left, err := p.keepWithSpansIn(ctx, order, t, worth)
+	p.completeness.SourcesPruned += len(order) - len(left)
+	return left, err
+}
+
+// keepWithSpansIn does the same to some sources, in place.
+func (p *plan) keepWithSpansIn(ctx context.Context, sources []int32, t storage.TimeRange, worth func(*storage.Bounds, storage.TimeRange) bool) ([]int32, error) {
 	var wide []int32
 	for _, i := range sources {
-		s := &p.sources[i]
-		if b := &s.bounds; s.entry != nil && b.MaxStart-b.MinStart > uint64(wideBlock) && b.MinStart < within.Start && b.MaxStart > within.End-1 {
+		if s := &p.sources[i]; s.entry != nil && s.minutes == nil && s.bounds.MaxStart-s.bounds.MinStart > wideBlock && worth(&s.bounds, t) {
 			wide = append(wide, i)
 		}
 	}
-	var mu sync.Mutex
-	without := map[int32]bool{}
 	err := p.readSomeAtOnce(ctx, wide, p.querier.cfg.Concurrency, func(ctx context.Context, k int, s storage.Source) error {
-		// After an error the block stays: the query may not need it, or this part of its index.
-		if minutes, err := s.(*block.Part).Block().StartMinutes(ctx); err == nil && !minutes.AnyWithin(within) {
-			mu.Lock()
-			defer mu.Unlock()
-			without[wide[k]] = true
-		}
+		// After an error its bounds hold: the query may not need the block, or this part of its index.
+		p.sources[wide[k]].minutes, _ = s.(*block.Part).Block().StartMinutes(ctx)
 		return nil
 	})
-	return without, err
+	return slices.DeleteFunc(sources, func(i int32) bool { return p.sources[i].lacks(t) }), err
+}
+
+// lacks reports whether the index of a block was asked, and says that it has no span of a time.
+func (s *source) lacks(t storage.TimeRange) bool {
+	if s.minutes == nil {
+		return false
+	}
+	_, _, ok := s.minutes.Within(t)
+	return !ok
+}
+
+// boundsIn returns bounds that hold for those spans of a source that start within a time.
+func (s *source) boundsIn(t storage.TimeRange) *storage.Bounds {
+	if s.minutes == nil {
+		return &s.bounds
+	}
+	b := s.bounds
+	first, last, ok := s.minutes.Within(t)
+	if !ok || first > b.MaxStart || last < b.MinStart { // they are of the block's other part
+		return &b
+	}
+	if b.MinStart < t.Start && first > t.Start && first-t.Start >= clearGap {
+		b.MinStart = first
+	}
+	if end := t.End - 1; b.MaxStart > end && last < end && end-last >= clearGap {
+		b.MaxStart = last
+	}
+	return &b
 }

@@ -2,6 +2,7 @@ package querier_test
 
 import (
 	"math/rand/v2"
+	"strings"
 	"testing"
 	"time"
 
@@ -64,6 +65,78 @@ func TestWideBlocks(t *testing.T) {
 		found, err := q.SearchTraceQL(t.Context(), tenant.Single, &traceql.SearchRequest{Query: parse(t, `{ duration > 1ns }`), Start: from, End: to, Limit: 1000})
 		if err != nil || !found.Complete() || len(found.Traces) != spans || found.SourcesRead != needed {
 			t.Fatalf("[%d, %d): found %+v, want %d traces in %d blocks: %v", from, to, found, spans, needed, err)
+		}
+	}
+}
+
+// wideFleet has blocks of 20 minutes, whose traces go on in others. Each has a span from before all, and one from
+// behind them; with strays also some of any time.
+func wideFleet(t *testing.T, rng *rand.Rand, blocks *memoryBlocks, count int, strays bool) {
+	fleet := &pausingFleet{rng: rng}
+	for n := range count {
+		var spans []*oSpan
+		for _, fleet.minute = range []int{20 * n, 20*n + 7, 20*n + 19} {
+			spans = append(spans, fleet.spans(8, 3)...)
+		}
+		others := []int{-300, 20*count + 300}
+		if strays {
+			others = append(others, rng.IntN(20*count), rng.IntN(20*count))
+		}
+		for k, minute := range others {
+			start := uint64(int64(base) + int64(minute)*60e9 + rng.Int64N(60e9))
+			spans = append(spans, &oSpan{trace: [16]byte{0xff, byte(n), byte(k)}, id: [8]byte{7: 1}, service: "a", name: "get", start: start, end: start + 5})
+		}
+		blocks.write(t, rng, setOf(t, encode(t, spans)))
+	}
+}
+
+// TestRefreshedWideBlocks compares answers over times that move and jump with those of a querier that remembers nothing.
+func TestRefreshedWideBlocks(t *testing.T) {
+	seed := testseed.New(t)
+	queries := append([]string{`{ } | count_over_time()`, `{ duration > 1ns } | rate() by (name)`, `{ } | compare({ name = "get" })`}, wholeTracePanels...)
+	for round := range shorter(2*len(queries), 4) {
+		rng := rand.New(rand.NewPCG(seed, uint64(round)))
+		d := &dashboard{t: t, rng: rng, live: new(changingSets), blocks: newMemoryBlocks(newCache(t, rng))}
+		d.remembers, d.forgetful = newQuerier(d.live, d.blocks), newForgetful(d.live, d.blocks)
+		wideFleet(t, rng, d.blocks, 8, true)
+		req := traceql.MetricsRequest{Query: parse(t, queries[round%len(queries)]), Step: uint64(pick(rng, 4*time.Minute, time.Hour)), Instant: round/len(queries) != 1, Explain: true}
+		for range 25 {
+			if req.End == 0 || rng.IntN(2) == 0 {
+				req.End = base + uint64(10+rng.IntN(200))*60e9
+				req.Start = req.End - uint64(10+rng.IntN(240))*60e9
+			}
+			req.Start, req.End = req.Start+50e9, req.End+50e9
+			want, _ := d.text(t.Context(), d.forgetful, &req)
+			if got, complete := d.text(t.Context(), d.remembers, &req); got != want || !complete {
+				t.Fatalf("%s from %d to %d by %v, instant: %v:\n%s\nwant\n%s", req.Query, req.Start, req.End, time.Duration(req.Step), req.Instant, got, want)
+			}
+		}
+	}
+}
+
+// TestRefreshOfWideBlocksCountsNone: a few spans before and behind the time of a query do not put a block at its ends.
+func TestRefreshOfWideBlocksCountsNone(t *testing.T) {
+	const count = 8
+	for _, query := range wholeTracePanels {
+		rng, blocks := rand.New(rand.NewPCG(1, 1)), newMemoryBlocks(nil)
+		wideFleet(t, rng, blocks, count, false)
+		q := newQuerier(sets(nil), blocks)
+		for moved, want := range []int{count, 0, 0} {
+			start := base + uint64(moved)*60e9 - 30*60e9
+			a, err := q.QueryMetrics(t.Context(), tenant.Single, &traceql.MetricsRequest{Query: parse(t, query), Start: start, End: start + (20*count+90)*60e9, Step: 60e9, Explain: true})
+			if err != nil {
+				t.Fatal(err)
+			}
+			counted, joined := 0, false
+			for _, s := range a.Plan {
+				if s.Step == "count" {
+					counted++
+				}
+				joined = joined || strings.Contains(s.Step, "several sources")
+			}
+			if counted != want || joined != (want > 0) {
+				t.Errorf("%s, moved by %d minutes: %d blocks are counted, want %d; traces are joined: %t", query, moved, counted, want, joined)
+			}
 		}
 	}
 }

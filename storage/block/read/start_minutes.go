@@ -3,6 +3,7 @@ package read
 import (
 	"context"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -21,11 +22,17 @@ type StartMinutes struct {
 // Median returns the minute up to which half of the spans have started.
 func (s *StartMinutes) Median() time.Time { return time.Unix(60*int64(s.median), 0) }
 
-// AnyWithin reports whether one of the minutes is in a time, wholly or in part.
-func (s *StartMinutes) AnyWithin(t storage.TimeRange) bool {
+// Within returns the first and the last nanosecond of those minutes that are in a time, wholly or in part. ok is
+// false if none is.
+func (s *StartMinutes) Within(t storage.TimeRange) (first, last uint64, ok bool) {
 	const minute = uint64(time.Minute)
-	i, _ := slices.BinarySearch(s.minutes, uint32(t.Start/minute))
-	return i < len(s.minutes) && uint64(s.minutes[i]) <= (t.End-1)/minute // the largest number if there is no end
+	from, _ := slices.BinarySearch(s.minutes, uint32(t.Start/minute))
+	to, _ := slices.BinarySearch(s.minutes, uint32((t.End-1)/minute)+1) // the largest number if there is no end
+	if from >= to {
+		return 0, 0, false
+	}
+	last = uint64(s.minutes[to-1]) * minute
+	return uint64(s.minutes[from]) * minute, last + min(minute-1, math.MaxUint64-last), true
 }
 
 // StartMinutes reads one section of the index. It counts all spans, also those out of window.
