@@ -96,7 +96,7 @@ func (s *search) run(ctx context.Context, within storage.TimeRange) ([]candidate
 		return nil, nil
 	}
 	p := s.plan
-	unread, err := p.withSpansIn(ctx, within, mayLack)
+	unread, err := p.toSearch(ctx, within)
 	if err != nil {
 		return nil, err
 	}

@@ -62,10 +62,14 @@ func (p *plan) inRange(within storage.TimeRange) []int32 {
 			p.completeness.SourcesPruned++
 		}
 	}
+	p.sortNewestFirst(order)
+	return order
+}
+
+func (p *plan) sortNewestFirst(order []int32) {
 	slices.SortStableFunc(order, func(a, b int32) int {
 		return cmp.Compare(p.sources[b].bounds.MaxTraceStart, p.sources[a].bounds.MaxTraceStart)
 	})
-	return order
 }
 
 // sourcesSearched is how many sources were read so far.

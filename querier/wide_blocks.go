@@ -39,7 +39,21 @@ func (p *plan) withSpansIn(ctx context.Context, t storage.TimeRange, worth func(
 	return left, err
 }
 
-// keepWithSpansIn does the same to some sources, in place.
+// toSearch is withSpansIn for a search, which stops when no source is left that can have a newer trace. Traces
+// that begin behind its time are none of these, so MaxTraceStart of wide blocks is lowered.
+func (p *plan) toSearch(ctx context.Context, t storage.TimeRange) ([]int32, error) {
+	order, err := p.withSpansIn(ctx, t, func(b *storage.Bounds, t storage.TimeRange) bool { return b.MaxStart > t.End-1 })
+	for _, i := range order {
+		if s := &p.sources[i]; s.minutes != nil {
+			_, last, _ := s.minutes.Within(t)
+			s.bounds.MaxTraceStart = min(s.bounds.MaxTraceStart, last)
+		}
+	}
+	p.sortNewestFirst(order)
+	return order, err
+}
+
+// keepWithSpansIn is withSpansIn of some sources, in place.
 func (p *plan) keepWithSpansIn(ctx context.Context, sources []int32, t storage.TimeRange, worth func(*storage.Bounds, storage.TimeRange) bool) ([]int32, error) {
 	var wide []int32
 	for _, i := range sources {

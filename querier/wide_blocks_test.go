@@ -2,6 +2,7 @@ package querier_test
 
 import (
 	"math/rand/v2"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -66,6 +67,25 @@ func TestWideBlocks(t *testing.T) {
 		if err != nil || !found.Complete() || len(found.Traces) != spans || found.SourcesRead != needed {
 			t.Fatalf("[%d, %d): found %+v, want %d traces in %d blocks: %v", from, to, found, spans, needed, err)
 		}
+	}
+}
+
+// TestSearchOfWideBlocksStops: newer spans behind the time of a search do not have all blocks read.
+func TestSearchOfWideBlocksStops(t *testing.T) {
+	const count = 16
+	rng, blocks := rand.New(rand.NewPCG(testseed.New(t), 1)), newMemoryBlocks(nil)
+	wideFleet(t, rng, blocks, count, false)
+	q := newQuerier(sets(nil), blocks)
+	search := func(limit int) *traceql.SearchAnswer {
+		a, err := q.SearchTraceQL(t.Context(), tenant.Single, &traceql.SearchRequest{Query: parse(t, `{ }`), Start: base, End: base + 20*count*60e9, Limit: limit})
+		if err != nil || !a.Complete() {
+			t.Fatal(a, err)
+		}
+		return a
+	}
+	few, all := search(2), search(1000)
+	if few.SourcesRead > count/2 || all.SourcesRead != count || !reflect.DeepEqual(few.Traces, all.Traces[:2]) {
+		t.Errorf("%d blocks are read for 2 traces, %d for all; found %+v, want %+v", few.SourcesRead, all.SourcesRead, few.Traces, all.Traces[:2])
 	}
 }
 
