@@ -26,12 +26,12 @@ type source struct {
 	entry          *manifest.Entry // of a block of the list, else nil
 	outOfWindow    bool
 	failed         bool
+	minutes        *block.StartMinutes // of a wide block, if it was asked
 
 	// Of searches.
-	matchLimit  int                 // how many matches it was asked for; 0: none yet
-	hasMore     bool                // it had more of them
-	oldestMatch uint64              // none of these starts after it
-	minutes     *block.StartMinutes // of a wide block, if it was asked
+	matchLimit  int    // how many matches it was asked for; 0: none yet
+	hasMore     bool   // it had more of them
+	oldestMatch uint64 // none of these starts after it
 }
 
 // bits is a set of numbers.
