@@ -107,9 +107,10 @@ func (d *day) settle() error {
 	if err := s.flush(d.l.ctx); err != nil {
 		return err
 	}
+	planned := time.Now().Add(3 * time.Second) // before the compactor's first look no blocks wait to be merged
 	err = s.waitFor(d.l.ctx, "merge blocks", time.Hour, time.Second, func() bool {
 		v, err := s.metrics()
-		return err == nil && v[blocksListed] > 0 && v[blocksToMerge] == 0 && d.compared()
+		return err == nil && time.Now().After(planned) && v[blocksListed] > 0 && v[blocksToMerge] == 0 && d.compared()
 	})
 	if err != nil {
 		return err
