@@ -25,6 +25,8 @@ type MetricsOptions struct {
 type Metrics struct {
 	query  *metricsQuery
 	counts []counter // one for each of query.pipelines
+
+	searched searchedPart // of a source
 }
 
 // metricsQuery is what does not change while spans are counted.
@@ -179,7 +181,7 @@ func (m *Metrics) Steps() traceql.Steps { return m.query.steps }
 
 // Fork returns the same query with nothing counted.
 func (m *Metrics) Fork() *Metrics {
-	out := &Metrics{m.query, make([]counter, len(m.query.pipelines))}
+	out := &Metrics{query: m.query, counts: make([]counter, len(m.query.pipelines))}
 	for i, p := range m.query.pipelines {
 		out.counts[i] = p.counter()
 	}

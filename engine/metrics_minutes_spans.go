@@ -10,7 +10,7 @@ import (
 
 // The minutes of a source count its copies of other sources' spans too, and name no exemplars. Both takes
 // few of its spans: the copies, and the traces with the smallest IDs, which come first in a block. Exemplars
-// of rare series lie anywhere: see lackingExemplars.
+// of rare series lie anywhere: see lackingExemplars and WantedExemplars.
 
 // pass says what seriesCounter.count does with spans.
 type pass uint8
@@ -25,10 +25,10 @@ const (
 func (m *Metrics) MostlyByMinutes() bool { return m.query.countsByMinutes() }
 
 // NeedsFewSpans reports whether the minutes answer, and exemplars are likely to be among the first spans of a
-// block. Those of rare operations and of rare durations are not.
+// block. Those of rare operations are not, nor those of the rare durations that a histogram shows.
 func (m *Metrics) NeedsFewSpans() bool {
 	hasRare := func(p *metricsPipeline) bool {
-		return p.inBuckets() || slices.ContainsFunc(p.By, func(f *traceql.Field) bool { return f.Intrinsic == traceql.SpanName })
+		return p.Func == traceql.HistogramOverTime || slices.ContainsFunc(p.By, func(f *traceql.Field) bool { return f.Intrinsic == traceql.SpanName })
 	}
 	return m.ByMinutes() || m.MostlyByMinutes() && !slices.ContainsFunc(m.query.pipelines, hasRare)
 }

@@ -36,12 +36,7 @@ func (t *seriesCounter) quantileSeries(ctx context.Context) ([]denseSeries, erro
 	check := storage.NewCancelCheck(ctx)
 	var out []denseSeries
 	for g := range t.groups {
-		var buckets []int // places of series, by size of values
-		for _, s := range t.buckets[g] {
-			if s > 0 {
-				buckets = append(buckets, int(s-1))
-			}
-		}
+		buckets := t.bucketsOf(g)
 		for _, q := range t.Quantiles {
 			l := denseSeries{values: make([]float64, t.points)}
 			l.labels = append(t.labels(t.groups[g]), traceql.Attribute{Name: traceql.LabelQuantile, Value: traceql.Value{Type: traceql.Float, F: q}})
@@ -61,6 +56,16 @@ func (t *seriesCounter) quantileSeries(ctx context.Context) ([]denseSeries, erro
 		}
 	}
 	return out, nil
+}
+
+// bucketsOf returns the series of a group, by the size of their values.
+func (t *seriesCounter) bucketsOf(group int) (series []int) {
+	for _, s := range t.buckets[group] {
+		if s > 0 {
+			series = append(series, int(s-1))
+		}
+	}
+	return series
 }
 
 // quantile is that of one point, and the series that it is in; NaN if there are no

@@ -62,13 +62,20 @@ func (m *Metrics) OfSource(b *storage.Bounds, maxBytes int64) *Metrics {
 	} else if b.MaxStart >= within.End {
 		behind = int(min((b.MaxStart-within.End)/steps.Step+1, uint64(steps.Points/8)))
 	}
-	q := &metricsQuery{
-		expr: all.expr, reads: all.reads, maxExemplars: all.maxExemplars, maxSeries: all.maxSeries,
-		steps: traceql.Steps{First: steps.First + uint64(first)*steps.Step, Step: steps.Step, Points: last - first + 1 + behind}, needed: last - first + 1,
-		maxBytes: min(maxBytes, all.maxBytes), request: all.request, options: all.options, ofSource: true, related: related,
-	}
+	out := m.ofPoints(traceql.Steps{First: steps.First + uint64(first)*steps.Step, Step: steps.Step, Points: last - first + 1 + behind}, maxBytes)
+	out.query.needed, out.query.related = last-first+1, related
 	if first == last && b.MinStart >= within.Start && b.MaxStart < within.End {
-		q.inOnePoint = b.MinStart
+		out.query.inOnePoint = b.MinStart
+	}
+	return out
+}
+
+// ofPoints returns a Metrics for what a source has at some points.
+func (m *Metrics) ofPoints(steps traceql.Steps, maxBytes int64) *Metrics {
+	all := m.query
+	q := &metricsQuery{
+		expr: all.expr, reads: all.reads, maxExemplars: all.maxExemplars, maxSeries: all.maxSeries, steps: steps,
+		maxBytes: min(maxBytes, all.maxBytes), request: all.request, options: all.options, ofSource: true,
 	}
 	q.noPushdown.Store(true) // the request has all points
 	for _, p := range all.pipelines {
@@ -94,6 +101,7 @@ type SourceCounts struct {
 	steps      traceql.Steps
 	inOnePoint uint64            // see metricsQuery
 	related    storage.TimeRange // the same
+	searched   searchedPart
 	counters   []*sourceCounter
 	bytes      int64
 }
@@ -130,7 +138,7 @@ func (m *Metrics) ReadExemplars(ctx context.Context) (all bool, err error) {
 // SourceCounts returns what m, which is of OfSource, has counted in the batches of its source; none are
 // needed after ReadExemplars. m is not used again.
 func (m *Metrics) SourceCounts(batches []storage.Batch) *SourceCounts {
-	out := &SourceCounts{steps: m.query.steps, inOnePoint: m.query.inOnePoint, related: m.query.related}
+	out := &SourceCounts{steps: m.query.steps, inOnePoint: m.query.inOnePoint, related: m.query.related, searched: m.searched}
 	numbers := make(map[storage.Batch]int32, len(batches))
 	for n, b := range batches {
 		numbers[b] = int32(n)
@@ -181,20 +189,13 @@ func (c *SourceCounts) Cover(m *Metrics) bool {
 // AddSourceCounts adds what a source contributes. batch returns a batch of those that SourceCounts
 // was called with; it is called for exemplars alone.
 func (m *Metrics) AddSourceCounts(ctx context.Context, c *SourceCounts, batch func(n int) storage.Batch) error {
-	own := c.cells(m.query.steps)
-	opened := map[int32]*exemplarBatch{}
-	open := func(n int32) *exemplarBatch {
-		if opened[n] == nil {
-			opened[n] = &exemplarBatch{batch(int(n))}
-		}
-		return opened[n]
-	}
+	own, open := c.cells(m.query.steps), exemplarBatches(batch)
 	for i, o := range c.counters {
 		t := m.counts[i].(*seriesCounter)
 		grown := t.meter(ctx)
 		err := t.mergeCells(ctx, o.seriesCounter, own, func(to, from int) error {
 			if t.exemplars != nil {
-				t.exemplars.mergeSource(to, o.exemplars, from, own, open)
+				t.exemplars.mergeSource(to, o.exemplars, from, own, nil, open)
 			}
 			return grown.charge()
 		})
@@ -206,13 +207,26 @@ func (m *Metrics) AddSourceCounts(ctx context.Context, c *SourceCounts, batch fu
 	return nil
 }
 
-// cells returns which points a query needs, and where it has them.
-func (c *SourceCounts) cells(q traceql.Steps) cells {
-	if c.inOnePoint != 0 {
-		at, _ := q.Of(c.inOnePoint)
+// exemplarBatches returns the same for the same number.
+func exemplarBatches(batch func(n int) storage.Batch) func(int32) *exemplarBatch {
+	opened := map[int32]*exemplarBatch{}
+	return func(n int32) *exemplarBatch {
+		if opened[n] == nil {
+			opened[n] = &exemplarBatch{batch(int(n))}
+		}
+		return opened[n]
+	}
+}
+
+func (c *SourceCounts) cells(q traceql.Steps) cells { return sourceCells(c.steps, c.inOnePoint, q) }
+
+// sourceCells returns which points of a source a query needs, and where it has them.
+func sourceCells(own traceql.Steps, inOnePoint uint64, q traceql.Steps) cells {
+	if inOnePoint != 0 {
+		at, _ := q.Of(inOnePoint)
 		return cells{from: 0, to: 1, at: at}
 	}
-	at := int((int64(c.steps.First) - int64(q.First)) / int64(q.Step))
+	at := int((int64(own.First) - int64(q.First)) / int64(q.Step))
 	from := max(0, -at)
-	return cells{from: from, to: min(c.steps.Points, q.Points-at), at: at + from}
+	return cells{from: from, to: min(own.Points, q.Points-at), at: at + from}
 }

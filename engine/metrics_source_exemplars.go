@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"bytes"
 	"sync/atomic"
 
 	"github.com/clewtrace/clew/querier/traceql"
@@ -93,12 +94,12 @@ func (x *sourceExemplars) bytes() int64 {
 	return sourceExemplarBytes*int64(len(x.list)) + 4*int64(len(x.from))
 }
 
-// mergeSource takes what is better in series from of a source.
-func (x *exemplars) mergeSource(to int, o *sourceExemplars, from int, c cells, batch func(int32) *exemplarBatch) {
+// mergeSource takes what is better in series from of a source, of the traces behind an ID; nil: of all.
+func (x *exemplars) mergeSource(to int, o *sourceExemplars, from int, c cells, behind *trace.ID, batch func(int32) *exemplarBatch) {
 	list := o.list[o.from[from]:o.from[from+1]]
 	for i := range list {
 		e := &list[i]
-		if int(e.point) < c.from || int(e.point) >= c.to {
+		if int(e.point) < c.from || int(e.point) >= c.to || behind != nil && bytes.Compare(e.trace[:], behind[:]) <= 0 {
 			continue
 		}
 		point := int(e.point) - c.from + c.at

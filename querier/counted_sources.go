@@ -30,8 +30,9 @@ type countedSources struct {
 	text  string      // of the query, and who asks
 	off   atomic.Bool // what sources contribute is too much to be kept
 
-	mu   sync.Mutex
-	keys map[uint64][32]byte // by step
+	mu     sync.Mutex
+	keys   map[uint64][32]byte // by step
+	paused []pausedSource
 }
 
 // newCountedSources returns nil if no series can be remembered of a query.
@@ -122,6 +123,7 @@ func (c *countedSources) recall(ctx context.Context, i int32, total *engine.Metr
 		return nil, nil
 	}
 	c.cache.hits.Inc()
+	c.notePaused(i, e, true)
 	return e, c.scan.steps.run(ctx, c.recallStep(), c.scan.plan.name(s), func(ctx context.Context, step *traceql.PlanStep) error {
 		step.Spans = e.spans
 		copied := c.scan.copied[i]
@@ -145,10 +147,12 @@ func (c *countedSources) add(ctx context.Context, i int32, own *scannedSource, a
 	e := &keptCounts{key: c.key(i, apart), counts: apart.SourceCounts(own.batches), candidates: slices.Clone(own.candidates)}
 	own.candidates = nil
 	e.spans, e.traces = own.looked()
-	if copies, ok := c.others(i); all && ok && int64(candidateBytes*len(e.candidates)) <= c.cache.largest() {
+	copies, kept := c.others(i)
+	if kept = kept && all && int64(candidateBytes*len(e.candidates)) <= c.cache.largest(); kept {
 		e.copies = copies
 		c.cache.put(e)
 	}
+	c.notePaused(i, e, kept)
 	return total.AddSourceCounts(ctx, e.counts, func(n int) storage.Batch { return own.batches[n] })
 }
 

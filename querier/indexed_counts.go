@@ -35,7 +35,7 @@ func (c *countedSources) countByIndex(ctx context.Context, i int32, s storage.So
 		if err := c.subtractCopies(ctx, own, apart); err != nil {
 			return err
 		}
-		return c.findExemplars(ctx, own, apart)
+		return c.findExemplars(ctx, own, apart, 0, func() bool { return false })
 	})
 	return ok, err
 }
@@ -55,23 +55,6 @@ func (c *countedSources) subtractCopies(ctx context.Context, own *scannedSource,
 			return from.Unobserve(ctx, b, t, own.copiedIn(n))
 		})
 		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// findExemplars goes through a block in the order of its traces. For rates mostly the first batch has all. It
-// may end at any, so it asks ahead for about as many as it has read.
-func (c *countedSources) findExemplars(ctx context.Context, own *scannedSource, of *engine.Metrics) error {
-	ahead := newPrefetch(own.batches[:len(own.all)], of.Reads)
-	defer ahead.drop()
-	for n, next := 0, 0; n < len(own.all) && of.LacksExemplars(); n++ {
-		for ; next < min(2*n+1, len(own.all)); next++ {
-			ahead.ask(ctx, next, false)
-		}
-		b := own.batches[n]
-		if err := c.readBatch(ctx, ahead, n, func(ctx context.Context) error { return of.FindExemplars(ctx, b, own.copiedIn(n)) }); err != nil {
 			return err
 		}
 	}

@@ -97,8 +97,9 @@ func (q *Querier) countMetrics(ctx context.Context, id tenant.ID, req *traceql.M
 		if m.PerSpan() {
 			counts.unit = distinctSpans
 		}
-		if c := newCountedSources(p, counts.scan, m); c != nil {
-			counts.memory = c
+		counted := newCountedSources(p, counts.scan, m)
+		if counted != nil {
+			counts.memory = counted
 		}
 		if progress {
 			counts.finished = newFinishedPoints(m)
@@ -108,6 +109,9 @@ func (q *Querier) countMetrics(ctx context.Context, id tenant.ID, req *traceql.M
 			counts, err = countCompared(ctx, counts, m, roots)
 		} else {
 			err = counts.run(ctx, m.Within())
+		}
+		if err == nil && counted != nil {
+			err = counted.resumeExemplars(ctx, counts)
 		}
 		if err != nil {
 			return err
