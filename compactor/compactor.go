@@ -36,6 +36,8 @@ type Options struct {
 	AllPeersNotify func() bool
 	// Busy reports that the process has more urgent work than merges; nil: never.
 	Busy func() bool
+	// Correct makes the corrections of edges; nil: none are stored.
+	Correct Corrector
 	// Writes are the versions of what it writes; nil: the newest, as nobody else reads it.
 	Writes     func() versions.Set
 	Logger     *slog.Logger          // may be nil
@@ -62,6 +64,10 @@ type Compactor struct {
 	// For compareAll alone.
 	compared    map[tenant.ID]map[ulid.ULID]bool // blocks in the table of copies, as far as that is known
 	nextCompare time.Time
+
+	// For correctAll alone.
+	corrected   map[tenant.ID]*correctedBlocks
+	nextCorrect time.Time
 
 	mu             sync.Mutex
 	tenants        map[tenant.ID]*tenantState
@@ -104,7 +110,7 @@ func New(lists *manifest.Manifests, store backend.Store, cfg Config, o Options) 
 		o.Writes = versions.Newest
 	}
 	c := &Compactor{cfg: cfg, store: store, lists: lists, opts: o, log: o.Logger, now: time.Now, started: time.Now(), tenants: map[tenant.ID]*tenantState{}}
-	c.compared = map[tenant.ID]map[ulid.ULID]bool{}
+	c.compared, c.corrected = map[tenant.ID]map[ulid.ULID]bool{}, map[tenant.ID]*correctedBlocks{}
 	if c.reads = store; o.Busy != nil {
 		c.reads = &yieldingStore{Store: store, busy: o.Busy}
 	}

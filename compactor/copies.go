@@ -22,13 +22,22 @@ const (
 	compareBytes, compareCacheBytes = 192 << 20, 64 << 20
 )
 
-// mergeAndCompare compares the blocks that merges have left. One comes after the other, so they share their memory.
+// mergeAndCompare compares the blocks that merges have left, and has their corrections made. One comes after the other, so they share their memory.
 func (c *Compactor) mergeAndCompare(ctx context.Context) error {
 	merged := c.mergeAll(ctx)
 	if err := c.compareAll(ctx); err != nil && ctx.Err() == nil && c.logLimit.Allow("compare") {
 		c.log.Warn("it is not noted which spans several blocks have; it is tried again, and queries compare the blocks until then", "store", c.store, "err", err)
 	}
+	if err := c.correctAll(ctx); err != nil && ctx.Err() == nil && c.logLimit.Allow("correct") {
+		c.log.Warn("the calls between blocks are not noted; it is tried again, and queries find them in the blocks until then", "store", c.store, "err", err)
+	}
 	return merged
+}
+
+// readingMemory is what the compactor has while it reads blocks as a query does.
+func readingMemory() (*block.Cache, *memory.Budget, error) {
+	cache, err := block.NewCache(int64(memory.Fit(compareCacheBytes)), nil)
+	return cache, memory.NewForRequests(setting.Bytes(memory.Fit(compareBytes)), "memory_limit_bytes", nil, nil), err
 }
 
 // compareAll updates the tables of copies of the tenants that this compactor owns, where they are outdated.
@@ -55,12 +64,12 @@ func (c *Compactor) compareAll(ctx context.Context) error {
 }
 
 func (c *Compactor) compare(ctx context.Context, id tenant.ID, s *manifest.State, most time.Duration) error {
-	cache, err := block.NewCache(int64(memory.Fit(compareCacheBytes)), nil)
+	cache, budget, err := readingMemory()
 	if err != nil {
 		return err
 	}
 	defer cache.Close()
-	ctx, leave, err := memory.NewForRequests(setting.Bytes(memory.Fit(compareBytes)), "memory_limit_bytes", nil, nil).Enter(ctx, id)
+	ctx, leave, err := budget.Enter(ctx, id)
 	if err != nil {
 		return err
 	}

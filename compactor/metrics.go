@@ -13,7 +13,7 @@ import (
 type metrics struct {
 	merges, blocks, spans, equal, hidden     prometheus.Counter
 	expired, deleted, orphans, indexedTraces prometheus.Counter
-	compared, leftOpen                       prometheus.Counter
+	compared, leftOpen, corrections          prometheus.Counter
 	failures                                 *prometheus.CounterVec
 	oldestSpan, blockBytes, blockSpans       *prometheus.GaugeVec
 	unlisted                                 prometheus.Gauge
@@ -37,6 +37,7 @@ func newMetrics(reg prometheus.Registerer, c *Compactor) *metrics {
 		indexedTraces: counter("noted_traces_total", "Traces of which was noted which blocks have them, so that searches need not ask all blocks for the spans of a trace that pauses. Each time that the notes are renewed, all count."),
 		compared:      counter("compared_blocks_total", "Blocks of which was noted which of their spans other blocks have too, so that queries need not compare them."),
 		leftOpen:      counter("uncompared_pairs_total", "Pairs of blocks that are left to queries to compare: one is damaged, or they share too much."),
+		corrections:   counter("noted_corrections_total", "Notes of the calls that a block has with other blocks, or by links, so that queries for the service graph need not read its spans."),
 		failures:      f.NewCounterVec(prometheus.CounterOpts{Name: "clew_compactor_merge_failures_total", Help: "Merges that failed, by reason: damaged (an input), refused (another has merged or removed an input), failed (all else)."}, []string{"reason"}),
 		oldestSpan:    f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_compactor_oldest_span_timestamp_seconds", Help: "Start of the oldest span in blocks, without those out of window."}, []string{"tenant"}),
 		blockBytes:    f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_compactor_block_bytes", Help: "Bytes of a tenant's blocks, told by the compactor that looks after them."}, []string{"tenant"}),

@@ -107,6 +107,7 @@ type memoryBlocks struct {
 	table       atomic.Pointer[traceindex.Table] // nil: none
 	copies      atomic.Pointer[copies.Table]
 	copiesStore backendtest.Memory
+	notes       notes // nil: nobody asks for any
 
 	mu    sync.Mutex
 	state *manifest.State // its Blocks are replaced, never written to

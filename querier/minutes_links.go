@@ -27,6 +27,8 @@ type linking struct {
 	links *minutes.Links // of a block near live spans, with what they lead to within it
 }
 
+func (l *linking) correction() correction { return correction{l.piece, l.of, l.of.starts} }
+
 // addLinks adds the calls that only links tell of.
 func (c *minuteCount) addLinks(ctx context.Context) error {
 	var unknown []*linking
@@ -48,6 +50,10 @@ func (c *minuteCount) addLinks(ctx context.Context) error {
 			return err
 		}
 	}
+	unknown, err := addNoted(ctx, c, unknown, (*linking).correction)
+	if err != nil {
+		return err
+	}
 	return inWaves(ctx, c, "calls that links tell of", unknown, func(l *linking) int32 { return l.of.source }, func(wave []*linking) error {
 		return c.followLinks(ctx, wave)
 	})
@@ -58,14 +64,18 @@ func (c *minuteCount) followLinks(ctx context.Context, wave []*linking) error {
 	ctx, done := memory.Step(ctx)
 	defer done()
 	failed, tooLarge := c.plan.failures, c.plan.tooLargeTraces
-	wave, err := c.gatherLinks(ctx, wave)
-	if err != nil || len(wave) == 0 {
+	if err := c.gatherLinks(ctx, wave); err != nil {
 		return err
+	}
+	if c.notes == nil { // else it is noted that there are none
+		wave = slices.DeleteFunc(slices.Clone(wave), func(l *linking) bool { return l.links.Bytes() == 0 })
 	}
 	var all minutes.Links
 	tables := make([]*minutes.Table, len(wave))
 	for k, l := range wave {
-		tables[k] = minutes.NewTable(c.fine.View)
+		if tables[k] = minutes.NewTable(c.fine.View); l.links.Bytes() == 0 {
+			continue
+		}
 		from, err := c.copiedLinks(ctx, l)
 		if err != nil {
 			return err
@@ -95,15 +105,15 @@ func (c *minuteCount) followLinks(ctx context.Context, wave []*linking) error {
 	}
 	all.Count(nil)
 	for k, l := range wave {
-		if err := c.add(ctx, c.finish(l.piece, l.of.starts, tables[k], failed == c.plan.failures && tooLarge == c.plan.tooLargeTraces)); err != nil {
+		if err := c.addCorrection(ctx, l.correction(), tables[k], failed == c.plan.failures && tooLarge == c.plan.tooLargeTraces); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// gatherLinks reads the links of sets, and returns those that have some. Their memory is charged to ctx.
-func (c *minuteCount) gatherLinks(ctx context.Context, wave []*linking) ([]*linking, error) {
+// gatherLinks reads the links of sets. Their memory is charged to ctx.
+func (c *minuteCount) gatherLinks(ctx context.Context, wave []*linking) error {
 	var unknown []*linking
 	var sources []int32
 	held := memory.Of(ctx)
@@ -111,10 +121,10 @@ func (c *minuteCount) gatherLinks(ctx context.Context, wave []*linking) ([]*link
 		if l.links = c.rememberedLinks(l.of); l.links == nil {
 			l.links, unknown, sources = new(minutes.Links), append(unknown, l), append(sources, l.of.source)
 		} else if err := held.Charge(l.links.Bytes()); err != nil { // they are copied
-			return nil, err
+			return err
 		}
 	}
-	err := c.plan.readSources(ctx, sources, func(ctx context.Context, k int, s storage.Source) error {
+	return c.plan.readSources(ctx, sources, func(ctx context.Context, k int, s storage.Source) error {
 		l := unknown[k]
 		err := c.eachBatch(memory.With(ctx, held), "read links", l.of, s, ofAll(minutes.LinkFields), l.links, func(ctx context.Context, n int, b storage.Batch) error {
 			rows, err := c.keptRows(ctx, b)
@@ -139,7 +149,6 @@ func (c *minuteCount) gatherLinks(ctx context.Context, wave []*linking) ([]*link
 		}
 		return nil
 	})
-	return slices.DeleteFunc(slices.Clone(wave), func(l *linking) bool { return l.links.Bytes() == 0 }), err
 }
 
 func (c *minuteCount) linksKey(set *spanSet) countsKey {

@@ -10,6 +10,8 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/copies"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/trace"
+	"github.com/clewtrace/clew/storage/traceindex"
 )
 
 // piece is what some spans that never change add to minutes.
@@ -82,8 +84,18 @@ func newPieces(p *plan, req *minutes.Request) pieces {
 
 var digestSeed = maphash.MakeSeed()
 
-// digest is what a set adds to a sum that stands for several.
-func (s *spanSet) digest() uint64 { return maphash.Comparable(digestSeed, s.Key) }
+// digest is what a set adds to a sum that stands for several. That of a block is part of a format: corrections are
+// stored under such sums.
+func (s *spanSet) digest() uint64 {
+	if s.live() {
+		return maphash.Comparable(digestSeed, s.Key)
+	}
+	h := traceindex.Hash((*trace.ID)(&s.Block))
+	if s.OutOfWindow {
+		h = ^h
+	}
+	return traceindex.Digest(h) + h // the hash alone is nearly linear in the ID
+}
 
 // viewFor returns the view of a piece whose spans start within an extent, and where its minutes count from.
 func (s *pieces) viewFor(starts extent) (*namedView, minutes.Minute) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/corrections"
 	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/reasons"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -60,6 +61,7 @@ type minuteCount struct {
 	req   *minutes.Request
 	order []int32 // the sources with spans of its time
 	pieces
+	notes corrections.Notes // if not nil, they get the corrections, and nothing is added up
 
 	mu      sync.Mutex
 	total   *minutes.Table

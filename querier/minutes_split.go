@@ -31,11 +31,14 @@ type home struct {
 
 func (h *home) piece() piece { return piece{h.set.Key, splitPiece, h.digest} }
 
-// homes are those of all traces with a fragment in the time of a request.
+func (h *home) correction() correction { return correction{h.piece(), h.set, h.starts} }
+
+// homes are those of all traces with a fragment in the time of a request, or at any time.
 type homes struct {
-	count *minuteCount
-	of    map[*spanSet]*home
-	moved map[uint64]bool // hashes of traces that a source has which is not indexed
+	count   *minuteCount
+	anyTime bool
+	of      map[*spanSet]*home
+	moved   map[uint64]bool // hashes of traces that a source has which is not indexed
 }
 
 // liveTrace is where live sources have a split trace.
@@ -48,7 +51,7 @@ type liveTrace struct {
 // their home; nil if they do not matter.
 func (hs *homes) note(blocks []*spanSet, live liveTrace, digest uint64) *home {
 	sets := append(blocks, live.sets...)
-	if len(sets) < 2 || !live.inRange && !slices.ContainsFunc(blocks, hs.count.inRange) {
+	if len(sets) < 2 || !hs.anyTime && !live.inRange && !slices.ContainsFunc(blocks, hs.count.inRange) {
 		return nil
 	}
 	byAge := func(a, b *spanSet) int { return a.Compare(b.Key) }
@@ -81,8 +84,8 @@ func (c *minuteCount) appendBlock(sets []*spanSet, source int32) []*spanSet {
 	return sets
 }
 
-func (c *minuteCount) findHomes(ctx context.Context) (*homes, error) {
-	hs, split := &homes{c, map[*spanSet]*home{}, map[uint64]bool{}}, c.plan.split
+func (c *minuteCount) findHomes(ctx context.Context, anyTime bool) (*homes, error) {
+	hs, split := &homes{c, anyTime, map[*spanSet]*home{}, map[uint64]bool{}}, c.plan.split
 	var sets []*spanSet
 	for _, m := range split.overlaps() {
 		sets = sets[:0]
@@ -142,19 +145,40 @@ func (c *minuteCount) liveSplitTraces(ctx context.Context) (map[uint64]liveTrace
 
 // addSplitTraces corrects the edges of the traces that lie in several sources.
 func (c *minuteCount) addSplitTraces(ctx context.Context) error {
-	hs, err := c.findHomes(ctx)
+	hs, err := c.findHomes(ctx, false)
 	if err != nil {
 		return err
 	}
-	var unknown []*home
-	for _, h := range hs.of {
-		if v, ok := c.find(h.piece(), h.starts); !ok {
-			unknown = append(unknown, h)
-		} else if err := c.add(ctx, v); err != nil {
+	unknown, err := c.addRemembered(ctx, slices.Collect(maps.Values(hs.of)), hs)
+	if err != nil {
+		return err
+	}
+	// Of a home outside of its time a request needs some traces. What is noted has all, and the others add nothing.
+	all := hs
+	if slices.ContainsFunc(unknown, func(h *home) bool { return !c.inRange(h.set) && c.mayBeNoted(h.set) }) {
+		if all, err = c.findHomes(ctx, true); err == nil {
+			unknown, err = c.addRemembered(ctx, unknown, all)
+		}
+		if err != nil {
 			return err
 		}
 	}
+	if unknown, err = addNoted(ctx, c, unknown, func(h *home) correction { return all.of[h.set].correction() }); err != nil {
+		return err
+	}
 	return hs.inWaves(ctx, "calls between blocks", countSplitStep, unknown, hs.correct)
+}
+
+// addRemembered adds the pieces that some homes have among others, and returns those of which that is not known.
+func (c *minuteCount) addRemembered(ctx context.Context, list []*home, among *homes) (unknown []*home, err error) {
+	for _, h := range list {
+		if v, ok := c.find(among.of[h.set].piece(), among.of[h.set].starts); !ok {
+			unknown = append(unknown, h)
+		} else if err := c.add(ctx, v); err != nil {
+			return nil, err
+		}
+	}
+	return unknown, nil
 }
 
 // inWaves calls do with a few homes at a time, as steps of the plan.
@@ -182,7 +206,7 @@ func (hs *homes) correct(ctx context.Context, wave []*home) error {
 	}
 	for k, h := range wave {
 		whole := failed == c.plan.failures && tooLarge == c.plan.tooLargeTraces
-		if err := c.add(ctx, c.finish(h.piece(), h.starts, sum.tables[k], whole)); err != nil {
+		if err := c.addCorrection(ctx, h.correction(), sum.tables[k], whole); err != nil {
 			return err
 		}
 	}

@@ -20,7 +20,7 @@ func (scan *columnScan) rootsHold(ctx context.Context, within storage.TimeRange)
 		return false, err
 	}
 	defer func() { scan.spanSets, scan.allSets = nil, nil }() // copies are looked for among fewer
-	hs, err := c.findHomes(ctx)
+	hs, err := c.findHomes(ctx, false)
 	if err != nil {
 		return false, err
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/copies"
+	"github.com/clewtrace/clew/storage/corrections"
 	"github.com/clewtrace/clew/storage/limits"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -148,7 +149,7 @@ func (r *storeReport) sort(found map[tenant.ID]*listed, o backend.Object) {
 	switch {
 	case part[1] == "manifest" && len(part) == 3:
 		found[id].manifest.add(o.Size)
-	case o.Key[:len(part[0])+len(part[1])+2] == traceindex.Prefix(id) && len(part) == 3:
+	case (strings.HasPrefix(o.Key, traceindex.Prefix(id)) || strings.HasPrefix(o.Key, corrections.Prefix(id))) && len(part) == 3:
 	case part[1] == "blocks" && len(part) == 4 && err == nil:
 		f := found[id].blocks[b]
 		if f == nil {

@@ -5,6 +5,11 @@ import (
 
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/compactor"
+	"github.com/clewtrace/clew/querier"
+	"github.com/clewtrace/clew/storage/blocklist"
+	"github.com/clewtrace/clew/storage/corrections"
+	"github.com/clewtrace/clew/storage/memory"
+	"github.com/clewtrace/clew/storage/tenant"
 )
 
 // buildCompactor merges blocks, and deletes old ones. What a crash has left in a local
@@ -25,7 +30,10 @@ func (p *process) buildCompactor(context.Context) error {
 	var err error
 	p.compactor, err = compactor.New(p.lists, p.stores.Store, p.c.Compactor, compactor.Options{
 		Owns: falls, AllPeersNotify: informed, ClusterID: p.stores.Cluster, Scratch: p.stores.MergeDir, DiskSpace: mergeDiskSpace(p.c, p.stores.Store),
-		Busy:   func() bool { return p.ingester != nil && p.ingester.Behind() },
+		Busy: func() bool { return p.ingester != nil && p.ingester.Behind() },
+		Correct: func(ctx context.Context, blocks *blocklist.List, budget *memory.Budget, id tenant.ID, notes corrections.Notes) (bool, error) {
+			return querier.NoteCorrections(ctx, blocks, budget, id, notes)
+		},
 		Writes: p.writes.Writes,
 		Logger: p.component("compactor"), Registerer: p.reg,
 	})

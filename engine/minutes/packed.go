@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// Packed is what a table has counted, in a tenth of its memory and without pointers: so it is kept. It
-// never leaves the process. For each series it has, behind their lengths, the key and the points.
+// Packed is what a table has counted, in a tenth of its memory and without pointers: so it is kept. Corrections
+// are stored so too (storage/FORMAT.md). For each series it has, behind their lengths, the key and the points.
 type Packed []byte
 
 // Pack returns what was counted. The table is not used again.

@@ -10,6 +10,7 @@
 //	TENANT/blocks/ULID/OBJECT          the objects of a block
 //	TENANT/traces/…                    which blocks have which traces
 //	TENANT/copies                      which spans several blocks have
+//	TENANT/corrections/…               calls between the spans of several blocks
 //	TENANT/overrides.json              limits that were set for the tenant, replaced by Swap
 //	TENANT/state/DUTY                  where remote write and rules are, replaced by Swap
 package backend

@@ -18,6 +18,8 @@ import (
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/copies"
+	"github.com/clewtrace/clew/storage/corrections"
+	"github.com/clewtrace/clew/storage/loglimit"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/traceindex"
@@ -39,6 +41,7 @@ type List struct {
 	m            *metrics
 	traceIndexes *traceindex.Tables
 	copiesTables *copies.Tables
+	logLimit     loglimit.Limiter
 }
 
 // New returns the list of the blocks in a store.
@@ -93,6 +96,19 @@ func (l *List) TraceIndex(ctx context.Context, id tenant.ID) *traceindex.Table {
 // missing there.
 func (l *List) CopiesTable(ctx context.Context, id tenant.ID, list []*manifest.Entry) *copies.Table {
 	return l.copiesTables.Of(ctx, id, list)
+}
+
+// MayHaveCorrections reports whether the compactor makes those of a block.
+func (l *List) MayHaveCorrections(e *manifest.Entry) bool { return corrections.Due(e, l.opts.Now()) }
+
+// Correction returns its counts; ok is false if there is none that can be used.
+func (l *List) Correction(ctx context.Context, id tenant.ID, n corrections.Name) (counts []byte, ok bool) {
+	counts, err := corrections.Read(ctx, l.store, id, n)
+	block.Count(ctx, len(counts))
+	if err != nil && !errors.Is(err, backend.ErrNotFound) && ctx.Err() == nil && l.logLimit.Allow("correction") {
+		l.opts.Logger.Warn("a note of the calls between blocks cannot be read: queries find them in the blocks, which takes longer. If it is damaged, delete it", "tenant", id, "object", n.Key(id), "err", err)
+	}
+	return counts, err == nil
 }
 
 // Since returns a version of the tenant's list that was the newest at some time after t.

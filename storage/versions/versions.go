@@ -15,6 +15,9 @@ const TraceIndex = 1
 // CopiesTable is the same for the object that says which spans several blocks have.
 const CopiesTable = 1
 
+// Corrections is the same for the objects that correct the edges of blocks.
+const Corrections = 1
+
 // Set has a version of each. Whoever reads one reads all before it, too.
 type Set struct {
 	RPC   int `json:"rpc"`   // messages between processes

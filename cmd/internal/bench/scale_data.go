@@ -8,9 +8,12 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/local"
+	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/copies"
+	"github.com/clewtrace/clew/storage/corrections"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/vfs"
@@ -94,7 +97,7 @@ func (d *day) make() error {
 	return d.truth.save(d.dir)
 }
 
-// settle puts everything into blocks, and waits until those that are due are merged and compared.
+// settle puts everything into blocks, and waits until those that are due are merged, compared and corrected.
 func (d *day) settle() error {
 	s, err := d.l.newServer(d.dir, mergeSoon...)
 	if err != nil {
@@ -110,7 +113,7 @@ func (d *day) settle() error {
 	planned := time.Now().Add(3 * time.Second) // before the compactor's first look no blocks wait to be merged
 	err = s.waitFor(d.l.ctx, "merge blocks", time.Hour, time.Second, func() bool {
 		v, err := s.metrics()
-		return err == nil && time.Now().After(planned) && v[blocksListed] > 0 && v[blocksToMerge] == 0 && d.compared()
+		return err == nil && time.Now().After(planned) && v[blocksListed] > 0 && v[blocksToMerge] == 0 && d.compared() && d.corrected()
 	})
 	if err != nil {
 		return err
@@ -127,6 +130,34 @@ func (d *day) compared() (done bool) {
 		return nil
 	})
 	return err == nil && done
+}
+
+// corrected reports whether the compactor has noted the calls between the blocks that are due.
+func (d *day) corrected() bool {
+	var notes missingNotes
+	err := d.read(func(store backend.Store, _ *manifest.State) error {
+		lists, err := manifest.Open(store, manifest.Options{})
+		if err == nil {
+			notes.stored, err = corrections.List(d.l.ctx, store, tenant.Single)
+		}
+		if err == nil {
+			_, err = querier.NoteCorrections(d.l.ctx, blocklist.New(store, lists, blocklist.Options{}), nil, tenant.Single, &notes)
+		}
+		return err
+	})
+	return err == nil && !notes.missing
+}
+
+// missingNotes want nothing, and tell whether a compactor would.
+type missingNotes struct {
+	corrections.Notes
+	stored  map[corrections.Name]bool
+	missing bool
+}
+
+func (m *missingNotes) Wants(e *manifest.Entry, n corrections.Name) bool {
+	m.missing = m.missing || corrections.Due(e, time.Now()) && !m.stored[n]
+	return false
 }
 
 // read gives the store of the day, and its list of blocks.

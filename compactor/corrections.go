@@ -1,0 +1,155 @@
+package compactor
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/oklog/ulid/v2"
+
+	"github.com/clewtrace/clew/storage/blocklist"
+	"github.com/clewtrace/clew/storage/corrections"
+	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/memory"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// Corrector makes the corrections that notes want of a tenant's blocks. It returns more if the time of ctx was too
+// short for all.
+type Corrector func(ctx context.Context, blocks *blocklist.List, budget *memory.Budget, id tenant.ID, notes corrections.Notes) (more bool, err error)
+
+const (
+	// correctTime is how long a tenant has at once. Rests are as for comparing.
+	correctTime = time.Minute
+	// correctAgain is how long a tenant waits after an error.
+	correctAgain = time.Hour
+	// maxCorrections is how often one is made for a block. Traces that pause for days change it each time that a
+	// block with their beginning expires.
+	maxCorrections = 3
+)
+
+// correctedBlocks is what the compactor knows of the corrections of a tenant.
+type correctedBlocks struct {
+	stored map[corrections.Name]bool // nil: the store was not asked yet
+	made   map[corrections.Name]int  // by names without digests
+	due    []ulid.ULID               // the blocks that were, when all was done last
+	next   time.Time
+}
+
+// correctAll has corrections made for the tenants that this compactor owns, where other blocks are due than before.
+func (c *Compactor) correctAll(ctx context.Context) error {
+	began := c.now()
+	if c.opts.Correct == nil || began.Before(c.nextCorrect) {
+		return nil
+	}
+	defer func() { c.nextCorrect = c.now().Add(compareRest * c.now().Sub(began)) }()
+	return eachTenant(ctx, c.knownTenants(), func(id tenant.ID) error {
+		if !c.owns(id) {
+			delete(c.corrected, id)
+			return nil
+		}
+		if c.corrected[id] == nil {
+			c.corrected[id] = &correctedBlocks{made: map[corrections.Name]int{}}
+		}
+		known := c.corrected[id]
+		if now := c.now(); now.Before(known.next) || now.Sub(began) > compareTime {
+			return nil
+		}
+		s, err := c.readList(ctx, id)
+		if err != nil {
+			return err
+		}
+		if err = c.correct(ctx, id, s, known); err != nil {
+			known.next = c.now().Add(correctAgain)
+		}
+		return err
+	})
+}
+
+func (c *Compactor) correct(ctx context.Context, id tenant.ID, s *manifest.State, known *correctedBlocks) (err error) {
+	var due []ulid.ULID
+	for _, e := range s.Blocks {
+		if corrections.Due(e, c.now()) && len(s.Tombstones) == 0 { // corrections would count deleted traces
+			due = append(due, e.ID)
+		}
+	}
+	if known.stored == nil {
+		if len(due)+len(s.Tombstones)+len(s.Removed) == 0 { // then it never had any, or they were deleted long ago
+			return nil
+		}
+		stored, err := corrections.List(ctx, c.store, id)
+		if err != nil {
+			return err
+		}
+		known.stored = stored
+	}
+	maps.DeleteFunc(known.made, func(n corrections.Name, _ int) bool { return s.Block(n.Block) == nil })
+	err = c.keepCorrections(ctx, id, known, func(n corrections.Name) bool { return s.Block(n.Block) != nil && len(s.Tombstones) == 0 })
+	if err != nil || len(due) == 0 || slices.Equal(due, known.due) {
+		return err
+	}
+	notes, began := &storedNotes{c, id, known, map[corrections.Name]bool{}}, time.Now()
+	more, err := c.runCorrector(ctx, id, notes)
+	if err != nil || more {
+		return err
+	}
+	known.due = due
+	c.log.Debug("the calls between blocks are noted", "tenant", id, "blocks", len(due), "took", time.Since(began))
+	return c.keepCorrections(ctx, id, known, func(n corrections.Name) bool { return notes.current[n] })
+}
+
+func (c *Compactor) runCorrector(ctx context.Context, id tenant.ID, notes corrections.Notes) (more bool, err error) {
+	cache, budget, err := readingMemory()
+	if err != nil {
+		return false, err
+	}
+	defer cache.Close()
+	ctx, cancel := context.WithTimeout(ctx, correctTime)
+	defer cancel()
+	return c.opts.Correct(ctx, blocklist.New(c.reads, c.lists, blocklist.Options{Cache: cache, Logger: c.log}), budget, id, notes)
+}
+
+// keepCorrections deletes all others.
+func (c *Compactor) keepCorrections(ctx context.Context, id tenant.ID, known *correctedBlocks, keep func(corrections.Name) bool) error {
+	var keys []string
+	for n := range known.stored {
+		if !keep(n) {
+			keys = append(keys, n.Key(id))
+		}
+	}
+	if len(keys) == 0 {
+		return nil
+	}
+	if err := c.store.Delete(ctx, keys...); err != nil {
+		return err
+	}
+	maps.DeleteFunc(known.stored, func(n corrections.Name, _ bool) bool { return !keep(n) })
+	return nil
+}
+
+// storedNotes implements corrections.Notes.
+type storedNotes struct {
+	c       *Compactor
+	tenant  tenant.ID
+	known   *correctedBlocks
+	current map[corrections.Name]bool
+}
+
+func (s *storedNotes) Wants(e *manifest.Entry, n corrections.Name) bool {
+	s.current[n] = true
+	return corrections.Due(e, s.c.now()) && !s.known.stored[n] && s.known.made[corrections.Name{Block: n.Block, Kind: n.Kind}] < maxCorrections
+}
+
+func (s *storedNotes) Put(ctx context.Context, n corrections.Name, counts []byte) error {
+	if s.known.made[corrections.Name{Block: n.Block, Kind: n.Kind}]++; len(counts) > corrections.MaxBytes {
+		return nil
+	}
+	if err := corrections.Put(ctx, s.c.store, s.tenant, n, counts); err != nil {
+		s.known.stored = nil // it may be there
+		return err
+	}
+	s.known.stored[n] = true
+	s.c.m.corrections.Inc()
+	return nil
+}

@@ -1,0 +1,110 @@
+package compactor
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"testing"
+	"time"
+
+	"github.com/oklog/ulid/v2"
+
+	"github.com/clewtrace/clew/storage/blocklist"
+	"github.com/clewtrace/clew/storage/corrections"
+	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/memory"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// TestCorrections: they are made when blocks come of age, a few times at most, and go with their digests and blocks.
+func TestCorrections(t *testing.T) {
+	l, store := newMemoryLab(t, 3)
+	add := func(rows uint64) ulid.ULID {
+		a, _ := l.build("a", 1)
+		a.Block.Normal.Rows, a.Block.Normal.MinStart = rows, uint64(l.now.UnixNano())
+		a.Block.Normal.MaxStart, a.Block.Normal.MaxEnd, a.Block.Normal.MaxTraceStart = a.Block.Normal.MinStart, a.Block.Normal.MinStart, a.Block.Normal.MinStart
+		if err := l.commit("a", a); err != nil {
+			t.Fatal(err)
+		}
+		return a.Block.ID
+	}
+	var c *Compactor
+	var digest uint64
+	var runs int
+	var more bool
+	var failure error
+	restart := func() {
+		c = l.compactor(DefaultConfig())
+		c.opts.Correct = func(ctx context.Context, _ *blocklist.List, _ *memory.Budget, id tenant.ID, notes corrections.Notes) (bool, error) {
+			runs++
+			for _, e := range l.blocks(id) {
+				if n := (corrections.Name{Block: e.ID, Kind: corrections.Split, Digest: digest}); notes.Wants(e, n) && !more && failure == nil {
+					if err := notes.Put(ctx, n, nil); err != nil {
+						return false, err
+					}
+				}
+			}
+			return more, failure
+		}
+	}
+	step := func(what string, after time.Duration, wantRuns int, want map[ulid.ULID]uint64) {
+		t.Helper()
+		l.now, runs = l.now.Add(after), 0
+		if err := c.correctAll(t.Context()); !errors.Is(err, failure) && runs > 0 {
+			t.Fatalf("%s: %v", what, err)
+		}
+		stored, err := corrections.List(t.Context(), store, "a")
+		got := map[ulid.ULID]uint64{}
+		for n := range stored {
+			got[n.Block] = n.Digest
+		}
+		if err != nil || runs != wantRuns || len(stored) != len(want) || !maps.Equal(got, want) {
+			t.Fatalf("%s: %d runs, and stored are %v, %v; want %d, %v", what, runs, stored, err, wantRuns, want)
+		}
+	}
+	type digests = map[ulid.ULID]uint64
+	expire := func(b ulid.ULID) {
+		if err := l.commit("a", manifest.Expire{Job: newJob(l.now), Blocks: []ulid.ULID{b}}); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	restart()
+	first, small := add(1e6), add(99_000)
+	step("young blocks", 2*time.Hour, 0, nil)
+	second := add(1e6)
+	step("one is of age", 90*time.Minute, 1, digests{first: 0})
+	step("nothing new", time.Minute, 0, digests{first: 0})
+	digest, more = 1, true
+	step("too little time", 2*time.Hour, 1, digests{first: 0})
+	more, failure = false, errors.New("no")
+	step("an error", time.Minute, 1, digests{first: 0})
+	failure = nil
+	step("soon after it", time.Minute, 0, digests{first: 0})
+	step("later", time.Hour, 1, digests{first: 1, second: 1})
+	third := add(1e6)
+	digest = 2
+	step("a third time", 4*time.Hour, 1, digests{first: 2, second: 2, third: 2})
+	expire(third)
+	digest = 3
+	step("no fourth time", time.Minute, 1, digests{second: 3})
+
+	restart()
+	c.opts.Owns = func(string) bool { return false }
+	step("another's tenant", time.Minute, 0, digests{second: 3})
+	c.opts.Owns = nil
+	step("taken over", time.Minute, 1, digests{first: 3, second: 3})
+	expire(first)
+	expire(second)
+	restart()
+	step("expired before a start", time.Minute, 0, nil)
+	expire(small)
+
+	last := add(1e6)
+	step("another", 4*time.Hour, 1, digests{last: 3})
+	if err := l.commit("a", manifest.AddTombstone{ID: newJob(l.now), Traces: []trace.ID{{1}}}); err != nil {
+		t.Fatal(err)
+	}
+	step("a trace is deleted", time.Minute, 0, nil)
+}

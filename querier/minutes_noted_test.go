@@ -1,0 +1,195 @@
+package querier_test
+
+import (
+	"context"
+	"encoding/hex"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/oklog/ulid/v2"
+
+	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/minutes/minutestest"
+	"github.com/clewtrace/clew/querier"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/corrections"
+	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/redact"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/testseed"
+)
+
+// notes are corrections in memory. Old ones stay, so that a query that takes one for another is found out.
+type notes map[corrections.Name][]byte
+
+func (n notes) Wants(_ *manifest.Entry, name corrections.Name) bool {
+	_, has := n[name]
+	return !has
+}
+
+func (n notes) Put(_ context.Context, name corrections.Name, counts []byte) error {
+	n[name] = counts
+	return nil
+}
+
+func (s *memoryBlocks) MayHaveCorrections(*manifest.Entry) bool { return s.notes != nil }
+
+func (s *memoryBlocks) Correction(_ context.Context, _ tenant.ID, n corrections.Name) ([]byte, bool) {
+	counts, ok := s.notes[n]
+	return counts, ok
+}
+
+// noteCorrections does what the compactor has done, while no query runs.
+func (s *memoryBlocks) noteCorrections(ctx context.Context) (more bool, err error) {
+	if s.notes == nil {
+		s.notes = notes{}
+	}
+	return querier.NoteCorrections(ctx, s, nil, tenant.Single, s.notes)
+}
+
+func (f *fleet) note() {
+	if more, err := f.blocks.noteCorrections(f.t.Context()); more || err != nil {
+		f.t.Fatal(more, err)
+	}
+}
+
+func readsSpans(plan []traceql.PlanStep) bool {
+	return slices.ContainsFunc(plan, func(s traceql.PlanStep) bool {
+		return s.Step == "count traces of several sources" || s.Step == "read links"
+	})
+}
+
+// TestNotedCorrectionsOracle has corrections noted now and then while spans come, and asks queriers that have just
+// started. Right after the noting they need not make any, unless spans are live.
+func TestNotedCorrectionsOracle(t *testing.T) {
+	seed, spared := testseed.New(t), 0
+	for round := range minutesRounds() {
+		rng := rand.New(rand.NewPCG(seed, uint64(round)))
+		f := newFleet(t, rng)
+		for change := range 25 {
+			f.change()
+			noted := rng.IntN(2) == 0
+			if noted {
+				f.note()
+			}
+			outOfWindow := slices.ContainsFunc(f.blocks.list(), func(e *manifest.Entry) bool { return e.OutOfWindow.Traces > 0 })
+			noted = noted && len(f.inLive[0])+len(f.inLive[1])+len(f.deleted) == 0 && !outOfWindow
+			all := f.traces(nil)
+			for range 3 {
+				ctx, req := t.Context(), minutestest.RandomRequest(rng, minutesBegin)
+				req.Subject, req.Attributes, req.Explain = minutes.Edges, nil, true
+				if rng.IntN(5) == 0 {
+					ctx = redact.NewContext(ctx, redact.Parse("n1"))
+				}
+				got, err := pick(rng, f.querier, newRemembering(f.live, f.blocks, 1<<20)).Minutes(ctx, tenant.Single, req)
+				if err != nil || !got.Completeness.Complete() {
+					t.Fatalf("round %d, change %d: %v, %+v", round, change, err, got)
+				}
+				if how := f.differs(ctx, req, got, all); how != "" {
+					t.Fatalf("round %d, change %d: %s", round, change, how)
+				}
+				if noted && redact.FromContext(ctx) == nil {
+					if spared++; readsSpans(got.Plan) {
+						t.Fatalf("round %d, change %d: spans are read: %v", round, change, got.Plan)
+					}
+				}
+			}
+		}
+	}
+	if spared == 0 && !testing.Short() {
+		t.Error("corrections were never all noted")
+	}
+}
+
+// callsBetweenBlocks has two clients in a block each, and their servers and a span that links to one in a third.
+func callsBetweenBlocks(t *testing.T) *fleet {
+	f := newFleet(t, rand.New(rand.NewPCG(1, 0)))
+	for _, spans := range [][][]byte{
+		{callOfTrace(t, 1, false, 0, time.Second), linkingSpan(t, "shop", 3, 0)},
+		{callOfTrace(t, 2, false, 2*time.Minute, time.Second)},
+		{callOfTrace(t, 1, true, 4*time.Minute, time.Second), callOfTrace(t, 2, true, 4*time.Minute, time.Second), linkingSpan(t, "mail", 4, 240, 3)},
+	} {
+		f.blocks.writeGroups(t, f.rng, setOf(t, slices.Concat(spans...)), 100, 0)
+		f.inBlock[nil] = append(f.inBlock[nil], spans...)
+	}
+	return f
+}
+
+// notedVersion1 are the corrections of callsBetweenBlocks. If other names or counts are made of the same blocks, that
+// is a new version of the format.
+var notedVersion1 = notes{
+	{Block: ulid.ULID{15: 1}, Kind: "links", Digest: 0xd1f5438279b6701c}: nil,
+	{Block: ulid.ULID{15: 2}, Kind: "links", Digest: 0x7f98b5d7d0f986b6}: nil,
+	{Block: ulid.ULID{15: 3}, Kind: "links", Digest: 0x786d41d972cea0b7}: fromHex("120000000473686f70046d61696c00000000000db8d08b1c0200020a00d00f0200"),
+	{Block: ulid.ULID{15: 3}, Kind: "split", Digest: 0xa25ef2aa2c83fba5}: fromHex("130000000473686f700573746f636b000000000018b8d08b1c0400021e0080d0acf30e04021e0080d0acf30e04" +
+		"230000000473686f700977617265686f7573650c7669727475616c5f6e6f64650000000830b0d08b1c0100021e01ffa7d6b90701021e01ffa7d6b90701b4d08b1c0100021e01ffa7d6b90701021e01ffa7d6b90701"),
+}
+
+func fromHex(s string) []byte {
+	b, err := hex.DecodeString(s)
+	if err != nil {
+		panic(err)
+	}
+	return b
+}
+
+// TestCorrectionsVersion1: they answer for each minute, also for those in which the block that has them has no span.
+// Counts that cannot be read are made anew.
+func TestCorrectionsVersion1(t *testing.T) {
+	f := callsBetweenBlocks(t)
+	f.note()
+	if !maps.EqualFunc(f.blocks.notes, notedVersion1, func(a, b []byte) bool { return len(a) == len(b) }) { // series are in any order
+		for n, counts := range f.blocks.notes {
+			t.Errorf("{Block: ulid.ULID{15: %d}, Kind: %q, Digest: %#x}: fromHex(%q),", n.Block[15], n.Kind, n.Digest, hex.EncodeToString(counts))
+		}
+	}
+	cut := notes{}
+	for n, counts := range notedVersion1 {
+		cut[n] = append(slices.Clone(counts), 1)
+	}
+	for _, f.blocks.notes = range []notes{notedVersion1, cut} {
+		for minute := range minutes.Minute(5) {
+			req := allMinutes(minutes.Edges)
+			req.From += minute
+			req.To = req.From + 1
+			got, err := newRemembering(f.live, f.blocks, 1<<20).Minutes(t.Context(), tenant.Single, req)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if how := f.differs(t.Context(), req, got, f.traces(nil)); how != "" {
+				t.Error(how)
+			}
+			if sound := maps.EqualFunc(f.blocks.notes, notedVersion1, slices.Equal); sound && readsSpans(got.Plan) {
+				t.Errorf("minute %d: spans are read: %v", minute, got.Plan)
+			}
+		}
+	}
+}
+
+// TestCorrectionsOfFailingBlock has a block fail after any number of reads: it is named, and nothing wrong is noted.
+func TestCorrectionsOfFailingBlock(t *testing.T) {
+	for reads, failed := int64(0), true; failed; reads++ {
+		f := callsBetweenBlocks(t)
+		e := f.blocks.list()[0]
+		o := f.blocks.objects(e.ID)
+		o.read = func() { o.fail.Store(o.gets.Load() >= reads) }
+		_, err := f.blocks.noteCorrections(t.Context())
+		if failed = err != nil; failed && !strings.Contains(err.Error(), e.ID.String()) || !failed && reads == 0 {
+			t.Fatalf("after %d reads: %v", reads, err)
+		}
+		o.read = nil
+		o.fail.Store(false)
+		req := allMinutes(minutes.Edges)
+		got, err := newRemembering(f.live, f.blocks, 1<<20).Minutes(t.Context(), tenant.Single, req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if how := f.differs(t.Context(), req, got, f.traces(nil)); how != "" {
+			t.Fatalf("after %d reads: %s", reads, how)
+		}
+	}
+}
