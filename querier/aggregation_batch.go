@@ -34,7 +34,7 @@ func (a *aggregation[A]) toRead(ctx context.Context, own *scannedSource, n int, 
 		}
 	}
 	b.Without = own.copied[n]
-	b.along, err = own.batches[own.remainders[n].batch].Traces(ctx)
+	b.along, err = storage.TraceIDsOf(ctx, own.batches[own.remainders[n].batch])
 	return b, err
 }
 

@@ -10,11 +10,11 @@ import (
 // SomeRows returns some rows of a batch as a batch: it is for what looks at each span alone, and
 // does not say how spans hang together.
 func SomeRows(ctx context.Context, b storage.Batch, rows storage.Bitmap) (storage.Batch, error) {
-	t, err := b.Traces(ctx)
+	t, err := storage.TraceIDsOf(ctx, b)
 	if err != nil {
 		return nil, err
 	}
-	s := &someRows{joined{parts: []*Part{{batch: b}}}}
+	s := &someRows{joined: joined{parts: []*Part{{batch: b}}}}
 	at, last := 0, -1 // traces
 	for row := range rows.Each {
 		for int(t.First[at+1]) <= row {
@@ -24,7 +24,7 @@ func SomeRows(ctx context.Context, b storage.Batch, rows storage.Bitmap) (storag
 			last = at
 			s.traces.IDs = append(s.traces.IDs, t.IDs[at])
 			s.traces.First = append(s.traces.First, uint32(len(s.rows)))
-			s.traces.Start, s.traces.End = append(s.traces.Start, t.Start[at]), append(s.traces.End, t.End[at])
+			s.places = append(s.places, uint32(at))
 		}
 		s.rows = append(s.rows, ref{0, uint32(row)})
 	}
@@ -32,7 +32,26 @@ func SomeRows(ctx context.Context, b storage.Batch, rows storage.Bitmap) (storag
 	return s, nil
 }
 
-type someRows struct{ joined }
+type someRows struct {
+	joined          // whose traces have no times
+	places []uint32 // of these in the whole batch
+}
+
+// TraceIDs implements storage.TraceLister.
+func (s *someRows) TraceIDs(context.Context) (*storage.TraceRows, error) { return &s.traces, nil }
+
+// Traces implements storage.Batch. Few queries ask for it, and a block reads its whole trace table for the times.
+func (s *someRows) Traces(ctx context.Context) (*storage.TraceRows, error) {
+	all, err := s.parts[0].batch.Traces(ctx)
+	if err != nil {
+		return nil, err
+	}
+	t := s.traces
+	for _, at := range s.places {
+		t.Start, t.End = append(t.Start, all.Start[at]), append(t.End, all.End[at])
+	}
+	return &t, nil
+}
 
 // Tree implements storage.Batch.
 func (s *someRows) Tree(context.Context) (*storage.Tree, error) {
