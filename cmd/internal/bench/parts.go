@@ -20,8 +20,9 @@ type part struct {
 // parts are measured one after the other. Each has a file of its own.
 var parts = []part{
 	{"minutes", "PromQL and the service graph: of an hour with 4 million spans, and of 14 days in 1,000 blocks", minutesPart},
-	{"scale", "the four below, half an hour", scale},
+	{"scale", "the five below, half an hour", scale},
 	{"scale-metrics", "metrics and other queries of all spans: of 1, 3, 10, 30 and 100 million", onDay((*day).metrics)},
+	{"scale-curves", "the same, each in a process that has just started", onDay((*day).curves)},
 	{"scale-searches", "searches that find few, among as many", onDay((*day).searches)},
 	{"scale-copies", "counting 100 million spans, of which some came twice", onDay((*day).copies)},
 	{"scale-memory", "resident memory after heavy queries on 100 million spans", onDay((*day).memory)},

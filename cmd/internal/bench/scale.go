@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 )
@@ -11,7 +12,7 @@ import (
 // scale measures a day of spans in every way.
 func scale(l *lab, out io.Writer) error {
 	return onDay(func(d *day, out io.Writer) error {
-		return errors.Join(d.metrics(out), d.searches(out), d.memory(out), d.copies(out))
+		return errors.Join(d.metrics(out), d.curves(out), d.searches(out), d.memory(out), d.copies(out))
 	})(l, out)
 }
 
@@ -32,7 +33,21 @@ func (d *day) metrics(out io.Writer) error {
 	if err := d.restart(); err != nil {
 		return err
 	}
-	return d.queries(out, questions())
+	return d.queries(out, questions(), false)
+}
+
+// curves asks the same of processes that have just started. In one process each column finds those before it
+// remembered, so that the step to the next one says little about how the cost grows.
+func (d *day) curves(out io.Writer) error {
+	if err := d.restart(); err != nil {
+		return err
+	}
+	some := slices.DeleteFunc(questions(), func(q question) bool { return !q.heavy })
+	for i := range some {
+		some[i].times = 3
+	}
+	fmt.Fprint(out, "\nEach time in a process that has just started:\n")
+	return d.queries(out, some, true)
 }
 
 // searches asks for what few spans have.
@@ -44,13 +59,13 @@ func (d *day) searches(out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	return d.queries(out, some)
+	return d.queries(out, some, false)
 }
 
 // queries asks the same of 1, 3, 10, 30 and 100 % of the day, and of an hour. No query may cost more
 // than the data grow.
-func (d *day) queries(out io.Writer, some []question) error {
-	t := &scaleTable{day: d, out: out}
+func (d *day) queries(out io.Writer, some []question, cold bool) error {
+	t := &scaleTable{day: d, out: out, cold: cold}
 	if err := t.head(); err != nil {
 		return err
 	}
@@ -71,6 +86,7 @@ const hourShare = 1.0 / 24
 type scaleTable struct {
 	day     *day
 	out     io.Writer
+	cold    bool // each question has a new server
 	columns []interval
 	spans   []float64 // in each of them
 }
@@ -158,6 +174,11 @@ const cellTime = 3 * time.Second
 func (t *scaleTable) cell(q question, in interval) (took, cpu time.Duration, err error) {
 	var times []float64
 	for began := time.Now(); len(times) == 0 || len(times) < q.times && time.Since(began) < cellTime; {
+		if t.cold {
+			if err := t.day.restart(); err != nil {
+				return 0, 0, err
+			}
+		}
 		r, failed := t.day.server.ask(t.day.l.ctx, q.port, q.path(in))
 		if r == nil {
 			return 0, 0, failed
