@@ -86,7 +86,10 @@ func (c *Compactor) correct(ctx context.Context, id tenant.ID, s *manifest.State
 	}
 	maps.DeleteFunc(known.made, func(n corrections.Name, _ int) bool { return s.Block(n.Block) == nil })
 	err = c.keepCorrections(ctx, id, known, func(n corrections.Name) bool { return s.Block(n.Block) != nil && len(s.Tombstones) == 0 })
-	if err != nil || len(due) == 0 || slices.Equal(due, known.due) {
+	if len(due) == 0 {
+		known.due = nil
+	}
+	if err != nil || slices.Equal(due, known.due) {
 		return err
 	}
 	notes, began := &storedNotes{c, id, known, map[corrections.Name]bool{}}, time.Now()

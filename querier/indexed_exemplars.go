@@ -3,6 +3,7 @@ package querier
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/clewtrace/clew/engine"
@@ -95,6 +96,9 @@ func (c *countedSources) resumeWave(ctx context.Context, wave []pausedSource, wa
 			found[k], err = c.resume(ctx, wave[k], wanted)
 			return err
 		})
+		if errors.Is(err, engine.ErrSourceCounts) { // or each refresh would try it again
+			c.giveUp()
+		}
 		if memory.IsTentative(err) {
 			return err
 		}

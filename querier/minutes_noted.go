@@ -69,7 +69,8 @@ func addNoted[T any](ctx context.Context, c *minuteCount, list []T, of func(T) c
 	}
 	var asked []T
 	for _, t := range list {
-		if c.mayBeNoted(of(t).of) {
+		// The compactor sees no live spans, and with them the digest of links is another for each query.
+		if own := of(t); c.mayBeNoted(own.of) && (own.kind != linksPiece || !c.reachesLive(own.of)) {
 			asked = append(asked, t)
 		} else {
 			left = append(left, t)

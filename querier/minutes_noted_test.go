@@ -170,6 +170,25 @@ func TestCorrectionsVersion1(t *testing.T) {
 	}
 }
 
+// TestCorrectionsNearLiveSpans: the store is not asked for links that may lead to live spans. It would be at each refresh.
+func TestCorrectionsNearLiveSpans(t *testing.T) {
+	f := callsBetweenBlocks(t)
+	f.note()
+	q := newRemembering(f.live, f.blocks, 1<<20)
+	for n, want := range []int{1, 0} { // the split traces
+		if _, err := f.live.sets[0].Append(linkingSpan(t, "other", byte(9+n), 0), base); err != nil {
+			t.Fatal(err)
+		}
+		got, err := q.Minutes(t.Context(), tenant.Single, allMinutes(minutes.Edges))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if asked := slices.DeleteFunc(got.Plan, func(s traceql.PlanStep) bool { return s.Step != "read corrections" }); len(asked) != want {
+			t.Errorf("query %d asks for %v, want %d", n, asked, want)
+		}
+	}
+}
+
 // TestCorrectionsOfFailingBlock has a block fail after any number of reads: it is named, and nothing wrong is noted.
 func TestCorrectionsOfFailingBlock(t *testing.T) {
 	for reads, failed := int64(0), true; failed; reads++ {
