@@ -75,7 +75,8 @@ func (c *Compactor) correct(ctx context.Context, id tenant.ID, s *manifest.State
 		}
 	}
 	if known.stored == nil {
-		if len(due)+len(s.Tombstones)+len(s.Removed) == 0 { // then it never had any, or they were deleted long ago
+		expired := slices.ContainsFunc(s.Removed, func(r manifest.Removed) bool { return r.Why == manifest.Expired })
+		if len(due)+len(s.Tombstones) == 0 && !expired { // then it never had any, or they were deleted long ago
 			return nil
 		}
 		stored, err := corrections.List(ctx, c.store, id)
