@@ -23,6 +23,9 @@ type Config struct {
 	BlockBytes setting.Bytes `yaml:"block_bytes" min:"1MiB" max:"4GiB"`
 	// Interval is the time between two looks at the blocks of a tenant.
 	Interval time.Duration `yaml:"interval" min:"1s"`
+	// CorrectionsInterval is how often the calls between blocks are noted for the service graph; sooner
+	// after a backlog. 0: never, and each querier reads spans for them after its start.
+	CorrectionsInterval time.Duration `yaml:"corrections_interval" min:"0"`
 	// Grace is how long the objects of a merged or expired block are kept for
 	// queries that began before: frontend.query_timeout and 10 minutes, or longer.
 	Grace time.Duration `yaml:"grace"`
@@ -30,7 +33,7 @@ type Config struct {
 
 // DefaultConfig keeps spans for 14 days, in blocks of 512 MiB.
 func DefaultConfig() Config {
-	return Config{Retention: 14 * 24 * time.Hour, BlockBytes: 512 << 20, Interval: 30 * time.Second, Grace: 15 * time.Minute}
+	return Config{Retention: 14 * 24 * time.Hour, BlockBytes: 512 << 20, Interval: 30 * time.Second, CorrectionsInterval: 6 * time.Hour, Grace: 15 * time.Minute}
 }
 
 // Validate reports every value that cannot work, by its key.

@@ -24,17 +24,33 @@ const (
 	correctTime = time.Minute
 	// correctAgain is how long a tenant waits after an error.
 	correctAgain = time.Hour
-	// maxCorrections is how often one is made for a block. Traces that pause for days change it each time that a
-	// block with their beginning expires.
+	// maxCorrections is how often one is made for a block.
 	maxCorrections = 3
+	// backlogShare: if more than one in so many spans are new, they do not wait for compactor.corrections_interval.
+	backlogShare = 4
 )
 
 // correctedBlocks is what the compactor knows of the corrections of a tenant.
 type correctedBlocks struct {
 	stored map[corrections.Name]bool // nil: the store was not asked yet
 	made   map[corrections.Name]int  // by names without digests
-	due    []ulid.ULID               // the blocks that were, when all was done last
-	next   time.Time
+	done   time.Time                 // when all was done last
+	due    []ulid.ULID               // the blocks that were then
+	next   time.Time                 // after an error
+}
+
+// worthMaking reports whether it is time to look at the blocks that are due now. To begin takes the indexes of all blocks
+// in which their traces began, so several are done at once.
+func (k *correctedBlocks) worthMaking(s *manifest.State, due []ulid.ULID, waited bool) bool {
+	var all, fresh uint64
+	for _, b := range due {
+		rows := s.Block(b).Normal.Rows
+		if _, known := slices.BinarySearchFunc(k.due, b, ulid.ULID.Compare); !known {
+			fresh += rows
+		}
+		all += rows
+	}
+	return len(due) > 0 && (fresh > all/backlogShare || waited && !slices.Equal(due, k.due))
 }
 
 // correctAll has corrections made for the tenants that this compactor owns, where other blocks are due than before.
@@ -69,8 +85,9 @@ func (c *Compactor) correctAll(ctx context.Context) error {
 
 func (c *Compactor) correct(ctx context.Context, id tenant.ID, s *manifest.State, known *correctedBlocks) (err error) {
 	var due []ulid.ULID
+	off := len(s.Tombstones) > 0 || c.cfg.CorrectionsInterval == 0 // corrections would count deleted traces
 	for _, e := range s.Blocks {
-		if corrections.Due(e, c.now()) && len(s.Tombstones) == 0 { // corrections would count deleted traces
+		if !off && corrections.Due(e, c.now()) {
 			due = append(due, e.ID)
 		}
 	}
@@ -90,7 +107,7 @@ func (c *Compactor) correct(ctx context.Context, id tenant.ID, s *manifest.State
 	if len(due) == 0 {
 		known.due = nil
 	}
-	if err != nil || slices.Equal(due, known.due) {
+	if err != nil || !known.worthMaking(s, due, c.now().Sub(known.done) >= c.cfg.CorrectionsInterval) {
 		return err
 	}
 	notes, began := &storedNotes{c, id, known, map[corrections.Name]bool{}}, time.Now()
@@ -98,7 +115,7 @@ func (c *Compactor) correct(ctx context.Context, id tenant.ID, s *manifest.State
 	if err != nil || more {
 		return err
 	}
-	known.due = due
+	known.due, known.done = due, c.now()
 	c.log.Debug("the calls between blocks are noted", "tenant", id, "blocks", len(due), "took", time.Since(began))
 	return c.keepCorrections(ctx, id, known, func(n corrections.Name) bool { return notes.current[n] })
 }
@@ -142,7 +159,12 @@ type storedNotes struct {
 
 func (s *storedNotes) Wants(e *manifest.Entry, n corrections.Name) bool {
 	s.current[n] = true
-	return corrections.Due(e, s.c.now()) && !s.known.stored[n] && s.known.made[corrections.Name{Block: n.Block, Kind: n.Kind}] < maxCorrections
+	now, most := s.c.now(), maxCorrections
+	// Near the end of the retention it changes each time that a block expires in which paused traces began.
+	if keep := s.c.cfg.retention(s.tenant); keep > 0 && now.Sub(time.Unix(0, e.Committed)) > keep/2 {
+		most = 1
+	}
+	return corrections.Due(e, now) && !s.known.stored[n] && s.known.made[corrections.Name{Block: n.Block, Kind: n.Kind}] < most
 }
 
 func (s *storedNotes) Put(ctx context.Context, n corrections.Name, counts []byte) error {

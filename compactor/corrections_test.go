@@ -88,13 +88,19 @@ func TestCorrections(t *testing.T) {
 	step("a third time", 4*time.Hour, 1, digests{first: 2, second: 2, third: 2})
 	expire(third)
 	digest = 3
-	step("no fourth time", time.Minute, 1, digests{second: 3})
+	step("within the interval", time.Minute, 0, digests{first: 2, second: 2})
+	step("no fourth time", 6*time.Hour, 1, digests{second: 3})
 
 	restart()
 	c.opts.Owns = func(string) bool { return false }
 	step("another's tenant", time.Minute, 0, digests{second: 3})
 	c.opts.Owns = nil
 	step("taken over", time.Minute, 1, digests{first: 3, second: 3})
+	old := add(100_000)
+	step("few new spans", 4*time.Hour, 0, digests{first: 3, second: 3})
+	digest = 4
+	step("near the end of the retention", 8*24*time.Hour, 1, digests{second: 4, old: 4})
+	expire(old)
 	expire(first)
 	expire(second)
 	restart()
@@ -102,7 +108,10 @@ func TestCorrections(t *testing.T) {
 	expire(small)
 
 	last := add(1e6)
-	step("another", 4*time.Hour, 1, digests{last: 3})
+	c.cfg.CorrectionsInterval = 0
+	step("switched off", 4*time.Hour, 0, nil)
+	c.cfg.CorrectionsInterval = time.Hour
+	step("another", time.Minute, 1, digests{last: 4})
 	if err := l.commit("a", manifest.AddTombstone{ID: newJob(l.now), Traces: []trace.ID{{1}}}); err != nil {
 		t.Fatal(err)
 	}

@@ -131,7 +131,7 @@ const maxComparedTraces = 4 * idsPerPass
 // ctx is too short for all, it returns more. What cannot be read is an error, after the others were made.
 func NoteCorrections(ctx context.Context, blocks Blocks, budget *memory.Budget, id tenant.ID, notes corrections.Notes) (more bool, err error) {
 	cfg := DefaultConfig()
-	cfg.Concurrency, cfg.CountsCacheBytes, cfg.MaxReadBytes = 4, 0, math.MaxInt64
+	cfg.CountsCacheBytes, cfg.MaxReadBytes = 0, math.MaxInt64
 	_, err = New(cfg, nothingRecent{}, blocks, Options{Memory: budget}).withPlan(ctx, id, "minutes", func(ctx context.Context, p *plan) error {
 		traces := uint64(0)
 		for _, e := range p.list.Blocks {

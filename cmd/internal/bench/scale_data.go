@@ -110,10 +110,11 @@ func (d *day) settle() error {
 	if err := s.flush(d.l.ctx); err != nil {
 		return err
 	}
-	planned := time.Now().Add(3 * time.Second) // before the compactor's first look no blocks wait to be merged
+	began := time.Now()
+	planned := began.Add(3 * time.Second) // before the compactor's first look no blocks wait to be merged
 	err = s.waitFor(d.l.ctx, "merge blocks", time.Hour, time.Second, func() bool {
 		v, err := s.metrics()
-		return err == nil && time.Now().After(planned) && v[blocksListed] > 0 && v[blocksToMerge] == 0 && d.compared() && d.corrected()
+		return err == nil && time.Now().After(planned) && v[blocksListed] > 0 && v[blocksToMerge] == 0 && d.compared() && d.corrected(began)
 	})
 	if err != nil {
 		return err
@@ -132,9 +133,9 @@ func (d *day) compared() (done bool) {
 	return err == nil && done
 }
 
-// corrected reports whether the compactor has noted the calls between the blocks that are due.
-func (d *day) corrected() bool {
-	var notes missingNotes
+// corrected reports whether the compactor has noted the calls between the blocks that were due at a time.
+func (d *day) corrected(at time.Time) bool {
+	notes := missingNotes{at: at}
 	err := d.read(func(store backend.Store, _ *manifest.State) error {
 		lists, err := manifest.Open(store, manifest.Options{})
 		if err == nil {
@@ -152,11 +153,12 @@ func (d *day) corrected() bool {
 type missingNotes struct {
 	corrections.Notes
 	stored  map[corrections.Name]bool
+	at      time.Time
 	missing bool
 }
 
 func (m *missingNotes) Wants(e *manifest.Entry, n corrections.Name) bool {
-	m.missing = m.missing || corrections.Due(e, time.Now()) && !m.stored[n]
+	m.missing = m.missing || corrections.Due(e, m.at) && !m.stored[n]
 	return false
 }
 
