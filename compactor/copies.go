@@ -22,7 +22,8 @@ const (
 	compareBytes, compareCacheBytes = 192 << 20, 64 << 20
 )
 
-// mergeAndCompare compares the blocks that merges have left, and has their corrections made. One comes after the other, so they share their memory.
+// mergeAndCompare compares the blocks that merges have left, and has their corrections made. One comes after the
+// other, so they share their memory.
 func (c *Compactor) mergeAndCompare(ctx context.Context) error {
 	merged := c.mergeAll(ctx)
 	if err := c.compareAll(ctx); err != nil && ctx.Err() == nil && c.logLimit.Allow("compare") {

@@ -3,6 +3,7 @@
 //
 //	merge.go        Plan says which merges a list needs; they are done one at a time
 //	backlog.go      spans of many hours that were stored in one stay apart
+//	corrections.go  the calls between blocks are noted for the service graph
 //	retire.go       blocks whose retention has passed leave the list; later their objects go
 //	sweep.go        what crashes have left is deleted
 //	tombstones.go   blocks with deleted traces are written anew without them

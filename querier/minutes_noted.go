@@ -104,9 +104,7 @@ func (c *minuteCount) readNoted(ctx context.Context, of correction) (v *viewed) 
 		counts, ok := c.plan.querier.blocks.(notedBlocks).Correction(ctx, c.tenant, of.name())
 		if list := minutes.Packed(counts); ok && list.Valid() && memory.Of(ctx).Charge(int64(len(list))) == nil {
 			c.keepCounted(of.piece, list)
-			t := c.newTable(of.starts)
-			t.Add(list)
-			v = new(c.keepViewed(of.piece, of.starts, t))
+			v = new(c.view(of.piece, of.starts, list))
 		}
 		return nil
 	})

@@ -136,9 +136,14 @@ func (s *pieces) find(p piece, starts extent) (viewed, bool) {
 	if !ok {
 		return viewed{}, false
 	}
+	return s.view(p, starts, list), true
+}
+
+// view returns a piece, given as it was counted, in the view of the request, and keeps that.
+func (s *pieces) view(p piece, starts extent, counted minutes.Packed) viewed {
 	t := s.newTable(starts)
-	t.Add(list)
-	return s.keepViewed(p, starts, t), true
+	t.Add(counted)
+	return s.keepViewed(p, starts, t)
 }
 
 // newTable returns a table for keepViewed.
@@ -156,14 +161,15 @@ func (s *pieces) keepViewed(p piece, starts extent, t *minutes.Table) viewed {
 
 // finish returns a piece that was counted in the view of the request. Unless it is whole it is not kept.
 func (s *pieces) finish(p piece, starts extent, counted *minutes.Table, whole bool) viewed {
-	list, t := counted.Pack(), s.newTable(starts)
-	t.Add(list)
-	if !whole {
-		_, at := s.viewFor(starts)
-		return viewed{t.Pack(), at}
+	list := counted.Pack()
+	if whole {
+		s.keepCounted(p, list)
+		return s.view(p, starts, list)
 	}
-	s.keepCounted(p, list)
-	return s.keepViewed(p, starts, t)
+	v, at := s.viewFor(starts)
+	t := minutes.NewTable(v.View)
+	t.Add(list)
+	return viewed{t.Pack(), at}
 }
 
 // noteRecalled has the plan of a query say that a source was not read.
