@@ -138,14 +138,13 @@ func (b *batch) attribute(key string) storage.Column {
 			c.byRow[i] = -1
 			continue
 		}
-		row := b.s.Row(b.r.rows[i])
 		if p.attr != last {
 			if m, last = memos[p.attr], p.attr; m == nil {
 				m = new(memo)
 				memos[p.attr] = m
 			}
 		}
-		a, slots := b.s.attrs[p.attr], b.s.SlotsOf(row)
+		a, slots := b.s.attrs[p.attr], b.slotsOf(i)
 		k := uint64(0)
 		if n := a.Type.slots(); n > 0 {
 			k = uint64(slots[p.slot-1])
@@ -176,10 +175,19 @@ func (b *batch) sparseAttribute(places []place) storage.Column {
 	return c
 }
 
+// slotsOf is Set.SlotsOf for a row of the batch.
+func (b *batch) slotsOf(row int) []uint32 {
+	n := b.s.shapes[b.r.shapes[row]].Slots
+	if n == 0 {
+		return nil
+	}
+	return b.s.slots.get(b.r.slots[row], n)
+}
+
 // valueAt returns what a row has in a place.
 func (b *batch) valueAt(row int, p place) storage.Value {
 	a := b.s.attrs[p.attr]
-	bits, val := a.value(b.s.SlotsOf(b.s.Row(b.r.rows[row])), int(p.slot-1))
+	bits, val := a.value(b.slotsOf(row), int(p.slot-1))
 	return ValueOf(a.Type, bits, val)
 }
 
@@ -188,8 +196,8 @@ const rowsAhead = 256
 
 // slotsAhead fetches the slots of an attribute for many rows at once: one by one, each would be waited for.
 type slotsAhead struct {
-	rows, slots [rowsAhead]uint32
-	sum         uint32
+	addresses, slots [rowsAhead]uint32
+	sum              uint32
 }
 
 // touch fetches those of the rows from one on.
@@ -197,14 +205,10 @@ func (a *slotsAhead) touch(b *batch, places []place, from int) {
 	n := 0
 	for i := from; i < min(from+rowsAhead, len(b.r.rows)); i++ {
 		slot := places[b.r.shapes[i]].slot
-		a.rows[n], a.slots[n] = b.r.rows[i], slot
+		a.addresses[n], a.slots[n] = b.r.slots[i], slot
 		n += int(min(slot, 1))
 	}
-	for k, r := range a.rows[:n] {
-		row := b.s.Row(r)
-		a.rows[k], a.sum = row.Slots, a.sum+row.Shape
-	}
-	for k, address := range a.rows[:n] {
+	for k, address := range a.addresses[:n] {
 		a.sum += b.s.slots.peek(address, a.slots[k]-1)
 	}
 }

@@ -41,8 +41,6 @@ func (c *lazy) Values() int {
 	return len(c.r.rows)
 }
 
-func (c *lazy) slots(row int) []uint32 { return c.s.SlotsOf(c.s.Row(c.r.rows[row])) }
-
 func (c *lazy) Value(i int) storage.Value {
 	if c.coded != nil {
 		return ValueOf(c.coded.Type, 0, c.coded.Dict.Value(uint32(i)))
@@ -62,7 +60,7 @@ func (c *lazy) Number(row int) int {
 	case p.slot == 0:
 		return -1
 	case c.coded != nil:
-		return int(c.slots(row)[p.slot-1])
+		return int(c.slotsOf(row)[p.slot-1])
 	}
 	return row
 }
@@ -84,12 +82,8 @@ func (c *lazy) Pick(rows, dst []int32) {
 			has[n], slot[n], dst[i] = uint32(i), p, -1
 			n += int(min(p, 1))
 		}
-		var addresses [atOnce]uint32
 		for k, i := range has[:n] {
-			addresses[k] = c.s.Row(c.r.rows[rows[i]]).Slots
-		}
-		for k, i := range has[:n] {
-			dst[i] = int32(c.s.slots.get(addresses[k], int(slot[k]))[slot[k]-1])
+			dst[i] = int32(c.s.slots.get(c.r.slots[rows[i]], int(slot[k]))[slot[k]-1])
 		}
 	}
 }

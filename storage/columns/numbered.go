@@ -45,14 +45,10 @@ func (c *combinations) Len() int { return c.numbers.len() }
 
 func (c *combinations) Number(of storage.Numbered, rows, dst []int32) {
 	b := of.(interface{ plain() *batch }).plain()
-	var addresses [rowsAhead]uint32
 	var places [rowsAhead][]uint32
 	for from := 0; from < len(rows); from += rowsAhead {
 		// Each loop does so little that the processor waits for many rows at once.
 		some := rows[from:min(from+rowsAhead, len(rows))]
-		for i, row := range some {
-			addresses[i] = b.s.Row(b.r.rows[row]).Slots
-		}
 		for i, row := range some {
 			shape := b.r.shapes[row]
 			known := &c.recent[shape%uint32(len(c.recent))]
@@ -64,14 +60,15 @@ func (c *combinations) Number(of storage.Numbered, rows, dst []int32) {
 		sum := c.touched
 		for i, at := range places[:len(some)] {
 			if len(at) > 0 {
-				sum += b.s.slots.peek(addresses[i], at[0]) + b.s.slots.peek(addresses[i], at[len(at)-1])
+				address := b.r.slots[some[i]]
+				sum += b.s.slots.peek(address, at[0]) + b.s.slots.peek(address, at[len(at)-1])
 			}
 		}
 		c.touched = sum
 		for i, row := range some {
 			key := append(c.key[:0], b.r.shapes[row])
 			for _, at := range places[i] {
-				key = append(key, b.s.slots.peek(addresses[i], at))
+				key = append(key, b.s.slots.peek(b.r.slots[row], at))
 			}
 			c.key, dst[from+i] = key, int32(c.numbers.intern(shapeKey(key)))
 		}

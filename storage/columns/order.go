@@ -49,6 +49,15 @@ type chains struct {
 	prev []uint32
 }
 
+// chainsFrom returns those of a sealed Set.
+func (s *Set) chainsFrom(from uint32) chains {
+	c := chains{from, make([]uint32, s.nrows-from)}
+	for i := range c.prev {
+		c.prev[i] = s.Row(from + uint32(i)).Prev
+	}
+	return c
+}
+
 // orderAhead is how far before they are put in order rows are asked for.
 const orderAhead = 32
 
@@ -77,7 +86,7 @@ func (s *Set) Order() *Order {
 	traces := s.tracesByID()
 	var runs []*run
 	if known := s.lastSnapshot.Load(); known != nil && known.nrows > s.nrows/2 {
-		runs = known.runs
+		runs, w.arrivals = known.runs, s.chainsFrom(known.nrows)
 	} else {
 		s.rowsByTrace(traces, o.Rows)
 	}

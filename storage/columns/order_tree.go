@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/binary"
 	"math/bits"
+	"slices"
 
 	"github.com/clewtrace/clew/storage/ctxsort"
 	"github.com/clewtrace/clew/storage/trace"
@@ -15,12 +16,13 @@ import (
 // its own ancestor: nearly all of them, and then it takes a fraction of the time.
 type spanTree struct {
 	spans   []treeSpan
-	byID    []uint32 // 1 + span; open addressing
-	factor  uint64   // odd, random: nobody can choose IDs that collide
-	sorted  []sortedSpan
-	order   []uint32 // spans in preorder
-	place   []uint32 // by span: its place in order
-	subtree []uint32 // by place in order
+	byID    []uint32     // 1 + span; open addressing
+	factor  uint64       // odd, random: nobody can choose IDs that collide
+	sorted  []sortedSpan // only where siblings came in no order
+	root    uint32       // the first span without a parent
+	order   []uint32     // spans in preorder
+	place   []uint32     // by span: its place in order
+	subtree []uint32     // by place in order
 }
 
 type treeSpan struct {
@@ -45,12 +47,12 @@ func spanIDOf(key uint64) (id trace.SpanID) {
 
 // reset makes room for the id, parent and start of n spans.
 func (t *spanTree) reset(n int) {
-	if cap(t.sorted) < n {
+	if cap(t.spans) < n || cap(t.spans) >= largeTree {
 		c := n + min(n/2, 1<<16)
-		t.spans, t.sorted = make([]treeSpan, c), make([]sortedSpan, c)
+		t.spans = make([]treeSpan, c)
 		t.order, t.place, t.subtree = make([]uint32, c), make([]uint32, c), make([]uint32, c)
 	}
-	t.spans, t.sorted = t.spans[:n], t.sorted[:n]
+	t.spans = t.spans[:n]
 	t.order, t.place, t.subtree = t.order[:n], t.place[:n], t.subtree[:n]
 }
 
@@ -84,6 +86,7 @@ func (t *spanTree) index(ctx context.Context) bool {
 			return false
 		}
 		id := t.spans[i].id
+		t.spans[i].first = none
 		at := uint32(id * t.factor >> shift)
 		for ; t.byID[at] != 0; at = (at + 1) & mask {
 			if t.spans[t.byID[at]-1].id == id {
@@ -108,62 +111,70 @@ func (t *spanTree) find(id uint64) uint32 {
 	return none
 }
 
-// link finds parents and sorts the spans by (start, ID).
+// link finds parents, and makes lists of siblings by (start, ID). These mostly arrive nearly in that order, so
+// from the back each finds its place after a step or two.
 func (t *spanTree) link(ctx context.Context) bool {
-	for i := range t.spans {
+	spans, steps := t.spans, 256+8*len(t.spans)
+	t.root = none
+	for i := len(spans) - 1; i >= 0; i-- {
 		if cancelled(ctx, i) {
 			return false
 		}
-		s := &t.spans[i]
-		s.up, s.first, s.next = none, none, none
-		if s.parent != 0 && s.parent != s.id {
+		s := &spans[i]
+		if s.up = none; s.parent != 0 && s.parent != s.id {
 			s.up = t.find(s.parent)
 		}
-		t.sorted[i] = sortedSpan{s.start, s.id, uint32(i)}
+		at := t.firstBeside(s)
+		for ; *at != none && steps > 0; steps-- {
+			o := &spans[*at]
+			if s.start < o.start || s.start == o.start && s.id < o.id {
+				break
+			}
+			at = &o.next
+		}
+		s.next, *at = *at, uint32(i)
 	}
-	return sortSpans(ctx, t.sorted)
+	return steps > 0 || t.linkSorted(ctx)
 }
 
-// sortSpans sorts by (start, ID). Most traces are small, and their spans arrive
-// nearly in order.
-func sortSpans(ctx context.Context, list []sortedSpan) bool {
-	if len(list) > 48 {
-		return ctxsort.Func(ctx, list, func(a, b sortedSpan) int {
-			if a.start != b.start {
-				return cmp.Compare(a.start, b.start)
-			}
-			return cmp.Compare(a.id, b.id)
-		}) == nil
+// firstBeside returns where the list of a span's siblings begins.
+func (t *spanTree) firstBeside(s *treeSpan) *uint32 {
+	if s.up == none {
+		return &t.root
 	}
-	for i := 1; i < len(list); i++ {
-		x := list[i]
-		j := i
-		for ; j > 0 && (x.start < list[j-1].start || x.start == list[j-1].start && x.id < list[j-1].id); j-- {
-			list[j] = list[j-1]
+	return &t.spans[s.up].first
+}
+
+// linkSorted makes the lists of siblings anew, in whatever order they came.
+func (t *spanTree) linkSorted(ctx context.Context) bool {
+	t.root, t.sorted = none, slices.Grow(t.sorted[:0], len(t.spans))
+	for i := range t.spans {
+		s := &t.spans[i]
+		s.first, t.sorted = none, append(t.sorted, sortedSpan{s.start, s.id, uint32(i)})
+	}
+	err := ctxsort.Func(ctx, t.sorted, func(a, b sortedSpan) int {
+		if a.start != b.start {
+			return cmp.Compare(a.start, b.start)
 		}
-		list[j] = x
+		return cmp.Compare(a.id, b.id)
+	})
+	if err != nil {
+		return false
+	}
+	for k, o := range slices.Backward(t.sorted) {
+		if cancelled(ctx, k) {
+			return false
+		}
+		at := t.firstBeside(&t.spans[o.span])
+		t.spans[o.span].next, *at = *at, o.span
 	}
 	return true
 }
 
-// walk makes lists of children and goes through the tree; false if some spans hang on no root: they go around in circles.
+// walk goes through the tree; false if some spans hang on no root: they go around in circles.
 func (t *spanTree) walk(ctx context.Context) bool {
-	root := none
-	for k := len(t.sorted) - 1; k >= 0; k-- { // from the back, so that lists come out in order
-		if cancelled(ctx, k) {
-			return false
-		}
-		i := t.sorted[k].span
-		s := &t.spans[i]
-		if s.up == none {
-			s.next, root = root, i
-		} else {
-			p := &t.spans[s.up]
-			s.next, p.first = p.first, i
-		}
-	}
 	n := uint32(0)
-	for at := root; at != none; {
+	for at := t.root; at != none; {
 		if cancelled(ctx, int(n)) {
 			return false
 		}

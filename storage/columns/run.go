@@ -21,6 +21,7 @@ type run struct {
 	// their arrival, and each would be waited for.
 	starts, durations      []int64
 	ops, shapes, resources []uint32
+	slots                  []uint32 // Row.Slots
 	flags                  []uint8
 	// What rows have of these, each once; a bit for each status code.
 	opsIn, shapesIn, resourcesIn []uint32
@@ -38,7 +39,7 @@ type run struct {
 func (r *run) end() uint32 { return r.traces.Ordinal + uint32(len(r.traces.IDs)) }
 
 func (r *run) bytes() int64 {
-	return int64(41*cap(r.rows) + 40*cap(r.traces.IDs) + 4*(cap(r.opsIn)+cap(r.shapesIn)+cap(r.resourcesIn)))
+	return int64(45*cap(r.rows) + 40*cap(r.traces.IDs) + 4*(cap(r.opsIn)+cap(r.shapesIn)+cap(r.resourcesIn)))
 }
 
 // trace returns the rows [from, to) of the run that trace i of it has.
@@ -98,8 +99,8 @@ func (m *runBuilder) runs(g segment) (out []*run) {
 // start returns a run that begins with trace t, with room for rows.
 func (m *runBuilder) start(t uint32, rows int) *run {
 	numbers := func() []uint32 { return make([]uint32, 0, rows) }
-	return &run{rows: numbers(), starts: make([]int64, 0, rows), durations: make([]int64, 0, rows), ops: numbers(), shapes: numbers(), resources: numbers(), flags: make([]uint8, 0, rows),
-		traces: storage.TraceRows{Ordinal: t, Source: m.s.mark}, tree: storage.Tree{Parent: numbers(), Subtree: numbers()}}
+	return &run{rows: numbers(), starts: make([]int64, 0, rows), durations: make([]int64, 0, rows), ops: numbers(), shapes: numbers(), resources: numbers(), slots: numbers(),
+		flags: make([]uint8, 0, rows), traces: storage.TraceRows{Ordinal: t, Source: m.s.mark}, tree: storage.Tree{Parent: numbers(), Subtree: numbers()}}
 }
 
 // reserve makes room for traces.
@@ -118,7 +119,7 @@ func (r *run) keep(from *run, i, j int) {
 	r.last, r.rows, r.flags = append(r.last, from.last[i:j]...), append(r.rows, from.rows[a:b]...), append(r.flags, from.flags[a:b]...)
 	r.starts, r.durations = append(r.starts, from.starts[a:b]...), append(r.durations, from.durations[a:b]...)
 	r.ops, r.shapes, r.resources = append(r.ops, from.ops[a:b]...), append(r.shapes, from.shapes[a:b]...), append(r.resources, from.resources[a:b]...)
-	r.tree.Parent = append(r.tree.Parent, from.tree.Parent[a:b]...)
+	r.slots, r.tree.Parent = append(r.slots, from.slots[a:b]...), append(r.tree.Parent, from.tree.Parent[a:b]...)
 	r.tree.Subtree = append(r.tree.Subtree, from.tree.Subtree[a:b]...)
 }
 
@@ -136,11 +137,12 @@ func (m *runBuilder) order(r *run, t, last uint32) {
 		shared = sharedIDs
 	}
 	rows, starts, durations, flags := extend(&r.rows, n), extend(&r.starts, n), extend(&r.durations, n), extend(&r.flags, n)
-	ops, shapes, resources, parents := extend(&r.ops, n), extend(&r.shapes, n), extend(&r.resources, n), extend(&r.tree.Parent, n)
+	ops, shapes, resources := extend(&r.ops, n), extend(&r.shapes, n), extend(&r.resources, n)
+	slots, parents := extend(&r.slots, n), extend(&r.tree.Parent, n)
 	for k, i := range w.tree.Order {
 		row := m.s.Row(w.rows[i])
 		rows[k], starts[k], durations[k], flags[k] = w.rows[i], int64(row.Start), row.Duration(), m.s.flagsOf(row)|shared
-		ops[k], shapes[k], resources[k] = row.Op, row.Shape, row.Resource
+		ops[k], shapes[k], resources[k], slots[k] = row.Op, row.Shape, row.Resource, row.Slots
 		start, end = min(start, row.Start), max(end, row.EffectiveEnd())
 		up := w.tree.Parent[k]
 		if up != 0 {

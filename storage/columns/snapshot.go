@@ -40,7 +40,7 @@ func (s *Set) freeze() *Set {
 }
 
 // snapshot returns the Set as it is now. It puts the traces in order that have grown
-// since the last time, about 0.2 µs a span, and keeps the result: 41 bytes a span and
+// since the last time, about 0.2 µs a span, and keeps the result: 45 bytes a span and
 // 40 a trace. Appends go on meanwhile.
 func (s *Set) snapshot(ctx context.Context) (*snapshot, error) {
 	select {
