@@ -144,14 +144,6 @@ func scanInts(ints []int64, lo, hi int64, in, out storage.Bitmap) {
 			}
 			continue
 		}
-		var m uint64
-		for k, x := range ints[i<<6 : min(i<<6+64, len(ints))] {
-			var b uint64
-			if uint64(x)-uint64(lo) <= span {
-				b = 1
-			}
-			m |= b << k
-		}
-		out[i] |= w & m
+		out[i] |= w & storage.WordWithin(i, ints, lo, hi)
 	}
 }

@@ -1,6 +1,9 @@
 package storage
 
-import "math/bits"
+import (
+	"math/bits"
+	"slices"
+)
 
 // Bitmap is a set of rows: row r is bit r%64 of word r/64. Bits behind the last row
 // are 0.
@@ -58,6 +61,25 @@ func WordMask(w, from, to int) uint64 {
 		m &= 1<<(to&63) - 1
 	}
 	return m
+}
+
+// WordWithin has the bits of word w that stand for rows whose value is in [lo, hi], which is not empty. All may be
+// signed or unsigned.
+func WordWithin(w int, values []int64, lo, hi int64) uint64 {
+	// A carry shifts in the bit of a row, which takes half the time of a comparison and a shift.
+	with := func(word uint64, value int64) uint64 {
+		_, above := bits.Sub64(uint64(hi-lo), uint64(value-lo), 0)
+		word, _ = bits.Add64(word, word, above)
+		return word
+	}
+	values, outside := values[w<<6:min(w<<6+64, len(values))], ^uint64(0)
+	for n := len(values); n >= 4; n = len(values) {
+		outside, values = with(with(with(with(outside, values[n-1]), values[n-2]), values[n-3]), values[n-4]), values[:n-4]
+	}
+	for _, value := range slices.Backward(values) {
+		outside = with(outside, value)
+	}
+	return ^outside
 }
 
 // Each calls yield for each row, ascending, until it returns false.

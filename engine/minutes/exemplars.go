@@ -58,7 +58,9 @@ func (x *Exemplars) Find(ctx context.Context, b storage.Batch, rows storage.Bitm
 		return err
 	}
 	if times.MinStart < within.Start || times.MaxStart >= within.End {
-		keepWithin(rows, o.starts, within)
+		for w := range rows {
+			rows[w] &= storage.WordWithin(w, o.starts, int64(within.Start), int64(within.End-1))
+		}
 	}
 	if !kept {
 		x.byNumber = x.byNumber[:0]
@@ -75,21 +77,6 @@ func (x *Exemplars) Find(ctx context.Context, b storage.Batch, rows storage.Bitm
 			}
 		}
 	})
-}
-
-// keepWithin leaves in a set the rows that start within a time.
-func keepWithin(rows storage.Bitmap, starts []int64, within storage.TimeRange) {
-	for w := range rows {
-		var keep uint64
-		for k, start := range starts[w<<6 : min(w<<6+64, len(starts))] {
-			var in uint64
-			if uint64(start)-within.Start < within.End-within.Start {
-				in = 1
-			}
-			keep |= in << (k & 63)
-		}
-		rows[w] &= keep
-	}
 }
 
 // of returns the exemplar of an operation, which every span comes before if it is new; nil if none is wanted.
