@@ -14,6 +14,7 @@ import (
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/page"
+	"github.com/clewtrace/clew/storage/prefetch"
 )
 
 // Values are values of one physical type, without nulls: what a PLAIN page or a
@@ -89,6 +90,9 @@ func (v *Values) reserve(n int) {
 	}
 }
 
+// populatedFrom is from how many elements on the pages of a new list are asked for at once.
+const populatedFrom = 16 << 10
+
 // grow returns s with room for n more elements.
 func grow[T any](s []T, n int) []T {
 	if cap(s)-len(s) >= n {
@@ -99,6 +103,9 @@ func grow[T any](s []T, n int) []T {
 		size = max(len(s)+n, cap(s)+cap(s)/2)
 	}
 	out := make([]T, len(s), size)
+	if len(s) == 0 && size >= populatedFrom {
+		prefetch.Pages(out)
+	}
 	copy(out, s)
 	return out
 }
