@@ -17,6 +17,8 @@ import (
 // A source counts the edges of what it has of a trace: a client whose server came later speaks with a
 // peer there. So traces that lie in several sources are counted as a whole, and what their fragments
 // have counted is taken away. Each such trace belongs to the latest set that has some of it, its home.
+// The first batch of live columns stands for all: late spans change nearly each between two queries, and a
+// table for each would cost more than their few traces.
 
 // home is a set with the split traces that belong to it.
 type home struct {
@@ -56,6 +58,9 @@ func (hs *homes) note(blocks []*spanSet, live liveTrace, digest uint64) *home {
 	}
 	byAge := func(a, b *spanSet) int { return a.Compare(b.Key) }
 	first, last := slices.MinFunc(sets, byAge), slices.MaxFunc(sets, byAge)
+	if last.live() {
+		last = &hs.count.scan.spanSets[last.source][0]
+	}
 	h := hs.of[last]
 	if h == nil {
 		h = &home{set: last, starts: last.starts, listedIn: map[int32]bool{}}
