@@ -6,8 +6,10 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/testseed"
 )
@@ -125,5 +127,31 @@ func TestResumedExemplarsOfFailingBlock(t *testing.T) {
 		if got, err := q.QueryMetrics(t.Context(), tenant.Single, req); err != nil || fmt.Sprint(got.Series) != fmt.Sprint(want.Series) {
 			t.Fatalf("after a failure at read %d: %v, %v; want %v", reads, got, err, want.Series)
 		}
+	}
+}
+
+// TestResumedExemplarsOutgrowTheirRoom has the counts of a block fit into the cache until all of it is searched. Then
+// one answer shows other spans, and not each refresh.
+func TestResumedExemplarsOutgrowTheirRoom(t *testing.T) {
+	blocks := writeWithLateSpans(t, rand.New(rand.NewPCG(1, 0)), "rare")
+	ask := func(q *querier.Querier) string {
+		got, err := q.QueryMetrics(t.Context(), tenant.Single, inMinutes(t, `{ } | quantile_over_time(duration, .9) by (resource.service.name)`, 0, 100))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return fmt.Sprint(got.Series)
+	}
+	want, outgrown := ask(newForgetful(sets(nil), blocks)), 0
+	for room := setting.Bytes(4 << 10); room < 1<<20; room += room / 16 {
+		q := newRemembering(sets(nil), blocks, room)
+		if ask(q) == want {
+			continue
+		}
+		if outgrown++; ask(q) != want {
+			t.Errorf("with a cache of %s the refresh shows other spans too", room)
+		}
+	}
+	if outgrown == 0 {
+		t.Error("no search has outgrown its room")
 	}
 }
