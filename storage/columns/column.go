@@ -176,13 +176,7 @@ func (b *batch) sparseAttribute(places []place) storage.Column {
 }
 
 // slotsOf is Set.SlotsOf for a row of the batch.
-func (b *batch) slotsOf(row int) []uint32 {
-	n := b.s.shapes[b.r.shapes[row]].Slots
-	if n == 0 {
-		return nil
-	}
-	return b.s.slots.get(b.r.slots[row], n)
-}
+func (b *batch) slotsOf(row int) []uint32 { return b.s.slotsAt(b.r.shapes[row], b.r.slots[row]) }
 
 // valueAt returns what a row has in a place.
 func (b *batch) valueAt(row int, p place) storage.Value {

@@ -212,12 +212,14 @@ func (s *Set) NumTraces() int { return s.traces.n }
 
 // SlotsOf returns the attribute slots of a row: Shape.Slots values, at the
 // positions that the shape gives.
-func (s *Set) SlotsOf(r *Row) []uint32 {
-	n := s.shapes[r.Shape].Slots
+func (s *Set) SlotsOf(r *Row) []uint32 { return s.slotsAt(r.Shape, r.Slots) }
+
+func (s *Set) slotsAt(shape, address uint32) []uint32 {
+	n := s.shapes[shape].Slots
 	if n == 0 {
 		return nil
 	}
-	return s.slots.get(r.Slots, n)
+	return s.slots.get(address, n)
 }
 
 // ExtraOf returns the fields of the span that have no place in Row or slots,
