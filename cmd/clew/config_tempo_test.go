@@ -110,8 +110,10 @@ func TestFromTempoByKey(t *testing.T) {
 		"spec: {containers: []}": "it has no key of Tempo's, only spec",
 		"target: [":              "did not find expected",
 		"compactor: {compaction: {block_retention: soon}}": `compactor.compaction.block_retention: "soon" is no duration: Clew would delete blocks after 14 days`,
-		"just text":                "cannot unmarshal",
-		"{target: all, target: a}": "already defined",
+		"just text":                       "want keys with values",
+		"server:\n\tlog_level: info":      "line 2: found a tab",
+		"server:\n  log_level:\u00a0info": "line 2: found a no-break space",
+		"{target: all, target: a}":        "already defined",
 	} {
 		if _, _, err := runFromTempo(t, in, "-"); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %s", in, err, want)

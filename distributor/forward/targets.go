@@ -3,7 +3,6 @@
 package forward
 
 import (
-	"bytes"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -15,8 +14,7 @@ import (
 	"slices"
 	"time"
 
-	"go.yaml.in/yaml/v3"
-
+	"github.com/clewtrace/clew/storage/configfile"
 	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -64,9 +62,7 @@ func Read(file string, multitenancy bool) ([]Target, error) {
 	var list struct {
 		Targets []Target `yaml:"targets"`
 	}
-	d := yaml.NewDecoder(bytes.NewReader(doc))
-	d.KnownFields(true)
-	if err := d.Decode(&list); err != nil {
+	if err := configfile.Decode(doc, &list); err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
 	var errs []error

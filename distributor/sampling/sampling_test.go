@@ -113,8 +113,24 @@ func TestGRPC(t *testing.T) {
 	}
 }
 
+func TestSpellings(t *testing.T) {
+	for _, text := range []string{
+		`{"default_strategy":{"type":"probabilistic","param":"0.25"}}`,
+		`{"default_strategy":{"type":"Probabilistic","param":0.25,"comment":"a quarter"}}`,
+		"\ufeff" + `{"default_strategy":{"type":"probabilistic","param":25e-2}}` + "\r\n",
+	} {
+		if s, err := parse([]byte(text)); err != nil || s.other.Probabilistic.Rate != 0.25 {
+			t.Errorf("%s: %v", text, err)
+		}
+	}
+}
+
 func TestBadFiles(t *testing.T) {
 	for text, want := range map[string]string{
+		"{\n\u00a0}": "line 2: found a no-break space",
+		`{"default_strategy":{"type":"probabilistic","param":"10%"}}`: `default_strategy: param "10%": want a number`,
+		`{"default_strategy":{"type":"probabilistic","rate":0.5}}`:    `unknown field "rate"`,
+		`{"defaultStrategy":{"type":"probabilistic","param":0.5}}`:    `unknown field "defaultStrategy"`,
 		``: "JSON", `null`: "no strategies", `[]`: "cannot unmarshal",
 		`{"default_strategy":{"type":"probabilistic","param":1.5}}`:                                                                                 "from 0 to 1",
 		`{"default_strategy":{"type":"adaptive"}}`:                                                                                                  `type "adaptive"`,

@@ -3,11 +3,16 @@
 package sampling
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
 	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/clewtrace/clew/storage/configfile"
 )
 
 // Strategy is what one service is told. Its JSON is that of Jaeger's API.
@@ -70,22 +75,64 @@ type document struct {
 
 // rule is how a strategy is written in the file.
 type rule struct {
-	Service    string  `json:"service"`
-	Operation  string  `json:"operation"`
-	Type       string  `json:"type"`
-	Param      float64 `json:"param"`
-	Operations []rule  `json:"operation_strategies"`
+	Service    string `json:"service"`
+	Operation  string `json:"operation"`
+	Type       string `json:"type"`
+	Param      param  `json:"param"`
+	Operations []rule `json:"operation_strategies"`
+}
+
+// param is a number, with or without quotes. It keeps what was written, so that an error
+// can name the strategy that it belongs to.
+type param string
+
+func (p *param) UnmarshalJSON(b []byte) error {
+	*p = param(b)
+	return nil
+}
+
+// number returns the value. Jaeger takes a missing one for 0.
+func (p param) number() (float64, error) {
+	if p == "" || p == "null" {
+		return 0, nil
+	}
+	n, err := strconv.ParseFloat(strings.TrimSpace(strings.Trim(string(p), `"`)), 64)
+	if err != nil {
+		return 0, fmt.Errorf("param %.40s: want a number such as 0.1 or 50", p)
+	}
+	return n, nil
+}
+
+// incomplete reports whether the file has no strategy, or a strategy without param.
+func (d *document) incomplete() bool {
+	return d.Default == nil && d.Services == nil || d.Default != nil && d.Default.incomplete() || slices.ContainsFunc(d.Services, rule.incomplete)
+}
+
+func (r rule) incomplete() bool {
+	return r.Param == "" || slices.ContainsFunc(r.Operations, rule.incomplete)
 }
 
 // parse reads a file of strategies. What Jaeger would replace by a default is an error
 // here: nobody wants a misspelt strategy.
 func parse(doc []byte) (*strategies, error) {
+	doc, err := configfile.JSON(doc)
+	if err != nil {
+		return nil, err
+	}
 	var file *document
 	if err := json.Unmarshal(doc, &file); err != nil {
 		return nil, err
 	}
 	if file == nil {
 		return nil, errors.New("the file has no strategies")
+	}
+	if file.incomplete() {
+		// Jaeger ignores unknown keys. Where a needed key is missing, one is probably misspelt.
+		strict := json.NewDecoder(bytes.NewReader(doc))
+		strict.DisallowUnknownFields()
+		if err := strict.Decode(new(document)); err != nil {
+			return nil, fmt.Errorf("%w; the file has default_strategy and service_strategies, each strategy a type and a param", err)
+		}
 	}
 	out := &strategies{other: probabilistic(defaultRate), byService: map[string]*Strategy{}}
 	var errs []error
@@ -115,19 +162,23 @@ func parse(doc []byte) (*strategies, error) {
 	return out, errors.Join(errs...)
 }
 
-func (r *rule) strategy() (*Strategy, error) {
+func (r rule) strategy() (*Strategy, error) {
+	n, err := r.Param.number()
+	if err != nil {
+		return nil, err
+	}
 	var s *Strategy
-	switch r.Type {
+	switch strings.ToLower(r.Type) {
 	case "probabilistic":
-		if !(r.Param >= 0 && r.Param <= 1) {
-			return nil, fmt.Errorf("param %v: a probability is from 0 to 1", r.Param)
+		if !(n >= 0 && n <= 1) {
+			return nil, fmt.Errorf("param %v: a probability is from 0 to 1", n)
 		}
-		s = probabilistic(r.Param)
+		s = probabilistic(n)
 	case "ratelimiting":
-		if !(r.Param >= 0 && r.Param <= math.MaxInt32) || r.Param != math.Trunc(r.Param) {
-			return nil, fmt.Errorf("param %v: want a whole number of traces a second", r.Param)
+		if !(n >= 0 && n <= math.MaxInt32) || n != math.Trunc(n) {
+			return nil, fmt.Errorf("param %v: want a whole number of traces a second", n)
 		}
-		s = &Strategy{Type: "RATE_LIMITING", RateLimiting: &RateLimiting{int32(r.Param)}}
+		s = &Strategy{Type: "RATE_LIMITING", RateLimiting: &RateLimiting{int32(n)}}
 	default:
 		return nil, fmt.Errorf("type %q is not probabilistic or ratelimiting", r.Type)
 	}

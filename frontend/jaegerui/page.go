@@ -8,8 +8,10 @@ import (
 	"html"
 	"path/filepath"
 	"regexp"
+	"strings"
 
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/storage/configfile"
 )
 
 // The placeholders that Jaeger's server replaces in the page.
@@ -39,7 +41,7 @@ func newPage(index []byte, file string, config []byte, version string) (*page, e
 	replace := func(mark *regexp.Regexp, with string) {
 		index = mark.ReplaceAllFunc(index, func([]byte) []byte { return []byte(with) })
 	}
-	switch ext := filepath.Ext(file); {
+	switch ext := strings.ToLower(filepath.Ext(file)); {
 	case file == "":
 		replace(configPlaceholder, "JAEGER_CONFIG = "+defaultConfig+";")
 	case ext == ".json":
@@ -66,8 +68,11 @@ func newPage(index []byte, file string, config []byte, version string) (*page, e
 
 // scriptJSON returns a JSON object in a form that may stand within a script.
 func scriptJSON(b []byte) (string, error) {
-	var object map[string]json.RawMessage
-	if err := json.Unmarshal(b, &object); err != nil {
+	b, err := configfile.JSON(b)
+	if err == nil {
+		err = json.Unmarshal(b, new(map[string]json.RawMessage))
+	}
+	if err != nil {
 		return "", fmt.Errorf("want a JSON object: %w", err)
 	}
 	var out bytes.Buffer

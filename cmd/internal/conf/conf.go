@@ -15,6 +15,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/clewtrace/clew/storage/configfile"
 	"github.com/clewtrace/clew/storage/setting"
 )
 
@@ -50,7 +51,7 @@ func Decode(dst any, name string, doc []byte, env Lookup) (Origins, error) {
 	if len(doc) > maxFile {
 		return nil, fmt.Errorf("configuration %s has more than %s", name, setting.Bytes(maxFile))
 	}
-	n, err := parse(doc)
+	n, err := configfile.Parse(doc)
 	if err != nil {
 		return nil, fmt.Errorf("configuration %s: %w", name, err)
 	}
@@ -80,7 +81,7 @@ func Set(dst any, assignment string) (key string, err error) {
 	}
 	n := &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: value, Style: yaml.DoubleQuotedStyle}
 	if k := f.Value.Kind(); k == reflect.Slice || k == reflect.Map {
-		if n, err = parse([]byte(value)); err != nil {
+		if n, err = configfile.Parse([]byte(value)); err != nil {
 			return "", fmt.Errorf("--set %s: %w", key, err)
 		}
 		if n == nil {

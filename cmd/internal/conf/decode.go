@@ -1,10 +1,7 @@
 package conf
 
 import (
-	"bytes"
-	"errors"
 	"fmt"
-	"io"
 	"reflect"
 	"strings"
 
@@ -29,21 +26,6 @@ func newDecoder(dst any, file string) *decoder {
 		d.keys[d.fields[i].Key] = &d.fields[i]
 	}
 	return d
-}
-
-// parse returns the root of a document, nil if there is nothing in it.
-func parse(doc []byte) (*yaml.Node, error) {
-	dec := yaml.NewDecoder(bytes.NewReader(doc))
-	var n yaml.Node
-	if err := dec.Decode(&n); errors.Is(err, io.EOF) {
-		return nil, nil
-	} else if err != nil {
-		return nil, errors.New(strings.TrimPrefix(err.Error(), "yaml: "))
-	}
-	if err := dec.Decode(new(yaml.Node)); !errors.Is(err, io.EOF) {
-		return nil, errors.New("more than one document")
-	}
-	return n.Content[0], nil
 }
 
 func cutAssignment(s string) (key, value string, ok bool) {

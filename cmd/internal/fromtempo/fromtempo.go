@@ -7,11 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
+	"github.com/clewtrace/clew/storage/configfile"
+	"github.com/clewtrace/clew/storage/setting"
 )
 
 // maxFile is the largest configuration that is read.
@@ -47,8 +49,8 @@ func Convert(doc []byte) (*Result, error) {
 		return nil, fmt.Errorf("it has more than %d bytes", maxFile)
 	}
 	var tree map[string]any
-	if err := yaml.Unmarshal(doc, &tree); err != nil {
-		return nil, errors.New(strings.TrimPrefix(err.Error(), "yaml: "))
+	if err := configfile.DecodeForeign(doc, &tree); err != nil {
+		return nil, err
 	}
 	c := converter{result: Result{Settings: map[string]Setting{}}, tempo: map[string]string{}}
 	known := false
@@ -79,8 +81,8 @@ func Tenants(doc []byte) (map[string]*Result, error) {
 	if len(doc) > maxFile {
 		return nil, fmt.Errorf("it has more than %d bytes", maxFile)
 	}
-	if err := yaml.Unmarshal(doc, &file); err != nil {
-		return nil, errors.New(strings.TrimPrefix(err.Error(), "yaml: "))
+	if err := configfile.DecodeForeign(doc, &file); err != nil {
+		return nil, err
 	}
 	if file.Overrides == nil {
 		return nil, errors.New("it has no overrides: want the file of overrides.per_tenant_override_config")
@@ -202,6 +204,11 @@ func text(v any) (string, bool) {
 		return strconv.FormatFloat(v, 'f', -1, 64), true
 	}
 	return "", false
+}
+
+// isTrue reports whether a text is one of the spellings of true, such as True or yes.
+func isTrue(text string) (b bool) {
+	return setting.SetText(reflect.ValueOf(&b).Elem(), text) == nil && b
 }
 
 // texts is a list of scalars, or a single one.

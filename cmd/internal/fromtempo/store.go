@@ -67,7 +67,7 @@ func (c *converter) s3() {
 	case endpoint == "":
 	case m == nil:
 		scheme := "https://"
-		if c.tempo[s3+"insecure"] == "true" {
+		if isTrue(c.tempo[s3+"insecure"]) {
 			scheme = "http://"
 		}
 		c.set("storage.s3.endpoint", s3+"endpoint", scheme+endpoint)
@@ -75,7 +75,7 @@ func (c *converter) s3() {
 		c.set("storage.s3.region", s3+"endpoint", m[1])
 	}
 	switch lookup := c.tempo[s3+"bucket_lookup_type"]; {
-	case c.tempo[s3+"forcepathstyle"] == "true":
+	case isTrue(c.tempo[s3+"forcepathstyle"]):
 		c.set("storage.s3.addressing", s3+"forcepathstyle", "path")
 	case lookup == "1":
 		c.set("storage.s3.addressing", s3+"bucket_lookup_type", "virtual")
