@@ -63,7 +63,8 @@ type Distributor struct {
 	buffers    bufferPool
 	logLimit   loglimit.Limiter
 
-	unwritable atomic.Pointer[error] // why no spans can be written; nil: they can
+	pushes pushRecord
+	outage atomic.Pointer[Outage] // nil while spans can be written
 
 	slowBodyGrace, readTimeout, maxConnectionIdle time.Duration // see the constants
 

@@ -13,6 +13,7 @@ type metrics struct {
 	throttled            *prometheus.CounterVec // requests to be tried again
 	requests, packets    *prometheus.CounterVec
 	misdirected          *prometheus.CounterVec
+	unread               *prometheus.CounterVec // fields of stored spans
 	attributes           *prometheus.CounterVec
 	usedSpans, usedBytes *prometheus.CounterVec
 	panics               prometheus.Counter
@@ -35,6 +36,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		spans:       counter("spans_total", "Spans accepted and durable.", "tenant"),
 		bytes:       counter("bytes_total", "Bytes of accepted requests, decompressed.", "tenant"),
 		dropped:     counter("spans_rejected_total", "Spans refused for good, by reason.", "tenant", "reason"),
+		unread:      counter("fields_unread_total", "Fields of accepted spans that Clew could not interpret, by reason.", "tenant", "reason"),
 		throttled:   counter("requests_refused_total", "Requests that the client should retry, by reason.", "tenant", "reason"),
 		requests:    counter("requests_total", "Requests by receiver (door) and outcome.", "door", "code"),
 		attributes:  counter("attributes_changed_total", "Attributes that the limits of a tenant have changed, by what was done (dropped, hashed, cut).", "tenant", "action"),
@@ -46,7 +48,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		inFlight:    gauge("in_flight_bytes", "Bytes of requests being pushed."),
 		waiting:     gauge("waiting_requests", "Requests that wait until there is room for them among those being pushed."),
 		budget:      gauge("in_flight_limit_bytes", "Most that requests being pushed may take (distributor.max_in_flight_bytes)."),
-		writable:    gauge("writable", "Whether spans can be written: 0 if too few ingesters take any. /ready and the log say why."),
+		writable:    gauge("writable", "Whether spans can be written: 0 after 5 s in which every push failed, or too few ingesters took spans. /ready and the log say why."),
 		requestSeconds: f.NewHistogramVec(prometheus.HistogramOpts{Name: "clew_distributor_request_seconds", Help: "Time to receive and answer a request, by receiver (door).",
 			Buckets: prometheus.ExponentialBuckets(0.001, 2, 14)}, []string{"door"}),
 		seconds: f.NewHistogram(prometheus.HistogramOpts{Name: "clew_distributor_push_seconds", Help: "Time from a request to its durability.",

@@ -59,7 +59,13 @@ func (d *Distributor) push(ctx context.Context, id tenant.ID, in otlpjson.Reques
 	defer cancel()
 	ctx, span := d.opts.Trace(ctx)
 	defer span.End()
+	successes := d.pushes.successes.Load()
 	out, err := d.sendToIngesters(ctx, s, id, in.OTLP)
+	if err != nil {
+		d.pushes.failed(successes, err)
+	} else if out.Spans > 0 {
+		d.pushes.successes.Add(1)
+	}
 	exemplar.Observe(ctx, d.m.seconds, time.Since(start).Seconds())
 	if span.IsRecording() {
 		span.SetAttributes(attribute.String("tenant", string(id)), attribute.Int("spans", out.Spans), attribute.Int("bytes", len(in.OTLP)))

@@ -2,6 +2,7 @@ package distributor
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"strings"
 	"sync/atomic"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/peer"
 	"github.com/clewtrace/clew/cluster/portion"
+	"github.com/clewtrace/clew/storage/reasons"
 )
 
 // fullDisk is an ingester that refuses spans while it is full.
@@ -53,7 +55,10 @@ func TestWritable(t *testing.T) {
 		is := func(want string, gauge float64) {
 			t.Helper()
 			synctest.Wait()
-			err := d.Writable()
+			var err error
+			if o := d.Outage(); o != nil {
+				err = o.Cause
+			}
 			if (err != nil) != (want != "") || err != nil && !strings.Contains(err.Error(), want) || valueOf(d.m.writable) != gauge {
 				t.Fatalf("%v, and the metric is %v, want %q, %v", err, valueOf(d.m.writable), want, gauge)
 			}
@@ -75,6 +80,87 @@ func TestWritable(t *testing.T) {
 		is("", 1)
 		if said := log.String(); strings.Count(said, "no spans can be written") != 1 || strings.Count(said, "spans can be written again") != 1 {
 			t.Errorf("the log says:\n%s", said)
+		}
+	})
+}
+
+// hiddenFault is an ingester that fails every push with an error, and passes every probe.
+type hiddenFault struct{ err atomic.Pointer[error] }
+
+func (h *hiddenFault) Push(context.Context, *portion.Portion) (portion.Receipt, error) {
+	if err := h.err.Load(); err != nil {
+		return portion.Receipt{}, *err
+	}
+	return portion.Receipt{Builds: true}, nil
+}
+
+// TestWritableFollowsPushes fails pushes for causes that probes do not see.
+func TestWritableFollowsPushes(t *testing.T) {
+	refusal := func(reason string) error { return &portion.Refusal{Reason: reason, Detail: "because"} }
+	for name, tc := range map[string]struct {
+		err            error
+		pushes         int // three seconds apart
+		outage, tooFew bool
+	}{
+		"unknown replica, one push":       {refusal(reasons.Owners), 1, true, true},
+		"unknown replica":                 {refusal(reasons.Owners), 5, true, true},
+		"memory that probes do not see":   {refusal(reasons.LiveBytes), 5, true, true},
+		"a reason of a later version":     {refusal("new"), 5, true, true},
+		"no quorum in time":               {refusal(reasons.Quorum), 5, true, false},
+		"slow disk":                       {context.DeadlineExceeded, 5, true, false},
+		"any other error":                 {errors.New("surprise"), 1, true, false},
+		"memory that was full for a time": {refusal(reasons.LiveBytes), 1, false, false},
+		"a tenant's memory limit":         {refusal(reasons.TenantLiveBytes), 5, false, false},
+		"a tenant's WAL limit":            {refusal(reasons.TenantLogBytes), 5, false, false},
+	} {
+		for _, end := range []string{"a push succeeds", "no push comes"} {
+			t.Run(name+", "+end, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					var to hiddenFault
+					d := newDistributor(t, &to, false)
+					go d.Run(t.Context())
+					time.Sleep(2500 * time.Millisecond)
+					to.err.Store(&tc.err)
+					for range tc.pushes {
+						if _, err := d.Push(t.Context(), "single-tenant", wireOf(t, false)); err == nil {
+							t.Fatal("the push succeeded")
+						}
+						time.Sleep(3 * time.Second)
+					}
+					time.Sleep(unwritableGrace)
+					o := d.Outage()
+					if (o != nil) != tc.outage || (valueOf(d.m.writable) == 0) != tc.outage || o != nil && (o.TooFewIngesters != tc.tooFew || !errors.Is(o.Cause, tc.err)) {
+						t.Fatalf("outage %+v, metric %v", o, valueOf(d.m.writable))
+					}
+					to.err.Store(nil)
+					if end == "no push comes" {
+						time.Sleep(failureMemory)
+					} else if _, err := d.Push(t.Context(), "single-tenant", wireOf(t, false)); err != nil {
+						t.Fatal(err)
+					}
+					time.Sleep(writableCheckInterval)
+					if o := d.Outage(); o != nil || valueOf(d.m.writable) != 1 {
+						t.Errorf("after the fault: outage %+v, metric %v", o, valueOf(d.m.writable))
+					}
+				})
+			})
+		}
+	}
+}
+
+// TestBadRequestsAreNoOutage sends only what cannot be parsed.
+func TestBadRequestsAreNoOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDistributor(t, &hiddenFault{}, false)
+		go d.Run(t.Context())
+		for range 10 {
+			if _, err := d.Push(t.Context(), "single-tenant", []byte{10, 200}); err == nil {
+				t.Fatal("the push succeeded")
+			}
+			time.Sleep(time.Second)
+		}
+		if o := d.Outage(); o != nil {
+			t.Error(o.Cause)
 		}
 	})
 }

@@ -46,7 +46,7 @@ func (r *Replicator) Replicate(ctx context.Context, of ...Delivery) (portion.Rec
 		start := time.Now()
 		receipt, err := r.send(ctx, of[0].Stream.Builder, of[0].Portion)
 		of[0].Free()
-		r.decided(err, time.Since(start))
+		r.m.decided(err, time.Since(start))
 		return receipt, err
 	}
 	outcomes := make(chan outcome, len(of))
@@ -153,7 +153,7 @@ func (r *Replicator) deliver(ctx context.Context, p Delivery, decided chan<- out
 			continue // R4: it is decided once
 		}
 		if result = d.decide(timeout); result != nil {
-			r.decided(result.err, time.Since(d.start))
+			r.m.decided(result.err, time.Since(d.start))
 			decided <- *result
 		} else if rank := d.acks.nextToPromote(); rank >= 0 {
 			d.promote(ctx, rank)

@@ -109,8 +109,7 @@ func (p *Plan) groupOf(id trace.ID) int {
 func (p *Plan) addGroup(list []*ring.Instance) int {
 	owners := make([]portion.Identity, len(list))
 	for i, o := range list {
-		owners[i].Name = o.Name
-		copy(owners[i].Incarnation[:], o.Incarnation)
+		owners[i] = identityOf(o)
 	}
 	if !p.alone {
 		p.r.suspectsLast(owners)

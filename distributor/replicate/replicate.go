@@ -13,7 +13,6 @@ import (
 	"context"
 	"log/slog"
 	"sync"
-	"sync/atomic"
 
 	"github.com/google/uuid"
 	"github.com/prometheus/client_golang/prometheus"
@@ -75,13 +74,12 @@ type Options struct {
 
 // Replicator is safe for concurrent use.
 type Replicator struct {
-	cfg           Config
-	to            Ingesters
-	log           *slog.Logger
-	m             *metrics
-	boot          uuid.UUID
-	running       sync.WaitGroup // portions that somebody still gets
-	failuresInRow atomic.Int64   // portions since the last one that was made safe
+	cfg     Config
+	to      Ingesters
+	log     *slog.Logger
+	m       *metrics
+	boot    uuid.UUID
+	running sync.WaitGroup // portions that somebody still gets
 
 	mu      sync.Mutex                 // guards all below
 	streams map[portion.Stream]*stream // never forgotten: a number is not used again

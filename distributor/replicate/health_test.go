@@ -11,9 +11,9 @@ import (
 	"github.com/clewtrace/clew/cluster/portion"
 )
 
-// TestQuorum has ingesters stop to take spans, and take some again. Portions that were only
+// TestHealth has ingesters stop to take spans, and take some again. Portions that were only
 // late say nothing of it.
-func TestQuorum(t *testing.T) {
+func TestHealth(t *testing.T) {
 	full := &portion.Refusal{Reason: "disk_full", Detail: "the disk is full"}
 	for name, tc := range map[string]struct {
 		push    func(*portion.Portion) (time.Duration, error)
@@ -36,19 +36,17 @@ func TestQuorum(t *testing.T) {
 					_, err := c.Replicate(t.Context(), c.delivery(&freed, 0, 1, 2))
 					return err
 				}
-				if err := errors.Join(push(), c.Quorum(t.Context())); err != nil {
+				if err := errors.Join(push(), c.Health(t.Context(), true).NoQuorum); err != nil {
 					t.Fatal(err)
 				}
 				synctest.Wait()                     // all have been asked
 				for _, i := range c.ingesters[1:] { // one is left, which is too few
 					i.push, i.promote = tc.push, tc.promote
 				}
-				for range probeAfter {
-					if push() == nil {
-						t.Fatal("a portion is safe that one ingester has")
-					}
+				if push() == nil {
+					t.Fatal("a portion is safe that one ingester has")
 				}
-				err := c.Quorum(t.Context())
+				err := c.Health(t.Context(), true).NoQuorum
 				if tc.want == "" && err != nil || tc.want != "" && (err == nil || !strings.Contains(err.Error(), tc.want) || strings.Contains(err.Error(), "a: ")) {
 					t.Errorf("got %v, want %q", err, tc.want)
 				}
@@ -56,7 +54,7 @@ func TestQuorum(t *testing.T) {
 				for _, i := range c.ingesters {
 					i.push, i.promote = nil, nil
 				}
-				if err := c.Quorum(t.Context()); err != nil { // without a push: balancers send none
+				if err := c.Health(t.Context(), true).NoQuorum; err != nil { // without a push: balancers send none
 					t.Errorf("when they take spans again: %v", err)
 				}
 				c.Wait()
