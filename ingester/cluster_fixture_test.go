@@ -1,6 +1,7 @@
 package ingester_test
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -50,7 +51,9 @@ type node struct {
 	id                     portion.Identity    // the last one
 	isolated               bool                // it is up, and nobody reaches it
 	zone                   string
-	forgotten              bool // by the ring
+	forgotten              bool                // by the ring
+	store                  *backendtest.Memory // nil: that of the cluster
+	offline                bool                // it cannot read the roster while it opens its data
 }
 
 // slowStore is the store with requests that take time.
@@ -90,9 +93,14 @@ func (c *cluster) start(k int) {
 	if n.wrapDisk != nil {
 		disk = n.wrapDisk(disk)
 	}
-	in, err := ingestertest.OpenWith(c.T, disk, "data", c.cfg, ingestertest.Options{Name: n.name, Store: slowStore(c.store), Join: func(in *ingester.Ingester) {
-		in.Join(ingester.Cluster{Ring: c, Roster: newRoster(c.store), Zone: n.zone, Replicas: c.replicas})
-	}})
+	store := cmp.Or(n.store, c.store)
+	o := ingestertest.Options{Name: n.name, Store: slowStore(store), Join: func(in *ingester.Ingester) {
+		in.Join(ingester.Cluster{Ring: c, Roster: newRoster(store), Zone: n.zone, Replicas: c.replicas})
+	}}
+	if !n.offline {
+		o.Roster = newRoster(store)
+	}
+	in, err := ingestertest.OpenWith(c.T, disk, "data", c.cfg, o)
 	if err != nil {
 		c.Fatal(err)
 	}
@@ -137,7 +145,7 @@ func (c *cluster) Members() (out []peer.Member) {
 		if n.forgotten {
 			continue
 		}
-		out = append(out, peer.Member{Identity: n.id, Zone: n.zone, Alive: n.Instance != nil && !n.isolated})
+		out = append(out, peer.Member{Identity: n.id, Zone: n.zone, Alive: n.Instance != nil && !n.isolated, Active: n.Instance != nil && n.Ready() == nil})
 	}
 	return out
 }

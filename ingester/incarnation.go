@@ -19,9 +19,9 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// newIncarnation makes an ingester another one although it has its log: something was damaged
-// in it that had been acknowledged. The others take it for one that has lost its disk, answer
-// for what it lacks, and build that (R3).
+// newIncarnation makes an ingester another one although it has its log: the log lacks
+// acknowledged spans, because it is damaged or an outdated copy. The others treat it like one
+// that has lost its disk: they answer for what it lacks, and build that (R3).
 type newIncarnation struct {
 	Incarnation uuid.UUID `json:"incarnation"`
 	// Damage are the ranges of the log, by position, that are behind it.

@@ -29,6 +29,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/clewtrace/clew/cluster/portion"
+	"github.com/clewtrace/clew/cluster/roster"
 	"github.com/clewtrace/clew/ingester/ledger"
 	"github.com/clewtrace/clew/ingester/live"
 	"github.com/clewtrace/clew/ingester/membership"
@@ -45,8 +46,10 @@ import (
 
 // Options are what an Ingester is built from beside its Config.
 type Options struct {
-	Name      string // of this ingester, in its identity
+	Name      string // of this ingester, unless its data has one: see StoredName
 	ClusterID string
+	// Roster is read once, to recognise an outdated copy of the data. nil: there is no cluster.
+	Roster *roster.Roster
 	// Stage is where blocks are built that go to a store elsewhere, a folder of the
 	// local disk. nil: they are built where they stay.
 	Stage backend.Store
@@ -95,17 +98,13 @@ func Open(fs vfs.FS, dir string, cfg Config, blocks *blocklist.List, opts Option
 	if opts.Stage == nil {
 		opts.Stage = blocks.Store()
 	}
-	log, err := openLog(fs, path.Join(dir, "log"), &cfg, &opts)
+	log, err := openLog(fs, path.Join(dir, logFolder), &cfg, &opts)
 	if err != nil {
 		return nil, err
 	}
-	h := log.Header()
-	i := &Ingester{logger: opts.Logger, disk: fs, dir: dir, self: portion.Identity{Name: h.Name, Incarnation: h.Incarnation}}
-	if i.renewed, err = readIncarnation(fs, dir); err != nil {
+	i := &Ingester{logger: opts.Logger, disk: fs, dir: dir}
+	if err := i.loadIdentity(log, opts.Roster); err != nil {
 		return nil, errors.Join(err, log.Close())
-	}
-	if i.renewed.Incarnation != uuid.Nil {
-		i.self.Incarnation = i.renewed.Incarnation
 	}
 	i.log = &portionlog.Log{WAL: log, MaxTenantBytes: int64(cfg.Log.MaxTenantBytes), MaxPortionBytes: int64(cfg.MaxPortionBytes)}
 	i.ledger = ledger.New(i.self)
@@ -161,13 +160,14 @@ func (i *Ingester) Join(c Cluster) {
 func (i *Ingester) Ready() error { return i.member.Ready() }
 
 // Run replays the log and builds blocks until ctx ends. It returns early if the
-// log fails: the process must then stop, since nothing can be made durable.
+// log fails, or proves to be an outdated copy: the process must then stop.
 func (i *Ingester) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer cancel()
-	wg.Go(func() { i.member.Run(ctx) })
+	expelled := make(chan error, 1)
+	wg.Go(func() { expelled <- i.member.Run(ctx) })
 	wg.Go(func() { i.spans.Run(ctx) })
 	wg.Go(func() { i.follower.Run(ctx) })
 	if err := i.replay(ctx); err != nil {
@@ -179,6 +179,8 @@ func (i *Ingester) Run(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
 		return nil
+	case err := <-expelled:
+		return err
 	case <-i.log.WAL.Failed():
 		return i.log.WAL.Err()
 	}

@@ -50,8 +50,8 @@ func (i *Ingester) Promote(ctx context.Context, id portion.ID) (portion.Receipt,
 		k, a, first := i.ledger.Promote(id)
 		switch {
 		case a == nil:
-			if full := i.log.WAL.Full(); full != nil { // distributors ask so whether spans are taken
-				return portion.Receipt{}, &portion.Refusal{Reason: full.Reason, Detail: full.Detail, RetryAfter: time.Second}
+			if full := i.Full(); full != nil { // this is how distributors probe an ingester
+				return portion.Receipt{}, full
 			}
 			return portion.Receipt{}, peer.ErrUnknown
 		case first:
@@ -65,6 +65,15 @@ func (i *Ingester) Promote(ctx context.Context, id portion.ID) (portion.Receipt,
 			return r, err
 		} // it has just been logged
 	}
+}
+
+// Full returns the refusal that the last push got for lack of disk space or memory, if the same
+// push would get it again. Otherwise it returns nil.
+func (i *Ingester) Full() *portion.Refusal {
+	if full := i.log.WAL.Full(); full != nil {
+		return &portion.Refusal{Reason: full.Reason, Detail: full.Detail, RetryAfter: time.Second}
+	}
+	return i.spans.Full()
 }
 
 // beginPush lets Close wait for a push until pushes.Done is called. An error means that the

@@ -102,6 +102,8 @@ type Member struct {
 	portion.Identity
 	Zone  string // what fails together with it; empty: itself alone
 	Alive bool
+	// Active is one that takes spans, as far as it has said.
+	Active bool
 	// Leaving is one that takes no new spans, and may soon be gone.
 	Leaving bool
 }

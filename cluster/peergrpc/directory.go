@@ -64,7 +64,7 @@ func (d *Directory) refresh() {
 	for _, m := range v.Members() {
 		id := portion.Identity{Name: m.Name}
 		id.Incarnation, _ = uuid.FromBytes(m.Incarnation) // of a member without one: none
-		d.members = append(d.members, peer.Member{Identity: id, Zone: m.Zone, Alive: m.Alive, Leaving: m.State == ring.Leaving})
+		d.members = append(d.members, peer.Member{Identity: id, Zone: m.Zone, Alive: m.Alive, Active: m.State == ring.Active, Leaving: m.State == ring.Leaving})
 		addresses[id] = m.Address
 		if c := d.clients[id]; c != nil && m.Alive && gone[m.Name] {
 			c.conn.ResetConnectBackoff() // what failed while it was away says nothing of it

@@ -17,7 +17,9 @@ type Config struct {
 	// Enabled makes the process a member of the ring. One process alone needs none.
 	Enabled bool `yaml:"enabled"`
 	// Name is that of this process, unique in the ring, and the same after each
-	// restart. Empty: the name of the host.
+	// restart. Empty: the name stored in an ingester's data directory, or else the
+	// name of the host. An ingester refuses to start under another name than the
+	// stored one.
 	Name string `yaml:"name"`
 	// Zone is what fails together with this process, such as a data centre. Replicas
 	// of a span are in different zones. Empty: a zone of its own.

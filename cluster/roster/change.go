@@ -34,6 +34,11 @@ func (r *Roster) MarkLost(ctx context.Context, id portion.Identity) (*List, erro
 	return r.change(ctx, "mark "+id.String()+" as lost in", withState(id, Lost))
 }
 
+// SetPosition records a position that the WAL of an ingester has durably reached.
+func (r *Roster) SetPosition(ctx context.Context, id portion.Identity, position uint64) (*List, error) {
+	return r.change(ctx, "record the WAL position of "+id.String()+" in", withPosition(id, position))
+}
+
 // Remove takes an incarnation out of the roster: nobody needs anything of it.
 func (r *Roster) Remove(ctx context.Context, id portion.Identity) (*List, error) {
 	return r.change(ctx, "take "+id.String()+" out of", withoutEntry(id))

@@ -65,6 +65,9 @@ func Alone(id portion.Identity) *Roster {
 	return &Roster{list: &List{Version: 1, Entries: []Entry{{Identity: id, State: Serving}}}}
 }
 
+// String names the store of the roster.
+func (r *Roster) String() string { return fmt.Sprint(r.store) }
+
 // Known returns the last list that was read, and reads nothing.
 func (r *Roster) Known() *List {
 	r.mu.Lock()
@@ -162,7 +165,7 @@ func parse(raw []byte) (*List, error) {
 	}
 	l := &List{Version: s.Version}
 	for _, e := range s.Ingesters {
-		l.Entries = append(l.Entries, Entry{portion.Identity{Name: e.Name, Incarnation: e.Incarnation}, e.Zone, e.State, e.Since, e.LostAt, e.Clear, e.Reads})
+		l.Entries = append(l.Entries, Entry{portion.Identity{Name: e.Name, Incarnation: e.Incarnation}, e.Zone, e.State, e.Since, e.LostAt, e.Clear, e.Reads, e.Position})
 	}
 	for _, id := range s.Gone {
 		l.Gone = append(l.Gone, portion.Identity(id))
@@ -173,7 +176,7 @@ func parse(raw []byte) (*List, error) {
 func encode(l *List) []byte {
 	s := stored{Format: format, Version: l.Version, Ingesters: []entry{}}
 	for _, e := range l.Entries {
-		s.Ingesters = append(s.Ingesters, entry{e.Name, e.Incarnation, e.Zone, e.State, e.Since, e.LostAt, e.Clear, e.Reads})
+		s.Ingesters = append(s.Ingesters, entry{e.Name, e.Incarnation, e.Zone, e.State, e.Since, e.LostAt, e.Clear, e.Reads, e.Position})
 	}
 	for _, id := range l.Gone {
 		s.Gone = append(s.Gone, identity(id))

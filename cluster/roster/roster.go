@@ -54,6 +54,9 @@ type Entry struct {
 	// Reads is what the process reads that was in its place last. An ingester of a version
 	// that does not know it takes it out when it changes the roster: then the oldest counts.
 	Reads versions.Set
+	// Position is one that the ingester's WAL has durably reached. A data directory whose WAL
+	// ends before it is an outdated copy. Older versions drop the field: then it is 0.
+	Position uint64
 }
 
 // List is a version of the roster. It does not change.
@@ -117,7 +120,7 @@ func withEntry(e Entry) func([]Entry) []Entry {
 		for i := range list {
 			switch {
 			case list[i].Identity == e.Identity:
-				e.Clear = list[i].Clear
+				e.Clear, e.Position = list[i].Clear, list[i].Position
 				if list[i].Zone != e.Zone {
 					e.Zone = ""
 				}
@@ -141,6 +144,17 @@ func withState(id portion.Identity, s State) func([]Entry) []Entry {
 		for i := range list {
 			if list[i].Identity == id && list[i].State != Lost {
 				list[i].State = s
+			}
+		}
+		return list
+	}
+}
+
+func withPosition(id portion.Identity, position uint64) func([]Entry) []Entry {
+	return func(list []Entry) []Entry {
+		for i := range list {
+			if e := &list[i]; e.Identity == id {
+				e.Position = max(e.Position, position)
 			}
 		}
 		return list
@@ -273,4 +287,5 @@ type entry struct {
 	LostAt      int64        `json:"lost_at,omitempty"`
 	Clear       uint64       `json:"clear,omitempty"`
 	Reads       versions.Set `json:"reads,omitzero"`
+	Position    uint64       `json:"position,omitempty"`
 }

@@ -6,6 +6,7 @@ import (
 	"net"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
@@ -38,6 +39,9 @@ const messageOverhead = 1 << 20
 // minMaxMessage is what messages may have however little is allowed here: others may have
 // larger queries and answers.
 const minMaxMessage = 64 << 20
+
+// lastReportTimeout bounds how long a stopping ingester waits for the roster.
+const lastReportTimeout = 500 * time.Millisecond
 
 // maxMessage is how long messages between processes may be. A query is longer there than in
 // the URL that it came in.
@@ -90,6 +94,12 @@ func (p *process) joinCluster(context.Context) error {
 	p.listeners = append(p.listeners, d)
 	if p.ingester != nil {
 		p.ingester.Join(ingester.Cluster{Ring: c.peers, Roster: c.roster, Zone: p.c.Ring.Zone, Accepted: r.Accepted, Replicas: p.c.Ring.ReplicationFactor})
+		p.atEnd(func() error {
+			ctx, cancel := context.WithTimeout(context.Background(), lastReportTimeout)
+			defer cancel()
+			p.ingester.ReportPosition(ctx)
+			return nil
+		})
 		s := peergrpc.NewServer(self, p.ingester, p.queryMemory())
 		s.Register(c.server)
 		stop := d.stop

@@ -109,25 +109,35 @@ func (o *ops) readiness() (text string, ok bool) {
 		problem, ok = o.cluster.ring.Ready()
 	}
 	if ok && o.distributor != nil {
-		if err := o.distributor.Writable(); err != nil {
-			problem, ok = "no spans can be written: "+err.Error(), !o.roles.OnlyTakeSpans()
+		if outage := o.distributor.Outage(); outage != nil {
+			problem, ok = "no spans can be written: "+outage.Cause.Error(), !outage.TooFewIngesters || !o.roles.OnlyTakeSpans()
 		}
 	}
 	if ok && o.cluster != nil && o.ingester != nil {
 		if err := o.ingester.Ready(); err != nil {
 			problem, ok = err.Error(), false
+		} else if full := o.ingester.Full(); full != nil && o.distributor == nil {
+			problem = joinProblems(problem, "this ingester refuses spans: "+full.Detail)
 		}
 	}
 	if ok && o.cluster != nil && o.hasRole(ring.Frontend) && len(o.cluster.queriers()) == 0 {
-		problem, ok = "no querier is there", o.hasRole(ring.Ingester|ring.Distributor)
+		if ok = o.hasRole(ring.Ingester | ring.Distributor); !ok {
+			problem = "" // writes do not concern a frontend alone
+		}
+		problem = joinProblems(problem, "no querier is there")
 	}
 	if !ok {
 		return "not ready: " + problem, false
 	}
-	if problem != "" {
-		text += "; " + problem
+	return joinProblems(text, problem), true
+}
+
+// joinProblems joins two parts of the text of /ready, either of which may be empty.
+func joinProblems(a, b string) string {
+	if a == "" || b == "" {
+		return a + b
 	}
-	return text, true
+	return a + "; " + b
 }
 
 func (o *ops) flush(w http.ResponseWriter, r *http.Request) {

@@ -8,14 +8,6 @@ import (
 	"github.com/clewtrace/clew/cluster/ring"
 )
 
-// ingesterName is that of the ingester of this process, for a new data directory.
-func (c *config) ingesterName() (string, error) {
-	if c.Ring.Enabled {
-		return c.Ring.MemberName()
-	}
-	return "ingester-0", nil
-}
-
 var errNoRing = errors.New("this process is in no ring: ring.enabled is false")
 
 // prepareShutdown gives up the ingester's place in the ring, and answers when all that it

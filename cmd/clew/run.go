@@ -70,6 +70,7 @@ func run(ctx context.Context, c *config, out io.Writer, ready func(*process)) er
 		of    ring.Roles
 		build func(context.Context) error
 	}{
+		{ring.Ingester, p.resolveIngesterName},
 		{blockRoles, p.openBlocks},
 		{limited, p.openLimits},
 		{ring.Compactor, p.buildCompactor},

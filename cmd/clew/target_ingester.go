@@ -2,8 +2,8 @@ package main
 
 import (
 	"context"
-	"path/filepath"
 
+	"github.com/clewtrace/clew/cluster/roster"
 	"github.com/clewtrace/clew/ingester"
 	"github.com/clewtrace/clew/storage/vfs"
 )
@@ -14,13 +14,17 @@ func (p *process) buildIngester(context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.ingester, err = ingester.Open(vfs.OS{}, filepath.ToSlash(p.c.DataDir)+"/ingester", p.c.Ingester, p.blocks, ingester.Options{
-		Name: name, ClusterID: p.stores.Cluster, Stage: p.stores.Staging, Writes: p.writes.Writes, Limits: p.limits, Logger: p.component("ingester"), Registerer: p.reg,
-	})
-	if err != nil {
+	o := ingester.Options{Name: name, ClusterID: p.stores.Cluster, Stage: p.stores.Staging, Writes: p.writes.Writes, Limits: p.limits, Logger: p.component("ingester"), Registerer: p.reg}
+	if p.c.Ring.Enabled {
+		o.Roster = roster.New(p.stores.Store, p.component("roster"))
+	}
+	if p.ingester, err = ingester.Open(vfs.OS{}, p.c.ingesterDir(), p.c.Ingester, p.blocks, o); err != nil {
 		return err
 	}
 	p.atEnd(p.ingester.Close)
 	p.background(p.ingester.Run)
+	if p.c.Ring.Enabled { // resolveIngesterName read the name before the WAL was locked
+		return p.c.checkIngesterName(p.ingester.Identity().Name)
+	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/clewtrace/clew/cluster/peer"
+	"github.com/clewtrace/clew/cluster/roster"
 	"github.com/clewtrace/clew/ingester"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/local"
@@ -59,7 +60,8 @@ type Options struct {
 	Name  string
 	Store backend.Store            // where blocks go; nil: the disk
 	Join  func(*ingester.Ingester) // called before it runs; may be nil
-	// Limits and Registerer are the ingester's.
+	// Roster, Limits and Registerer are the ingester's.
+	Roster     *roster.Roster
 	Limits     *limits.Source
 	Registerer prometheus.Registerer
 }
@@ -84,7 +86,7 @@ func OpenWith(t testing.TB, fs vfs.FS, dir string, cfg ingester.Config, o Option
 	var in *ingester.Ingester
 	if err == nil {
 		list = blocklist.New(store, lists, blocklist.Options{Cache: cache})
-		in, err = ingester.Open(fs, path.Join(dir, "ingester"), cfg, list, ingester.Options{Name: o.Name, Stage: stage, Limits: o.Limits, Registerer: o.Registerer})
+		in, err = ingester.Open(fs, path.Join(dir, "ingester"), cfg, list, ingester.Options{Name: o.Name, Roster: o.Roster, Stage: stage, Limits: o.Limits, Registerer: o.Registerer})
 	}
 	if err != nil {
 		cache.Close()
@@ -117,6 +119,12 @@ func (i *Instance) Kill() {
 		i.t.Logf("killed: %v", err)
 	}
 	_ = i.close() // the files may be beyond closing
+}
+
+// Ended waits until the ingester ends by itself, closes it, and returns why it ended.
+func (i *Instance) Ended() error {
+	defer i.stop()
+	return errors.Join(<-i.done, i.close())
 }
 
 // List returns the tenant's list of blocks as it is now.

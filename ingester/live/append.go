@@ -21,9 +21,11 @@ func (s *Spans) Append(a *ledger.Arrival, p *portion.Portion) (c *wal.Commit, lo
 	have, ok := s.reserve(int64(p.RawSize))
 	defer s.reserved.Add(-int64(p.RawSize))
 	if !ok {
+		s.refused.Store(int64(p.RawSize))
 		s.CutUnder("memory")
 		return nil, nil, s.noMemory(have)
 	}
+	s.refused.Store(0)
 	raw, err := s.log.Decompress(p)
 	if err != nil {
 		return nil, nil, err

@@ -57,6 +57,15 @@ func (s *Spans) noMemory(have int64) *portion.Refusal {
 	return &portion.Refusal{Reason: reasons.LiveBytes, RetryAfter: time.Second, Detail: detail}
 }
 
+// Full returns why the last portion did not fit into memory. It returns nil if the portion did
+// fit, would fit now, or no more memory can be freed for it.
+func (s *Spans) Full() *portion.Refusal {
+	if n, have := s.refused.Load(), s.Bytes(); n > 0 && have > 0 && have+n > s.opts.MaxBytes {
+		return s.noMemory(have + n)
+	}
+	return nil
+}
+
 // awaitMemory waits until building has freed memory for n more bytes. Replay may
 // not be refused; it takes what pushes leave.
 func (s *Spans) awaitMemory(ctx context.Context, n int) error {

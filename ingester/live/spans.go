@@ -84,6 +84,7 @@ type Spans struct {
 	bytes    atomic.Int64 // of all heads, as of their last append
 	rows     atomic.Int64 // of all heads
 	reserved atomic.Int64 // wire size of portions that are not decoded yet
+	refused  atomic.Int64 // wire size of the last portion, if there was no memory for it
 	retained atomic.Int64 // of heads that only queries need, see readers
 	promoted atomic.Int64 // bytes of portions in heads that others should have built, decompressed
 	freed    broadcast    // memory of a head was given back

@@ -20,32 +20,44 @@ const (
 func (m *Member) isAccepted() bool { return m.cluster.Accepted == nil || m.cluster.Accepted() == nil }
 
 // enter puts the ingester into the roster and then takes pushes (R1). Entering makes others
-// of its name lost, so the ring has to accept it before.
-func (m *Member) enter(ctx context.Context) {
+// of its name lost, so the ring has to accept it before. The only error is errOutdated.
+func (m *Member) enter(ctx context.Context) error {
 	for !m.isAccepted() {
 		if !sleep(ctx, acceptedEvery) {
-			return
+			return nil
 		}
 	}
 	starting := m.refusal.Load()
 	for pause := 100 * time.Millisecond; starting != nil && starting.Reason == reasons.Starting; pause = min(2*pause, 10*time.Second) {
 		err := m.joinRoster(ctx)
-		if err == nil {
+		switch {
+		case err == nil:
+			m.entered.Store(true)
 			m.refusal.CompareAndSwap(starting, nil)
-			return
-		}
-		if ctx.Err() != nil {
-			return
+			return nil
+		case errors.Is(err, errOutdated):
+			return err
+		case ctx.Err() != nil:
+			return nil
+		case errors.Is(err, errOtherStore): // /ready says so
+			explained := &portion.Refusal{Reason: reasons.Starting, Detail: err.Error(), RetryAfter: time.Second}
+			if m.refusal.CompareAndSwap(starting, explained) {
+				starting = explained
+			}
 		}
 		m.Logger.Warn("this ingester cannot be put into the roster, and takes no spans until it is there", "again_in", pause, "err", err)
 		if !sleep(ctx, pause) {
-			return
+			return nil
 		}
 	}
+	return nil
 }
 
 // joinRoster returns when the ingester serves, and no query goes by a roster without it.
 func (m *Member) joinRoster(ctx context.Context) error {
+	if err := m.checkIdentity(ctx); err != nil {
+		return err
+	}
 	l, err := m.cluster.Roster.Join(ctx, m.Self, m.cluster.Zone)
 	if err != nil {
 		return err
@@ -56,6 +68,9 @@ func (m *Member) joinRoster(ctx context.Context) error {
 	if !sleep(ctx, roster.JoinDelay) {
 		return ctx.Err()
 	}
+	if err := m.checkIdentity(ctx); err != nil { // others may have become active meanwhile
+		return err
+	}
 	_, err = m.cluster.Roster.Serve(ctx, m.Self, m.cluster.Zone)
 	return err
 }
@@ -63,23 +78,30 @@ func (m *Member) joinRoster(ctx context.Context) error {
 // keepRegistered keeps the ingester in the roster, once it is there, until ctx ends. It may vanish with
 // the object, or be taken for lost: a process with its name, and a ring of its own, does that.
 // Nobody would take or ask for its spans then.
-func (m *Member) keepRegistered(ctx context.Context) {
+func (m *Member) keepRegistered(ctx context.Context) error {
 	tick := time.NewTicker(rosterEvery)
 	defer tick.Stop()
+	var reported time.Time // the WAL position
 	for {
 		select {
 		case <-ctx.Done():
-			return
+			return nil
 		case <-tick.C:
 		}
-		if m.refusal.Load() == nil && m.isAccepted() { // else it is not there yet, leaves, or has lost its name
-			m.reenter(ctx)
+		if m.refusal.Load() != nil || !m.isAccepted() { // it is not there yet, leaves, or has lost its name
+			continue
+		}
+		if err := m.reenter(ctx); err != nil {
+			return err
+		}
+		if time.Since(reported) >= positionEvery && m.ReportPosition(ctx) {
+			reported = time.Now()
 		}
 	}
 }
 
 // reenter puts the ingester into the roster again if it is not there, or among the lost.
-func (m *Member) reenter(ctx context.Context) {
+func (m *Member) reenter(ctx context.Context) error {
 	list, err := m.cluster.Roster.Read(ctx, rosterEvery/2)
 	e := list.Find(m.Self)
 	switch {
@@ -88,16 +110,17 @@ func (m *Member) reenter(ctx context.Context) {
 			if ctx.Err() == nil {
 				m.Logger.Error("this ingester is taken for lost, and cannot change that: its spans are refused; tried again", "err", err)
 			}
-			return
+			return nil
 		}
 		m.Logger.Warn("this ingester was not in the roster any more, or taken for lost, and is there again: look whether another process has its name, ring.name", "name", m.Self.Name)
 	case err == nil && e == nil: // queries may go by a list without it
 		again := &portion.Refusal{Reason: reasons.Starting, Detail: "this ingester was not in the roster any more, and enters it again", RetryAfter: time.Second}
 		if m.refusal.CompareAndSwap(nil, again) {
 			m.Logger.Warn("this ingester was not in the roster any more: it takes no spans until it is there again", "name", m.Self.Name)
-			m.enter(ctx)
+			return m.enter(ctx)
 		}
 	}
+	return nil
 }
 
 // sleep returns false if ctx ends before.

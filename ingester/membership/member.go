@@ -3,6 +3,7 @@
 // who may have spans that are in no block. A Member
 //
 //	enters the roster     before its ingester takes spans, and again when it vanished (enter.go)
+//	checks its identity   against the roster and the ring, before it enters (identity.go)
 //	checks the owners     of each push: queries must ask them (owners.go)
 //	leaves the roster     when nothing of its ingester is needed (leave.go)
 //	declares others lost  that do not come back, and says when nothing names them (lost.go)
@@ -74,10 +75,17 @@ type Member struct {
 	Options
 	cluster Cluster
 	refusal atomic.Pointer[portion.Refusal] // why no pushes are taken; nil: they are
+	// position is the end of the WAL at the start, or the last one reported to the roster.
+	position atomic.Uint64
+	entered  atomic.Bool // this process has put the ingester into the roster
 }
 
 // New returns a Member that is alone.
-func New(o Options) *Member { return &Member{Options: o, cluster: Alone(o.Self)} }
+func New(o Options) *Member {
+	m := &Member{Options: o, cluster: Alone(o.Self)}
+	m.position.Store(uint64(o.Log.Next()))
+	return m
+}
 
 // Join makes the ingester one of several. Call it before Run, and before the first push. Pushes
 // are refused until Run has put it into the roster, and no query goes by an older one.
@@ -105,13 +113,16 @@ func (m *Member) Stop() {
 	m.refusal.Store(&portion.Refusal{Reason: reasons.Stopping, Detail: "this ingester is stopping", RetryAfter: time.Second})
 }
 
-// Run keeps the ingester in the roster, and looks for those that are lost, until ctx ends.
-func (m *Member) Run(ctx context.Context) {
+// Run keeps the ingester in the roster, and looks for those that are lost, until ctx ends. It
+// returns an error if the ingester must not run under its identity.
+func (m *Member) Run(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	wg.Go(func() {
-		m.enter(ctx)
-		m.keepRegistered(ctx)
-	})
+	defer cancel()
 	wg.Go(func() { m.watchLost(ctx) })
+	if err := m.enter(ctx); err != nil {
+		return err
+	}
+	return m.keepRegistered(ctx)
 }

@@ -16,7 +16,7 @@ import (
 // Open opens the log in dir, creating it if there is none, and takes a lock
 // against other processes. It reads the headers of all segments and the newest
 // segment's records, and makes the end of that definite: a torn tail is cut.
-// The identity found in the segments wins over Options.Header. A new log starts its
+// The name and incarnation in the segments win over Options.Header. A new log starts its
 // first segment at once, so that whoever is told the identity meets it again after a
 // crash. Other new records go to a new segment. What cannot be read does not keep the
 // log from opening.
@@ -31,6 +31,7 @@ func Open(fs vfs.FS, dir string, opts Options) (*Log, error) {
 	}
 	l := newLog(fs, dir, opts, lock)
 	err = l.load()
+	l.adoptCluster(opts.Header.ClusterID)
 	if err == nil && len(l.segs)+len(l.lost) == 0 {
 		_, err = l.startSegment(l.next)
 	}
