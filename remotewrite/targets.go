@@ -1,14 +1,12 @@
 package remotewrite
 
 import (
-	"bytes"
 	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
 	"net/url"
@@ -18,10 +16,10 @@ import (
 	"strings"
 	"time"
 
-	"go.yaml.in/yaml/v3"
 	"golang.org/x/net/http/httpguts"
 
 	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/storage/configfile"
 	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -88,9 +86,7 @@ func Read(file string, multitenancy bool) ([]Target, error) {
 	var list struct {
 		Targets []Target `yaml:"targets"`
 	}
-	d := yaml.NewDecoder(bytes.NewReader(doc))
-	d.KnownFields(true)
-	if err := d.Decode(&list); errors.Is(err, io.EOF) {
+	if err := configfile.Decode(doc, &list); errors.Is(err, configfile.ErrEmpty) {
 		// It may be being written.
 		return nil, fmt.Errorf("%s is empty: for no targets write `targets: []`", file)
 	} else if err != nil {
