@@ -77,7 +77,7 @@ func (r *Ruler) tooManyAlerts() error {
 // logChanges logs what has changed of a rule, and has it saved.
 func (w *worker) logChanges(o *outcome, old, rs *ruleState) {
 	switch { // after a start all rules fail, for one reason
-	case rs.Error != "" && old.Error == "" && w.logLimit.Allow(string(w.id)+rs.Error):
+	case rs.Error != "" && rs.Error != old.Error && w.logLimit.Allow(string(w.id)+rs.Error):
 		w.log.Warn("rule cannot be evaluated; its alerts stay as they are", "group", o.group, "rule", o.name, "err", rs.Error)
 	case rs.Error == "" && old.Error != "" && w.logLimit.Allow(string(w.id)+" after "+old.Error):
 		w.log.Info("rule is evaluated again", "group", o.group, "rule", o.name)

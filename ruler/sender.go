@@ -3,12 +3,14 @@ package ruler
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"maps"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/clewtrace/clew/ruler/alertmanager"
+	"github.com/clewtrace/clew/storage/loglimit"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -36,7 +38,8 @@ func (s *sender) run(ctx context.Context) {
 	if w.o.Multitenancy {
 		id = w.id
 	}
-	failing, retry, pause := false, firstRetry, resendDelay
+	outcome := loglimit.Streak{Log: w.log.With("url", s.url), Level: slog.LevelError, Failed: "Alertmanager does not accept alerts; retrying", Recovered: "Alertmanager accepts alerts again"}
+	retry, pause := firstRetry, resendDelay
 	for {
 		select {
 		case <-ctx.Done():
@@ -53,19 +56,16 @@ func (s *sender) run(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
+		errs := alertmanager.Errors{err}
+		errors.As(err, &errs)
+		outcome.Note(errs...)
 		if err == nil {
 			w.m.posts.WithLabelValues(s.url, "ok").Inc()
-			if failing {
-				w.log.Info("Alertmanager takes alerts again", "url", s.url)
-			}
-			failing, retry = false, firstRetry
+			retry = firstRetry
 			continue
 		}
 		w.m.posts.WithLabelValues(s.url, "failed").Inc()
-		if !failing {
-			w.log.Error("Alertmanager does not take alerts; it is tried again", "err", err)
-		}
-		if failing = true; !errors.Is(err, alertmanager.ErrInvalid) {
+		if !errors.Is(err, alertmanager.ErrInvalid) {
 			pause, retry = retry, min(2*retry, resendDelay/4)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -76,12 +77,18 @@ type Alert struct {
 	GeneratorURL string            `json:"generatorURL,omitempty"`
 }
 
-// batchSize is how many alerts a request has at most.
-const batchSize = 256
+const (
+	// batchSize is the maximum number of alerts in one request.
+	batchSize = 256
+	// maxResponseBytes leaves room for one reason for each alert of a batch.
+	maxResponseBytes = 64 << 10
+)
 
-// ErrInvalid reports that Alertmanager does not take some alerts, whenever they are sent. It has
-// taken the others.
-var ErrInvalid = errors.New("some alerts are refused")
+// validationError matches the reasons that Alertmanager gives for rejecting a single alert.
+var validationError = regexp.MustCompile(`invalid|start time|at least one label`)
+
+// ErrInvalid reports that Alertmanager rejected some alerts and accepted the others. A retry does not help.
+var ErrInvalid = errors.New("some alerts are invalid")
 
 // Client is safe for concurrent use.
 type Client struct {
@@ -135,33 +142,67 @@ func (c *Client) token() (string, error) {
 	return strings.TrimSpace(strings.TrimPrefix(string(text), "\ufeff")), nil
 }
 
-// Post sends alerts to the Alertmanager at one of the URLs. The tenant, unless it is empty, is named
-// in the header that Mimir's and Cortex's go by. Sending an alert again does no harm.
-func (c *Client) Post(ctx context.Context, base string, id tenant.ID, alerts []Alert) (invalid error) {
+// Errors is the list of errors of one Post: one for each reason that Alertmanager gave.
+type Errors []error
+
+func (e Errors) Error() string   { return errors.Join(e...).Error() }
+func (e Errors) Unwrap() []error { return e }
+
+// responseError is a response other than 2xx.
+type responseError struct {
+	error
+	status int
+}
+
+func (e responseError) Unwrap() error   { return e.error }
+func (e responseError) StatusCode() int { return e.status }
+
+// Post sends alerts to the Alertmanager at a base URL. A tenant that is not empty goes into the header that
+// Mimir and Cortex use. Sending an alert again is harmless. The error is ErrInvalid only if all valid alerts
+// were delivered.
+func (c *Client) Post(ctx context.Context, base string, id tenant.ID, alerts []Alert) error {
 	u, err := url.Parse(base)
 	if err != nil {
 		return err
 	}
 	const path = "/api/v2/alerts"
 	u.Path, u.RawPath = strings.TrimSuffix(strings.TrimRight(u.Path, "/"), path)+path, ""
+	var reasons []string
+	var failure error
 	for batch := range slices.Chunk(alerts, batchSize) {
-		if err := c.post(ctx, u.String(), id, batch); errors.Is(err, ErrInvalid) {
-			invalid = err
-		} else if err != nil {
-			return err
+		var invalid []string
+		if invalid, failure = c.post(ctx, u.String(), id, batch); failure != nil {
+			break
 		}
+		reasons = append(reasons, invalid...)
 	}
-	return invalid
+	slices.Sort(reasons)
+	var errs Errors
+	for _, reason := range slices.Compact(reasons) {
+		err := fmt.Errorf("%s: %w: %.400s", u, ErrInvalid, reason)
+		if failure != nil {
+			err = errors.New(err.Error()) // the caller has to retry
+		}
+		errs = append(errs, responseError{err, http.StatusBadRequest})
+	}
+	if failure != nil {
+		errs = append(errs, failure)
+	}
+	if errs == nil {
+		return nil
+	}
+	return errs
 }
 
-func (c *Client) post(ctx context.Context, to string, id tenant.ID, alerts []Alert) error {
+// post sends one batch. If Alertmanager rejects some alerts as invalid, it returns the reasons.
+func (c *Client) post(ctx context.Context, to string, id tenant.ID, alerts []Alert) (invalid []string, err error) {
 	body, err := json.Marshal(alerts)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, to, bytes.NewReader(body))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("User-Agent", "Clew")
@@ -172,25 +213,27 @@ func (c *Client) post(ctx context.Context, to string, id tenant.ID, alerts []Ale
 		req.SetBasicAuth(c.cfg.Username, string(c.cfg.Password))
 	}
 	if token, err := c.token(); err != nil {
-		return err
+		return nil, err
 	} else if token != "" {
 		req.Header.Set("Authorization", "Bearer "+token)
 	}
 	resp, err := c.http.Do(req)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer resp.Body.Close()
-	said, _ := io.ReadAll(io.LimitReader(resp.Body, 400)) // the status says enough
-	switch text := strings.TrimSpace(string(said)); resp.StatusCode / 100 {
-	case 2:
-		return nil
-	case 3:
-		return fmt.Errorf("%s redirects to %.200s: name that Alertmanager in ruler.alertmanager.urls", to, resp.Header.Get("Location"))
+	raw, _ := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes)) // the status is enough without a body
+	text := strings.TrimSpace(string(raw))
+	_ = json.Unmarshal(raw, &text) // Alertmanager answers with a JSON string; a proxy does not
+	switch class := resp.StatusCode / 100; {
+	case class == 2:
+		return nil, nil
+	case class == 3:
+		err = fmt.Errorf("%s redirects to %.200s: put that URL in ruler.alertmanager.urls", to, resp.Header.Get("Location"))
+	case resp.StatusCode == http.StatusBadRequest && validationError.MatchString(text):
+		return strings.Split(text, "; "), nil
 	default:
-		if resp.StatusCode == http.StatusBadRequest && strings.Contains(text, "invalid") {
-			return fmt.Errorf("%s: %w: %s", to, ErrInvalid, text)
-		}
-		return fmt.Errorf("%s answers %s: %s", to, resp.Status, text)
+		err = fmt.Errorf("%s answered %s: %.400s", to, resp.Status, text)
 	}
+	return nil, responseError{err, resp.StatusCode}
 }

@@ -1,0 +1,70 @@
+package ruler
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/clewtrace/clew/ruler/alertmanager"
+	"github.com/clewtrace/clew/storage/testwait"
+)
+
+// TestEveryRefusalIsLogged has an Alertmanager fail in one way after another, without a success in between.
+func TestEveryRefusalIsLogged(t *testing.T) {
+	var reasons []string
+	for i := range 12 {
+		reasons = append(reasons, fmt.Sprintf(`invalid label set: invalid name "a.long.label.name.number.%d."`, i))
+	}
+	list, _ := json.Marshal(strings.Join(reasons, "; "))
+	type response struct {
+		status int
+		body   string
+	}
+	// There are two batches, and each request takes the next response.
+	script := []response{
+		{503, "starting"}, {503, "starting"}, {401, "wrong password"},
+		{400, string(list)}, {400, `"start time must be before end time"`},
+		{400, "invalid annotations"}, {429, "too many alerts"},
+		{400, string(list)}, {400, "invalid annotations"},
+	}
+	var requests atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if n := int(requests.Add(1)); n <= len(script) {
+			http.Error(w, script[n-1].body, script[n-1].status)
+		}
+	}))
+	defer server.Close()
+	client, err := alertmanager.New(alertmanager.Config{Timeout: time.Minute})
+	must(t, err)
+	defer client.Close()
+
+	var log strings.Builder
+	firing := &ruleState{}
+	for i := range 300 {
+		firing.Alerts = append(firing.Alerts, alert{Labels: map[string]string{"n": fmt.Sprint(i)}, FiredAt: time.Now()})
+	}
+	s := &sender{url: server.URL, wake: make(chan struct{}, 1), worker: &worker{Ruler: &Ruler{client: client, m: newMetrics(nil)}, log: slog.New(slog.NewTextHandler(&log, nil))}}
+	s.state.Store(&state{Rules: map[string]*ruleState{"rule": firing}})
+	ctx, stop := context.WithCancel(t.Context())
+	ended := make(chan struct{})
+	go func() { defer close(ended); s.run(ctx) }()
+	testwait.Until(t, "the alerts were accepted and sent again", func() bool { signal(s.wake); return int(requests.Load()) > len(script)+2 })
+	stop()
+	<-ended
+	want := []string{"starting", "wrong password", "start time", "invalid annotations", "too many alerts", "accepts alerts again"}
+	for i := range reasons {
+		want = append(want, fmt.Sprintf("number.%d.", i))
+	}
+	for _, text := range want {
+		if n := strings.Count(log.String(), text); n != 1 {
+			t.Errorf("%q is logged %d times, want once:\n%s", text, n, &log)
+		}
+	}
+}
