@@ -16,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/redact"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -56,6 +57,9 @@ func ask[A any](ctx context.Context, c *Client, method string, id tenant.ID, req
 // outgoing is the context of a call.
 func outgoing(ctx context.Context, id tenant.ID) context.Context {
 	ctx = metadata.AppendToOutgoingContext(ctx, tenantKey, string(id))
+	if age := blocklist.MaxAge(ctx); age > 0 {
+		ctx = metadata.AppendToOutgoingContext(ctx, manifestAgeKey, age.String())
+	}
 	if r := redact.FromContext(ctx); r != nil {
 		return metadata.AppendToOutgoingContext(ctx, readerKey, r.String())
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"runtime/debug"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -15,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/redact"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -25,6 +27,9 @@ const tenantKey = "clew-tenant"
 
 // readerKey is the metadata with the namespaces that the reader sees whole.
 const readerKey = "clew-namespaces-bin"
+
+// manifestAgeKey is the metadata for blocklist.WithMaxAge. Older queriers ignore it.
+const manifestAgeKey = "clew-manifest-age"
 
 // Register gives q to the clients of a server. Who reaches the server reads the spans of
 // all tenants. Answers count in budget, which may be nil, until they are sent.
@@ -37,7 +42,7 @@ func Register(s grpc.ServiceRegistrar, q Querier, budget *memory.Budget, log *sl
 				if err != nil {
 					return err
 				}
-				ctx, leave := budget.Request(ctx)
+				ctx, leave := budget.Request(withManifestAge(ctx))
 				defer leave()
 				return handle(ctx, stream, name, q, serve, log)
 			}})
@@ -56,6 +61,15 @@ func readerOf(ctx context.Context, limited bool) (context.Context, error) {
 		return nil, status.Error(codes.InvalidArgument, "one list of namespaces is needed in "+readerKey+", and only for limited readers")
 	}
 	return ctx, nil
+}
+
+func withManifestAge(ctx context.Context) context.Context {
+	for _, value := range metadata.ValueFromIncomingContext(ctx, manifestAgeKey) {
+		if age, err := time.ParseDuration(value); err == nil {
+			return blocklist.WithMaxAge(ctx, age)
+		}
+	}
+	return ctx
 }
 
 // serve answers a request. It may call interim with answers before the last one; that is an
