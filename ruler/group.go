@@ -116,7 +116,7 @@ func (w *worker) alertsOf(ctx context.Context, rules *tenantRules, rule *rulefil
 		}
 		return v, err
 	}}
-	searchFor := searchOf(rules.Set, rule, &w.o.Limits.Of(w.id).Metrics)
+	searchFor := searchOf(rules.Set, rule, &w.o.Limits.Of(w.id).Metrics, w.o.JaegerUI)
 	found, seen, size := make([]alert, 0, len(v)), map[string]bool{}, int64(0)
 	for _, s := range v {
 		search := searchFor(s.Metric)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -18,8 +19,8 @@ import (
 	"github.com/clewtrace/clew/storage/limits"
 )
 
-// search is one of the UI's search page. It knows equality and the least duration; what else a rule
-// asks for is left out, so the page has the traces behind an alert, and may have more.
+// search is a query of the UI's search page. It can express equality and a minimum duration. Other
+// conditions of a rule are left out, so the page shows the traces behind an alert and may show more.
 type search struct {
 	service, operation string
 	tags               map[string]string
@@ -28,7 +29,7 @@ type search struct {
 	window             time.Duration
 }
 
-// link returns the address of the search over the window before a time.
+// link returns the URL of the search for the window that ends at the given time.
 func (s *search) link(ui string, at time.Time) string {
 	v := url.Values{}
 	put := func(name, value string) {
@@ -55,7 +56,7 @@ func (s *search) link(ui string, at time.Time) string {
 	return ui + "/search?" + v.Encode()
 }
 
-// conditions are the values that a query asks fields for. One for which it asks several is empty.
+// conditions maps a label to the value that a query requires. It is empty if the query has several.
 type conditions map[string]string
 
 func (c conditions) add(name, value string) {
@@ -65,10 +66,10 @@ func (c conditions) add(name, value string) {
 	c[name] = value
 }
 
-// searchOf returns a function that gives the search for a series of a rule's query. attributes are
-// those that are labels of the tenant's span metrics.
-func searchOf(set *rulefile.Set, rule *rulefile.Rule, attributes *limits.Metrics) func(labels.Labels) search {
-	c := spanHints{set: set, equal: conditions{}, tagOf: map[string]string{}, seen: map[*rulefile.Rule]bool{}}
+// searchOf returns a function that builds the search for a series of a rule's result. attributes lists
+// the attributes that are labels of the tenant's span metrics.
+func searchOf(set *rulefile.Set, rule *rulefile.Rule, attributes *limits.Metrics, jaegerUI bool) func(labels.Labels) search {
+	c := spanHints{set: set, jaegerUI: jaegerUI, equal: conditions{}, tagOf: map[string]string{}, seen: map[*rulefile.Rule]bool{}}
 	fields, names := attributes.Dimensions()
 	for i, name := range names {
 		c.tagOf[name] = fields[i].Key
@@ -77,17 +78,29 @@ func searchOf(set *rulefile.Set, rule *rulefile.Rule, attributes *limits.Metrics
 	return c.search
 }
 
-// spanHints is what a rule and the rules that it uses say of spans.
+// spanHints is what a rule, and the rules that it uses, imply about the spans behind its result.
 type spanHints struct {
 	set         *rulefile.Set
 	seen        map[*rulefile.Rule]bool
 	equal       conditions        // by label
-	tagOf       map[string]string // the keys of attributes, by label
+	tagOf       map[string]string // attribute keys by label
 	failed      bool
 	latency     bool
 	minDuration time.Duration
 	window      time.Duration
+
+	milliseconds   bool // the histogram is in milliseconds
+	edges          bool // the rule reads service graph metrics
+	clientDuration bool // of edges, as the client measured it
+	onlyDirect     bool // a selector has connection_type=""
+	anyConnection  bool // the rule drops the label connection_type
+	jaegerUI       bool // the link opens Jaeger's UI, which has no edge tags
 }
+
+const (
+	connectionLabel = "connection_type"
+	edgeMetrics     = "traces_service_graph_"
+)
 
 func (c *spanHints) gather(rule *rulefile.Rule) {
 	if c.seen[rule] {
@@ -97,6 +110,7 @@ func (c *spanHints) gather(rule *rulefile.Rule) {
 		c.gatherTraceQL(rule)
 		return
 	}
+	threshold := 0.0 // of a quantile
 	parser.Inspect(rule.PromQL, func(n parser.Node, _ []parser.Node) error {
 		switch n := n.(type) {
 		case *parser.MatrixSelector:
@@ -108,15 +122,21 @@ func (c *spanHints) gather(rule *rulefile.Rule) {
 				if m.Type != labels.MatchEqual {
 					continue
 				}
+				c.onlyDirect = c.onlyDirect || m.Name == connectionLabel && m.Value == ""
 				if c.equal.add(m.Name, m.Value); m.Name == model.MetricNameLabel {
-					c.failed = c.failed || m.Value == minutes.MetricFailed
-					c.latency = c.latency || strings.HasPrefix(m.Value, minutes.MetricLatency) && !strings.HasSuffix(m.Value, "_count") || strings.HasSuffix(m.Value, "_seconds_bucket")
+					c.gatherMetric(m.Value)
 				}
 			}
-		case *parser.BinaryExpr: // a quantile above a number of seconds
+		case *parser.AggregateExpr:
+			keepsLabels := n.Op == parser.TOPK || n.Op == parser.BOTTOMK
+			c.anyConnection = c.anyConnection || !keepsLabels && slices.Contains(n.Grouping, connectionLabel) == n.Without
+		case *parser.BinaryExpr:
+			if m := n.VectorMatching; m != nil && m.Card == parser.CardOneToOne && slices.Contains(m.MatchingLabels, connectionLabel) != m.On {
+				c.anyConnection = true
+			}
 			call, ok := n.LHS.(*parser.Call)
 			if limit, number := n.RHS.(*parser.NumberLiteral); ok && number && call.Func.Name == "histogram_quantile" && (n.Op == parser.GTR || n.Op == parser.GTE) {
-				c.above(limit.Val)
+				threshold = limit.Val
 			}
 		}
 		return nil
@@ -124,17 +144,30 @@ func (c *spanHints) gather(rule *rulefile.Rule) {
 	for _, used := range c.set.Uses(rule) {
 		c.gather(used)
 	}
+	if c.milliseconds {
+		threshold /= 1000
+	}
+	c.above(threshold)
 }
 
-// above notes that a quantile is above some seconds. Quantiles come from buckets of powers of two, so
-// the spans that make it so may be shorter: down to the lower bound of its bucket.
+func (c *spanHints) gatherMetric(name string) {
+	spanDuration := strings.HasPrefix(name, minutes.MetricLatency) || strings.HasPrefix(name, "traces_span_metrics_duration_")
+	c.latency = c.latency || spanDuration && !strings.HasSuffix(name, "_count") || strings.HasSuffix(name, "_seconds_bucket")
+	c.milliseconds = c.milliseconds || strings.Contains(name, "_milliseconds_")
+	c.failed = c.failed || name == minutes.MetricFailed
+	c.edges = c.edges || strings.HasPrefix(name, edgeMetrics)
+	c.clientDuration = c.clientDuration || strings.HasPrefix(name, minutes.MetricClientSeconds)
+}
+
+// above records that a quantile exceeds a threshold. Quantiles are interpolated in power-of-two buckets,
+// so the spans behind it may be as short as the lower bound of the threshold's bucket.
 func (c *spanHints) above(seconds float64) {
 	if seconds > 0.002 && seconds < 1e6 {
 		c.minDuration = time.Duration(1 << (minutes.BucketOf(int64(seconds*1e9)) - 1)).Truncate(time.Millisecond)
 	}
 }
 
-// gatherTraceQL looks at the first pipeline: of a ratio, that counts the spans that matter.
+// gatherTraceQL looks only at the first pipeline. In a ratio it is the numerator, which counts the relevant spans.
 func (c *spanHints) gatherTraceQL(rule *rulefile.Rule) {
 	c.window = max(c.window, rule.Range)
 	pipelines := rulefile.Pipelines(rule.TraceQL)
@@ -171,7 +204,7 @@ func (c *spanHints) gatherFilter(e traceql.FieldExpr) {
 	}
 }
 
-// labelOf returns the label of a field, and notes if it is an attribute.
+// labelOf returns the label for a field, and records its key if it is an attribute.
 func (c *spanHints) labelOf(f *traceql.Field) string {
 	name := labelName(f.String())
 	if !f.Parent && f.Intrinsic == traceql.NotIntrinsic && f.Scope != traceql.ScopeLink && f.Name != "service.name" {
@@ -191,10 +224,9 @@ func (c *spanHints) search(series labels.Labels) search {
 	}
 	s := search{service: value("service", "resource_service_name", "service_name"), operation: value("span_name", "name"), tags: map[string]string{},
 		minDuration: c.minDuration, slowest: c.latency, window: max(c.window, 5*time.Minute)}
-	if s.service == "" { // an edge, of whose ends only services have spans
-		if s.service = value("server", "client"); value("connection_type") != "" {
-			s.service = value("client")
-		}
+	edge := minutes.EdgeFilter{Client: value("client"), Server: value("server"), Connection: value(connectionLabel)}
+	if edge != (minutes.EdgeFilter{}) && (c.edges || s.service == "" && c.tagOf["client"]+c.tagOf["server"] == "") {
+		c.selectEdge(&s, edge)
 	}
 	if status := value("status_code", "status"); c.failed || status == "STATUS_CODE_ERROR" || status == "error" {
 		s.tags["error"] = "true"
@@ -208,4 +240,34 @@ func (c *spanHints) search(series labels.Labels) search {
 		}
 	}
 	return s
+}
+
+// selectEdge restricts a search to the calls of a service graph edge. The labels do not say which end is
+// a service, so the search API resolves the edge.
+func (c *spanHints) selectEdge(s *search, edge minutes.EdgeFilter) {
+	if edge.Connection == "" && (c.onlyDirect || c.edges && !c.anyConnection) {
+		edge.Connection = minutes.DirectTagValue
+	}
+	// A direct call is found by its server span, which can be short while the client waits.
+	if c.clientDuration && (edge.Connection == "" || edge.Connection == minutes.DirectTagValue) {
+		s.minDuration = 0
+	}
+	if c.jaegerUI {
+		s.service = likelyService(edge)
+		return
+	}
+	s.service = ""
+	for tag, value := range map[string]string{minutes.TagClient: edge.Client, minutes.TagServer: edge.Server, minutes.TagConnection: edge.Connection} {
+		if value != "" {
+			s.tags[tag] = value
+		}
+	}
+}
+
+// likelyService returns the end of an edge that most likely has spans.
+func likelyService(edge minutes.EdgeFilter) string {
+	if edge.Client == "user" || edge.Connection == minutes.DirectTagValue && edge.Server != "" {
+		return edge.Server
+	}
+	return cmp.Or(edge.Client, edge.Server)
 }

@@ -48,6 +48,10 @@ type Options struct {
 	// Store is that of the duty.Runner which Run gets.
 	Store        backend.Store
 	Multitenancy bool
+	// MaxMetricsRange is querier.max_metrics_range, for tenants without their own limit; 0: none.
+	MaxMetricsRange time.Duration
+	// JaegerUI is set if the links of alerts open Jaeger's UI instead of Clew's.
+	JaegerUI bool
 	// Record, if not nil, gets the samples of recording rules and objectives. It must not wait.
 	Record     func(id tenant.ID, labels map[string]string, at time.Time, value float64)
 	Logger     *slog.Logger          // may be nil
