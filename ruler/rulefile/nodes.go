@@ -1,18 +1,19 @@
 package rulefile
 
 import (
+	"errors"
 	"fmt"
-	"regexp"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/clewtrace/clew/storage/configfile"
 	"github.com/clewtrace/clew/storage/setting"
 )
 
@@ -44,21 +45,14 @@ func (r *reader) failAt(at Place, format string, args ...any) {
 	}
 }
 
-var yamlLine = regexp.MustCompile(`^yaml: (?:line (\d+): )?`)
-
-// noYAML reports an error of the decoder, with what causes it most often.
-func (r *reader) noYAML(err error, text string) {
-	m := append(yamlLine.FindStringSubmatch(err.Error()), "", "")
-	line, _ := strconv.Atoi(m[1])
-	lines := strings.Split(text, "\n")
-	hint := `; a query that begins with { or has ": " in it, and a template, need quotes or | before them`
-	if tab := slices.IndexFunc(lines, func(l string) bool { return strings.HasPrefix(strings.TrimLeft(l, " "), "\t") }); tab >= 0 {
-		line, hint = tab+1, "; indent with spaces, not with tabs"
+// noYAML reports a syntax error. If its cause is not known, it adds the most common one.
+func (r *reader) noYAML(err error) {
+	bad := &configfile.Error{Text: err.Error()}
+	hint := ""
+	if !errors.As(err, &bad) || !bad.Explained {
+		hint = `; a query that begins with { or has ": " in it, and a template, need quotes or | before them`
 	}
-	if strings.Contains(err.Error(), "UTF-8") || strings.Contains(err.Error(), "control characters") {
-		line, hint = 1+slices.IndexFunc(lines, func(l string) bool { return !utf8.ValidString(l) }), "; save the file as UTF-8"
-	}
-	r.failf(max(line, 1), "no YAML: %s%s", strings.TrimPrefix(err.Error(), m[0]), hint)
+	r.failf(max(bad.Line, 1), "no YAML: %s%s", bad.Text, hint)
 }
 
 // resolve returns what an alias stands for. It is nil for null, and when there is too much.
@@ -176,7 +170,7 @@ func (r *reader) number(e entry) int {
 }
 
 func (r *reader) boolean(e entry) (b bool) {
-	if e.value == nil || e.value.Decode(&b) != nil {
+	if e.value == nil || setting.SetText(reflect.ValueOf(&b).Elem(), e.value.Value) != nil && e.value.Decode(&b) != nil {
 		r.failf(e.line, "%s: want true or false", e.key)
 	}
 	return b

@@ -5,8 +5,6 @@ package rulefile
 import (
 	"errors"
 	"fmt"
-	"io"
-	"strings"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -15,6 +13,7 @@ import (
 
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/ruler/objective"
+	"github.com/clewtrace/clew/storage/configfile"
 )
 
 // What one tenant may have.
@@ -104,17 +103,12 @@ func Parse(files []File, d Defaults) (*Set, error) {
 
 func (r *reader) readFile(text string) {
 	first := len(r.set.Groups)
-	for d := yaml.NewDecoder(strings.NewReader(text)); ; {
-		var doc yaml.Node
-		if err := d.Decode(&doc); errors.Is(err, io.EOF) {
-			return
-		} else if err != nil {
-			r.noYAML(err, text)
-			return
-		}
-		for _, n := range doc.Content {
-			r.readDocument(n, first)
-		}
+	roots, err := configfile.Documents([]byte(text))
+	if err != nil {
+		r.noYAML(err)
+	}
+	for _, n := range roots {
+		r.readDocument(n, first)
 	}
 }
 

@@ -82,7 +82,8 @@ func TestMistakes(t *testing.T) {
 	for _, c := range [][2]string{
 		{"group: []", `1: a file of rules has no key "group"`},
 		{"apiVersion: monitoring.coreos.com/v1\nkind: PrometheusRule", "1: this is an object of Kubernetes"},
-		{"groups:\n\t- name: g", "2: no YAML: found character that cannot start any token; indent with spaces"},
+		{"groups:\n\t- name: g", "2: no YAML: found a tab; indent with spaces"},
+		{"groups:\n- name:\u00a0g\n  rules: []", "2: no YAML: found a no-break space"},
 		{"groups:\n- name: gr\xf6\xdfe\n", "2: no YAML"},
 		{"groups:\n  name: g", "1: groups: want a list"},
 		{"groups:\n- name: g\n- name: g", `3: there is a group "g" in line 2`},

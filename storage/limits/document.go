@@ -1,15 +1,14 @@
 package limits
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
-	"io"
 	"reflect"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/clewtrace/clew/storage/configfile"
 	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -19,21 +18,7 @@ import (
 type document = *yaml.Node
 
 // parse reads one document.
-func parse(b []byte) (document, error) {
-	d := yaml.NewDecoder(bytes.NewReader(b))
-	var n yaml.Node
-	err := d.Decode(&n)
-	if errors.Is(err, io.EOF) {
-		return nil, nil // nothing, or comments alone
-	}
-	if err == nil && !errors.Is(d.Decode(new(yaml.Node)), io.EOF) {
-		err = errors.New("there is more than one document")
-	}
-	if err != nil {
-		return nil, errors.New(strings.TrimPrefix(err.Error(), "yaml: "))
-	}
-	return n.Content[0], nil
-}
+func parse(b []byte) (document, error) { return configfile.Parse(b) }
 
 // parseFile reads what a file says of tenants, by name.
 func parseFile(b []byte) (map[tenant.ID]document, error) {
