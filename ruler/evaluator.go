@@ -148,28 +148,6 @@ func (e *evaluator) at(ctx context.Context, id tenant.ID, rule *rulefile.Rule, a
 	return v, err
 }
 
-// over returns what the query of a recording rule gives at the multiples of its interval from one of
-// them to another.
-func (e *evaluator) over(ctx context.Context, id tenant.ID, rule *rulefile.Rule, first, last time.Time) (m promql.Matrix, err error) {
-	switch {
-	case first.Equal(last):
-		v, err := e.at(ctx, id, rule, last)
-		for _, s := range v {
-			m = append(m, promql.Series{Metric: s.Metric, Floats: []promql.FPoint{{T: s.T, F: s.F}}})
-		}
-		return m, err
-	case rule.TraceQL != nil:
-		return e.traceQL(ctx, id, &traceql.MetricsRequest{Query: rule.TraceQL, Start: uint64(first.UnixNano()), End: uint64(last.UnixNano()), Step: uint64(rule.Group.Interval)})
-	}
-	res, err := e.engine.Range(ctx, id, rule.Expr, first, last, rule.Group.Interval)
-	if err != nil {
-		return nil, err
-	}
-	noteGap(ctx, lacksOf(&res.Completeness))
-	m, _ = res.Value.(promql.Matrix)
-	return m, nil
-}
-
 // traceQL returns the series of an answer that have points, as Prometheus would have them.
 func (e *evaluator) traceQL(ctx context.Context, id tenant.ID, req *traceql.MetricsRequest) (m promql.Matrix, err error) {
 	req.MaxSeries = e.ruler.cfg.MaxSeries

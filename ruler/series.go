@@ -113,10 +113,14 @@ func (q *seriesQuerier) recorded(ctx context.Context, rule *rulefile.Rule, from,
 		m[i].Floats = withEnds(m[i].Floats, step.Milliseconds(), last.UnixMilli())
 		q.samples += len(m[i].Floats)
 	}
-	if most := q.ruler.o.PromQL.MaxSamples; q.samples > most {
-		return nil, &promeval.Error{Status: http.StatusUnprocessableEntity, Err: fmt.Errorf("the query would hold more than %d samples (frontend.promql.max_samples): take less time", most)}
+	if q.samples > q.ruler.o.PromQL.MaxSamples {
+		return nil, q.tooManySamples()
 	}
-	return m, rename(rule, len(m), func(i int) *labels.Labels { return &m[i].Metric })
+	return m, nil
+}
+
+func (e *evaluator) tooManySamples() error {
+	return &promeval.Error{Status: http.StatusUnprocessableEntity, Err: fmt.Errorf("the query would hold more than %d samples (frontend.promql.max_samples): take less time", e.ruler.o.PromQL.MaxSamples)}
 }
 
 var stale = math.Float64frombits(value.StaleNaN)

@@ -79,9 +79,19 @@ func TestPromQL(t *testing.T) {
 		for _, name := range names {
 			name, at := string(name), begin.Add(7*time.Minute)
 			counters := spans.sums(name, begin, at, func(model.LabelName) bool { return true })
-			same(name, instant(client, name, at), counters)
+			got := instant(client, name, at)
+			maps.DeleteFunc(got, func(series string, v float64) bool { // a counter begins with 0, in the minute of its first span
+				_, begun := counters[series]
+				return !begun && v == 0
+			})
+			same(name, got, counters)
 			query := "increase(" + name + "[3m])"
-			same(query, instant(client, query, at), spans.sums(name, at.Add(-3*time.Minute), at, func(l model.LabelName) bool { return l != "__name__" }))
+			unnamed := func(l model.LabelName) bool { return l != "__name__" }
+			increases := spans.sums(name, at.Add(-3*time.Minute), at, unnamed)
+			for series := range spans.sums(name, begin, at, unnamed) {
+				increases[series] += 0 // an idle series stays
+			}
+			same(query, instant(client, query, at), increases)
 			if list, _, _, err := client.Series(t.Context(), []string{name}, begin, at.Add(-time.Second)); err != nil || len(list) != len(counters) {
 				t.Errorf("%s has %d series, want %d: %v", name, len(list), len(counters), err)
 			}
@@ -94,7 +104,9 @@ func TestPromQL(t *testing.T) {
 			for step := range 6 {
 				at, got := begin.Add(time.Duration(2*step)*time.Minute), map[string]float64{}
 				for _, s := range v.(model.Matrix) {
-					got[s.Metric.String()] = float64(s.Values[step].Value)
+					if i := slices.IndexFunc(s.Values, func(p model.SamplePair) bool { return p.Timestamp.Time().Equal(at) }); i >= 0 {
+						got[s.Metric.String()] = float64(s.Values[i].Value)
+					}
 				}
 				want := spans.sums(name, at.Add(-4*time.Minute), at, func(l model.LabelName) bool { return slices.Contains(coarse, l) })
 				for _, m := range []map[string]float64{got, want} {

@@ -1,6 +1,7 @@
 package promeval
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -13,38 +14,16 @@ import (
 	"github.com/clewtrace/clew/engine/minutes"
 )
 
-// origin returns the minute from which counters count. It is the same for all of a query, so that they can be
-// subtracted from each other.
-func (q *query) origin() (minutes.Minute, error) {
-	first, last, back := int64(math.MaxInt64), int64(math.MinInt64), q.maxRange
-	why := "limits.query.max_range"
-	for _, s := range q.selections {
-		if s.function == counter {
-			first, last = min(first, s.times.first), max(last, s.times.last())
-			if s.readsSpans() {
-				back, why = q.attributesBack(), "spans are read for the labels of attributes"
-			}
-		}
-	}
-	if back == 0 || first > last {
-		return 0, nil
-	}
-	origin := clamp(endOf(first) - max(1, int64(back/time.Minute)))
-	note(&q.notes.Infos, fmt.Sprintf("counters count from %s on (%s)", origin.Time().UTC().Format(time.RFC3339), why))
-	return origin, q.checkRange(millis(last - first))
-}
-
 // fetch fills the tables of all selections.
 func (q *query) fetch(ctx context.Context) error {
-	origin, err := q.origin()
-	if err != nil {
-		return err
-	}
 	for _, s := range q.selections {
 		if err := q.checkSteps(s.times); err != nil {
 			return err
 		}
-		s.windows = newWindows(s.times, s.minutes(), origin, q.now)
+		s.setWindows(q.now)
+		if err := q.checkSpansRange(s); err != nil {
+			return err
+		}
 	}
 	if err := q.fill(ctx); err != nil {
 		return err
@@ -63,20 +42,13 @@ func (q *query) fetch(ctx context.Context) error {
 	return nil
 }
 
-// fill asks once for parts that need the same minutes. That is cheaper, and errors and calls of a ratio are those
-// of the same spans, even while more come.
+// fill sends one set of requests for parts that need the same minutes. That is cheaper, and both sides of a
+// ratio count the same spans even while more arrive.
 func (q *query) fill(ctx context.Context) error {
 	var groups [][]*part
 	for _, s := range q.selections {
-		if s.readsSpans() {
-			if err := q.checkSpansRange(s.windows); err != nil {
-				return err
-			}
-		}
 		for _, p := range s.parts {
-			i := slices.IndexFunc(groups, func(g []*part) bool {
-				return g[0].subject == p.subject && slices.Equal(g[0].attributes, p.attributes) && g[0].windows.same(p.windows)
-			})
+			i := slices.IndexFunc(groups, func(g []*part) bool { return g[0].sharesRequests(p) })
 			if i < 0 {
 				i, groups = len(groups), append(groups, nil)
 			}
@@ -84,12 +56,37 @@ func (q *query) fill(ctx context.Context) error {
 		}
 	}
 	for _, parts := range groups {
-		for _, r := range parts[0].windows.runs(uint32(q.maxRange / time.Minute)) {
-			a, err := q.opts.Source.Minutes(ctx, q.id, q.request(parts, r))
+		if err := q.fillGroup(ctx, parts); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (p *part) sharesRequests(o *part) bool {
+	return p.subject == o.subject && p.function.isCall() == o.function.isCall() && slices.Equal(p.attributes, o.attributes) &&
+		p.windows.same(o.windows) && p.alive.same(o.alive)
+}
+
+func (q *query) fillGroup(ctx context.Context, parts []*part) error {
+	most, scanLimit := uint32(q.maxRange/time.Minute), uint32(0)
+	if len(parts[0].attributes) > 0 && q.maxSpansRange > 0 {
+		scanLimit = max(1, uint32(q.maxSpansRange/time.Minute))
+		most = min(cmp.Or(most, scanLimit), scanLimit)
+	}
+	for _, whole := range parts[0].runs(most) {
+		if parts[0].function == counter && whole.purpose == forValues && !slices.ContainsFunc(parts, func(p *part) bool { return len(p.tables) > 0 }) {
+			break // no counter is alive
+		}
+		runs, err := q.split(ctx, parts, whole, scanLimit)
+		if err != nil {
+			return err
+		}
+		for _, r := range runs {
+			a, err := q.ask(ctx, q.request(parts, r))
 			if err != nil {
 				return err
 			}
-			q.addCompleteness(&a.Completeness)
 			for _, p := range parts {
 				if err := q.take(ctx, p, r, a); err != nil {
 					return err
@@ -100,6 +97,44 @@ func (q *query) fill(ctx context.Context) error {
 	return nil
 }
 
+func (q *query) ask(ctx context.Context, req *minutes.Request) (*minutes.Answer, error) {
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	a, err := q.opts.Source.Minutes(ctx, q.id, req)
+	if err == nil {
+		q.addCompleteness(&a.Completeness)
+	}
+	return a, err
+}
+
+// split divides a run of one step into runs of at most limit minutes, which is all that a querier scans for
+// one request; 0 is no limit. The run may reach back to 1970, so a request without attributes, which the
+// rollups answer, first finds the periods that have spans.
+func (q *query) split(ctx context.Context, parts []*part, r run, limit uint32) (runs []run, err error) {
+	step := minutes.Minute(limit)
+	if limit == 0 || r.to-r.from <= step {
+		return []run{r}, nil
+	}
+	periods := minutes.Minute(min((uint64(r.to)+uint64(step)-1)/uint64(step), math.MaxUint32/uint64(step)))
+	from, to := r.from-r.from%step, periods*step
+	if to <= from {
+		return nil, nil // no span starts that late
+	}
+	a, err := q.ask(ctx, &minutes.Request{Subject: parts[0].subject, From: from, To: to, Step: limit, Services: q.request(parts, r).Services})
+	if err != nil {
+		return nil, err
+	}
+	for _, s := range a.Series { // one at most
+		for _, p := range s.Points {
+			if from, to := max(p.Minute, r.from), min(p.Minute+step, r.to); from < to {
+				runs = append(runs, run{from, to, uint32(to - from), r.purpose})
+			}
+		}
+	}
+	return runs, nil
+}
+
 func (q *query) request(parts []*part, r run) *minutes.Request {
 	req := &minutes.Request{Subject: parts[0].subject, From: r.from, To: r.to, Step: r.step}
 	for _, i := range parts[0].attributes {
@@ -108,7 +143,7 @@ func (q *query) request(parts []*part, r run) *minutes.Request {
 	all := false
 	for _, p := range parts {
 		req.By |= p.by
-		req.Durations = req.Durations || p.durations && p.function != present
+		req.Durations = req.Durations || p.durations && r.purpose != forAlive
 		req.Services, all = append(req.Services, p.services...), all || p.services == nil
 	}
 	slices.Sort(req.Services)
@@ -122,7 +157,6 @@ func (q *query) request(parts []*part, r run) *minutes.Request {
 func (q *query) take(ctx context.Context, p *part, r run, a *minutes.Answer) error {
 	var b labels.ScratchBuilder
 	var key []byte
-	w := p.windows
 	for i := range a.Series {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
@@ -133,19 +167,21 @@ func (q *query) take(ctx context.Context, p *part, r run, a *minutes.Answer) err
 			continue
 		}
 		key = set.Bytes(key)
-		t, segment := p.tables[string(key)], r.segment
+		t := p.tables[string(key)]
+		if t == nil && p.function == counter && r.purpose == forValues {
+			continue // the series is not alive at any time of the query
+		}
 		for j := range s.Points {
 			point := &s.Points[j]
 			if point.Minute < r.from || point.Minute >= r.to {
 				return fmt.Errorf("minute %d is in the answer for those from %d to %d", point.Minute, r.from, r.to)
 			}
-			if segment >= 0 {
-				for point.Minute >= w.cuts[segment+1] {
-					segment++
-				}
-				if !w.needed[segment] {
-					continue
-				}
+			segment, alive := -1, p.alive.segmentOf(point.Minute, r.step)
+			if r.purpose == forValues {
+				segment = p.windows.segmentOf(point.Minute, r.step)
+			}
+			if segment < 0 && alive < 0 && r.purpose != forMinuteBefore {
+				continue
 			}
 			if t == nil {
 				if err := q.hold(p.size()); err != nil {
@@ -154,7 +190,12 @@ func (q *query) take(ctx context.Context, p *part, r run, a *minutes.Answer) err
 				t = p.newTable(set)
 				p.tables[string(key)] = t
 			}
-			t.add(segment, point)
+			if alive >= 0 {
+				t.aliveSpans[alive] = true
+			}
+			if segment >= 0 || r.purpose == forMinuteBefore {
+				t.add(segment, point)
+			}
 		}
 	}
 	return nil
@@ -165,7 +206,7 @@ func (s *selection) finish() error {
 	seen := map[string]*table{}
 	for _, p := range s.parts {
 		for key, t := range p.tables {
-			t.accumulate()
+			t.finish()
 			if len(s.parts) == 1 || !s.function.isCall() {
 				continue
 			}

@@ -2,7 +2,6 @@ package promeval
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -19,8 +18,8 @@ import (
 type Listing struct {
 	// Match has selectors of which a series must match one; none: all do.
 	Match [][]*labels.Matcher
-	// Without a Start it is all that the tenant may ask for at once, or an hour where spans have to
-	// be read for attributes. Without an End it is up to now.
+	// Without a Start the listing covers limits.query.max_range, or the whole retention. Without an End
+	// it ends now.
 	Start, End time.Time
 }
 
@@ -48,7 +47,7 @@ func (e *Engine) Series(ctx context.Context, id tenant.ID, l Listing) ([]labels.
 func (e *Engine) LabelNames(ctx context.Context, id tenant.ID, l Listing) ([]string, Notes, error) {
 	q := e.newQuery(ctx, id)
 	var all []string
-	err := q.list(ctx, l, func(string) bool { return false }, func(r promstorage.Querier, _ *promstorage.SelectHints, matchers []*labels.Matcher) error {
+	err := q.list(ctx, l, noLabel, func(r promstorage.Querier, _ *promstorage.SelectHints, matchers []*labels.Matcher) error {
 		some, _, err := r.LabelNames(ctx, &promstorage.LabelHints{}, matchers...)
 		all = append(all, some...)
 		return err
@@ -118,16 +117,11 @@ func (q *query) list(ctx context.Context, l Listing, keep func(string) bool, ext
 	to := min(minutes.Of(l.End), math.MaxUint32-1) + 1
 	for _, matchers := range l.Match {
 		s, start := q.newSelection(matchers, keep), l.Start
-		switch {
-		case !start.IsZero():
-		case s.readsSpans():
-			start = to.Time().Add(-q.attributesBack())
-			note(&q.notes.Infos, fmt.Sprintf("spans are read for the labels of attributes: without a start these are the series of the last %.0f minutes", q.attributesBack().Minutes()))
-		case q.maxRange > 0:
+		if start.IsZero() && q.maxRange > 0 {
 			start = to.Time().Add(-q.maxRange)
 		}
 		s.function, s.times = present, grid{to.Time().UnixMilli(), 1, 1}
-		s.windows = newWindows(s.times, 0, minutes.Of(start), q.now)
+		s.alive = newWindows(s.times, func(int64) (int64, int64) { return int64(min(minutes.Of(start), to)), int64(to) })
 		q.selections = append(q.selections, s)
 		if !q.mayBeExtra(matchers) {
 			continue

@@ -44,9 +44,8 @@ func (q storedQuerier) Select(_ context.Context, _ bool, _ *promstorage.SelectHi
 	return set
 }
 
-// scrape returns what a Prometheus would have that saw counters of the calls at the end of each minute: from the
-// first call of each on, or with zeros from an hour before noon.
-func scrape(calls []call, routes, zeros bool) (all stored) {
+// scrape returns the counters of the calls as remote write sends them, with a sample at the end of each minute.
+func scrape(calls []call, routes bool) (all stored) {
 	added := map[string]map[int]float64{}
 	sets := map[string]labels.Labels{}
 	for _, c := range calls {
@@ -89,12 +88,18 @@ func scrape(calls []call, routes, zeros bool) (all stored) {
 		histogram("traces_spanmetrics_latency", c.server)
 	}
 	for key, byMinute := range added {
-		s, total, began := promql.Series{Metric: sets[key]}, 0.0, zeros
-		for m := -60; m < 120; m++ {
-			v, ok := byMinute[m]
-			if total, began = total+v, began || ok; began {
-				s.Floats = append(s.Floats, promql.FPoint{T: noon.Add(time.Duration(m) * time.Minute).UnixMilli(), F: total})
+		s, total, last := promql.Series{Metric: sets[key]}, 0.0, math.MinInt
+		for m := -60; m < 200; m++ {
+			v, changed := byMinute[m]
+			_, announced := byMinute[m+1]
+			if total += v; changed {
+				last = m
 			}
+			point := promql.FPoint{T: noon.Add(time.Duration(m) * time.Minute).UnixMilli(), F: total}
+			if !announced && m > last+60 {
+				point.F = absent
+			}
+			s.Floats = append(s.Floats, point)
 		}
 		all = append(all, s)
 	}
@@ -130,7 +135,7 @@ func values(v parser.Value) map[string]float64 {
 }
 
 // randomQuery returns a query, and one that means the same of stored counters without guessing between samples.
-func randomQuery(r *rand.Rand) (own, plain string, isRate bool) {
+func randomQuery(r *rand.Rand) (own, plain string) {
 	m := pick(r, metrics...)
 	matchers := []string{`service="a"`, `service=~"a|b"`, `service="c\ufffd"`, `service!="b"`, `span_name=""`, `span_name=~"g.*"`, `status_code="STATUS_CODE_ERROR"`, `span_kind="SPAN_KIND_SERVER"`, `http_route="/x"`, `other=""`}
 	grouping := []string{"service", "span_name", "span_kind", "status_code", "http_route", "le", "le", "other"}
@@ -151,28 +156,24 @@ func randomQuery(r *rand.Rand) (own, plain string, isRate bool) {
 	selector := m.name + "{" + some(matchers, 2) + "}"
 	offset, over := pick(r, 0, 0, 3, -2), pick(r, 1, 5, 7, 20)
 	at := pick(r, "", "", "", " @ end()", fmt.Sprint(" @ ", noon.Unix()+1800))
-	shifted := func(by int) string { return fmt.Sprintf("%s offset %ds", at, (offset+by)*60) }
-	difference := func(over int) string { return "(" + selector + shifted(0) + " - " + selector + shifted(over) + ")" }
-	ranged := fmt.Sprintf("(%s[%dm]%s)", selector, over, shifted(0))
-	switch isRate = true; r.IntN(6) {
+	shifted := fmt.Sprintf("%s offset %ds", at, offset*60)
+	ranged, withFirst := fmt.Sprintf("(%s[%dm]%s)", selector, over, shifted), fmt.Sprintf("(%s[%dm1s]%s)", selector, over, shifted)
+	difference := fmt.Sprintf("((max_over_time%[1]s - min_over_time%[1]s) and rate%[1]s)", withFirst)
+	switch r.IntN(6) {
 	case 0, 1:
-		own, plain = "increase"+ranged, difference(over)
+		own, plain = "increase"+ranged, difference
 	case 2:
-		own, plain = "rate"+ranged, fmt.Sprintf("(%s / %d)", difference(over), over*60)
+		own, plain = "rate"+ranged, fmt.Sprintf("(%s / %d)", difference, over*60)
 	case 3:
-		own, plain = "irate"+ranged, "("+difference(1)+" / 60)"
+		own, plain = "irate"+ranged, "irate"+withFirst
 	case 4:
-		own = selector + shifted(0)
-		plain, isRate = own, false
+		own, plain = selector+shifted, selector+shifted
 	default:
 		own = pick(r, "max_over_time", "count_over_time", "delta", "last_over_time") + ranged
-		plain, isRate = own, false
+		plain = own
 	}
 	around := func(format string) { own, plain = fmt.Sprintf(format, own), fmt.Sprintf(format, plain) }
-	aggregations := []string{"sum", "sum", "sum", "max"}
-	if !isRate { // else they would count series without calls, which only stored ones have
-		aggregations = append(aggregations, "group", "count", "avg")
-	}
+	aggregations := []string{"sum", "sum", "sum", "sum", "max", "group", "count", "avg"}
 	if r.IntN(4) > 0 {
 		around(pick(r, aggregations...) + pick(r, " by (", " by (", " without (") + some(grouping, 3) + ") (%s)")
 	}
@@ -182,7 +183,7 @@ func randomQuery(r *rand.Rand) (own, plain string, isRate bool) {
 	if r.IntN(5) == 0 {
 		around("sum_over_time((%s)[" + pick(r, "10m:", "9m:2m") + "]" + pick(r, "", " offset 4m", " @ start()") + ")")
 	}
-	return own, plain, isRate
+	return own, plain
 }
 
 // TestOracle holds every metric, with what is pushed down to the Source, against the plain engine over counters that
@@ -193,24 +194,21 @@ func TestOracle(t *testing.T) {
 	compared := 0
 	for _, routes := range []bool{false, true} {
 		src := &source{calls: randomCalls(r, 400)}
-		counters := map[bool]stored{false: scrape(src.calls, routes, false), true: scrape(src.calls, routes, true)}
+		counters := scrape(src.calls, routes)
 		e := New(DefaultConfig(), Options{Source: src, Limits: withLimits(t, func(c *limits.Config) {
 			if routes {
 				c.Metrics.Attributes = []string{"span.http.route"}
 			}
 		})})
 		for range 300 {
-			own, plain, isRate := randomQuery(r)
-			start, step := noon.Add(time.Duration(r.IntN(50))*time.Minute), time.Duration(pick(r, 1, 2, 5, 10))*time.Minute
+			own, plain := randomQuery(r)
+			start, step := noon.Add(time.Duration(r.IntN(130))*time.Minute), time.Duration(pick(r, 1, 2, 5, 10))*time.Minute
 			end := start.Add(time.Duration(r.IntN(4)) * step)
-			if (routes || strings.Contains(own, "group")) && end.Sub(noon) > 55*time.Minute { // these look back for an hour
-				continue
-			}
 			got, err := e.Range(t.Context(), tenant.Single, own, start, end, step)
-			q, refErr := reference.NewRangeQuery(t.Context(), counters[isRate], nil, plain, start, end, step)
+			q, refErr := reference.NewRangeQuery(t.Context(), counters, nil, plain, start, end, step)
 			if start.Equal(end) {
 				got, err = e.Instant(t.Context(), tenant.Single, own, start)
-				q, refErr = reference.NewInstantQuery(t.Context(), counters[isRate], nil, plain, start)
+				q, refErr = reference.NewInstantQuery(t.Context(), counters, nil, plain, start)
 			}
 			if err != nil || refErr != nil {
 				t.Fatalf("%s: %v, %v", own, err, refErr)
@@ -223,9 +221,6 @@ func TestOracle(t *testing.T) {
 			for key, w := range want {
 				h, ok := have[key]
 				delete(have, key)
-				if !ok && isRate && (w == 0 || math.IsNaN(w)) {
-					continue
-				}
 				if !ok || math.IsNaN(h) != math.IsNaN(w) || math.Abs(h-w) > 1e-9*max(1, w) {
 					t.Fatalf("%s from %s to %s every %s: %s is %v (there: %v), want %v", own, start, end, step, key, h, ok, w)
 				}

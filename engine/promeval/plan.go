@@ -1,7 +1,6 @@
 package promeval
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"net/http"
@@ -84,13 +83,8 @@ func (q *query) walk(at *parser.Expr, g grid) error {
 	}
 	var children []*parser.Expr
 	switch e := (*at).(type) {
-	case *parser.VectorSelector:
-		return q.planCounter(e, g.shifted(e.Timestamp, e.OriginalOffset), nil)
-	case *parser.MatrixSelector: // a sample at the end of each minute that is over
-		v := e.VectorSelector.(*parser.VectorSelector)
-		g = g.shifted(v.Timestamp, v.OriginalOffset).within(e.Range, minuteMillis)
-		g.n = int(max(0, min(int64(g.n), floorDiv(q.now.UnixMilli()-g.first, minuteMillis)+1)))
-		return q.planCounter(v, g, nil)
+	case *parser.VectorSelector, *parser.MatrixSelector:
+		return q.planSelector(e, g, counter, everyLabel)
 	case *parser.SubqueryExpr:
 		step := e.Step
 		if step < time.Millisecond {
@@ -102,14 +96,31 @@ func (q *query) walk(at *parser.Expr, g grid) error {
 		}
 		children = append(children, &e.Expr)
 	case *parser.AggregateExpr:
-		if v, ok := bare(e.Expr).(*parser.VectorSelector); ok && addsUp(e) {
-			return q.planCounter(v, g.shifted(v.Timestamp, v.OriginalOffset), e)
+		// A sum of counters is not pushed down, because each counter leaves the sum when it ends.
+		switch inner := bare(e.Expr); {
+		case e.Op == parser.GROUP && isSelector(inner):
+			return q.planSelector(inner, g, present, keptBy(e))
+		case e.Op == parser.COUNT && isSelector(inner):
+			return q.planSelector(inner, g, present, everyLabel)
 		}
 		if e.Op == parser.COUNT_VALUES && g.n > 1 {
 			q.countedSteps = append(q.countedSteps, g.n)
 		}
 		children = append(children, &e.Expr, &e.Param)
 	case *parser.Call:
+		switch e.Func.Name {
+		case "absent", "absent_over_time":
+			for _, matchers := range parser.ExtractSelectors(e) {
+				q.inAbsent[matchers[0]] = true
+			}
+			if inner := bare(e.Args[0]); isSelector(inner) {
+				return q.planSelector(inner, g, present, noLabel)
+			}
+		case "count_over_time", "present_over_time":
+			if inner := bare(e.Args[0]); isSelector(inner) {
+				return q.planSelector(inner, g, present, everyLabel)
+			}
+		}
 		for i := range e.Args {
 			children = append(children, &e.Args[i])
 		}
@@ -144,29 +155,39 @@ func bare(e parser.Expr) parser.Expr {
 	}
 }
 
-// addsUp reports whether an aggregation gives the same if the series of each group were added up before.
-func addsUp(e *parser.AggregateExpr) bool { return e.Op == parser.SUM || e.Op == parser.GROUP }
+func isSelector(e parser.Expr) bool {
+	switch e.(type) {
+	case *parser.VectorSelector, *parser.MatrixSelector:
+		return true
+	}
+	return false
+}
 
 func everyLabel(string) bool { return true }
+func noLabel(string) bool    { return false }
 
 // keptBy returns which labels the result of an aggregation has.
 func keptBy(e *parser.AggregateExpr) func(string) bool {
 	return func(name string) bool { return slices.Contains(e.Grouping, name) != e.Without }
 }
 
-// planCounter plans a selector. in is nil, or an aggregation right around it that addsUp.
-func (q *query) planCounter(v *parser.VectorSelector, g grid, in *parser.AggregateExpr) error {
-	keep := everyLabel
-	if in != nil {
-		keep = keptBy(in)
+// planSelector plans an expression for which isSelector is true. f is counter, or present if the query
+// ignores the values: that saves counting the whole retention.
+func (q *query) planSelector(e parser.Expr, g grid, f function, keep func(string) bool) error {
+	v, instant := e.(*parser.VectorSelector)
+	if instant {
+		g = g.shifted(v.Timestamp, v.OriginalOffset)
+	} else { // one sample at the end of each minute that is over
+		m := e.(*parser.MatrixSelector)
+		v = m.VectorSelector.(*parser.VectorSelector)
+		g = g.shifted(v.Timestamp, v.OriginalOffset).within(m.Range, minuteMillis)
+		g.n = int(max(0, min(int64(g.n), floorDiv(q.now.UnixMilli()-g.first, minuteMillis)+1)))
 	}
 	s := q.newSelection(v.LabelMatchers, keep)
 	if len(s.parts) == 0 || g.n == 0 {
 		return nil
 	}
-	if s.times = g; in != nil && in.Op == parser.GROUP {
-		s.function, s.over = present, min(presentFor, cmp.Or(q.maxRange, presentFor))
-	}
+	s.function, s.times = f, g
 	q.add(s, v.LabelMatchers[0])
 	return q.checkRange(g.length())
 }
@@ -208,6 +229,7 @@ func (q *query) planRate(at *parser.Expr, g grid) (done bool, err error) {
 		return false, nil // the engine does what is around the call
 	}
 	s.function, s.over, s.times = functions[c.Func.Name], m.Range, g.shifted(v.Timestamp, v.OriginalOffset)
+	s.insideAbsent = q.isInsideAbsent(v.LabelMatchers)
 	if quantile != nil {
 		s.quantile = &quantile.Val
 	}

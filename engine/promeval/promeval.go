@@ -2,7 +2,7 @@
 // stored: those that a query selects are made for it, and only as fine as it needs them.
 //
 //	plan     finds the selectors, the times at which each is asked, and what is summed over anyway
-//	windows  which minutes stand for each of those times
+//	windows  which minutes give the value at each of those times, and which keep a series alive
 //	fetch    asks the Source, once for selectors that need the same minutes
 //	table    adds the answers up, and is the series that the engine gets
 //

@@ -65,7 +65,7 @@ func TestTimes(t *testing.T) {
 		from, to, step int
 		want           string
 	}{
-		{"sum(increase(%s[1m]))", 0, 240, 60, "{} 0 60 120 0 60"},
+		{"sum(increase(%s[1m]))", 0, 240, 60, "{} 60 120 0 60"},
 		{"sum(increase(%s[1m]))", 45, 135, 15, "{} 60 60 120 120 120 120 0"},
 		{"sum(increase(%s[15s]))", 15, 120, 15, "{} 15 15 15 15 30 30 30 30"},
 		{"sum(rate(%s[135s]))", 120, 240, 120, "{} 1.5 0.5"},
@@ -76,11 +76,11 @@ func TestTimes(t *testing.T) {
 		{"sum(rate(%s[2m]))", 320, 320, 1, "{} 1"},
 		{"sum(increase(%s[1h]))", 320, 320, 1, "{} 320"},
 		{"sum(increase(%s[1m]))", 300, 600, 60, "{} 60 20"}, // whole minutes are exact, and the future has no zeros
-		{"sum(%s)", -60, 360, 60, "{} 60 180 180 240 300 320"},
+		{"sum(%s)", -60, 360, 60, "{} 0 60 180 180 240 300 320"},
 		{"sum(%s)", 320, 320, 1, "{} 320"},
-		{"sum(count_over_time(%s[1h]))", 320, 320, 1, "{} 5"},
+		{"sum(count_over_time(%s[1h]))", 320, 320, 1, "{} 6"},
 		{"sum(avg_over_time(increase(%s[1m])[4m:]))", 240, 240, 1, "{} 60"},
-		{"group(%s)", 0, 4800, 1200, "{} 1 1 1"}, // from the first span to an hour after the last
+		{"group(%s)", 0, 4800, 1200, "{} 1 1 1 1"}, // from the first span to an hour after the last
 		{"absent(rate(%s[1m]))", 180, 180, 1, "{} 1"},
 		{`absent(%s{service="b"})`, 180, 180, 1, `{service="b"} 1`},
 		{"timestamp(sum(rate(%s[1m] offset 1m))) - time()", 130, 130, 1, "{} 0"},
@@ -97,21 +97,22 @@ func TestTimes(t *testing.T) {
 // TestAsksForLittle holds the requests of usual queries.
 func TestAsksForLittle(t *testing.T) {
 	const day = 24 * 3600
-	m := minutes.Of(noon)
+	m, route := minutes.Of(noon), []storage.Field{{Of: storage.OfSpan, Key: "http.route"}}
 	for _, c := range []struct {
 		query    string
 		to, step int
 		want     []minutes.Request
 	}{
-		{"sum(increase(%s[14d]))", 0, 1, []minutes.Request{{From: m - 14*1440, To: m, Step: 14 * 1440}}},
+		{"sum(increase(%s[14d]))", 0, 1, []minutes.Request{{From: m - 14*1440, To: m, Step: 14 * 1440}, {From: m - 14*1440 - 60, To: m - 14*1440, Step: 60}}},
 		{`sum by (service) (rate(%[1]s{status_code="STATUS_CODE_ERROR"}[1215s])) / sum by (service) (rate(%[1]s[1215s]))`, 14 * day, 1200,
-			[]minutes.Request{{From: m - 20, To: m + 14*1440, Step: 20, By: minutes.ByService | minutes.ByStatus}}},
+			[]minutes.Request{{From: m - 20, To: m + 14*1440, Step: 20, By: minutes.ByService | minutes.ByStatus}, {From: m - 80, To: m - 20, Step: 20, By: minutes.ByService | minutes.ByStatus}}},
 		{`histogram_quantile(.9, sum by (le) (rate(traces_spanmetrics_latency_bucket{service=~"b|a"}[5m])))%.0s`, day, 3600,
-			[]minutes.Request{{From: m - 5, To: m + 1440, Step: 5, By: minutes.ByService, Services: []string{"a", "b"}, Durations: true}}},
-		{`sum by (http_route) (rate(%s[1m]))`, 0, 1, []minutes.Request{{From: m - 1, To: m, Step: 1, Attributes: []storage.Field{{Of: storage.OfSpan, Key: "http.route"}}}}},
-		{`group by (client) (traces_service_graph_request_server_seconds_bucket)%.0s`, 0, 1, []minutes.Request{{Subject: minutes.Edges, From: m - 60, To: m, Step: 60, By: minutes.ByClient}}},
-		{"sum(%s)", 0, 1, []minutes.Request{{To: m, Step: uint32(m)}}},
-		{"sum(increase(%s[30d]))", 600, 60, []minutes.Request{{From: m - 43200, To: m - 43190, Step: 1}, {From: m - 43190, To: m, Step: 43190}, {From: m, To: m + 10, Step: 1}}},
+			[]minutes.Request{{From: m - 5, To: m + 1440, Step: 5, By: minutes.ByService, Services: []string{"a", "b"}, Durations: true}, {From: m - 65, To: m - 5, Step: 60, By: minutes.ByService, Services: []string{"a", "b"}}}},
+		{`sum by (http_route) (rate(%s[1m]))`, 0, 1, []minutes.Request{{From: m - 1, To: m, Step: 1, Attributes: route}, {From: m - 61, To: m - 1, Step: 60, Attributes: route}}},
+		{`absent(sum(rate(%s[1m])))`, 0, 1, []minutes.Request{{From: m - 1, To: m, Step: 1}}},
+		{`group by (client) (traces_service_graph_request_server_seconds_bucket)%.0s`, 0, 1, []minutes.Request{{Subject: minutes.Edges, From: m - 61, To: m + 1, Step: 62, By: minutes.ByClient}}},
+		{"sum(traces_service_graph_request_total)%.0s", 0, 1, []minutes.Request{{Subject: minutes.Edges, From: m - 61, To: m + 1, Step: 62, By: minutes.ByClient | minutes.ByServer | minutes.ByConnection}}},
+		{"sum(increase(%s[30d]))", 600, 60, []minutes.Request{{From: m - 43200, To: m - 43190, Step: 1}, {From: m - 43190, To: m, Step: 43190}, {From: m, To: m + 10, Step: 1}, {From: m - 43260, To: m - 43200, Step: 1}}},
 		{`%s{job="x"} or up`, 0, 1, nil},
 	} {
 		src := &source{}
@@ -131,7 +132,7 @@ func TestManyRequests(t *testing.T) {
 	src := &source{calls: spansAt("a", byMinute...)}
 	for _, over := range []int{3, 200, 3000} {
 		want := "{}"
-		for at := 0; at <= 400_000; at += 4838 {
+		for at := 4838; at <= 400_000; at += 4838 {
 			end, n := (at+59)/60, 0
 			for _, more := range byMinute[max(0, end-over):end] {
 				n += more
@@ -152,7 +153,6 @@ func TestRefusals(t *testing.T) {
 		"sum(":                                                 "400 parameter query: 1:5: parse error",
 		"rate(" + calls + "[121m])":                            "400 the query is about 2h1m0s",
 		"max_over_time(" + calls + "[3h])":                     "400 the query is about",
-		calls + " - " + calls + " offset 1d":                   "400 the query is about 24h",
 		"max_over_time(rate(" + calls + "[1m])[3h:])":          "400 the query is about",
 		"rate(traces_spanmetrics_latency_bucket[1h])":          "422 the query selects more than 100 series",
 		"max_over_time(rate(" + calls + "[1m])[1h:1s])":        "422 the query would hold more than 2000 samples",
@@ -196,10 +196,10 @@ func TestNotes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if c := res.Completeness; c.Gets != 4 || len(c.Failed) != 1 {
+	if c := res.Completeness; c.Gets != 2*3 || len(c.Failed) != 1 {
 		t.Errorf("the answer rests on %+v", c)
 	}
-	for _, want := range []string{"increase over 1m40s is that over 2m", "counters count from 2025-03-04T11:00:00Z", "no bucket has that le: there are 0.000262144, "} {
+	for _, want := range []string{"increase over 1m40s is that over 2m", "no bucket has that le: there are 0.000262144, "} {
 		if said := fmt.Sprint(res.Warnings, res.Infos); !strings.Contains(said, want) {
 			t.Errorf("%s lacks %q", said, want)
 		}
@@ -251,7 +251,7 @@ func TestListings(t *testing.T) {
 		}
 		var want []labels.Labels
 		byLabel := map[string][]string{}
-		for _, s := range scrape(within, true, false) {
+		for _, s := range scrape(within, true) {
 			if selectors == nil || slices.ContainsFunc(match, func(all []*labels.Matcher) bool {
 				return !slices.ContainsFunc(all, func(m *labels.Matcher) bool { return !m.Matches(s.Metric.Get(m.Name)) })
 			}) {

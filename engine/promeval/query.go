@@ -34,6 +34,10 @@ type query struct {
 	selections []*selection
 	// byMatcher finds a selection by the first matcher of its selector, as the engine passes no more.
 	byMatcher map[*labels.Matcher]*selection
+	// inAbsent has the first matcher of each selector inside absent or absent_over_time. allInAbsent says
+	// that the whole query is a recording rule which another query reads there.
+	inAbsent    map[*labels.Matcher]bool
+	allInAbsent bool
 
 	account         *memory.Account
 	series, samples int   // that were selected
@@ -44,12 +48,21 @@ type query struct {
 func (e *Engine) newQuery(ctx context.Context, id tenant.ID) *query {
 	of := e.opts.Limits.Of(id)
 	q := &query{Engine: e, id: id, now: e.opts.Now(), maxRange: of.Query.MaxRange, account: memory.Of(ctx), byMatcher: map[*labels.Matcher]*selection{}}
+	q.inAbsent, q.allInAbsent = map[*labels.Matcher]bool{}, ctx.Value(absentKey{}) != nil
 	q.maxSpansRange = cmp.Or(of.Query.MaxMetricsRange, e.opts.MaxMetricsRange)
 	q.attributes, q.attributeNames = of.Metrics.Dimensions()
 	if e.opts.Extra != nil && redact.FromContext(ctx) == nil { // they were made of all namespaces
 		q.extra = sync.OnceValue(func() promstorage.Queryable { return e.opts.Extra(ctx, id) })
 	}
 	return q
+}
+
+// absentKey marks the context with which extra series are selected inside absent. An Engine that evaluates
+// a recording rule with it treats the rule's rates as it would treat them in the outer query.
+type absentKey struct{}
+
+func (q *query) isInsideAbsent(matchers []*labels.Matcher) bool {
+	return q.allInAbsent || q.inAbsent[matchers[0]]
 }
 
 // mayBeExtra reports whether there may be extra series that match.
@@ -90,19 +103,21 @@ func (q *query) checkRange(asked time.Duration) error {
 	return errorf(http.StatusBadRequest, "the query is about %s, and tenant %s may ask for %s at once (limits.query.max_range): %w", asked.Round(time.Second), q.id, q.maxRange, ErrRange)
 }
 
-// checkSpansRange refuses to read more spans than a metrics query may. The Source sees a part of the time at once.
-func (q *query) checkSpansRange(w *windows) error {
-	asked := millis(int64(w.cuts[len(w.cuts)-1]-w.cuts[0]) * minuteMillis)
+// checkSpansRange applies querier.max_metrics_range to the time range that a query names, since the Source
+// sees only a part of it at once. The idle hour and the history of a counter do not count towards it.
+func (q *query) checkSpansRange(s *selection) error {
+	if !s.readsSpans() {
+		return nil
+	}
+	asked := s.times.length()
+	if w := s.windows; s.function.isCall() {
+		asked = millis(int64(w.cuts[len(w.cuts)-1]-w.cuts[0]) * minuteMillis)
+	}
 	if q.maxSpansRange == 0 || asked <= q.maxSpansRange {
 		return nil
 	}
 	return errorf(http.StatusBadRequest, "spans are read for the labels %s, of %s at most (querier.max_metrics_range), and the query is about %s: leave them out with sum by (…), or ask for less time",
 		strings.Join(q.attributeNames, ", "), q.maxSpansRange, asked)
-}
-
-// attributesBack returns how far back spans are read for attributes, where a query does not say.
-func (q *query) attributesBack() time.Duration {
-	return min(time.Hour, cmp.Or(q.maxRange, time.Hour), cmp.Or(q.maxSpansRange/2, time.Hour))
 }
 
 // note adds a text to warnings or infos, once.
@@ -154,6 +169,9 @@ func (r *querier) Select(ctx context.Context, _ bool, hints *promstorage.SelectH
 			return promstorage.ErrSeriesSet(err)
 		}
 		r.Querier, r.open = extra, true
+	}
+	if r.query.isInsideAbsent(matchers) {
+		ctx = context.WithValue(ctx, absentKey{}, true)
 	}
 	set.rest = r.Querier.Select(ctx, false, hints, matchers...)
 	return set

@@ -16,8 +16,8 @@ import (
 type function uint8
 
 const (
-	counter function = iota // all up to then
-	present                 // 1 if there are calls within presentFor
+	counter function = iota // all spans up to the time
+	present                 // 1 where the counter exists, for queries that ignore its value
 	rate
 	increase
 	irate
@@ -25,10 +25,6 @@ const (
 
 // isCall reports whether the values stand for a call of the function, and not for a selector.
 func (f function) isCall() bool { return f >= rate }
-
-// presentFor is how long after its last call group finds a series. Grafana's service graph asks that to learn
-// the kinds of edges, and it must not cost what counting the whole retention does.
-const presentFor = time.Hour
 
 var functions = map[string]function{"rate": rate, "increase": increase, "irate": irate}
 
@@ -42,7 +38,12 @@ type selection struct {
 	over     time.Duration // the range of the function
 	quantile *float64      // if not nil, that of the buckets is wanted, and not they
 	times    grid
-	windows  *windows
+	// insideAbsent says that a rate exists only where its own window has spans.
+	insideAbsent bool
+
+	// windows are the minutes that a value counts; nil for present. A span in alive makes the series
+	// exist; for a rate, so does one in windows.
+	windows, alive *windows
 }
 
 // part is what a selection has of one metric.
@@ -136,16 +137,18 @@ func onlyValues(matchers []*labels.Matcher, name string) []string {
 // labelValue returns a text of a span as Prometheus's clients can read it.
 func labelValue(text string) string { return strings.ToValidUTF8(text, string(utf8.RuneError)) }
 
-// minutes returns how many count at a time; 0: all.
+// minutes returns the length of the window of rate, increase or irate.
 func (s *selection) minutes() int64 {
-	switch s.function {
-	case counter:
-		return 0
-	case irate:
+	if s.function == irate {
 		return 1
 	}
-	// A half goes down: Grafana's ranges are a step and 15 or 30 seconds, and a range of one step is cheapest.
-	return max(1, int64((s.over-1).Round(time.Minute)/time.Minute))
+	return wholeMinutes(s.over)
+}
+
+// wholeMinutes rounds a range to at least one minute. A half rounds down: Grafana's ranges are one step plus
+// 15 or 30 seconds, and a range of exactly one step is cheapest.
+func wholeMinutes(d time.Duration) int64 {
+	return max(1, int64((d-1).Round(time.Minute)/time.Minute))
 }
 
 // divisor returns what the sum of a window is divided by.

@@ -22,7 +22,10 @@ type table struct {
 	// column, or one for each bucket.
 	sums  []float64
 	width int
-	first int // the first cut with calls before it
+	// Which segments have spans: those of windows, with a last entry for the minute before, and those of
+	// alive. A sum of 0 does not tell, because a metric may count only some of the spans.
+	spans, aliveSpans []bool
+	exists            []bool // by time; finish sets it
 }
 
 // perBucket reports whether each bucket is a series.
@@ -41,11 +44,21 @@ func (p *part) size() (series, samples int) {
 	if p.perBucket() {
 		series = len(p.buckets)
 	}
+	if p.windows == nil {
+		return series, series * p.times.n
+	}
 	return series, max(series*p.times.n, p.columns()*(len(p.windows.cuts)+1)/3)
 }
 
 func (p *part) newTable(set labels.Labels) *table {
-	return &table{p, set, make([]float64, p.columns()*(len(p.windows.cuts)+1)), p.columns(), math.MaxInt}
+	t := &table{part: p, labels: set, width: p.columns()}
+	if w := p.windows; w != nil {
+		t.sums, t.spans = make([]float64, t.width*(len(w.cuts)+1)), make([]bool, len(w.cuts))
+	}
+	if p.alive != nil {
+		t.aliveSpans = make([]bool, len(p.alive.needed))
+	}
+	return t
 }
 
 func (t *table) row(i int) []float64 { return t.sums[i*t.width : (i+1)*t.width] }
@@ -54,20 +67,38 @@ func (t *table) row(i int) []float64 { return t.sums[i*t.width : (i+1)*t.width] 
 func (t *table) add(segment int, p *minutes.Point) {
 	i := len(t.windows.cuts)
 	if segment >= 0 {
-		i, t.first = segment+1, min(t.first, segment+1)
+		i = segment + 1
 	}
+	t.spans[i-1] = true
 	row := t.row(i)
-	switch {
-	case t.function == present:
-		row[t.width-1] += float64(p.Calls)
-		return
-	case t.value != nil:
+	if t.value != nil {
 		row[0] += t.value(p)
 		return
 	}
 	h := t.histogram(p)
 	for j, n := range h.Counts {
 		row[min(max(int(h.First)+j-int(minutes.FirstBound), 0), numBuckets-1)] += float64(n)
+	}
+}
+
+// finish prepares the table for reading, after the last point was added.
+func (t *table) finish() {
+	t.exists = make([]bool, t.times.n)
+	if t.alive != nil {
+		t.alive.withSpans(t.aliveSpans, t.exists)
+	}
+	w := t.windows
+	if w == nil {
+		return
+	}
+	t.accumulate()
+	if !t.function.isCall() {
+		return
+	}
+	clear(t.exists[w.future:]) // nobody knows yet that a future rate is 0
+	w.withSpans(t.spans, t.exists)
+	for i := w.openFrom; i < w.openTo && t.spans[len(w.needed)]; i++ {
+		t.exists[i] = true
 	}
 }
 
@@ -89,7 +120,7 @@ func (t *table) accumulate() {
 func (t *table) sum(time, column int) float64 {
 	w := t.windows
 	v := t.sums[int(w.to[time])*t.width+column] - t.sums[int(w.from[time])*t.width+column]
-	if time >= w.openFrom && time < w.openTo {
+	if w.isOpen(time) {
 		v += w.share * t.sums[len(w.cuts)*t.width+column]
 	}
 	return v
@@ -150,27 +181,22 @@ func (t *table) aroundQuantile(to promql.Buckets, time int) promql.Buckets {
 
 // Iterator has a sample at each time of the selection.
 func (s *series) Iterator(reuse chunkenc.Iterator) chunkenc.Iterator {
-	t, first := s.table, 0
-	if t.function == counter { // it begins with its first span
-		first, _ = slices.BinarySearch(t.windows.to, int32(min(t.first, math.MaxInt32)))
-	}
-	points, divisor := make([]promql.FPoint, 0, t.times.n-first), t.divisor()
+	t := s.table
+	points, divisor := make([]promql.FPoint, 0, t.times.n), t.divisor()
 	buckets := make(promql.Buckets, 0, 3)
-	for i := first; i < t.times.n; i++ {
-		v, empty := 0.0, t.sum(i, t.width-1) == 0
+	for i := range t.times.n {
+		v := 0.0
 		switch {
-		case t.function == present:
-			if v = 1; empty {
-				v = absent
-			}
-		case empty && i >= t.windows.future && t.function != counter: // of the future that is not known
+		case !t.exists[i]:
 			v = absent
+		case t.function == present:
+			v = 1
 		case t.quantile == nil:
 			for _, column := range s.columns {
 				v += t.sum(i, column)
 			}
 			v /= divisor
-		case empty:
+		case t.sum(i, t.width-1) == 0:
 			v = math.NaN()
 		default:
 			v, _, _, _, _, _ = promql.BucketQuantile(*t.quantile, t.aroundQuantile(buckets, i))
