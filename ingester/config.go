@@ -1,10 +1,12 @@
 package ingester
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/clewtrace/clew/ingester/live"
 	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/storage/tenant"
 )
 
 // Config of the ingester.
@@ -26,7 +28,15 @@ type Config struct {
 	// away before another one does it that has them too. Until then they are searched
 	// there.
 	BuildAfter time.Duration `yaml:"build_after" min:"5s"`
+	// RecoverFromWAL names the tenants whose flushed spans are replayed at this start if
+	// they are still in the WAL and the manifest does not cover them; "*" names all.
+	// Use it once, on every ingester, after blocks were lost by accident. Without it
+	// flushed spans are never replayed.
+	RecoverFromWAL []string `yaml:"recover_from_wal"`
 }
+
+// allTenants stands for every tenant in Config.RecoverFromWAL.
+const allTenants = "*"
 
 // LogConfig bounds the write-ahead log.
 type LogConfig struct {
@@ -55,4 +65,11 @@ func DefaultConfig() Config {
 }
 
 // Validate reports the first value that cannot work, by its key.
-func (c *Config) Validate() error { return setting.Check(c) }
+func (c *Config) Validate() error {
+	for _, name := range c.RecoverFromWAL {
+		if _, err := tenant.Parse(name); err != nil {
+			return fmt.Errorf("recover_from_wal: want names of tenants, or %q: %w", allTenants, err)
+		}
+	}
+	return setting.Check(c)
+}

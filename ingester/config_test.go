@@ -21,6 +21,7 @@ func TestConfigValidate(t *testing.T) {
 		"max_live_bytes: 1 is below the limit of 1MiB":                 func(c *ingester.Config) { c.MaxLiveBytes, c.Block.MaxBytes = 1, 1<<16 },
 		"max_portion_bytes: 1 is below the limit of 1KiB":              func(c *ingester.Config) { c.MaxPortionBytes = 1 },
 		"block.max_bytes: 2GiB is above max_live_bytes (1GiB)":         func(c *ingester.Config) { c.Block.MaxBytes = 2 << 30 },
+		`recover_from_wal: want names of tenants, or "*": no org id`:   func(c *ingester.Config) { c.RecoverFromWAL = []string{"a", ""} },
 		"block.max_age: 0s is below the limit of 1s":                   func(c *ingester.Config) { c.Block.MaxAge = 0 },
 		"block.max_idle: 1ns is below the limit of 1s":                 func(c *ingester.Config) { c.Block.MaxIdle = 1 },
 		"log.segment_bytes: 1 is below the limit of 64KiB":             func(c *ingester.Config) { c.Log.SegmentBytes = 1 },

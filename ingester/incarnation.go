@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"path"
 	"slices"
@@ -13,6 +12,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/clewtrace/clew/ingester/live"
+	"github.com/clewtrace/clew/ingester/statefile"
 	"github.com/clewtrace/clew/ingester/wal"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/backend"
@@ -33,23 +33,14 @@ const incarnationFile = "incarnation.json"
 // readIncarnation returns what write has left in dir, an empty one if it was never called.
 func readIncarnation(disk vfs.FS, dir string) (n newIncarnation, err error) {
 	name := path.Join(dir, incarnationFile)
-	f, err := disk.Open(name)
+	raw, err := statefile.Read(disk, name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return n, nil
 	}
 	if err != nil {
 		return n, err
 	}
-	defer f.Close()
-	size, err := f.Size()
-	if err != nil {
-		return n, err
-	}
-	raw, err := io.ReadAll(io.NewSectionReader(f, 0, size))
-	if err == nil {
-		n, err = decodeIncarnation(raw)
-	}
-	if err != nil {
+	if n, err = decodeIncarnation(raw); err != nil {
 		return n, fmt.Errorf("%s: %w: delete it, and the ingester is another one from then on", name, err)
 	}
 	return n, nil
@@ -71,25 +62,7 @@ func (n *newIncarnation) write(disk vfs.FS, dir string) error {
 	if err != nil {
 		return err
 	}
-	name, tmp := path.Join(dir, incarnationFile), path.Join(dir, incarnationFile+".tmp")
-	if err := disk.Remove(tmp); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	f, err := disk.Create(tmp)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(backend.Seal(raw))
-	if err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err != nil {
-		return err
-	}
-	if err := disk.Rename(tmp, name); err != nil {
-		return err
-	}
-	return disk.SyncDir(dir)
+	return statefile.Replace(disk, path.Join(dir, incarnationFile), backend.Seal(raw))
 }
 
 // classifyDamage says what answers have to name of the damage that was found in the log. An

@@ -11,6 +11,7 @@
 //	ingester ─ standby       what others build: asking for it, reading it, taking it over
 //	           live          what is built here: columns, staged blocks, adding them to the list
 //	           ledger        what each portion is for
+//	           flushed       which portions are flushed, whatever becomes of the manifest
 //	           portionlog    portions and roles in the log ─ wal
 //
 // Each imports only what is below it; membership and standby do not know each other.
@@ -30,6 +31,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/cluster/roster"
+	"github.com/clewtrace/clew/ingester/flushed"
 	"github.com/clewtrace/clew/ingester/ledger"
 	"github.com/clewtrace/clew/ingester/live"
 	"github.com/clewtrace/clew/ingester/membership"
@@ -62,10 +64,12 @@ type Options struct {
 
 // Ingester is safe for concurrent use.
 type Ingester struct {
-	logger *slog.Logger
-	log    *portionlog.Log
-	ledger *ledger.Ledger
-	m      *metrics
+	logger  *slog.Logger
+	log     *portionlog.Log
+	ledger  *ledger.Ledger
+	flushed *flushed.Journal
+	recover []string // Config.RecoverFromWAL
+	m       *metrics
 
 	member   *membership.Member
 	follower *standby.Follower
@@ -102,15 +106,18 @@ func Open(fs vfs.FS, dir string, cfg Config, blocks *blocklist.List, opts Option
 	if err != nil {
 		return nil, err
 	}
-	i := &Ingester{logger: opts.Logger, disk: fs, dir: dir}
+	i := &Ingester{logger: opts.Logger, disk: fs, dir: dir, recover: cfg.RecoverFromWAL}
 	if err := i.loadIdentity(log, opts.Roster); err != nil {
+		return nil, errors.Join(err, log.Close())
+	}
+	if err := i.openJournal(log); err != nil {
 		return nil, errors.Join(err, log.Close())
 	}
 	i.log = &portionlog.Log{WAL: log, MaxTenantBytes: int64(cfg.Log.MaxTenantBytes), MaxPortionBytes: int64(cfg.MaxPortionBytes)}
 	i.ledger = ledger.New(i.self)
 	i.spans, err = live.Open(fs, dir, live.Options{
 		MaxBytes: int64(cfg.MaxLiveBytes), Block: cfg.Block,
-		Log: i.log, Ledger: i.ledger, Blocks: blocks, Stage: opts.Stage, ClusterID: opts.ClusterID,
+		Log: i.log, Ledger: i.ledger, Flushed: i.flushed, Blocks: blocks, Stage: opts.Stage, ClusterID: opts.ClusterID,
 		Writes: opts.Writes, Limits: opts.Limits, Logger: opts.Logger, Registerer: opts.Registerer,
 	})
 	if err != nil {
@@ -121,7 +128,7 @@ func Open(fs vfs.FS, dir string, cfg Config, blocks *blocklist.List, opts Option
 	})
 	i.follower = standby.New(standby.Options{
 		BuildAfter: cfg.BuildAfter, MaxBytes: int64(cfg.MaxLiveBytes), MaxHeadBytes: int64(cfg.Block.MaxBytes),
-		Log: i.log, Ledger: i.ledger, Spans: i.spans, Blocks: blocks, Logger: opts.Logger, Registerer: opts.Registerer,
+		Self: i.self, Log: i.log, Ledger: i.ledger, Flushed: i.flushed, Spans: i.spans, Blocks: blocks, Logger: opts.Logger, Registerer: opts.Registerer,
 	})
 	alone := membership.Alone(i.self)
 	i.follower.Join(alone.Ring, alone.Roster, alone.Quorum())
@@ -168,6 +175,7 @@ func (i *Ingester) Run(ctx context.Context) error {
 	defer cancel()
 	expelled := make(chan error, 1)
 	wg.Go(func() { expelled <- i.member.Run(ctx) })
+	wg.Go(func() { i.flushed.Run(ctx) })
 	wg.Go(func() { i.spans.Run(ctx) })
 	wg.Go(func() { i.follower.Run(ctx) })
 	if err := i.replay(ctx); err != nil {
@@ -186,10 +194,6 @@ func (i *Ingester) Run(ctx context.Context) error {
 	}
 }
 
-// Flush cuts everything and returns when all that was pushed before is in blocks
-// of the list.
-func (i *Ingester) Flush(ctx context.Context) error { return i.spans.Flush(ctx) }
-
 // Leave takes no more spans, and returns when nobody needs this ingester any more: it can be
 // stopped for good. If ctx ends before, or the process, the next start takes it back.
 func (i *Ingester) Leave(ctx context.Context) error { return i.member.Leave(ctx) }
@@ -204,6 +208,9 @@ func (i *Ingester) Close() error {
 	i.pushes.Wait()
 	if i.closed.Swap(true) {
 		return nil
+	}
+	if err := i.flushed.Sync(context.Background()); err != nil {
+		i.logger.Warn("the flush journal is incomplete; the manifests decide about the rest at the next start", "err", err)
 	}
 	return errors.Join(i.spans.Close(), i.log.WAL.Close())
 }

@@ -42,14 +42,22 @@ func (i *Ingester) Holds(ctx context.Context, ask []portion.Set) ([]peer.Held, e
 		if of := list.Stream(&c); of != nil {
 			h.Covered, h.Version = rest.Intersect(of.Intervals), of.Version
 		}
+		// The manifest may have been replaced since these were flushed, so the version in which
+		// that happened means nothing. A query that plans with this one misses nothing of them.
+		if more := i.flushed.Among(portion.Set{Stream: s.Stream, Seqs: rest.Without(h.Covered)}); len(more) > 0 {
+			h.Covered, h.Version = h.Covered.Union(more), max(list.Version, i.Dropped(s.Tenant))
+			if h.Version == 0 { // older releases then ignore Covered, and would build these again
+				h.Building = h.Building.Union(more)
+			}
+		}
 	}
 	return out, nil
 }
 
 // Cut implements peer.Peer.
-func (i *Ingester) Cut(_ context.Context, ask []portion.Set) error {
+func (i *Ingester) Cut(ctx context.Context, ask []portion.Set) error {
 	for _, s := range ask {
 		i.spans.Cut(s, "asked")
 	}
-	return nil
+	return i.follower.ConfirmFlush(ctx, ask)
 }

@@ -28,6 +28,8 @@ func (i *Ingester) replay(ctx context.Context) error {
 	roles := i.log.ReplayedRoles()
 	i.ledger.TakeOverAll(func(pos wal.Position) bool { return roles[pos] })
 	i.follower.ReadTaken(ctx)
+	i.follower.SetReplayed(i.isRecovering)
+	_ = i.flushed.Sync(ctx) // Journal.Run reports a failure, and tries again
 	i.spans.EndReplay()
 	if rep.Records > 0 || len(rep.Damaged) > 0 {
 		i.logger.Info("log replayed", "records", rep.Records, "bytes", rep.Bytes, "damaged", len(rep.Damaged), "torn", len(rep.Torn), "took", time.Since(start).Round(time.Millisecond))

@@ -39,7 +39,8 @@ type Peer interface {
 	Abort(ctx context.Context, of []portion.Set) error
 	// Holds asks what the ingester knows of portions. The answer has a Held for each Set.
 	Holds(ctx context.Context, ask []portion.Set) ([]Held, error)
-	// Cut asks for portions to be in blocks soon.
+	// Cut asks for portions to be in blocks soon. An ingester that only keeps them asks their
+	// other owners whether they are flushed already, and records that before it answers.
 	Cut(ctx context.Context, ask []portion.Set) error
 	Source
 }
@@ -63,7 +64,9 @@ type Held struct {
 	Building block.Intervals
 	// Logged are portions that it only keeps.
 	Logged block.Intervals
-	// Covered are portions that a block covers in version Version of the tenant's list.
+	// Covered are flushed portions. A query must plan with at least version Version of the
+	// tenant's manifest to do without them. Version is 0 if the manifest was deleted since; then
+	// they are in Building too, for releases that ignore Covered without a version.
 	Covered block.Intervals
 	Version uint64
 }

@@ -6,9 +6,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clewtrace/clew/ingester"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/stores"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
@@ -58,12 +60,35 @@ func (o *inspectFlags) changeManifests(cmd *cobra.Command, of string, w *manifes
 	if !w.rebuild {
 		return pin(cmd.Context(), cmd.OutOrStdout(), lists, ids, w.ops()...)
 	}
+	if w.replace {
+		if err := o.recordFlushed(cmd, store, ids[0], unconditional); err != nil {
+			return err
+		}
+	}
 	s, err := lists.Rebuild(cmd.Context(), ids[0], w.replace)
 	if err != nil {
 		return err
 	}
 	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s: version %d, %s\n", ids[0], s.Version, plural(len(s.Blocks), "block"))
 	return err
+}
+
+// recordFlushed saves in the data directory what a manifest covers, before it is replaced. The
+// spans of a block that the rebuild leaves out would otherwise come back from the WAL.
+func (o *inspectFlags) recordFlushed(cmd *cobra.Command, store backend.Store, id tenant.ID, listMode bool) error {
+	c, err := o.config.load(cmd.Flags())
+	if err != nil {
+		return err
+	}
+	lists, err := manifest.Open(store, manifest.Options{ListMode: listMode})
+	if err != nil {
+		return err
+	}
+	old, _ := lists.Read(cmd.Context(), id, 0) // a damaged manifest reads as empty
+	if err := ingester.RecordFlushed(cmd.Context(), vfs.OS{}, c.ingesterDir(), id, old); err != nil {
+		return fmt.Errorf("record what is flushed in %s: %w", c.ingesterDir(), err)
+	}
+	return nil
 }
 
 func (w *manifestChange) ops() (ops []manifest.Op) {

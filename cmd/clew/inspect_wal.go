@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"path"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -14,6 +13,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/cmd/internal/status"
+	"github.com/clewtrace/clew/ingester/flushed"
 	"github.com/clewtrace/clew/ingester/portionlog"
 	"github.com/clewtrace/clew/ingester/wal"
 	"github.com/clewtrace/clew/storage/block"
@@ -67,6 +67,7 @@ type walReport struct {
 	// Unknown is why it is not known what is in blocks.
 	Unknown string `json:"unknown_coverage,omitempty"`
 
+	flushed  *flushed.Journal
 	byTenant map[tenant.ID]*walTenant
 	verify   bool
 	scratch  []byte
@@ -82,6 +83,8 @@ type walTenant struct {
 	WaitingSpans    int       `json:"waiting_spans"`
 	WaitingBytes    int64     `json:"waiting_bytes"`
 	WaitingSince    time.Time `json:"waiting_since,omitzero"`
+	// RecoverableSpans were flushed, and the manifest no longer covers them.
+	RecoverableSpans int `json:"recoverable_spans"`
 
 	list *manifest.State // nil if it cannot be read
 }
@@ -102,7 +105,10 @@ func (o *inspectFlags) readLog(cmd *cobra.Command) (*walReport, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &walReport{Dir: path.Join(filepath.ToSlash(c.DataDir), "ingester", "log"), verify: o.verify}
+	r := &walReport{Dir: path.Join(c.ingesterDir(), "log"), verify: o.verify}
+	if r.flushed, err = flushed.OpenOffline(vfs.ReadOnly{}, c.ingesterDir()); err != nil {
+		return nil, err
+	}
 	var lists *manifest.Manifests
 	store, err := o.store(cmd)
 	if err == nil {
@@ -169,6 +175,12 @@ func (r *walReport) add(ctx context.Context, lists *manifest.Manifests, rec wal.
 	if t.list != nil && t.list.Covered(&block.Coverage{Boot: s.Boot, Builder: s.Builder.Name, Incarnation: s.Builder.Incarnation}, p.Seq) {
 		return
 	}
+	if r.flushed.Has(p.ID()) {
+		if t.list != nil {
+			t.RecoverableSpans += p.Spans
+		}
+		return
+	}
 	t.WaitingPortions++
 	t.WaitingSpans += p.Spans
 	t.WaitingBytes += int64(len(rec.Data))
@@ -202,6 +214,12 @@ func (r *walReport) sections() []status.Section {
 	}
 	if r.Unknown != "" {
 		facts[3].Value = status.Text("not known: " + r.Unknown).BadIf(true)
+	}
+	for _, t := range r.Tenants {
+		if t.RecoverableSpans > 0 {
+			facts = append(facts, status.Fact{Name: "Removed", Value: status.Text(fmt.Sprintf("%s flushed spans of %s are no longer in its manifest; they are replayed only with ingester.recover_from_wal",
+				status.Count(t.RecoverableSpans).Text, t.Tenant))})
+		}
 	}
 	segments := &status.Table{Columns: []string{"Segment", "Size", "Records", "From", "To", "State"}, Empty: "No segments."}
 	for i, s := range r.Segments {

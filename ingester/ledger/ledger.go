@@ -206,6 +206,20 @@ func (l *Ledger) TakenOver() (out []TakenOver) {
 	return out
 }
 
+// Building returns the portions that are in live columns, or in a block that is in no list yet.
+func (l *Ledger) Building() (out []portion.Set) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, streams := range l.tenants {
+		for s, st := range streams {
+			if len(st.building) > 0 {
+				out = append(out, portion.Set{Stream: s, Seqs: slices.Clone(st.building)})
+			}
+		}
+	}
+	return out
+}
+
 // Kept returns all portions of a tenant that are kept.
 func (l *Ledger) Kept(id tenant.ID) (out []portion.Set) {
 	l.eachStream(id, func(s portion.Stream, st *stream) {

@@ -37,18 +37,19 @@ func (s *Spans) add(ctx context.Context, b *stagedBlock) error {
 	failpoint.Reach("added")
 	b.tenant.learnDropped(version)
 	s.logger.Info("block added", "tenant", b.tenant.id, "block", b.meta.Block, "spans", b.meta.Rows, "version", version)
-	s.listed(b, version)
+	s.listed(ctx, b, version)
 	return nil
 }
 
 // listed ends the life of a staged block that is in the list from version on. Queries that are
 // planned with an older one find it for a while.
-func (s *Spans) listed(b *stagedBlock, version uint64) {
+func (s *Spans) listed(ctx context.Context, b *stagedBlock, version uint64) {
 	b.tenant.mu.Lock()
 	b.listedAt = time.Now()
 	b.listedIn.Store(version)
 	b.tenant.mu.Unlock()
-	s.dropBuilt(b.tenant.id, b.meta.Coverage, b.close())
+	s.dropBuilt(b.tenant.id, b.meta.Coverage, b.close(), version)
+	_ = s.opts.Flushed.Sync(ctx) // Journal.Run reports a failure, and tries again
 	s.keepLocalCopy(b.meta)
 }
 

@@ -30,6 +30,13 @@ func (s *Spans) build(ctx context.Context, of *sealedHead) error {
 	if s.dropIfCovered(ctx, t, h) {
 		return nil
 	}
+	if s.evictFlushed(of); of.head != h {
+		if h = of.head; len(h.portions) == 0 {
+			t.removeHead(h)
+			s.Release(h)
+			return nil
+		}
+	}
 	b := &stagedBlock{tenant: t, records: h.records}
 	if s.stage == s.blocks.Store() { // the objects are where they belong as they are written
 		var err error
@@ -41,11 +48,12 @@ func (s *Spans) build(ctx context.Context, of *sealedHead) error {
 	switch {
 	case errors.Is(err, block.ErrEmpty):
 		// Every span of every portion was refused: there is nothing to keep.
-		if _, err := s.blocks.Cover(ctx, t.id, h.coverage()); err != nil {
+		version, err := s.blocks.Cover(ctx, t.id, h.coverage())
+		if err != nil {
 			return err
 		}
 		t.removeHead(h)
-		s.dropBuilt(t.id, h.coverage(), h.records)
+		s.dropBuilt(t.id, h.coverage(), h.records, version)
 	case err != nil:
 		return err
 	default:
@@ -71,7 +79,7 @@ func (s *Spans) dropIfCovered(ctx context.Context, t *tenantState, h *Head) bool
 	}
 	t.raiseDropped(list.Version)
 	t.removeHead(h)
-	s.dropBuilt(t.id, h.coverage(), h.records)
+	s.dropBuilt(t.id, h.coverage(), h.records, list.Version)
 	s.Release(h)
 	s.logger.Info("live spans are in blocks of other ingesters", "tenant", t.id, "spans", h.rows)
 	return true

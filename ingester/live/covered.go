@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/cluster/portion"
+	"github.com/clewtrace/clew/ingester/flushed"
 	"github.com/clewtrace/clew/ingester/wal"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/manifest"
@@ -17,6 +18,7 @@ import (
 func (s *Spans) DropCovered(of portion.Set, version uint64) {
 	s.tenant(of.Tenant).raiseDropped(version)
 	s.dropFromLedger(of)
+	s.noteFlushed(of, version, flushed.Replica)
 }
 
 // DropListed is DropCovered for all that a list of blocks covers.
@@ -31,11 +33,13 @@ func (s *Spans) DropListed(id tenant.ID, list *manifest.State) {
 	}
 }
 
-// dropBuilt forgets what this ingester has built.
-func (s *Spans) dropBuilt(id tenant.ID, of []block.Coverage, records []wal.Position) {
+// dropBuilt forgets what this ingester was to build, now that a version of the list covers it.
+func (s *Spans) dropBuilt(id tenant.ID, of []block.Coverage, records []wal.Position, version uint64) {
 	s.log.Drop(id, records...)
 	for k := range of {
-		s.dropFromLedger(portion.Covered(id, &of[k]))
+		set := portion.Covered(id, &of[k])
+		s.noteFlushed(set, version, flushed.Builder) // first: Holds must find them here or in the ledger
+		s.dropFromLedger(set)
 	}
 }
 

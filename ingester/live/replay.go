@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/clewtrace/clew/cluster/portion"
+	"github.com/clewtrace/clew/ingester/flushed"
 	"github.com/clewtrace/clew/ingester/wal"
 	"github.com/clewtrace/clew/storage/block"
 )
@@ -50,10 +51,15 @@ func (s *Spans) Replay(ctx context.Context, l *LoggedPortion) error {
 // it that its record is dropped when it can be. One goroutine calls it.
 func (s *Spans) IsInBlock(ctx context.Context, p *portion.Portion, pos wal.Position) bool {
 	t, c := s.tenant(p.Stream.Tenant), p.Stream.Coverage()
+	journaled := s.opts.Flushed.Has(p.ID())
 	if !s.coverageUnknown {
 		list, err := s.blocks.View(ctx, t.id, 0)
 		if of := list.Stream(&c); of != nil && of.Intervals.Contains(p.Seq) {
 			t.raiseDropped(of.Version)
+			if !journaled { // a crash came in between, or a release without a journal flushed it
+				role := flushed.Role(p.Stream.Builder.Name == s.log.WAL.Header().Name)
+				s.noteFlushed(portion.Set{Stream: p.Stream, Seqs: block.Intervals{{From: p.Seq, To: p.Seq}}}, of.Version, role)
+			}
 			s.log.Drop(t.id, pos)
 			return true
 		}
@@ -61,6 +67,13 @@ func (s *Spans) IsInBlock(ctx context.Context, p *portion.Portion, pos wal.Posit
 			s.coverageUnknown = true
 			s.logger.Warn("what is in blocks already is not known; more of the log than needed is read into memory", "err", err)
 		}
+	}
+	if journaled { // LearnDropped keeps queries from planning with too old a list
+		if !s.coverageUnknown {
+			s.removed[t.id] += p.Spans
+		}
+		s.log.Drop(t.id, pos)
+		return true
 	}
 	for _, b := range t.view.Load().staged {
 		if b.covers(&c, p.Seq) {

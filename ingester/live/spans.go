@@ -30,6 +30,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/clewtrace/clew/ingester/flushed"
 	"github.com/clewtrace/clew/ingester/ledger"
 	"github.com/clewtrace/clew/ingester/portionlog"
 	"github.com/clewtrace/clew/storage/backend"
@@ -46,9 +47,10 @@ type Options struct {
 	MaxBytes int64 // of all live columns
 	Block    BlockConfig
 
-	Log    *portionlog.Log
-	Ledger *ledger.Ledger
-	Blocks *blocklist.List
+	Log     *portionlog.Log
+	Ledger  *ledger.Ledger
+	Flushed *flushed.Journal
+	Blocks  *blocklist.List
 	// Stage is where blocks are built: the store of Blocks, or a folder of the local disk
 	// from which they are uploaded.
 	Stage      backend.Store
@@ -76,7 +78,9 @@ type Spans struct {
 	replayed  chan struct{}             // closed when the log has been read
 	// coverageUnknown makes replay go on without the lists of blocks: one could not be read.
 	coverageUnknown bool
-	storeDownSince  atomic.Pointer[time.Time] // when the store did not answer for a list of blocks
+	// removed counts the flushed spans that replay skipped although no manifest covers them.
+	removed        map[tenant.ID]int
+	storeDownSince atomic.Pointer[time.Time] // when the store did not answer for a list of blocks
 
 	mu      sync.Mutex // guards tenants
 	tenants map[tenant.ID]*tenantState
@@ -100,7 +104,7 @@ type Spans struct {
 // Those of the log come by Replay.
 func Open(fs vfs.FS, dir string, o Options) (*Spans, error) {
 	s := &Spans{opts: o, log: o.Log, ledger: o.Ledger, blocks: o.Blocks, stage: o.Stage, logger: o.Logger,
-		opened: time.Now(), replayed: make(chan struct{}), tenants: map[tenant.ID]*tenantState{}}
+		opened: time.Now(), replayed: make(chan struct{}), removed: map[tenant.ID]int{}, tenants: map[tenant.ID]*tenantState{}}
 	s.resumedAt.Store(&s.opened)
 	var err error
 	if s.attempts, err = openAttempts(fs, path.Join(dir, "attempt")); err != nil {
@@ -148,6 +152,10 @@ func never() bool { return false }
 
 // EndReplay says that the log has been read.
 func (s *Spans) EndReplay() {
+	for id, spans := range s.removed {
+		s.logger.Info("skipped flushed spans in the WAL that the manifest no longer covers; see ingester.recover_from_wal", "tenant", id, "spans", spans)
+	}
+	s.removed = nil
 	close(s.replayed)
 	s.builds.signal()
 }

@@ -19,6 +19,9 @@ type tenantState struct {
 
 	sizes        traceSizes
 	droppedKnown atomic.Bool // View.Dropped is no older than what was dropped before the start
+	// flushedIn is the newest manifest version for which portions have entered the flush journal
+	// since the start.
+	flushedIn atomic.Uint64
 }
 
 func newTenantState(id tenant.ID) *tenantState {
@@ -64,6 +67,13 @@ func (t *tenantState) replaceHead(h *Head, b *stagedBlock) {
 		v.removeHead(h)
 		v.staged = append(v.staged, b)
 	})
+}
+
+// swapHead puts a sealed head in the place of another.
+func (t *tenantState) swapHead(old, h *Head) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.change(func(v *View) { v.heads[slices.Index(v.heads, old)] = h })
 }
 
 // removeHead removes a head that needs no block.

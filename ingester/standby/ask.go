@@ -196,7 +196,8 @@ func (a *ownerPoller) silentFor(id portion.Identity, err error) time.Duration {
 
 // apply takes in what the owner with a rank says.
 func (a *ownerPoller) apply(q *question, rank int, h *peer.Held) {
-	if done := h.Covered.Intersect(q.unclaimed); len(done) > 0 && h.Version > 0 {
+	if done := h.Covered.Intersect(q.unclaimed); len(done) > 0 {
+		a.spans.NoteFlushed(portion.Set{Stream: q.Stream, Seqs: done}, h.Version)
 		a.dropLater(q.Stream, done, h.Version)
 		q.unclaimed = q.unclaimed.Without(done)
 	}

@@ -4,6 +4,7 @@
 //
 //   - asks the other owners who builds it (ask.go),
 //   - builds it if nobody does (takeover.go),
+//   - shares with the other owners what is flushed (flushed.go),
 //   - reads it into standby columns while queries do without its builder (columns.go), and
 //   - tells queries what they would miss (gaps.go).
 //
@@ -21,7 +22,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/clewtrace/clew/cluster/peer"
+	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/cluster/roster"
+	"github.com/clewtrace/clew/ingester/flushed"
 	"github.com/clewtrace/clew/ingester/ledger"
 	"github.com/clewtrace/clew/ingester/live"
 	"github.com/clewtrace/clew/ingester/portionlog"
@@ -35,6 +38,8 @@ type Options struct {
 	MaxBytes     int64         // of all live columns
 	MaxHeadBytes int64         // of the columns of one block
 
+	Self       portion.Identity
+	Flushed    *flushed.Journal
 	Log        *portionlog.Log
 	Ledger     *ledger.Ledger
 	Spans      *live.Spans
@@ -56,9 +61,10 @@ type Follower struct {
 	roster *roster.Roster
 	quorum int
 
-	skipped skipped
-	wake    chan struct{}               // holds a token when there are portions to be read
-	columns map[tenant.ID]*standbyHeads // of the goroutine that reads
+	skipped  skipped
+	replayed replayed
+	wake     chan struct{}               // holds a token when there are portions to be read
+	columns  map[tenant.ID]*standbyHeads // of the goroutine that reads
 }
 
 // New returns the Follower of an ingester. Join must be called before anything else.
@@ -79,4 +85,5 @@ func (f *Follower) Run(ctx context.Context) {
 	defer wg.Wait()
 	wg.Go(func() { f.askOwners(ctx) })
 	wg.Go(func() { f.readKept(ctx) })
+	wg.Go(func() { f.watchReplayed(ctx) })
 }

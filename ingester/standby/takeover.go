@@ -77,6 +77,7 @@ func (f *Follower) takeRole(ctx context.Context, g *ledger.Group, seqs block.Int
 		return 0, err
 	}
 	f.spans.DropListed(g.Stream.Tenant, list)
+	f.spans.DropFlushed(portion.Set{Stream: g.Stream, Seqs: seqs})
 	kept := f.ledger.Undecoded(g.Stream, seqs)
 	var commits []*wal.Commit
 	for _, k := range kept {

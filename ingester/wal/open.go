@@ -25,7 +25,7 @@ func Open(fs vfs.FS, dir string, opts Options) (*Log, error) {
 	if err := fs.MkdirAll(dir); err != nil {
 		return nil, fmt.Errorf("open log %s: %w", dir, err)
 	}
-	lock, err := fs.Lock(path.Join(dir, "LOCK"))
+	lock, err := Lock(fs, dir)
 	if err != nil {
 		return nil, fmt.Errorf("open log %s: is another clew running on this data directory? %w", dir, err)
 	}
@@ -42,6 +42,9 @@ func Open(fs vfs.FS, dir string, opts Options) (*Log, error) {
 	l.start()
 	return l, nil
 }
+
+// Lock keeps other processes from opening the log in dir. The error is vfs.ErrLocked if one has.
+func Lock(fs vfs.FS, dir string) (io.Closer, error) { return fs.Lock(path.Join(dir, "LOCK")) }
 
 // segmentFile is a segment file at Open.
 type segmentFile struct {

@@ -55,6 +55,16 @@ func (l *Log) Next() Position {
 	return l.next
 }
 
+// Oldest is the position at which the first segment begins.
+func (l *Log) Oldest() Position {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.segs) == 0 {
+		return l.synced
+	}
+	return l.segs[0].base
+}
+
 // NeedsBelow reports whether any record is needed whose position is below pos.
 func (l *Log) NeedsBelow(pos Position) bool {
 	l.mu.Lock()
