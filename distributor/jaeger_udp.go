@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/clewtrace/clew/distributor/formats"
+	"github.com/clewtrace/clew/distributor/lenient"
 	"github.com/clewtrace/clew/storage/reasons"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -135,8 +136,9 @@ func (p *UDPReceiver) pushBatch(batch [][]byte) {
 		}
 	}()
 	var req []byte // requests in protobuf one after the other are one with the spans of all
+	var unread lenient.Report
 	for _, packet := range batch {
-		otlp, err := p.translate(packet)
+		otlp, err := p.translate(packet, &unread)
 		if err != nil {
 			left--
 			p.drop(reasons.PacketMalformed, 1, err.Error())
@@ -151,6 +153,7 @@ func (p *UDPReceiver) pushBatch(batch [][]byte) {
 		p.drop(reasons.PacketRefused, left, err.Error())
 		return
 	}
+	p.d.countUnread(p.tenant, &unread)
 	p.d.m.requests.WithLabelValues(p.receiver, "OK").Add(float64(left))
 }
 

@@ -55,7 +55,11 @@ func (d *Distributor) receiverOf(receiver string, by map[string]formats.Translat
 		if err != nil {
 			return writeError(w, "", err)
 		}
-		w.WriteHeader(http.StatusAccepted)
+		if text := out.Message(); text != "" {
+			http.Error(w, text, http.StatusAccepted) // these protocols have no partial success
+		} else {
+			w.WriteHeader(http.StatusAccepted)
+		}
 		return http.StatusAccepted
 	})
 }

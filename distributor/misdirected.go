@@ -9,8 +9,6 @@ import (
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-
-	"github.com/clewtrace/clew/storage/tenant"
 )
 
 // Kinds of requests that belong elsewhere, as they are counted.
@@ -25,15 +23,6 @@ const (
 func (d *Distributor) misdirected(receiver, what, msg string, args ...any) {
 	d.m.misdirected.WithLabelValues(receiver, what).Inc()
 	d.logLimited(receiver+what, "request sent to the wrong place", append([]any{"receiver", receiver, "answer", msg}, args...)...)
-}
-
-// warn gives the outcome of an accepted request a warning, unless it is empty.
-func (d *Distributor) warn(id tenant.ID, out *Outcome, text string) {
-	if text == "" {
-		return
-	}
-	out.Warning = text
-	d.misdirected("otlp_http", otherJSON, text, "tenant", id)
 }
 
 // serveOtherPaths answers what is sent to no path of OTLP's traces: with the right address, in the

@@ -2,10 +2,12 @@ package distributor
 
 import (
 	"context"
+	"strconv"
 	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 )
 
@@ -86,6 +88,10 @@ func (d *Distributor) handle(ctx context.Context, m *method, decode func(any) er
 		}
 		if err != nil {
 			return nil, toStatus(err).Err()
+		}
+		d.reportTranslation(id, &in, &out)
+		if text := out.Message(); text != "" && m.noPartialSuccess {
+			_ = grpc.SetTrailer(ctx, metadata.Pairs("warning", strconv.QuoteToASCII(text))) // the client may be gone
 		}
 		return m.answer(&out), nil
 	}

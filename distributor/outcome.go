@@ -15,7 +15,8 @@ import (
 type Outcome struct {
 	Spans   int            // safe
 	Dropped map[string]int // never to be taken, by reason
-	Warning string         // what the sender should change although nothing was dropped, or empty
+	// Warnings say what else the sender should change.
+	Warnings []string
 }
 
 // limitOf is the limit for which spans are dropped.
@@ -32,10 +33,11 @@ func (o *Outcome) DroppedSpans() (n int64) {
 	return n
 }
 
-// Message says why spans were dropped, for a human; empty if none were.
+// Message says why spans were dropped and what else the sender should change. It is empty if
+// there is nothing to say.
 func (o *Outcome) Message() string {
 	if len(o.Dropped) == 0 {
-		return ""
+		return strings.Join(o.Warnings, "; ")
 	}
 	parts := make([]string, 0, len(o.Dropped))
 	for _, r := range slices.Sorted(maps.Keys(o.Dropped)) {
@@ -45,16 +47,14 @@ func (o *Outcome) Message() string {
 		}
 		parts = append(parts, text)
 	}
-	return "spans refused: " + strings.Join(parts, ", ")
+	return strings.Join(append([]string{"spans refused: " + strings.Join(parts, ", ")}, o.Warnings...), "; ")
 }
 
 // response is what OTLP answers.
 func (o *Outcome) response() *collectortrace.ExportTraceServiceResponse {
 	r := &collectortrace.ExportTraceServiceResponse{}
-	if n := o.DroppedSpans(); n > 0 {
-		r.PartialSuccess = &collectortrace.ExportTracePartialSuccess{RejectedSpans: n, ErrorMessage: o.Message()}
-	} else if o.Warning != "" {
-		r.PartialSuccess = &collectortrace.ExportTracePartialSuccess{ErrorMessage: o.Warning}
+	if text := o.Message(); text != "" {
+		r.PartialSuccess = &collectortrace.ExportTracePartialSuccess{RejectedSpans: o.DroppedSpans(), ErrorMessage: strings.ToValidUTF8(text, "\uFFFD")}
 	}
 	return r
 }

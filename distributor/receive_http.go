@@ -34,7 +34,9 @@ func (d *Distributor) receive(r *http.Request, t translation) (Outcome, error) {
 	}
 	out, err := d.push(r.Context(), id, req, mem)
 	d.buffers.Put(buf) // not after a panic
-	d.warn(id, &out, req.Warning)
+	if err == nil {
+		d.reportTranslation(id, &req, &out)
+	}
 	return out, err
 }
 

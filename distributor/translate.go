@@ -2,8 +2,10 @@ package distributor
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/clewtrace/clew/distributor/formats"
+	"github.com/clewtrace/clew/distributor/lenient"
 	"github.com/clewtrace/clew/distributor/otlpjson"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -33,10 +35,35 @@ func (d *Distributor) translate(ctx context.Context, id tenant.ID, body []byte, 
 	return req, nil
 }
 
+// reportTranslation adds to the outcome of an accepted request what its translation could not read.
+func (d *Distributor) reportTranslation(id tenant.ID, req *otlpjson.Request, out *Outcome) {
+	if req.Warning != "" {
+		d.misdirected("otlp_http", otherJSON, req.Warning, "tenant", id)
+		out.Warnings = append(out.Warnings, req.Warning)
+	}
+	if req.WhyDropped != nil {
+		out.Warnings = append(out.Warnings, fmt.Sprintf("first unreadable %.300s", req.WhyDropped))
+	}
+	if text := req.Unread.Message(); text != "" {
+		out.Warnings = append(out.Warnings, text)
+	}
+	d.countUnread(id, &req.Unread)
+}
+
+// countUnread counts and logs the fields of accepted spans that could not be interpreted.
+func (d *Distributor) countUnread(id tenant.ID, report *lenient.Report) {
+	for reason, n := range report.Counts {
+		d.m.unread.WithLabelValues(string(id), reason).Add(float64(n))
+		d.logLimited(string(id)+reason, "spans stored, but fields not understood", "tenant", id, "reason", reason, "fields", n, "example", report.Example(reason))
+	}
+}
+
 // translationOf is the translation of a format that is not OTLP.
 func translationOf(t formats.Translator) translation {
 	return func(body []byte) (otlpjson.Request, error) {
-		otlp, err := t(body)
-		return otlpjson.Request{OTLP: otlp}, err
+		var req otlpjson.Request
+		var err error
+		req.OTLP, err = t(body, &req.Unread)
+		return req, err
 	}
 }

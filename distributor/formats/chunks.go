@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+
+	"github.com/clewtrace/clew/distributor/lenient"
 )
 
 // chunkBytes is how much JSON is decoded at a time. Spans take many times their size in
@@ -15,13 +17,13 @@ const chunkBytes = 256 << 10
 // inChunks reads a long list in JSON piece by piece. Requests in protobuf, one after the
 // other, are one with the spans of all.
 func inChunks(read Translator) Translator {
-	return func(req []byte) ([]byte, error) {
+	return func(req []byte, report *lenient.Report) ([]byte, error) {
 		if len(req) <= chunkBytes {
-			return read(req)
+			return read(req, report)
 		}
 		var out []byte
 		err := chunks(req, func(list []byte) error {
-			otlp, err := read(list)
+			otlp, err := read(list, report)
 			out = append(out, otlp...)
 			return err
 		})

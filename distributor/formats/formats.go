@@ -1,18 +1,22 @@
-// Package formats makes OTLP of what clients of Jaeger and Zipkin send, by the
-// translators of the OpenTelemetry Collector. It bounds what a request can make them
-// allocate, and mends where they lose what a client has sent.
+// Package formats converts the requests of Jaeger and Zipkin clients to OTLP, using the
+// OpenTelemetry Collector's translators. It bounds what a request can make them allocate, and
+// corrects the cases in which they would silently lose what a client has sent.
 //
 // Each function takes one request and returns an ExportTraceServiceRequest in protobuf. An
-// error means that the request cannot be read; there is no other. IDs are not checked.
+// error always means that the request cannot be read. IDs are not checked.
 package formats
 
 import (
 	"errors"
 	"fmt"
+	"math"
 
 	"go.opentelemetry.io/collector/featuregate"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 	"go.opentelemetry.io/collector/pdata/ptrace/ptraceotlp"
+
+	"github.com/clewtrace/clew/distributor/lenient"
+	"github.com/clewtrace/clew/storage/reasons"
 )
 
 // The translators know newer names for some tags. With these switched off they add them,
@@ -30,13 +34,13 @@ func init() {
 	}
 }
 
-// Translator reads requests of one format.
-type Translator func(req []byte) (otlp []byte, err error)
+// Translator reads requests of one format. It adds to report the fields that it cannot interpret.
+type Translator func(req []byte, report *lenient.Report) (otlp []byte, err error)
 
 // translator makes a Translator of a function that may panic on odd input, as those of the
 // Collector do.
-func translator(format string, read func([]byte) (ptrace.Traces, error)) Translator {
-	return func(req []byte) (otlp []byte, err error) {
+func translator(format string, read func([]byte, *lenient.Report) (ptrace.Traces, error)) Translator {
+	return func(req []byte, report *lenient.Report) (otlp []byte, err error) {
 		defer func() {
 			if p := recover(); p != nil {
 				err = errors.New("cannot be decoded")
@@ -45,10 +49,18 @@ func translator(format string, read func([]byte) (ptrace.Traces, error)) Transla
 				otlp, err = nil, fmt.Errorf("read %s: %w", format, err)
 			}
 		}()
-		td, err := read(req)
+		td, err := read(req, report)
 		if err != nil {
 			return nil, err
 		}
+		report.Check(td, "microseconds")
 		return ptraceotlp.NewExportRequestFromTraces(td).MarshalProto()
+	}
+}
+
+// checkMicros reports a time that overflows when it is converted to nanoseconds.
+func checkMicros(t uint64, report *lenient.Report) {
+	if t > math.MaxInt64/1000 {
+		report.Add(reasons.InvalidTime, "timestamp %d is too large: want microseconds since 1970", t)
 	}
 }

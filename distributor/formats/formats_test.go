@@ -14,6 +14,8 @@ import (
 	"github.com/openzipkin/zipkin-go/proto/zipkin_proto3"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/clewtrace/clew/distributor/lenient"
 )
 
 // one is a span with what stands around it.
@@ -48,7 +50,7 @@ func spansOf(t testing.TB, otlp []byte) (out []one) {
 
 func readAll(t testing.TB, read Translator, req []byte) []one {
 	t.Helper()
-	otlp, err := read(req)
+	otlp, err := read(req, new(lenient.Report))
 	if err != nil {
 		t.Fatalf("%v\n%.300q", err, req)
 	}
@@ -242,7 +244,7 @@ func TestUnreadable(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var before, after runtime.MemStats
 			runtime.ReadMemStats(&before)
-			otlp, err := c.read(c.req)
+			otlp, err := c.read(c.req, new(lenient.Report))
 			runtime.ReadMemStats(&after)
 			if err == nil {
 				t.Errorf("read as %d bytes", len(otlp))
@@ -280,7 +282,7 @@ func FuzzFormats(f *testing.F) {
 	}
 	f.Add(uint8(4), []byte(`[null,{"traceId":"1","id":"1","annotations":[{"value":"a|b|c"}]}]`))
 	f.Fuzz(func(t *testing.T, which uint8, req []byte) {
-		if otlp, err := formats[int(which)%len(formats)].read(req); err == nil {
+		if otlp, err := formats[int(which)%len(formats)].read(req, new(lenient.Report)); err == nil {
 			spansOf(t, otlp)
 		}
 	})
@@ -304,7 +306,7 @@ func BenchmarkFormats(b *testing.B) {
 			b.ReportAllocs()
 			began := cpu(b)
 			for b.Loop() {
-				if _, err := f.read(req); err != nil {
+				if _, err := f.read(req, new(lenient.Report)); err != nil {
 					b.Fatal(err)
 				}
 			}

@@ -6,17 +6,17 @@ import (
 	"fmt"
 
 	"github.com/apache/thrift/lib/go/thrift"
-	"github.com/jaegertracing/jaeger-idl/model/v1"
 	"github.com/jaegertracing/jaeger-idl/proto-gen/api_v2"
 	"github.com/jaegertracing/jaeger-idl/thrift-gen/agent"
 	thriftjaeger "github.com/jaegertracing/jaeger-idl/thrift-gen/jaeger"
-	"github.com/open-telemetry/opentelemetry-collector-contrib/pkg/translator/jaeger"
 	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/distributor/lenient"
 )
 
 var (
 	// JaegerThrift reads a Batch in thrift's binary protocol, as clients post it.
-	JaegerThrift = translator("a Jaeger batch in thrift", func(req []byte) (ptrace.Traces, error) {
+	JaegerThrift = translator("a Jaeger batch in thrift", func(req []byte, report *lenient.Report) (ptrace.Traces, error) {
 		if err := checkThrift(req, thriftStruct); err != nil {
 			return ptrace.Traces{}, err
 		}
@@ -24,21 +24,21 @@ var (
 		if err := batch.Read(context.Background(), thrift.NewTBinaryProtocolConf(thriftTransport(req))); err != nil {
 			return ptrace.Traces{}, err
 		}
-		return jaeger.ThriftToTraces(batch)
+		return fromJaegerThrift(batch, report)
 	})
 
 	// JaegerCompact reads a packet for Jaeger's agent in thrift's compact protocol.
-	JaegerCompact = translator("a Jaeger packet in thrift's compact protocol", func(packet []byte) (ptrace.Traces, error) {
-		return readPacket(thrift.NewTCompactProtocolConf(thriftTransport(packet)))
+	JaegerCompact = translator("a Jaeger packet in thrift's compact protocol", func(packet []byte, report *lenient.Report) (ptrace.Traces, error) {
+		return readPacket(thrift.NewTCompactProtocolConf(thriftTransport(packet)), report)
 	})
 
 	// JaegerBinary reads a packet for Jaeger's agent in thrift's binary protocol.
-	JaegerBinary = translator("a Jaeger packet in thrift's binary protocol", func(packet []byte) (ptrace.Traces, error) {
-		return readPacket(thrift.NewTBinaryProtocolConf(thriftTransport(packet)))
+	JaegerBinary = translator("a Jaeger packet in thrift's binary protocol", func(packet []byte, report *lenient.Report) (ptrace.Traces, error) {
+		return readPacket(thrift.NewTBinaryProtocolConf(thriftTransport(packet)), report)
 	})
 
 	// JaegerProto reads a PostSpansRequest of Jaeger's gRPC API.
-	JaegerProto = translator("a Jaeger batch in protobuf", func(req []byte) (ptrace.Traces, error) {
+	JaegerProto = translator("a Jaeger batch in protobuf", func(req []byte, report *lenient.Report) (ptrace.Traces, error) {
 		if err := postSpans.check(req); err != nil {
 			return ptrace.Traces{}, err
 		}
@@ -46,7 +46,7 @@ var (
 		if err := post.Unmarshal(req); err != nil {
 			return ptrace.Traces{}, err
 		}
-		return jaeger.ProtoToTraces([]*model.Batch{&post.Batch})
+		return fromJaegerProto(&post.Batch, report)
 	})
 )
 
@@ -66,7 +66,7 @@ func thriftTransport(b []byte) (thrift.TTransport, *thrift.TConfiguration) {
 
 // readPacket reads a call of the agent. A packet is too small to take much memory, whatever
 // is in it.
-func readPacket(p thrift.TProtocol) (ptrace.Traces, error) {
+func readPacket(p thrift.TProtocol, report *lenient.Report) (ptrace.Traces, error) {
 	ctx := context.Background()
 	method, _, _, err := p.ReadMessageBegin(ctx)
 	if err != nil {
@@ -82,5 +82,5 @@ func readPacket(p thrift.TProtocol) (ptrace.Traces, error) {
 	if args.Batch == nil {
 		return ptrace.Traces{}, errMalformed
 	}
-	return jaeger.ThriftToTraces(args.Batch)
+	return fromJaegerThrift(args.Batch, report)
 }

@@ -12,6 +12,8 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/clewtrace/clew/distributor/lenient"
 )
 
 var (
@@ -19,7 +21,7 @@ var (
 	ZipkinJSON = inChunks(translator("Zipkin spans in JSON", decodeZipkin))
 
 	// ZipkinProto reads a ListOfSpans of Zipkin's API v2.
-	ZipkinProto = translator("Zipkin spans in protobuf", func(req []byte) (ptrace.Traces, error) {
+	ZipkinProto = translator("Zipkin spans in protobuf", func(req []byte, report *lenient.Report) (ptrace.Traces, error) {
 		if err := listOfSpans.check(req); err != nil {
 			return ptrace.Traces{}, err
 		}
@@ -32,7 +34,7 @@ var (
 				return ptrace.Traces{}, err
 			}
 		}
-		return fromZipkin(spans)
+		return fromZipkin(spans, report)
 	})
 )
 
@@ -63,28 +65,81 @@ func withLongIDs(req []byte) []byte {
 }
 
 // fromZipkin translates spans of the v2 model.
-func fromZipkin(spans []*zipkin.SpanModel) (ptrace.Traces, error) {
+func fromZipkin(spans []*zipkin.SpanModel, report *lenient.Report) (ptrace.Traces, error) {
 	out := ptrace.NewTraces()
 	now := time.Now()
+	var usual, odd []*zipkin.SpanModel
 	for _, s := range spans {
-		if s != nil && s.Timestamp.IsZero() {
-			startOf(s, now)
-		}
-	}
-	for _, group := range bySource(spans) {
-		td, err := new(zipkinv2.ToTranslator).ToTraces(group)
-		if err == nil {
-			td.ResourceSpans().MoveAndAppendTo(out.ResourceSpans())
+		if s == nil {
 			continue
 		}
-		for _, s := range group {
-			if td, err = withEscapedTags(s); err != nil {
-				return out, err
-			}
-			td.ResourceSpans().MoveAndAppendTo(out.ResourceSpans())
+		if isUnset(s.Timestamp) {
+			startOf(s, now)
+		}
+		respell(s, report)
+		if wouldBeCut(s) {
+			odd = append(odd, s)
+		} else {
+			usual = append(usual, s)
 		}
 	}
+	for _, group := range bySource(usual) {
+		if td, err := new(zipkinv2.ToTranslator).ToTraces(group); err == nil {
+			td.ResourceSpans().MoveAndAppendTo(out.ResourceSpans())
+		} else {
+			odd = append(odd, group...)
+		}
+	}
+	for _, s := range odd {
+		td, err := withEscapedTags(s)
+		if err != nil {
+			return out, err
+		}
+		td.ResourceSpans().MoveAndAppendTo(out.ResourceSpans())
+	}
+	for _, rs := range out.ResourceSpans().All() {
+		rs.Resource().Attributes().RemoveIf(func(_ string, v pcommon.Value) bool { return v.Str() == noService })
+	}
 	return out, nil
+}
+
+// isUnset reports whether a time was missing: in JSON it is then zero, in protobuf 1970.
+func isUnset(t time.Time) bool { return t.IsZero() || t.UnixNano() == 0 }
+
+// noService stands for a missing service name during translation. Without a name, the
+// translator drops the tags that belong to the resource.
+const noService = "\x00no service"
+
+// respell writes the kind and the status in the only spellings that the translator knows.
+func respell(s *zipkin.SpanModel, report *lenient.Report) {
+	if s.Tags == nil {
+		s.Tags = map[string]string{}
+	}
+	kind := report.Kind(string(s.Kind))
+	if kind == ptrace.SpanKindUnspecified {
+		kind = report.Kind(s.Tags[kindTag])
+		delete(s.Tags, kindTag)
+	}
+	if s.Kind = zipkin.Kind(strings.ToUpper(kind.String())); kind == ptrace.SpanKindInternal {
+		s.Tags[kindTag] = "internal"
+	}
+	if code, ok := s.Tags[statusTag]; ok {
+		s.Tags[statusTag] = report.Status(code).String()
+	}
+	if s.LocalEndpoint == nil {
+		s.LocalEndpoint = new(zipkin.Endpoint)
+	}
+	if s.LocalEndpoint.ServiceName == "" {
+		s.LocalEndpoint.ServiceName = noService
+	}
+}
+
+// wouldBeCut reports whether the translator would silently drop text of a span: what follows
+// the only | of an annotation, or a tag that is named like a link and is none.
+func wouldBeCut(s *zipkin.SpanModel) bool {
+	link, ok := s.Tags["otlp.link.0"]
+	return ok && strings.Count(link, "|") < 4 ||
+		slices.ContainsFunc(s.Annotations, func(a zipkin.Annotation) bool { return strings.Count(a.Value, "|") == 1 })
 }
 
 // noStart marks spans that came without a time, as the Collector does.
@@ -95,7 +150,7 @@ const noStart = "otel.zipkin.absentField.startTime"
 func startOf(s *zipkin.SpanModel, now time.Time) {
 	s.Timestamp = now
 	for _, a := range s.Annotations {
-		if !a.Timestamp.IsZero() && a.Timestamp.Before(s.Timestamp) {
+		if !isUnset(a.Timestamp) && a.Timestamp.Before(s.Timestamp) {
 			s.Timestamp = a.Timestamp
 		}
 	}
@@ -111,9 +166,6 @@ func bySource(spans []*zipkin.SpanModel) [][]*zipkin.SpanModel {
 	var out [][]*zipkin.SpanModel
 	groups := map[string]int{}
 	for _, s := range spans {
-		if s == nil {
-			continue
-		}
 		from := sourceOf(s.Tags)
 		i, ok := groups[from]
 		if !ok {
@@ -157,7 +209,7 @@ func withEscapedTags(s *zipkin.SpanModel) (ptrace.Traces, error) {
 	translate := func() (ptrace.Traces, error) {
 		return new(zipkinv2.ToTranslator).ToTraces([]*zipkin.SpanModel{s})
 	}
-	if td, err := translate(); err == nil {
+	if td, err := translate(); err == nil && !wouldBeCut(s) {
 		return td, nil
 	}
 	notes, links := s.Annotations, map[string]string{}

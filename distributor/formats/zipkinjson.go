@@ -3,26 +3,34 @@ package formats
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"math/big"
 	"net"
+	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	zipkin "github.com/openzipkin/zipkin-go/model"
 	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/distributor/lenient"
+	"github.com/clewtrace/clew/storage/reasons"
 )
 
 // decodeZipkin reads spans in JSON: of API v1 if they have its fields, whatever path they came
 // to, else of v2.
-func decodeZipkin(list []byte) (ptrace.Traces, error) {
+func decodeZipkin(list []byte, report *lenient.Report) (ptrace.Traces, error) {
 	if isV1(list) {
-		return decodeV1(list)
+		return decodeV1(list, report)
 	}
-	spans, err := decodeV2(list)
+	spans, err := decodeV2(list, report)
 	if err != nil {
 		return ptrace.Traces{}, err
 	}
-	return fromZipkin(spans)
+	return fromZipkin(spans, report)
 }
 
 // isV1 reports whether spans have fields that only API v1 has. An empty list, and spans with
@@ -51,60 +59,165 @@ func isV1(list []byte) bool {
 	return false
 }
 
-// decodeV2 reads spans of API v2. Zipkin's own server takes more than its Go library: null,
-// numbers as strings, tags that are numbers, addresses that are none.
-func decodeV2(list []byte) ([]*zipkin.SpanModel, error) {
-	var spans []*zipkin.SpanModel
-	err := json.Unmarshal(list, &spans)
-	if err == nil || !json.Valid(list) {
-		return spans, err
+// spanV2 is a span of API v2. The type of Zipkin's Go library hides unknown fields, and reads an
+// ID that is a JSON number without its first and last digit.
+type spanV2 struct {
+	TraceID, ParentID, ID, Name, Kind string
+	Timestamp, Duration               uint64
+	Debug, Shared                     bool
+	LocalEndpoint, RemoteEndpoint     *zipkin.Endpoint
+	Annotations                       []struct {
+		Timestamp uint64
+		Value     string
 	}
-	var loose []map[string]any
-	d := json.NewDecoder(bytes.NewReader(list))
-	d.UseNumber()
-	if d.Decode(&loose) != nil {
-		return nil, err // the first error is of the text that was sent
-	}
-	for _, s := range loose {
-		normalizeSpan(s)
-	}
-	if list, err = json.Marshal(loose); err != nil {
-		return nil, err
-	}
-	spans = nil
-	return spans, json.Unmarshal(list, &spans)
+	Tags map[string]string
 }
 
-// normalizeSpan gives the fields of a span the types that the library wants.
-func normalizeSpan(s map[string]any) {
-	dropNulls(s)
-	toIntegers(s, "timestamp", "duration")
-	for _, name := range []string{"localEndpoint", "remoteEndpoint"} {
-		e, ok := s[name].(map[string]any)
-		if !ok {
+var (
+	spanV2Fields = lenient.NewFields("a span", "traceId", "parentId", "id", "name", "kind", "timestamp", "duration", "debug", "shared",
+		"localEndpoint", "remoteEndpoint", "annotations", "tags")
+	endpointFields   = lenient.NewFields("an endpoint", "serviceName", "ipv4", "ipv6", "port")
+	annotationFields = lenient.NewFields("an annotation", "timestamp", "value", "endpoint")
+)
+
+// decodeV2 reads spans of API v2. Like Zipkin's own server it accepts null, quoted numbers, tags
+// that are numbers, and invalid addresses.
+func decodeV2(list []byte, report *lenient.Report) ([]*zipkin.SpanModel, error) {
+	var spans []*spanV2
+	if err := decodeList(list, &spans); err != nil {
+		if list, err = normalizeList(list, func(s map[string]any) map[string]any { return normalizeV2(s, report) }); err != nil {
+			return nil, err
+		}
+		spans = nil
+		if err := json.Unmarshal(list, &spans); err != nil {
+			return nil, err
+		}
+	}
+	var out []*zipkin.SpanModel
+	for _, s := range spans {
+		if s == nil {
 			continue
 		}
-		dropNulls(e)
-		toIntegers(e, "port")
-		for _, ip := range []string{"ipv4", "ipv6"} {
-			if text, ok := e[ip].(string); ok && net.ParseIP(text) == nil {
-				delete(e, ip)
-			}
+		model, err := s.model(report)
+		if err != nil {
+			return nil, err
+		}
+		out = append(out, model)
+	}
+	return out, nil
+}
+
+// decodeList is json.Unmarshal that refuses unknown fields and keeps numbers as they are written.
+func decodeList(list []byte, into any) error {
+	d := json.NewDecoder(bytes.NewReader(list))
+	d.DisallowUnknownFields()
+	d.UseNumber()
+	if err := d.Decode(into); err != nil {
+		return err
+	}
+	if _, err := d.Token(); !errors.Is(err, io.EOF) {
+		return errors.New("something comes after the list")
+	}
+	return nil
+}
+
+// normalizeList rewrites each span of a list.
+func normalizeList(list []byte, normalize func(map[string]any) map[string]any) ([]byte, error) {
+	var spans []map[string]any
+	if err := decodeList(list, &spans); err != nil {
+		return nil, fmt.Errorf("want a list of spans: %w", err)
+	}
+	spans = slices.DeleteFunc(spans, func(s map[string]any) bool { return s == nil })
+	for i, s := range spans {
+		spans[i] = normalize(s)
+	}
+	return json.Marshal(spans)
+}
+
+func (s *spanV2) model(report *lenient.Report) (*zipkin.SpanModel, error) {
+	out := &zipkin.SpanModel{Name: s.Name, Kind: zipkin.Kind(s.Kind), Duration: time.Duration(s.Duration) * time.Microsecond,
+		Timestamp: time.Unix(0, int64(s.Timestamp)*1000), LocalEndpoint: s.LocalEndpoint, RemoteEndpoint: s.RemoteEndpoint, Tags: s.Tags}
+	checkMicros(s.Timestamp, report)
+	id, err := strconv.ParseUint(s.ID, 16, 64)
+	if out.ID = zipkin.ID(id); err != nil || id == 0 {
+		return nil, fmt.Errorf("id %.40q: want 1 to 16 hexadecimal digits, not all zero", s.ID)
+	}
+	if s.TraceID != "" { // without one, the span is refused alone later
+		if out.TraceID, err = zipkin.TraceIDFromHex(s.TraceID); err != nil {
+			return nil, fmt.Errorf("traceId %.40q: want 1 to 32 hexadecimal digits", s.TraceID)
 		}
 	}
-	notes, _ := s["annotations"].([]any)
-	for _, n := range notes {
-		if n, ok := n.(map[string]any); ok {
-			toIntegers(n, "timestamp")
-			toStrings(n, "value")
+	if s.ParentID != "" {
+		if id, err = strconv.ParseUint(s.ParentID, 16, 64); err != nil {
+			return nil, fmt.Errorf("parentId %.40q: want 1 to 16 hexadecimal digits", s.ParentID)
 		}
+		out.ParentID = new(zipkin.ID(id))
 	}
+	for _, a := range s.Annotations {
+		if a.Timestamp == 0 {
+			return nil, fmt.Errorf("annotation %.40q has no timestamp", a.Value)
+		}
+		out.Annotations = append(out.Annotations, zipkin.Annotation{Timestamp: time.Unix(0, int64(a.Timestamp)*1000), Value: a.Value})
+	}
+	return out, nil
+}
+
+// normalizeV2 gives the fields of a span the names and types of spanV2.
+func normalizeV2(s map[string]any, report *lenient.Report) map[string]any {
+	s = lenient.Rename(s, spanV2Fields, report)
+	normalizeCommon(s, report)
+	toStrings(s, "kind")
+	normalizeEndpoint(s, "localEndpoint", report)
+	normalizeEndpoint(s, "remoteEndpoint", report)
 	if tags, ok := s["tags"].(map[string]any); ok {
 		dropNulls(tags)
 		for k := range tags {
 			toStrings(tags, k)
 		}
 	}
+	return s
+}
+
+// normalizeCommon normalizes the fields that spans have in both versions of the API.
+func normalizeCommon(s map[string]any, report *lenient.Report) {
+	toIntegers(s, report, "timestamp", "duration")
+	toStrings(s, "name")
+	if s["parentId"] == json.Number("0") {
+		delete(s, "parentId")
+	}
+	for _, name := range []string{"debug", "shared"} {
+		if text, ok := s[name].(string); ok {
+			s[name] = strings.EqualFold(text, "true")
+		}
+	}
+	notes, _ := s["annotations"].([]any)
+	for i, n := range notes {
+		if n, ok := n.(map[string]any); ok {
+			n = lenient.Rename(n, annotationFields, report)
+			toIntegers(n, report, "timestamp")
+			toStrings(n, "value")
+			normalizeEndpoint(n, "endpoint", report)
+			notes[i] = n
+		}
+	}
+}
+
+func normalizeEndpoint(o map[string]any, name string, report *lenient.Report) {
+	e, ok := o[name].(map[string]any)
+	if !ok {
+		return
+	}
+	e = lenient.Rename(e, endpointFields, report)
+	toIntegers(e, report, "port")
+	for _, ip := range []string{"ipv4", "ipv6"} {
+		// Only API v2 needs an address: v1, which calls the object "endpoint", keeps any text.
+		if text, ok := e[ip].(string); ok && name != "endpoint" && net.ParseIP(text) == nil {
+			if delete(e, ip); text != "" {
+				report.Add(reasons.InvalidValue, "%s.%s %.40q is not an IP address", name, ip, text)
+			}
+		}
+	}
+	o[name] = e
 }
 
 func dropNulls(o map[string]any) {
@@ -117,7 +230,7 @@ func dropNulls(o map[string]any) {
 
 // toIntegers makes whole numbers of fields that have one, however it is written: "5", 5.0, 5e3.
 // Negative ones become 0, as in Zipkin.
-func toIntegers(o map[string]any, names ...string) {
+func toIntegers(o map[string]any, report *lenient.Report, names ...string) {
 	for _, name := range names {
 		text := ""
 		switch v := o[name].(type) {
@@ -135,6 +248,7 @@ func toIntegers(o map[string]any, names ...string) {
 		}
 		n, _ := f.Int(nil)
 		if n.Sign() < 0 {
+			report.Add(reasons.InvalidValue, "%s %s is negative, and is stored as 0", name, text)
 			n.SetInt64(0)
 		}
 		o[name] = json.Number(n.String())

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/clewtrace/clew/distributor/lenient"
 )
 
 // whyEmpty says why there is no span in a request that seems to have something else; empty
@@ -23,19 +25,15 @@ func whyEmpty(body []byte) string {
 	if _, ok := doc["spanId"]; ok {
 		return nothing(`the request is one span: put it into {"resourceSpans":[{"scopeSpans":[{"spans":[…]}]}]}`)
 	}
-	if name := doc.unknown(resourceSpans); name != "" {
+	if name := doc.unknown(requestFields); name != "" {
 		return nothing(fmt.Sprintf("OTLP has no %q here: name the list resourceSpans", name))
 	}
-	list, _, _ := doc.list(resourceSpans)
-	for _, raw := range list {
-		rs, _ := objectOf(raw)
-		if name := rs.unknown(scopeSpans, schemaURL, []string{"resource"}); name != "" {
+	for _, rs := range doc.children(requestFields, "resourceSpans") {
+		if name := rs.unknown(resourceFields); name != "" {
 			return nothing(fmt.Sprintf("OTLP has no %q in resourceSpans: spans belong into its scopeSpans", name))
 		}
-		scopes, _, _ := rs.list(scopeSpans)
-		for _, raw := range scopes {
-			ss, _ := objectOf(raw)
-			if name := ss.unknown(spanNames, scopeNames, schemaURL); name != "" {
+		for _, ss := range rs.children(resourceFields, "scopeSpans", oldScopeSpans) {
+			if name := ss.unknown(scopeFields); name != "" {
 				return nothing(fmt.Sprintf("OTLP has no %q in scopeSpans: name the list spans", name))
 			}
 		}
@@ -43,11 +41,23 @@ func whyEmpty(body []byte) string {
 	return ""
 }
 
-// unknown returns a name that is none of the known ones, or nothing.
-func (o object) unknown(known ...[]string) string {
-	all := slices.Concat(known...)
+// children returns the objects in some lists of o. It skips what cannot be read.
+func (o object) children(f *lenient.Fields, lists ...string) (out []object) {
+	o = lenient.Rename(o, f, new(lenient.Report))
+	for _, name := range lists {
+		list, _ := o.list(name)
+		for _, raw := range list {
+			child, _ := objectOf(raw)
+			out = append(out, child)
+		}
+	}
+	return out
+}
+
+// unknown returns the name of a field that o must not have, or nothing.
+func (o object) unknown(f *lenient.Fields) string {
 	for _, name := range slices.Sorted(maps.Keys(o)) {
-		if !slices.Contains(all, name) {
+		if !f.Has(name) {
 			return strings.ToValidUTF8(name[:min(len(name), 60)], "")
 		}
 	}

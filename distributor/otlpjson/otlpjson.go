@@ -1,10 +1,10 @@
-// Package otlpjson makes protobuf of OTLP requests in JSON.
+// Package otlpjson converts OTLP requests from JSON to protobuf.
 //
-// It takes what the JSON mapping of protobuf allows: null for any field, numbers as strings,
-// with exponents or as 1.0, names of fields in either spelling, enumerations by name or number.
-// IDs may be hexadecimal, as OTLP has them, or base64, as programs write them that know only
-// the mapping; their lengths tell them apart. What the Collector's decoder reads goes through
-// it, as it is quick; the rest is read here, span by span.
+// It accepts all that protobuf's JSON mapping allows, and other spellings that have one possible
+// meaning: field and enum names in any case, enums as quoted numbers or without their prefix.
+// IDs may be hexadecimal, as OTLP specifies, or base64, as the mapping does; their lengths tell
+// them apart. A request goes through the Collector's fast decoder if that understands every
+// field. Any other request is read here, span by span.
 package otlpjson
 
 import (
@@ -12,8 +12,10 @@ import (
 	"errors"
 	"fmt"
 
+	"go.opentelemetry.io/collector/pdata/ptrace"
 	"go.opentelemetry.io/collector/pdata/ptrace/ptraceotlp"
 
+	"github.com/clewtrace/clew/distributor/lenient"
 	"github.com/clewtrace/clew/storage/reasons"
 )
 
@@ -24,17 +26,22 @@ type Request struct {
 	// Warning says what the sender should change although no span was refused; else it is
 	// empty.
 	Warning string
+	// WhyDropped is what is wrong with the first span in Dropped.
+	WhyDropped error
+	// Unread has the fields of the other spans that could not be interpreted.
+	Unread lenient.Report
 }
+
+const timeUnit = "nanoseconds"
 
 // Read reads a request. A span that cannot be read is left out alone. What cannot be read
 // around the spans is an error, and so is a request of which no span can be read.
 func Read(body []byte) (Request, error) {
-	if req, err := decodeWithCollector(body); err == nil && !hasOldNames(body) {
-		otlp, err := req.MarshalProto()
-		out := Request{OTLP: otlp}
-		if err == nil && req.Traces().SpanCount() == 0 {
-			out.Warning = whyEmpty(body)
-		}
+	body = bytes.TrimPrefix(body, []byte("\ufeff"))
+	if td, err := decodeWithCollector(body); err == nil && !mayBeSeveral(body) {
+		var out Request
+		out.Unread.Check(td, timeUnit)
+		out.OTLP, err = ptraceotlp.NewExportRequestFromTraces(td).MarshalProto()
 		return out, err
 	}
 	out, err := read(body)
@@ -44,26 +51,25 @@ func Read(body []byte) (Request, error) {
 	return out, nil
 }
 
-func decodeWithCollector(body []byte) (req ptraceotlp.ExportRequest, err error) {
+func decodeWithCollector(body []byte) (td ptrace.Traces, err error) {
 	defer func() {
 		if p := recover(); p != nil { // the decoder's, on odd input
 			err = errors.New("cannot be decoded")
 		}
 	}()
-	req = ptraceotlp.NewExportRequest()
-	return req, req.UnmarshalJSON(body)
+	return (&ptrace.JSONUnmarshaler{DisallowUnknownFields: true}).UnmarshalTraces(body)
 }
 
-// hasOldNames reports whether a request may have names that OTLP had until 2022, which the
-// Collector's decoder passes over.
-func hasOldNames(body []byte) bool {
-	return bytes.Contains(body, []byte("nstrumentationLibrary")) || bytes.Contains(body, []byte("nstrumentation_library"))
+// mayBeSeveral reports whether a body may hold several requests. The Collector's decoder would
+// read the first one and ignore the rest.
+func mayBeSeveral(body []byte) bool {
+	return bytes.Count(body, []byte(`"resourceSpans"`))+bytes.Count(body, []byte(`"resource_spans"`)) > 1
 }
 
 // refuse counts a span that cannot be read.
-func (r *Request) refuse() {
+func (r *Request) refuse(why error) {
 	if r.Dropped == nil {
-		r.Dropped = map[string]int{}
+		r.Dropped, r.WhyDropped = map[string]int{}, why
 	}
 	r.Dropped[reasons.MalformedSpan]++
 }

@@ -195,7 +195,7 @@ func TestBothWays(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%v\n%s", err, b)
 		}
-		if x, y := marshal(t, want.Traces()), marshal(t, tracesOf(t, got)); x != y {
+		if x, y := marshal(t, want), marshal(t, tracesOf(t, got)); x != y {
 			t.Fatalf("differs:\n%s\n%s", x, y)
 		}
 		compared++

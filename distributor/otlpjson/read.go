@@ -2,226 +2,164 @@ package otlpjson
 
 import (
 	"bytes"
-	"encoding/base64"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"slices"
 
+	"go.opentelemetry.io/collector/pdata/ptrace"
 	collectortrace "go.opentelemetry.io/proto/otlp/collector/trace/v1"
 	common "go.opentelemetry.io/proto/otlp/common/v1"
 	resource "go.opentelemetry.io/proto/otlp/resource/v1"
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
-	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/clewtrace/clew/distributor/lenient"
 )
 
 // object is a JSON object of which the values are not read yet.
 type object map[string]json.RawMessage
 
-// Names of fields, the present one first.
+// The fields of the objects around the spans. OTLP had the instrumentationLibrary names until 2022.
 var (
-	resourceSpans = []string{"resourceSpans", "resource_spans"}
-	scopeSpans    = []string{"scopeSpans", "scope_spans", "instrumentationLibrarySpans", "instrumentation_library_spans"}
-	scopeNames    = []string{"scope", "instrumentationLibrary", "instrumentation_library"}
-	schemaURL     = []string{"schemaUrl", "schema_url"}
-	spanNames     = []string{"spans"}
+	requestFields  = lenient.NewFields("the request", "resourceSpans")
+	resourceFields = lenient.NewFields("resourceSpans", "resource", "schemaUrl", "scopeSpans", oldScopeSpans)
+	scopeFields    = lenient.NewFields("scopeSpans", "scope", "instrumentationLibrary", "schemaUrl", "spans")
 )
 
-// read reads a request field by field.
-func read(body []byte) (out Request, err error) {
-	doc, err := objectOf(body)
-	if err != nil {
-		return out, err
-	}
+const oldScopeSpans = "instrumentationLibrarySpans"
+
+// reader reads a request field by field.
+type reader struct {
+	Request
+	kept     int  // spans
+	oldNames bool // the request has oldScopeSpans
+}
+
+// read reads a request, or several that follow each other, as in a file of the Collector.
+func read(body []byte) (Request, error) {
+	var r reader
 	var req collectortrace.ExportTraceServiceRequest
-	list, _, err := doc.list(resourceSpans)
+	docs, err := objectsOf(body)
 	if err != nil {
-		return out, err
+		return Request{}, err
 	}
-	old, kept, unread := "", 0, error(nil)
-	for _, raw := range list {
-		in, err := objectOf(raw)
+	for _, doc := range docs {
+		list, err := r.known(doc, requestFields).list("resourceSpans")
 		if err != nil {
-			return out, fmt.Errorf("resourceSpans: %w", err)
+			return Request{}, err
 		}
-		rs := &tracepb.ResourceSpans{Resource: new(resource.Resource)}
-		if err := in.message("resourceSpans", []string{"resource"}, rs.Resource); err != nil {
-			return out, err
+		for _, raw := range list {
+			rs, err := r.resourceSpans(raw)
+			if err != nil {
+				return Request{}, fmt.Errorf("resourceSpans: %w", err)
+			}
+			req.ResourceSpans = append(req.ResourceSpans, rs)
 		}
-		if rs.SchemaUrl, err = in.text(schemaURL); err != nil {
-			return out, err
+	}
+	switch {
+	case r.kept == 0 && r.WhyDropped != nil:
+		return Request{}, r.WhyDropped // the fault is in how all spans are written
+	case r.kept == 0:
+		if r.Warning = whyEmpty(body); r.Warning != "" {
+			r.Unread = lenient.Report{} // the warning says it better
 		}
-		scopes, name, err := in.list(scopeSpans)
+	case r.oldNames:
+		r.Warning = oldScopeSpans + " is called scopeSpans since OTLP 0.15: its spans were taken, but other backends drop them; update the SDK"
+	}
+	r.OTLP, err = proto.Marshal(&req)
+	return r.Request, err
+}
+
+func (r *reader) known(o object, f *lenient.Fields) object { return lenient.Rename(o, f, &r.Unread) }
+
+func (r *reader) resourceSpans(raw json.RawMessage) (*tracepb.ResourceSpans, error) {
+	in, err := objectOf(raw)
+	if err != nil {
+		return nil, err
+	}
+	in = r.known(in, resourceFields)
+	rs := &tracepb.ResourceSpans{Resource: new(resource.Resource)}
+	if err := r.message(in, "resource", rs.Resource); err != nil {
+		return nil, err
+	}
+	if rs.SchemaUrl, err = in.text("schemaUrl"); err != nil {
+		return nil, err
+	}
+	for _, name := range []string{"scopeSpans", oldScopeSpans} {
+		scopes, err := in.list(name)
 		if err != nil {
-			return out, err
+			return nil, err
 		}
-		if name != "" && name != scopeSpans[0] && name != scopeSpans[1] {
-			old = name
-		}
+		r.oldNames = r.oldNames || name == oldScopeSpans && len(scopes) > 0
 		for _, raw := range scopes {
-			in, err := objectOf(raw)
+			ss, err := r.scopeSpans(raw)
 			if err != nil {
-				return out, fmt.Errorf("scopeSpans: %w", err)
-			}
-			ss := &tracepb.ScopeSpans{Scope: new(common.InstrumentationScope)}
-			if err := in.message("scopeSpans", scopeNames, ss.Scope); err != nil {
-				return out, err
-			}
-			if ss.SchemaUrl, err = in.text(schemaURL); err != nil {
-				return out, err
-			}
-			spans, _, err := in.list(spanNames)
-			if err != nil {
-				return out, err
-			}
-			for _, raw := range spans {
-				s, err := span(raw)
-				if err != nil {
-					out.refuse()
-					unread = err
-					continue
-				}
-				ss.Spans = append(ss.Spans, s)
-				kept++
+				return nil, fmt.Errorf("scopeSpans: %w", err)
 			}
 			rs.ScopeSpans = append(rs.ScopeSpans, ss)
 		}
-		req.ResourceSpans = append(req.ResourceSpans, rs)
 	}
-	switch {
-	case kept == 0 && unread != nil:
-		return out, unread // it is not single spans, but how they all are written
-	case kept == 0:
-		out.Warning = whyEmpty(body)
-	case old != "":
-		out.Warning = fmt.Sprintf("%s is called scopeSpans since OTLP 0.15: its spans were taken, but other backends drop them; update the SDK", old)
-	}
-	out.OTLP, err = proto.Marshal(&req)
-	return out, err
+	return rs, nil
 }
 
-// span reads one span.
-func span(raw json.RawMessage) (*tracepb.Span, error) {
+func (r *reader) scopeSpans(raw json.RawMessage) (*tracepb.ScopeSpans, error) {
 	in, err := objectOf(raw)
 	if err != nil {
-		return nil, fmt.Errorf("span: %w", err)
-	}
-	if err := in.idsToBase64(); err != nil {
 		return nil, err
 	}
-	if links, _, err := in.list([]string{"links"}); err == nil && len(links) > 0 {
-		for i, l := range links {
-			link, err := objectOf(l)
-			if err != nil {
-				return nil, fmt.Errorf("link: %w", err)
-			}
-			if err := link.idsToBase64(); err != nil {
-				return nil, fmt.Errorf("link: %w", err)
-			}
-			if links[i], err = json.Marshal(link); err != nil {
-				return nil, err
-			}
-		}
-		if in["links"], err = json.Marshal(links); err != nil {
+	in = r.known(in, scopeFields)
+	ss := &tracepb.ScopeSpans{Scope: new(common.InstrumentationScope)}
+	for _, name := range []string{"instrumentationLibrary", "scope"} {
+		if err := r.message(in, name, ss.Scope); err != nil {
 			return nil, err
 		}
 	}
-	b, err := json.Marshal(in)
-	if err != nil {
+	if ss.SchemaUrl, err = in.text("schemaUrl"); err != nil {
 		return nil, err
 	}
-	s := new(tracepb.Span)
-	if err := decode.Unmarshal(b, s); err == nil {
-		return s, nil
-	}
-	if b, err = withoutNulls(b); err != nil {
-		return nil, err
-	}
-	if err := decode.Unmarshal(b, s); err != nil {
-		return nil, fmt.Errorf("span: %w", err)
-	}
-	return s, nil
-}
-
-// withoutNulls takes null out of the lists of a span, where the mapping does not allow it. In
-// the value of an attribute it stands for one that is empty.
-func withoutNulls(b []byte) ([]byte, error) {
-	var doc any
-	d := json.NewDecoder(bytes.NewReader(b))
-	d.UseNumber()
-	if err := d.Decode(&doc); err != nil {
-		return nil, err
-	}
-	return json.Marshal(noNulls("", doc))
-}
-
-func noNulls(name string, v any) any {
-	switch v := v.(type) {
-	case map[string]any:
-		for k := range v {
-			v[k] = noNulls(k, v[k])
-		}
-	case []any:
-		kept := v[:0]
-		for _, e := range v {
-			if e == nil && name == "values" { // of an arrayValue
-				e = map[string]any{}
-			}
-			if e != nil {
-				kept = append(kept, noNulls("", e))
-			}
-		}
-		return kept
-	}
-	return v
-}
-
-var decode = protojson.UnmarshalOptions{DiscardUnknown: true}
-
-// idBytes is how long the IDs under some names are.
-var idBytes = map[string]int{
-	"traceId": 16, "trace_id": 16, "spanId": 8, "span_id": 8, "parentSpanId": 8, "parent_span_id": 8,
-}
-
-// idsToBase64 writes the IDs of a span or a link in base64, as the mapping has them.
-func (o object) idsToBase64() error {
-	for name, n := range idBytes {
-		raw, ok := o[name]
-		if !ok || isNull(raw) {
+	spans, err := in.list("spans")
+	for _, raw := range spans {
+		s := new(tracepb.Span)
+		if err := decode(raw, s, &r.Unread); err != nil {
+			r.refuse(fmt.Errorf("span: %w", err))
 			continue
 		}
-		var text string
-		if err := json.Unmarshal(raw, &text); err != nil {
-			return fmt.Errorf("%s: want a string: %w", name, err)
-		}
-		if text == "" {
-			continue
-		}
-		id, err := idOf(text, n)
-		if err != nil {
-			return fmt.Errorf("%s: %w", name, err)
-		}
-		if o[name], err = json.Marshal(id); err != nil {
-			return err
-		}
+		r.Unread.CheckSpan(ptrace.SpanKind(s.Kind), ptrace.StatusCode(s.Status.GetCode()), s.StartTimeUnixNano, s.EndTimeUnixNano, timeUnit)
+		ss.Spans = append(ss.Spans, s)
+		r.kept++
+	}
+	return ss, err
+}
+
+// message reads a field into m, if it is there.
+func (r *reader) message(o object, name string, m proto.Message) error {
+	if isNull(o[name]) {
+		return nil
+	}
+	if err := decode(o[name], m, &r.Unread); err != nil {
+		return fmt.Errorf("%s: %w", name, err)
 	}
 	return nil
 }
 
-// idOf reads an ID of n bytes.
-func idOf(text string, n int) ([]byte, error) {
-	if len(text) == hex.EncodedLen(n) {
-		if id, err := hex.DecodeString(text); err == nil {
-			return id, nil
-		}
+// objectsOf reads one object, or several that follow each other.
+func objectsOf(body []byte) ([]object, error) {
+	first, err := objectOf(body)
+	if err == nil {
+		return []object{first}, nil
 	}
-	for _, enc := range []*base64.Encoding{base64.StdEncoding, base64.RawStdEncoding, base64.URLEncoding, base64.RawURLEncoding} {
-		if id, err := enc.DecodeString(text); err == nil && len(id) == n {
-			return id, nil
+	var all []object
+	for d := json.NewDecoder(bytes.NewReader(body)); ; {
+		var o object
+		if end := d.Decode(&o); errors.Is(end, io.EOF) && all != nil {
+			return all, nil
+		} else if end != nil || len(o) == 0 {
+			return nil, err
 		}
+		all = append(all, o)
 	}
-	return nil, fmt.Errorf("%.40q is no ID of %d bytes: want %d hexadecimal digits", text, n, 2*n)
 }
 
 func isNull(raw json.RawMessage) bool { return len(raw) == 0 || string(raw) == "null" }
@@ -241,54 +179,18 @@ func objectOf(raw []byte) (object, error) {
 	return o, err
 }
 
-// get returns the value under the first of some names that is there, and that name.
-func (o object) get(names []string) (json.RawMessage, string) {
-	for _, n := range names {
-		if raw := o[n]; !isNull(raw) {
-			return raw, n
-		}
+// list returns the elements of a list, without those that are null.
+func (o object) list(name string) ([]json.RawMessage, error) {
+	var all []json.RawMessage
+	if !isNull(o[name]) && json.Unmarshal(o[name], &all) != nil {
+		return nil, fmt.Errorf("%s: want a list", name)
 	}
-	return nil, ""
+	return slices.DeleteFunc(all, isNull), nil
 }
 
-// list returns the elements of all lists under some names, and the last name that had some.
-// Elements that are null are none.
-func (o object) list(names []string) (out []json.RawMessage, from string, err error) {
-	for _, n := range names {
-		if isNull(o[n]) {
-			continue
-		}
-		var some []json.RawMessage
-		if err := json.Unmarshal(o[n], &some); err != nil {
-			return nil, "", fmt.Errorf("%s: want a list", n)
-		}
-		for _, raw := range some {
-			if !isNull(bytes.TrimSpace(raw)) {
-				out, from = append(out, raw), n
-			}
-		}
-	}
-	return out, from, nil
-}
-
-func (o object) text(names []string) (s string, err error) {
-	raw, name := o.get(names)
-	if raw == nil {
-		return "", nil
-	}
-	if err := json.Unmarshal(raw, &s); err != nil {
+func (o object) text(name string) (s string, err error) {
+	if !isNull(o[name]) && json.Unmarshal(o[name], &s) != nil {
 		return "", fmt.Errorf("%s: want a string", name)
 	}
 	return s, nil
-}
-
-func (o object) message(in string, names []string, m proto.Message) error {
-	raw, name := o.get(names)
-	if raw == nil {
-		return nil
-	}
-	if err := decode.Unmarshal(raw, m); err != nil {
-		return fmt.Errorf("%s: %s: %w", in, name, err)
-	}
-	return nil
 }
