@@ -1,5 +1,5 @@
 // Package errorgroups groups exceptions and failed spans by what they are: type, message without its
-// numbers and IDs, and place in the code.
+// numbers and IDs, root cause, and place in the code.
 //
 // Nothing is kept for it. The errors of a time are read with searches in TraceQL, the newest first and a page
 // at a time, and counted one by one: so the cost goes with the number of errors, not of their messages. Then

@@ -146,6 +146,29 @@ func (q refusing) SearchTraceQL(ctx context.Context, id tenant.ID, r *traceql.Se
 	return q.Querier.SearchTraceQL(ctx, id, r)
 }
 
+// TestNewCauseUnderAnOldWrapper checks that the cause decides whether a group is new, and that too
+// many messages of causes are bounded like those of wrappers.
+func TestNewCauseUnderAnOldWrapper(t *testing.T) {
+	l := newLab(t)
+	wrap := func(at time.Duration, cause string) {
+		throw(l.span(0, at, "cart", "", "get"), "Wrapper", "", "Wrapper\n\tat shop.Api.post(Api.java:9)\nCaused by: "+cause+"\n\t... 1 more")
+	}
+	wrap(-time.Minute, "OldError: no item 7")
+	wrap(time.Minute, "OldError: no item 8")
+	wrap(time.Minute, "NewError: status 503")
+	for _, name := range strings.Fields("ann bob cid dan eve") {
+		wrap(time.Minute, "NameError: no user "+name)
+	}
+	l.push("a", false)
+	var got []string
+	for _, g := range l.find(t.Context(), func(f *finder) { f.messages = 2 }).Groups {
+		got = append(got, fmt.Sprint(g.Cause.Type, "|", g.Cause.Message, "|", g.State, "|", g.Count))
+	}
+	if want := []string{"NameError||new|5", "NewError|status 503|new|1", "OldError|no item <*>|ongoing|1"}; !slices.Equal(got, want) {
+		t.Errorf("%q, want %q", got, want)
+	}
+}
+
 func TestStates(t *testing.T) {
 	l := newLab(t)
 	every := func(message, function string, step, from, to int) {

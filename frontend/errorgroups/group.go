@@ -140,13 +140,13 @@ func (t *table) groupOf(k Kind, b *bounds, points int) *Group {
 		return g
 	}
 	family := k.family()
-	if k.Message != "" && t.messages[family] >= b.messages {
+	if k.hasMessage() && t.messages[family] >= b.messages {
 		k = family
 	}
 	g := t.groups[k]
 	if g == nil && len(t.groups) < b.groups {
 		g = &Group{ID: k.id(), Kind: k, Points: make([]int, points), Versions: []Share{}}
-		if t.groups[k] = g; k.Message != "" {
+		if t.groups[k] = g; k.hasMessage() {
 			t.messages[family]++
 		}
 	}
@@ -157,7 +157,7 @@ func (t *table) groupOf(k Kind, b *bounds, points int) *Group {
 // groups only since they were the first to be read.
 func (t *table) fold() {
 	for k, g := range t.groups {
-		if mixed := t.groups[k.family()]; mixed != nil && k.Message != "" && g.Count == 1 {
+		if mixed := t.groups[k.family()]; mixed != nil && k.hasMessage() && g.Count == 1 {
 			mixed.absorb(g)
 			delete(t.groups, k)
 		}

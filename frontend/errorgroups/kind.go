@@ -18,7 +18,9 @@ type Kind struct {
 	// Type is exception.type, or error.type; Message exception.message, or the message of the status.
 	Type    string `json:"type,omitempty"`
 	Message string `json:"message,omitempty"`
-	Place   Place  `json:"place,omitzero"`
+	// Place is that of the root cause, if there is one.
+	Place Place `json:"place,omitzero"`
+	Cause Cause `json:"cause,omitzero"`
 	// Service and Operation tell apart failed spans that have neither type nor message.
 	Service   string `json:"service,omitempty"`
 	Operation string `json:"operation,omitempty"`
@@ -30,15 +32,21 @@ type Kind struct {
 
 // id is the same in every process, and for every time.
 func (k Kind) id() string {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%t %q %q %q %q %q %q %t", k.Exception, k.typeIs, k.Message, k.Place.where, k.Place.File, k.Service, k.Operation, k.Mixed))
+	text := fmt.Appendf(nil, "%t %q %q %q %q %q %q %t", k.Exception, k.typeIs, k.Message, k.Place.where, k.Place.File, k.Service, k.Operation, k.Mixed)
+	sum := sha256.Sum256(append(text, k.Cause.kinds+k.Cause.messages...))
 	return hex.EncodeToString(sum[:8])
 }
 
-// family is the kind of all errors that differ from k in their message alone.
+// family is the kind of all errors that differ from k in their messages alone.
 func (k Kind) family() Kind {
 	k.Message, k.Mixed = "", true
+	// Which of several root causes comes first depends on their types, not on their messages.
+	k.Cause = Cause{Type: k.Cause.Type, kinds: k.Cause.kinds, typeIs: k.Cause.typeIs, is: k.Cause.typeIs}
 	return k
 }
+
+// hasMessage reports whether a message sets k apart within its family.
+func (k Kind) hasMessage() bool { return k.Message != "" || k.Cause.messages != "" }
 
 // where returns a condition of TraceQL that holds for all errors of the kind. It can hold for others too:
 // a Gap stands for anything, and a frame may be anywhere in the stack.
@@ -46,9 +54,9 @@ func (k Kind) where() string {
 	message := ""
 	if k.Exception {
 		if k.Message != "" {
-			message = matches("event.exception.message", k.Message)
+			message = matches(messageField, k.Message)
 		}
-		return cmp.Or(and(k.typeIs, message, k.Place.where), "("+hasException+")")
+		return cmp.Or(and(k.typeIs, message, k.Cause.is, k.Place.where), "("+hasException+")")
 	}
 	switch {
 	case k.Message != "":
@@ -62,8 +70,10 @@ func (k Kind) where() string {
 	if k.Operation != "" {
 		operation = matches("name", k.Operation)
 	}
-	return and("status = error", ofService(k.Service), operation, k.typeIs, message, k.Place.where, "event.exception.type = nil && event.exception.message = nil")
+	return and("status = error", ofService(k.Service), operation, k.typeIs, message, k.Cause.is, k.Place.where, "event.exception.type = nil && event.exception.message = nil")
 }
+
+const messageField, stackField = "event.exception.message", "event.exception.stacktrace"
 
 const hasException = "event.exception.type != nil || event.exception.message != nil"
 
@@ -80,17 +90,22 @@ func and(conditions ...string) string {
 }
 
 // kinds finds out of which kind errors are. It remembers the stack traces that it has read.
-type kinds map[string]Place
+type kinds map[string]Kind // with Place and Cause alone
 
-func (places kinds) ofException(s *span, e *exception) Kind {
-	k := Kind{Exception: true, Type: clip(e.typ, maxText), Message: template(e.message)}
+func (read kinds) ofException(s *span, e *exception) Kind {
+	k, known := read[e.stack]
+	if !known {
+		k.Place, k.Cause = origin(e.stack, stackField)
+		read[e.stack] = k
+	}
+	k.Exception, k.Type, k.Message = true, clip(e.typ, maxText), template(e.message)
 	if k.Type != "" {
 		k.typeIs = matches("event.exception.type", k.Type)
 	}
-	var known bool
-	if k.Place, known = places[e.stack]; !known {
-		k.Place = placeIn(e.stack)
-		places[e.stack] = k.Place
+	if k.Cause == (Cause{}) {
+		k.Cause = causeInMessage(e.typ, e.message, messageField)
+	} else if before, _, ok := strings.Cut(k.Message, " ("); ok && (strings.HasSuffix(k.Type, "AggregateException") || strings.HasSuffix(k.Type, "ExceptionGroup")) {
+		k.Message = before + Gap // the rest lists or counts the causes
 	}
 	if k.Place == (Place{}) {
 		k.Place = s.place()
@@ -100,6 +115,7 @@ func (places kinds) ofException(s *span, e *exception) Kind {
 
 func ofFailure(s *span) Kind {
 	k := Kind{Message: template(s.statusMessage), Place: s.place(), typeIs: "span.error.type != nil"}
+	k.Cause = causeInMessage(s.errorType.S, s.statusMessage, "statusMessage")
 	switch t := s.errorType; t.Type {
 	case traceql.Nil:
 		k.typeIs = "span.error.type = nil"

@@ -23,6 +23,8 @@ var (
 	// These are parts of paths.
 	pythonLibraries = []string{"site-packages", "dist-packages", "/lib/python", "/lib64/python", `\Lib\`}
 	rubyLibraries   = []string{"/gems/", "/lib/ruby/", "<internal:"}
+	phpLibraries    = []string{"/vendor/", `\vendor\`}
+	rustLibraries   = []string{"/rustc/", ".cargo", ".rustup", "library/std/", "library/core/"}
 	goLibraries     = []string{"/pkg/mod/", "vendor/", "@v"}
 
 	// goStandard begin the packages of Go's standard library.

@@ -29,8 +29,21 @@ func setOf(words string) map[string]bool {
 }
 
 // template returns the first line of a message with a Gap for each number, ID and address, and for the rest.
+// Status codes stay.
 // The message is always the template with something, or nothing, in the place of each Gap.
 func template(message string) string {
+	text, _ := templateOf(message)
+	return text
+}
+
+// isCut reports whether a line is too long for its template.
+func isCut(line string) bool {
+	_, read := templateOf(line)
+	return read < len(line)
+}
+
+// templateOf returns the template of a message, and how many bytes of the message it covers.
+func templateOf(message string) (string, int) {
 	line := message[:min(len(message), maxScanned)]
 	blank := len(line) - len(strings.TrimLeft(line, " \t\r\n"))
 	if end := strings.IndexAny(line[blank:], "\r\n"); end >= 0 {
@@ -52,7 +65,7 @@ func template(message string) string {
 	at := 0
 	for at < len(line) && len(out) < maxText {
 		n, varies := nextToken(line[at:], gapEnd >= 0 && string(out[gapEnd:]) == "-")
-		if varies {
+		if varies && !isStatus(line[:at], line[at:at+n], line[at+n:]) {
 			gap()
 		} else {
 			out = append(out, line[at:at+n]...)
@@ -62,11 +75,14 @@ func template(message string) string {
 	if at < len(message) {
 		gap()
 	}
-	return string(out)
+	return string(out), at
 }
 
 // joins reports whether two gaps with this between them are one: parts of an address, a time, a list.
 func joins(between []byte) bool {
+	if s := string(between); s == "\u00a0" || s == "\u202f" { // between thousands, in French and Russian
+		return true
+	}
 	return len(between) <= 2 && strings.Trim(string(between), "-+.:/, ") == ""
 }
 

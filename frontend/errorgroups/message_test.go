@@ -37,10 +37,48 @@ func TestTemplate(t *testing.T) {
 	}
 }
 
+// TestStatusCodes puts two status codes into each message, which must then differ.
+func TestStatusCodes(t *testing.T) {
+	for codes, messages := range map[[2]string][]string{
+		{"401", "503"}: {
+			"Request failed with status code N", "unexpected status: N", "HTTP N", "HTTP Error N: no", "HTTP/1.1 N", "got HTTP_N", "N", "N: no", "N from GET /cart",
+			`upstream said {"status":N,"id":7}`, `{\"statusCode\": \"N\"}`, `{"code":N}`, "StatusCode=N, request 17", "http.status_code=N", "server returned N", "responded with N.",
+			"responded with a status of N ()", "Response status code does not indicate success: N (X).", "Der Remoteserver hat einen Fehler zurückgegeben: (N) X.",
+			"N Client Error: x for url: http://a/7", "An error occurred (N) when calling", "[N] during [GET] to [http://a]", "Error code: N - {}", "ApiError: N",
+			"Server returned HTTP response code: N for URL", "GET http://a/users/7: N", "POST /pay -> N", "请求失败，状态码：N", "Statuscode N", "googleapi: Error N: no",
+		},
+		{"5", "14"}:                       {"rpc error: code = N desc = x", "grpc-status: N", "gRPC status code N", "failed with code N", "N UNAVAILABLE: x", `{"code":N,"details":"x"}`, "exit status N"},
+		{"200", "302"}:                    {"unexpected status N", "HTTP/2 N"},
+		{"404 Not Found", "409 Conflict"}: {"call to stock N"},
+	} {
+		for _, m := range messages {
+			for _, code := range codes {
+				if got := template(strings.Replace(m, "N", code, 1)); !strings.Contains(got, code) {
+					t.Errorf("%q with %s: %q", m, code, got)
+				}
+			}
+		}
+	}
+}
+
+func TestIDsThatLookLikeStatusCodes(t *testing.T) {
+	for _, m := range []string{
+		"user N not found", "User N Not Found", "no such order: N", "order #N failed", "GET /users/N failed", "timed out after N ms", "query returned N rows", "N items failed",
+		"dial tcp 10.0.0.1:N: refused", "bad coupon code N", "line N: syntax", "GET /cart failed for user N", "item (N) is gone", "status 7N1", "took N.5s", "http://shop:N/x", "error id=N",
+	} {
+		want := template(strings.Replace(m, "N", "98765", 1))
+		for _, id := range []string{"404", "500", "200", "14"} {
+			if got := template(strings.Replace(m, "N", id, 1)); got != want {
+				t.Errorf("%q with %s: %q, want %q", m, id, got, want)
+			}
+		}
+	}
+}
+
 // TestTemplateFitsItsMessage holds what a group's query rests on.
 func TestTemplateFitsItsMessage(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(testseed.New(t), 0))
-	parts := []string{"a", "word", " ", "-", "7", ".", "@", "x.y", "\n", "\r", "\xff", "\xe4\xb8", "é", "µs", Gap, "<", "*", "\\", `"`, "(", "_", "\x00", strings.Repeat("z", 90), strings.Repeat("y ", 100)}
+	parts := []string{"a", "word", "status ", "404", " ", "-", "7", ".", "@", "x.y", "\n", "\r", "\xff", "\xe4\xb8", "é", "µs", Gap, "<", "*", "\\", `"`, "(", "_", "\x00", strings.Repeat("z", 90), strings.Repeat("y ", 100)}
 	for range 1000 {
 		message := ""
 		for range rnd.IntN(12) {

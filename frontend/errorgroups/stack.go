@@ -21,31 +21,14 @@ type frame struct {
 	pathFirst bool
 }
 
-// placeIn returns the innermost frame of the application in a stack trace of Java, Go, Python, Node, .NET or
-// Ruby; the zero Place if it has none.
-func placeIn(stack string) Place {
-	if _, below, ok := strings.Cut(stack, "\npanic("); ok { // above it is who recovered
-		stack = below
-	}
-	var found frame
-	previous := ""
-	for line := range strings.Lines(stack) {
-		line = strings.TrimSpace(line)
-		if f, ok := pythonFrame(line); ok {
-			if !f.library {
-				found = f // the innermost comes last
-			}
-		} else if f, ok := otherFrame(line, previous); ok && !f.library && found == (frame{}) {
-			return f.place()
-		}
-		previous = line
-	}
-	return found.place()
-}
-
-func otherFrame(line, previous string) (frame, bool) {
+// otherFrame reads a frame of any runtime but Python and PHP. Go and Rust print the function on
+// the line before.
+func otherFrame(line, previous string, indent int) (frame, bool) {
 	if call, ok := strings.CutPrefix(line, "at "); ok {
 		if f, ok := methodFrame(call); ok {
+			return f, true
+		}
+		if f, ok := rustFrame(call, previous); ok {
 			return f, true
 		}
 		return nodeFrame(call)
@@ -53,7 +36,23 @@ func otherFrame(line, previous string) (frame, bool) {
 	if f, ok := rubyFrame(line); ok {
 		return f, true
 	}
-	return goFrame(line, previous)
+	if f, ok := goFrame(line, previous); ok {
+		return f, true
+	}
+	return translatedFrame(line, indent)
+}
+
+// translatedAt are the words that .NET Framework prints for "at" in other languages.
+var translatedAt = setOf("bei à en in em в 場所 在 於 于 위치: w v konum: bij vid ved kohteessa σε عند")
+
+// translatedFrame reads a frame of .NET in another language than English. A word that is not in
+// translatedAt counts if the line is indented by three spaces, as .NET indents its frames.
+func translatedFrame(line string, indent int) (frame, bool) {
+	word, call, _ := strings.Cut(strings.Replace(line, "a következő helyen:", "v", 1), " ") // Hungarian
+	if !translatedAt[word] && indent != 3 {
+		return frame{}, false
+	}
+	return methodFrame(call)
 }
 
 var (
@@ -78,7 +77,7 @@ func (f frame) place() Place {
 	if f.pathFirst {
 		first, second = second, first
 	}
-	p.where = matches("event.exception.stacktrace", strings.ReplaceAll(Gap+first+Gap+second+Gap, Gap+Gap, Gap))
+	p.where = contains(stackField, first, second)
 	return p
 }
 
@@ -119,8 +118,8 @@ func methodFrame(call string) (frame, bool) {
 	}
 	proxy := strings.Contains(function, "$$") || strings.Contains(function, "$Proxy")
 	f := frame{function: function[strings.LastIndexByte(function, '/')+1:]}
-	if _, source, ok := strings.Cut(rest, " in "); ok {
-		f.path, _, _ = strings.Cut(source, ":line ")
+	if path, ok := dotnetPath(rest); ok {
+		f.path = path
 	} else if path, ok := withoutLine(inside); ok {
 		f.path = path
 	}
@@ -128,9 +127,42 @@ func methodFrame(call string) (frame, bool) {
 	return f, true
 }
 
+// dotnetLine matches the end of a frame in any language: ":line 12", ":Zeile 12.", ", sor: 12"
+// in Hungarian, " içinde: satır 12" in Turkish.
+var dotnetLine = regexp.MustCompile(`( içinde)?[ \x{a0}]?[:,] ?\pL+:? \d+\.?(<---)?$`)
+
+// dotnetPath reads the file from what follows the arguments: " in C:\src\Cart.cs:line 12".
+func dotnetPath(rest string) (string, bool) {
+	end := tail(rest, 48)
+	at := dotnetLine.FindStringIndex(end)
+	if at == nil {
+		return "", false
+	}
+	path := strings.TrimSpace(rest[:len(rest)-len(end)+at[0]])
+	if _, name, ok := strings.Cut(path, " "); ok && !strings.ContainsAny(path, `/\`) {
+		path = name // without the word for "in"; before a folder it does no harm
+	}
+	return path, true
+}
+
+var rustFunction = regexp.MustCompile(`^\d+: +(?:0x[0-9a-f]+ - )?(.+?)(?:::h[0-9a-f]{16})?$`)
+
+// rustFrame reads "./src/cart.rs:12:7" below "3: shop::cart::add".
+func rustFrame(source, previous string) (frame, bool) {
+	path, ok := withoutLine(source)
+	if !ok || !strings.HasSuffix(path, ".rs") {
+		return frame{}, false
+	}
+	f := frame{path: path, library: containsAny(path, rustLibraries)}
+	if m := rustFunction.FindStringSubmatch(previous); m != nil {
+		f.function = m[1]
+	}
+	return f, true
+}
+
 // nodeFrame reads what follows "at": async Cart.add (/app/cart.js:12:7), or the path alone.
 func nodeFrame(call string) (frame, bool) {
-	call = strings.TrimSuffix(strings.TrimPrefix(call, "async "), " {") // fields of the error follow
+	call = strings.TrimRight(strings.TrimPrefix(call, "async "), " {,") // fields of the error follow, or another error
 	function, source, named := strings.Cut(call, " (")
 	if !named {
 		function, source = "", call

@@ -7,6 +7,11 @@ import (
 	"testing"
 )
 
+func placeIn(stack string) Place {
+	p, _ := origin(stack, stackField)
+	return p
+}
+
 func TestPlaceIn(t *testing.T) {
 	for _, c := range []struct{ name, function, file, stack string }{
 		{"Java", "com.shop.Cart.lambda$add$<*>", "Cart.java", `java.lang.IllegalStateException: no

@@ -130,7 +130,7 @@ func (f *finder) searchBefore(ctx context.Context, open map[Kind]*Group, t *tabl
 		}
 		for i := range p.errors {
 			k := p.errors[i].kind
-			if t.groups[k] == nil && k.Message != "" {
+			if t.groups[k] == nil && k.hasMessage() {
 				k = k.family()
 			}
 			if g := open[k]; g != nil {
