@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/pasted"
 	"github.com/clewtrace/clew/frontend/tracediff"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -30,31 +31,31 @@ type compareAnswer struct {
 
 // compareRequest has A first, then B. Zero IDs were not given.
 type compareRequest struct {
-	traces [2]trace.ID
+	traces [2][]trace.ID // what each pasted text may name
 	spans  [2]trace.SpanID
 	ago    time.Duration
 	rows   int
 }
 
+func bareID(text string) string {
+	return strings.TrimPrefix(strings.ToLower(strings.Trim(text, " \t\r\n\"'`\ufeff\u00a0")), "0x")
+}
+
 func readCompareRequest(v url.Values) (r compareRequest, err error) {
-	read := func(name, what string, into []byte) error {
-		text := strings.TrimPrefix(strings.ToLower(strings.Trim(v.Get(name), " \t\r\n\"'`\ufeff")), "0x")
-		if text == "" && name != "a" {
-			return nil
-		}
-		id, err := trace.ParseID(text)
-		if err != nil || id.IsZero() || len(text) > 2*len(into) {
-			return frontend.BadParam(name, "%.40q: want the ID of a %s, 1 to %d hexadecimal digits", v.Get(name), what, 2*len(into))
-		}
-		copy(into, id[len(id)-len(into):])
-		return nil
-	}
 	for i, names := range [2][2]string{{"a", "span"}, {"b", "bSpan"}} {
-		if err = read(names[0], "trace", r.traces[i][:]); err != nil {
-			return r, err
+		text := v.Get(names[0])
+		if len(text) <= maxPastedBytes {
+			r.traces[i] = pasted.Read(text).Traces
 		}
-		if err = read(names[1], "span", r.spans[i][:]); err != nil {
-			return r, err
+		if r.traces[i] == nil && (i == 0 || bareID(text) != "") {
+			return r, frontend.BadParam(names[0], "%.40q: want the ID of a trace, 1 to 32 hexadecimal digits, or a header or log line that has one", text)
+		}
+		if text = bareID(v.Get(names[1])); text != "" {
+			id, err := trace.ParseID(text)
+			if err != nil || id.IsZero() || len(text) > 16 {
+				return r, frontend.BadParam(names[1], "%.40q: want the ID of a span, 1 to 16 hexadecimal digits", v.Get(names[1]))
+			}
+			r.spans[i] = trace.SpanID(id[8:])
 		}
 	}
 	r.rows = defaultDiffRows
@@ -78,7 +79,7 @@ func (a *api) compareTraces(r *http.Request, t tenant.ID) (answerer, error) {
 	if err != nil {
 		return nil, err
 	}
-	if req.traces[1].IsZero() {
+	if req.traces[1] == nil {
 		finder := tracediff.Finder{Querier: a.ql, Tenant: t, RestsOn: out.addCompleteness}
 		finder.MaxRange, finder.MaxResults = a.fe.SearchLimits(t)
 		if most := a.fe.MaxMetricsRange(t); most > 0 && (finder.MaxRange == 0 || most < finder.MaxRange) {
@@ -90,7 +91,7 @@ func (a *api) compareTraces(r *http.Request, t tenant.ID) (answerer, error) {
 		if out.Typical == nil {
 			return nil, notCompared("no other trace of that time has a call of this operation that did not fail: name a trace to compare with", &out.completeness)
 		}
-		req.traces[1], req.spans[1] = out.Typical.Trace, out.Typical.Span
+		req.traces[1], req.spans[1] = []trace.ID{out.Typical.Trace}, out.Typical.Span
 	}
 	second, err := a.treeOf(ctx, t, req.traces[1], req.spans[1], &out.answer)
 	if err != nil {
@@ -98,29 +99,37 @@ func (a *api) compareTraces(r *http.Request, t tenant.ID) (answerer, error) {
 	}
 	if !req.spans[0].IsZero() && req.spans[1].IsZero() {
 		if second = second.Like(first); second == nil {
-			return nil, notCompared(fmt.Sprintf("trace %s has no span of the operation of span %s: compare the whole traces", req.traces[1], req.spans[0]), &out.completeness)
+			return nil, notCompared(fmt.Sprintf("trace %s has no span of the operation of span %s: compare the whole traces", req.traces[1][0], req.spans[0]), &out.completeness)
 		}
 	}
 	out.Diff = tracediff.Compare(first, second, req.rows)
 	return out, nil
 }
 
-// treeOf reads a trace, and returns all of it or what is below a span.
-func (a *api) treeOf(ctx context.Context, t tenant.ID, id trace.ID, span trace.SpanID, out *answer) (*tracediff.Tree, error) {
-	found, c, err := a.q.Trace(ctx, t, id, storage.TimeRange{})
+// treeOf reads the first of some traces that is stored, and returns all of it or what is below a span.
+func (a *api) treeOf(ctx context.Context, t tenant.ID, ids []trace.ID, span trace.SpanID, out *answer) (*tracediff.Tree, error) {
+	var read answer
+	found, err := a.firstStored(ctx, t, ids, &read)
+	if err == nil && found == nil {
+		var recent listRequest
+		if recent, err = a.listRequest(nil, t); err == nil {
+			found, err = a.byLowerHalf(ctx, t, ids, recent.within, &read)
+		}
+	}
 	if err != nil {
 		return nil, err
 	}
+	c := read.completeness
 	out.addCompleteness(&c)
-	if found == nil || len(found.Spans) == 0 {
-		return nil, notCompared(fmt.Sprintf("no spans of trace %s are stored", id), &c)
+	if found == nil {
+		return nil, notCompared(fmt.Sprintf("no spans of trace %s are stored", ids[0]), &c)
 	}
 	tree := tracediff.NewTree(found)
 	if span.IsZero() {
 		return tree, nil
 	}
 	if tree = tree.Below(span); tree == nil {
-		return nil, notCompared(fmt.Sprintf("trace %s has no span %s", id, span), &c)
+		return nil, notCompared(fmt.Sprintf("trace %s has no span %s", found.ID, span), &c)
 	}
 	return tree, nil
 }

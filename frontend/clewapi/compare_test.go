@@ -1,6 +1,7 @@
 package clewapi
 
 import (
+	"math/big"
 	"net/url"
 	"strings"
 	"testing"
@@ -22,6 +23,8 @@ func TestCompareTraces(t *testing.T) {
 		want  string
 	}{
 		{"a=" + a + "&b=" + url.QueryEscape("\ufeff \"0X"+strings.ToUpper(a)+"\"\r\n"), 200, "They make the same calls."},
+		{"a=" + a + "&b=" + url.QueryEscape("INFO [cart,"+a+","+last+"] done"), 200, "They make the same calls."},
+		{"a=" + a + "&b=" + new(big.Int).SetBytes(shop.ID[:]).String(), 200, "They make the same calls."},
 		{"a=" + a + "&b=" + b, 200, "different operations"},
 		{"a=" + a + "&b=" + a + "&span=" + last, 200, `"whole":false`},
 		{"a=" + a + "&b=" + b + "&span=" + last, 404, "has no span of the operation"},

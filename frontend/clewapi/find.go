@@ -42,15 +42,11 @@ func (a *api) find(r *http.Request, t tenant.ID) (answerer, error) {
 		return nil, err
 	}
 	out := &findAnswer{traceList: traceList{Keys: []foundKey{}}, Value: read.Conditions[0].Value, Query: "{ " + read.Conditions[0].String() + " }"}
-	var named *trace.Trace
-	if !read.Trace.IsZero() {
-		var c storage.Completeness
-		if named, c, err = a.q.Trace(ctx, t, read.Trace, storage.TimeRange{}); err != nil {
-			return nil, err
-		}
-		out.addCompleteness(&c)
+	named, err := a.firstStored(ctx, t, read.Traces, &out.answer)
+	if err != nil {
+		return nil, err
 	}
-	for i := 0; i < len(read.Conditions) && len(out.Traces) == 0 && (named == nil || read.Short); i++ {
+	for i := 0; i < len(read.Conditions) && len(out.Traces) == 0 && (named == nil || read.Unsure); i++ {
 		h := &read.Conditions[i]
 		if err := a.listTraces(ctx, t, list, []string{h.String()}, &out.traceList); err != nil {
 			return nil, err
@@ -59,20 +55,24 @@ func (a *api) find(r *http.Request, t tenant.ID) (answerer, error) {
 			out.Value, out.Query = h.Value, "{ "+h.String()+" }"
 		}
 	}
+	if named == nil && len(out.Traces) == 0 {
+		if named, err = a.byLowerHalf(ctx, t, read.Traces, list.within, &out.answer); err != nil {
+			return nil, err
+		}
+	}
 	if named != nil {
-		out.putFirst(named, read.Span, list.limit)
+		out.putFirst(named, read.Spans, list.limit)
 	}
 	return out, nil
 }
 
 // putFirst adds the trace that the text names, with the span that it names if the trace has it.
-func (f *findAnswer) putFirst(t *trace.Trace, span trace.SpanID, limit int) {
+func (f *findAnswer) putFirst(t *trace.Trace, spans []trace.SpanID, limit int) {
 	sum := storage.Summarize(t)
 	first := listedTraceOf(&sum)
-	if i := slices.IndexFunc(t.Spans, func(s trace.Span) bool { return s.ID == span }); i >= 0 && !span.IsZero() {
-		s := &t.Spans[i]
-		first.Match = &listedSpan{SpanID: span.String(), Service: t.Service(s), Name: s.Name(), Start: listedTime(s.Start),
-			Duration: listedDuration(s.Start, s.End), Of: 1, Found: []foundValue{{"span:id", span.String()}}}
+	if s := firstSpan(t, spans); s != nil {
+		first.Match = &listedSpan{SpanID: s.ID.String(), Service: t.Service(s), Name: s.Name(), Start: listedTime(s.Start),
+			Duration: listedDuration(s.Start, s.End), Of: 1, Found: []foundValue{{"span:id", s.ID.String()}}}
 	}
 	if len(f.Traces) == 0 {
 		f.Value, f.Query = first.TraceID, `{ trace:id = "`+first.TraceID+`" }`

@@ -20,6 +20,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/trace"
 )
 
 // textsOfValue are the ways to write a value down, or its elements.
@@ -287,12 +288,17 @@ func TestFindTraces(t *testing.T) {
 	lab := ticketLab(t)
 	const id, short = "ab0000000000000000000000000000cd", "00000000000000000000000000004711"
 	for text, want := range map[string]string{
-		strings.ToUpper(id):                   "is " + id + ": " + id,
-		"00-" + id + "-0200000000000000-01":   "is " + id + ": " + id + " at 0200000000000000",
-		"00-" + id + "-0900000000000000-01":   "is " + id + ": " + id,
-		"0200000000000000":                    "is : " + id + " at 0200000000000000 span:id",
-		strings.Repeat("e", 32):               "is : " + id + " at 0100000000000000 span.request",
-		"4711":                                "is " + short + ": " + short + " " + id + " at 0100000000000000 span.order.id span.retries",
+		strings.ToUpper(id):                    "is " + id + ": " + id,
+		"00-" + id + "-0200000000000000-01":    "is " + id + ": " + id + " at 0200000000000000",
+		"00-" + id + "-0900000000000000-01":    "is " + id + ": " + id,
+		"0200000000000000":                     "is : " + id + " at 0200000000000000 span:id",
+		strings.Repeat("e", 32):                "is : " + id + " at 0100000000000000 span.request",
+		"4711":                                 "is " + short + ": " + short + " " + id + " at 0100000000000000 span.order.id span.retries",
+		"dd.trace_id=0000000018193":            "is " + short + ": " + short,
+		"ab000000-0000-0000-0000-0000000000cd": "is " + id + ": " + id,
+		id + "/144115188075855872;o=1":         "is " + id + ": " + id + " at 0200000000000000",
+		"144115188075855872":                   "is : " + id + " at 0200000000000000 span:id",
+		"trace_id=" + strings.Repeat("f", 32) + " linked_trace_id=" + id: "is " + id + ": " + id,
 		"retries=4711":                        "is : " + id + " at 0200000000000000 span.retries",
 		"order_id=4711":                       "is : " + id + " at 0100000000000000 span.order.id span.retries",
 		`nothing") || has("4711`:              "is :",
@@ -368,6 +374,22 @@ func TestHasCounted(t *testing.T) {
 		}
 		if got != want {
 			t.Errorf("%s: %v spans, want %v", text, got, want)
+		}
+	}
+}
+
+// TestFindByLowerHalf pastes what Datadog logs of a 128-bit ID: its lower half, in decimal.
+func TestFindByLowerHalf(t *testing.T) {
+	want := trace.ID{0: 0xab, 8: 0x11, 15: 0x22}
+	lab := newSearchLab(t, traceqltest.Set{{
+		{Trace: want, ID: [8]byte{1}, Start: traceqltest.Now, End: traceqltest.Now + 1},
+		{Trace: [16]byte{0: 0x11, 7: 0x22, 15: 1}, ID: [8]byte{2}, Start: traceqltest.Now + 1, End: traceqltest.Now + 2},
+	}}, func() bool { return true })
+	for api := range lab.apis {
+		for _, text := range []string{"dd.trace_id=1224979098644774946", "1224979098644774946", "X-B3-TraceId: 1100000000000022"} {
+			if a := lab.ask(api, "find", ticket(text), ""); a.TraceID != want.String() {
+				t.Errorf("%s, %s: %s", api, text, a.raw)
+			}
 		}
 	}
 }

@@ -1,12 +1,12 @@
-// Package pasted reads what somebody has copied out of a ticket, a log, a header or an address, and
-// says what it may stand for: a trace, a tag, a value.
+// Package pasted reads text that a user has copied from a ticket, a log, a header or a URL, and
+// says what it may stand for: a trace, a tag or a value.
 package pasted
 
 import (
-	"encoding/hex"
-	"net/url"
+	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 
@@ -16,34 +16,20 @@ import (
 
 // Readings are what a text may stand for.
 type Readings struct {
-	// Trace is the trace that it may name, and Span one of its spans. They are zero if it names none.
-	Trace trace.ID
-	Span  trace.SpanID
-	// Short: the ID has so few digits that it may be something else, even if there is such a trace.
-	Short bool
+	// Traces are the traces that it may name, the most likely first. Digits alone can be decimal
+	// or hexadecimal, and a log line can have several IDs: the trace that exists decides.
+	Traces []trace.ID
+	// Spans are the spans that it may name within such a trace.
+	Spans []trace.SpanID
+	// Unsure says that the text may be something else even if there is such a trace: the ID is
+	// short, or nothing in the text calls it a trace ID.
+	Unsure bool
 	// Conditions are what spans may have, the most likely first. There are none for an empty text.
 	Conditions []traceql.Has
 }
 
-// longID is from how many digits on it is no accident that a trace has them. Old clients leave out
-// zeros in front of their 16.
-const longID = 13
-
-var (
-	// traceForms have a trace ID in their first group, and maybe a span ID in the second.
-	traceForms = []*regexp.Regexp{
-		regexp.MustCompile(`^(?:0x)?([0-9a-f]{1,32})$`),
-		regexp.MustCompile(`\b([0-9a-f]{32}|[0-9a-f]{16})-([0-9a-f]{16})\b`),                // traceparent, b3
-		regexp.MustCompile(`\b([0-9a-f]{13,32}):([0-9a-f]{1,16}):[0-9a-f]+:[0-9a-f]+\b`),    // uber-trace-id
-		regexp.MustCompile(`\b1-([0-9a-f]{8}-[0-9a-f]{24})\b(?:;parent=([0-9a-f]{16})\b)?`), // X-Amzn-Trace-Id
-		regexp.MustCompile(`/traces?/([0-9a-f]{1,32})(?:[/?#]|$)`),                          // Clew, Jaeger, Zipkin
-		regexp.MustCompile(`trace[-_. ]?id["']?\s*[=:]\s*["']?([0-9a-f]{13,32})\b`),         // logs, parameters
-		regexp.MustCompile(`"query":\s*"\s*([0-9a-f]{13,32})\s*"`),                          // Grafana's Explore
-	}
-	spanForm = regexp.MustCompile(`(?:span(?:[-_. ]?id)?|uifind)["']?\s*[=:]\s*["']?([0-9a-f]{16})\b`)
-	// pair is key=value, key: value, or a member of an object in JSON.
-	pair = regexp.MustCompile(`(?s)^(?:"([^"]+)"\s*[=:]|([\pL_][\pL\pN_.\-/@ ]*?)\s*(?:=|:\s))\s*([^=].*)$`)
-)
+// pair is key=value, key: value, or a member of an object in JSON.
+var pair = regexp.MustCompile(`(?s)^(?:"([^"]+)"\s*[=:]|([\pL_][\pL\pN_.\-/@ ]*?)\s*(?:=|:[\s\x{a0}]))\s*([^=].*)$`)
 
 // Read says what a text may stand for.
 func Read(text string) Readings {
@@ -58,17 +44,18 @@ func Read(text string) Readings {
 		}
 	}
 	bare := unwrap(written)
-	id := r.readTrace(bare)
+	id := r.readIDs(bare)
 	m := pair.FindStringSubmatch(written)
 	if m == nil {
 		m = pair.FindStringSubmatch(bare)
 	}
 	if m == nil {
-		if !r.Short {
+		if !r.Unsure {
 			add(id)
 		}
 		add(bare)
 		add(written)
+		add(decimalSpan(bare))
 		return r
 	}
 	key, value := m[1]+m[2], unwrap(m[3])
@@ -76,36 +63,17 @@ func Read(text string) Readings {
 	add(id)
 	add(bare)
 	add(value) // logs and tickets have other words for a key than spans
+	add(decimalSpan(value))
 	return r
 }
 
-// readTrace sets Trace, Span and Short, and returns the digits of the ID.
-func (r *Readings) readTrace(text string) string {
-	if plain, err := url.QueryUnescape(text); err == nil {
-		text = plain
+// decimalSpan returns the span ID that a long decimal number may be, or nothing.
+func decimalSpan(text string) string {
+	n, err := strconv.ParseUint(text, 10, 64)
+	if err != nil || len(text) <= 16 {
+		return ""
 	}
-	text = strings.ToLower(text)
-	for _, form := range traceForms {
-		m := form.FindStringSubmatch(text)
-		if m == nil {
-			continue
-		}
-		digits := strings.ReplaceAll(m[1], "-", "")
-		fill(r.Trace[:], digits)
-		r.Short = len(digits) < longID
-		if len(m) > 2 {
-			fill(r.Span[:], m[2])
-		} else if m := spanForm.FindStringSubmatch(text); m != nil {
-			fill(r.Span[:], m[1])
-		}
-		return digits
-	}
-	return ""
-}
-
-// fill writes hexadecimal digits into an ID, with zeros in front.
-func fill(id []byte, digits string) {
-	_, _ = hex.Decode(id, []byte(strings.Repeat("0", 2*len(id)-len(digits))+digits)) // the forms take nothing else
+	return fmt.Sprintf("%016x", n)
 }
 
 // unseen is true of blanks, and of marks that take no room: those of byte order and of direction.

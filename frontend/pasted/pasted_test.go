@@ -1,9 +1,13 @@
 package pasted
 
 import (
+	"math/big"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/clewtrace/clew/storage/trace"
 )
 
 func TestValues(t *testing.T) {
@@ -40,14 +44,13 @@ func TestTraces(t *testing.T) {
 	zeros := func(s string, n int) string { return strings.Repeat("0", n-len(s)) + s }
 	panes := url.QueryEscape(`{"a":{"datasource":"P214B5B846CF3925F","queries":[{"refId":"A","queryType":"traceql","query":"` + id + `"}],"panelsState":{"trace":{"spanId":"` + span + `"}}}}`)
 	for text, want := range map[string][2]string{
-		id:                                     {id, ""},
-		" '" + strings.ToUpper(id) + "'\n":     {id, ""},
-		"0x" + id:                              {id, ""},
-		"c1e4":                                 {"c1e4", ""},
-		id + "0":                               {},
-		"ord-4711":                             {},
-		"123e4567-e89b-12d3-a456-426614174000": {},
-		"00-" + id + "-" + span + "-01":        {id, span},
+		id:                                 {id, ""},
+		" '" + strings.ToUpper(id) + "'\n": {id, ""},
+		"0x" + id:                          {id, ""},
+		"c1e4":                             {"c1e4", ""},
+		id + "0":                           {},
+		"ord-4711":                         {},
+		"00-" + id + "-" + span + "-01":    {id, span},
 		"Traceparent: 00-" + id + "-" + span + "-01":                         {id, span},
 		"b3: " + id[16:] + "-" + span + "-1":                                 {id[16:], span},
 		"uber-trace-id: " + id + "%3A" + span + "%3A0%3A1":                   {id, span},
@@ -61,8 +64,58 @@ func TestTraces(t *testing.T) {
 		`{"traceID": "` + id + `"}`:                                          {id, ""},
 	} {
 		r := Read(text)
-		if r.Trace.String() != zeros(want[0], 32) || r.Span.String() != zeros(want[1], 16) || r.Short != (want[0] == "c1e4") {
-			t.Errorf("%q names trace %s and span %s, short: %t; want %q", text, r.Trace, r.Span, r.Short, want)
+		first, span := append(r.Traces, trace.ID{})[0], append(r.Spans, trace.SpanID{})[0]
+		if first.String() != zeros(want[0], 32) || span.String() != zeros(want[1], 16) || r.Unsure != (want[0] == "c1e4") {
+			t.Errorf("%q names traces %s and spans %s, unsure: %t; want %q", text, r.Traces, r.Spans, r.Unsure, want)
 		}
+	}
+}
+
+// TestFormsOfLogsAndHeaders pastes each form in several ways. The trace must be the first reading.
+func TestFormsOfLogsAndHeaders(t *testing.T) {
+	const id, span, other = "5b8efff798038103d269b633813fc60c", "eee19b7ec3c1b174", "0af7651916cd43dd8448eb211c80319c"
+	decimal := func(digits string) string {
+		n, _ := new(big.Int).SetString(digits, 16)
+		return n.String()
+	}
+	fill := strings.NewReplacer("$T", id, "$S", span, "$O", other, "$L", id[16:], "$H", id[:16],
+		"$X", "1-"+id[:8]+"-"+id[8:], "$Y", "1-"+other[:8]+"-"+other[8:], "$U", "5b8efff7-9803-8103-d269-b633813fc60c",
+		"$D", decimal(id), "$d", decimal(id[16:]), "$s", decimal(span))
+	for _, form := range []string{
+		"X-Amzn-Trace-Id: Self=$Y;Root=$X;Sampled=1", "Sampled=1; Parent=$S; Self=$Y; Root=$X; Lineage=a87bd80c:1", "Self%3D$Y%3BRoot%3D$X", "$X", "XRAY TraceId: $X\tSegmentId: 1",
+		"X-Cloud-Trace-Context: $T/$s;o=1", "$T/$s", "X-Cloud-Trace-Context: $T", "projects/shop-1/traces/$T",
+		`{"insertId":"$O","logging.googleapis.com/trace":"projects/p/traces/$T","logging.googleapis.com/spanId":"$S"}`,
+		"2026-01-02 INFO [cart,$T,$S,true] 7 --- [exec-1] req $O", "[cart,$L,$S]", "[$T,$S]", "INFO [cart] [exec-1] [$T-$S] c.s.Api",
+		"$d", "$D", "-3284894120862038516", "dd.trace_id=$d dd.span_id=$s", `{"dd":{"trace_id":"$d","span_id":"$s"}}`, "trace_id=$D",
+		"x-datadog-trace-id: $d\nx-datadog-parent-id: $s\nx-datadog-tags: _dd.p.dm=-0,_dd.p.tid=$H",
+		"0x$T", `{"context": {"trace_id": "0x$T", "span_id": "0x$S"}}`, "$U", "{TraceId=$U}", "trace $U failed", "5b8efff7 98038103 d269b633 813fc60c", "5b8e:fff7:9803:8103:d269:b633:813f:c60c",
+		"X-B3-ParentSpanId: 0123456789abcdef\nX-B3-TraceId: $T\nX-B3-SpanId: $S", "b3: $T-$S-1-0123456789abcdef", "uber-trace-id: $L:$S:0:1", "sentry-trace: $T-$S",
+		`"traceId": "00-$T-$S-00"`, "Request-Id: |$T.$S.", `otelTraceID=$T otelSpanID=$S`, "TraceId:$T, SpanId:$S", "Trace ID: $T.", "'trace.id' => '$T'",
+		"request_id=$O parent_trace_id=$O trace_id=$T", `{"log":"{\"id\":\"$O\",\"traceId\":\"$T\"}"}`, "\x1b[36mtrace_id\x1b[0m=$T",
+		"please look at $T, thanks", id[:20] + "\r\n" + id[20:], "trace_id=" + id[:20] + "\n" + id[20:] + " ok",
+	} {
+		text := fill.Replace(form)
+		want := id
+		if (strings.Contains(form, "$L") || strings.Contains(form, "$d") || form[0] == '-') && !strings.Contains(form, "$H") {
+			want = strings.Repeat("0", 16) + id[16:]
+		}
+		for _, pasted := range []string{text, "\u00a0“" + text + "”\r\n", strings.ReplaceAll(text, " ", "\u00a0"), strings.ReplaceAll(strings.ToUpper(text), "M", "m")} {
+			r := Read(pasted)
+			at := slices.IndexFunc(r.Traces, func(id trace.ID) bool { return id.String() == want })
+			if at != 0 && (at < 0 || !strings.Contains(pasted, "\n") || strings.Contains(form, "$")) { // the part before a wrap is an ID too
+				t.Errorf("%q names %s, want %s", pasted, r.Traces, want)
+			}
+			if strings.Contains(strings.ToUpper(form), "$S") && form != "Request-Id: |$T.$S." && !slices.ContainsFunc(r.Spans, func(id trace.SpanID) bool { return id.String() == span }) {
+				t.Errorf("%q names the spans %s", pasted, r.Spans)
+			}
+		}
+	}
+	for _, text := range []string{"W47/95gDgQPSabYzgT/GDA==", `"traceId":"W47_95gDgQPSabYzgT_GDA=="`} {
+		if r := Read(text); len(r.Traces) != 1 || r.Traces[0].String() != id {
+			t.Errorf("%q names %s", text, r.Traces)
+		}
+	}
+	if r := Read(fill.Replace("Self=$Y")); r.Traces != nil {
+		t.Errorf("a load balancer's own ID is read as the trace %s", r.Traces)
 	}
 }
