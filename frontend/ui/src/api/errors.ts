@@ -17,6 +17,8 @@ export interface ErrorGroup {
   type?: string;
   message?: string;
   place?: { function?: string; file?: string };
+  /** The root cause of a wrapper exception; `more` counts the further ones of an aggregate. */
+  cause?: { type?: string; message?: string; more?: number };
   service?: string;
   operation?: string;
   mixed?: boolean;

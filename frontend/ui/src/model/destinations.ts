@@ -15,8 +15,9 @@ const mostServices = 7;
 export function destinations(typed: string, services: string[]): Destination[] {
   const text = typed.trim();
   if (!text) return [];
-  // A line of a log in JSON begins with a brace as well.
-  if (/^[(\s]*\{(?!\s*"[^"]*"\s*:)/.test(text)) return [{ kind: 'query', text, path: '/explore', query: { q: text } }];
+  // Log lines begin with a brace as well: JSON, a Python dict, or a map such as {traceId=…}.
+  const logged = /^\{\s*(["'][^"']*["']\s*:|(.*[\s,])?\w*trace[-_]?id\s*[=:])/i.test(text);
+  if (/^[(\s]*\{/.test(text) && !logged) return [{ kind: 'query', text, path: '/explore', query: { q: text } }];
   const lower = text.toLowerCase();
   const names = complete(services.map((value) => ({ value })), text).map((c) => c.value)
     .sort((a, b) => Number(b.toLowerCase() === lower) - Number(a.toLowerCase() === lower)).slice(0, mostServices);

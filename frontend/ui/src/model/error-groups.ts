@@ -10,10 +10,16 @@ export const titleOf = (g: ErrorGroup): string => g.type || (g.exception ? 'Exce
 
 export const placeOf = ({ place }: ErrorGroup): string => [place?.function, place?.file].filter(Boolean).join(' in ');
 
+/** The root cause in words, or nothing. */
+export function causeOf({ cause }: ErrorGroup): string {
+  const text = [cause?.type, cause?.message].filter(Boolean).join(': ');
+  return text && `Caused by ${text}${cause?.more ? ` and ${cause.more} more` : ''}`;
+}
+
 /** Whether each word of a filter is somewhere in the group. */
 export function fits(g: ErrorGroup, filter: string): boolean {
   const shares = [...g.operations, ...g.versions].map((s) => `${s.service} ${s.name ?? ''}`);
-  const text = [titleOf(g), g.message, g.example.message, placeOf(g), ...shares].join(' ').toLowerCase();
+  const text = [titleOf(g), g.message, g.example.message, causeOf(g), placeOf(g), ...shares].join(' ').toLowerCase();
   return filter.toLowerCase().split(/[\s"“”]+/).every((word) => text.includes(word));
 }
 

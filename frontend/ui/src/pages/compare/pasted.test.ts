@@ -7,5 +7,6 @@ test('a trace is found in what people paste', () => {
   for (const text of [
     id, `\ufeff "${id.toUpperCase()}",\r\n`, `traceparent: 00-${id}-00f067aa0ba902b7-01`, `<https://example.com/clew/trace/${id}?span=1>`, '4bf92f35-77b3-4da6-a3ce-929d0e0e4736',
   ]) assert.equal(pastedTrace(text), id, text);
+  for (const text of ['11803532876627986230', `INFO [cart,${id},00f067aa0ba902b7]`, `Root=1-${id.slice(0, 8)}-${id.slice(8)}`]) assert.equal(pastedTrace(text), text);
   for (const text of ['', 'checkout', id + '0', `/trace/${id}0`]) assert.equal(pastedTrace(text), null, text);
 });

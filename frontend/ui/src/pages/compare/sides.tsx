@@ -56,7 +56,7 @@ function Card({ letter, id, side, longest, typical, empty, choose }: CardProps) 
         {text !== id && <button type="submit" class="button primary">Compare</button>}
         {text === id && typical && <span class="compare-tag">typical</span>}
       </form>
-      {wrong && <p class="bad" id={errorId} role="alert">A trace ID has 1 to 32 hexadecimal digits.</p>}
+      {wrong && <p class="bad" id={errorId} role="alert">A trace ID has 1 to 32 hexadecimal digits. A header or a log line that has one works too.</p>}
       {side && (
         <>
           <p class="compare-root">

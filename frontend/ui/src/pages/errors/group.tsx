@@ -8,7 +8,7 @@ import { ServiceName } from '../../components/service-name';
 import { TimeChart } from '../../components/time-chart';
 import { pause, useGradual } from '../../components/use-gradual';
 import { useTitle } from '../../components/use-title';
-import { countedPoints, gap, historyOf, peersOf, placeOf, titleOf } from '../../model/error-groups';
+import { causeOf, countedPoints, gap, historyOf, peersOf, placeOf, titleOf } from '../../model/error-groups';
 import { clockTime } from '../../model/figures';
 import { formatDuration, groupDigits, plural } from '../../model/format';
 import { Gapped, GroupMessage, StateBadge } from './parts';
@@ -29,6 +29,7 @@ export function GroupView({ group: g, all, range }: { group: ErrorGroup; all: Er
         <div>
           <h1 ref={head} tabIndex={-1}><StateBadge state={g.state} /> <Gapped text={titleOf(g)} /></h1>
           <p class="error-message"><GroupMessage group={g} /></p>
+          {causeOf(g) && <p class="error-message"><Gapped text={causeOf(g)} /></p>}
           {g.place && <p class="quiet"><code><Gapped text={placeOf(g)} /></code></p>}
         </div>
         <div class="error-actions">

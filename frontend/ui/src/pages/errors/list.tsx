@@ -8,7 +8,7 @@ import { ServiceName } from '../../components/service-name';
 import { Sparkline } from '../../components/sparkline';
 import { useGradual } from '../../components/use-gradual';
 import { useTitle } from '../../components/use-title';
-import { countedPoints, fits, historyOf, placeOf, titleOf } from '../../model/error-groups';
+import { causeOf, countedPoints, fits, historyOf, placeOf, titleOf } from '../../model/error-groups';
 import { clockTime } from '../../model/figures';
 import { groupDigits, plural } from '../../model/format';
 import { rangeWords } from '../../model/time-range';
@@ -95,6 +95,7 @@ function Row({ group: g, all, marks }: { group: ErrorGroup; all: ErrorGroups; ma
         <a class="errors-what" href={groupHref(g.id)}>
           <StateBadge state={g.state} /> <strong><Gapped text={titleOf(g)} /></strong> <GroupMessage group={g} />
         </a>
+        {causeOf(g) && <div class="errors-what"><Gapped text={causeOf(g)} /></div>}
         <div class="errors-below">
           <bdi class="narrow">{main}{more(g.services, 1)} · </bdi>
           {g.place ? <code><Gapped text={placeOf(g)} /></code> : <bdi>{g.operations[0].name}{more(g.operations, 1)}</bdi>}
