@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"regexp"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -48,24 +49,45 @@ func newClient(t Target, o *Options) (*client, error) {
 	}}, nil
 }
 
-// answerError is an answer that says that not all samples were written.
-type answerError struct {
+// responseError is a response that says that not everything was written.
+type responseError struct {
 	status     int
 	text       string
-	written    int // samples; -1 if it does not say
+	written    int  // samples; -1 if the response does not say
+	accepted   bool // the request succeeded, except for some samples or exemplars
 	retryAfter time.Duration
 }
 
-func (e *answerError) Error() string {
-	return strings.TrimSpace(fmt.Sprintf("the receiver answers %d %s: %s", e.status, http.StatusText(e.status), e.text))
+func (e *responseError) Error() string {
+	return strings.TrimSpace(fmt.Sprintf("the receiver answered %d %s: %s", e.status, http.StatusText(e.status), e.text))
 }
 
-// final reports whether the protocol forbids to send the request again.
-func (e *answerError) final() bool { return e.status < 500 && e.status != http.StatusTooManyRequests }
+// StatusCode is for loglimit.Streak.
+func (e *responseError) StatusCode() int { return e.status }
 
-// ofSamples reports whether the receiver has looked at the samples, and not just at the request.
-func (e *answerError) ofSamples() bool {
-	return e.status == http.StatusBadRequest || e.status == http.StatusConflict || e.status == http.StatusUnprocessableEntity
+// final reports whether the protocol forbids a retry.
+func (e *responseError) final() bool { return e.status < 500 && e.status != http.StatusTooManyRequests }
+
+// aboutSamples reports whether the receiver rejected the samples, and not the request as such.
+func (e *responseError) aboutSamples() bool {
+	return !e.accepted && (e.status == http.StatusBadRequest || e.status == http.StatusConflict || e.status == http.StatusUnprocessableEntity)
+}
+
+// The protocol has no error codes. These are the texts of Prometheus's TSDB, which Thanos and Cortex pass
+// on, and Mimir's error IDs.
+var (
+	outOfOrderText = regexp.MustCompile(`out of order sample|sample-out-of-order`)
+	wrongTimeText  = regexp.MustCompile(`duplicate sample|out of bounds|too old sample|sample-duplicate-timestamp|timestamp-too-old`)
+)
+
+// outOfOrder reports whether the receiver has a newer sample of some series.
+func (e *responseError) outOfOrder() bool {
+	return e.aboutSamples() && outOfOrderText.MatchString(e.text)
+}
+
+// aboutTime reports whether the receiver rejected some sample for its timestamp.
+func (e *responseError) aboutTime() bool {
+	return e.outOfOrder() || e.aboutSamples() && wrongTimeText.MatchString(e.text)
 }
 
 // write makes one attempt to have samples of a tenant written.
@@ -74,7 +96,7 @@ func (c *client) write(ctx context.Context, id tenant.ID, samples []sample) erro
 		return c.post(ctx, 1, id, samples)
 	}
 	err := c.post(ctx, 2, id, samples)
-	var answer *answerError
+	var answer *responseError
 	if c.Version == 2 || !errors.As(err, &answer) {
 		return err
 	}
@@ -113,20 +135,24 @@ func (c *client) post(ctx context.Context, version int, id tenant.ID, samples []
 	}
 	defer resp.Body.Close()
 	text, _ := io.ReadAll(io.LimitReader(resp.Body, 512)) // the status is what counts
-	answer := &answerError{status: resp.StatusCode, text: string(text), written: -1, retryAfter: retryAfter(resp.Header.Get("Retry-After"))}
+	answer := &responseError{status: resp.StatusCode, text: string(text), written: -1, retryAfter: retryAfter(resp.Header.Get("Retry-After"))}
 	if n, err := strconv.Atoi(resp.Header.Get(writtenHeader)); err == nil && version == 2 {
 		answer.written = min(max(n, 0), len(samples))
 	}
 	switch class := resp.StatusCode / 100; {
 	case class == 2 && version == 2 && answer.written < 0:
-		// To a receiver of version 1 the message is an empty one.
-		answer.status, answer.text = http.StatusUnsupportedMediaType, "or so it has to be taken: it does not say what it has written. Set version: 1"
-	case class == 2 && (version == 1 || answer.written > 0), answer.final() && answer.written == len(samples): // but for an exemplar
+		// A version 1 receiver reads the message as an empty one.
+		answer.status, answer.text = http.StatusUnsupportedMediaType, "assumed, because the response does not say what was written: set version: 1"
+	case class == 2 && (version == 1 || answer.written == len(samples)):
 		return nil
+	case class == 2 && answer.written > 0:
+		answer.accepted, answer.text = true, "it wrote only some of the samples"
 	case class == 2:
-		answer.text = "it says that it has written no sample"
+		answer.text = "it wrote no sample"
+	case answer.final() && answer.written == len(samples): // it rejected an exemplar
+		answer.accepted = true
 	case class == 3:
-		answer.text = fmt.Sprintf("redirects are not followed; it names %.200q", resp.Header.Get("Location"))
+		answer.text = fmt.Sprintf("redirects are not followed; the location is %.200q", resp.Header.Get("Location"))
 	}
 	return answer
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -170,6 +171,32 @@ func (c *counter) advance(ctx context.Context, to minutes.Minute, impatient bool
 	return gap, nil
 }
 
+// skipIfUnchanged moves the ledger on to a minute if one cheap query shows that no span has arrived, in any
+// tier. The query uses the cached manifest, so it sends no request to the store. Its result is only compared
+// and never counted: a querier with an older manifest could make counted spans seem to come and go.
+func (c *counter) skipIfUnchanged(ctx context.Context, to minutes.Minute) bool {
+	from, to := c.edges[tiers], max(to, c.edges[0])
+	if from < to {
+		spans, gap, err := c.countSpans(blocklist.WithMaxAge(ctx, 2*recountInterval), from, to)
+		if err != nil || gap != nil || spans != c.spans(lastMinute)+c.spans(hours)+c.spans(days) {
+			return false
+		}
+	}
+	if to > c.edges[0] {
+		c.extend(to)
+	}
+	return true
+}
+
+// countSpans returns the number of spans in some minutes.
+func (c *counter) countSpans(ctx context.Context, from, to minutes.Minute) (spans float64, gap, err error) {
+	a, gap, err := c.ask(ctx, &minutes.Request{Subject: minutes.Operations, From: from, To: to, Step: uint32(to - from)})
+	for i := 0; err == nil && i < len(a.Series); i++ {
+		spans += float64(a.Series[i].Total().Calls)
+	}
+	return spans, gap, err
+}
+
 // review counts what has changed in an older tier. The number of its spans, which is cheap to have,
 // tells whether anything has. Edges also change by spans of other minutes: thorough reads them anyway.
 func (c *counter) review(ctx context.Context, tier int, thorough bool) error {
@@ -177,13 +204,9 @@ func (c *counter) review(ctx context.Context, tier int, thorough bool) error {
 	if from == to {
 		return nil
 	}
-	a, gap, err := c.ask(ctx, &minutes.Request{Subject: minutes.Operations, From: from, To: to, Step: uint32(to - from)})
+	spans, gap, err := c.countSpans(ctx, from, to)
 	if err != nil && !isRefusal(err) {
 		return err
-	}
-	var spans float64
-	for i := 0; err == nil && i < len(a.Series); i++ {
-		spans += float64(a.Series[i].Total().Calls)
 	}
 	changed := err != nil || spans != c.spans(tier) || thorough && slices.ContainsFunc(c.entries, func(e *entry) bool { return e.inherits&(1<<tier) != 0 })
 	if !changed && !thorough {

@@ -10,20 +10,21 @@ import (
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/storage/failpoint"
+	"github.com/clewtrace/clew/storage/loglimit"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
 const (
-	// headStart is how long before their first round the counters of a tenant begin. A new tenant is
-	// found when its first block is stored, and must not lose what came before.
-	headStart = 30 * time.Minute
-	// idleAfter is how long series without calls get samples. With the next call they go on where they were.
+	// idleAfter is how long a series without calls gets samples. With the next call it continues from its
+	// last value.
 	idleAfter = time.Hour
-	// fresh is the age up to which no receiver refuses a sample for it, and exemplars are looked for.
-	fresh = 10 * time.Minute
+	// freshFor is the age up to which no receiver rejects a sample as too old. Older rounds get no exemplars.
+	freshFor = 10 * time.Minute
+	// recountInterval is how often all tiers are counted again, also for an idle tenant.
+	recountInterval = time.Hour
 )
 
-// feed is the remote write of one tenant to one target, while this process does it.
+// feed is the remote write of one tenant to one target, while this process owns the tenant.
 type feed struct {
 	counter
 	w      *Writer
@@ -34,60 +35,53 @@ type feed struct {
 	batch  batch
 
 	rounds      int
-	unsaved     bool // the store has an earlier time than the ledger
+	recounted   time.Time // when all tiers were last counted
+	wasIdle     bool      // idle() in the last round
 	overflowing bool
 
-	uncounted, late, unshown, unstored errorStreak
+	// Sample times, in milliseconds.
+	savedAt        int64 // of the stored state
+	sentAt         int64 // of the last finished round
+	inheritedUntil int64 // an earlier feed may have sent samples up to here
+	savedIdle      bool  // idle() of the stored state
+	markedKey      string
+	markedAt       int64 // of the watermark
+
+	countErrors, lateErrors, exemplarErrors, saveErrors loglimit.Streak
 }
 
 // work is duty.Duty.Work.
 func (d *destination) work(ctx context.Context, id tenant.ID, state *duty.State) error {
 	log := d.w.o.Logger.With("target", d.name, "tenant", id)
 	f := &feed{counter: counter{source: d.w.o.Source, tenant: id}, w: d.w, to: d, state: state, sender: d.newSender(id, log), log: log,
-		uncounted: errorStreak{log: log, begins: "remote write cannot count all spans; samples wait", ends: "remote write counts all spans again"},
-		late:      errorStreak{log: log, begins: "remote write cannot count all late spans; it is tried again", ends: "remote write counts late spans again", recoverAfter: time.Hour},
-		unshown:   errorStreak{log: log, begins: "remote write finds no exemplars; samples go without", ends: "remote write finds exemplars again"},
-		unstored:  errorStreak{log: log, begins: "remote write cannot save its counters; samples wait", ends: "remote write saves its counters again"},
+		countErrors:    warnings(log, "remote write cannot count all spans; samples are delayed", "remote write counts all spans again", 0),
+		lateErrors:     warnings(log, "remote write cannot count all late spans; retrying", "remote write counts late spans again", time.Hour),
+		exemplarErrors: warnings(log, "remote write cannot find exemplars; samples are sent without them", "remote write finds exemplars again", 0),
+		saveErrors:     warnings(log, "remote write cannot save its counters; samples are delayed", "remote write saves its counters again", 0),
 	}
 	defer d.w.m.forget(d.name, id)
-	if err := f.load(ctx); err != nil {
-		return err
-	}
-	// Whoever saved these may have died before sending them. To get them twice does no harm.
-	f.report()
-	err := f.sendValues(ctx, nil)
-	for err == nil {
+	err := f.resume(ctx)
+	for {
+		if errors.Is(err, errReceiverAhead) {
+			err = f.reset(ctx, time.Now(), err)
+		}
+		if err != nil {
+			break
+		}
+		f.sentAt = f.at
 		f.report()
 		var at time.Time
 		if at, err = f.waitForRound(ctx); err == nil {
 			err = f.round(ctx, at)
 		}
 	}
+	if errors.Is(err, duty.ErrTakenOver) && f.savedAt > 0 {
+		f.leaveProgress()
+	}
 	return err
 }
 
-func (f *feed) load(ctx context.Context) error {
-	data, version, err := f.state.Load(ctx, stateVersion)
-	if err == nil && version > 0 {
-		if f.ledger, err = decodeLedger(data); err == nil {
-			return nil
-		}
-	}
-	begin := time.Now().Add(-f.w.cfg.Delay)
-	switch {
-	case err == nil:
-		begin = begin.Add(-headStart)
-	case errors.Is(err, duty.ErrDamaged), errors.Is(err, errState):
-		f.log.Error("the counters of remote write are lost, and begin at 0 again", "err", err)
-		begin = begin.Add(time.Minute) // behind all samples that were sent
-	default:
-		return err
-	}
-	f.ledger = newLedger(minutes.Of(begin))
-	return f.save(ctx)
-}
-
-// waitForRound returns the time of the next samples, when it has come: a minute on while there is a backlog.
+// waitForRound waits until the next samples are due and returns their time. A backlog advances by minutes.
 func (f *feed) waitForRound(ctx context.Context) (time.Time, error) {
 	cfg, last := &f.w.cfg, time.UnixMilli(f.at)
 	for {
@@ -104,11 +98,11 @@ func (f *feed) waitForRound(ctx context.Context) (time.Time, error) {
 
 // round counts the spans of the minutes before a time, saves the counters, and sends them.
 func (f *feed) round(ctx context.Context, at time.Time) error {
-	shown, err := f.count(ctx, at)
+	counted, err := f.count(ctx, at)
 	if err != nil {
 		return err
 	}
-	if err := f.wake(ctx); err != nil {
+	if err := f.activate(ctx); err != nil {
 		return err
 	}
 	before, sending := f.at, false
@@ -127,116 +121,142 @@ func (f *feed) round(ctx context.Context, at time.Time) error {
 		}
 	}
 	f.forget()
-	f.at, f.unsaved = at.UnixMilli(), true
+	f.at, f.wasIdle = at.UnixMilli(), f.idle()
 	if !sending {
-		return nil // an idle tenant costs no writes
+		return nil
 	}
-	if err := f.save(ctx); err != nil {
-		return err
+	// Repeating the saved values needs no save. The conditional write also stops a process that has lost the
+	// tenant, so it is skipped only if the spans show that another owner cannot have higher values.
+	if !counted.unchanged || !f.savedIdle || !f.wasIdle || len(ended) > 0 {
+		if err := f.save(ctx); err != nil {
+			return err
+		}
+		failpoint.Reach("remote-write-saved")
 	}
-	failpoint.Reach("remote-write-saved")
-	// The marker leaves the time of this round free for a sample with which the series wakes in the next.
+	// The marker leaves this round's time free for the sample with which a series may resume in the next.
 	if err := f.sendAll(ctx, ended, before+1, nil, true, func([]*entry, bool) {}); err != nil {
 		return err
 	}
-	return f.sendValues(ctx, shown)
+	return f.sendValues(ctx, counted.exemplars)
 }
 
-// count tries until the minutes before a time are counted, and returns exemplars of the last one.
-func (f *feed) count(ctx context.Context, at time.Time) (shown map[*entry]*exemplar, err error) {
+// idle reports whether the receiver has had the current value of every active series for a minute. A state
+// of which that is true tells the next owner that more samples may have followed without a save.
+func (f *feed) idle() bool {
+	return !slices.ContainsFunc(f.entries, func(e *entry) bool { return e.active && time.Duration(e.idleSamples)*f.w.cfg.Interval < time.Minute })
+}
+
+// countResult is what a round has found besides the counts.
+type countResult struct {
+	exemplars map[*entry]*exemplar // of the last minute
+	unchanged bool                 // no span has arrived, in any tier
+}
+
+// count retries until the minutes before a time are counted.
+func (f *feed) count(ctx context.Context, at time.Time) (countResult, error) {
 	for pause := firstRetry; ; pause = min(2*pause, lastRetry) {
 		select {
 		case f.w.counting <- struct{}{}:
 		case <-ctx.Done():
-			return nil, ctx.Err()
+			return countResult{}, ctx.Err()
 		}
-		shown, err = f.countOnce(ctx, at)
+		out, err := f.countOnce(ctx, at)
 		<-f.w.counting
 		if err == nil {
-			return shown, nil
+			return out, nil
 		}
 		if err := sleep(ctx, pause); err != nil {
-			return nil, err
+			return out, err
 		}
 	}
 }
 
-func (f *feed) countOnce(ctx context.Context, at time.Time) (shown map[*entry]*exemplar, err error) {
-	note := func(t *errorStreak, step string, err error) {
+func (f *feed) countOnce(ctx context.Context, at time.Time) (out countResult, err error) {
+	note := func(s *loglimit.Streak, step string, err error) {
 		if ctx.Err() != nil {
 			return
 		}
-		if t.note(err); err != nil {
+		if s.Note(err); err != nil {
 			f.w.m.failed.WithLabelValues(f.to.name, string(f.tenant), step).Inc()
 		}
 	}
 	target, metrics := f.to.client.Load(), f.w.o.Limits(f.tenant).Metrics
 	f.maxSeries = target.MaxSeries
 	if fields, names := metrics.Dimensions(); f.useAttributes(metrics.Attributes, fields, names) && len(f.entries) > 0 {
-		f.log.Info("operations have other labels from now on", "attributes", metrics.Attributes)
+		f.log.Info("the labels of span metrics have changed", "attributes", metrics.Attributes)
 	}
 	last, to := f.edges[0], minutes.Of(at)
-	impatient := !f.uncounted.since.IsZero() && time.Since(f.uncounted.since) >= f.w.cfg.MaxWait
-	gap, err := f.advance(ctx, to, impatient)
-	if err != nil {
-		note(&f.uncounted, "count", err)
-		return nil, err
+	if time.Since(f.recounted) >= recountInterval-f.w.cfg.Interval/2 {
+		f.rounds = 0
+	} else if f.wasIdle && f.skipIfUnchanged(ctx, to) {
+		note(&f.countErrors, "count", nil)
+		f.rounds++
+		return countResult{unchanged: true}, nil
 	}
-	note(&f.uncounted, "count", gap)
-	note(&f.late, "late", f.lookBack(ctx, f.rounds, f.w.latenessOf(f.tenant)))
+	failingSince := f.countErrors.Since()
+	gap, err := f.advance(ctx, to, !failingSince.IsZero() && time.Since(failingSince) >= f.w.cfg.MaxWait)
+	if err != nil {
+		note(&f.countErrors, "count", err)
+		return out, err
+	}
+	note(&f.countErrors, "count", gap)
+	if f.rounds%agingStep == 0 {
+		f.recounted = time.Now()
+	}
+	note(&f.lateErrors, "late", f.lookBack(ctx, f.rounds, f.w.latenessOf(f.tenant)))
 	f.rounds++
 	if wanted := target.Exemplars == nil || *target.Exemplars; wanted && to > last && f.spans(lastMinute) > 0 && f.isFresh(at.UnixMilli()) {
-		shown, err = f.exemplars(ctx, to-1)
-		note(&f.unshown, "exemplars", err)
+		out.exemplars, err = f.exemplars(ctx, to-1)
+		note(&f.exemplarErrors, "exemplars", err)
 	}
-	return shown, nil
+	return out, nil
 }
 
-func (f *feed) isFresh(at int64) bool { return time.Since(time.UnixMilli(at)) < f.w.cfg.Delay+fresh }
+func (f *feed) isFresh(at int64) bool { return time.Since(time.UnixMilli(at)) < f.w.cfg.Delay+freshFor }
 
-// wake sends a first sample of the series that have calls and get none: with the value before these
-// calls, 0 for a new one, or increase() would miss them. It has the time of the last saved round, in which
-// the series had none. So it cannot contradict what another owner sends, and needs no saving itself.
-func (f *feed) wake(ctx context.Context) error {
-	var waking []*entry
+// activate sends a first sample for each inactive series that has new calls. It has the value from before
+// these calls, 0 for a new series, because increase() would miss them otherwise. Its time is that of the last
+// saved round, in which the series had no sample, so it cannot contradict what another owner sends.
+func (f *feed) activate(ctx context.Context) error {
+	var starting []*entry
 	for _, e := range f.entries {
 		if !e.active && e.total.exceeds(e.sent) {
-			if waking = append(waking, e); e.sent[atCalls] == 0 {
+			if starting = append(starting, e); e.sent[atCalls] == 0 {
 				e.created = f.at
 			}
 		}
 	}
-	if len(waking) > 0 && f.unsaved {
+	if len(starting) > 0 && f.savedAt != f.at {
 		if err := f.save(ctx); err != nil {
 			return err
 		}
 	}
-	return f.sendAll(ctx, waking, f.at, nil, false, func(part []*entry, taken bool) {
+	return f.sendAll(ctx, starting, f.at, nil, false, func(part []*entry, accepted bool) {
 		for _, e := range part {
-			e.active = taken
+			e.active = accepted
 		}
 	})
 }
 
-func (f *feed) sendValues(ctx context.Context, shown map[*entry]*exemplar) error {
+func (f *feed) sendValues(ctx context.Context, exemplars map[*entry]*exemplar) error {
 	active := slices.DeleteFunc(slices.Clone(f.entries), func(e *entry) bool { return !e.active })
-	return f.sendAll(ctx, active, f.at, shown, false, func(part []*entry, taken bool) {
+	return f.sendAll(ctx, active, f.at, exemplars, false, func(part []*entry, accepted bool) {
 		for _, e := range part {
-			if e.idleSamples++; !taken {
+			if e.idleSamples++; !accepted {
 				e.idleSamples = 0
 			}
 		}
 	})
 }
 
-// sendAll sends what some entries have as sent, or stale markers, and tells done of each request. Samples
-// count as taken unless a later one may fare better: not if the receiver has something against a series.
-func (f *feed) sendAll(ctx context.Context, entries []*entry, at int64, shown map[*entry]*exemplar, stale bool, done func(part []*entry, taken bool)) error {
+// sendAll sends the sent values of some entries, or stale markers, and calls done after each request.
+// Rejected samples count as accepted if later ones would be rejected too, as when a label is invalid.
+func (f *feed) sendAll(ctx context.Context, entries []*entry, at int64, exemplars map[*entry]*exemplar, stale bool, done func(part []*entry, accepted bool)) error {
 	for len(entries) > 0 {
 		f.batch.reset()
 		n := 0
 		for ; n < len(entries) && len(f.batch.samples)+seriesOf(entries[n].subject) <= maxSamples; n++ {
-			f.batch.add(entries[n], at, shown[entries[n]])
+			f.batch.add(entries[n], at, exemplars[entries[n]])
 		}
 		for i := 0; stale && i < len(f.batch.samples); i++ {
 			f.batch.samples[i].value = staleMarker
@@ -245,22 +265,34 @@ func (f *feed) sendAll(ctx context.Context, entries []*entry, at int64, shown ma
 		if err != nil {
 			return err
 		}
-		done(entries[:n], refusal == nil || refusal.ofSamples() && f.isFresh(at))
+		if refusal != nil && refusal.outOfOrder() && at <= f.inheritedUntil {
+			return errReceiverAhead
+		}
+		f.sender.account(len(f.batch.samples), refusal)
+		done(entries[:n], refusal == nil || refusal.accepted || refusal.aboutSamples() && f.isFresh(at))
 		entries = entries[n:]
 	}
 	return nil
 }
 
-// save tries until the ledger is in the store, or cannot be this process's any more.
+// save stores the ledger, and then the watermark if that is due.
 func (f *feed) save(ctx context.Context) error {
 	data := f.encode()
+	if err := f.retryStore(ctx, func() error { return f.state.Save(ctx, stateVersion, data) }); err != nil {
+		return err
+	}
+	f.savedAt, f.savedIdle = f.at, f.idle()
+	return f.writeWatermark(ctx, false)
+}
+
+// retryStore retries a write until it succeeds or cannot succeed.
+func (f *feed) retryStore(ctx context.Context, write func() error) error {
 	for pause := firstRetry; ; pause = min(2*pause, lastRetry) {
-		err := f.state.Save(ctx, stateVersion, data)
+		err := write()
 		if ctx.Err() != nil || errors.Is(err, duty.ErrTakenOver) || errors.Is(err, duty.ErrTooLarge) {
 			return errors.Join(err, ctx.Err())
 		}
-		if f.unstored.note(err); err == nil {
-			f.unsaved = false
+		if f.saveErrors.Note(err); err == nil {
 			return nil
 		}
 		f.w.m.failed.WithLabelValues(f.to.name, string(f.tenant), "save").Inc()
@@ -270,7 +302,7 @@ func (f *feed) save(ctx context.Context) error {
 	}
 }
 
-// report shows how far the feed is.
+// report updates the gauges, and warns when calls begin to overflow.
 func (f *feed) report() {
 	m, name, id := f.w.m, f.to.name, string(f.tenant)
 	var calls float64
@@ -283,7 +315,7 @@ func (f *feed) report() {
 	m.series.WithLabelValues(name, id).Set(float64(f.series))
 	m.overflow.WithLabelValues(name, id).Set(calls)
 	if calls > 0 && !f.overflowing {
-		f.log.Warn(`some calls have no series of their own, and count in those with metric_overflow="true": raise max_series, or have fewer and shorter names and attributes`, "series", f.series, "max_series", f.maxSeries)
+		f.log.Warn(`too many series; some calls are counted in the series with metric_overflow="true": raise max_series, or use fewer and shorter span names and attributes`, "series", f.series, "max_series", f.maxSeries)
 	}
 	f.overflowing = calls > 0 || f.overflowing && (f.overflow(minutes.Operations) != nil || f.overflow(minutes.Edges) != nil)
 }

@@ -17,7 +17,6 @@ import (
 
 	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/storage/limits"
-	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/testseed"
 )
 
@@ -135,8 +134,8 @@ func TestReceiverAway(t *testing.T) {
 				traffic(2, 2)
 				time.Sleep(time.Minute)
 				w.exact(false)
-				w.wantLogged(2, "takes nothing")
-				w.wantLogged(1, "is back")
+				w.wantLogged(2, "is unavailable")
+				w.wantLogged(1, "is available again")
 				// What the receiver can still take has each minute as it was.
 				points := w.to.find(calls, `"always"`)[0].points
 				if len(points) < min(gone, 58)+7 || gone < 60 && w.to.refused > 0 {
@@ -209,7 +208,7 @@ func TestSpansADayLate(t *testing.T) {
 		w.start(nil)
 		began := time.Now()
 		time.Sleep(25 * time.Hour)
-		w.add(span("late", began), span("before all", began.Add(-headStart-2*time.Minute)))
+		w.add(span("late", began), span("before all", began.Add(-backfill-2*time.Minute)))
 		time.Sleep(settling)
 		w.wantIncrease(1, calls)
 	})
@@ -334,24 +333,5 @@ func TestOtherAttributes(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		w.wantIncrease(20, calls)
 		w.wantIncrease(11, calls, `http_route="/a"`)
-	})
-}
-
-func TestDamagedState(t *testing.T) {
-	inBubble(t, "", func(w *world) {
-		p := w.start(nil)
-		w.add(span("op", time.Now()), span("op", time.Now()))
-		time.Sleep(3 * time.Minute)
-		p.kill()
-		must(t, w.store.Put(t.Context(), string(tenant.Single)+"/state/remote_write.main", []byte("?")))
-		w.start(nil)
-		time.Sleep(time.Minute)
-		w.add(span("op", time.Now()))
-		time.Sleep(3 * time.Minute)
-		points := w.to.find(calls)[0].points
-		if last := points[len(points)-1]; last.value != 1 || w.to.refused > 0 {
-			t.Errorf("samples are %v, and %d were refused", points, w.to.refused)
-		}
-		w.wantLogged(1, "begin at 0 again")
 	})
 }

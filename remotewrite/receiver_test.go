@@ -1,6 +1,7 @@
 package remotewrite
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -17,6 +18,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/prompb"
 	writev2 "github.com/prometheus/prometheus/prompb/io/prometheus/write/v2"
+	"github.com/prometheus/prometheus/storage"
 )
 
 // receiver is client_golang's handler and Prometheus's messages, before a store with the rules of
@@ -31,6 +33,7 @@ type receiver struct {
 	// around stands for the network; do has the request answered.
 	around   func(r *http.Request, do func() *http.Response) (*http.Response, error)
 	refused  int
+	anyOrder bool // it accepts samples out of order, and the last value for a time counts
 	versions map[remote.WriteMessageType]int
 }
 
@@ -148,20 +151,31 @@ func (r *receiver) Store(req *http.Request, version remote.WriteMessageType) (*r
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.versions[version]++
+	var refusals []error
 	good := slices.DeleteFunc(slices.Clone(all), func(s stored) bool {
-		p := s.points[0]
+		p, last := s.points[0], point{}
 		if has := r.series[s.labels.Hash()]; has != nil {
-			if last := has.points[len(has.points)-1]; p.at < last.at || p.at == last.at && math.Float64bits(p.value) != math.Float64bits(last.value) {
-				return true
-			}
+			last = has.points[len(has.points)-1]
 		}
-		return time.Since(time.UnixMilli(p.at)) > time.Hour
+		switch {
+		case time.Since(time.UnixMilli(p.at)) > time.Hour:
+			refusals = append(refusals, storage.ErrOutOfBounds)
+		case r.anyOrder:
+			return false
+		case p.at < last.at:
+			refusals = append(refusals, storage.ErrOutOfOrderSample)
+		case p.at == last.at && math.Float64bits(p.value) != math.Float64bits(last.value):
+			refusals = append(refusals, storage.ErrDuplicateSampleForTimestamp)
+		default:
+			return false
+		}
+		return true
 	})
 	resp := remote.NewWriteResponse()
 	if len(good) < len(all) {
 		r.refused += len(all) - len(good)
 		resp.SetStatusCode(http.StatusBadRequest)
-		if err = errors.New("out of bounds, or of order"); version == remote.WriteV1MessageType {
+		if err = refusals[0]; version == remote.WriteV1MessageType {
 			return resp, err
 		}
 	}
@@ -170,6 +184,10 @@ func (r *receiver) Store(req *http.Request, version remote.WriteMessageType) (*r
 			r.series[s.labels.Hash()] = &s
 		} else if s.points[0].at > has.points[len(has.points)-1].at {
 			has.points, has.exemplars = append(has.points, s.points...), append(has.exemplars, s.exemplars...)
+		} else if i, same := slices.BinarySearchFunc(has.points, s.points[0].at, func(p point, at int64) int { return cmp.Compare(p.at, at) }); same {
+			has.points[i] = s.points[0]
+		} else {
+			has.points = slices.Insert(has.points, i, s.points[0])
 		}
 	}
 	resp.Add(remote.WriteResponseStats{Samples: len(good)})

@@ -27,6 +27,7 @@ import (
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/storage/limits"
+	"github.com/clewtrace/clew/storage/loglimit"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -63,8 +64,12 @@ type Writer struct {
 	counting chan struct{}
 	running  sync.WaitGroup
 
+	started  chan struct{} // closed when Run has set up the first targets
+	logLimit loglimit.Limiter
+
 	mu           sync.RWMutex
 	destinations map[string]*destination
+	stopped      bool // Run has ended
 }
 
 // destination is a target for as long as the file has its name.
@@ -75,10 +80,10 @@ type destination struct {
 	ctx    context.Context
 	end    context.CancelFunc
 
-	mu                        sync.Mutex
-	recorded                  map[tenant.ID][]sample // of the tenants for which drain runs
-	recordedBytes             int
-	refusedSince, refusedLast time.Time
+	mu            sync.Mutex
+	recorded      map[tenant.ID]*recordedQueue
+	recordedBytes int
+	progress      map[tenant.ID]progress
 }
 
 // New reads the file of targets, if there is one. Nothing is sent before Run.
@@ -86,7 +91,7 @@ func New(cfg Config, o Options) (*Writer, error) {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	w := &Writer{cfg: cfg, o: o, m: newMetrics(o.Registerer), counting: make(chan struct{}, countingAtOnce), destinations: map[string]*destination{}}
+	w := &Writer{cfg: cfg, o: o, m: newMetrics(o.Registerer), counting: make(chan struct{}, countingAtOnce), started: make(chan struct{}), destinations: map[string]*destination{}}
 	if err := cfg.Check(); err != nil || cfg.File == "" {
 		return w, err
 	}
@@ -103,10 +108,12 @@ func (w *Writer) Run(ctx context.Context) {
 	defer w.running.Wait()
 	defer func() { _ = w.update(ctx, nil) }() // which makes no client
 	targets, err := w.first, error(nil)
+	markStarted := sync.OnceFunc(func() { close(w.started) })
 	for last := ""; ; targets, err = Read(w.cfg.File, w.o.Multitenancy) {
 		if err == nil {
 			err = w.update(ctx, targets)
 		}
+		markStarted()
 		switch {
 		case err == nil:
 			w.m.stale.Set(0)
@@ -126,6 +133,7 @@ func (w *Writer) Run(ctx context.Context) {
 func (w *Writer) update(ctx context.Context, targets []Target) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.stopped = ctx.Err() != nil
 	for name, d := range w.destinations {
 		if !slices.ContainsFunc(targets, func(t Target) bool { return t.Name == name }) {
 			d.end()
@@ -150,7 +158,7 @@ func (w *Writer) update(ctx context.Context, targets []Target) error {
 			d.client.Swap(c).http.CloseIdleConnections()
 			continue
 		}
-		d = &destination{w: w, name: t.Name, recorded: map[tenant.ID][]sample{}}
+		d = &destination{w: w, name: t.Name, recorded: map[tenant.ID]*recordedQueue{}, progress: map[tenant.ID]progress{}}
 		d.client.Store(c)
 		d.ctx, d.end = context.WithCancel(ctx)
 		w.destinations[t.Name] = d

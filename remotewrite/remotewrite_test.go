@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -38,7 +39,7 @@ func TestWhatASampleHas(t *testing.T) {
 		if w.to.versions[v2] > 0 && got.start != at.UnixMilli() || w.to.find(calls)[0].kind != "counter " {
 			w.Errorf("it starts at %d; calls are a %s", got.start, w.to.find(calls)[0].kind)
 		}
-		w.wantLogged(min(w.to.versions[v1], 1), "it gets version 1")
+		w.wantLogged(min(w.to.versions[v1], 1), "using version 1")
 	})
 }
 
@@ -81,7 +82,7 @@ func TestAnswers(t *testing.T) {
 				})
 				p := w.start(nil)
 				time.Sleep(time.Millisecond)
-				p.Record(tenant.Single, map[string]string{"__name__": "x"}, time.Now(), 1)
+				p.record(tenant.Single, map[string]string{"__name__": "x"}, time.Now(), 1)
 				time.Sleep(time.Minute)
 				w.change(func() {
 					if dropped := p.metric("dropped_samples_total"); strings.Join(got, " ") != c.want || dropped != c.dropped || p.metric("samples_total") != 1-dropped {
@@ -112,7 +113,7 @@ func TestTenants(t *testing.T) {
 		time.Sleep(10 * time.Minute) // until the first block
 		must(t, w.store.Put(t.Context(), "c/manifest/root", nil))
 		time.Sleep(2 * time.Minute)
-		p.Record("c", map[string]string{"__name__": "rule", "to": "its own"}, time.Now(), 1)
+		p.record("c", map[string]string{"__name__": "rule", "to": "its own"}, time.Now(), 1)
 		time.Sleep(time.Minute)
 		for i, id := range []string{"a", "b", "c"} {
 			w.wantIncrease(float64(i+1), calls, `to="all"`, `team="`+id, "of "+id)
@@ -129,16 +130,16 @@ func TestTenants(t *testing.T) {
 }
 
 func TestRecordedSamplesWait(t *testing.T) {
-	(*Writer)(nil).Record(tenant.Single, nil, time.Now(), 0)
+	(*Writer)(nil).Record(t.Context(), tenant.Single, duty.Recorded{})
 	inBubble(t, "", func(w *world) {
 		w.to.setAround(away)
 		p := w.start(nil)
 		for i := range 50 {
 			time.Sleep(time.Minute)
-			p.Record(tenant.Single, map[string]string{"__name__": "rule"}, time.Now(), float64(i))
+			p.record(tenant.Single, map[string]string{"__name__": "rule"}, time.Now(), float64(i))
 		}
 		large := map[string]string{"__name__": "large", "a": strings.Repeat("x", maxRecordedBytes)}
-		p.Record(tenant.Single, large, time.Now(), 0)
+		p.record(tenant.Single, large, time.Now(), 0)
 		w.to.setAround(nil)
 		time.Sleep(time.Minute)
 		if got := w.to.find(); len(got) != 1 || len(got[0].points) != 50 || p.metric("dropped_samples_total") != 1 {

@@ -7,31 +7,35 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/clewtrace/clew/storage/loglimit"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// firstRetry and lastRetry are the shortest and the longest time between two tries.
+// firstRetry and lastRetry are the shortest and the longest backoff.
 const firstRetry, lastRetry = time.Second, 30 * time.Second
 
-// sender sends samples of one tenant to a target, a request at a time. Not for concurrent use.
+// sender sends samples of one tenant to a target, one request at a time. It is not safe for concurrent use.
 type sender struct {
-	to          *destination
-	tenant      tenant.ID
-	unreachable errorStreak
-	refusing    errorStreak
+	to                 *destination
+	tenant             tenant.ID
+	log                *slog.Logger
+	failures, refusals loglimit.Streak
 }
 
 func (d *destination) newSender(id tenant.ID, log *slog.Logger) *sender {
-	return &sender{to: d, tenant: id,
-		unreachable: errorStreak{log: log, begins: "the receiver of remote write takes nothing; samples wait", ends: "the receiver of remote write is back"},
-		refusing:    errorStreak{log: log, begins: "the receiver of remote write refuses samples; they are dropped, and later ones have their counts", ends: "the receiver of remote write refuses samples no more", recoverAfter: 5 * time.Minute},
+	return &sender{to: d, tenant: id, log: log,
+		failures: warnings(log, "the remote write receiver is unavailable; retrying", "the remote write receiver is available again", 0),
+		refusals: warnings(log, "the remote write receiver rejects data; it is dropped, and counters catch up with later samples", "the remote write receiver no longer rejects data", 5*time.Minute),
 	}
 }
 
-// send tries until the receiver has taken the samples or refused them for good, or ctx ends: only
-// that is an error.
-func (s *sender) send(ctx context.Context, samples []sample) (refusal *answerError, err error) {
-	m, name := s.to.w.m, s.to.name
+func warnings(log *slog.Logger, failed, recovered string, recoverAfter time.Duration) loglimit.Streak {
+	return loglimit.Streak{Log: log, Level: slog.LevelWarn, Failed: failed, Recovered: recovered, RecoverAfter: recoverAfter}
+}
+
+// send retries until the receiver has accepted the samples or rejected them for good. It returns an error
+// only if ctx ends. The caller passes the outcome to account.
+func (s *sender) send(ctx context.Context, samples []sample) (refusal *responseError, err error) {
 	for pause := firstRetry; ; pause = min(2*pause, lastRetry) {
 		c := s.to.client.Load()
 		knewV1 := c.onlyV1.Load()
@@ -40,25 +44,18 @@ func (s *sender) send(ctx context.Context, samples []sample) (refusal *answerErr
 			return nil, ctx.Err()
 		}
 		if !knewV1 && c.onlyV1.Load() {
-			s.unreachable.log.Info("the receiver of remote write does not know version 2 of the protocol: it gets version 1")
+			s.log.Info("the remote write receiver does not support protocol version 2; using version 1")
 		}
-		var answer *answerError
-		if answered := errors.As(err, &answer); err == nil || answered && answer.final() {
-			written := len(samples)
-			if answered {
-				written = max(answer.written, 0)
-				m.dropped.WithLabelValues(name, string(s.tenant), "refused").Add(float64(len(samples) - written))
-			}
-			m.sent.WithLabelValues(name, string(s.tenant)).Add(float64(written))
-			s.unreachable.note(nil)
-			s.refusing.note(err)
-			return answer, nil
+		var response *responseError
+		if err == nil || errors.As(err, &response) && response.final() {
+			s.failures.Note()
+			return response, nil
 		}
-		m.retries.WithLabelValues(name, string(s.tenant)).Inc()
-		s.unreachable.note(err)
+		s.to.w.m.retries.WithLabelValues(s.to.name, string(s.tenant)).Inc()
+		s.failures.Note(err)
 		wait := pause/2 + rand.N(pause/2)
-		if answer != nil {
-			wait = max(wait, answer.retryAfter)
+		if response != nil {
+			wait = max(wait, response.retryAfter)
 		}
 		if err := sleep(ctx, wait); err != nil {
 			return nil, err
@@ -66,25 +63,17 @@ func (s *sender) send(ctx context.Context, samples []sample) (refusal *answerErr
 	}
 }
 
-// errorStreak logs when errors begin, and when they end.
-type errorStreak struct {
-	log          *slog.Logger
-	begins, ends string
-	recoverAfter time.Duration // how long there must have been none for them to have ended
-	since, last  time.Time     // of the errors; since is zero if there are none
-}
-
-func (t *errorStreak) note(err error) {
-	switch {
-	case err != nil:
-		if t.last = time.Now(); t.since.IsZero() {
-			t.since = t.last
-			t.log.Warn(t.begins, "err", err)
-		}
-	case !t.since.IsZero() && time.Since(t.last) >= t.recoverAfter:
-		t.since = time.Time{}
-		t.log.Info(t.ends)
+// account counts and logs the outcome of a request with n samples.
+func (s *sender) account(n int, refusal *responseError) {
+	m, written := s.to.w.m, n
+	if refusal == nil {
+		s.refusals.Note()
+	} else {
+		written = max(refusal.written, 0)
+		m.dropped.WithLabelValues(s.to.name, string(s.tenant), "refused").Add(float64(n - written))
+		s.refusals.Note(refusal)
 	}
+	m.sent.WithLabelValues(s.to.name, string(s.tenant)).Add(float64(written))
 }
 
 func sleep(ctx context.Context, d time.Duration) error {

@@ -11,6 +11,7 @@ import (
 	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -40,6 +41,8 @@ type source struct {
 	down   bool
 	// longest is how many minutes a request may have; 0: any number.
 	longest minutes.Minute
+	// uncached counts the queries that would read the manifest.
+	uncached int
 }
 
 func (s *source) change(fn func()) {
@@ -52,9 +55,12 @@ func (s *source) add(c ...*call) { s.change(func() { s.calls = append(s.calls, c
 
 func (c *call) of(id tenant.ID) bool { return c.tenant == id || c.tenant == "" && id == tenant.Single }
 
-func (s *source) Minutes(_ context.Context, id tenant.ID, r *minutes.Request) (*minutes.Answer, error) {
+func (s *source) Minutes(ctx context.Context, id tenant.ID, r *minutes.Request) (*minutes.Answer, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if blocklist.MaxAge(ctx) == 0 {
+		s.uncached++
+	}
 	if s.down || r.To <= r.From || uint32(r.To-r.From)%r.Step != 0 {
 		return nil, errors.New("no answer")
 	}

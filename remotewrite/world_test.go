@@ -110,6 +110,10 @@ func (w *world) start(around func(p *process, op string, do func() error) error)
 	return p
 }
 
+func (p *process) record(id tenant.ID, labels map[string]string, at time.Time, value float64) {
+	p.Record(context.Background(), id, duty.Recorded{Time: at, Samples: []duty.Sample{{Labels: labels, Value: value}}})
+}
+
 // metric is the sum of one of the process.
 func (p *process) metric(name string) (sum float64) {
 	all, _ := p.reg.Gather()

@@ -168,10 +168,8 @@ objectives:
 		l.wantFiring(30, strings.Repeat(notEvaluated+" ", 4)+before)
 		l.spans.do(func() { l.spans.lacking = false })
 		l.wantFiring(31, "")
-		for _, s := range l.recorded {
-			if strings.Contains(s, " 10m0s ") {
-				t.Errorf("recorded from an incomplete answer: %s", s)
-			}
+		if got, want := l.samplesOf("shop:calls"), "5m0s 1, 6m0s 1, 7m0s 1"; !strings.Contains(got, want) || strings.Contains(got, "stale") {
+			t.Errorf("the minutes with incomplete answers were recorded as %s, want %s", got, want)
 		}
 	})
 }

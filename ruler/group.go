@@ -59,23 +59,44 @@ func (w *worker) evaluate(ctx context.Context, rules *tenantRules, rule *rulefil
 	}); !ok {
 		return true
 	}
-	w.stateMu.Lock()
-	before := w.state.rule(rule.Key).Good
-	w.stateMu.Unlock()
 	good := w.enter(out)
-	if good && !rule.Alerting && at.After(before) { // receivers refuse another value for the same time
-		w.record(v, at)
+	if rule.Alerting || w.o.Record == nil {
+		return good
 	}
-	return good
+	defer w.recorder.endRemoved(ctx)
+	return good && w.recorder.record(ctx, w.sourceOf(rule), at, v)
 }
 
-func (w *worker) record(v promql.Vector, at time.Time) {
-	if w.o.Record == nil {
-		return
+func (w *worker) sourceOf(rule *rulefile.Rule) source {
+	return source{key: rule.Key, name: rule.Name, interval: rule.Group.Interval, history: func(ctx context.Context, first, last time.Time) (m promql.Matrix, err error) {
+		w.withLimits(ctx, func(ctx context.Context) {
+			ctx, missing := withGaps(ctx)
+			if m, err = w.own.over(ctx, w.id, rule, first, last); err == nil && missing.String() != "" {
+				err = fmt.Errorf("%w: %s", errIncomplete, missing)
+			}
+		})
+		if err != nil {
+			return nil, err
+		}
+		return m, rename(rule, len(m), func(i int) *labels.Labels { return &m[i].Metric })
+	}}
+}
+
+// sourceNames returns source.name by source.key, for all that rules record.
+func sourceNames(rules *tenantRules) map[string]string {
+	names := map[string]string{}
+	for _, g := range rules.Groups {
+		for _, rule := range g.Rules {
+			if !rule.Alerting {
+				names[rule.Key] = rule.Name
+			}
+		}
 	}
-	for _, s := range v {
-		w.o.Record(w.id, s.Metric.Map(), at, s.F)
+	for _, o := range rules.Objectives {
+		src := objectiveSource(o, nil)
+		names[src.key] = src.name
 	}
+	return names
 }
 
 var errSameLabels = errors.New("two of its series are the same once they have the rule's labels")

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/model/value"
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
@@ -213,6 +214,8 @@ type lab struct {
 
 	mu       sync.Mutex
 	recorded []string
+	// holdSamples is a remote write receiver that is down: samples are queued, and lost with their process.
+	holdSamples bool
 }
 
 func newLab(t *testing.T) *lab {
@@ -230,11 +233,7 @@ func (l *lab) write(name, text string) {
 // start runs a process until stop is called or the test ends. With owns nil it has all tenants.
 func (l *lab) start(owns func(tenant.ID) bool) (r *Ruler, stop func()) {
 	r, err := New(l.cfg, Options{Querier: l.spans, PromQL: promeval.DefaultConfig(), Store: l.store, Multitenancy: l.many,
-		Record: func(_ tenant.ID, of map[string]string, at time.Time, value float64) {
-			l.mu.Lock()
-			defer l.mu.Unlock()
-			l.recorded = append(l.recorded, fmt.Sprint(labels.FromMap(of), " ", at.Sub(l.began), " ", value))
-		}})
+		Record: l.record})
 	must(l, err)
 	r.client = l.receiver
 	ctx, cancel := context.WithCancel(l.Context())
@@ -243,6 +242,26 @@ func (l *lab) start(owns func(tenant.ID) bool) (r *Ruler, stop func()) {
 	stop = func() { cancel(); wg.Wait() }
 	l.Cleanup(stop)
 	return r, stop
+}
+
+// record is remote write. Each sample becomes a line with its labels, its time and its value.
+func (l *lab) record(_ context.Context, _ tenant.ID, r duty.Recorded) bool {
+	l.mu.Lock()
+	held := l.holdSamples
+	for _, s := range r.Samples {
+		text := fmt.Sprint(s.Value)
+		if value.IsStaleNaN(s.Value) {
+			text = "stale"
+		}
+		if !held {
+			l.recorded = append(l.recorded, fmt.Sprint(labels.FromMap(s.Labels), " ", r.Time.Sub(l.began), " ", text))
+		}
+	}
+	l.mu.Unlock()
+	if !held && len(r.Samples) > 0 && r.Done != nil {
+		r.Done()
+	}
+	return true
 }
 
 // calls adds n spans to each minute from one up to another, counted from the beginning.

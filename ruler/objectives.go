@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql"
 
 	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/ruler/objective"
@@ -37,7 +38,7 @@ func (w *worker) runObjectives(ctx context.Context, list []*rulefile.Objective, 
 	if ledger == nil {
 		ledger = &objective.Ledger{}
 	}
-	recorded, loggedNoCalls := ledger.To.Time(), false
+	loggedNoCalls := false
 	w.every(ctx, time.Minute, w.cfg.QueryOffset, func(at time.Time, _ bool) (good bool) {
 		next, src := ledger.Clone(), spansOf{w.own.querier, w.id}
 		var unread error
@@ -68,14 +69,29 @@ func (w *worker) runObjectives(ctx context.Context, list []*rulefile.Objective, 
 				good = w.enter(out) && good
 			}
 		}
-		if at.After(recorded) && ledger.MinutesLack == "" {
+		if w.o.Record != nil && ledger.MinutesLack == "" {
 			for _, o := range list {
-				w.record(objectiveSamples(o, ledger), at)
+				w.recorder.record(ctx, objectiveSource(o, ledger), at, objectiveSamples(o, ledger)) // its history cannot fail
 			}
-			recorded = at
 		}
 		return good
 	})
+}
+
+// objectiveSource returns an objective for the recorder. Like objectiveSamples, its history has only the
+// series that are exact.
+func objectiveSource(o *rulefile.Objective, l *objective.Ledger) source {
+	name := "objective " + o.Name
+	return source{key: name, name: name, interval: time.Minute, history: func(_ context.Context, first, last time.Time) (m promql.Matrix, _ error) {
+		for _, g := range gaugesOf(o) {
+			s := promql.Series{Metric: g.labels}
+			for at := minutes.Of(first); at <= minutes.Of(last) && lacksOfCount(l, g.window) == ""; at++ {
+				s.Floats = append(s.Floats, promql.FPoint{T: at.Time().UnixMilli(), F: g.value(l.Count(at, g.window))})
+			}
+			m = append(m, s)
+		}
+		return m, nil
+	}}
 }
 
 // burnRule is an alerting rule that follows from an objective.

@@ -12,8 +12,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"maps"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -52,8 +50,9 @@ type Options struct {
 	MaxMetricsRange time.Duration
 	// JaegerUI is set if the links of alerts open Jaeger's UI instead of Clew's.
 	JaegerUI bool
-	// Record, if not nil, gets the samples of recording rules and objectives. It must not wait.
-	Record     func(id tenant.ID, labels map[string]string, at time.Time, value float64)
+	// Record, if not nil, gets the samples of recording rules and objectives, and reports whether the tenant
+	// has remote write targets. It must not wait for them.
+	Record     func(context.Context, tenant.ID, duty.Recorded) bool
 	Logger     *slog.Logger          // may be nil
 	Registerer prometheus.Registerer // may be nil
 }
@@ -78,6 +77,7 @@ type Ruler struct {
 	mu      sync.Mutex
 	workers map[tenant.ID]*worker
 	states  map[tenant.ID]*loaded
+	orphans map[tenant.ID]time.Time // when findOrphans found them
 }
 
 // New reads the files, and returns all that is wrong with them. cfg must be valid.
@@ -85,7 +85,7 @@ func New(cfg Config, o Options) (*Ruler, error) {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	r := &Ruler{cfg: cfg, o: o, m: newMetrics(o.Registerer), workers: map[tenant.ID]*worker{}, states: map[tenant.ID]*loaded{},
+	r := &Ruler{cfg: cfg, o: o, m: newMetrics(o.Registerer), workers: map[tenant.ID]*worker{}, states: map[tenant.ID]*loaded{}, orphans: map[tenant.ID]time.Time{},
 		turns: fairqueue.New(func() int { return cfg.Concurrency }, func(tenant.ID) int { return 0 })}
 	r.own = r.newEvaluator(o.Querier)
 	var err error
@@ -108,13 +108,14 @@ func New(cfg Config, o Options) (*Ruler, error) {
 // Run follows the files and evaluates the rules of this process's tenants, until ctx ends.
 func (r *Ruler) Run(ctx context.Context, duties *duty.Runner) {
 	defer r.client.Close()
-	if len(r.cfg.Alertmanager.URLs) == 0 {
+	if r.cfg.Path != "" && len(r.cfg.Alertmanager.URLs) == 0 {
 		r.o.Logger.Info("alerts are shown and not sent: ruler.alertmanager.urls is empty")
 	}
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { r.follow(ctx) })
-	duties.Run(ctx, duty.Duty{Name: dutyName, Work: r.work, Tenants: func(context.Context) ([]tenant.ID, error) {
-		return slices.Collect(maps.Keys(*r.rules.Load())), nil
-	}})
+	if r.o.Record != nil {
+		wg.Go(func() { r.findOrphans(ctx, duties) })
+	}
+	duties.Run(ctx, duty.Duty{Name: dutyName, Work: r.work, Tenants: r.tenants})
 }

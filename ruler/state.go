@@ -2,6 +2,7 @@ package ruler
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -29,6 +30,8 @@ type state struct {
 	Ledgers map[string]*objective.Ledger // by Indicator.Key
 	// Resolved are alerts that Alertmanager may still believe to fire, the oldest first.
 	Resolved []alert
+	// Recorded is the progress of remote write, by source.key. It is set only for loading and saving.
+	Recorded map[string]recordedState `cbor:",omitempty"`
 }
 
 // ruleState is what the evaluations of a rule have found.
@@ -51,7 +54,7 @@ func newState() *state {
 }
 
 func (s *state) clone() *state {
-	return &state{maps.Clone(s.Rules), maps.Clone(s.Ledgers), slices.Clone(s.Resolved)}
+	return &state{Rules: maps.Clone(s.Rules), Ledgers: maps.Clone(s.Ledgers), Resolved: slices.Clone(s.Resolved)}
 }
 
 // rule returns the state of one, which is empty if it was never evaluated.
@@ -79,12 +82,25 @@ func loadState(ctx context.Context, from *duty.State) (*state, error) {
 	return s, nil
 }
 
-func (s *state) save(ctx context.Context, to *duty.State) error {
-	data, err := encoding.Marshal(s)
-	if err != nil {
+// save stores the state with the progress of remote write. If that is too large, it leaves out the recorded
+// series: alerts matter more than stale markers after a restart.
+func (s state) save(ctx context.Context, to *duty.State, recorded map[string]recordedState) error {
+	s.Recorded = recorded
+	write := func() error {
+		data, err := encoding.Marshal(&s)
+		if err != nil {
+			return err
+		}
+		return to.Save(ctx, stateVersion, data)
+	}
+	if err := write(); !errors.Is(err, duty.ErrTooLarge) {
 		return err
 	}
-	return to.Save(ctx, stateVersion, data)
+	for key, r := range recorded {
+		r.Series = nil
+		recorded[key] = r
+	}
+	return write()
 }
 
 // loaded is the state of a tenant that another process evaluates.

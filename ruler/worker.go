@@ -6,12 +6,14 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/storage/loglimit"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -33,6 +35,8 @@ type worker struct {
 	log *slog.Logger
 	// changed tells that there is something to save, urgent that Alertmanager waits for it.
 	changed, urgent chan struct{}
+	recorder        recorder
+	idle            atomic.Bool // see watchIdle
 
 	stateMu    sync.Mutex
 	state      *state
@@ -53,6 +57,11 @@ func (r *Ruler) work(ctx context.Context, id tenant.ID, stored *duty.State) erro
 			rs.Lapsed, rs.Failing = true, nil
 		}
 	}
+	w.recorder = recorder{log: w.log, saveSoon: func() { signal(w.urgent) }, send: func(ctx context.Context, samples duty.Recorded) bool {
+		return r.o.Record != nil && r.o.Record(ctx, id, samples)
+	}}
+	w.recorder.load(w.state.Recorded)
+	w.state.Recorded = nil
 	r.mu.Lock()
 	r.workers[id] = w
 	r.mu.Unlock()
@@ -73,6 +82,7 @@ func (r *Ruler) work(ctx context.Context, id tenant.ID, stored *duty.State) erro
 		senders = append(senders, s)
 		wg.Go(func() { s.run(ctx) })
 	}
+	wg.Go(func() { w.watchIdle(ctx) })
 	wg.Go(func() {
 		for ctx.Err() == nil {
 			w.evaluateAll(ctx, r.rulesOf(id))
@@ -84,6 +94,7 @@ func (r *Ruler) work(ctx context.Context, id tenant.ID, stored *duty.State) erro
 // evaluateAll evaluates rules until they are replaced or ctx ends.
 func (w *worker) evaluateAll(ctx context.Context, rules *tenantRules) {
 	w.keepOnly(rules)
+	w.recorder.setSources(ctx, sourceNames(rules))
 	ctx, stop := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	for _, g := range rules.Groups {
@@ -93,14 +104,14 @@ func (w *worker) evaluateAll(ctx context.Context, rules *tenantRules) {
 	for _, objectives := range shared {
 		wg.Go(func() { w.runObjectives(ctx, objectives, backlogTime/time.Duration(len(shared))) })
 	}
-	var look <-chan time.Time
-	if rules == noRules { // the work is about to end, unless the tenant comes back
-		look = time.After(time.Second)
-	}
-	select {
-	case <-ctx.Done():
-	case <-rules.replaced:
-	case <-look:
+	if rules == noRules { // which are never replaced
+		for w.rulesOf(w.id) == noRules && sleep(ctx, time.Second) {
+		}
+	} else {
+		select {
+		case <-ctx.Done():
+		case <-rules.replaced:
+		}
 	}
 	stop()
 	wg.Wait()
@@ -133,23 +144,31 @@ func floor(t time.Time, interval time.Duration) time.Time {
 	return time.Unix(0, t.UnixNano()-t.UnixNano()%int64(interval))
 }
 
-// withSlot runs one evaluation when ruler.concurrency allows. It reports false if ctx has ended, and
-// what was found then means nothing.
+// withSlot runs one evaluation within withLimits, and measures it. It reports false if ctx has ended; the
+// result of the evaluation is void then.
 func (w *worker) withSlot(ctx context.Context, evaluate func(context.Context)) (took time.Duration, ok bool) {
+	w.withLimits(ctx, func(ctx context.Context) {
+		began := time.Now()
+		evaluate(ctx)
+		took = time.Since(began)
+		w.m.seconds.Observe(took.Seconds())
+	})
+	return took, ctx.Err() == nil
+}
+
+// withLimits runs queries when ruler.concurrency allows, with the timeout and the memory budget. It does
+// nothing if ctx ends first.
+func (w *worker) withLimits(ctx context.Context, query func(context.Context)) {
 	leave, err := w.turns.Enter(ctx, w.id)
 	if err != nil {
-		return 0, false
+		return
 	}
 	defer leave()
-	began := time.Now()
-	limited, cancel := context.WithTimeoutCause(tenant.NewContext(ctx, w.id), w.cfg.Timeout, errTimeout)
+	ctx, cancel := context.WithTimeoutCause(tenant.NewContext(w.queryContext(ctx), w.id), w.cfg.Timeout, errTimeout)
 	defer cancel()
-	limited, release := w.o.Memory.Account(limited)
+	ctx, release := w.o.Memory.Account(ctx)
 	defer release()
-	evaluate(limited)
-	took = time.Since(began)
-	w.m.seconds.Observe(took.Seconds())
-	return took, ctx.Err() == nil
+	query(ctx)
 }
 
 // snapshot returns the state as it is now.
@@ -203,6 +222,8 @@ func signal(c chan struct{}) {
 // keepSaved saves the state when it has changed, and then hands it to the senders. They get it also if
 // the store is away: an alert is worth more than the certainty that no other process sends it too.
 func (w *worker) keepSaved(ctx context.Context, stored *duty.State, senders []*sender) error {
+	failures := loglimit.Streak{Log: w.log, Level: slog.LevelError, Failed: "cannot save the state of the rules; evaluation continues", Recovered: "the state of the rules is saved again"}
+	var savedAt time.Time
 	for failing, pause := false, time.Duration(0); ; pause = savePause {
 		urgent := false
 		var changed chan struct{}
@@ -224,18 +245,15 @@ func (w *worker) keepSaved(ctx context.Context, stored *duty.State, senders []*s
 		urgent = drain(w.urgent) || urgent
 		drain(w.changed)
 		s := w.snapshot()
-		switch err := s.save(ctx, stored); {
-		case errors.Is(err, duty.ErrTakenOver), ctx.Err() != nil:
-			return err
-		case err != nil:
-			w.m.unsaved.WithLabelValues(string(w.id)).Inc()
-			if !failing {
-				w.log.Error("state of the rules is not saved; they go on", "err", err)
+		if urgent || failing || !w.maySkipSave(s, time.Since(savedAt)) {
+			err := s.save(ctx, stored, w.recorder.stored())
+			if errors.Is(err, duty.ErrTakenOver) || ctx.Err() != nil {
+				return err
 			}
-			failing = true
-		case failing:
-			w.log.Info("state of the rules is saved again")
-			failing = false
+			failures.Note(err)
+			if savedAt, failing = time.Now(), err != nil; failing {
+				w.m.unsaved.WithLabelValues(string(w.id)).Inc()
+			}
 		}
 		w.measure(s)
 		for _, to := range senders {

@@ -19,6 +19,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/loglimit"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -82,6 +83,9 @@ func New(o Options) *Runner {
 	}
 }
 
+// Store returns the store that holds the states.
+func (r *Runner) Store() backend.Store { return r.o.Store }
+
 // Owns reports whether the duties of a tenant fall to this process now.
 func (r *Runner) Owns(id tenant.ID) bool { return r.o.Owns(id) }
 
@@ -122,14 +126,15 @@ func (r *Runner) Run(ctx context.Context, d Duty) {
 	var wanted []tenant.ID
 	tick := time.NewTicker(lookInterval)
 	defer tick.Stop()
-	for failing := false; ctx.Err() == nil; {
+	failures := loglimit.Streak{Log: log, Level: slog.LevelWarn, Failed: "cannot discover new tenants; retrying", Recovered: "new tenants are discovered again"}
+	for ctx.Err() == nil {
 		ids, err := d.Tenants(ctx)
 		if err == nil {
 			wanted = slices.Sorted(slices.Values(ids))
-		} else if !failing && ctx.Err() == nil {
-			log.Warn("new tenants are not found; it is tried again", "err", err)
 		}
-		failing = err != nil
+		if ctx.Err() == nil {
+			failures.Note(err)
+		}
 		for id, t := range turns {
 			if _, ok := slices.BinarySearch(wanted, id); !ok || !r.Owns(id) {
 				t.end()

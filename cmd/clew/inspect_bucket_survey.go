@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/clewtrace/clew/cluster/duty"
+	"github.com/clewtrace/clew/remotewrite"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/copies"
@@ -133,7 +134,7 @@ func (r *storeReport) sort(found map[tenant.ID]*listed, o backend.Object) {
 	r.Bytes += o.Size
 	part := strings.Split(o.Key, "/")
 	id, err := tenant.Parse(part[0])
-	if err == nil && len(part) == 2 && (part[1] == limits.Object || o.Key == copies.TableKey(id)) || err == nil && len(part) == 3 && part[1] == duty.Folder {
+	if err == nil && len(part) == 2 && (part[1] == limits.Object || o.Key == copies.TableKey(id)) || err == nil && len(part) == 3 && (part[1] == duty.Folder || part[1] == remotewrite.WatermarkFolder) {
 		return
 	}
 	if err != nil || len(part) < 3 {
