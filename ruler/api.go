@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/clewtrace/clew/storage/limits"
 	"github.com/clewtrace/clew/storage/redact"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -31,6 +32,7 @@ type view struct {
 	rules   *tenantRules
 	state   *state
 	limited bool
+	metrics *limits.Metrics
 }
 
 // reason returns what the reader is told of an error. Its text may name blocks, and count them.
@@ -69,7 +71,7 @@ func (r *Ruler) answer(req *http.Request, list func(*view, *http.Request) (any, 
 	if err = errors.Join(err, req.ParseForm()); err != nil {
 		return http.StatusBadRequest, response{Status: "error", ErrorType: "bad_data", Error: err.Error()}
 	}
-	v := &view{cfg: &r.cfg, id: id, rules: r.rulesOf(id), limited: redact.FromContext(ctx) != nil}
+	v := &view{cfg: &r.cfg, id: id, rules: r.rulesOf(id), limited: redact.FromContext(ctx) != nil, metrics: &r.o.Limits.Of(id).Metrics}
 	if v.state, err = r.stateOf(ctx, id); err != nil {
 		return http.StatusServiceUnavailable, response{Status: "error", ErrorType: "unavailable", Error: v.reason(err.Error())}
 	}

@@ -34,6 +34,7 @@ type ruleJSON struct {
 	Labels         labels.Labels `json:"labels"`
 	Health         string        `json:"health"`
 	LastError      string        `json:"lastError,omitempty"`
+	Warnings       []string      `json:"warnings,omitempty"` // Clew's addition: what promeval.Check finds
 	EvaluationTime float64       `json:"evaluationTime"`
 	LastEvaluation time.Time     `json:"lastEvaluation"`
 	*alertingJSON                // nil if it records
@@ -96,14 +97,14 @@ func (v *view) add(g *groupJSON, key string, rule *ruleJSON) {
 
 // groups returns those of the files, and one for the alerts of each objective.
 func (v *view) groups() []*groupJSON {
-	out := []*groupJSON{}
+	out, checked := []*groupJSON{}, v.rules.check(v.metrics)
 	for _, group := range v.rules.Groups {
 		if v.limited {
 			break
 		}
 		g := &groupJSON{Name: group.Name, File: group.File, Interval: group.Interval.Seconds(), Limit: group.Limit}
 		for _, rule := range group.Rules {
-			shown := &ruleJSON{Name: rule.Name, Query: rule.Expr, Labels: rule.Labels}
+			shown := &ruleJSON{Name: rule.Name, Query: rule.Expr, Labels: rule.Labels, Warnings: checked.warnings[rule]}
 			if rule.PromQL != nil {
 				shown.Query = rule.PromQL.String()
 			}

@@ -29,7 +29,7 @@ type evaluator struct {
 
 func (r *Ruler) newEvaluator(q Querier) *evaluator {
 	e := &evaluator{ruler: r, querier: q}
-	e.engine = promeval.New(r.o.PromQL, promeval.Options{Source: q, Limits: r.o.Limits, Extra: e.series, Logger: r.o.Logger})
+	e.engine = promeval.New(r.o.PromQL, promeval.Options{Source: q, Limits: r.o.Limits, MaxMetricsRange: r.o.MaxMetricsRange, Extra: e.series, SkipCheck: true, Logger: r.o.Logger})
 	return e
 }
 

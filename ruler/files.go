@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/clewtrace/clew/ruler/alertmanager"
@@ -24,7 +25,8 @@ type tenantRules struct {
 	files    []rulefile.File
 	replaced chan struct{} // closed when they say something else
 	// goneAt is since when the tenant has no files. Its work goes on for a while, to resolve its alerts.
-	goneAt time.Time
+	goneAt  time.Time
+	checked atomic.Pointer[checkedRules] // see check
 }
 
 var noRules = &tenantRules{Set: &rulefile.Set{}}
@@ -38,23 +40,23 @@ func (r *Ruler) rulesOf(id tenant.ID) *tenantRules {
 }
 
 // CheckFiles reads the files that the configuration names, and changes nothing. It returns a line about
-// each tenant's rules, and warnings.
-func (c *Config) CheckFiles(multitenancy bool) (report []string, err error) {
+// each tenant's rules, and warnings. Of the options it uses only the settings and Limits.
+func (c *Config) CheckFiles(o Options) (report []string, err error) {
 	if _, err := alertmanager.New(c.Alertmanager); err != nil {
 		return nil, fmt.Errorf("ruler.alertmanager.%w", err)
 	}
-	read, err := c.read(multitenancy)
+	read, err := c.read(o.Multitenancy)
 	if err != nil {
 		return nil, err
 	}
 	rules, err := c.parse(read, nil)
 	for _, id := range slices.Sorted(maps.Keys(rules)) {
 		t, of := rules[id], ""
-		if multitenancy {
+		if o.Multitenancy {
 			of = " of " + string(id)
 		}
 		report = append(report, fmt.Sprintf("rules%s: files %d, rules %d, objectives %d", of, len(t.files), t.count(), len(t.Objectives)))
-		for _, w := range t.Warnings {
+		for _, w := range append(t.check(&o.Limits.Of(id).Metrics).lines(), dryRun(t.Set, id, &o)...) {
 			report = append(report, "warning: "+w)
 		}
 	}
@@ -131,7 +133,10 @@ func (r *Ruler) use(rules map[tenant.ID]*tenantRules) {
 			continue
 		}
 		r.o.Logger.Info("rules read", "tenant", id, "files", len(t.files), "rules", t.count(), "objectives", len(t.Objectives))
-		for _, w := range t.Warnings {
+		if len(t.check(&r.o.Limits.Known(id).Metrics).lines()) == 0 {
+			continue // without waiting for the overrides in the store
+		}
+		for _, w := range t.check(&r.o.Limits.Of(id).Metrics).lines() {
 			r.o.Logger.Warn(w, "tenant", id)
 		}
 	}

@@ -40,9 +40,26 @@ func (e *evaluator) series(ctx context.Context, id tenant.ID) promstorage.Querya
 	if redact.FromContext(ctx) != nil || !slices.ContainsFunc(id.Each(), func(one tenant.ID) bool { return e.ruler.rulesOf(one) != noRules }) {
 		return nil
 	}
-	return promstorage.QueryableFunc(func(mint, maxt int64) (promstorage.Querier, error) {
-		return &seriesQuerier{evaluator: e, id: id, rules: e.ruler.rulesOf(id), maxt: maxt}, nil
-	})
+	return tenantSeries{e, id}
+}
+
+// tenantSeries is the series of the rules of a tenant, or of several.
+type tenantSeries struct {
+	*evaluator
+	id tenant.ID
+}
+
+// Querier implements promstorage.Queryable.
+func (s tenantSeries) Querier(_, maxt int64) (promstorage.Querier, error) {
+	return &seriesQuerier{evaluator: s.evaluator, id: s.id, rules: s.ruler.rulesOf(s.id), maxt: maxt}, nil
+}
+
+// Describe implements promeval.Describer.
+func (s tenantSeries) Describe(matchers []*labels.Matcher) (shapes []promeval.Shape) {
+	for _, id := range s.id.Each() {
+		shapes = append(shapes, s.ruler.rulesOf(id).check(&s.ruler.o.Limits.Of(id).Metrics).Describe(matchers)...)
+	}
+	return shapes
 }
 
 // seriesQuerier has the series of a tenant's rules for one query.

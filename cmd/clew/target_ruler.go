@@ -12,17 +12,19 @@ import (
 	"github.com/clewtrace/clew/frontend/promapi"
 	tenantsfile "github.com/clewtrace/clew/gateway/tenants"
 	"github.com/clewtrace/clew/ruler"
+	"github.com/clewtrace/clew/storage/limits"
 )
 
-// buildRuler evaluates the rules and objectives of tenants. Without any it is there for its API.
+// buildRuler evaluates the rules and objectives of tenants. Without rule files it still serves its API, and
+// sends stale markers to remote write for rules that were removed.
 func (p *process) buildRuler(context.Context) (err error) {
 	cfg := p.c.rulerConfig()
 	o := ruler.Options{Querier: p.duties.querier, PromQL: p.c.Frontend.PromQL, Memory: p.queryMemory(), Limits: p.limits, Store: p.store, Multitenancy: p.c.Multitenancy,
-		Logger: p.component("ruler"), Registerer: p.reg}
+		MaxMetricsRange: p.c.Querier.MaxMetricsRange, JaegerUI: p.c.UI.Path != "", Logger: p.component("ruler"), Registerer: p.reg}
 	if p.remoteWrite != nil {
 		o.Record = p.remoteWrite.Record
 	}
-	if p.ruler, err = ruler.New(cfg, o); err != nil || cfg.Path == "" {
+	if p.ruler, err = ruler.New(cfg, o); err != nil || cfg.Path == "" && p.remoteWrite == nil {
 		return err
 	}
 	return p.runDuty("ruler.path", func(ctx context.Context) { p.ruler.Run(ctx, p.duties.Runner) })
@@ -78,5 +80,6 @@ func (c *config) checkRuleFiles() (report []string, err error) {
 		return nil, nil
 	}
 	cfg := c.rulerConfig()
-	return cfg.CheckFiles(c.Multitenancy)
+	l, _ := limits.New(c.Limits, limits.Options{}) // validateFiles reports what is wrong with them
+	return cfg.CheckFiles(ruler.Options{Multitenancy: c.Multitenancy, Limits: l, PromQL: c.Frontend.PromQL, MaxMetricsRange: c.Querier.MaxMetricsRange})
 }

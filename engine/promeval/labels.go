@@ -58,7 +58,7 @@ func (e *Engine) LabelNames(ctx context.Context, id tenant.ID, l Listing) ([]str
 				continue
 			}
 			all = append(all, nameLabel)
-			for _, label := range p.subject.Labels() {
+			for _, label := range p.fields {
 				all = append(all, label.Name)
 			}
 			if p.subject == minutes.Operations {

@@ -155,6 +155,9 @@ func TestAttributesOverTheWholeRetention(t *testing.T) {
 			t.Errorf("from %s: names %v: %v", start, got, err)
 		}
 	}
+	if got, want := graph(t, e, "group by (http_route) (count_over_time("+calls+"[7d]))", 0, 0, 1), `{http_route="/now"} 1`+"\n"+`{http_route="/week"} 1`; got != want {
+		t.Errorf("a variable gets %s, want %s", got, want)
+	}
 	if got, want := graph(t, e, "sum by (http_route) ("+calls+")", 0, 0, 1), `{http_route="/now"} 3`; got != want {
 		t.Errorf("counters are %s, want %s", got, want)
 	}

@@ -3,10 +3,13 @@ package promeval
 import (
 	"math"
 	"slices"
+	"strconv"
 
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/limits"
 )
 
 const (
@@ -14,70 +17,162 @@ const (
 	boundLabel = "le"
 )
 
+// Naming is one set of names for the metrics of spans.
+type Naming struct {
+	// Calls is the counter, and may be empty. Duration is the histogram, without _bucket, _sum or _count.
+	Calls, Duration string
+	// Service is the label with the name of the service.
+	Service string
+	// Unit is that of durations, and Nanos its length in nanoseconds.
+	Unit  string
+	Nanos float64
+}
+
+// namings are Tempo's, which Clew always has, and then those of the OpenTelemetry Collector's spanmetrics
+// connector, whose unit is a setting.
+var namings = []Naming{
+	{minutes.MetricCalls, minutes.MetricLatency, "service", "seconds", 1e9},
+	{"traces_span_metrics_calls_total", "traces_span_metrics_duration_milliseconds", "service_name", "milliseconds", 1e6},
+	{"", "traces_span_metrics_duration_seconds", "service_name", "seconds", 1e9},
+}
+
+// Namings returns those that a tenant has, Tempo's first. Do not write.
+func Namings(m *limits.Metrics) []Naming {
+	if m.CollectorNames {
+		return namings
+	}
+	return namings[:1]
+}
+
+// Bound returns the value of the label le for the durations up to 2^e nanoseconds.
+func (n *Naming) Bound(e uint8) string { return strconv.FormatFloat(n.bound(e), 'f', -1, 64) }
+
+func (n *Naming) bound(e uint8) float64 { return float64(uint64(1)<<e) / n.Nanos }
+
 // Family is a counter, or a histogram with its three names.
 type Family struct{ Name, Type, Unit, Help string }
 
-// Families are all that is made of spans. Do not write.
-var Families = []Family{
-	{minutes.MetricClientSeconds, "histogram", "seconds", "How long calls from one node of the service graph to another took for the client."},
-	{minutes.MetricFailed, "counter", "", "Calls from one node of the service graph to another that failed at either end."},
-	{minutes.MetricServerSeconds, "histogram", "seconds", "How long calls from one node of the service graph to another took for the server."},
-	{minutes.MetricRequests, "counter", "", "Calls from one node of the service graph to another."},
-	{minutes.MetricCalls, "counter", "", "Spans, by the minute in which they started."},
-	{minutes.MetricLatency, "histogram", "seconds", "How long spans took."},
+// Families returns the metrics that Clew derives from a tenant's spans.
+func Families(m *limits.Metrics) []Family {
+	all := []Family{
+		{minutes.MetricClientSeconds, "histogram", "seconds", "How long calls from one node of the service graph to another took for the client."},
+		{minutes.MetricFailed, "counter", "", "Calls from one node of the service graph to another that failed at either end."},
+		{minutes.MetricServerSeconds, "histogram", "seconds", "How long calls from one node of the service graph to another took for the server."},
+		{minutes.MetricRequests, "counter", "", "Calls from one node of the service graph to another."},
+	}
+	for _, n := range Namings(m) {
+		if n.Calls != "" {
+			all = append(all, Family{n.Calls, "counter", "", "Spans, by the minute in which they started."})
+		}
+		all = append(all, Family{n.Duration, "histogram", n.Unit, "How long spans took."})
+	}
+	return all
 }
 
 // metric is a name of series, and what they count.
 type metric struct {
 	name    string
 	subject minutes.Subject
+	fields  []minutes.Label // its labels, without attributes and le
 	// One of the two is set.
 	value     func(*minutes.Point) float64
 	histogram func(*minutes.Point) *minutes.Histogram
 	// durations says that these need Request.Durations.
 	durations bool
+	// The upper bounds of the buckets of a histogram, and the values of their label.
+	bounds     []float64
+	boundTexts []string
 }
 
-var metrics = func() []*metric {
-	calls := func(p *minutes.Point) float64 { return float64(p.Calls) }
-	server := func(p *minutes.Point) *minutes.Histogram { return &p.Durations }
-	client := func(p *minutes.Point) *minutes.Histogram { return &p.ClientDurations }
-	histogram := func(name string, s minutes.Subject, of func(*minutes.Point) *minutes.Histogram) []*metric {
-		count := &metric{name: name + "_count", subject: s, value: calls}
-		if s == minutes.Edges { // not every call has a span at each end
-			count.value, count.durations = func(p *minutes.Point) float64 { return float64(of(p).Count()) }, true
-		}
-		return []*metric{{name: name + "_bucket", subject: s, histogram: of, durations: true}, count,
-			{name: name + "_sum", subject: s, value: func(p *minutes.Point) float64 { return of(p).Seconds() }, durations: true}}
-	}
-	return slices.Concat(
-		[]*metric{
-			{name: minutes.MetricCalls, subject: minutes.Operations, value: calls},
-			{name: minutes.MetricRequests, subject: minutes.Edges, value: calls},
-			{name: minutes.MetricFailed, subject: minutes.Edges, value: func(p *minutes.Point) float64 { return float64(p.Errors) }},
-		},
-		histogram(minutes.MetricLatency, minutes.Operations, server),
-		histogram(minutes.MetricServerSeconds, minutes.Edges, server),
-		histogram(minutes.MetricClientSeconds, minutes.Edges, client))
-}()
-
-// IsOwn reports whether a name is that of series which are made of spans.
-func IsOwn(name string) bool {
-	return slices.ContainsFunc(metrics, func(m *metric) bool { return m.name == name })
+// hasAttribute reports whether the metric has the label of an attribute. It does not if it has a label of that
+// name anyway, as the Collector's metrics have for resource.service.name.
+func (m *metric) hasAttribute(label string) bool {
+	return m.subject == minutes.Operations && !slices.ContainsFunc(m.fields, func(l minutes.Label) bool { return l.Name == label })
 }
 
 // numBuckets includes +Inf.
 const numBuckets = int(minutes.LastBound-minutes.FirstBound) + 2
 
-// bounds are those of the buckets in seconds, and boundTexts the values of their label.
-var bounds, boundTexts = func() (seconds [numBuckets]float64, texts [numBuckets]string) {
-	for i := range numBuckets - 1 {
-		e := minutes.FirstBound + uint8(i)
-		seconds[i], texts[i] = float64(uint64(1)<<e)/1e9, minutes.Bound(e)
+func countCalls(p *minutes.Point) float64                 { return float64(p.Calls) }
+func serverDurations(p *minutes.Point) *minutes.Histogram { return &p.Durations }
+func clientDurations(p *minutes.Point) *minutes.Histogram { return &p.ClientDurations }
+
+// metricsOf returns the three metrics of a histogram, each with the subject and the labels of base.
+func (n *Naming) metricsOf(name string, base metric, of func(*minutes.Point) *minutes.Histogram) []*metric {
+	buckets, count, sum := base, base, base
+	buckets.name, buckets.histogram, buckets.durations = name+"_bucket", of, true
+	for e := minutes.FirstBound; e <= minutes.LastBound; e++ {
+		buckets.bounds, buckets.boundTexts = append(buckets.bounds, n.bound(e)), append(buckets.boundTexts, n.Bound(e))
 	}
-	seconds[numBuckets-1], texts[numBuckets-1] = math.Inf(1), "+Inf"
-	return seconds, texts
-}()
+	buckets.bounds, buckets.boundTexts = append(buckets.bounds, math.Inf(1)), append(buckets.boundTexts, "+Inf")
+	count.name, count.value = name+"_count", countCalls
+	if base.subject == minutes.Edges { // not every call has a span at each end
+		count.value, count.durations = func(p *minutes.Point) float64 { return float64(of(p).Count()) }, true
+	}
+	perSecond := 1e9 / n.Nanos
+	sum.name, sum.value, sum.durations = name+"_sum", func(p *minutes.Point) float64 { return of(p).Seconds() * perSecond }, true
+	return []*metric{&buckets, &count, &sum}
+}
+
+func (n *Naming) spanMetrics() (all []*metric) {
+	fields := slices.Clone(minutes.Operations.Labels())
+	fields[slices.IndexFunc(fields, func(l minutes.Label) bool { return l.Field == minutes.ByService })].Name = n.Service
+	if n.Calls != "" {
+		all = append(all, &metric{name: n.Calls, subject: minutes.Operations, fields: fields, value: countCalls})
+	}
+	return append(all, n.metricsOf(n.Duration, metric{subject: minutes.Operations, fields: fields}, serverDurations)...)
+}
+
+func edgeMetrics() []*metric {
+	tempo, edge := &namings[0], metric{subject: minutes.Edges, fields: minutes.Edges.Labels()}
+	requests, failed := edge, edge
+	requests.name, requests.value = minutes.MetricRequests, countCalls
+	failed.name, failed.value = minutes.MetricFailed, func(p *minutes.Point) float64 { return float64(p.Errors) }
+	return slices.Concat([]*metric{&requests, &failed},
+		tempo.metricsOf(minutes.MetricServerSeconds, edge, serverDurations), tempo.metricsOf(minutes.MetricClientSeconds, edge, clientDurations))
+}
+
+var (
+	// metrics are those that every tenant has.
+	metrics          = slices.Concat(namings[0].spanMetrics(), edgeMetrics())
+	collectorMetrics = slices.Concat(namings[1].spanMetrics(), namings[2].spanMetrics())
+	allMetrics       = slices.Concat(metrics, collectorMetrics)
+)
+
+// catalog is the metrics and attribute labels of a tenant.
+type catalog struct {
+	metrics        []*metric
+	attributes     []storage.Field
+	attributeNames []string
+}
+
+func catalogOf(m *limits.Metrics) catalog {
+	c := catalog{metrics: metrics}
+	if m.CollectorNames {
+		c.metrics = allMetrics
+	}
+	c.attributes, c.attributeNames = m.Dimensions()
+	return c
+}
+
+func hasName(list []*metric, name string) bool {
+	return slices.ContainsFunc(list, func(m *metric) bool { return m.name == name })
+}
+
+// IsOwn reports whether a name is that of a metric which every tenant has.
+func IsOwn(name string) bool { return hasName(metrics, name) }
+
+// IsAlias reports whether a name is one of the Collector's that a tenant has turned on.
+func IsAlias(m *limits.Metrics, name string) bool {
+	return m.CollectorNames && hasName(collectorMetrics, name)
+}
+
+// namesOwn reports whether a selector asks for exactly one of the catalog's metrics. It then selects no extra series.
+func (c *catalog) namesOwn(matchers []*labels.Matcher) bool {
+	return slices.ContainsFunc(matchers, func(m *labels.Matcher) bool {
+		return m.Name == nameLabel && m.Type == labels.MatchEqual && hasName(c.metrics, m.Value)
+	})
+}
 
 // accepts reports whether the matchers of one label take a value.
 func accepts(matchers []*labels.Matcher, name, value string) bool {

@@ -1,6 +1,7 @@
 // Package promeval evaluates PromQL over a minutes.Source, with Prometheus's own engine. No series are
 // stored: those that a query selects are made for it, and only as fine as it needs them.
 //
+//	check    warns of metrics, labels and buckets that do not exist
 //	plan     finds the selectors, the times at which each is asked, and what is summed over anyway
 //	windows  which minutes give the value at each of those times, and which keep a series alive
 //	fetch    asks the Source, once for selectors that need the same minutes
@@ -53,8 +54,10 @@ type Options struct {
 	// Extra returns more series of a tenant, or nil. They are evaluated as in Prometheus, and must not
 	// have names that IsOwn knows. The ID may be that of several tenants. It is not asked for readers
 	// who are limited to namespaces, and only by queries that may select such series.
-	Extra  func(context.Context, tenant.ID) promstorage.Queryable
-	Logger *slog.Logger
+	Extra func(context.Context, tenant.ID) promstorage.Queryable
+	// SkipCheck leaves out the warnings of Check, for queries that were checked before.
+	SkipCheck bool
+	Logger    *slog.Logger
 	// Now says which minute is not over. Answers for whole minutes do not depend on it.
 	Now func() time.Time
 }
@@ -168,7 +171,13 @@ func (q *query) run(ctx context.Context, parsed promql.Query, err error) (*Resul
 	if err != nil {
 		return nil, &Error{http.StatusBadRequest, fmt.Errorf("parameter query: %w", err)}
 	}
-	if err := q.plan(parsed.Statement().(*parser.EvalStmt)); err != nil {
+	statement := parsed.Statement().(*parser.EvalStmt)
+	if !q.opts.SkipCheck { // before plan rewrites the statement
+		c := checker{catalog: q.catalog, extra: q}
+		c.check(statement.Expr)
+		q.notes.Warnings = c.warnings
+	}
+	if err := q.plan(statement); err != nil {
 		return nil, err
 	}
 	if err := q.fetch(ctx); err != nil {

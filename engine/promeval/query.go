@@ -26,10 +26,8 @@ type query struct {
 	now time.Time
 	// How much time it may be about, and of how much spans may be read; 0: any.
 	maxRange, maxSpansRange time.Duration
-	// The tenant's attributes, and their labels.
-	attributes     []storage.Field
-	attributeNames []string
-	extra          func() promstorage.Queryable // nil if the reader has none; may return nil
+	catalog
+	extra func() promstorage.Queryable // nil if the reader has none; may return nil
 
 	selections []*selection
 	// byMatcher finds a selection by the first matcher of its selector, as the engine passes no more.
@@ -50,7 +48,7 @@ func (e *Engine) newQuery(ctx context.Context, id tenant.ID) *query {
 	q := &query{Engine: e, id: id, now: e.opts.Now(), maxRange: of.Query.MaxRange, account: memory.Of(ctx), byMatcher: map[*labels.Matcher]*selection{}}
 	q.inAbsent, q.allInAbsent = map[*labels.Matcher]bool{}, ctx.Value(absentKey{}) != nil
 	q.maxSpansRange = cmp.Or(of.Query.MaxMetricsRange, e.opts.MaxMetricsRange)
-	q.attributes, q.attributeNames = of.Metrics.Dimensions()
+	q.catalog = catalogOf(&of.Metrics)
 	if e.opts.Extra != nil && redact.FromContext(ctx) == nil { // they were made of all namespaces
 		q.extra = sync.OnceValue(func() promstorage.Queryable { return e.opts.Extra(ctx, id) })
 	}
@@ -67,9 +65,18 @@ func (q *query) isInsideAbsent(matchers []*labels.Matcher) bool {
 
 // mayBeExtra reports whether there may be extra series that match.
 func (q *query) mayBeExtra(matchers []*labels.Matcher) bool {
-	return q.extra != nil && !slices.ContainsFunc(matchers, func(m *labels.Matcher) bool {
-		return m.Name == nameLabel && m.Type == labels.MatchEqual && IsOwn(m.Value)
-	}) && q.extra() != nil
+	return q.extra != nil && !q.namesOwn(matchers) && q.extra() != nil
+}
+
+// Describe implements Describer, for the extra series that the reader may see.
+func (q *query) Describe(matchers []*labels.Matcher) []Shape {
+	if !q.mayBeExtra(matchers) {
+		return nil
+	}
+	if d, ok := q.extra().(Describer); ok {
+		return d.Describe(matchers)
+	}
+	return []Shape{AnyShape()}
 }
 
 const (
@@ -104,9 +111,10 @@ func (q *query) checkRange(asked time.Duration) error {
 }
 
 // checkSpansRange applies querier.max_metrics_range to the time range that a query names, since the Source
-// sees only a part of it at once. The idle hour and the history of a counter do not count towards it.
+// sees only a part of it at once. The idle hour and the history of a counter do not count towards it, and
+// it does not apply where a query only asks which series exist, as listings and the variables of dashboards do.
 func (q *query) checkSpansRange(s *selection) error {
-	if !s.readsSpans() {
+	if !s.readsSpans() || s.function == present {
 		return nil
 	}
 	asked := s.times.length()

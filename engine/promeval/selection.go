@@ -1,7 +1,6 @@
 package promeval
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -61,7 +60,7 @@ type part struct {
 
 func (q *query) newSelection(matchers []*labels.Matcher, keep func(string) bool) *selection {
 	s := &selection{matchers: matchers, keep: keep}
-	for _, m := range metrics {
+	for _, m := range q.metrics {
 		if p := q.newPart(s, m); p != nil {
 			s.parts = append(s.parts, p)
 		}
@@ -80,7 +79,7 @@ func (q *query) newPart(s *selection, m *metric) *part {
 		has = append(has, label)
 		return s.keep(label) || names(s.matchers, label)
 	}
-	for _, l := range m.subject.Labels() {
+	for _, l := range m.fields {
 		if needs(l.Name) {
 			p.by |= l.Field
 		}
@@ -89,21 +88,18 @@ func (q *query) newPart(s *selection, m *metric) *part {
 		}
 	}
 	for i, name := range q.attributeNames {
-		if m.subject == minutes.Operations && needs(name) {
+		if m.hasAttribute(name) && needs(name) {
 			p.attributes = append(p.attributes, i)
 		}
 	}
 	if m.histogram != nil {
 		has = append(has, boundLabel)
-		for i, text := range boundTexts {
+		for i, text := range m.boundTexts {
 			if accepts(s.matchers, boundLabel, text) {
 				p.buckets = append(p.buckets, i)
 			}
 		}
 		if p.buckets == nil {
-			if onlyValues(s.matchers, boundLabel) != nil {
-				note(&q.notes.Warnings, fmt.Sprintf("no bucket has that le: there are %s", strings.Join(boundTexts[:], ", ")))
-			}
 			return nil
 		}
 	}
@@ -176,7 +172,7 @@ func (p *part) labelsOf(k *minutes.Key, attributeNames []string, b *labels.Scrat
 		}
 		return accepts(p.matchers, name, value)
 	}
-	for _, l := range p.subject.Labels() {
+	for _, l := range p.fields {
 		if p.by&l.Field != 0 && !add(l.Name, l.Value(k)) {
 			return labels.EmptyLabels(), false
 		}

@@ -147,7 +147,7 @@ func (t *table) appendSeries(all []promstorage.Series) []promstorage.Series {
 	switch {
 	case t.perBucket():
 		for i, column := range t.buckets {
-			all = append(all, &series{t, b.Set(boundLabel, boundTexts[column]).Labels(), t.buckets[i : i+1]})
+			all = append(all, &series{t, b.Set(boundLabel, t.boundTexts[column]).Labels(), t.buckets[i : i+1]})
 		}
 		return all
 	case t.buckets != nil:
@@ -174,9 +174,9 @@ func (t *table) aroundQuantile(to promql.Buckets, time int) promql.Buckets {
 	all := t.sum(time, last)
 	own := sort.Search(last, func(column int) bool { return t.sum(time, column) >= *t.quantile*all })
 	for column := max(0, own-1); column <= min(own, last-1); column++ {
-		to = append(to, promql.Bucket{UpperBound: bounds[column], Count: t.sum(time, column)})
+		to = append(to, promql.Bucket{UpperBound: t.bounds[column], Count: t.sum(time, column)})
 	}
-	return append(to, promql.Bucket{UpperBound: bounds[last], Count: all})
+	return append(to, promql.Bucket{UpperBound: t.bounds[last], Count: all})
 }
 
 // Iterator has a sample at each time of the selection.

@@ -122,8 +122,9 @@ func (a *api) labelValues(ctx context.Context, r *request) (*answer, error) {
 	return listOf(list, limit, notes, (*jsonenc.Encoder).Str), err
 }
 
-func metadata(_ context.Context, r *request) (*answer, error) {
-	limit := len(promeval.Families)
+func (a *api) metadata(_ context.Context, r *request) (*answer, error) {
+	families := promeval.Families(&a.limits.Of(r.tenant).Metrics)
+	limit := len(families)
 	if s := r.params.Get("limit"); s != "" { // here all is below 0, as in Prometheus
 		var err error
 		if limit, err = strconv.Atoi(s); err != nil {
@@ -132,7 +133,7 @@ func metadata(_ context.Context, r *request) (*answer, error) {
 	}
 	return &answer{data: func(e *jsonenc.Encoder) {
 		e.Object()
-		for _, f := range promeval.Families {
+		for _, f := range families {
 			if only := r.params.Get("metric"); limit != 0 && (only == "" || only == f.Name) {
 				limit--
 				e.Name(f.Name)

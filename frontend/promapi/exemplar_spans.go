@@ -8,8 +8,10 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/promeval"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/limits"
 )
 
 const nameLabel = "__name__"
@@ -20,6 +22,7 @@ const maxBy = 5
 // spans is the query in TraceQL that finds exemplars of a metric. It may select more than the matchers do.
 type spans struct {
 	metric, query string
+	naming        *promeval.Naming
 	labels        map[string]string // the field of each label
 
 	conditions, by []string
@@ -30,30 +33,39 @@ type spans struct {
 const calledByService = "nestedSetParent > 0 && kind != consumer && (resource.service.name != parent.resource.service.name || kind = server && parent.span:kind = client)"
 
 // spansOf returns the queries for the metrics with exemplars that a selector matches.
-func spansOf(matchers []*labels.Matcher, attributes []storage.Field, attributeLabels []string) (all []*spans) {
-	for _, m := range []struct{ name, condition, value string }{
-		{minutes.MetricCalls, "", "duration"},
-		{minutes.MetricLatency + "_bucket", "", "duration"},
-		{minutes.MetricRequests, calledByService, "duration"},
-		{minutes.MetricFailed, calledByService + " && (status = error || parent.span:status = error)", "duration"},
-		{minutes.MetricServerSeconds + "_bucket", calledByService, "duration"},
-		{minutes.MetricClientSeconds + "_bucket", calledByService + " && parent.span:kind = client", "parent.span:duration"},
-	} {
-		if !accepts(matchers, nameLabel, m.name) {
+func spansOf(matchers []*labels.Matcher, metrics *limits.Metrics) (all []*spans) {
+	type metric struct {
+		name, condition, value string
+		naming                 *promeval.Naming
+	}
+	namings := promeval.Namings(metrics)
+	tempo := &namings[0]
+	var list []metric
+	for _, n := range namings {
+		list = append(list, metric{n.Calls, "", "duration", &n}, metric{n.Duration + "_bucket", "", "duration", &n})
+	}
+	attributes, attributeLabels := metrics.Dimensions()
+	for _, m := range append(list,
+		metric{minutes.MetricRequests, calledByService, "duration", tempo},
+		metric{minutes.MetricFailed, calledByService + " && (status = error || parent.span:status = error)", "duration", tempo},
+		metric{minutes.MetricServerSeconds + "_bucket", calledByService, "duration", tempo},
+		metric{minutes.MetricClientSeconds + "_bucket", calledByService + " && parent.span:kind = client", "parent.span:duration", tempo},
+	) {
+		if m.name == "" || !accepts(matchers, nameLabel, m.name) {
 			continue
 		}
-		s := &spans{metric: m.name, labels: map[string]string{}}
+		s := &spans{metric: m.name, naming: m.naming, labels: map[string]string{}}
 		if m.condition != "" {
 			s.conditions = append(s.conditions, m.condition)
 			s.text(matchers, "client", "parent.resource.service.name")
 			s.text(matchers, "server", "resource.service.name")
 		} else {
-			s.text(matchers, "service", "resource.service.name")
+			s.text(matchers, m.naming.Service, "resource.service.name")
 			s.text(matchers, "span_name", "name")
 			s.oneOf(matchers, "span_kind", "kind", traceql.Kind, 6)
 			s.oneOf(matchers, "status_code", "status", traceql.Status, 3)
 			for i, f := range attributes {
-				if slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return m.Name == attributeLabels[i] }) {
+				if attributeLabels[i] != m.naming.Service && slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return m.Name == attributeLabels[i] }) {
 					s.attribute(matchers, attributeLabels[i], f)
 				}
 			}

@@ -49,9 +49,9 @@ func (a *api) exemplars(ctx context.Context, r *request) (*answer, error) {
 		return nil, err
 	}
 	found, answers := map[string]*exemplarSeries{}, map[string]*traceql.MetricsAnswer{}
-	fields, names := a.limits.Of(r.tenant).Metrics.Dimensions()
+	metrics := &a.limits.Of(r.tenant).Metrics
 	for _, matchers := range parser.ExtractSelectors(expr) {
-		for _, s := range spansOf(matchers, fields, names) {
+		for _, s := range spansOf(matchers, metrics) {
 			got := answers[s.query]
 			if got == nil {
 				if len(answers) == maxExemplarQueries {
@@ -116,7 +116,8 @@ func (s *spans) collect(to map[string]*exemplarSeries, list []traceql.Series, ma
 				}
 			}
 			if strings.HasSuffix(s.metric, "_bucket") {
-				b.Set("le", boundOf(x.Value))
+				b.Set("le", boundOf(s.naming, x.Value))
+				x.Value *= 1e9 / s.naming.Nanos
 			} else {
 				x.Value = 1 // what the span adds to a counter
 			}
@@ -136,9 +137,9 @@ func (s *spans) collect(to map[string]*exemplarSeries, list []traceql.Series, ma
 }
 
 // boundOf returns the first bucket that has a duration.
-func boundOf(seconds float64) string {
+func boundOf(n *promeval.Naming, seconds float64) string {
 	if e := minutes.BucketOf(int64(math.Round(min(seconds, 1e6) * 1e9))); e <= minutes.LastBound {
-		return minutes.Bound(max(e, minutes.FirstBound))
+		return n.Bound(max(e, minutes.FirstBound))
 	}
 	return "+Inf"
 }

@@ -88,7 +88,7 @@ func (a *api) handler() http.Handler {
 		routes["POST"+strings.TrimPrefix(pattern, "GET")] = a.serve(e)
 	}
 	for pattern, e := range map[string]endpoint{
-		"GET /prometheus/api/v1/metadata": metadata,
+		"GET /prometheus/api/v1/metadata": a.metadata,
 		// Grafana asks every source for these.
 		"GET /prometheus/api/v1/rules":  noneOf("groups"),
 		"GET /prometheus/api/v1/alerts": noneOf("alerts"),

@@ -27,8 +27,6 @@ const (
 type Set struct {
 	Groups     []*Group
 	Objectives []*Objective
-	// Warnings are about what is valid, and most likely not meant.
-	Warnings []string
 }
 
 // Place is where something stands.

@@ -63,8 +63,8 @@ f.yaml:20 b [server consumer] 0.999 0s 720h0m0s false
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := describe(s); got != want || len(s.Warnings) > 0 {
-			t.Errorf("got\n%s%q", got, s.Warnings)
+		if got := describe(s); got != want {
+			t.Errorf("got\n%s", got)
 		}
 	}
 }
@@ -129,8 +129,8 @@ func TestUses(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(s.Warnings) != 1 || !strings.HasPrefix(s.Warnings[0], `f.yaml:1: rule "a" reads up, which has no series`) {
-		t.Errorf("warnings are %q", s.Warnings)
+	if rules := s.Groups[0].Rules; len(s.Uses(rules[0])) != 0 || len(s.Uses(rules[1])) != 1 || s.Uses(rules[1])[0] != rules[0] {
+		t.Errorf("the rules use %v and %v", s.Uses(rules[0]), s.Uses(rules[1]))
 	}
 }
 

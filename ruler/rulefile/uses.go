@@ -1,7 +1,6 @@
 package rulefile
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -29,16 +28,28 @@ func builtin(name string) bool {
 // Recording returns the recording rules that may have series for a selector. One that says nothing of
 // the name has none.
 func (s *Set) Recording(matchers []*labels.Matcher) (out []*Rule) {
-	for _, g := range s.Groups {
-		for _, rule := range g.Rules {
-			if !rule.Alerting && Named(matchers, rule.Name) && !slices.ContainsFunc(matchers, func(m *labels.Matcher) bool {
-				return rule.Labels.Has(m.Name) && !m.Matches(rule.Labels.Get(m.Name))
-			}) {
-				out = append(out, rule)
-			}
+	for rule := range s.Rules {
+		if !rule.Alerting && Named(matchers, rule.Name) && rule.MayMatch(matchers) {
+			out = append(out, rule)
 		}
 	}
 	return out
+}
+
+// Rules yields the rules of all groups, in the order of the files.
+func (s *Set) Rules(yield func(*Rule) bool) {
+	for _, g := range s.Groups {
+		for _, rule := range g.Rules {
+			if !yield(rule) {
+				return
+			}
+		}
+	}
+}
+
+// MayMatch reports whether the labels that a recording rule sets fit a selector.
+func (r *Rule) MayMatch(matchers []*labels.Matcher) bool {
+	return !slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return r.Labels.Has(m.Name) && !m.Matches(r.Labels.Get(m.Name)) })
 }
 
 // Named reports whether a selector asks for names, and for this one.
@@ -63,7 +74,7 @@ func (s *Set) Uses(rule *Rule) (out []*Rule) {
 	return out
 }
 
-// checkUses refuses rules that use themselves, and warns of series that there never are.
+// checkUses refuses rules that use themselves.
 func (r *reader) checkUses() {
 	const onPath = -1
 	depths := map[*Rule]int{}
@@ -86,23 +97,7 @@ func (r *reader) checkUses() {
 		}
 		return d
 	}
-	for _, g := range r.set.Groups {
-		for _, rule := range g.Rules {
-			depth(rule, nil)
-			r.warnOfUnknown(rule)
-		}
-	}
-}
-
-func (r *reader) warnOfUnknown(rule *Rule) {
-	if rule.PromQL == nil {
-		return
-	}
-	for _, selector := range parser.ExtractSelectors(rule.PromQL) {
-		for _, m := range selector {
-			if m.Name == model.MetricNameLabel && m.Type == labels.MatchEqual && !builtin(m.Value) && len(r.set.Warnings) < maxMistakes && len(r.set.Recording([]*labels.Matcher{m})) == 0 {
-				r.set.Warnings = append(r.set.Warnings, fmt.Sprintf("%s: rule %.80q reads %.80s, which has no series: Clew has those of spans, and what rules record", rule.Place, rule.Name, m.Value))
-			}
-		}
+	for rule := range r.set.Rules {
+		depth(rule, nil)
 	}
 }

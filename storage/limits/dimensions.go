@@ -16,6 +16,15 @@ type Metrics struct {
 	// resource.k8s.namespace.name (k8s_namespace_name). Spans are read for queries that
 	// need them.
 	Attributes []string `yaml:"attributes"`
+	// CollectorNames makes the span metrics available in PromQL under the names of the
+	// OpenTelemetry Collector too: traces_span_metrics_calls_total and
+	// traces_span_metrics_duration_milliseconds (or _seconds), with the label service_name.
+	CollectorNames bool `yaml:"collector_names"`
+}
+
+// Equal reports whether both give the same metrics and labels.
+func (m *Metrics) Equal(o *Metrics) bool {
+	return m.CollectorNames == o.CollectorNames && slices.Equal(m.Attributes, o.Attributes)
 }
 
 // maxDimensions is minutes.MaxAttributes.
@@ -73,7 +82,8 @@ func labelName(key string) string {
 	}, key)
 }
 
-// shared leaves the attributes that another tenant has too.
+// shared leaves the attributes and names that another tenant has too.
 func (m *Metrics) shared(o *Metrics) {
+	m.CollectorNames = m.CollectorNames && o.CollectorNames
 	m.Attributes = slices.DeleteFunc(slices.Clone(m.Attributes), func(a string) bool { return !slices.Contains(o.Attributes, a) })
 }

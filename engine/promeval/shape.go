@@ -1,0 +1,168 @@
+package promeval
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/clewtrace/clew/engine/minutes"
+)
+
+// Shape describes the series that an expression can return, whatever spans there are. The zero value is a
+// series without labels. A Shape is immutable.
+type Shape struct {
+	labels map[string]labelShape
+	// open says that the series may have any other label too.
+	open bool
+	// empty is the reason why there never is a series, if that is so.
+	empty string
+	// subject is what the metric of a selector counts; nil for other series.
+	subject *minutes.Subject
+	// limit is the largest value that the series can have; 0: unknown.
+	limit float64
+}
+
+// labelShape describes a label that series may have.
+type labelShape struct {
+	always bool     // every series has it
+	values []string // those that it can have, with "" for none; nil: any
+	// defined are all values that Clew ever gives the label, whatever a query selects; nil: any.
+	defined []string
+}
+
+// AnyShape is the Shape of series about which nothing is known.
+func AnyShape() Shape { return Shape{open: true} }
+
+// With returns the Shape of the same series after some labels were set, as a recording rule does.
+func (s Shape) With(set labels.Labels) Shape {
+	limit := s.limit
+	s = s.only(everyLabel)
+	s.limit = limit
+	set.Range(func(l labels.Label) {
+		s.labels[l.Name] = labelShape{always: l.Value != "", values: []string{l.Value}}
+	})
+	return s
+}
+
+// Named returns the Shape of the same series under a metric name.
+func (s Shape) Named(name string) Shape { return s.With(labels.FromStrings(nameLabel, name)) }
+
+func (s Shape) name() string {
+	if values := s.labels[nameLabel].values; len(values) == 1 {
+		return values[0]
+	}
+	return ""
+}
+
+func (s Shape) mayHave(label string) bool {
+	_, ok := s.labels[label]
+	return ok || s.open
+}
+
+// valuesOf returns those that a label can have; nil: any.
+func (s Shape) valuesOf(label string) []string {
+	if !s.mayHave(label) {
+		return []string{""}
+	}
+	return s.labels[label].values
+}
+
+// only returns a copy with some of the labels, for an expression that computes new values.
+func (s Shape) only(keep func(string) bool) Shape {
+	out := Shape{labels: map[string]labelShape{}, open: s.open, empty: s.empty}
+	for name, l := range s.labels {
+		if keep(name) {
+			out.labels[name] = l
+		}
+	}
+	return out
+}
+
+// exactly returns a copy with the listed labels and no others.
+func (s Shape) exactly(list []string) Shape {
+	out := Shape{labels: map[string]labelShape{}, empty: s.empty}
+	for _, name := range list {
+		if s.mayHave(name) {
+			out.labels[name] = s.labels[name]
+		}
+	}
+	return out
+}
+
+// without returns a copy that has neither the metric name nor some labels.
+func (s Shape) without(list ...string) Shape {
+	return s.only(func(name string) bool { return name != nameLabel && !slices.Contains(list, name) })
+}
+
+// union returns the Shape of the series of both.
+func union(a, b Shape) Shape {
+	if a.empty != "" || b.empty != "" {
+		if b.empty == "" {
+			return b
+		}
+		return a
+	}
+	out := Shape{labels: map[string]labelShape{}, open: a.open || b.open}
+	if a.limit > 0 && b.limit > 0 {
+		out.limit = max(a.limit, b.limit)
+	}
+	if a.subject != nil && b.subject != nil && *a.subject == *b.subject {
+		out.subject = a.subject
+	}
+	for _, name := range slices.Concat(slices.Collect(maps.Keys(a.labels)), slices.Collect(maps.Keys(b.labels))) {
+		l := labelShape{always: a.labels[name].always && b.labels[name].always}
+		if x, y := a.valuesOf(name), b.valuesOf(name); x != nil && y != nil && len(x)+len(y) <= maxValues {
+			l.values = slices.Clone(x)
+			for _, v := range y {
+				if !slices.Contains(x, v) {
+					l.values = append(l.values, v)
+				}
+			}
+		}
+		if slices.Equal(a.labels[name].defined, b.labels[name].defined) {
+			l.defined = a.labels[name].defined
+		}
+		out.labels[name] = l
+	}
+	return out
+}
+
+// maxValues bounds the values that are tracked of a label.
+const maxValues = 100
+
+// shapeOf returns that of a metric.
+func (c *catalog) shapeOf(m *metric) Shape {
+	s := Shape{subject: &m.subject, labels: map[string]labelShape{nameLabel: {always: true, values: []string{m.name}}}}
+	for _, l := range m.fields {
+		values := definedValues(l)
+		s.labels[l.Name] = labelShape{always: !slices.Contains(values, ""), values: values, defined: values}
+	}
+	for _, name := range c.attributeNames {
+		if m.hasAttribute(name) {
+			s.labels[name] = labelShape{}
+		}
+	}
+	if m.histogram != nil {
+		s.labels[boundLabel] = labelShape{always: true, values: m.boundTexts, defined: m.boundTexts}
+	}
+	return s
+}
+
+// definedValues returns the values of a label that is an enumeration, and nil for others.
+func definedValues(l minutes.Label) (values []string) {
+	const kinds, statuses = 6, 3 // that OTLP defines
+	switch l.Field {
+	case minutes.ByKind:
+		for n := range int32(kinds) {
+			values = append(values, l.Value(&minutes.Key{Kind: n}))
+		}
+	case minutes.ByStatus:
+		for n := range int32(statuses) {
+			values = append(values, l.Value(&minutes.Key{Status: n}))
+		}
+	case minutes.ByConnection:
+		return []string{string(minutes.Direct), string(minutes.ToDatabase), string(minutes.MessagingSystem), string(minutes.VirtualNode)}
+	}
+	return values
+}
