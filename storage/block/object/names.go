@@ -1,9 +1,9 @@
-// Package object has what all layers of a block share: the names of its objects, how they are read
-// and written, their checksums, and the errors of damage. The objects are written in this order:
+// Package object contains what all block packages share: object names, interfaces for reading and writing
+// objects, checksums and corruption errors. The objects are written in this order:
 //
 //	data.parquet | bloom-0 | … | bloom-N | index | meta.json
 //
-// A Writer buffers the bytes of one, counts them and sums them up:
+// A Writer buffers one object and computes its size and checksum:
 //
 //	Write → buffer → CRC-32C, size → OutputObject → Info, which meta.json lists
 package object
@@ -12,7 +12,7 @@ import (
 	"fmt"
 )
 
-// Names of the objects of a block that have only one.
+// Names of the objects that occur exactly once in a block.
 const (
 	Data  = "data.parquet"
 	Index = "index"
@@ -29,7 +29,7 @@ func Bloom(n int) string {
 	return fmt.Sprintf("bloom-%d", n)
 }
 
-// bloomObjects are the first names: every query opens blocks.
+// bloomObjects holds the first names precomputed, because every query opens blocks.
 var bloomObjects = func() (names [64]string) {
 	for n := range names {
 		names[n] = fmt.Sprintf("bloom-%d", n)

@@ -6,36 +6,37 @@ import (
 
 // Objects reads the objects of one block.
 type Objects interface {
-	// ReadRange returns the length bytes of the object from off on. The caller
-	// may keep them, and does not write.
+	// ReadRange returns length bytes of the object, starting at off. The caller may retain the result but
+	// must not modify it.
 	ReadRange(ctx context.Context, object string, off, length int64) ([]byte, error)
 }
 
-// LocalObjects are Objects that may be local files. If Local says so, lookups
-// by ID read the pages that they need and leave caching them to the file
-// system; otherwise a whole row group with one request, which the Cache keeps.
+// LocalObjects are Objects that may be local files. If Local returns true, a lookup by trace ID reads only
+// the pages that it needs and leaves caching to the file system. Otherwise it reads a whole row group with
+// one request and stores it in the Cache.
 type LocalObjects interface {
 	Objects
 	Local() bool
 }
 
-// Range is a part of an object, and the memory that it is read into.
+// Range is a byte range of an object together with the buffer to read it into.
 type Range struct {
 	Off  int64
 	Into []byte
 }
 
-// RangeReader is Objects that read into the caller's memory. A scan reads gigabytes of which it keeps
-// nothing: to allocate, clear and collect them takes as long as to read them.
+// RangeReader is implemented by Objects that can read into the caller's buffers. A scan reads gigabytes
+// and retains nothing, and allocating, zeroing and collecting that memory would take as long as reading
+// it.
 type RangeReader interface {
-	// ReadRanges fills all ranges. Fewer bytes are an error.
+	// ReadRanges fills all ranges. A short read is an error.
 	ReadRanges(ctx context.Context, object string, ranges []Range) error
 }
 
-// CachedObjects are far away, and have parts on the local disk. These are read as local files are: when they are
-// needed, page by page, with ReadRanges. That still works if they have gone since.
+// CachedObjects are remote Objects with a disk cache. Cached ranges are read like local files: on demand,
+// page by page, with ReadRanges. The read still succeeds if the range was evicted in the meantime.
 type CachedObjects interface {
 	RangeReader
-	// Cached reports whether a read of some bytes would take no request at the moment.
+	// Cached reports whether the range can currently be read without a request to the store.
 	Cached(ctx context.Context, object string, off, length int64) bool
 }

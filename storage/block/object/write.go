@@ -7,26 +7,26 @@ import (
 	"io"
 )
 
-// Output makes the objects of one block. Objects are made one after the other.
+// Output creates the objects of one block, one at a time.
 type Output interface {
 	Create(name string) (OutputObject, error)
 }
 
-// OutputObject is one object being made. Write calls Sync before Close, once
-// each, and neither after an error of Write or Sync but Close.
+// OutputObject is an object that is being written. The writer calls Sync and then Close, once each. After
+// Write or Sync fails, it calls only Close.
 type OutputObject interface {
 	io.Writer
 	Sync() error
 	Close() error
 }
 
-// Writer buffers, counts and sums the bytes of one object. After an error
-// it writes nothing more; finish returns the error.
+// Writer buffers one object and computes its size and checksum. After an error it stops writing, and
+// Finish returns the error.
 type Writer struct {
 	name string
 	Out  OutputObject
 	buf  []byte
-	Size uint64 // written, buffered bytes included
+	Size uint64 // bytes written, including buffered bytes
 	crc  uint32
 	Err  error
 }
@@ -69,8 +69,8 @@ func (w *Writer) flush() {
 	w.buf = w.buf[:0]
 }
 
-// Finish makes the object durable and closes it, whatever happened before. The
-// error names the object.
+// Finish syncs the object and closes it. It closes the object even after an error. The returned error
+// names the object.
 func (w *Writer) Finish() (Info, error) {
 	w.flush()
 	if w.Err == nil {
@@ -96,17 +96,17 @@ func (w *Writer) Abandon(err error) error {
 	return fmt.Errorf("%s: %w", w.name, err)
 }
 
-// Write makes an object of the given bytes.
+// Write writes b as a complete object.
 func Write(out Output, name string, b []byte) (Info, error) {
 	w, err := Create(out, name)
 	if err != nil {
 		return Info{}, err
 	}
-	_, _ = w.Write(b) // finish returns the error
+	_, _ = w.Write(b) // Finish returns the error
 	return w.Finish()
 }
 
-// Info is one object of a block.
+// Info describes one object of a block.
 type Info struct {
 	Name string `json:"name"`
 	Size uint64 `json:"size"`
