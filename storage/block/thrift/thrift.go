@@ -1,12 +1,12 @@
-// Package thrift reads the compact protocol of Thrift, in which Parquet has page headers and the
-// footer:
+// Package thrift reads the Thrift compact protocol, which Parquet uses for page headers and the footer:
 //
 //	struct   per field: step of its ID << 4 | type, value; then 0
 //	i32, i64 varint, zigzag
 //	binary   length, bytes
 //	list     count << 4 | type, elements
 //
-// It allocates nothing, for each page that a query reads has a header. page and parquet call it.
+// It does not allocate, because queries parse a header for every page that they read. The packages page
+// and parquet use it.
 package thrift
 
 import (
@@ -32,8 +32,8 @@ const (
 // thriftDepth bounds nesting.
 const thriftDepth = 16
 
-// Reader walks bytes of the Thrift compact protocol. After damage bad is
-// set and every method returns zero.
+// Reader reads the Thrift compact protocol. After corrupt input it sets Bad, and every method returns
+// zero.
 type Reader struct {
 	B   []byte
 	I   int
@@ -103,7 +103,7 @@ func (t *Reader) Fields(depth int, read func(id int16, typ byte)) {
 	}
 }
 
-// Skip passes over a value that stands depth structs or lists deep.
+// Skip skips a value of the given type. depth is the number of structs and lists that enclose it.
 func (t *Reader) Skip(typ byte, depth int) {
 	switch typ {
 	case thriftTrue, thriftFalse:
@@ -150,7 +150,7 @@ func (t *Reader) elements(n uint64, depth int, types ...byte) {
 	}
 }
 
-// Binary returns the next bytes behind their length.
+// Binary reads a length-prefixed byte string.
 func (t *Reader) Binary() []byte {
 	n := t.uvarint()
 	from := t.I
