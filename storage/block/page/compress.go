@@ -13,8 +13,8 @@ import (
 // Codec names the compression of pages in meta.json.
 const Codec = "zstd-1"
 
-// Compressors keeps compressors between blocks, for they hold about 1 MiB
-// each. The frames carry no checksum: the page header has one.
+// Compressors pools compressors across blocks, because each holds about 1 MiB. The frames have no
+// checksum, since the page header has one.
 var Compressors = sync.Pool{New: func() any {
 	z, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1),
 		zstd.WithEncoderCRC(false), zstd.WithZeroFrames(true), zstd.WithSingleSegment(true),
@@ -25,14 +25,14 @@ var Compressors = sync.Pool{New: func() any {
 	return z
 }}
 
-// MinCompressed is the size from which on page bodies are compressed. Building the tables of
-// a compressed block takes longer than all else about a small page, and gains a tenth of it.
+// MinCompressed is the smallest page body that is compressed. For a smaller page, building the zstd tables
+// takes longer than all other work on the page and saves only a tenth of its size.
 const MinCompressed = 512
 
-// zstdBlock is the most that a block of a zstd frame holds.
+// zstdBlock is the maximum size of a block in a zstd frame.
 const zstdBlock = 128 << 10
 
-// AppendStored appends a zstd frame that holds body as it is.
+// AppendStored appends a zstd frame that holds body uncompressed.
 func AppendStored(dst, body []byte) []byte {
 	n := len(body)
 	dst = append(dst, 0x28, 0xb5, 0x2f, 0xfd) // magic
@@ -59,8 +59,8 @@ func AppendStored(dst, body []byte) []byte {
 	}
 }
 
-// Stored returns the body of a page that AppendStored made, without copying it; ok is false for
-// other frames, and for those of several blocks.
+// Stored returns the body of a frame written by AppendStored, without copying it. ok is false for other
+// frames and for frames with several blocks.
 func Stored(frame []byte, h *Header) (body []byte, ok bool) {
 	if len(frame) < 12 || binary.LittleEndian.Uint32(frame) != 0xfd2fb528 {
 		return nil, false
@@ -83,13 +83,13 @@ func Stored(frame []byte, h *Header) (body []byte, ok bool) {
 	return body, head&7 == lastRaw && head>>3 == len(body) && len(body) == size && size == h.Uncompressed && size <= zstdBlock
 }
 
-// Decoder is the shared zstd decoder: DecodeAll is safe for concurrent use and
-// keeps its state in as many parts as it may run at once. It is made at the start:
-// made in a bubble of testing/synctest, its channel would be of no use outside of it.
+// Decoder is the shared zstd decoder. DecodeAll is safe for concurrent use, because the decoder has a
+// separate state for each concurrent call. Decoder is created at startup because a channel created in a
+// testing/synctest bubble cannot be used outside it.
 var Decoder = func() *zstd.Decoder {
 	d, err := zstd.NewReader(nil,
 		zstd.WithDecoderConcurrency(runtime.GOMAXPROCS(0)),
-		zstd.WithDecodeAllCapLimit(true), // what does not fit is an error, never an allocation
+		zstd.WithDecodeAllCapLimit(true), // output that does not fit is an error, never an allocation
 		zstd.WithDecoderMaxMemory(MaxBytes),
 		zstd.WithDecoderMaxWindow(MaxBytes>>1),
 	)
@@ -99,11 +99,10 @@ var Decoder = func() *zstd.Decoder {
 	return d
 }()
 
-// zstdMaxRatio bounds how much one compressed byte can become: a block of four
-// bytes makes 128 KiB.
+// zstdMaxRatio is the largest possible compression ratio: a block of four bytes can expand to 128 KiB.
 const zstdMaxRatio = 32 << 10
 
-// DecompressSlack is free capacity that lets the zstd decoder copy by words.
+// DecompressSlack is the spare capacity that lets the zstd decoder copy whole words.
 const DecompressSlack = 32
 
 // Decompress appends the body of a page to dst.
@@ -129,7 +128,7 @@ func growBytes(b []byte, n int) []byte {
 		return b
 	}
 	size := n
-	if len(b) > 0 { // it grows piece by piece
+	if len(b) > 0 { // b grows incrementally
 		size = max(len(b)+n, 2*cap(b))
 	}
 	grown := make([]byte, len(b), size)

@@ -4,8 +4,8 @@ import (
 	"encoding/binary"
 )
 
-// DecodeDelta fills dst from a page body in DELTA_BINARY_PACKED. It reports
-// false for damage and for any other number of values.
+// DecodeDelta fills dst from a page body in DELTA_BINARY_PACKED. It returns false if the body is corrupt
+// or does not hold exactly len(dst) values.
 func DecodeDelta(dst []int64, src []byte) bool {
 	var head [3]uint64 // values per block, miniblocks per block, values
 	for i := range head {
@@ -40,7 +40,7 @@ func DecodeDelta(dst []int64, src []byte) bool {
 		src = src[n+int(minis):]
 		for _, w := range widths {
 			if len(dst) == 0 {
-				break // widths of miniblocks that are not there
+				break // the remaining widths belong to absent miniblocks
 			}
 			width, take := uint(w), min(per, len(dst))
 			if width > 64 || (take*int(width)+7)/8 > len(src) {
@@ -54,10 +54,10 @@ func DecodeDelta(dst []int64, src []byte) bool {
 	return true
 }
 
-// deltaWindow is a power of two, and more bytes than a miniblock has as it is written here.
+// deltaWindow is a power of two that exceeds the size in bytes of any miniblock that this package writes.
 const deltaWindow = 512
 
-// unpackWindow is unpackDeltas for values that lie in a window, where no bounds need be checked.
+// unpackWindow is unpackDeltas for input in a fixed-size window, which needs no bounds checks.
 //
 //go:noinline
 func unpackWindow(dst []int64, src *[deltaWindow + 8]byte, width uint, least, last int64) int64 {
@@ -71,7 +71,8 @@ func unpackWindow(dst []int64, src *[deltaWindow + 8]byte, width uint, least, la
 	return last
 }
 
-// unpackDeltas adds up packed deltas over least, beginning from last.
+// unpackDeltas fills dst with the running sum of the packed deltas, starting from last. Each delta is
+// relative to least.
 func unpackDeltas(dst []int64, src []byte, width uint, least, last int64) int64 {
 	if width == 0 {
 		for i := range dst {

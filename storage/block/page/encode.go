@@ -6,11 +6,10 @@ import (
 	"slices"
 )
 
-// Bodies of Parquet data pages, before compression. Each function appends to dst.
+// The functions in this file encode the uncompressed bodies of Parquet data pages. Each appends to dst.
 
-// AppendLevels appends the definition levels of n rows, of which those with
-// their bit set in present have a value: a length in 4 bytes, then runs of bits.
-// Bits behind the last row are zero.
+// AppendLevels appends the definition levels of n rows: a 4-byte length followed by runs of bits. A row
+// has a value if its bit is set in present. The bits after the last row are zero.
 func AppendLevels(dst []byte, present []byte, n int) []byte {
 	at := len(dst)
 	dst = append(dst, 0, 0, 0, 0)
@@ -38,7 +37,7 @@ func AppendLevels(dst []byte, present []byte, n int) []byte {
 			for j++; j < bytes && full(j); j++ {
 			}
 		}
-		if j-i < 3 && (j < bytes || i > 0) { // a run in three bytes saves nothing
+		if j-i < 3 && (j < bytes || i > 0) { // a run shorter than three bytes saves nothing
 			i = max(j, i+1)
 			continue
 		}
@@ -52,8 +51,8 @@ func AppendLevels(dst []byte, present []byte, n int) []byte {
 	return dst
 }
 
-// skipLiteral returns the first place from i on where three bytes are all zeros or all ones, or one
-// near the end.
+// skipLiteral returns the first position at or after i where three bytes are all zeros or all ones. If
+// there is none, it returns a position near the end.
 func skipLiteral(b []byte, i int) int {
 	const low, high, six = 0x7f7f7f7f7f7f7f7f, 0x8080808080808080, 1<<48 - 1
 	zeros := func(w uint64) uint64 { return ^(w&low + low | w) & high } // a bit for each byte that is 0
@@ -74,10 +73,11 @@ func appendLiteralBits(dst, bits []byte) []byte {
 	return append(dst, bits...)
 }
 
-// CodeWidth is the number of bits in which codes below n stand.
+// CodeWidth returns the number of bits needed for codes below n.
 func CodeWidth(n int) uint { return max(1, uint(bits.Len(uint(n-1)))) }
 
-// LooseWidth is width, or a little more so that equal codes are equal bytes to a compressor.
+// LooseWidth rounds width up to 4, 8 or 16 bits where needed, so that the compressor sees equal codes as
+// equal bytes.
 func LooseWidth(width uint) uint {
 	switch {
 	case width == 3:
@@ -140,17 +140,17 @@ func appendPacked(dst []byte, codes []uint32, width uint) []byte {
 	return dst
 }
 
-// appendGroups packs the whole groups of 8 codes, each into width bytes, 16 at most.
+// appendGroups packs each complete group of 8 codes into width bytes. width is at most 16.
 func appendGroups(dst []byte, codes []uint32, width uint) []byte {
 	at := len(dst)
 	dst = slices.Grow(dst, len(codes)/8*int(width)+16)
-	room := dst[:cap(dst)]
+	buf := dst[:cap(dst)]
 	f := uint64(1) << width // multiplying is cheaper than shifting by a variable
 	f2 := f * f
 	for ; len(codes) >= 8; codes, at = codes[8:], at+int(width) {
 		lo := uint64(codes[0]) + uint64(codes[1])*f + (uint64(codes[2])+uint64(codes[3])*f)*f2
 		hi := uint64(codes[4]) + uint64(codes[5])*f + (uint64(codes[6])+uint64(codes[7])*f)*f2
-		out := room[at : at+16]
+		out := buf[at : at+16]
 		binary.LittleEndian.PutUint64(out, lo|hi<<(4*width))
 		binary.LittleEndian.PutUint64(out[8:], hi>>(64-4*width))
 	}
@@ -162,11 +162,11 @@ const (
 	deltaMini  = 32
 )
 
-// AppendDelta appends values in DELTA_BINARY_PACKED, packed to the bit.
+// AppendDelta appends values in DELTA_BINARY_PACKED with the minimal bit width.
 func AppendDelta(dst []byte, vals []uint64) []byte { return appendDelta(dst, vals, false) }
 
-// AppendLooseDelta is AppendDelta for a compressor, where few differences are large: each takes whole
-// bytes and is counted from a power of two, so that all small ones have the same upper bytes.
+// AppendLooseDelta is like AppendDelta, but compresses better when few deltas are large. Each delta takes
+// whole bytes and is offset by a power of two, so all small deltas have the same upper bytes.
 func AppendLooseDelta(dst []byte, vals []uint64) []byte { return appendDelta(dst, vals, true) }
 
 func appendDelta(dst []byte, vals []uint64, loose bool) []byte {
@@ -188,9 +188,9 @@ func appendDelta(dst []byte, vals []uint64, loose bool) []byte {
 			least, most = min(least, int64(deltas[i])), max(most, int64(deltas[i]))
 			last = v
 		}
-		wide := uint(0) // width of all differences of the block, at least
+		wide := uint(0) // minimum width of the deltas in this block
 		if loose {
-			wide = (uint(bits.Len64(uint64(max(most, ^least)))) + 8) &^ 7 // with a sign
+			wide = (uint(bits.Len64(uint64(max(most, ^least)))) + 8) &^ 7 // including the sign
 			least = -1 << (wide - 1)
 		}
 		vals = vals[n:]
@@ -221,7 +221,7 @@ func appendBits(dst []byte, vals []uint64, width uint, size int) []byte {
 		if n += width; n >= 64 {
 			dst = binary.LittleEndian.AppendUint64(dst, acc)
 			n -= 64
-			acc = v >> (width - n) // 0 if n == 0, for v has width bits
+			acc = v >> (width - n) // 0 if n == 0, because v has width bits
 		}
 	}
 	for ; len(dst) < end; acc >>= 8 {
@@ -246,12 +246,12 @@ func AppendPlain64(dst []byte, vals []uint64) []byte {
 	return dst
 }
 
-// AppendPlainBytes appends a byte string behind its length.
+// AppendPlainBytes appends a length-prefixed byte string.
 func AppendPlainBytes(dst, val []byte) []byte {
 	return append(binary.LittleEndian.AppendUint32(dst, uint32(len(val))), val...)
 }
 
-// AppendPlainBools appends one bit a value, of which any but zero is true.
+// AppendPlainBools appends one bit per value. Any non-zero value is true.
 func AppendPlainBools(dst []byte, vals []uint32) []byte {
 	acc, n := byte(0), 0
 	for _, v := range vals {

@@ -89,7 +89,7 @@ func TestEncodings(t *testing.T) {
 	}
 }
 
-// TestStored reads frames of zstd that hold bodies as they are.
+// TestStored reads zstd frames that hold uncompressed bodies.
 func TestStored(t *testing.T) {
 	for _, n := range []int{0, 1, 255, 256, 257, 65_791, 65_792, zstdBlock, zstdBlock + 1, 3*zstdBlock + 7} {
 		body := make([]byte, n)

@@ -20,15 +20,15 @@ const (
 	EncodingRLEDictionary   = 8
 )
 
-// Header is what Clew reads of a Parquet page header.
+// Header holds the fields of a Parquet page header that Clew uses.
 type Header struct {
 	Kind         int32
 	Uncompressed int // bytes of the body once decompressed
-	Compressed   int // bytes of the body as it stands
+	Compressed   int // bytes of the body as stored
 	Values       int // rows, nulls included; for a dictionary its entries
 	Encoding     int32
 	DefEncoding  int32  // of definition levels; data pages only
-	CRC          uint32 // CRC-32 (IEEE) of the body as it stands
+	CRC          uint32 // CRC-32 (IEEE) of the body as stored
 	HasCRC       bool
 }
 

@@ -1,13 +1,14 @@
-// Package page encodes and decodes pages, of which the columns of data.parquet are made:
+// Package page encodes and decodes the pages that make up the columns of data.parquet:
 //
 //	header (Thrift): kind, sizes, CRC-32, values, encoding | one zstd frame
 //
-// A data page holds, once decompressed
+// A decompressed data page holds:
 //
 //	definition levels, if the column is optional: which rows have a value | the values
 //
-// in PLAIN, in DELTA_BINARY_PACKED, or as codes of the column's dictionary page: bit width u8, runs
-// of equal codes and of packed ones. write encodes pages, vector decodes them.
+// The values are in PLAIN, in DELTA_BINARY_PACKED, or are codes into the column's dictionary page. Codes
+// are stored as a bit width (u8) followed by RLE and bit-packed runs. Package write encodes pages and
+// package vector decodes them.
 package page
 
 import (
@@ -17,16 +18,15 @@ import (
 	"github.com/clewtrace/clew/storage/block/object"
 )
 
-// MaxBytes bounds the body of a page once decompressed, whatever its header
-// says.
+// MaxBytes limits the decompressed size of a page body, regardless of what its header claims.
 const MaxBytes = 1 << 30
 
 // MaxRows bounds the rows of a page.
 const MaxRows = 1 << 20
 
-// Open checks the bytes of a page against its place in the index and its
-// checksum, and returns its header and its compressed body. The checksum does
-// not cover the header, all of which is checked against what is known otherwise.
+// Open checks a page against its location in the index and against its checksum, and returns its header
+// and compressed body. The checksum does not cover the header, so every header field is checked against
+// other known values.
 func Open(raw []byte, p Place) (h Header, body []byte, err error) {
 	if uint64(len(raw)) != uint64(p.Size) {
 		return h, nil, object.Corruptf("page of %d bytes: have %d", p.Size, len(raw))

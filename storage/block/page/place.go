@@ -4,13 +4,13 @@ import (
 	"fmt"
 )
 
-// Place is one page: header, which has a checksum, and compressed body.
+// Place is the location of one page, which consists of a header with a checksum and a compressed body.
 type Place struct {
 	Offset uint64 // in data.parquet
 	Size   uint32
 }
 
-// The physical types of columns, with the numbers that blocks have.
+// The physical types of columns. The numbers are part of the format.
 const (
 	Int32     Physical = 0
 	Int64     Physical = 1
@@ -21,7 +21,7 @@ const (
 	Fixed16   Physical = 6
 )
 
-// Physical is how a column's values look once decoded.
+// Physical is the physical type of a column's decoded values.
 type Physical uint8
 
 // String names p as Parquet does.

@@ -7,12 +7,11 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// Code is how dictionary codes are kept: in the smallest type that fits.
+// Code is the type of decoded dictionary codes. A column uses the smallest type that fits.
 type Code interface{ ~uint8 | ~uint16 | ~uint32 }
 
-// DecodeCodes fills dst from the body of a dictionary-encoded page: one byte of
-// bit width, then runs. It reports false for damage, and for a code that is not
-// less than limit.
+// DecodeCodes fills dst from the body of a dictionary-encoded page: one byte of bit width, then runs. It
+// returns false if the body is corrupt or a code is not less than limit.
 func DecodeCodes[T Code](dst []T, src []byte, limit int) bool {
 	if len(dst) == 0 {
 		return true
@@ -25,7 +24,7 @@ func DecodeCodes[T Code](dst []T, src []byte, limit int) bool {
 	if limit == 0 {
 		return false
 	}
-	// A code of more bits than T has may wrap; then width alone tells.
+	// A code that is wider than T could wrap around, so such a page is checked at full width first.
 	checked := dst
 	if wide := uint(bits.Len64(uint64(^T(0)))); width > wide && !narrow(src, len(dst), width, limit) {
 		return false
@@ -84,7 +83,7 @@ func DecodeCodes[T Code](dst []T, src []byte, limit int) bool {
 // allBelow reports whether all codes are less than limit, eight at a time.
 func allBelow(codes []uint8, limit int) bool {
 	const ones, highest = 0x0101010101010101, 0x8080808080808080
-	rest := ones * uint64(256-limit) // added to a code that is too large, it carries
+	rest := ones * uint64(256-limit) // adding this to a code that is too large causes a carry
 	var carried uint64
 	for ; len(codes) >= 8; codes = codes[8:] {
 		x := binary.LittleEndian.Uint64(codes)
@@ -98,7 +97,7 @@ func allBelow(codes []uint8, limit int) bool {
 	return carried&highest == 0
 }
 
-// unpackBytes reads codes of at most 8 bits, eight at a time, and returns how many.
+// unpackBytes unpacks codes of at most 8 bits, eight at a time, and returns how many it unpacked.
 func unpackBytes(dst []uint8, src []byte, width uint) (n int) {
 	if width == 8 {
 		return copy(dst, src) &^ 7
@@ -117,8 +116,8 @@ func unpackBytes(dst []uint8, src []byte, width uint) (n int) {
 	return n
 }
 
-// narrow reports whether all codes of a page are less than limit although their
-// bit width would allow more than the code type holds.
+// narrow reports whether all codes of a page are less than limit. It is for pages whose bit width exceeds
+// the code type.
 func narrow(src []byte, n int, width uint, limit int) bool {
 	codes := make([]uint32, n)
 	wide := append([]byte{byte(width)}, src...)
@@ -131,8 +130,7 @@ func fill[T any](dst []T, v T) {
 	}
 }
 
-// unpackCodes reads len(dst) values of width bits, least significant bit first. src
-// holds them.
+// unpackCodes reads len(dst) values of width bits, least significant bit first. src must be long enough.
 func unpackCodes[T Code](dst []T, src []byte, width uint) {
 	if width == 0 {
 		clear(dst)
@@ -191,9 +189,8 @@ func unpackCodes[T Code](dst []T, src []byte, width uint) {
 	}
 }
 
-// DecodeLevels appends n definition levels of bit width 1 to present, which
-// holds rows bits. It returns how many are set, and what follows the levels;
-// ok is false for damage.
+// DecodeLevels appends n definition levels of bit width 1 to present, which already holds rows bits. It
+// returns the number of set levels and the bytes that follow the levels. ok is false if body is corrupt.
 func DecodeLevels(present storage.Bitmap, rows, n int, body []byte) (set int, rest []byte, ok bool) {
 	if len(body) < 4 {
 		return 0, nil, false
@@ -256,7 +253,7 @@ func DecodeLevels(present storage.Bitmap, rows, n int, body []byte) (set int, re
 	return set, rest, true
 }
 
-// firstBytes returns the first 8 bytes of b as a number. Those that it lacks are anything.
+// firstBytes returns the first 8 bytes of b as a number. If b is shorter, the missing bytes are undefined.
 func firstBytes(b []byte) uint64 {
 	if cap(b) >= 8 {
 		return binary.LittleEndian.Uint64(b[:8])

@@ -9,8 +9,8 @@ import (
 	"github.com/clewtrace/clew/storage/testseed"
 )
 
-// TestSmallCodes decodes codes of a byte in each width, and refuses a page with one that the
-// dictionary has not, wherever it stands.
+// TestSmallCodes decodes one-byte codes of every bit width. A code outside the dictionary must be rejected
+// at any position.
 func TestSmallCodes(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
 	for limit := 1; limit <= 256; limit++ {
@@ -37,7 +37,7 @@ func TestSmallCodes(t *testing.T) {
 	}
 }
 
-// TestLevelsBehindOthers appends levels at each place of a word.
+// TestLevelsBehindOthers appends levels at every bit offset of a word.
 func TestLevelsBehindOthers(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
 	for before := range 130 {
