@@ -9,7 +9,7 @@ import (
 // BloomVersion is the newest version of bloom objects.
 const BloomVersion = 2
 
-// Kinds is a set of kinds of traces.
+// Kinds is a set of trace kinds: normal, out-of-window or both.
 type Kinds uint8
 
 const (
@@ -17,13 +17,13 @@ const (
 	OutOfWindowTraces
 )
 
-// Bloom says what bloom-N covers. The ranges of a block do not overlap. (In format 1
-// an object has either normal traces or those out of window, and those of each kind do not overlap.)
+// Bloom describes one bloom-N object. The ID ranges of a block's bloom objects do not overlap. In format
+// 1, an object holds either normal or out-of-window traces, and only ranges of the same kind are disjoint.
 type Bloom struct {
 	IDs    IDRange `json:"ids"`
-	Wild   bool    `json:"wild,omitempty"` // it has traces out of window
+	Wild   bool    `json:"wild,omitempty"` // the object has out-of-window traces
 	Traces uint64  `json:"traces"`
-	// Probe is how many bytes from the start on tell that a trace is not there.
+	// Probe is the length of the prefix of the object that is enough to rule out a trace.
 	Probe uint64 `json:"probe"`
 	Size  uint64 `json:"size"`
 }
@@ -47,8 +47,8 @@ func (m *Bloom) Covers(id *trace.ID) bool {
 // BloomVersion is the version of the bloom objects.
 func (m *Meta) BloomVersion() uint16 { return uint16(min(m.MinReader, BloomVersion)) }
 
-// MayHold reports whether bloom-n can have a trace of the wanted kinds. That is so of one
-// object at most, in blocks of version 1 of one for each kind.
+// MayHold reports whether bloom-n can contain the trace with one of the wanted kinds. This is true for at
+// most one object of a block, or in version 1 for at most one object per kind.
 func (m *Meta) MayHold(n int, id *trace.ID, want Kinds) bool {
 	s := &m.Blooms[n]
 	return s.Covers(id) && s.Kinds(m.BloomVersion())&want != 0

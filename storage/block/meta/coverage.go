@@ -12,16 +12,16 @@ import (
 	"github.com/google/uuid"
 )
 
-// Interval is the numbers from From to To, both included. Its JSON form is
-// [From,To].
+// Interval is the inclusive range of numbers from From to To. Its JSON form is [From,To].
 type Interval struct{ From, To uint64 }
 
 // Intervals is a set of numbers: sorted intervals that neither overlap nor
 // touch. The zero value is the empty set.
 type Intervals []Interval
 
-// Coverage names portions of one stream: a start of a distributor (Boot) and
-// the builder that it chose. Numbers count portions as the distributor did.
+// Coverage identifies a set of portions of one stream. A stream consists of one run of a distributor
+// (Boot) and the builder that the distributor chose. Intervals holds the sequence numbers that the
+// distributor gave the portions.
 type Coverage struct {
 	Boot        uuid.UUID `json:"boot"`
 	Builder     string    `json:"builder"`
@@ -29,22 +29,21 @@ type Coverage struct {
 	Intervals   Intervals `json:"intervals"`
 }
 
-var errIntervals = errors.New("intervals are not sorted and apart")
+var errIntervals = errors.New("intervals are unsorted, overlapping or adjacent")
 
-// Add puts the numbers from from to to, both included, into the set. It panics
-// if from > to.
+// Add adds the inclusive range [from, to] to the set. It panics if from > to.
 func (s *Intervals) Add(from, to uint64) {
 	if from > to {
 		panic(fmt.Sprintf("block: interval [%d,%d]", from, to))
 	}
 	old := *s
-	if n := len(old); n > 0 && from >= old[n-1].From { // at the end, as portions come
+	if n := len(old); n > 0 && from >= old[n-1].From { // the usual case: portions arrive in order
 		if last := &old[n-1]; last.To == math.MaxUint64 || from <= last.To+1 {
 			last.To = max(last.To, to)
 			return
 		}
 	}
-	// The first interval that from touches or lies before; then all that to reaches.
+	// Find the first interval that from touches or precedes, then merge all intervals that to reaches.
 	i, _ := slices.BinarySearchFunc(old, from, func(v Interval, n uint64) int {
 		if v.To != math.MaxUint64 && v.To+1 < n {
 			return -1
@@ -113,7 +112,7 @@ func (s Intervals) Intersect(o Intervals) (out Intervals) {
 	return out
 }
 
-// Without returns the numbers that are not in o.
+// Without returns the numbers of s that are not in o.
 func (s Intervals) Without(o Intervals) (out Intervals) {
 	for _, v := range s {
 		for len(o) > 0 && o[0].To < v.From {
@@ -139,7 +138,7 @@ func (s Intervals) Without(o Intervals) (out Intervals) {
 	return out
 }
 
-// Count is the number of numbers in the set, at most MaxUint64.
+// Count returns the size of the set, capped at MaxUint64.
 func (s Intervals) Count() uint64 {
 	n := uint64(0)
 	for _, v := range s {
@@ -152,8 +151,8 @@ func (s Intervals) Count() uint64 {
 	return n
 }
 
-// Validate reports whether the intervals are sorted, do not overlap and do not
-// touch, as all methods need them to be.
+// Validate returns an error unless the intervals are sorted and neither overlap nor touch. All other
+// methods require this.
 func (s Intervals) Validate() error {
 	for i, v := range s {
 		if v.From > v.To || i > 0 && (s[i-1].To == math.MaxUint64 || v.From <= s[i-1].To+1) {

@@ -1,10 +1,10 @@
-// Package meta is meta.json, which is written last: what a block is, and which part of the data
-// that distributors have sent it has.
+// Package meta implements meta.json, the object of a block that is written last. It describes the block
+// and records which of the portions sent by distributors the block contains.
 //
 //	distributor ── portions 1, 2, 3, … of a stream ──> ingester ──> block: coverage [[1,7],[9,12]]
 //
-// write makes it. The list of blocks (storage/manifest) keeps what it says, so that queries need
-// not read it.
+// Package write creates it. The manifest (storage/manifest) repeats its contents, so queries do not have
+// to read it.
 package meta
 
 import (
@@ -24,50 +24,48 @@ import (
 	"github.com/clewtrace/clew/storage/versions"
 )
 
-// FormatVersion is the newest version of the format that this process reads, and writes
-// unless it is told otherwise. Readers of a version understand blocks of that version and
-// of those before.
+// FormatVersion is the newest format version that this process can read. It is also the default version
+// for writing. A reader of one version can read all older versions.
 func FormatVersion() int { return versions.Newest().Block }
 
-// MinReaderOf is the oldest version whose readers understand blocks of a version. Version 3 adds
-// sections to the index, which readers of version 2 pass over.
+// MinReaderOf returns the oldest reader version that can read blocks of the given format. Version 3 only
+// adds index sections, which readers of version 2 skip.
 func MinReaderOf(format int) int { return min(format, 2) }
 
-// maxMetaBytes bounds what ParseMeta reads.
+// maxMetaBytes limits the size of the input that Parse accepts.
 const maxMetaBytes = 64 << 20
 
-// Meta is what a block says of itself in meta.json. Times are nanoseconds
-// since the Unix epoch.
+// Meta is the content of meta.json. Times are nanoseconds since the Unix epoch.
 type Meta struct {
 	Format     int       `json:"format"`
 	MinReader  int       `json:"min_reader"`
 	Block      ulid.ULID `json:"block"`
 	Tenant     tenant.ID `json:"tenant"`
 	Cluster    string    `json:"cluster"`
-	Level      int       `json:"level"` // 0: cut by an ingester; merges make higher ones
+	Level      int       `json:"level"` // 0 if written by an ingester, higher after compaction
 	Created    time.Time `json:"created"`
 	Rows       uint64    `json:"rows"`
 	Traces     uint64    `json:"traces"`
-	Duplicates uint64    `json:"duplicates"` // equal spans left out while writing
-	// A trace is out of window if one of its spans started more than 7 days before it arrived, or
-	// 1 hour after. Such traces come last, so that they widen no range of times but their own. Wild
-	// describes them, as the format calls it.
+	Duplicates uint64    `json:"duplicates"` // duplicate spans dropped while writing
+	// A trace is out of window if one of its spans started more than 7 days before it arrived, or more
+	// than 1 hour after. These traces are stored last, so that they do not widen the time ranges of normal
+	// traces. Wild, the format's name for them, describes them.
 	Normal Part `json:"normal"`
 	Wild   Part `json:"wild"`
 	// IDs is the range of all trace IDs.
 	IDs       IDRange       `json:"ids"`
 	Codec     string        `json:"codec"`     // compression of pages
 	Promotion string        `json:"promotion"` // rule that chose the columns
-	Objects   []object.Info `json:"objects"`   // all but meta.json
-	Blooms    []Bloom       `json:"blooms"`    // bloom-N at place N
-	// Coverage lists the portions that are wholly in the block, Quarantined
-	// those of them that could not be decoded, so that their spans are not.
+	Objects   []object.Info `json:"objects"`   // all objects except meta.json
+	Blooms    []Bloom       `json:"blooms"`    // bloom-N is at index N
+	// Coverage lists the portions that the block fully covers. Quarantined lists the covered portions that
+	// could not be decoded, so their spans are not in the block.
 	Coverage    []Coverage  `json:"coverage,omitempty"`
 	Quarantined []Coverage  `json:"quarantined,omitempty"`
 	Lineage     []ulid.ULID `json:"lineage,omitempty"` // blocks that it replaces
 }
 
-// Part sums up the normal traces, or those out of window, of a block.
+// Part summarizes either the normal or the out-of-window traces of a block.
 type Part struct {
 	Rows          uint64  `json:"rows"`
 	Traces        uint64  `json:"traces"`
@@ -91,8 +89,7 @@ func (m *Meta) Object(name string) (o object.Info, ok bool) {
 	return o, false
 }
 
-// metaEnd is the end of the JSON form: a last field that has the CRC-32C of all
-// bytes before it.
+// metaEnd returns the end of the JSON form: a final field with the CRC-32C of all preceding bytes.
 func metaEnd(before []byte) string {
 	return fmt.Sprintf(",\n  \"crc32c\": %q\n}\n", fmt.Sprintf("%08x", crc32.Checksum(before, object.Castagnoli)))
 }
@@ -107,9 +104,8 @@ func (m *Meta) Encode() ([]byte, error) {
 	return append(b, metaEnd(b)...), nil
 }
 
-// Parse reads the JSON form and checks that it is as it was written. Fields
-// that it does not know are passed over; a block that this version cannot read
-// is ErrNewer, and what is no meta.json is ErrCorrupt.
+// Parse parses the JSON form and verifies its checksum. It ignores unknown fields. It returns ErrNewer for
+// a block that this version cannot read, and ErrCorrupt if b is not a valid meta.json.
 func Parse(b []byte) (*Meta, error) {
 	if len(b) > maxMetaBytes {
 		return nil, object.Corruptf("%s of %d bytes", object.Meta, len(b))
@@ -189,7 +185,7 @@ func (r *IDRange) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// Bounds returns what queries compare their range with; false if there are no traces.
+// Bounds returns the bounds that queries use for pruning. It returns false if the part has no traces.
 func (m *Part) Bounds() (storage.Bounds, bool) {
 	return storage.Bounds{MinStart: m.MinStart, MaxStart: m.MaxStart, MaxEnd: m.MaxEnd, MaxTraceStart: m.MaxTraceStart,
 		Spans: int(m.Rows), Traces: int(m.Traces)}, m.Traces > 0
