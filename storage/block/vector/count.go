@@ -7,27 +7,27 @@ import (
 	"github.com/clewtrace/clew/storage/block/page"
 )
 
-// Counting says where rows are counted, see storage.ValueCount.
+// Counting holds the inputs, outputs and scratch space of Vector.Count. See storage.ValueCount.
 type Counting struct {
 	Rows   storage.Bitmap
 	Others storage.Bitmap
 	Cells  []int32
 	Width  int
 	Counts *[]uint64
-	// Places sets the places of at most storage.PlacedAtOnce values, by their numbers among Values. False:
-	// no more is counted.
+	// Places maps at most storage.PlacedAtOnce values, given by their numbers in Vector.Values, to their
+	// positions in Counts. It returns false to stop counting.
 	Places func(values, places []int32) bool
 
 	sums   []uint32 // by code and cell
-	byCode []int32  // places
-	// Values that wait for their places, with their cells if they are those of rows.
+	byCode []int32  // position in Counts, by code
+	// Buffers for the values that are passed to Places next, and for the cells of their rows.
 	values, cells, asked, places [storage.PlacedAtOnce]int32
 }
 
-// maxSums bounds the sums of a dictionary, to what a processor has at hand.
+// maxSums limits the per-code sums of a dictionary, so that they fit in the CPU cache.
 const maxSums = 1 << 16
 
-// Count counts the values of the rows in a set. Those of a dictionary are asked for once.
+// Count counts the values of the rows in c.Rows. It calls c.Places only once for each dictionary value.
 func (v *Vector) Count(c *Counting) {
 	switch {
 	case v.Dict == nil:
@@ -49,7 +49,7 @@ func (v *Vector) Count(c *Counting) {
 	}
 }
 
-// sumCodes counts codes, in a fraction of the time of countCodes.
+// sumCodes counts codes into c.sums. It is several times faster than countCodes.
 func sumCodes[T page.Code](v *Vector, codes []T, c *Counting) {
 	width, cells, sums := c.Width, c.Cells, c.sums
 	for w, word := range c.Rows {
@@ -69,7 +69,7 @@ func sumCodes[T page.Code](v *Vector, codes []T, c *Counting) {
 	}
 }
 
-// mostlyFirst reports whether most values of v count, and in the first cell.
+// mostlyFirst reports whether most values of v are selected and belong to the first cell.
 func (v *Vector) mostlyFirst(c *Counting) bool {
 	if v.Present == nil {
 		return false
@@ -81,10 +81,10 @@ func (v *Vector) mostlyFirst(c *Counting) bool {
 	return 3*n > 2*v.N
 }
 
-// sumAllCodes is sumCodes where mostlyFirst: it counts all codes in the first cell, without a look at
-// their rows, and then corrects that.
+// sumAllCodes replaces sumCodes when mostlyFirst is true. It counts all codes in the first cell without
+// looking at their rows, and then corrects the exceptions.
 func sumAllCodes(v *Vector, c *Counting) {
-	var all [2][1 << 8]uint32 // two, so that equal codes wait less for each other
+	var all [2][1 << 8]uint32 // two arrays, so that repeated codes stall the CPU less
 	codes := v.codes8
 	for ; len(codes) >= 2; codes = codes[2:] {
 		all[0][codes[0]]++
@@ -97,7 +97,7 @@ func sumAllCodes(v *Vector, c *Counting) {
 		for word := present & (c.Others[w] | ^c.Rows[w]); word != 0; word &= word - 1 {
 			k := bits.TrailingZeros64(word)
 			code := v.codes8[int(v.rank[w])+bits.OnesCount64(present&(1<<k-1))]
-			all[0][code]-- // may wrap around, and then back
+			all[0][code]-- // may wrap around; the final sum undoes that
 			if c.Rows[w]>>k&1 != 0 {
 				c.sums[int(code)*c.Width+int(c.Cells[w<<6|k])]++
 			}
@@ -108,7 +108,7 @@ func sumAllCodes(v *Vector, c *Counting) {
 	}
 }
 
-// addSums adds what sumCodes has counted.
+// addSums adds c.sums to c.Counts.
 func (c *Counting) addSums() {
 	width, n := c.Width, 0
 	for code, codes := 0, len(c.sums)/width; code < codes; code++ {
@@ -134,10 +134,10 @@ func (c *Counting) addSums() {
 	}
 }
 
-// countCodes counts where there are too many sums.
+// countCodes counts codes when the sums would exceed maxSums.
 func (c *Counting) countCodes(v *Vector) {
 	c.byCode = grow(c.byCode[:0], v.Dict.N)[:v.Dict.N]
-	clear(c.byCode) // 1 + the place; 0: not asked for, below: it is about to be
+	clear(c.byCode) // 1 + position; 0: not looked up yet; negative: lookup pending
 	c.eachChunk(v, func(values, cells []int32) bool {
 		asked, n := &c.asked, 0
 		for k, i := range values {
@@ -174,8 +174,8 @@ func (c *Counting) countPlain(v *Vector) {
 	})
 }
 
-// eachChunk calls yield with some of the rows that count and have a value, until it says no: with their
-// numbers among such rows, and their cells.
+// eachChunk calls yield with batches of the selected non-null rows, until yield returns false. It passes
+// the value number and the cell of each row.
 func (c *Counting) eachChunk(v *Vector, yield func(values, cells []int32) bool) {
 	n := 0
 	for w, word := range c.Rows {

@@ -10,7 +10,8 @@ import (
 	"github.com/clewtrace/clew/storage/testseed"
 )
 
-// randomNumbers returns a vector of numbers below distinct, of which each is its own code if it has a dictionary.
+// randomNumbers returns a vector of numbers below distinct. If it has a dictionary, each number equals its
+// code.
 func randomNumbers(rng *rand.Rand, rows, distinct int, coded bool, present float64) *Vector {
 	v := new(Vector)
 	if v.Reset(page.Int64, nil); coded {
@@ -31,7 +32,7 @@ func randomNumbers(rng *rand.Rand, rows, distinct int, coded bool, present float
 	return v
 }
 
-// Count is compared with counting row by row, in every way that it has.
+// TestCount compares every code path of Count with counting row by row.
 func TestCount(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
 	pick := func(list ...float64) float64 { return list[rng.IntN(len(list))] }

@@ -33,8 +33,8 @@ func DecodeDictionary(raw []byte, p page.Place, physical page.Physical, n int) (
 	return d, nil
 }
 
-// Reserve makes room for rows more rows with n values, where these numbers can
-// be trusted.
+// Reserve preallocates space for rows more rows with n values. The caller must be able to trust both
+// numbers.
 func (v *Vector) Reserve(rows, n int, optional bool) {
 	switch {
 	case v.Dict == nil:
@@ -51,9 +51,8 @@ func (v *Vector) Reserve(rows, n int, optional bool) {
 	}
 }
 
-// AppendPage appends a data page that must hold the given number of rows. A
-// page in dictionary codes needs a vector with a dictionary, any other one
-// without. After an error v is unusable until reset.
+// AppendPage appends a data page, which must hold the given number of rows. v must have a dictionary if
+// and only if the page is dictionary-encoded. After an error v is unusable until Reset.
 func (v *Vector) AppendPage(raw []byte, p page.Place, optional bool, rows int) error {
 	h, body, err := page.Open(raw, p)
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/page"
 )
 
-// Int32s writes the Int32 of each row to dst. All rows have one.
+// Int32s writes the Int32 of each row to dst. The column must have no nulls.
 func (v *Vector) Int32s(dst []uint32) {
 	switch {
 	case v.Dict == nil:
@@ -33,7 +33,7 @@ func expandCodes[T page.Code](codes []T, dict []int32, dst []uint32) {
 	}
 }
 
-// Zeros yields the rows whose Int32 is 0. All rows have one.
+// Zeros yields the rows whose Int32 is 0. The column must have no nulls.
 func (v *Vector) Zeros(yield func(row int) bool) {
 	switch {
 	case v.Dict == nil:
@@ -59,8 +59,8 @@ func zeroCodes[T page.Code](codes []T, dict []int32, yield func(row int) bool) {
 	}
 }
 
-// NumberOrCode is the code of a row, or its number if there is no dictionary. All rows
-// have one.
+// NumberOrCode returns the dictionary code of a row, or its Int32 if there is no dictionary. The column
+// must have no nulls.
 func (v *Vector) NumberOrCode(row int) int32 {
 	if v.Dict != nil {
 		return int32(v.code(row))
@@ -68,7 +68,7 @@ func (v *Vector) NumberOrCode(row int) int32 {
 	return v.Plain.I32[row]
 }
 
-// Values are those of the dictionary, or of the rows if there is none.
+// Values returns the dictionary, or the plain values if there is no dictionary.
 func (v *Vector) Values() *Values {
 	if v.Dict != nil {
 		return v.Dict
@@ -76,7 +76,7 @@ func (v *Vector) Values() *Values {
 	return &v.Plain
 }
 
-// Value is the number of a row's value among values, -1 if it has none.
+// Value returns the index of a row's value in Values, or -1 for null.
 func (v *Vector) Value(row int) int {
 	i, ok := v.Index(row)
 	switch {
@@ -88,7 +88,7 @@ func (v *Vector) Value(row int) int {
 	return i
 }
 
-// Numbers fills dst, which has a place for each row, as value does.
+// Numbers sets dst[row] to Value(row) for every row.
 func (v *Vector) Numbers(dst []int32) {
 	switch {
 	case v.Dict == nil:
@@ -114,7 +114,7 @@ func numberCodes[T page.Code](v *Vector, codes []T, dst []int32) {
 	v.spread(dst, func(i int) int32 { return int32(codes[i]) })
 }
 
-// spread puts what number says of each value to its row, and -1 to the others.
+// spread sets the row of value i to number(i) in dst, and null rows to -1.
 func (v *Vector) spread(dst []int32, number func(i int) int32) {
 	if v.Present == nil {
 		for i := range dst {
@@ -130,7 +130,7 @@ func (v *Vector) spread(dst []int32, number func(i int) int32) {
 	}
 }
 
-// Each calls yield with the number and the row of each value, until it says no.
+// Each calls yield with the number and the row of each value, until yield returns false.
 func (v *Vector) Each(yield func(i, row int) bool) {
 	if v.Present == nil {
 		for row := 0; row < v.Rows && yield(row, row); row++ {
@@ -146,7 +146,7 @@ func (v *Vector) Each(yield func(i, row int) bool) {
 	}
 }
 
-// Row returns the row that has value i: the inverse of index.
+// Row returns the row that has value i. It is the inverse of Index.
 func (v *Vector) Row(i int) int {
 	if v.Present == nil {
 		return i
@@ -165,14 +165,14 @@ func (v *Vector) Row(i int) int {
 	return w<<6 | bits.TrailingZeros64(word)
 }
 
-// Absent says that no row has a value.
+// Absent fills dst with -1, which means null.
 func Absent(dst []int32) {
 	for i := range dst {
 		dst[i] = -1
 	}
 }
 
-// Hash is a hash of value i, the same in every row group.
+// Hash returns a hash of value i. Equal values have the same hash in every row group.
 func (v *Values) Hash(i int) uint64 {
 	if b := v.Bytes(i); b != nil {
 		return xxhash.Sum64(b)
@@ -180,13 +180,13 @@ func (v *Values) Hash(i int) uint64 {
 	return HashNumber(v.Bits(i))
 }
 
-// HashNumber spreads numbers over a table.
+// HashNumber hashes a number for use in a hash table.
 func HashNumber(v uint64) uint64 {
 	v *= 0x9E3779B97F4A7C15
 	return v ^ v>>32
 }
 
-// AppendNumbers appends n values from value from on.
+// AppendNumbers appends n numeric values, starting at value from.
 func (v *Vector) AppendNumbers(dst []uint64, from, n int) []uint64 {
 	at := len(dst)
 	dst = slices.Grow(dst, n)[:at+n]
@@ -209,8 +209,8 @@ func (v *Vector) AppendNumbers(dst []uint64, from, n int) []uint64 {
 	return dst
 }
 
-// CopyPresence sets the bits of to from row at on as those of n rows from row from
-// on. It returns the first value of these rows, and how many they have.
+// CopyPresence copies the presence bits of n rows, starting at row from, into to, starting at bit at. It
+// returns the number of the first value in these rows and the count of their values.
 func (v *Vector) CopyPresence(to []byte, at, from, n int) (first, count int) {
 	begin := from
 	for n > 0 {
@@ -221,7 +221,7 @@ func (v *Vector) CopyPresence(to []byte, at, from, n int) (first, count int) {
 				w |= v.Present[k] << (64 - from&63)
 			}
 		}
-		take := min(n, 56) // with the bits before them they fit a word
+		take := min(n, 56) // fits in a word even after a shift of up to 7 bits
 		if w &= 1<<take - 1; w != 0 {
 			b := to[at>>3:]
 			binary.LittleEndian.PutUint64(b, binary.LittleEndian.Uint64(b)|w<<(at&7))
@@ -235,8 +235,8 @@ func (v *Vector) CopyPresence(to []byte, at, from, n int) (first, count int) {
 	return int(v.rank[begin>>6]) + bits.OnesCount64(v.Present[begin>>6]&(1<<(begin&63)-1)), count
 }
 
-// Put adds the value of a row to a vector without a dictionary that is being made, in ascending
-// order of the rows: val of a byte array, number of all else.
+// Put sets the value of a row in a plain vector that is being built. Rows must be put in ascending order.
+// Byte arrays use val, and all other types use number.
 func (v *Vector) Put(row int, number uint64, val []byte) {
 	v.bits.Set(row)
 	v.N++
@@ -254,8 +254,9 @@ func (v *Vector) Put(row int, number uint64, val []byte) {
 	}
 }
 
-// TranslateCodes fills dst with what the codes of the values from value from on stand for in
-// another dictionary. table has, by code, 1 + that number, or 0 where number was not asked yet.
+// TranslateCodes fills dst with the codes that the values starting at from have in another dictionary.
+// number looks up a value in that dictionary. table caches the results by code: 1 + the result, or 0 if it
+// is not known yet.
 func (v *Vector) TranslateCodes(dst []uint32, from int, table []uint32, number func(val []byte) uint32) {
 	switch {
 	case v.Dict.N <= 1<<8:

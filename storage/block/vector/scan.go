@@ -9,8 +9,8 @@ import (
 	"github.com/clewtrace/clew/storage/block/page"
 )
 
-// sparse is how many of the rows of a vector may be asked for one by one: when
-// fewer than one in sparse are left, looking them up beats a pass over all.
+// sparse is the threshold for row-by-row lookups. If fewer than one row in sparse is selected, looking the
+// rows up is faster than scanning all of them.
 const sparse = 16
 
 // CodeSet is a set of dictionary codes.
@@ -20,7 +20,7 @@ type CodeSet struct {
 	has  []uint8 // 1 for codes in the set; parallel to the dictionary; nil if n == 0
 }
 
-// Add adds one of the codes below of.
+// Add adds a code to the set. of is the size of the dictionary.
 func (s *CodeSet) Add(code, of int) {
 	if s.has == nil {
 		s.has = make([]uint8, of)
@@ -31,7 +31,7 @@ func (s *CodeSet) Add(code, of int) {
 	}
 }
 
-// ScanCodes looks for values whose code is in the set.
+// ScanCodes adds to out the rows of in whose code is in the set.
 func (v *Vector) ScanCodes(set *CodeSet, in, out storage.Bitmap) {
 	switch {
 	case set.N == 0:
@@ -98,8 +98,7 @@ func scanCodes[T page.Code](v *Vector, codes []T, set *CodeSet, in, out storage.
 	}
 }
 
-// scanByte looks for one code among codes of a byte, the commonest case, eight at a
-// time.
+// scanByte scans one-byte codes for a single code, eight at a time. This is the most common case.
 func scanByte(codes []uint8, c uint8, in, out storage.Bitmap) {
 	const low = 0x0101010101010101
 	for w, word := range in {
@@ -114,17 +113,17 @@ func scanByte(codes []uint8, c uint8, in, out storage.Bitmap) {
 		var m uint64
 		for k := 0; k < 64; k += 8 {
 			x := binary.LittleEndian.Uint64(run[k:]) ^ low*uint64(c) // zero where the code is c
-			other := (x&(low*0x7f) + low*0x7f) | x                   // the highest bit of each byte that is not
+			other := (x&(low*0x7f) + low*0x7f) | x                   // sets the highest bit of each non-zero byte
 			equal := ^other >> 7 & low
-			m |= equal * 0x0102040810204080 >> 56 << k // one bit of each byte, side by side
+			m |= equal * 0x0102040810204080 >> 56 << k // gathers one bit from each byte
 		}
 		out[w] |= m & word
 	}
 }
 
-// scanBytes looks for several codes among codes of a byte.
+// scanBytes scans one-byte codes for a set of codes.
 func scanBytes(codes []uint8, set *CodeSet, in, out storage.Bitmap) {
-	var has [1 << 8]uint8 // so that every code is in it
+	var has [1 << 8]uint8 // large enough for every code
 	copy(has[:], set.has)
 	for w, word := range in {
 		if word == 0 {
@@ -145,7 +144,7 @@ func scanBytes(codes []uint8, set *CodeSet, in, out storage.Bitmap) {
 	}
 }
 
-// equalCodes has a bit for each of at most 64 codes that is c.
+// equalCodes returns a bit mask of the codes in run that equal c. run has at most 64 codes.
 func equalCodes[T page.Code](run []T, c T) (m uint64) {
 	for k, x := range run {
 		var b uint64
@@ -157,8 +156,8 @@ func equalCodes[T page.Code](run []T, c T) (m uint64) {
 	return m
 }
 
-// eachPresent calls yield for each 64 rows of which some have a value: base is
-// the first of them, at the number of their first value, w who has one.
+// eachPresent calls yield for each word of 64 rows that has a value. base is the first row of the word, at
+// is the number of its first value, and w holds its presence bits.
 func (v *Vector) eachPresent(yield func(base, at int, w uint64)) {
 	for k, w := range v.Present {
 		if w != 0 {
@@ -167,9 +166,8 @@ func (v *Vector) eachPresent(yield func(base, at int, w uint64)) {
 	}
 }
 
-// ScanRange looks for numbers x with lo <= x <= lo+span, counted from lo
-// upwards and around: so one comparison serves signed and unsigned numbers. v
-// is plain and has no nulls.
+// ScanRange adds to out the rows of in whose number x satisfies lo <= x <= lo+span. The arithmetic wraps
+// around, so one comparison works for signed and unsigned numbers. v must be plain and have no nulls.
 func (v *Vector) ScanRange(lo, span uint64, in, out storage.Bitmap) {
 	vals := v.Plain.I64
 	for w, word := range in {
@@ -198,8 +196,7 @@ func (v *Vector) ScanRange(lo, span uint64, in, out storage.Bitmap) {
 	}
 }
 
-// ScanValues looks for values that fit, one by one. fits gets the number of a
-// value of v.plain.
+// ScanValues adds to out the rows of in whose value satisfies fits. fits receives an index into v.Plain.
 func (v *Vector) ScanValues(fits func(i int) bool, in, out storage.Bitmap) {
 	if v.Present == nil || in.Count()*sparse < v.N {
 		for row := range in.Each {
@@ -220,7 +217,7 @@ func (v *Vector) ScanValues(fits func(i int) bool, in, out storage.Bitmap) {
 	})
 }
 
-// FindBytes calls yield with the number of each byte array that is text.
+// FindBytes calls yield with the index of each byte array that equals text.
 func (v *Values) FindBytes(text []byte, yield func(i int)) {
 	data, size := v.Data, uint32(len(text))
 	for i, off := range v.Offs {
@@ -230,7 +227,7 @@ func (v *Values) FindBytes(text []byte, yield func(i int)) {
 	}
 }
 
-// SelectValues adds the rows of in whose value is in the set.
+// SelectValues adds to out the rows of in whose value is in the set.
 func (v *Vector) SelectValues(set []uint8, in, out storage.Bitmap) {
 	if v.Dict == nil {
 		v.ScanValues(func(i int) bool { return set[i] != 0 }, in, out)
@@ -238,7 +235,7 @@ func (v *Vector) SelectValues(set []uint8, in, out storage.Bitmap) {
 	}
 	s := CodeSet{has: set}
 	for i, x := range set {
-		if x > 1 { // scans add these bytes up
+		if x > 1 { // the scans require every byte to be 0 or 1
 			s.has = nil
 			break
 		}

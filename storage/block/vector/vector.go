@@ -1,10 +1,10 @@
-// Package vector has columns as they are once decoded, and scans that look for values in them:
+// Package vector holds decoded columns and scans them for values:
 //
 //	row       0  1  2  3  4
 //	Present   1  0  1  1  0    nil if all rows have a value
 //	value     0     1  2       numbered without nulls: in Plain, or codes of Dict
 //
-// read, merge and inspect fill vectors from pages.
+// The packages read, merge and inspect fill vectors from pages.
 package vector
 
 import (
@@ -26,8 +26,8 @@ type Values struct {
 	I64      []int64 // Int64, and Double as bits
 	U8       []uint8 // Boolean
 	fixed    []byte  // Fixed8, Fixed16
-	// Byte arrays stand in data as Parquet writes them: each value behind its
-	// length in 4 bytes, little endian. offs are where the values begin.
+	// Data holds byte arrays as Parquet writes them: each value follows its 4-byte little-endian length.
+	// Offs holds the offset of each value.
 	Data []byte
 	Offs []uint32
 }
@@ -38,7 +38,7 @@ func (v *Values) reset(p page.Physical) {
 	v.fixed, v.Data, v.Offs = v.fixed[:0], v.Data[:0], v.Offs[:0]
 }
 
-// Bytes returns byte array i, or fixed-size value i. Do not write.
+// Bytes returns byte array i, or fixed-size value i. The caller must not modify it.
 func (v *Values) Bytes(i int) []byte {
 	switch v.Physical {
 	case page.ByteArray:
@@ -72,7 +72,7 @@ func (v *Values) Cost() int64 {
 	return int64(4*cap(v.I32) + 8*cap(v.I64) + cap(v.U8) + cap(v.fixed) + cap(v.Data) + 4*cap(v.Offs))
 }
 
-// reserve makes room for n more values. Byte arrays grow with their pages.
+// reserve preallocates space for n more values. The data of byte arrays grows page by page instead.
 func (v *Values) reserve(n int) {
 	switch v.Physical {
 	case page.Int32:
@@ -90,16 +90,16 @@ func (v *Values) reserve(n int) {
 	}
 }
 
-// populatedFrom is from how many elements on the pages of a new list are asked for at once.
+// populatedFrom is the length from which the memory pages of a new slice are faulted in all at once.
 const populatedFrom = 16 << 10
 
-// grow returns s with room for n more elements.
+// grow returns s with capacity for n more elements.
 func grow[T any](s []T, n int) []T {
 	if cap(s)-len(s) >= n {
 		return s
 	}
 	size := n
-	if len(s) > 0 { // it grows piece by piece
+	if len(s) > 0 { // s grows incrementally
 		size = max(len(s)+n, cap(s)+cap(s)/2)
 	}
 	out := make([]T, len(s), size)
@@ -110,8 +110,8 @@ func grow[T any](s []T, n int) []T {
 	return out
 }
 
-// appendPlain appends n values from a PLAIN body and reports whether it holds
-// just them. A body of byte arrays must be the end of v.data.
+// appendPlain appends n values from a PLAIN body and reports whether the body holds exactly n values. For
+// byte arrays, body must be the end of v.Data.
 func (v *Values) appendPlain(body []byte, n int) bool {
 	switch v.Physical {
 	case page.Int32:
@@ -162,7 +162,7 @@ func (v *Values) appendPlain(body []byte, n int) bool {
 	return true
 }
 
-// appendOffsets finds n byte arrays in v.data from base to its end.
+// appendOffsets records the offsets of the n byte arrays in v.Data[base:].
 func (v *Values) appendOffsets(base, n int) bool {
 	if len(v.Data) > math.MaxUint32 || n > (len(v.Data)-base)/4 {
 		return false
@@ -186,23 +186,23 @@ func (v *Values) appendOffsets(base, n int) bool {
 	return at == len(data)
 }
 
-// Vector is one column of a run of rows, decoded. Of its values, those that are
-// not null are numbered from 0; index says which one a row has.
+// Vector is one decoded column of consecutive rows. Its non-null values are numbered from 0, and Index
+// maps a row to its value number.
 type Vector struct {
 	Rows    int
 	Present storage.Bitmap // rows that have a value; nil: all
-	rank    []uint32       // values before each word of present
+	rank    []uint32       // number of values before each word of Present
 	N       int            // values
 	Dict    *Values        // nil: the values themselves are plain
-	codes8  []uint8        // if dict has at most 1<<8 entries
+	codes8  []uint8        // if Dict has at most 1<<8 entries
 	codes16 []uint16       // at most 1<<16
 	codes32 []uint32
 	Plain   Values
-	bits    storage.Bitmap // memory of present
+	bits    storage.Bitmap // backing memory of Present
 	Scratch []byte
 }
 
-// Reset makes v an empty vector in the memory that it has.
+// Reset empties v and keeps its memory for reuse.
 func (v *Vector) Reset(p page.Physical, dict *Values) {
 	v.Rows, v.N, v.Present, v.bits, v.Dict = 0, 0, nil, v.bits[:0], dict
 	v.codes8, v.codes16, v.codes32, v.rank = v.codes8[:0], v.codes16[:0], v.codes32[:0], v.rank[:0]
@@ -222,7 +222,7 @@ func (v *Vector) Index(row int) (i int, ok bool) {
 	return int(v.rank[row>>6]) + bits.OnesCount64(w&(bit-1)), true
 }
 
-// code returns the dictionary code of value i. v.dict must not be nil.
+// code returns the dictionary code of value i. v.Dict must not be nil.
 func (v *Vector) code(i int) int {
 	switch {
 	case v.Dict.N <= 1<<8:
@@ -241,7 +241,7 @@ func (v *Vector) Bytes(i int) []byte {
 	return v.Plain.Bytes(i)
 }
 
-// Number returns value i of any other column, see values.bits.
+// Number returns value i of a numeric or Boolean column. See Values.Bits.
 func (v *Vector) Number(i int) uint64 {
 	if v.Dict != nil {
 		return v.Dict.Bits(v.code(i))
@@ -255,7 +255,7 @@ func (v *Vector) Cost() int64 {
 		v.Plain.Cost() + 256
 }
 
-// Seal ends appending: it makes the index of rows with values.
+// Seal ends appending and builds the index from rows to values.
 func (v *Vector) Seal() {
 	if v.N == v.Rows {
 		v.Present = nil
@@ -270,7 +270,7 @@ func (v *Vector) Seal() {
 	}
 }
 
-// Shrink gives back memory that is not used, before v is kept.
+// Shrink frees unused memory. Call it before caching v.
 func (v *Vector) Shrink() {
 	v.Scratch = nil
 	if v.Present == nil {
