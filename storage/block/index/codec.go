@@ -12,10 +12,9 @@ import (
 	"github.com/clewtrace/clew/storage/block/page"
 )
 
-// The index object is a header and sections, one behind the other. A section is
-// compressed and checked on its own, so that a reader may fetch and decode only
-// what it needs. A reader passes over sections that it does not know: they are
-// how the format grows.
+// The index object consists of a header followed by sections. Each section is compressed and checksummed
+// separately, so a reader can fetch and decode only what it needs. Readers skip unknown sections, which is
+// how the format is extended.
 //
 //	"CLEWINDX" | version u16 | sections u16 | per section: id u16, codec u16,
 //	crc32c u32 (of its bytes as stored), offset u64, length u64, raw length u64 |
@@ -26,13 +25,11 @@ const (
 	indexVersion = 1
 
 	sectionEntry = 32
-	// maxSections bounds the header, so that its first IndexHeaderMax bytes
-	// always hold it whole.
+	// maxSections limits the header, so that it always fits in HeaderMax bytes.
 	maxSections = 60
 )
 
-// HeaderMax is how many bytes of the front of an index object always
-// contain its header.
+// HeaderMax is the maximum size of the header of an index object.
 const HeaderMax = 12 + maxSections*sectionEntry + 4
 
 const (
@@ -40,17 +37,17 @@ const (
 	CodecZstd = 1
 )
 
-// maxSectionRatio bounds how much larger than stored a section may claim to be
-// (beyond 64 KiB). What compresses better is stored as it is.
+// maxSectionRatio limits the compression ratio that a section may claim (beyond 64 KiB). A section that
+// compresses better is stored uncompressed.
 const maxSectionRatio = 256
 
-// MaxRaw is the most that stored bytes may claim to hold.
+// MaxRaw returns the largest uncompressed size that is accepted for the given stored size.
 func MaxRaw(stored uint64) uint64 {
 	return min(stored*maxSectionRatio+64<<10, page.MaxBytes)
 }
 
-// newSectionEncoder returns what compresses sections and tables. Not for concurrent use; see
-// the pool.
+// newSectionEncoder returns a compressor for sections and tables. It is not safe for concurrent use, so
+// callers take one from sectionEncoders.
 func newSectionEncoder() *zstd.Encoder {
 	z, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedDefault),
 		zstd.WithEncoderConcurrency(1), zstd.WithEncoderCRC(false), zstd.WithWindowSize(1<<20))
@@ -76,7 +73,7 @@ func Pack(id Section, raw []byte) Packed {
 	z := sectionEncoders.Get().(*zstd.Encoder)
 	defer sectionEncoders.Put(z)
 	if id == SectionTraceIDs {
-		return p // random bytes
+		return p // random bytes do not compress
 	}
 	if c := z.EncodeAll(raw, make([]byte, 0, len(raw)/3+64)); len(c) < len(raw) && uint64(len(raw)) <= MaxRaw(uint64(len(c))) {
 		p.Codec, p.Stored = CodecZstd, c
@@ -137,7 +134,7 @@ func Append(dst []byte, sections []Packed) []byte {
 // Header is the decoded header of an index object.
 type Header struct{ Sections []SectionPlace }
 
-// SectionPlace is where a section lies in the index object.
+// SectionPlace is the location of a section in the index object.
 type SectionPlace struct {
 	ID        Section
 	Codec     uint16
@@ -147,8 +144,8 @@ type SectionPlace struct {
 	RawLength uint64
 }
 
-// ParseHeader reads the header of an index object from its front, for
-// which IndexHeaderMax bytes are enough.
+// ParseHeader parses the header of an index object. The first HeaderMax bytes of the object are always
+// enough.
 func ParseHeader(b []byte) (*Header, error) {
 	if len(b) < 12 || string(b[:8]) != indexMagic {
 		return nil, object.Corruptf("no index")
@@ -182,8 +179,7 @@ func ParseHeader(b []byte) (*Header, error) {
 	return h, nil
 }
 
-// Extent is the range of bytes of the object that holds the wanted sections
-// and whatever lies between them.
+// Extent returns the smallest byte range of the object that contains all wanted sections.
 func (h *Header) Extent(want SectionSet) (off, length uint64) {
 	end := uint64(0)
 	for _, s := range h.Sections {
@@ -200,9 +196,8 @@ func (h *Header) Extent(want SectionSet) (off, length uint64) {
 	return off, end - off
 }
 
-// DecodeIndex decodes the wanted sections of an index from a range of the
-// object that begins at off and holds them. Fields of other sections stay
-// empty. The Index keeps parts of data.
+// DecodeIndex decodes the wanted sections. data is a range of the object that starts at off and contains
+// them. The fields of other sections stay empty. The Index aliases data.
 func (h *Header) DecodeIndex(data []byte, off uint64, want SectionSet) (*Index, error) {
 	var raw RawSections
 	for _, s := range h.Sections {
@@ -217,10 +212,10 @@ func (h *Header) DecodeIndex(data []byte, off uint64, want SectionSet) (*Index, 
 	return raw.Decode(want)
 }
 
-// RawSections are sections as they were before compression, by number.
+// RawSections holds uncompressed sections, indexed by section number.
 type RawSections [LastSection + 1][]byte
 
-// Unpack takes a section from a range of the object that begins at off.
+// Unpack verifies and decompresses the section. data is a range of the object that starts at off.
 func (s *SectionPlace) Unpack(data []byte, off uint64) ([]byte, error) {
 	if s.Offset < off || s.Offset-off > uint64(len(data)) || s.Length > uint64(len(data))-(s.Offset-off) {
 		return nil, object.Corruptf("section %d lies outside of what was read", s.ID)
@@ -236,10 +231,10 @@ func (s *SectionPlace) Unpack(data []byte, off uint64) ([]byte, error) {
 	return b, nil
 }
 
-// Decode decodes the wanted sections. The Index keeps parts of raw.
+// Decode decodes the wanted sections. The Index aliases raw.
 func (raw *RawSections) Decode(want SectionSet) (*Index, error) {
 	x := new(Index)
-	// In this order, for some need others.
+	// The order matters, because some sections depend on earlier ones.
 	for id := SectionTables; id <= LastSection; id++ {
 		info := &sections[id]
 		if !want.Has(id) || raw[id] == nil && info.optional {
@@ -257,7 +252,7 @@ func (raw *RawSections) Decode(want SectionSet) (*Index, error) {
 	return x, nil
 }
 
-// Decode decodes a whole index object. The Index keeps parts of data.
+// Decode decodes a whole index object. The Index aliases data.
 func Decode(data []byte) (*Index, error) {
 	h, err := ParseHeader(data)
 	if err != nil {

@@ -6,8 +6,8 @@ import (
 	"unsafe"
 )
 
-// Encoder appends the primitives of which sections are made: unsigned numbers
-// as varints, signed ones as zigzag varints, strings behind their length.
+// Encoder appends the primitives that make up sections: varints for unsigned numbers, zigzag varints for
+// signed numbers, and length-prefixed strings.
 type Encoder struct{ B []byte }
 
 func (e *Encoder) Uvarint(v uint64)   { e.B = binary.AppendUvarint(e.B, v) }
@@ -26,8 +26,8 @@ func (e *Encoder) Bool(v bool) {
 	}
 }
 
-// Parser reads what encoder wrote. After damage bad is set, and every method
-// returns zero. Strings and bytes alias the input.
+// Parser reads what an Encoder wrote. After corrupt input it sets bad, and every method returns zero.
+// Strings and byte slices alias the input.
 type Parser struct {
 	B   []byte
 	bad bool
@@ -106,8 +106,8 @@ func (p *Parser) bytes() []byte {
 
 func (p *Parser) string() string { return UnsafeString(p.bytes()) }
 
-// Count reads a number of elements that take at least least bytes each, so
-// that what is allocated for them stays a multiple of the input.
+// Count reads an element count. It fails unless the remaining input can hold that many elements of least
+// bytes each, so allocations stay proportional to the input.
 func (p *Parser) Count(least int) int {
 	n := p.Uvarint()
 	if n > uint64(len(p.B)/least) {
@@ -117,13 +117,13 @@ func (p *Parser) Count(least int) int {
 	return int(n)
 }
 
-// section returns a parser for bytes that stand behind their length.
+// section returns a parser for the next length-prefixed byte string.
 func (p *Parser) section() Parser { return Parser{B: p.bytes(), bad: p.bad} }
 
-// End reports whether all was read and nothing was damaged.
+// End reports whether the whole input was read without an error.
 func (p *Parser) End() bool { return !p.bad && len(p.B) == 0 }
 
-// UnsafeString is a string in the memory of b, which never changes.
+// UnsafeString returns a string that aliases b. b must never change afterwards.
 func UnsafeString(b []byte) string {
 	return unsafe.String(unsafe.SliceData(b), len(b))
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/clewtrace/clew/storage/block/page"
 )
 
-// AppendRowGroups encodes row groups without the places of their pages, which
-// are in AppendPages. Starts are differences from the smallest of the group.
+// AppendRowGroups encodes row groups without their page locations, which AppendPages encodes. Start times
+// are deltas from the smallest start of the group.
 //
 //	texts: count, per text its bytes: what Chunk.Small lists refer to
 //	groups: count, per group: rows, out of window, min start, max start - min, max end
@@ -29,7 +29,7 @@ func AppendRowGroups(e *Encoder, groups []RowGroup, cols []Column) {
 		list.Bool(g.Wild)
 		list.Uvarint(g.MinStart)
 		list.Uvarint(g.MaxStart - g.MinStart)
-		list.Uvarint(g.MaxEnd - g.MinStart) // wraps where all spans are inverted
+		list.Uvarint(g.MaxEnd - g.MinStart) // wraps around if all spans end before they start
 		list.varint(g.MinDuration)
 		list.varint(g.MaxDuration)
 		list.Uvarint(uint64(g.Errors))
@@ -84,7 +84,7 @@ func AppendRowGroups(e *Encoder, groups []RowGroup, cols []Column) {
 	e.Raw(list.B)
 }
 
-// ParseRowGroups decodes SectionRowGroups. x has Columns, Tables.Shapes and Rows.
+// ParseRowGroups decodes SectionRowGroups. x.Columns, x.Tables.Shapes and x.Rows must be set.
 func ParseRowGroups(p *Parser, x *Index) {
 	texts := make([][]byte, p.Count(1))
 	for i := range texts {
@@ -118,7 +118,7 @@ func ParseRowGroups(p *Parser, x *Index) {
 	}
 }
 
-// parseZones reads the zones of the pages, which have all rows of the row group.
+// parseZones reads the zone maps of the pages, which must cover all rows of the row group.
 func parseZones(p *Parser, g *RowGroup) bool {
 	g.Pages = make([]PageZone, p.Count(5))
 	at := uint64(g.FirstRow)
@@ -137,7 +137,7 @@ func parseZones(p *Parser, g *RowGroup) bool {
 	return at == uint64(g.FirstRow)+uint64(g.Rows) && g.Rows > 0
 }
 
-// parseGroupShapes reads which of the shapes are present.
+// parseGroupShapes reads the list of shapes that occur in the row group.
 func parseGroupShapes(p *Parser, g *RowGroup, shapes int) bool {
 	g.Shapes = make([]uint32, p.Count(1))
 	last := uint64(0)
@@ -150,7 +150,7 @@ func parseGroupShapes(p *Parser, g *RowGroup, shapes int) bool {
 	return true
 }
 
-// parseChunk reads what is said of a column that has rows rows.
+// parseChunk reads the metadata of a column chunk with the given number of rows.
 func parseChunk(p *Parser, c *Chunk, rows uint32, physical page.Physical, lists *valueLists) {
 	c.Nulls, c.DictValues = p.Uint32v(), p.Uint32v()
 	if c.Nulls >= rows {
@@ -172,7 +172,8 @@ func parseChunk(p *Parser, c *Chunk, rows uint32, physical page.Physical, lists 
 	}
 }
 
-// valueLists are Chunk.Ints and Chunk.Small of a block. Row groups often have the same.
+// valueLists interns the Chunk.Ints and Chunk.Small lists of a block, because row groups often have
+// identical lists.
 type valueLists struct {
 	texts [][]byte
 	ints  sharedLists[int64]
@@ -180,11 +181,11 @@ type valueLists struct {
 }
 
 type sharedLists[T any] struct {
-	known   map[string][]T // by how they are stored
+	known   map[string][]T // keyed by encoded form
 	scratch [MaxSmallValues]T
 }
 
-// share returns a copy of a list: the same one for all that are stored alike.
+// share returns a copy of list. Lists with the same encoded form share one copy.
 func (s *sharedLists[T]) share(list []T, stored []byte) []T {
 	if known, ok := s.known[string(stored)]; ok || list == nil {
 		return known
@@ -197,8 +198,8 @@ func (s *sharedLists[T]) share(list []T, stored []byte) []T {
 	return list
 }
 
-// parseSmall returns numbers of so many texts.
-func parseSmall(p *Parser, texts int, room []uint32) []uint32 {
+// parseSmall reads a list of indexes into a table with the given number of texts.
+func parseSmall(p *Parser, texts int, buf []uint32) []uint32 {
 	n := p.Uvarint()
 	if n == 0 {
 		return nil
@@ -207,7 +208,7 @@ func parseSmall(p *Parser, texts int, room []uint32) []uint32 {
 		p.Fail()
 		return nil
 	}
-	out := room[:n]
+	out := buf[:n]
 	for i := range out {
 		t := p.Uvarint()
 		if t >= uint64(texts) {
@@ -219,7 +220,7 @@ func parseSmall(p *Parser, texts int, room []uint32) []uint32 {
 	return out
 }
 
-// appendInts encodes Chunk.Ints, of which the bounds of the chunk are the ends.
+// appendInts encodes Chunk.Ints. It omits the first and last values, which equal the chunk's bounds.
 func appendInts(e *Encoder, list []int64) {
 	e.Uvarint(uint64(len(list)))
 	for i := 1; i < len(list)-1; i++ {
@@ -227,7 +228,7 @@ func appendInts(e *Encoder, list []int64) {
 	}
 }
 
-func parseInts(p *Parser, lo, hi int64, room []int64) []int64 {
+func parseInts(p *Parser, lo, hi int64, buf []int64) []int64 {
 	n := p.Uvarint()
 	if n == 0 {
 		return nil
@@ -236,7 +237,7 @@ func parseInts(p *Parser, lo, hi int64, room []int64) []int64 {
 		p.Fail()
 		return nil
 	}
-	out := room[:n]
+	out := buf[:n]
 	out[0], out[n-1] = lo, hi
 	for i := 1; i < len(out)-1; i++ {
 		out[i] = int64(uint64(out[i-1]) + p.Uvarint())

@@ -7,7 +7,7 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Bits of the byte that says what a link end has.
+// Bits of the flags byte of a link end.
 const (
 	endFailed = 1 << iota
 	endHasID
@@ -25,7 +25,7 @@ type LinkEndEncoder struct {
 	texts       stringTable
 }
 
-// Add adds a row group, with its link ends by row.
+// Add adds the link ends of the next row group, sorted by row.
 func (e *LinkEndEncoder) Add(list []storage.LinkEnd) {
 	base := uint64(0)
 	for i := range list {
@@ -79,8 +79,8 @@ type LinkEnds struct {
 	groups [][]byte
 }
 
-// OpenLinkEnds finds the lists in the section of a block with so many row groups, and keeps parts of it.
-// It returns nil for damage.
+// OpenLinkEnds locates the lists in the section of a block with the given number of row groups. The result
+// aliases section. It returns nil if the section is corrupt.
 func OpenLinkEnds(section []byte, groups int) *LinkEnds {
 	p := Parser{B: section}
 	if l := openLinkEnds(&p, groups); p.End() {
@@ -100,7 +100,7 @@ func openLinkEnds(p *Parser, groups int) *LinkEnds {
 	return l
 }
 
-// parseLinkEnds decodes all lists, to find damage.
+// parseLinkEnds decodes all lists in order to detect corruption.
 func parseLinkEnds(p *Parser, groups []RowGroup) *LinkEnds {
 	l := openLinkEnds(p, len(groups))
 	for g := 0; g < len(groups) && !p.bad; g++ {
@@ -113,13 +113,13 @@ func parseLinkEnds(p *Parser, groups []RowGroup) *LinkEnds {
 	return l
 }
 
-// Cost is the memory that l takes beside its section.
+// Cost returns the memory of l in bytes, excluding the section itself.
 func (l *LinkEnds) Cost() int64 { return int64(16*len(l.texts) + 24*len(l.groups)) }
 
 // Listed reports whether a row group has a list.
 func (l *LinkEnds) Listed(group int) bool { return len(l.groups[group]) > 0 }
 
-// Of returns the list of a row group with so many rows. ok is false for damage.
+// Of decodes the list of a row group with the given number of rows. ok is false if it is corrupt.
 func (l *LinkEnds) Of(group int, rows uint32) (list []storage.LinkEnd, ok bool) {
 	p := Parser{B: l.groups[group]}
 	base, row := p.Uvarint(), uint64(0)

@@ -6,7 +6,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/page"
 )
 
-// AppendPages encodes where pages lie.
+// AppendPages encodes the page locations.
 //
 //	per group: offset, bytes, per chunk with values: gap from the end of the
 //	  chunk before, dictionary size if it has one, size of each page
@@ -34,7 +34,7 @@ func AppendPages(e *Encoder, groups []RowGroup) {
 	}
 }
 
-// ParsePages fills the places of the pages of groups.
+// ParsePages decodes the page locations into groups.
 func ParsePages(p *Parser, groups []RowGroup) {
 	for i := range groups {
 		g := &groups[i]
@@ -77,8 +77,8 @@ func ParsePages(p *Parser, groups []RowGroup) {
 	}
 }
 
-// AppendCuts encodes which row groups begin within a trace. firsts are the first rows of
-// the traces.
+// AppendCuts encodes the row groups that begin in the middle of a trace. firsts holds the first row of
+// each trace.
 //
 //	count, differences
 func AppendCuts(e *Encoder, groups []RowGroup, firsts []uint32) {

@@ -17,9 +17,9 @@ func (e *StateEncoder) Add(operation uint32, state SpanState, minutes []MinuteSt
 }
 
 // Finish returns the section.
-func (e *StateEncoder) Finish() []byte { return counted(e.n, &e.list) }
+func (e *StateEncoder) Finish() []byte { return withCount(e.n, &e.list) }
 
-func counted(n uint32, list *Encoder) []byte {
+func withCount(n uint32, list *Encoder) []byte {
 	var out Encoder
 	out.Uvarint(uint64(n))
 	out.Raw(list.B)
@@ -62,7 +62,7 @@ func (e *CallerEncoder) Add(edge uint32, minutes []MinuteStats) {
 }
 
 // Finish returns the section.
-func (e *CallerEncoder) Finish() []byte { return counted(e.n, &e.list) }
+func (e *CallerEncoder) Finish() []byte { return withCount(e.n, &e.list) }
 
 func parseCallers(p *Parser, edges int) []CallerStats {
 	out := make([]CallerStats, p.Count(5))
@@ -97,13 +97,13 @@ func (e *PeerEncoder) Add(service string, kind int32, names *[PeerNames]string, 
 	e.n++
 	e.list.Uvarint(e.texts.number(service))
 	e.list.varint(int64(kind))
-	there := byte(0)
+	present := byte(0)
 	for k, name := range names {
 		if name != "" {
-			there |= 1 << k
+			present |= 1 << k
 		}
 	}
-	e.list.byte(there)
+	e.list.byte(present)
 	for _, name := range names {
 		if name != "" {
 			e.list.Uvarint(e.texts.number(name))
@@ -130,13 +130,13 @@ func parsePeers(p *Parser) []PeerStats {
 	for i := range out {
 		s := &out[i]
 		s.Service, s.Kind = text(), p.int32v()
-		there := p.byte()
+		present := p.byte()
 		for k := range s.Names {
-			if there>>k&1 != 0 {
+			if present>>k&1 != 0 {
 				s.Names[k] = text()
 			}
 		}
-		if there>>PeerNames != 0 {
+		if present>>PeerNames != 0 {
 			p.Fail()
 		}
 		if s.Minutes = p.minutes(&arena); p.bad {
@@ -146,7 +146,8 @@ func parsePeers(p *Parser) []PeerStats {
 	return out
 }
 
-// AppendMorePeers encodes SectionMorePeers from two results of PeerEncoder; nil: that list is not whole.
+// AppendMorePeers encodes SectionMorePeers from two results of PeerEncoder. A nil result marks that list
+// as incomplete.
 //
 //	per list: 0, or 1 and the form of SectionPeers
 func AppendMorePeers(e *Encoder, queued, renamed []byte) {

@@ -6,8 +6,7 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 )
 
-// Histograms are encoded as the number of buckets, then for each the difference
-// of Exp from the one before and the count.
+// histogram encodes the number of buckets, followed by the Exp delta and the count of each bucket.
 
 func (e *Encoder) histogram(h Histogram) {
 	e.Uvarint(uint64(len(h)))
@@ -44,9 +43,9 @@ func (p *Parser) histogram(arena *[]Bucket) (h Histogram, sum uint64) {
 	return Histogram((*arena)[from:len(*arena):len(*arena)]), sum
 }
 
-// minutes encodes the count of minutes and for each the difference from the one
-// before, errors, sum of durations, and histogram, whose counts add up to the
-// spans.
+// minutes encodes a rollup: the number of minutes, followed for each minute by its delta from the previous
+// minute, the errors, the sum of durations and the histogram. The span count is the sum of the histogram's
+// counts.
 func (e *Encoder) minutes(list []MinuteStats) {
 	e.Uvarint(uint64(len(list)))
 	last := uint32(0)
@@ -60,7 +59,7 @@ func (e *Encoder) minutes(list []MinuteStats) {
 	}
 }
 
-// minutes appends histograms to arena.
+// minutes decodes a rollup. It allocates the histograms in arena.
 func (p *Parser) minutes(arena *[]Bucket) []MinuteStats {
 	out := make([]MinuteStats, p.Count(4))
 	last := uint64(0)

@@ -5,9 +5,8 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 )
 
-// AppendTables encodes resources and scopes. Entries that use does not list keep
-// their number, but not their bytes, and none stand behind the last one that it does.
-// use nil means all.
+// AppendTables encodes resources and scopes. An entry that use does not list keeps its number but is
+// written empty, and entries after the last used one are omitted. A nil use means all entries.
 //
 //	resources: count, per entry: 0, or 1 + length, raw bytes, service
 //	scopes:    count, per entry: 0, or 1 + length, raw bytes
@@ -34,14 +33,14 @@ func AppendTables(e *Encoder, t *Tables, use *References) {
 	}
 }
 
-// tableReferences lists entries of a table that are used, ascending.
+// tableReferences lists the used entries of a table in ascending order.
 type tableReferences struct {
 	list  []uint32
 	all   bool // all are used
-	whole bool // none is left out behind the last one
+	whole bool // also write the entries after the last used one
 }
 
-// of returns what is used of one table; u nil means all.
+// of returns the used entries of one table. A nil u means all entries.
 func (u *References) of(table func(*References) []uint32) tableReferences {
 	if u == nil {
 		return tableReferences{all: true}
@@ -49,7 +48,7 @@ func (u *References) of(table func(*References) []uint32) tableReferences {
 	return tableReferences{list: table(u), whole: u.Whole}
 }
 
-// count appends how many entries are written of n, and returns it.
+// count encodes and returns how many of the table's n entries are written.
 func (u *tableReferences) count(e *Encoder, n int) int {
 	if !u.all && !u.whole {
 		n = int(u.list[len(u.list)-1]) + 1
@@ -58,7 +57,7 @@ func (u *tableReferences) count(e *Encoder, n int) int {
 	return n
 }
 
-// has reports whether entry i is used. It is asked for all in their order.
+// has reports whether entry i is used. It must be called for every entry, in order.
 func (u *tableReferences) has(i int) bool {
 	if u.all {
 		return true
@@ -89,7 +88,7 @@ func ParseTables(p *Parser) (resources []Resource, scopes [][]byte) {
 	return resources, scopes
 }
 
-// entry reads an entry of a table; ok is false where it was left out.
+// entry reads a table entry. ok is false if the entry was omitted.
 func (p *Parser) entry() (raw []byte, ok bool) {
 	n := p.Uvarint()
 	if n == 0 || n-1 > uint64(len(p.B)) {
@@ -101,8 +100,8 @@ func (p *Parser) entry() (raw []byte, ok bool) {
 	return p.Raw(int(n - 1)), true
 }
 
-// AppendShapes encodes the columns and the shapes: all of them, or those in use, of
-// which rows are not said.
+// AppendShapes encodes the columns and the shapes. If use is not nil, it encodes only the used shapes, and
+// omits their row counts unless use.Whole is set.
 //
 //	rows of the block
 //	keys:    count, per key its bytes
@@ -216,8 +215,8 @@ func parseShapes(p *Parser, x *Index) {
 	}
 }
 
-// ParseColumns reads what comes before the shapes, and returns the attributes of
-// which they are made.
+// ParseColumns reads the part of SectionShapes that precedes the shapes. It returns the attributes that
+// the shapes refer to.
 func ParseColumns(p *Parser, x *Index) []ShapeAttr {
 	x.Rows = p.Uint32v()
 	keys := make([]string, p.Count(1))

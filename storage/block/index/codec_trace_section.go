@@ -6,17 +6,15 @@ import (
 	"strings"
 )
 
-// TraceSection is SectionTraces before its numbers are decoded. Searches need
-// rows and times alone (DecodeTimes); the rest, the details, is for summaries and
-// may be decoded later, or never.
+// TraceSection is SectionTraces with its numbers still encoded. Searches need only rows and times
+// (DecodeTimes). The remaining details are for summaries and are decoded on demand.
 type TraceSection struct {
 	base                            uint64
 	rows, starts, durations         []byte
 	roots, orphans, services, texts []byte
 }
 
-// OpenTraces reads the frame of SectionTraces into t.Normal and t.Strings.
-// t.IDs must be there.
+// OpenTraces splits SectionTraces into its parts and sets t.Normal and t.Strings. t.IDs must be set.
 func OpenTraces(p *Parser, t *TraceTable) (d TraceSection) {
 	n, normal := p.Uvarint(), p.Uvarint()
 	d.base = p.Uvarint()
@@ -27,7 +25,7 @@ func OpenTraces(p *Parser, t *TraceTable) (d TraceSection) {
 	t.Normal = int(normal)
 	t.Strings = make([]string, p.Count(1))
 	for i := range t.Strings {
-		t.Strings[i] = strings.Clone(p.string()) // or they would keep all of the section
+		t.Strings[i] = strings.Clone(p.string()) // otherwise they would retain the whole section
 	}
 	for _, b := range []*[]byte{&d.rows, &d.starts, &d.durations, &d.roots, &d.orphans, &d.services, &d.texts} {
 		*b = p.bytes()
@@ -35,7 +33,7 @@ func OpenTraces(p *Parser, t *TraceTable) (d TraceSection) {
 	return d
 }
 
-// uvarintAt reads a varint at b[i]; next < 0 means damage. One byte is the rule.
+// uvarintAt reads a varint at b[i]. next is negative if b is corrupt. Most values take one byte.
 func uvarintAt(b []byte, i int) (v uint64, next int) {
 	if uint(i) < uint(len(b)) && b[i] < 0x80 {
 		return uint64(b[i]), i + 1
@@ -54,7 +52,7 @@ func longUvarintAt(b []byte, i int) (uint64, int) {
 	return v, i + n
 }
 
-// DecodeTimes fills FirstRow, Start and End, and reports whether they are sound.
+// DecodeTimes fills FirstRow, Start and End, and reports whether they are valid.
 func (d *TraceSection) DecodeTimes(t *TraceTable) bool {
 	starts, ok := parsePlanes(d.starts, len(t.IDs))
 	ends, also := parsePlanes(d.durations, len(t.IDs))
@@ -78,7 +76,7 @@ func (d *TraceSection) DecodeTimes(t *TraceTable) bool {
 	return at == len(d.rows)
 }
 
-// decodeDetails fills what DecodeTimes leaves, and reports whether it is sound.
+// decodeDetails fills the fields that DecodeTimes does not, and reports whether they are valid.
 func (d *TraceSection) decodeDetails(t *TraceTable) bool {
 	n := len(t.IDs)
 	t.Root, t.Orphans = make([]uint32, n), make([]uint32, n)
@@ -105,25 +103,24 @@ type TraceIterator struct {
 	TracePosition
 }
 
-// TracePosition is where in the parts of a TraceSection a trace begins.
+// TracePosition holds the offsets of one trace in the parts of a TraceSection.
 type TracePosition struct{ Trace, root, orphans, services, text int }
 
-// Iterate begins with the first trace.
+// Iterate returns an iterator that is positioned at the first trace.
 func (d *TraceSection) Iterate(t *TraceTable) TraceIterator { return TraceIterator{d: d, t: t} }
 
-// End reports whether nothing is left behind the last trace.
+// End reports whether the iterator has consumed the whole section.
 func (w *TraceIterator) End() bool {
 	return w.root == len(w.d.roots) && w.orphans == len(w.d.orphans) && w.text == len(w.d.texts) && w.services == len(w.d.services)
 }
 
-// TraceDetails is what DecodeTimes leaves of one trace; see TraceTable.
+// TraceDetails holds the fields of one trace that DecodeTimes does not decode. See TraceTable.
 type TraceDetails struct {
 	Root, rootService, rootName, orphans uint32
 	Services                             []TraceService
 }
 
-// Next reads the next trace, and appends its services. ok is false if it is not
-// sound.
+// Next reads the next trace and appends its services to services. ok is false if the trace is corrupt.
 func (w *TraceIterator) Next(services []TraceService) (e TraceDetails, ok bool) {
 	d, t := w.d, w.t
 	texts := uint64(len(t.Strings))

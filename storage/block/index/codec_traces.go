@@ -6,12 +6,12 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// TraceEncoder builds the two sections of the trace table, one trace after the
-// other. It holds them encoded, because traces may be as many as spans.
+// TraceEncoder builds the two sections of the trace table, one trace at a time. It keeps them in encoded
+// form, because a block may have as many traces as spans.
 type TraceEncoder struct {
 	IDs               []byte
 	N, normal         int
-	base              uint64 // smallest start seen first: starts are differences from it
+	base              uint64 // start of the first trace; all starts are deltas from it
 	start, duration   []uint64
 	rows, root        Encoder
 	orphans, services Encoder
@@ -26,14 +26,14 @@ type TraceEntry struct {
 	Rows        uint32
 	Start, End  uint64
 	Root        uint32 // offset of the root from the first row, or NoRow
-	RootService uint32 // numbers from text
+	RootService uint32 // RootService and RootName come from TraceEncoder.Text
 	RootName    uint32
 	Orphans     uint32
 	Services    []TraceService // sorted by name
-	OutOfWindow bool           // traces out of window come last
+	OutOfWindow bool           // out-of-window traces come last
 }
 
-// Text numbers a string of the table.
+// Text interns a string and returns its number.
 func (e *TraceEncoder) Text(s string) uint32 {
 	if n, ok := e.number[s]; ok {
 		return n
@@ -74,7 +74,7 @@ func (e *TraceEncoder) Add(t *TraceEntry) {
 	}
 }
 
-// Finish encodes SectionTraces; SectionTraceIDs is ids as it stands.
+// Finish encodes SectionTraces. The IDs field is SectionTraceIDs and needs no encoding.
 //
 //	count | normal | base | strings: count, per string its bytes |
 //	then each behind its length: rows, starts - base (planes), ends - starts
@@ -101,8 +101,8 @@ func (e *TraceEncoder) Finish() []byte {
 func zigzag(v int64) uint64   { return uint64(v<<1) ^ uint64(v>>63) }
 func unzigzag(v uint64) int64 { return int64(v>>1) ^ -int64(v&1) }
 
-// appendPlanes encodes numbers as a width in bytes, all lowest bytes, all second
-// bytes, and so on, which compresses better than numbers one by one.
+// appendPlanes encodes numbers as byte planes: the width in bytes, then the lowest byte of every number,
+// then the second byte of every number, and so on. This compresses better than consecutive numbers.
 func appendPlanes(dst []byte, v []uint64) []byte {
 	all := uint64(0)
 	for _, x := range v {
@@ -184,7 +184,7 @@ func (e *HalfEdgeEncoder) Finish() []byte {
 	return out.B
 }
 
-// ParseHalfEdges decodes SectionHalfEdges. ids are those of the block.
+// ParseHalfEdges decodes SectionHalfEdges. ids holds the trace IDs of the block.
 func ParseHalfEdges(p *Parser, ids []trace.ID) []HalfEdge {
 	texts := parseStrings(p)
 	n := p.Count(16)
@@ -239,7 +239,7 @@ func (t *stringTable) append(e *Encoder) {
 	e.Raw(t.list.B)
 }
 
-// before returns the table, a count and what is counted.
+// before returns the encoded string table, followed by the count n and list.
 func (t *stringTable) before(n int, list *Encoder) []byte {
 	var out Encoder
 	t.append(&out)

@@ -13,7 +13,7 @@ type Column struct {
 	Name     string // e.g. "start_unix_nano", "s.http.route"
 	Physical page.Physical
 	Optional bool
-	// Attr is set for promoted attributes; Key and Type are then theirs.
+	// Attr is set for promoted attributes. Key and Type then describe the attribute.
 	Attr bool
 	Key  string
 	Type columns.ValueType
@@ -24,23 +24,23 @@ type FixedColumn struct {
 	Name     string
 	Physical page.Physical
 	Optional bool
-	// First: it stands before the promoted attributes, for searches need it most.
+	// First places the column before the promoted attributes, because searches need it most often.
 	First bool
-	// Text is UTF-8, as which other tools show it.
+	// Text marks the column as UTF-8, so that other tools show it as text.
 	Text  bool
 	place func(*FixedColumns) *int
 }
 
-// ColumnList has one row for each fixed column, in the order of the file. Whoever adds one, adds
+// ColumnList has one entry per fixed column, in file order. To add a column:
 //
-//   - a row here, and a field to FixedColumns
-//   - what writes it, to columnWriters in write/columns.go
-//   - what it is made of, to indexer.RowGroup: filled from live columns by write/gather.go, from
-//     blocks by merge/rows.go and merge/values.go
-//   - what the index says of it, if anything, to indexer; then inspect/rebuild_spans.go reads it
-//   - its part of a span to read/fragment.go and merge/span.go, its Field to read/rows.go and
-//     read/rows_domain.go
-//   - what it must hold to formattest/truth.go, and a row to storage/FORMAT.md
+//   - Add an entry here and a field to FixedColumns.
+//   - Add its writer to columnWriters in write/columns.go.
+//   - Add its input to indexer.RowGroup. write/gather.go fills that from live columns, and merge/rows.go
+//     and merge/values.go fill it from blocks.
+//   - If the index describes the column, extend indexer, and read the column in inspect/rebuild_spans.go.
+//   - Add it to the spans built by read/fragment.go and merge/span.go, and add its Field to read/rows.go
+//     and read/rows_domain.go.
+//   - Add its expected values to formattest/truth.go, and document it in storage/FORMAT.md.
 //
 // TestEveryColumn in storage/block fails while something is missing.
 var ColumnList = []FixedColumn{
@@ -66,20 +66,20 @@ var ColumnList = []FixedColumn{
 	{Name: "span_rest", Physical: page.ByteArray, Optional: true, place: func(f *FixedColumns) *int { return &f.SpanRest }},
 }
 
-// StartColumn is the column of times, as which other tools show it.
+// StartColumn is the column of start times. It is typed as a timestamp for other tools.
 const StartColumn = "start_unix_nano"
 
-// FixedColumns has the places of the fixed columns in Index.Columns.
+// FixedColumns holds the positions of the fixed columns in Index.Columns.
 type FixedColumns struct {
 	Start, Duration, Resource, Service, Name, Kind, Status, Scope, Shape int
 	Subtree, ParentDelta, TraceID, SpanID, ParentSpanID, Flags           int
 	StatusMessage, Rest, Events, Links, SpanRest                         int
 }
 
-// Fixed finds the fixed columns. A column that is not there is an error.
+// Fixed locates the fixed columns. It returns an error if one is missing.
 func (x *Index) Fixed() (f FixedColumns, err error) {
 	i := 0
-	for k := range ColumnList { // they come in this order, promoted attributes between
+	for k := range ColumnList { // they occur in this order, with promoted attributes in between
 		c := &ColumnList[k]
 		for i < len(x.Columns) && (x.Columns[i].Attr || x.Columns[i].Name != c.Name) {
 			i++
@@ -92,8 +92,8 @@ func (x *Index) Fixed() (f FixedColumns, err error) {
 	return f, nil
 }
 
-// WithAttributes returns the columns of a block whose promoted attributes are attrs, and the
-// number of the first of these.
+// WithAttributes returns the columns of a block with the promoted attributes attrs, and the position of
+// the first promoted column.
 func WithAttributes(attrs []Column) (cols []Column, first int) {
 	for i := range ColumnList {
 		c := &ColumnList[i]

@@ -14,9 +14,9 @@ import (
 	"github.com/clewtrace/clew/storage/block/page"
 )
 
-// frontDecoders decompress the front of sections: unlike page.Decoder they stop where enough
-// is there. There is one for each processor, made at the start: a decoder has a channel, and one that
-// was made where tests simulate time could be used nowhere else.
+// frontDecoders decompress a prefix of a section. Unlike page.Decoder, they can stop early. There is one
+// per processor. They are created at startup because a decoder contains a channel, and a channel created
+// in a testing/synctest bubble cannot be used outside it.
 var frontDecoders = func() chan *zstd.Decoder {
 	all := make(chan *zstd.Decoder, runtime.GOMAXPROCS(0))
 	for range cap(all) {
@@ -29,9 +29,9 @@ var frontDecoders = func() chan *zstd.Decoder {
 	return all
 }()
 
-// UnpackRows returns how many rows each trace has, as the first row of each and, behind them,
-// the number of rows. It takes SectionTraces from a range of the object that begins at off, and
-// decompresses no more of it than it needs, which is a thirtieth. traces is how many there are.
+// UnpackRows returns the first row of each trace, followed by the total number of rows. It reads
+// SectionTraces from data, a range of the object that starts at off, and decompresses only the prefix that
+// it needs, about a thirtieth. traces is the number of traces in the block.
 func (s *SectionPlace) UnpackRows(data []byte, off uint64, traces int) (first []uint32, err error) {
 	err = s.unpackFront(data, off, uint64(traces)+uint64(traces)/16, func(front []byte) (whole, ok bool) {
 		first, whole, ok = parseRows(front, traces)
@@ -40,7 +40,8 @@ func (s *SectionPlace) UnpackRows(data []byte, off uint64, traces int) (first []
 	return first, err
 }
 
-// unpackFront gives parse ever more of a section, at first about so many bytes, until what it wants is whole.
+// unpackFront calls parse with growing prefixes of the section until parse has all it needs. The first
+// prefix has about guess bytes.
 func (s *SectionPlace) unpackFront(data []byte, off, guess uint64, parse func(front []byte) (whole, ok bool)) error {
 	if s.Offset < off || s.Offset-off > uint64(len(data)) || s.Length > uint64(len(data))-(s.Offset-off) {
 		return object.Corruptf("section %d lies outside of what was read", s.ID)
@@ -58,7 +59,7 @@ func (s *SectionPlace) unpackFront(data []byte, off, guess uint64, parse func(fr
 		}
 		z := <-frontDecoders
 		defer func() {
-			_ = z.Reset(nil) // lets go of what it reads
+			_ = z.Reset(nil) // release the reference to the input
 			frontDecoders <- z
 		}()
 		if err := z.Reset(from); err != nil {
@@ -86,8 +87,8 @@ func (s *SectionPlace) unpackFront(data []byte, off, guess uint64, parse func(fr
 	}
 }
 
-// parseRows reads the front of SectionTraces up to the rows of traces. whole says that they are
-// there, sound or not.
+// parseRows parses a prefix of SectionTraces up to the row counts of the traces. whole reports that the
+// prefix contains all row counts, and ok that they are valid.
 func parseRows(front []byte, traces int) (first []uint32, whole, ok bool) {
 	p := Parser{B: front}
 	n, _, _ := p.Uvarint(), p.Uvarint(), p.Uvarint()

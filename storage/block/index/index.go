@@ -1,20 +1,20 @@
-// Package index is the object index: what a reader must know of data.parquet and its spans to read
-// little of them.
+// Package index implements the index object, which tells a reader enough about data.parquet and its spans
+// to skip most of the file.
 //
 //	"CLEWINDX" | version u16 | sections u16 | per section: its place, codec and checksum | CRC u32
 //	tables | shapes | row groups | pages | trace IDs | traces | operations | edges | …
 //
-// Behind each row group in data.parquet stands its row-group index, which says the first four for
-// it alone. Two lists say what there is, and where to add to it: ColumnList and sections. indexer
-// encodes an Index, read, merge and inspect decode it.
+// Each row group in data.parquet is followed by a row-group index, which holds the first four sections for
+// that row group only. ColumnList and sections list the columns and sections and explain how to add one.
+// Package indexer encodes an Index; read, merge and inspect decode it.
 package index
 
 import (
 	"github.com/clewtrace/clew/storage/columns"
 )
 
-// Index is the decoded `index` object. Slices are shared by all readers of a
-// block: do not write.
+// Index is the decoded `index` object. All readers of a block share its slices, so they must not be
+// modified.
 type Index struct {
 	Rows      uint32
 	Tables    Tables
@@ -32,10 +32,10 @@ type Index struct {
 	Linked []Linked
 	// Names lists attribute names, by (scope, key, type).
 	Names []AttrName
-	// Cuts are the row groups that begin within a trace, ascending; nil if the block does
-	// not say.
+	// Cuts lists the row groups that begin in the middle of a trace, in ascending order. It is nil if the
+	// block lacks the section.
 	Cuts []uint32
-	// States, Callers and Peers say more of Operations and Edges; blocks before format 3 lack them.
+	// States, Callers and Peers refine Operations and Edges. Blocks before format 3 lack them.
 	States  []StateStats  // by (operation, state)
 	Callers []CallerStats // by edge
 	Peers   []PeerStats   // by (service, kind, names)
@@ -45,9 +45,9 @@ type Index struct {
 	LinkEnds *LinkEnds
 }
 
-// Tables are what rows refer to by number. They stand in `index`, once more in
-// each bloom-N (so that a lookup by ID needs nothing else), and in the footer of
-// data.parquet (so that the file can be understood alone).
+// Tables holds the entries that rows refer to by number. They are stored in `index` and repeated in the
+// row-group indexes, so that a lookup by ID needs nothing else and data.parquet is self-contained. Version
+// 1 repeats them in each bloom-N and in the footer of data.parquet instead.
 type Tables struct {
 	Resources []Resource
 	Scopes    [][]byte // wire bytes of ScopeSpans without spans
@@ -60,8 +60,8 @@ type Resource struct {
 	Service string // service.name, see trace.ServiceNameFromResource
 }
 
-// Shape is an ordered list of attributes, as spans carry them. Of the entries
-// with the same key, only the first can stand in a column.
+// Shape is the ordered list of attribute keys and types that a span has. If a key occurs several times,
+// only its first occurrence can be stored in a column.
 type Shape struct {
 	Attrs []ShapeAttr
 	Rows  uint32 // rows of the block that have this shape
@@ -71,7 +71,7 @@ type Shape struct {
 type ShapeAttr struct {
 	Key  string
 	Type columns.ValueType
-	// Column is the index in Index.Columns of the promoted column that holds
-	// the value, or -1: then it is in attrs_rest, in order.
+	// Column is the index in Index.Columns of the promoted column that holds the value. If it is -1, the
+	// value is in attrs_rest, in shape order.
 	Column int32
 }

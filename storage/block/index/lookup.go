@@ -9,8 +9,8 @@ import (
 	"github.com/clewtrace/clew/storage/block/object"
 )
 
-// Cost is about what a search index takes in memory, in bytes.
-// The texts of Chunk.Small do not count: they are a part of SectionRowGroups.
+// Cost estimates the memory of a search index in bytes. It excludes the texts of Chunk.Small, which alias
+// SectionRowGroups.
 func (x *Index) Cost() int64 {
 	n := int64(4096)
 	for i := range x.Tables.Resources {
@@ -28,30 +28,32 @@ func (x *Index) Cost() int64 {
 		n += 200 + int64(len(g.Pages))*40 + int64(len(g.Shapes))*4
 		for k := range g.Chunks {
 			c := &g.Chunks[k]
-			n += int64(unsafe.Sizeof(*c)) + int64(len(c.Pages))*16 + 8*int64(len(unmet(ints, c.Ints)))
+			n += int64(unsafe.Sizeof(*c)) + int64(len(c.Pages))*16 + 8*int64(len(firstSeen(ints, c.Ints)))
 			if t := c.Small; t != nil {
-				n, texts = n+int64(unsafe.Sizeof(*t))+4*int64(len(unmet(small, t.numbers))), len(t.all)
+				n, texts = n+int64(unsafe.Sizeof(*t))+4*int64(len(firstSeen(small, t.numbers))), len(t.all)
 			}
 		}
 	}
 	return n + int64(texts)*24 + int64(len(x.Names))*64
 }
 
-// unmet returns a list that chunks may share when it is met for the first time, and else nil.
-func unmet[T any](met map[*T]bool, list []T) []T {
-	if len(list) == 0 || met[&list[0]] {
+// firstSeen returns list the first time it is passed, and nil afterwards, so that a list shared by several
+// chunks is counted once.
+func firstSeen[T any](seen map[*T]bool, list []T) []T {
+	if len(list) == 0 || seen[&list[0]] {
 		return nil
 	}
-	met[&list[0]] = true
+	seen[&list[0]] = true
 	return list
 }
 
-// GroupOf returns the row group of a row, or their number if there is no such row.
+// GroupOf returns the row group that contains a row, or the number of row groups if there is no such row.
 func (x *Index) GroupOf(row uint32) int {
 	return sort.Search(len(x.RowGroups), func(i int) bool { return x.RowGroups[i].FirstRow+x.RowGroups[i].Rows > row })
 }
 
-// WholeTraces returns the row groups [from, to) around one that hold traces from end to end.
+// WholeTraces returns the smallest range [from, to) of row groups that includes group and contains only
+// whole traces.
 func (x *Index) WholeTraces(group int, h *TraceTable) (from, to int) {
 	cut := func(g int) bool {
 		if g == 0 || g == len(x.RowGroups) {
@@ -77,7 +79,7 @@ func (x *Index) Named(scope AttrScope, key string) bool {
 	return found
 }
 
-// HasService reports whether a resource is of a service.
+// HasService reports whether any resource belongs to the named service.
 func (x *Index) HasService(name string) bool {
 	for i := range x.Tables.Resources {
 		if x.Tables.Resources[i].Service == name {
@@ -87,14 +89,14 @@ func (x *Index) HasService(name string) bool {
 	return false
 }
 
-// Join adds rows, and the entries of tables that x does not have yet. One that no row
-// refers to is empty.
+// Join adds the row count of part to x, along with the table entries that x lacks. Entries that no row
+// refers to are empty.
 func (x *Index) Join(part *Index) error {
 	if x.Columns == nil {
 		x.Columns = part.Columns
 	}
 	if !slices.Equal(x.Columns, part.Columns) {
-		return object.Corruptf("it has other columns")
+		return object.Corruptf("its columns differ from those of earlier row groups")
 	}
 	x.Rows += part.Rows
 	t, p := &x.Tables, &part.Tables

@@ -6,9 +6,8 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 )
 
-// The column attrs_rest holds, for each row, the values of those attributes of
-// its shape that stand in no column, in the order of the shape. Keys and types
-// are the shape's. The value is null where nothing would be in it.
+// For each row, the column attrs_rest holds the values of the attributes that have no promoted column, in
+// shape order. The shape supplies the keys and types. An empty attrs_rest value is stored as null.
 //
 //	empty               nothing
 //	bool                1 byte, 0 or 1

@@ -6,12 +6,12 @@ import (
 	"github.com/clewtrace/clew/storage/block/page"
 )
 
-// RowGroup is one row group of data.parquet: whole traces, unless a trace is
-// larger than a row group is meant to be.
+// RowGroup is one row group of data.parquet. It holds whole traces, unless a trace exceeds the target size
+// of a row group.
 type RowGroup struct {
 	FirstRow, Rows uint32
 	Offset, Bytes  uint64 // of the row group's bytes in data.parquet
-	Wild           bool   // holds traces with times out of window; such groups come last
+	Wild           bool   // holds out-of-window traces; these groups come last
 	MinStart       uint64 // smallest and largest start, largest end of a span
 	MaxStart       uint64
 	MaxEnd         uint64
@@ -34,15 +34,15 @@ type Chunk struct {
 	Nulls uint32
 	// Min and Max bound the values of Int32 and Int64 columns.
 	Min, Max int64
-	// Small lists the values of the dictionary in code order if there are at
-	// most 256 and at most 8 KiB of them; else nil. ByteArray columns only.
+	// Small lists the dictionary values of a ByteArray column in code order. It is nil if there are more
+	// than 256 values or they exceed 8 KiB.
 	Small *Texts
 	// Ints lists the values of an Int32 or Int64 column, ascending, if there are
 	// at most 256; else nil.
 	Ints []int64
 }
 
-// PageZone bounds one page of every column of a row group.
+// PageZone is the zone map of one page. It applies to that page in every column of the row group.
 type PageZone struct {
 	FirstRow           uint32 // in the block
 	Rows               uint32
@@ -50,7 +50,7 @@ type PageZone struct {
 	MinDur, MaxDur     int64
 }
 
-// Extent is where the pages of a column lie.
+// Extent returns the byte range of the chunk's pages.
 func (c *Chunk) Extent() (from, to uint64) {
 	if c.Dict.Size > 0 {
 		from, to = c.Dict.Offset, c.Dict.Offset+uint64(c.Dict.Size)
@@ -63,10 +63,10 @@ func (c *Chunk) Extent() (from, to uint64) {
 	return from, to
 }
 
-// Empty reports whether a column has nothing but nulls, and so no pages.
+// Empty reports whether the chunk has only nulls, and therefore no pages.
 func (c *Chunk) Empty(rg *RowGroup) bool { return c.Pages == nil && c.Nulls == rg.Rows }
 
-// Each calls yield with the numbers that a column may have, until it says no.
+// Each calls yield with every number in [0, limit) that the chunk may contain, until yield returns false.
 func (c *Chunk) Each(limit int, yield func(n int) bool) {
 	if c.Ints != nil {
 		for _, n := range c.Ints {
@@ -92,15 +92,15 @@ func (c *Chunk) MayHold(v int64) bool {
 	return found
 }
 
-// SmallMayHold reports whether a text may be among the values of a column of byte arrays.
+// SmallMayHold reports whether a chunk of byte arrays may contain text.
 func SmallMayHold(c *Chunk, text string) bool {
 	return c.Small == nil || c.Small.Any(func(v []byte) bool { return string(v) == text })
 }
 
-// Inverted reports whether a span ends before it starts.
+// Inverted reports whether any span of the row group ends before it starts.
 func (rg *RowGroup) Inverted() bool { return rg.MinDuration < 0 }
 
-// Bounds of Chunk.Small and Chunk.Ints.
+// Size limits of Chunk.Small and Chunk.Ints.
 const (
 	MaxSmallValues = 256
 	MaxSmallBytes  = 8 << 10

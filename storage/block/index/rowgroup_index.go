@@ -12,16 +12,16 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// A row-group index stands behind each row group in data.parquet, where other readers of
-// Parquet pass it over. It has what a look-up by ID needs to read the row group, so
-// that one request brings both.
+// RowGroupIndex follows each row group in data.parquet, where other Parquet readers ignore it. It holds
+// everything that a lookup by ID needs to decode the row group, so one request fetches both.
 //
 //	crc32c u32 of what is stored | codec u16 | 0 u16 | raw length u64 | stored
 //
-// Tables are numbered as in the block; what the row group does not refer to is empty.
+// Table entries have the same numbers as in the block. Entries that the row group does not refer to are
+// empty.
 type RowGroupIndex struct {
-	// Index has Columns, Tables, and one of RowGroups: without zone maps and small
-	// dictionaries, with rows numbered as in the block.
+	// Index has Columns, Tables and a single row group, without zone maps and small dictionaries. Rows are
+	// numbered as in the block.
 	Index Index
 	// PageIDs has, for each page, the trace ID of its first row.
 	PageIDs []trace.ID
@@ -29,7 +29,7 @@ type RowGroupIndex struct {
 
 const rowGroupIndexHeaderSize = 16
 
-// PackRowGroupIndex returns a row-group index as it is stored.
+// PackRowGroupIndex compresses a row-group index and prepends its header.
 func PackRowGroupIndex(raw []byte) []byte {
 	p := Pack(0, raw)
 	b := make([]byte, 0, rowGroupIndexHeaderSize+len(p.Stored))
@@ -40,7 +40,7 @@ func PackRowGroupIndex(raw []byte) []byte {
 	return append(b, p.Stored...)
 }
 
-// UnpackRowGroupIndex returns what was given to PackRowGroupIndex.
+// UnpackRowGroupIndex is the inverse of PackRowGroupIndex.
 func UnpackRowGroupIndex(b []byte) ([]byte, error) {
 	if len(b) < rowGroupIndexHeaderSize {
 		return nil, object.Corruptf("row-group index of %d bytes", len(b))
@@ -52,7 +52,7 @@ func UnpackRowGroupIndex(b []byte) ([]byte, error) {
 	return raw, nil
 }
 
-// OpenRowGroupIndex reads a row-group index as it is stored. The result keeps parts of b.
+// OpenRowGroupIndex decodes a stored row-group index. The result aliases b.
 func OpenRowGroupIndex(b []byte) (*RowGroupIndex, error) {
 	raw, err := UnpackRowGroupIndex(b)
 	if err != nil {
@@ -68,17 +68,16 @@ func OpenRowGroupIndex(b []byte) (*RowGroupIndex, error) {
 	return &list[0], nil
 }
 
-// References lists what the rows of a row group refer to, by number in the tables,
-// ascending.
+// References lists the numbers of the table entries that a row group refers to, in ascending order.
 type References struct {
 	Resources, Scopes, Shapes []uint32
-	// Whole tables are as long as those of the block, and say the rows of shapes: so it is
-	// in version 1.
+	// Whole makes the encoded tables as long as the block's and includes the row counts of shapes, as
+	// version 1 requires.
 	Whole bool
 }
 
-// AppendRowGroupIndex encodes what the row-group index of a row group says, or what a bloom object of
-// version 1 says of several that follow each other.
+// AppendRowGroupIndex encodes the row-group index of one row group. For a version 1 bloom object it
+// encodes the same data for several consecutive row groups.
 //
 //	number of the first row group | its first row | behind their length each: the forms of
 //	SectionShapes, SectionTables, SectionRowGroups, SectionPages | IDs of the first
@@ -108,7 +107,7 @@ func AppendRowGroupIndex(e *Encoder, x *Index, number int, groups []RowGroup, us
 	}
 }
 
-// withoutZones is g without all that prunes.
+// withoutZones returns g without the metadata that is used for pruning.
 func withoutZones(g *RowGroup) RowGroup {
 	out := RowGroup{Rows: g.Rows, Wild: g.Wild, Offset: g.Offset, Bytes: g.Bytes}
 	for i := range g.Pages {
@@ -121,9 +120,8 @@ func withoutZones(g *RowGroup) RowGroup {
 	return out
 }
 
-// ParseRowGroupIndexes reads what AppendRowGroupIndex wrote. Bloom objects of version 1 have the same
-// of several row groups that follow each other, whose tables are common. first is the
-// number of the first one.
+// ParseRowGroupIndexes decodes the output of AppendRowGroupIndex. In a version 1 bloom object, that covers
+// several consecutive row groups with shared tables. first is the number of the first row group.
 func ParseRowGroupIndexes(raw []byte) (first int, list []RowGroupIndex, err error) {
 	p := Parser{B: raw}
 	var x Index
@@ -165,10 +163,10 @@ func (a *RowGroupIndex) Pages(id *trace.ID) (from, to int) {
 	from = sort.Search(len(ids), func(i int) bool { return bytes.Compare(ids[i][:], id[:]) >= 0 })
 	to = from + sort.Search(len(ids)-from, func(i int) bool { return bytes.Compare(ids[from+i][:], id[:]) > 0 })
 	if from > 0 {
-		from-- // the trace may begin within the page before
+		from-- // the trace may begin in the previous page
 	}
 	return from, to
 }
 
-// Cost is about what a row-group index takes in memory, in bytes.
+// Cost estimates the memory of the row-group index in bytes.
 func (a *RowGroupIndex) Cost() int64 { return a.Index.Cost() + 16*int64(len(a.PageIDs)) }

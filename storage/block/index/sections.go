@@ -4,15 +4,15 @@ import (
 	"fmt"
 )
 
-// Section numbers a part of the index. The numbers are part of the format.
+// Section identifies a section of the index. The numbers are part of the format.
 type Section uint16
 
 // The sections of version 1.
 const (
 	SectionTables     Section = 1 // Tables.Resources, Tables.Scopes
 	SectionShapes     Section = 2 // Columns, Tables.Shapes, Rows
-	SectionRowGroups  Section = 3 // RowGroups but for the places of pages
-	SectionPages      Section = 4 // places and checksums of pages
+	SectionRowGroups  Section = 3 // RowGroups, except for page locations
+	SectionPages      Section = 4 // page locations
 	SectionTraceIDs   Section = 5 // Traces.IDs
 	SectionTraces     Section = 6 // the other fields of Traces
 	SectionOperations Section = 7
@@ -21,31 +21,31 @@ const (
 	SectionLinked     Section = 10
 	SectionNames      Section = 11
 	SectionCuts       Section = 12 // Cuts; early blocks lack it
-	SectionStates     Section = 13 // from format 3 on, as the following
+	SectionStates     Section = 13 // this and the following sections exist from format 3 on
 	SectionCallers    Section = 14
 	SectionPeers      Section = 15
-	SectionMorePeers  Section = 16 // early blocks of format 3 lack it, and the following
+	SectionMorePeers  Section = 16 // early blocks of format 3 lack this and the following section
 	SectionLinkEnds   Section = 17
 
 	LastSection = SectionLinkEnds
 )
 
-// sectionInfo is how a section is called and decoded.
+// sectionInfo holds the name and the decoder of a section.
 type sectionInfo struct {
 	name string
-	// needs are sections that must be decoded before it.
+	// needs lists the sections that must be decoded first.
 	needs    []Section
 	decode   func(p *Parser, x *Index)
 	optional bool // early blocks lack it
 }
 
-// sections has one row for each section. Whoever adds one, adds
+// sections has one entry per section. To add a section:
 //
-//   - a number above, a row here, and a field to Index
-//   - what encodes it, to Builder.Sections in indexer: so the writer, merges and rebuilds have it
-//   - what is collected for it, to the collector in indexer/stats.go
-//   - to SearchSections in read/index.go if searches need it
-//   - a row to storage/FORMAT.md
+//   - Add a number above, an entry here and a field to Index.
+//   - Encode it in Builder.Sections in indexer, which serves the writer, merges and rebuilds.
+//   - Collect its data in the collector in indexer/stats.go.
+//   - If searches need it, add it to SearchSections in read/index.go.
+//   - Document it in storage/FORMAT.md.
 //
 // TestEverySection in storage/block fails while something is missing.
 var sections = [LastSection + 1]sectionInfo{
@@ -71,7 +71,7 @@ var sections = [LastSection + 1]sectionInfo{
 // SectionSet is a set of sections; the zero value means all of them.
 type SectionSet uint64
 
-// Sections makes a set. A section that needs another one to be decoded brings it along.
+// Sections returns the set of the given sections and of the sections that they depend on.
 func Sections(list ...Section) SectionSet {
 	var s SectionSet
 	for _, id := range list {

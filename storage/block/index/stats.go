@@ -5,25 +5,24 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Histogram counts durations by power of two: its buckets that are not empty,
-// sorted by Exp.
+// Histogram counts durations in power-of-two buckets. It holds only the non-empty buckets, sorted by Exp.
 type Histogram []Bucket
 
-// Bucket counts durations d with 2^(Exp-1) < d <= 2^Exp nanoseconds, for Exp 0
-// those of at most 1 ns (and inverted ones). Exp is at most 63.
+// Bucket counts the durations d with 2^(Exp-1) < d <= 2^Exp nanoseconds. Exp 0 counts durations of at most
+// 1 ns, including negative ones. Exp is at most 63.
 type Bucket struct {
 	Exp   uint8
 	Count uint32
 }
 
-// OperationStats is RED by minute for one operation.
+// OperationStats is the rollup of one operation: its rate, errors and durations (RED) per minute.
 type OperationStats struct {
 	Service, Name string
 	Kind          int32
 	Minutes       []MinuteStats // sorted by Minute
 }
 
-// MinuteStats counts the spans that start in one minute since the epoch.
+// MinuteStats is the rollup of the spans that start in one minute. Minute counts from the Unix epoch.
 type MinuteStats struct {
 	Minute        uint32
 	Spans, Errors uint32
@@ -31,43 +30,45 @@ type MinuteStats struct {
 	Durations     Histogram
 }
 
-// SpanState tells spans of one operation apart that queries tell apart. Those of most spans are 0.
+// SpanState holds the properties by which queries distinguish spans of the same operation. It is 0 for
+// most spans.
 type SpanState uint8
 
 // The parts of a SpanState.
 const (
-	StatusOK    SpanState = 1 // the status code of OTLP
+	StatusOK    SpanState = 1 // OTLP's status code
 	StatusError SpanState = 2
-	StatusOther SpanState = 3 // a code that OTLP does not know
+	StatusOther SpanState = 3 // a code that OTLP does not define
 
 	NoServiceName    SpanState = 1 << 2 // the resource has no service.name
-	OtherServiceName SpanState = 1 << 3 // it is empty, or not a string
-	OnMinute         SpanState = 1 << 4 // the span starts on the minute, to the nanosecond
-	NoDuration       SpanState = 1 << 5 // it took 0 ns
+	OtherServiceName SpanState = 1 << 3 // service.name is empty or not a string
+	OnMinute         SpanState = 1 << 4 // the span starts exactly on a minute boundary
+	NoDuration       SpanState = 1 << 5 // the span took 0 ns
 
 	anyState = 1<<6 - 1
 )
 
-// StateStats counts those spans of an operation that are in a state other than 0.
+// StateStats is the rollup of the spans of one operation that have the same non-zero state.
 type StateStats struct {
-	Operation uint32 // place in Index.Operations
+	Operation uint32 // index in Index.Operations
 	State     SpanState
 	Minutes   []MinuteStats // sorted by Minute
 }
 
-// CallerStats is the other side of an edge: what its clients say, where these are CLIENT or
-// PRODUCER spans.
+// CallerStats is the client-side rollup of an edge. It covers the calls whose parent is a CLIENT or
+// PRODUCER span.
 type CallerStats struct {
-	Edge uint32 // place in Index.Edges
-	// Minutes are those of the child spans, durations those of their parents. Errors are calls
-	// that failed for the parent alone.
+	Edge uint32 // index in Index.Edges
+	// Minutes uses the start minute of the child span and the duration of the parent. Errors counts the
+	// calls in which only the parent failed.
 	Minutes []MinuteStats
 }
 
-// PeerName is one of the names by which a span calls whom it speaks with.
+// PeerName is one kind of name by which a span identifies its remote peer.
 type PeerName uint8
 
-// The names of a peer, each the value of the first of its attributes that a span has as a string.
+// The kinds of peer names. Each takes its value from the first of the listed attributes that the span has
+// as a string.
 const (
 	PeerService     PeerName = iota // peer.service
 	PeerDatabase                    // db.namespace, db.name, db.instance
@@ -78,9 +79,11 @@ const (
 	PeerNames = iota
 )
 
-// PeerStats counts spans that speak with somebody who has no span there: CLIENT and PRODUCER spans
-// without a child that Edges counts, CONSUMER spans that are no such child and miss no parent, and
-// SERVER spans without a parent ID.
+// PeerStats is the rollup of spans whose peer has no span in the block:
+//
+//   - CLIENT and PRODUCER spans without a child that Edges counts
+//   - CONSUMER spans that are not such a child and are not orphans
+//   - SERVER spans without a parent ID
 type PeerStats struct {
 	Service string
 	Kind    int32             // of the span
@@ -88,26 +91,27 @@ type PeerStats struct {
 	Minutes []MinuteStats     // sorted by Minute
 }
 
-// MorePeers is what the service graph needs beside Edges and Peers. A list that is not whole is empty.
+// MorePeers holds what the service graph needs in addition to Edges and Peers. An incomplete list is left
+// empty.
 type MorePeers struct {
-	// Queued are the two ends of the calls of CONSUMER spans, with the queue as PeerDestination: each
-	// child as a CONSUMER, and its parent as a PRODUCER, once for each queue.
+	// Queued holds both ends of the calls to CONSUMER spans, with the queue as PeerDestination. Each child
+	// counts as a CONSUMER, and its parent counts as a PRODUCER once per queue.
 	Queued []PeerStats
-	// Renamed are those of Peers that lack peer.service and have service.peer.name, with that as PeerService.
+	// Renamed holds the spans of Peers that have service.peer.name but no peer.service, with
+	// service.peer.name as PeerService.
 	Renamed               []PeerStats
 	AllQueued, AllRenamed bool
 }
 
-// Edge is RED by minute for calls from Client to Server: pairs of a span and its child in
-// another service, or a CLIENT/PRODUCER span with a SERVER/CONSUMER child.
+// Edge is the rollup of the calls from Client to Server. A call is a span and its child in another
+// service, or a CLIENT or PRODUCER span and its SERVER or CONSUMER child.
 type Edge struct {
 	Client, Server string
 	Kind           int32         // kind of the child span
 	Minutes        []MinuteStats // of the child spans, sorted by Minute
 }
 
-// HalfEdge is a span whose parent is not in the block: the other half may be
-// in another block.
+// HalfEdge is a span whose parent is not in the block. The parent may be in another block.
 type HalfEdge struct {
 	Trace          trace.ID
 	Parent, Span   trace.SpanID
@@ -120,10 +124,10 @@ type HalfEdge struct {
 // Linked says that a span of Trace links to Target.
 type Linked struct{ Target, Trace trace.ID }
 
-// AttrScope is where an attribute stands.
+// AttrScope is the scope of an attribute: span, resource and so on.
 type AttrScope uint8
 
-// The scopes of attribute names, with the numbers that blocks have.
+// The attribute scopes. The numbers are part of the format.
 const (
 	ScopeSpan            AttrScope = 0
 	ScopeResource        AttrScope = 1
@@ -132,10 +136,9 @@ const (
 	ScopeLink            AttrScope = 4
 )
 
-// AttrName counts a key with one type of value: the spans that have it on
-// themselves, their resource or their instrumentation scope; for ScopeEvent and
-// ScopeLink the events and links that have it. One that has a key twice
-// counts twice.
+// AttrName counts the uses of a key with one value type. For ScopeEvent and ScopeLink it counts events and
+// links. For the other scopes it counts the spans that have the attribute themselves, on their resource or
+// on their instrumentation scope. A repeated key counts each time.
 type AttrName struct {
 	Scope AttrScope
 	Key   string

@@ -1,18 +1,18 @@
 package index
 
-// TraceRoots tells the roots of the traces of a section, without a look at their services, which are
-// most of it.
+// TraceRoots reads the roots of the traces in a TraceSection without decoding their services, which make
+// up most of the section.
 type TraceRoots struct {
 	section *TraceSection
 	places  []rootPlace // of every rootPlaceEvery-th trace
 }
 
-// rootPlace is where the root of a trace stands, and its texts.
+// rootPlace holds the offsets of a trace's root and of the root's service and name.
 type rootPlace struct{ root, text int }
 
 const rootPlaceEvery = 64
 
-// Roots goes through the roots of all traces. It returns nil for damage.
+// Roots indexes the roots of all traces. It returns nil if the section is corrupt.
 func (d *TraceSection) Roots(t *TraceTable) *TraceRoots {
 	r := &TraceRoots{section: d, places: make([]rootPlace, 0, len(t.IDs)/rootPlaceEvery+1)}
 	var at rootPlace
@@ -41,8 +41,9 @@ func (r *TraceRoots) next(at *rootPlace) (service, name uint64, has bool) {
 	return service, name, true
 }
 
-// Read fills two lists of the same length with the service and the name of the roots of traces from
-// one on, as places in TraceTable.Strings; -1: every span names a parent.
+// Read fills services and names, which have the same length, with the root service and root name of the
+// traces starting at first. The values are indexes into TraceTable.Strings, or -1 if the trace has no root
+// span.
 func (r *TraceRoots) Read(first int, services, names []int32) {
 	if len(services) == 0 {
 		return

@@ -1,17 +1,17 @@
 package index
 
-// TraceTimes are the starts and ends in SectionTraces, as they are stored: any of them can be read alone.
+// TraceTimes holds the start and end times of SectionTraces in encoded form, which allows random access.
 type TraceTimes struct {
 	base              uint64
 	traces            int
-	starts, durations []byte // planes, without their number
+	starts, durations []byte // byte planes, without the leading width
 	bytes             int
 }
 
-// usualFrontBytes is what rows, start and duration of a trace take, mostly at most.
+// usualFrontBytes is the usual upper bound on the encoded row count, start and duration of one trace.
 const usualFrontBytes = 14
 
-// UnpackTimes is UnpackRows for the times, which lie behind the rows and hardly are compressed.
+// UnpackTimes is like UnpackRows, but for the times. They follow the rows and barely compress.
 func (s *SectionPlace) UnpackTimes(data []byte, off uint64, traces int) (*TraceTimes, error) {
 	t := &TraceTimes{traces: traces}
 	return t, s.unpackFront(data, off, usualFrontBytes*uint64(traces), t.parse)
@@ -31,10 +31,10 @@ func (t *TraceTimes) parse(front []byte) (whole, ok bool) {
 	return true, true
 }
 
-// Cost is their memory in bytes.
+// Cost returns the memory of t in bytes.
 func (t *TraceTimes) Cost() int64 { return int64(t.bytes) }
 
-// Read fills two lists of one length with the times of the traces from one on.
+// Read fills starts and ends, which have the same length, with the times of the traces starting at from.
 func (t *TraceTimes) Read(from int, starts, ends []uint64) {
 	readPlanes(starts, t.starts, t.traces, from)
 	readPlanes(ends, t.durations, t.traces, from)
@@ -44,10 +44,10 @@ func (t *TraceTimes) Read(from int, starts, ends []uint64) {
 	}
 }
 
-// arePlanes reports whether b is n numbers in planes.
+// arePlanes reports whether b is a valid byte-plane encoding of n numbers.
 func arePlanes(b []byte, n int) bool { return len(b) > 0 && b[0] <= 8 && len(b)-1 == int(b[0])*n }
 
-// readPlanes fills dst with some of the n numbers in planes, from one on.
+// readPlanes decodes len(dst) of the n numbers in planes, starting at from.
 func readPlanes(dst []uint64, planes []byte, n, from int) {
 	clear(dst)
 	for shift := 0; len(planes) > 0; planes, shift = planes[n:], shift+8 {
