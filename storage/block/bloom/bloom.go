@@ -1,11 +1,11 @@
-// Package bloom has the objects bloom-N, by which a look-up finds a trace with two reads:
+// Package bloom implements the bloom-N objects, which let a lookup by ID find a trace with two reads:
 //
 //	trace ID ──ranges in meta.json──> bloom-N: filter ──no──> not in the block
 //	                                             └─maybe─> tail: where its row groups lie
 //
 //	header: hashes, bits, sizes, checksums | filter | tail: ambiguous IDs, row groups
 //
-// indexer makes the objects, read asks them.
+// Package indexer writes these objects and package read queries them.
 package bloom
 
 import (
@@ -22,30 +22,29 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// A bloom object covers a range of trace IDs, of normal traces and of those out of window:
+// A bloom object covers a range of trace IDs, for both normal and out-of-window traces:
 //
 //	"CLEWBLOM" | version u16 | 0 u16 | k u32 | bits m u64, a multiple of 64 |
 //	traces u64 | tail: codec u16, 0 u16, crc32c u32, length u64, raw length u64 |
 //	crc32c u32 of the words | crc32c u32 of all before it |
 //	m/64 words u64 | tail
 //
-// The bits come before the tail, so that the front of the object (BloomMeta.Probe
-// bytes) tells that a trace is not there. Hashing is that of
-// bits-and-blooms/bloom v3 (murmur3) over the 16 bytes of the trace ID, of traces out of window
-// with all bits inverted: so a filter tells also of which kind a trace is. Version 1
-// has objects of normal traces and of those out of window, and no inverted IDs.
+// The filter precedes the tail, so the first BloomMeta.Probe bytes are enough to rule out a trace. The
+// hash is that of bits-and-blooms/bloom v3 (murmur3) over the 16 bytes of the trace ID. IDs of
+// out-of-window traces are hashed with all bits inverted, so the filter also reveals the kind of a trace.
+// Version 1 has separate objects for the two kinds and does not invert IDs.
 const (
 	bloomMagic = "CLEWBLOM"
 
 	HeaderSize = 64
 
-	// falsePositives is the rate for which filters are sized: 14.4 bits a trace.
+	// falsePositives is the false positive rate that filters are sized for. It costs 14.4 bits per trace.
 	falsePositives = 0.001
-	// MaxTraces makes the filter of a shard at most 54 kB.
+	// MaxTraces limits the traces of a shard, so that its filter is at most 54 kB.
 	MaxTraces = 30_000
-	// MaxBytes is how large a bloom object may be: look-ups read it whole.
+	// MaxBytes limits the size of a bloom object, because lookups read all of it.
 	MaxBytes = 100_000
-	// maxBloomHashes bounds what a damaged header may ask for.
+	// maxBloomHashes limits the number of hashes that a corrupt header can demand.
 	maxBloomHashes = 64
 )
 
@@ -61,8 +60,8 @@ type Header struct {
 	TailLength, TailRaw uint64
 }
 
-// Probe is how many bytes from the start of the object Test needs; the tail
-// follows them.
+// Probe returns the length of the prefix that MayHold needs: the header and the filter. The tail follows
+// it.
 func (h *Header) Probe() uint64 { return HeaderSize + h.Bits/8 }
 
 // ParseHeader reads the header from the front of a bloom object.
@@ -89,8 +88,7 @@ func ParseHeader(b []byte) (*Header, error) {
 	return h, nil
 }
 
-// Check verifies the checksum of the bits. front is the object's first Probe
-// bytes or more.
+// Check verifies the checksum of the filter. front must hold at least the first Probe bytes of the object.
 func (h *Header) Check(front []byte) error {
 	if uint64(len(front)) < h.Probe() {
 		return object.Corruptf("bloom filter of %d bits in %d bytes", h.Bits, len(front))
@@ -101,10 +99,9 @@ func (h *Header) Check(front []byte) error {
 	return nil
 }
 
-// MayHold reports whether the object may have a trace among its normal ones, or those out of
-// window; false is certain. front is as for Check, which must have passed: nothing is
-// verified here, and nothing built, so that a filter can be kept as the bytes that it
-// came in.
+// MayHold reports whether the object may contain the trace among its normal or its out-of-window traces.
+// There are no false negatives. front must already have passed Check. MayHold neither verifies nor decodes
+// it, so a filter can be cached as raw bytes.
 func (h *Header) MayHold(front []byte, id *trace.ID, outOfWindow bool) bool {
 	if outOfWindow && h.Version > 1 {
 		inverted := InvertID(id)
@@ -113,7 +110,7 @@ func (h *Header) MayHold(front []byte, id *trace.ID, outOfWindow bool) bool {
 	return MayHold(front[HeaderSize:], h.Hashes, h.Bits, id)
 }
 
-// InvertID is what stands for the ID of a trace out of window in a filter.
+// InvertID returns the key under which a filter stores the ID of an out-of-window trace.
 func InvertID(id *trace.ID) (out trace.ID) {
 	for i := range id {
 		out[i] = ^id[i]
@@ -127,8 +124,8 @@ func FilterSize(n int) (m, k uint) {
 	return (m + 63) / 64 * 64, k
 }
 
-// BuildFilter returns the hashes and the bits of the filter for n IDs, as they are
-// stored.
+// BuildFilter builds the filter for n IDs. It returns the number of hashes and the bits in their stored
+// form.
 func BuildFilter(ids func(yield func(*trace.ID) bool), n int) (k uint32, words []byte) {
 	m, hashes := FilterSize(n)
 	filter := bloom.New(m, hashes)
@@ -142,7 +139,7 @@ func BuildFilter(ids func(yield func(*trace.ID) bool), n int) (k uint32, words [
 	return uint32(hashes), words
 }
 
-// Append appends the bloom object that is made of a filter for n traces and a tail.
+// Append appends a bloom object that consists of a filter for n traces and a tail.
 func Append(dst []byte, version uint16, k uint32, words []byte, n int, tail index.Packed) []byte {
 	start := len(dst)
 	dst = append(dst, bloomMagic...)

@@ -5,15 +5,14 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Filter is the part of a bloom object that says that a trace is not there,
-// as the bytes that it came in.
+// Filter is the part of a bloom object that can rule out a trace, kept as raw bytes.
 type Filter struct {
 	Header *Header
 	Bytes  []byte
 }
 
-// Holds reports which of the wanted kinds a trace may be of. m is what meta.json says of
-// the object.
+// Holds returns the wanted kinds that the trace may have according to the filter. m is the object's entry
+// in meta.json.
 func (f *Filter) Holds(m *meta.Bloom, id *trace.ID, want meta.Kinds) (k meta.Kinds) {
 	if want &= m.Kinds(f.Header.Version); want&meta.NormalTraces != 0 && f.Header.MayHold(f.Bytes, id, false) {
 		k |= meta.NormalTraces

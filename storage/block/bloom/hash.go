@@ -7,10 +7,9 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// bloomHashes are what the places of an ID in a filter are made of: the 128 bits of
-// MurmurHash3 (x64, seed 0) over the ID, and those over the ID and one more byte,
-// which is 1. bits-and-blooms/bloom allocates for them, and a search asks thousands
-// of filters.
+// bloomHashes returns the hashes that determine the bit positions of an ID: the 128-bit MurmurHash3 (x64,
+// seed 0) of the ID, and that of the ID followed by the byte 1. It is reimplemented here because
+// bits-and-blooms/bloom allocates, and a search probes thousands of filters.
 func bloomHashes(id *trace.ID) (h [4]uint64) {
 	const c1, c2 = 0x87c37b91114253d5, 0x4cf5ad432745937f
 	k1, k2 := binary.LittleEndian.Uint64(id[:8]), binary.LittleEndian.Uint64(id[8:])
@@ -23,7 +22,7 @@ func bloomHashes(id *trace.ID) (h [4]uint64) {
 	return h
 }
 
-// murmurEnd is what MurmurHash3 does after the last byte.
+// murmurEnd is the finalization step of MurmurHash3.
 func murmurEnd(a, b, length uint64) (uint64, uint64) {
 	a, b = a^length, b^length
 	a += b
@@ -39,7 +38,7 @@ func murmurMix(k uint64) uint64 {
 	return k ^ k>>33
 }
 
-// MayHold reports whether a filter with k hashes has all bits of an ID.
+// MayHold reports whether all k bits of an ID are set in a filter.
 func MayHold(words []byte, k uint32, bits uint64, id *trace.ID) bool {
 	hashes := bloomHashes(id)
 	for i := range uint64(k) {

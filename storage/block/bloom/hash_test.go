@@ -11,8 +11,7 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// TestBloomHashes compares places in filters with those of the library that makes
-// them.
+// TestBloomHashes compares our bit positions with those of the library that builds the filters.
 func TestBloomHashes(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for range 1000 {

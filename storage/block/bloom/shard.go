@@ -5,18 +5,18 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Shard is what a bloom object covers: normal traces [from, to), and likewise traces out of window, by
-// number in the block.
+// Shard is the set of traces that one bloom object covers: a range [from, to) of normal traces and a range
+// of out-of-window traces, by trace number in the block.
 type Shard struct{ Normal, OutOfWindow [2]int }
 
-// NoShard is what stands before the first shard of a block.
+// NoShard returns the empty shard that precedes the first shard of a block.
 func NoShard(normal int) Shard { return Shard{OutOfWindow: [2]int{normal, normal}} }
 
-// Traces is how many there are.
+// Traces returns the number of traces in the shard.
 func (s *Shard) Traces() int { return s.Normal[1] - s.Normal[0] + s.OutOfWindow[1] - s.OutOfWindow[0] }
 
-// Next returns the n traces that follow those of s by ID, or as many as there are. ids
-// are those of the block, of which the first ones are normal.
+// Next returns the shard of the n traces that follow s in ID order, or of fewer if the block ends. ids
+// holds all IDs of the block, and normal is the number of normal traces at its start.
 func (s *Shard) Next(ids []trace.ID, normal, n int) Shard {
 	at, outOfWindow := s.Normal[1], s.OutOfWindow[1]
 	for ; n > 0; n-- {
@@ -29,7 +29,7 @@ func (s *Shard) Next(ids []trace.ID, normal, n int) Shard {
 	return Shard{[2]int{s.Normal[1], at}, [2]int{s.OutOfWindow[1], outOfWindow}}
 }
 
-// After returns the traces of bloom-n, if s has those of the one before.
+// After returns the shard of bloom-n, given that s is the shard of the previous bloom object.
 func (s *Shard) After(m *meta.Meta, n int, ids []trace.ID) Shard {
 	normal, traces := int(m.Normal.Traces), int(min(m.Blooms[n].Traces, uint64(len(ids))))
 	if m.BloomVersion() > 1 {
@@ -44,7 +44,7 @@ func (s *Shard) After(m *meta.Meta, n int, ids []trace.ID) Shard {
 	return out
 }
 
-// IDs is the range of IDs of a shard that has some.
+// IDs returns the ID range of a non-empty shard.
 func (s *Shard) IDs(ids []trace.ID) (r meta.IDRange) {
 	first := true
 	for _, part := range [][2]int{s.Normal, s.OutOfWindow} {
@@ -63,8 +63,7 @@ func (s *Shard) IDs(ids []trace.ID) (r meta.IDRange) {
 	return r
 }
 
-// Missing returns a trace of the shard that its bloom object does not lead to, nil if
-// there is none.
+// Missing returns a trace of the shard that cannot be found through its bloom object, or nil if all can.
 func (s *Shard) Missing(m *meta.Bloom, f *Filter, t *Tail, ids []trace.ID) *trace.ID {
 	for k, part := range [][2]int{s.Normal, s.OutOfWindow} {
 		outOfWindow := k == 1

@@ -11,30 +11,31 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Tail says where the traces of a bloom object lie.
+// Tail locates the traces of a bloom object in data.parquet.
 type Tail struct {
-	// Ambiguous has the traces out of window that the filter takes for normal ones too, ascending.
-	// So it is certain of which kind a trace of the block is, and a look-up reads rows at
-	// one place alone.
+	// Ambiguous lists, in ascending order, the out-of-window traces that the filter also matches as normal
+	// traces. With it the kind of every trace in the block is certain, so a lookup reads rows in only one
+	// place.
 	Ambiguous []trace.ID
-	// The row groups that have some of its normal and of its traces out of window.
+	// The row groups that contain the object's normal and out-of-window traces.
 	Normal, OutOfWindow []RowGroupPlace
 }
 
-// RowGroupPlace is where a row group lies in data.parquet.
+// RowGroupPlace is the location of a row group in data.parquet.
 type RowGroupPlace struct {
 	Number        int
 	Offset, Bytes uint64               // of its pages
 	IndexBytes    uint64               // of its row-group index, which follows them
-	First         trace.ID             // of the first row
-	Cut           bool                 // that trace may begin in the row group before
-	Index         *index.RowGroupIndex // of blocks of version 1, where it is in the bloom object
+	First         trace.ID             // trace of the first row
+	Cut           bool                 // First may begin in the previous row group
+	Index         *index.RowGroupIndex // only in version 1, which stores it in the bloom object
 }
 
 // End is where the next row group begins.
 func (g *RowGroupPlace) End() uint64 { return g.Offset + g.Bytes + g.IndexBytes }
 
-// Same reports whether two places are the same, as far as version 1 says it.
+// Same reports whether two locations are equal. For version 1 it compares only the fields that version 1
+// stores.
 func (g *RowGroupPlace) Same(o *RowGroupPlace) bool {
 	return g.Number == o.Number && g.Offset == o.Offset && g.Bytes == o.Bytes && g.First == o.First &&
 		(g.Index != nil || g.IndexBytes == o.IndexBytes && g.Cut == o.Cut)
@@ -95,8 +96,8 @@ func parseBloomTail(raw []byte) (*Tail, error) {
 	return t, nil
 }
 
-// DecodeTail decodes the tail of a bloom object, the TailLength bytes from Probe on.
-// outOfWindow is what meta.json says of the object. The result keeps parts of stored.
+// DecodeTail decodes the tail of a bloom object: the TailLength bytes at offset Probe. outOfWindow is the
+// object's Wild flag in meta.json. The result aliases stored.
 func (h *Header) DecodeTail(stored []byte, outOfWindow bool) (*Tail, error) {
 	if uint64(len(stored)) != h.TailLength {
 		return nil, object.Corruptf("bloom tail of %d bytes: want %d", len(stored), h.TailLength)
@@ -127,7 +128,8 @@ func (h *Header) DecodeTail(stored []byte, outOfWindow bool) (*Tail, error) {
 	return &Tail{Normal: groups}, nil
 }
 
-// IsOutOfWindow tells of which kind a trace is that the filter takes for one of the kinds of may.
+// IsOutOfWindow reports whether a trace is out of window. may holds the kinds that the filter matched for
+// it.
 func (t *Tail) IsOutOfWindow(id *trace.ID, may meta.Kinds) bool {
 	if may != meta.NormalTraces|meta.OutOfWindowTraces {
 		return may == meta.OutOfWindowTraces
@@ -136,7 +138,7 @@ func (t *Tail) IsOutOfWindow(id *trace.ID, may meta.Kinds) bool {
 	return ambiguous
 }
 
-// Groups returns the row groups that may have rows of a trace, which follow each other.
+// Groups returns the consecutive row groups that may contain rows of a trace.
 func (t *Tail) Groups(id *trace.ID, outOfWindow bool) []RowGroupPlace {
 	list := t.Normal
 	if outOfWindow {
@@ -150,7 +152,7 @@ func (t *Tail) Groups(id *trace.ID, outOfWindow bool) []RowGroupPlace {
 	return list[from:to]
 }
 
-// Cost is about what a tail takes in memory, in bytes.
+// Cost estimates the memory of the tail in bytes.
 func (t *Tail) Cost() int64 {
 	n := int64(256 + 16*len(t.Ambiguous) + 80*(len(t.Normal)+len(t.OutOfWindow)))
 	for _, list := range [][]RowGroupPlace{t.Normal, t.OutOfWindow} {
@@ -158,7 +160,7 @@ func (t *Tail) Cost() int64 {
 			if a := list[i].Index; a != nil {
 				x := a.Index
 				if i > 0 {
-					x.Tables = index.Tables{} // they share them
+					x.Tables = index.Tables{} // the row groups share the tables
 				}
 				n += x.Cost()
 			}
