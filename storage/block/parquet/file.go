@@ -1,12 +1,12 @@
-// Package parquet writes data.parquet, and reads its footer:
+// Package parquet writes data.parquet and reads its footer:
 //
 //	"PAR1"
 //	row group:  column: dictionary page, data pages | column … | row-group index
 //	row group …
 //	footer (Thrift): schema, places of all columns, notes | its length u32 | "PAR1"
 //
-// write hands it encoded pages. Queries never need the footer: inspect reads it, to compare and to
-// rebuild the index.
+// Package write passes it encoded pages. Queries never need the footer. Package inspect reads the footer
+// to check and rebuild the index.
 package parquet
 
 import (
@@ -26,9 +26,9 @@ import (
 	"github.com/clewtrace/clew/storage/block/page"
 )
 
-// Writer writes data.parquet: the structures of schema and metadata are parquet-go's, pages
-// our own (see docs/components/blocks.md for why). Row groups are written one after the
-// other, columns within them in file order.
+// Writer writes data.parquet. It uses parquet-go's types for the schema and metadata but encodes pages
+// itself (docs/components/blocks.md explains why). Row groups are written one at a time, and their columns
+// in file order.
 type Writer struct {
 	Out   *object.Writer
 	cols  []index.Column
@@ -37,8 +37,8 @@ type Writer struct {
 	group parquetGroup // being written
 }
 
-// The structures of Parquet's footer that parquet-go would fill with more than Clew has, such as
-// statistics without a value.
+// Reduced versions of the Parquet footer structures. The parquet-go versions would write fields that Clew
+// does not have, such as empty statistics.
 type (
 	parquetMeta struct {
 		Version          int32                              `thrift:"1,required"`
@@ -93,8 +93,8 @@ func NewWriter(out *object.Writer, cols []index.Column) (*Writer, error) {
 	return f, nil
 }
 
-// schemaOf is the schema of a column, with the logical types by which other tools know what it
-// holds.
+// schemaOf returns the schema of a column, including the logical type that tells other tools how to
+// interpret it.
 func schemaOf(c *index.Column) (e format.SchemaElement, err error) {
 	e = format.SchemaElement{Name: c.Name, RepetitionType: thrift.New(format.Required)}
 	if c.Optional {
@@ -133,7 +133,7 @@ func (f *Writer) BeginGroup(rows int) {
 	f.meta.NumRows += int64(rows)
 }
 
-// EndChunk ends the column chunk that pages has written, and returns its places.
+// EndChunk ends the column chunk that Pages has written and returns its page locations.
 func (f *Writer) EndChunk(rows int) (index.Chunk, error) {
 	w, c := f.Pages, &f.cols[len(f.group.Columns)]
 	m := parquetColumn{
@@ -150,7 +150,7 @@ func (f *Writer) EndChunk(rows int) (index.Chunk, error) {
 		encoding = page.EncodingDelta
 		fallthrough
 	default:
-		m.Encodings = thrift.Slice[format.Encoding]{encoding, page.EncodingRLE} // that of definition levels
+		m.Encodings = thrift.Slice[format.Encoding]{encoding, page.EncodingRLE} // RLE is for the definition levels
 	}
 	for _, e := range slices.Sorted(maps.Keys(w.encodings)) {
 		m.EncodingStats = append(m.EncodingStats, format.PageEncodingStats{PageType: format.DataPage, Encoding: format.Encoding(e), Count: w.encodings[e]})

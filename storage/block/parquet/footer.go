@@ -7,8 +7,8 @@ import (
 	"github.com/clewtrace/clew/storage/block/thrift"
 )
 
-// Footer is what Clew reads of the footer of data.parquet: to queries the
-// index says the same.
+// Footer holds the parts of the data.parquet footer that Clew uses. Queries get the same information from
+// the index.
 type Footer struct {
 	Start     uint64 // where it begins in the file
 	Groups    []RowGroup
@@ -21,10 +21,10 @@ type RowGroup struct {
 	Chunks []Chunk
 }
 
-// Chunk is where the pages of a column lie, the dictionary first.
+// Chunk is the byte range of a column's pages, starting with the dictionary.
 type Chunk struct{ Offset, Size uint64 }
 
-// ReadFooter reads the footer of a file of size bytes. It has no checksum of its own.
+// ReadFooter reads the footer of a file of size bytes. The footer has no checksum of its own.
 func ReadFooter(size uint64, read func(off, length uint64) ([]byte, error)) (*Footer, error) {
 	const end = 8 // length of the footer, magic
 	if size < 2*end {
@@ -50,7 +50,8 @@ func ReadFooter(size uint64, read func(off, length uint64) ([]byte, error)) (*Fo
 	return f, nil
 }
 
-// IndexExtent returns where the row-group index of row group g lies: between it and what follows.
+// IndexExtent returns the byte range of the row-group index of row group g: the gap between the row group
+// and the next row group or the footer.
 func (f *Footer) IndexExtent(g int) (from, to uint64) {
 	if n := len(f.Groups[g].Chunks); n > 0 {
 		last := f.Groups[g].Chunks[n-1]

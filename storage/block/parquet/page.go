@@ -11,13 +11,13 @@ import (
 	"github.com/clewtrace/clew/storage/block/page"
 )
 
-// PageWriter writes the pages of one column chunk after the other.
+// PageWriter writes the pages of column chunks, one chunk at a time.
 type PageWriter struct {
 	out        *object.Writer
 	compressor *zstd.Encoder
 	Body       []byte // of the page being written
-	// Incompressible has the data pages of the chunk stored as they are. The writer sets it when one
-	// hardly became smaller, callers when they have packed the values to the bit.
+	// Incompressible disables compression for the chunk's data pages. The writer sets it when a page
+	// barely shrinks, and callers set it when their values are tightly bit-packed.
 	Incompressible bool
 	page           []byte // header and compressed body
 
@@ -33,13 +33,13 @@ func newPageWriter(out *object.Writer) *PageWriter {
 	return &PageWriter{out: out, compressor: page.Compressors.Get().(*zstd.Encoder), encodings: map[int32]int32{}}
 }
 
-// Release gives back the compressor. The writer is of no use afterwards.
+// Release returns the compressor to its pool. The writer must not be used afterwards.
 func (w *PageWriter) Release() {
 	page.Compressors.Put(w.compressor)
 	w.compressor = nil
 }
 
-// Begin starts a chunk with maxHeader for pages data pages.
+// Begin starts a chunk and reserves space for the given number of data pages.
 func (w *PageWriter) Begin(pages int) {
 	w.chunk = index.Chunk{Pages: make([]page.Place, 0, pages)}
 	w.compressed, w.uncompressed, w.dictOffset, w.dataOffset, w.Incompressible = 0, 0, 0, 0, false
@@ -63,7 +63,7 @@ func (w *PageWriter) Data(encoding int32, n int) {
 }
 
 func (w *PageWriter) write(kind, encoding int32, n int) page.Place {
-	const maxHeader = 48 // the header comes before the body, but knows its size
+	const maxHeader = 48 // the header precedes the body but contains its size
 	if cap(w.page) < maxHeader {
 		w.page = make([]byte, 0, 64<<10)
 	}
@@ -76,7 +76,7 @@ func (w *PageWriter) write(kind, encoding int32, n int) page.Place {
 	}
 	w.page = b
 	if len(w.Body) > math.MaxInt32 || len(b) > math.MaxInt32 {
-		w.out.Err = object.Corruptf("page of %d bytes", len(w.Body)) // more than Parquet can say
+		w.out.Err = object.Corruptf("page of %d bytes", len(w.Body)) // too large for a Parquet page header
 		return page.Place{}
 	}
 	var head [maxHeader]byte
@@ -91,7 +91,7 @@ func (w *PageWriter) write(kind, encoding int32, n int) page.Place {
 	return p
 }
 
-// Of a page that keeps more than keptNum/keptDen of its size, the next ones
-// of the column are not compressed. Such columns take a tenth of the CPU of a block, and
-// would save 0.06 of 37 bytes a span.
+// If a compressed page keeps more than keptNum/keptDen of its size, the following pages of the column are
+// not compressed. Compressing such columns would take a tenth of the CPU time of a block and save only
+// 0.06 of 37 bytes per span.
 const keptNum, keptDen = 13, 16
