@@ -11,8 +11,9 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Blooms makes the bloom objects, and returns what meta.json says of them. Each has at most so
-// many traces and bytes: if one would be larger, it and those behind it cover fewer traces.
+// Blooms writes the bloom objects and returns their entries for meta.json. Each object covers at most the
+// given number of traces. If an object would exceed the given bytes, it and all later objects cover fewer
+// traces.
 func (b *Builder) Blooms(ctx context.Context, traces, bytes int, write func(name string, object []byte) error) (out []meta.Bloom, err error) {
 	if b.format == 1 {
 		return b.bloomsV1(ctx, traces, bytes, write)
@@ -41,7 +42,7 @@ func (b *Builder) Blooms(ctx context.Context, traces, bytes int, write func(name
 	return out, nil
 }
 
-// bloom makes the bloom object of a shard.
+// bloom builds the bloom object of a shard.
 func (b *Builder) bloom(s *bloom.Shard) []byte {
 	ids := b.IDs()
 	outOfWindow := ids[s.OutOfWindow[0]:s.OutOfWindow[1]]
@@ -65,7 +66,8 @@ func (b *Builder) bloom(s *bloom.Shard) []byte {
 	return bloom.Append(nil, meta.BloomVersion, k, words, s.Traces(), index.Pack(0, e.B))
 }
 
-// Places returns the row groups that have rows of some traces [from, to) of one kind.
+// Places returns the locations of the row groups that contain the traces [from, to), which must all be of
+// one kind.
 func (b *Builder) Places(traces [2]int) (out []bloom.RowGroupPlace) {
 	if traces[0] == traces[1] {
 		return nil

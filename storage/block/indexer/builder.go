@@ -1,4 +1,4 @@
-// Package indexer makes the index and the bloom objects of a block while its row groups pass:
+// Package indexer builds the index and the bloom objects of a block from a stream of row groups:
 //
 //	live columns    input blocks    a data.parquet that is there
 //	    write           merge           inspect
@@ -9,8 +9,8 @@
 //	                      │
 //	                 Builder.Blooms, Sections ──> bloom-N, index
 //
-// Rows refer to resources, scopes, shapes and operations by numbers of where they come from; a
-// Layout translates them to those of the block.
+// Rows refer to resources, scopes, shapes and operations by the numbers that these have in the rows'
+// source. A Layout translates them to the numbers of the block.
 package indexer
 
 import (
@@ -19,8 +19,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Builder makes the index and the bloom objects of a block from its row groups: those
-// that are being written, or those of a data.parquet that is there.
+// Builder builds the index and the bloom objects of a block from its row groups, either while they are
+// written or from an existing data.parquet.
 type Builder struct {
 	format             int // of the block
 	Layout             *Layout
@@ -36,8 +36,8 @@ func New(l *Layout, format int) *Builder {
 	return &Builder{format: format, Layout: l, Index: index.Index{Columns: l.Columns}, stats: newCollector(l, format), refs: newReferences(l)}
 }
 
-// Add takes a row group, and returns what its row-group index says, before compression. There is none
-// in version 1. RowGroupIndexSize must be called next.
+// Add adds a row group and returns its uncompressed row-group index, or nil in version 1.
+// RowGroupIndexSize must be called next.
 func (b *Builder) Add(rg *index.RowGroup, g *RowGroup) ([]byte, error) {
 	if err := b.collect(g); err != nil {
 		return nil, err
@@ -46,7 +46,7 @@ func (b *Builder) Add(rg *index.RowGroup, g *RowGroup) ([]byte, error) {
 	rg.Shapes = use.Shapes
 	n := len(b.Index.RowGroups)
 	b.Index.Rows += rg.Rows
-	b.Index.Tables = b.Layout.Tables // those of a merge grow
+	b.Index.Tables = b.Layout.Tables // the tables grow during a merge
 	b.Index.RowGroups = append(b.Index.RowGroups, *rg)
 	if b.format == 1 {
 		b.references = append(b.references, use)
@@ -57,12 +57,12 @@ func (b *Builder) Add(rg *index.RowGroup, g *RowGroup) ([]byte, error) {
 	return e.B, nil
 }
 
-// RowGroupIndexSize says how long the row-group index of the last row group is, as it is stored.
+// RowGroupIndexSize records the stored size of the last row group's row-group index.
 func (b *Builder) RowGroupIndexSize(n int) {
 	b.rowGroupIndexBytes = append(b.rowGroupIndexBytes, uint64(n))
 }
 
-// collect collects the traces of a row group, and what its rows carry.
+// collect passes the traces, events, links and peers of a row group to the collector.
 func (b *Builder) collect(g *RowGroup) error {
 	if b.stats.more != nil {
 		b.stats.more.begin(g)
@@ -83,12 +83,12 @@ func (b *Builder) collect(g *RowGroup) error {
 	return nil
 }
 
-// IsOpen reports whether a trace is the last one so far, and may go on.
+// IsOpen reports whether the given trace is the current one and may continue in the next row group.
 func (b *Builder) IsOpen(id *trace.ID, outOfWindow bool) bool {
 	return b.stats.begun && b.stats.open.ID == *id && b.stats.open.OutOfWindow == outOfWindow
 }
 
-// EndTrace ends the last trace, if it was cut.
+// EndTrace ends the current trace if it is still open.
 func (b *Builder) EndTrace() {
 	if b.stats.begun {
 		b.stats.end()
@@ -127,7 +127,7 @@ func (b *Builder) Sections() []index.Packed {
 	return out
 }
 
-// Parts returns what meta.json says of the normal traces, and of those out of window.
+// Parts returns the summaries of the normal and the out-of-window traces for meta.json.
 func (b *Builder) Parts() (normal, outOfWindow meta.Part) { return b.stats.Normal, b.stats.OutOfWindow }
 
 // IDs returns the IDs of the traces that were collected.

@@ -10,20 +10,19 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// RowGroup is one row group being made: its rows copied together, so that the
-// columns are then made from memory that lies in order.
+// RowGroup is a row group that is being built. Its rows are copied into one slice, so that building the
+// columns reads memory sequentially.
 type RowGroup struct {
 	First       int // position in the block of the first row
 	Rows        []columns.Row
 	OutOfWindow bool
 	Pages       []int // ends of pages, in rows of the group
-	// Traces are those of the rows, in their order.
+	// Traces lists the traces of the rows, in order.
 	Traces []TracePart
-	// Parents has, by row, 1 + the position of its parent in the block, or 0;
-	// subtree the rows of the subtree that begins there.
+	// For each row, Parents holds 1 + the position of its parent in the block, or 0. Subtree holds the
+	// number of rows in the subtree that starts at the row.
 	Parents, Subtree []uint32
-	// Before returns what is needed of a parent that is in a row group before this
-	// one, by its position.
+	// Before returns the parent at a position in an earlier row group.
 	Before func(at uint32) Ancestor
 
 	// Attribute returns the values of promoted attribute i. They are valid until the next
@@ -38,10 +37,10 @@ type RowGroup struct {
 type TracePart struct {
 	ID   trace.ID
 	Rows int  // in the row group
-	Cut  bool // it goes on in the next one
+	Cut  bool // the trace continues in the next row group
 }
 
-// Ancestor is what a child asks of its parent.
+// Ancestor holds the fields of a parent span that are needed to index its children.
 type Ancestor struct {
 	ID       trace.SpanID
 	Op       uint32
@@ -49,7 +48,7 @@ type Ancestor struct {
 	Duration int64
 }
 
-// AncestorOf is what children ask of a row.
+// AncestorOf returns the Ancestor of a row.
 func AncestorOf(r *columns.Row) Ancestor {
 	return Ancestor{ID: r.SpanID, Op: r.Op, Failed: r.Status == storage.StatusError, Duration: r.Duration()}
 }
@@ -57,12 +56,12 @@ func AncestorOf(r *columns.Row) Ancestor {
 // AttrValues are the values of one promoted attribute in one row group.
 type AttrValues struct {
 	Present Presence
-	Codes   []uint32   // codes in dict, or of bools 0 and 1
+	Codes   []uint32   // codes in Dict, or 0 and 1 for bools
 	Nums    []uint64   // ints and doubles
 	Dict    dictionary // of strings, bytes and any
 }
 
-// dictionary is what codes stand for.
+// dictionary maps codes to values.
 type dictionary interface {
 	Len() int
 	Value(code uint32) []byte
@@ -73,10 +72,10 @@ type dictionary interface {
 // Presence says which rows of a row group have a value: bit i%8 of byte i/8.
 type Presence []byte
 
-// Set says that a row has a value.
+// Set records that a row has a value.
 func (p Presence) Set(row int) { p[row>>3] |= 1 << (row & 7) }
 
-// word returns the bits of the rows from 64 n on.
+// word returns the bits of the 64 rows starting at row 64*n.
 func (p Presence) word(n uint32) (w uint64) {
 	b := p[n*8:]
 	if len(b) >= 8 {
@@ -88,7 +87,7 @@ func (p Presence) word(n uint32) (w uint64) {
 	return w
 }
 
-// ranks appends how many values there are before each 64 rows.
+// ranks appends, for each word of 64 rows, the number of values that precede it.
 func (p Presence) ranks(dst []uint32) []uint32 {
 	sum := uint32(0)
 	for n := range uint32(len(p)+7) / 8 {
@@ -98,8 +97,8 @@ func (p Presence) ranks(dst []uint32) []uint32 {
 	return dst
 }
 
-// AppendRange appends the bits of the rows [from, to) to dst, zeros behind them,
-// and counts them.
+// AppendRange appends the bits of the rows [from, to) to dst, padded with zeros, and returns how many are
+// set.
 func (p Presence) AppendRange(dst []byte, from, to int) (out []byte, n int) {
 	shift, i := from&7, from
 	for ; i+64 <= to && i>>3+8 < len(p); i += 64 {
@@ -159,14 +158,14 @@ func (g *RowGroup) pageIDs() []trace.ID {
 	return out
 }
 
-// Zones fills the bounds of the row group and its pages.
+// Zones fills in the zone maps of the row group and its pages.
 func (g *RowGroup) Zones(rg *index.RowGroup) {
 	from := 0
 	for _, to := range g.Pages {
 		z := index.PageZone{FirstRow: uint32(g.First + from), Rows: uint32(to - from), MinStart: ^uint64(0), MinDur: 1<<63 - 1, MaxDur: -1 << 63}
 		for i := from; i < to; i++ {
 			r := &g.Rows[i]
-			d := int64(r.End - r.Start) // as it was sent, see RowGroup
+			d := int64(r.End - r.Start) // as sent, so possibly negative; see index.RowGroup
 			z.MinStart, z.MaxStart = min(z.MinStart, r.Start), max(z.MaxStart, r.Start)
 			z.MinDur, z.MaxDur = min(z.MinDur, d), max(z.MaxDur, d)
 			rg.MaxEnd = max(rg.MaxEnd, r.End)

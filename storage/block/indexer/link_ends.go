@@ -10,16 +10,16 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 )
 
-// linkEndTable lists spans that have links, and producers: storage.LinkEnd.
+// linkEndTable lists the spans that have links and the producer spans. See storage.LinkEnd.
 type linkEndTable struct {
 	out  index.LinkEndEncoder
-	list []storage.LinkEnd // of the row group; empty if they are too many
-	// Scratch of dropSharedIDs: IDs, sorted, and how many spans have each.
+	list []storage.LinkEnd // of the current row group; empty if there are too many
+	// Scratch of dropSharedIDs: the sorted IDs, and the number of spans with each ID.
 	ids   []uint64
 	spans []uint32
 }
 
-// find lists the link ends of a row group, without their queues. It reports false if they are too many.
+// find lists the link ends of a row group, without their queues. It returns false if there are too many.
 func (t *linkEndTable) find(l *Layout, g *RowGroup) bool {
 	t.list = t.list[:0]
 	linking, most := g.Links.Rows, storage.MaxLinkEnds(len(g.Rows))
@@ -53,7 +53,8 @@ func (t *linkEndTable) find(l *Layout, g *RowGroup) bool {
 	return true
 }
 
-// dropSharedIDs takes their IDs from those link ends of a trace of which it has several spans with that ID.
+// dropSharedIDs clears the ID of each link end whose span ID occurs more than once in rows, the rows of
+// its trace.
 func (t *linkEndTable) dropSharedIDs(list []storage.LinkEnd, rows []columns.Row) {
 	number := func(id [8]byte) uint64 { return binary.LittleEndian.Uint64(id[:]) }
 	t.ids = t.ids[:0]
@@ -77,7 +78,7 @@ func (t *linkEndTable) dropSharedIDs(list []storage.LinkEnd, rows []columns.Row)
 // hasQueue reports whether spans of a kind name a queue.
 func hasQueue(kind int32) bool { return kind == kindProducer || kind == kindConsumer }
 
-// addLinkEnds adds the list that find has made. The names of its rows have been read.
+// addLinkEnds encodes the list that find built. The peer names of its rows must have been read.
 func (t *peerTable) addLinkEnds() {
 	for i := range t.ends.list {
 		if s := &t.ends.list[i]; hasQueue(s.Kind) {
@@ -87,7 +88,8 @@ func (t *peerTable) addLinkEnds() {
 	t.ends.out.Add(t.ends.list)
 }
 
-// queueOf returns the number of the name of the queue of a row whose names have been read; 0: it has none.
+// queueOf returns the name number of a row's queue, or 0 if it has none. The row's peer names must have
+// been read.
 func (t *peerTable) queueOf(row uint32) uint32 {
 	k, _ := slices.BinarySearch(t.rows, row)
 	n := &t.names.byRow[k]

@@ -8,7 +8,8 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 )
 
-// peerAttributes are the attributes that name a peer. Of those with one name the first counts.
+// peerAttributes lists the attributes that name a peer. If several supply the same kind of name, the first
+// in this list wins.
 var peerAttributes = [...]struct {
 	key  string
 	name index.PeerName
@@ -20,10 +21,10 @@ var peerAttributes = [...]struct {
 	{"server.address", index.PeerAddress}, {"net.peer.name", index.PeerAddress}, {"peer.hostname", index.PeerAddress},
 }
 
-// newerService is a name that SectionPeers does not know, see index.MorePeers.
+// newerService is a kind of name that SectionPeers does not store. See index.MorePeers.
 const newerService index.PeerName = index.PeerNames
 
-// nameNumbers are names by their numbers in peerNames; 0: none.
+// nameNumbers holds one name of each kind, as its number in peerNames. 0 means none.
 type nameNumbers [newerService + 1]uint32
 
 // peerNames reads the names of peers.
@@ -32,19 +33,19 @@ type peerNames struct {
 	numbers map[string]uint32 // of texts, from 1
 	texts   []string
 	columns [len(peerAttributes)]int // promoted attributes, or -1
-	shapes  []*peerShape             // by number in the tables; nil: not looked at
+	shapes  []*peerShape             // by number in the tables; nil: not analyzed yet
 
 	byRow  []nameNumbers // of the rows that were read
 	rank   [][newerService + 1]uint8
 	codes  []uint32 // by code of a dictionary: number of its text, or 0
 	inRow  []uint16 // peerShape.columns
-	before []uint32 // values of a column before each 64 rows
+	before []uint32 // Presence.ranks of the current column
 }
 
-// peerShape says where spans of a shape name their peer.
+// peerShape says where the spans of a shape store their peer names.
 type peerShape struct {
 	columns uint16     // a bit for each of peerAttributes that has a column
-	rest    []restPart // attributes without one, up to the last that names a peer
+	rest    []restPart // attributes without a column, up to the last one that names a peer
 }
 
 // restPart is an attribute of a shape whose value is in attrs_rest.
@@ -110,7 +111,7 @@ func (n *peerNames) read(g *RowGroup, rows []uint32) error {
 	return nil
 }
 
-// set notes that a row has a text in peerAttributes[from].
+// set records a row's value for peerAttributes[from], unless the row has a name of higher priority.
 func (n *peerNames) set(row, from int, text uint32) {
 	name := peerAttributes[from].name
 	if rank := uint8(len(peerAttributes) - from); text != 0 && rank > n.rank[row][name] {
@@ -157,7 +158,7 @@ func (n *peerNames) rest(g *RowGroup, rows []uint32) {
 		for _, p := range n.shape(n.l.ShapeNumber[g.Rows[row].Shape]).rest {
 			_, val, left, ok := index.NextRestValue(b, p.typ)
 			if !ok {
-				break // found by whoever reads the column
+				break // readers of the column report the corruption
 			}
 			if b = left; p.from >= 0 {
 				n.set(k, p.from, n.numberOf(val))
@@ -166,16 +167,16 @@ func (n *peerNames) rest(g *RowGroup, rows []uint32) {
 	}
 }
 
-// shape returns what is to know of a shape, by its number in the tables.
+// shape returns the peerShape of the shape with the given number in the tables.
 func (n *peerNames) shape(number uint32) *peerShape {
 	if int(number) < len(n.shapes) && n.shapes[number] != nil {
 		return n.shapes[number]
 	}
-	for int(number) >= len(n.shapes) { // tables of a merge grow
+	for int(number) >= len(n.shapes) { // the tables grow during a merge
 		n.shapes = append(n.shapes, nil)
 	}
 	s, last := new(peerShape), 0
-	var seen [len(peerAttributes)]bool // of several with one key the first counts, whatever it is
+	var seen [len(peerAttributes)]bool // only the first occurrence of a key counts, whatever its type
 	for _, a := range n.l.Tables.Shapes[number].Attrs {
 		from := -1
 		for k := range peerAttributes {

@@ -7,7 +7,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// TestPeerAttributes has the index name peers as those do who count spans.
+// TestPeerAttributes checks that the index names peers in the same way as the code that counts spans.
 func TestPeerAttributes(t *testing.T) {
 	var got [len(storage.PeerAttributes)][]string
 	for _, a := range peerAttributes {

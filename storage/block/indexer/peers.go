@@ -9,42 +9,44 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 )
 
-// peerTable counts spans that speak with somebody who has no span there: index.PeerStats.
+// peerTable counts the spans whose peer has no span in the block. See index.PeerStats.
 type peerTable struct {
 	l *Layout
 	peerCounts
 	queued, renamed peerCounts // index.MorePeers
 	names           peerNames
-	ends            linkEndTable // which need names too
+	ends            linkEndTable // link ends need peer names too
 
 	first uint32 // position of the row group
-	// By row of the row group: it has called another span, or was called by one.
+	// For each row of the row group: whether it called another span, and whether another span called it.
 	calls, called []bool
-	// Spans of the current trace that may still call others, as it was cut, by position.
+	// open holds, by position, the spans of the current split trace that may still get a child in a later
+	// row group.
 	open map[uint32]peerSpan
 
-	// Scratch of add: the rows whose names are read, and consumers that were called.
+	// Scratch of add: the rows whose peer names are needed, and the consumers that have a caller.
 	named     []bool
 	rows      []uint32
 	consumers []uint32
 }
 
-// peerCounts is a list of index.PeerStats while it is counted.
+// peerCounts accumulates a list of index.PeerStats.
 type peerCounts struct {
-	counts  minuteTable
+	counts  rollupTable
 	number  map[peerKey]uint32
 	keys    []peerKey // by number
-	partial bool      // some are left out
+	partial bool      // the list is incomplete
 }
 
-// peerKey is what peers are counted by: a number of Layout.Services, a kind and names.
+// peerKey is the key by which peers are counted: an index into Layout.Services, a span kind and the peer
+// names.
 type peerKey struct {
 	service uint32
 	kind    int32
 	names   nameNumbers
 }
 
-// peerSpan is a span that counts unless it calls another one.
+// peerSpan is a span that is counted unless it turns out to call another span.
 type peerSpan struct {
 	key      peerKey
 	number   uint32 // of the key in SectionPeers
@@ -73,7 +75,7 @@ func (t *peerTable) call(parent, child uint32) {
 	}
 }
 
-// endTrace counts what is left of a trace that was cut.
+// endTrace counts the spans that are still open at the end of a split trace.
 func (t *peerTable) endTrace() {
 	for _, s := range t.open {
 		t.count(s)
@@ -89,7 +91,7 @@ func (t *peerTable) count(s peerSpan) {
 	}
 }
 
-// spanOf returns a row with some names.
+// spanOf returns the peerSpan of a row, with the given kind and names.
 func (t *peerTable) spanOf(r *columns.Row, kind int32, names nameNumbers) peerSpan {
 	return peerSpan{key: peerKey{t.l.OpService[r.Op], kind, names}, start: r.Start, duration: r.Duration(), failed: r.Status == storage.StatusError}
 }
@@ -106,14 +108,14 @@ func (t *peerTable) add(g *RowGroup) error {
 	} else {
 		t.ends.out.AddUnlisted()
 	}
-	goesOn := t.pathToLast(g)
+	mayContinue := t.pathToLast(g)
 	for k, i := range t.rows {
 		if !t.isUnpaired(g, int(i)) {
 			continue
 		}
 		kind := t.l.OpKind[g.Rows[i].Op]
 		s := t.spanOf(&g.Rows[i], kind, t.names.byRow[k])
-		if s.number = t.numberOf(s.key); goesOn[i] && (kind == kindClient || kind == kindProducer) {
+		if s.number = t.numberOf(s.key); mayContinue[i] && (kind == kindClient || kind == kindProducer) {
 			t.open[t.first+i] = s
 		} else {
 			t.count(s)
@@ -131,7 +133,7 @@ func (t *peerTable) findRows(g *RowGroup) {
 		if !t.called[i] || t.l.OpKind[g.Rows[i].Op] != kindConsumer {
 			continue
 		}
-		if g.Parents[i] <= t.first { // of the parent's row group nothing is left
+		if g.Parents[i] <= t.first { // the parent is in an earlier row group, whose data is gone
 			t.queued.partial = true
 			continue
 		}
@@ -149,7 +151,7 @@ func (t *peerTable) findRows(g *RowGroup) {
 	}
 }
 
-// isUnpaired reports whether a row counts, as far as its trace is known.
+// isUnpaired reports whether a row lacks a peer span, based on the rows of its trace seen so far.
 func (t *peerTable) isUnpaired(g *RowGroup, i int) bool {
 	switch r := &g.Rows[i]; t.l.OpKind[r.Op] {
 	case kindClient, kindProducer:
@@ -162,8 +164,8 @@ func (t *peerTable) isUnpaired(g *RowGroup, i int) bool {
 	return false
 }
 
-// pathToLast returns the last row and those above it, if its trace goes on behind the row group:
-// their next children may be there.
+// pathToLast returns the last row and its ancestors if its trace continues in the next row group. Only
+// these rows can have more children there.
 func (t *peerTable) pathToLast(g *RowGroup) map[uint32]bool {
 	if !g.Traces[len(g.Traces)-1].Cut {
 		return nil
@@ -179,8 +181,8 @@ func (t *peerTable) pathToLast(g *RowGroup) map[uint32]bool {
 	}
 }
 
-// maxPeers bounds how many there are in a block. Then those that are new have no address, and
-// after that no names but PeerSystem.
+// maxPeers limits the number of distinct peers in a block. Beyond it, a new peer loses its address, and if
+// it is still new, all names except PeerSystem.
 const maxPeers = 1 << 14
 
 func (t *peerTable) numberOf(k peerKey) uint32 {
@@ -211,7 +213,7 @@ func (t *peerCounts) newKey(k peerKey) uint32 {
 	return n
 }
 
-// encode returns the form of SectionPeers; nil if the list is partial.
+// encode encodes the list in the format of SectionPeers. It returns nil if the list is incomplete.
 func (t *peerCounts) encode(names *peerNames) []byte {
 	if t.partial {
 		return nil

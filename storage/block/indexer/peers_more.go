@@ -6,8 +6,8 @@ import (
 	"github.com/clewtrace/clew/storage/block/index"
 )
 
-// addQueued counts the calls of the consumers of a row group, whose names have been read:
-// index.MorePeers.Queued.
+// addQueued counts the calls to the consumers of a row group for index.MorePeers.Queued. Their peer names
+// must have been read.
 func (t *peerTable) addQueued(g *RowGroup) {
 	if t.queued.partial {
 		return
@@ -18,7 +18,7 @@ func (t *peerTable) addQueued(g *RowGroup) {
 		if t.l.OpKind[g.Rows[sender].Op] == kindProducer {
 			queue = t.queueOf(sender)
 		}
-		if queue = cmp.Or(queue, t.queueOf(row)); queue == 0 { // a call with two ends
+		if queue = cmp.Or(queue, t.queueOf(row)); queue == 0 { // neither end names a queue
 			t.queued.partial = true
 			return
 		}
@@ -32,7 +32,7 @@ func (t *peerTable) addQueued(g *RowGroup) {
 	}
 }
 
-// add counts a span under its key. With more than maxPeers of these the list is partial.
+// add counts a span under its key. With more than maxPeers keys the list becomes incomplete.
 func (t *peerCounts) add(s *peerSpan) {
 	n, ok := t.number[s.key]
 	if t.partial = t.partial || !ok && len(t.keys) >= maxPeers; t.partial {

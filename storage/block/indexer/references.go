@@ -6,7 +6,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/index"
 )
 
-// references finds what the rows of a row group refer to.
+// references finds the table entries that the rows of a row group refer to.
 type references struct {
 	l                         *Layout
 	resources, scopes, shapes numberSet
@@ -19,7 +19,7 @@ type numberSet struct {
 }
 
 func (m *numberSet) add(n uint32) {
-	if int(n) >= len(m.seen) { // tables of a merge grow
+	if int(n) >= len(m.seen) { // the tables grow during a merge
 		m.seen = append(m.seen, make([]bool, max(int(n)+1-len(m.seen), len(m.seen)))...)
 	}
 	if !m.seen[n] {
@@ -28,7 +28,7 @@ func (m *numberSet) add(n uint32) {
 	}
 }
 
-// take returns the numbers, sorted, and forgets them.
+// take returns the numbers in sorted order and empties the set.
 func (m *numberSet) take() []uint32 {
 	slices.Sort(m.list)
 	out := slices.Clone(m.list)

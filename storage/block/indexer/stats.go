@@ -13,16 +13,15 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// collector walks the rows of each row group once and collects all of the index
-// that speaks of spans and traces rather than of columns. Of the layout it needs
-// operations, services and tables, not the Set.
+// collector visits the rows of each row group once and collects the index sections that describe spans and
+// traces, as opposed to columns. It needs only the layout's operations, services and tables, not the Set.
 type collector struct {
 	l *Layout
 
 	traces      index.TraceEncoder
 	halfEdges   index.HalfEdgeEncoder
-	operations  minuteTable
-	edges       minuteTable
+	operations  rollupTable
+	edges       rollupTable
 	more        *moreStats // nil before format 3
 	edgeNumber  map[edgeKey]uint32
 	edgeKeys    []edgeKey // by number
@@ -37,9 +36,9 @@ type collector struct {
 
 	open       index.TraceEntry // the current trace
 	begun      bool
-	touched    []uint32         // its services
-	spanIDs    []trace.SpanID   // of all its rows
-	parentless []parentlessSpan // those whose parent was not found
+	touched    []uint32         // services of the current trace
+	spanIDs    []trace.SpanID   // of all rows of the current trace
+	parentless []parentlessSpan // its spans whose parent was not found
 	root       columns.Row
 }
 
@@ -48,14 +47,14 @@ type traceRows struct {
 	id          trace.ID
 	outOfWindow bool
 	first       uint32        // position of the first row in the block
-	rows        []columns.Row // Trace, Prev, Extra and Slots are not looked at
+	rows        []columns.Row // Trace, Prev, Extra and Slots are not used
 	// parents has, by row, 1 + the position of its parent in the block, or 0.
 	parents []uint32
-	// before is as in group.
+	// before is RowGroup.Before.
 	before func(at uint32) Ancestor
 }
 
-// parentlessSpan is a span whose parent ID its parent in the tree does not have.
+// parentlessSpan is a span with a parent ID that does not match its parent in the tree, if it has one.
 type parentlessSpan struct {
 	parent, id trace.SpanID
 	op         uint32
@@ -70,13 +69,13 @@ func newCollector(l *Layout, format int) *collector {
 	if format >= 3 {
 		c.more = newMoreStats(l)
 	}
-	for _, s := range l.Services { // first, so that their numbers are those of the layout
+	for _, s := range l.Services { // intern them first, so that their numbers match the layout
 		c.traces.Text(s)
 	}
 	return c
 }
 
-// addRows collects rows of the current trace, or the first ones of the next.
+// addRows adds rows to the current trace, or starts the next trace with them.
 func (c *collector) addRows(t *traceRows) {
 	l, e := c.l, &c.open
 	part := &c.Normal
@@ -135,8 +134,8 @@ func (c *collector) addRows(t *traceRows) {
 	e.Rows += uint32(len(t.rows))
 }
 
-// earlier orders rows as roots of a trace are chosen, see storage.Summary. Services are numbered by
-// name.
+// earlier reports whether a takes precedence over b as the root of a trace. See storage.Summary. Service
+// numbers are in name order.
 func (c *collector) earlier(a, b *columns.Row) bool {
 	l := c.l
 	return cmp.Or(cmp.Compare(a.Start, b.Start), bytes.Compare(a.SpanID[:], b.SpanID[:]), cmp.Compare(l.OpService[a.Op], l.OpService[b.Op]),
@@ -175,8 +174,8 @@ func (c *collector) end() {
 	part.IDs.Max = e.ID
 }
 
-// orphans finds out which of lost have no parent in the trace. The others are
-// where a cycle was cut, or share their ID.
+// orphans records the spans in c.parentless whose parent is not in the trace. The other spans are there
+// because a cycle was broken or a span ID is shared.
 func (c *collector) orphans() {
 	ids := make(map[trace.SpanID]struct{}, len(c.spanIDs))
 	for _, id := range c.spanIDs {
@@ -220,8 +219,8 @@ func (c *collector) addEventsAndLinks(g *RowGroup) {
 	}
 }
 
-// traceOf is the number of the trace at a position. Behind those that have ended
-// is the one that follows.
+// traceOf returns the number of the trace at a position. Positions after the ended traces belong to the
+// current trace.
 func (c *collector) traceOf(at uint32) uint32 {
 	if at >= c.rows {
 		return uint32(c.traces.N)

@@ -8,22 +8,22 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// moreStats collects what blocks say from format 3 on: states of operations, the other side of
-// edges, and peers.
+// moreStats collects the sections that were added in format 3: operation states, the client side of edges,
+// and peers.
 type moreStats struct {
 	l *Layout
 
-	states      minuteTable
+	states      rollupTable
 	stateNumber map[stateKey]uint32
 	stateKeys   []stateKey // by number
-	last        stateKey   // the one before, and its number
+	last        stateKey   // the most recent key; lastNumber is its number
 	lastNumber  uint32
 	resources   []index.SpanState // by number in the tables, with resourceKnown
 
-	callers minuteTable // by edge
+	callers rollupTable // by edge
 	peers   peerTable
 
-	// By number, once sections 7 and 8 are encoded: places there.
+	// By number: the position in SectionOperations and SectionEdges, once these are encoded.
 	operationPlace, edgePlace map[uint32]uint32
 }
 
@@ -34,14 +34,14 @@ type stateKey struct {
 
 const statusOK = 1 // as OTLP numbers it
 
-// resourceKnown marks resources that were looked at.
+// resourceKnown marks the resources whose state was already computed.
 const resourceKnown index.SpanState = 1 << 7
 
 func newMoreStats(l *Layout) *moreStats {
 	return &moreStats{l: l, stateNumber: map[stateKey]uint32{}, operationPlace: map[uint32]uint32{}, edgePlace: map[uint32]uint32{}, peers: newPeerTable(l)}
 }
 
-// state counts a span unless it is as most are.
+// state counts a span under its state, unless the state is 0, as it is for most spans.
 func (m *moreStats) state(r *columns.Row, bucket uint8, failed bool) {
 	var s index.SpanState
 	switch {
@@ -79,7 +79,7 @@ func (m *moreStats) state(r *columns.Row, bucket uint8, failed bool) {
 	m.states.add(m.lastNumber, r.Start, bucket, failed, r.Duration())
 }
 
-// resource returns what a resource says of the state of its spans.
+// resource returns the state bits that a resource contributes to its spans.
 func (m *moreStats) resource(n uint32) index.SpanState {
 	for int(n) >= len(m.resources) {
 		m.resources = append(m.resources, 0)
@@ -101,7 +101,7 @@ func (m *moreStats) resource(n uint32) index.SpanState {
 // begin begins a row group.
 func (m *moreStats) begin(g *RowGroup) { m.peers.begin(g) }
 
-// call notes that a span has called another one, given by their positions in the block.
+// call records that one span called another. Both are given by their position in the block.
 func (m *moreStats) call(parent, child uint32) { m.peers.call(parent, child) }
 
 // endTrace ends a trace.

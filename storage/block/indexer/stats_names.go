@@ -28,8 +28,8 @@ func (t *nameTable) add(scope index.AttrScope, key []byte, typ columns.ValueType
 	c[typ] += n
 }
 
-// messages counts the attributes in field attrs of the messages that are the
-// fields numbered outer of b.
+// messages counts the attributes of the protobuf messages in field outer of b. attrs is the field number
+// of the attributes within each message.
 func (t *nameTable) messages(scope index.AttrScope, b []byte, outer, attrs uint32) {
 	trace.EachAttribute(b, outer, attrs, func(key, value []byte) bool {
 		t.add(scope, key, AnyType(value), 1)
@@ -37,8 +37,8 @@ func (t *nameTable) messages(scope index.AttrScope, b []byte, outer, attrs uint3
 	})
 }
 
-// tables counts the attributes of resources, scopes and shapes by the rows that
-// refer to them.
+// tables counts the attributes of resources, scopes and shapes, weighted by the number of rows that refer
+// to them.
 func (t *nameTable) tables(l *Layout) {
 	addBytes := func(scope index.AttrScope, raw []byte, outer, attrs uint32, rows uint64) {
 		trace.EachAttribute(raw, outer, attrs, func(key, value []byte) bool {

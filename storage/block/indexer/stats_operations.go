@@ -9,16 +9,15 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 )
 
-// minuteTable counts spans by a number (of an operation, or an edge), minute and
-// bucket of duration. It keeps one small entry for each combination that occurs,
-// so that a block of a million operations costs no more than one of a million
-// spans.
-type minuteTable struct {
+// rollupTable counts spans by number (of an operation or an edge), minute and duration bucket. It keeps
+// one small entry per combination that occurs, so its size is bounded by the number of spans even if a
+// block has a million operations.
+type rollupTable struct {
 	slots   []uint32 // 1 + index of entries; power of two, at most half full
-	entries []minuteCount
+	entries []rollupEntry
 }
 
-type minuteCount struct {
+type rollupEntry struct {
 	key           uint64 // number<<35 | minute<<6 | bucket
 	spans, errors uint32
 	sum           uint64 // of durations in ns
@@ -26,7 +25,7 @@ type minuteCount struct {
 
 const nanosPerMinute = 60e9 // 2^64 ns are less than 2^29 minutes
 
-func (t *minuteTable) add(n uint32, start uint64, bucket uint8, failed bool, duration int64) {
+func (t *rollupTable) add(n uint32, start uint64, bucket uint8, failed bool, duration int64) {
 	key := uint64(n)<<35 | start/nanosPerMinute<<6 | uint64(bucket)
 	if len(t.entries)*2 >= len(t.slots) {
 		t.grow()
@@ -37,7 +36,7 @@ func (t *minuteTable) add(n uint32, start uint64, bucket uint8, failed bool, dur
 		i = (i + 1) & mask
 	}
 	if t.slots[i] == 0 {
-		t.entries = append(t.entries, minuteCount{key: key})
+		t.entries = append(t.entries, rollupEntry{key: key})
 		t.slots[i] = uint32(len(t.entries))
 	}
 	e := &t.entries[t.slots[i]-1]
@@ -48,7 +47,7 @@ func (t *minuteTable) add(n uint32, start uint64, bucket uint8, failed bool, dur
 	e.sum += uint64(max(duration, 0))
 }
 
-func (t *minuteTable) grow() {
+func (t *rollupTable) grow() {
 	t.slots = make([]uint32, max(1024, 4*len(t.slots)))
 	mask := uint64(len(t.slots) - 1)
 	for n := range t.entries {
@@ -60,12 +59,12 @@ func (t *minuteTable) grow() {
 	}
 }
 
-// each empties the table: it calls yield for every number, in the given order.
-// minutes are valid until yield returns.
-func (t *minuteTable) each(order func(a, b uint32) int, yield func(n uint32, minutes []index.MinuteStats)) {
-	slices.SortFunc(t.entries, func(a, b minuteCount) int { return cmp.Compare(a.key, b.key) })
-	number := func(run []minuteCount) uint32 { return uint32(run[0].key >> 35) }
-	var runs [][]minuteCount // by number
+// each calls yield with the rollup of every number, in the given order, and empties the table. minutes is
+// valid until yield returns.
+func (t *rollupTable) each(order func(a, b uint32) int, yield func(n uint32, minutes []index.MinuteStats)) {
+	slices.SortFunc(t.entries, func(a, b rollupEntry) int { return cmp.Compare(a.key, b.key) })
+	number := func(run []rollupEntry) uint32 { return uint32(run[0].key >> 35) }
+	var runs [][]rollupEntry // by number
 	for rest := t.entries; len(rest) > 0; {
 		n := 1
 		for n < len(rest) && rest[n].key>>35 == rest[0].key>>35 {
@@ -73,7 +72,7 @@ func (t *minuteTable) each(order func(a, b uint32) int, yield func(n uint32, min
 		}
 		runs, rest = append(runs, rest[:n]), rest[n:]
 	}
-	slices.SortFunc(runs, func(a, b []minuteCount) int { return order(number(a), number(b)) })
+	slices.SortFunc(runs, func(a, b []rollupEntry) int { return order(number(a), number(b)) })
 	var minutes []index.MinuteStats
 	for _, run := range runs {
 		n := number(run)
@@ -91,7 +90,7 @@ func (t *minuteTable) each(order func(a, b uint32) int, yield func(n uint32, min
 		}
 		yield(n, minutes)
 	}
-	*t = minuteTable{}
+	*t = rollupTable{}
 }
 
 // finishOperations encodes SectionOperations.
@@ -110,7 +109,7 @@ func (c *collector) finishOperations() []byte {
 	return out.Finish()
 }
 
-// edgeKey is an edge: numbers of layout.services, and the kind of the child.
+// edgeKey identifies an edge by two indexes into Layout.Services and the kind of the child span.
 type edgeKey struct {
 	client, server uint32
 	kind           int32
@@ -132,7 +131,7 @@ func (c *collector) finishEdges() []byte {
 	return out.Finish()
 }
 
-// edge counts a child, if that is a call between services, which it reports.
+// edge reports whether parent and child form a call, and counts the call if they do.
 func (c *collector) edge(parent *Ancestor, child *columns.Row, bucket uint8, failed bool) bool {
 	l := c.l
 	k := edgeKey{l.OpService[parent.Op], l.OpService[child.Op], l.OpKind[child.Op]}
@@ -152,8 +151,7 @@ func (c *collector) edge(parent *Ancestor, child *columns.Row, bucket uint8, fai
 	return true
 }
 
-// isCall reports whether a child of one kind under a parent of the other is a
-// call even within one service.
+// isCall reports whether a parent and a child with these span kinds form a call even within one service.
 func isCall(parent, child int32) bool {
 	return (parent == kindClient || parent == kindProducer) && (child == kindServer || child == kindConsumer)
 }

@@ -13,15 +13,16 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Version 1 of the format is written as long as a process of the cluster reads no newer
-// one. In place of row-group indexes, bloom objects have what it takes to read row groups, and the
+// Clew writes format version 1 as long as any process of the cluster cannot read a newer version. Version
+// 1 has no row-group indexes. Instead, the bloom objects hold what is needed to read row groups, and the
 // footer of data.parquet repeats the tables.
 
-// maxFooterTables is up to which size the footer does: some readers refuse larger ones.
+// maxFooterTables is the largest table that the footer repeats, because some Parquet readers reject larger
+// footers.
 const maxFooterTables = 16 << 20
 
-// EachFooterTable calls note with the tables that the footer repeats.
-func (b *Builder) EachFooterTable(note func(key, value string)) {
+// EachFooterTable calls add with the footer's key-value pairs that repeat the tables.
+func (b *Builder) EachFooterTable(add func(key, value string)) {
 	var tables, shapes index.Encoder
 	index.AppendTables(&tables, &b.Index.Tables, nil)
 	index.AppendShapes(&shapes, b.Index.Rows, b.Index.Columns, b.Index.Tables.Shapes, nil)
@@ -30,8 +31,8 @@ func (b *Builder) EachFooterTable(note func(key, value string)) {
 		p    index.Packed
 	}{{"clew.tables", index.Pack(index.SectionTables, tables.B)}, {"clew.shapes", index.Pack(index.SectionShapes, shapes.B)}} {
 		if len(s.p.Stored) <= maxFooterTables {
-			note(s.name+".codec", fmt.Sprint(s.p.Codec))
-			note(s.name, base64.StdEncoding.EncodeToString(s.p.Stored))
+			add(s.name+".codec", fmt.Sprint(s.p.Codec))
+			add(s.name, base64.StdEncoding.EncodeToString(s.p.Stored))
 		}
 	}
 }
@@ -48,9 +49,10 @@ func (s *shardV1) size() int {
 	return bloom.HeaderSize + int(m/8) + len(s.tail.Stored)
 }
 
-// bloomsV1 makes the bloom objects. If one would be larger than the given bytes, it and those
-// behind it cover fewer traces. That does not help where resources fill them, which each
-// object has: then they cover as many as they may, and are larger.
+// bloomsV1 writes the bloom objects of version 1. If an object would exceed the given bytes, it and all
+// later objects cover fewer traces. That does not help if the resource table, which every object repeats,
+// takes most of the space. In that case the objects cover the maximum number of traces and exceed the
+// size.
 func (b *Builder) bloomsV1(ctx context.Context, most, bytes int, write func(name string, object []byte) error) (out []meta.Bloom, err error) {
 	traces, least := most, most/4
 	for from := 0; from < len(b.Index.RowGroups); {
@@ -81,7 +83,7 @@ func (b *Builder) bloomsV1(ctx context.Context, most, bytes int, write func(name
 	return out, nil
 }
 
-// firstTrace is the first trace that begins in row group g or behind it.
+// firstTrace returns the first trace that begins in row group g or later.
 func (b *Builder) firstTrace(g int) int {
 	if g == len(b.Index.RowGroups) {
 		return len(b.stats.firsts)
@@ -90,8 +92,8 @@ func (b *Builder) firstTrace(g int) int {
 	return n
 }
 
-// shardEnd returns the end of a shard that begins with row group from: it holds that
-// many traces at most, but one row group at least, and no part of a trace.
+// shardEnd returns the end of the shard that begins at row group from. The shard has at least one row
+// group, otherwise at most the given number of traces, and never splits a trace.
 func (b *Builder) shardEnd(from, traces int) (to int) {
 	groups, firsts := b.Index.RowGroups, b.stats.firsts
 	next := func(g int) int { // the next row group that begins with a trace
@@ -116,7 +118,7 @@ func (b *Builder) shardOfV1(from, traces int) shardV1 {
 	return shardV1{from, to, b.firstTrace(from), b.firstTrace(to), index.Pack(0, b.rowGroupIndexOf(from, to))}
 }
 
-// rowGroupIndexOf says of the row groups [from, to) what their row-group indexes would.
+// rowGroupIndexOf encodes one combined row-group index for the row groups [from, to).
 func (b *Builder) rowGroupIndexOf(from, to int) []byte {
 	groups, ids := b.Index.RowGroups[from:to], b.IDs()
 	use := index.References{Whole: true}
@@ -137,7 +139,7 @@ func (b *Builder) rowGroupIndexOf(from, to int) []byte {
 	return e.B
 }
 
-// bloomV1 makes the bloom object of a shard.
+// bloomV1 builds the version 1 bloom object of a shard.
 func (b *Builder) bloomV1(s *shardV1) (object []byte, m meta.Bloom, err error) {
 	ids := b.IDs()[s.fromTrace:s.toTrace]
 	k, words := bloom.BuildFilter(func(yield func(*trace.ID) bool) {
