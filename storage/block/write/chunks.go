@@ -9,36 +9,36 @@ import (
 	"github.com/clewtrace/clew/storage/block/parquet"
 )
 
-// chunkWriter turns the values of one column of a row group into a chunk: it
-// chooses dictionary or not, and cuts pages. Values come without nulls, the rows
-// that they belong to as a presence, which is nil for required columns.
+// chunkWriter writes one column of a row group as a chunk. It chooses whether to use a dictionary and
+// splits the values into pages. Callers pass the non-null values and a Presence of their rows, which is
+// nil for required columns.
 type chunkWriter struct {
 	file   *parquet.Writer
 	rows   int
 	pages  []int // ends of pages, in rows
 	fields fields
 
-	remap   []uint32 // by code of a global dictionary: 1 + code of the local one
-	local   []uint32 // global codes in the order of the local dictionary
-	codes   []uint32 // local codes
-	global  []uint32 // scratch of the callers, as values and fixed
-	hash    numberTable
-	bits    indexer.Presence  // scratch of rowsOf
-	ahead   [readAhead][]byte // scratch of plainCoded
-	touched byte              // keeps the reads that only fetch memory
-	levels  []byte            // scratch of write
-	values  []uint64
-	fixed   []byte
+	remap      []uint32 // by code of a global dictionary: 1 + code of the local one
+	local      []uint32 // global codes in the order of the local dictionary
+	codes      []uint32 // local codes
+	global     []uint32 // scratch for callers, like values and fixed
+	hash       numberTable
+	bits       indexer.Presence     // scratch of rowsOf
+	prefetched [prefetchRows][]byte // scratch of appendValues
+	touched    byte                 // keeps the compiler from removing the prefetching reads
+	levels     []byte               // scratch of write
+	values     []uint64
+	fixed      []byte
 }
 
-// minPlainValues: a column with fewer distinct values in a row group always
-// gets a dictionary, because dictionaries of that size prune in the index.
+// minPlainValues is the number of distinct values up to which a chunk always gets a dictionary, because
+// the index uses dictionaries of that size for pruning.
 const minPlainValues = index.MaxSmallValues
 
 // plain says whether PLAIN is the better encoding for n byte strings.
 func plain(distinct, n int) bool { return distinct > minPlainValues && distinct*2 > n }
 
-// nulls writes a chunk without values: one page, whatever the others have.
+// nulls writes a chunk without values. It always has a single page, regardless of the other columns.
 func (m *chunkWriter) nulls(physical page.Physical) (index.Chunk, error) {
 	w := m.file.Pages
 	w.Begin(1)
@@ -53,7 +53,7 @@ func (m *chunkWriter) nulls(physical page.Physical) (index.Chunk, error) {
 	return index.Chunk{Nulls: c.Nulls + uint32(m.rows)}, err
 }
 
-// rowsOf is the presence of a list of rows. It is valid until the next call.
+// rowsOf converts a list of rows to a Presence, which is valid until the next call.
 func (m *chunkWriter) rowsOf(rows []uint32) indexer.Presence {
 	n := (m.rows + 7) / 8
 	if cap(m.bits) < n {
@@ -67,7 +67,7 @@ func (m *chunkWriter) rowsOf(rows []uint32) indexer.Presence {
 	return m.bits
 }
 
-// write writes the pages; body appends the values [from, to) to one.
+// write writes the data pages. body must append the values [from, to) to a page body.
 func (m *chunkWriter) write(rows indexer.Presence, encoding int32, body func(dst []byte, from, to int) []byte) (index.Chunk, error) {
 	w := m.file.Pages
 	start, from := 0, 0
@@ -101,7 +101,8 @@ func (m *chunkWriter) writeCodes(rows indexer.Presence, codes []uint32, distinct
 	return m.write(rows, page.EncodingRLEDictionary, packed)
 }
 
-// pageEncoder chooses the form of the values of each page: loose if it is compressed, else packed.
+// pageEncoder returns an encoder that uses loose for pages that will be compressed, and packed for all
+// others.
 func (m *chunkWriter) pageEncoder(packed, loose func(dst []byte, from, to int) []byte) func(dst []byte, from, to int) []byte {
 	return func(dst []byte, from, to int) []byte {
 		if !m.file.Pages.Incompressible {
@@ -148,11 +149,11 @@ func (m *chunkWriter) plainCoded(rows indexer.Presence, codes []uint32, value fu
 	})
 }
 
-// appendValues appends the values of codes in PLAIN. They lie all over memory, and are read ahead
-// as rows are.
+// appendValues appends the values of codes in PLAIN. The values are scattered in memory, so it prefetches
+// them into the CPU cache, as gatherer.fetch does for rows.
 func (m *chunkWriter) appendValues(dst []byte, codes []uint32, value func(code uint32) []byte) []byte {
-	for some := range slices.Chunk(codes, readAhead) {
-		vals := m.ahead[:len(some)]
+	for some := range slices.Chunk(codes, prefetchRows) {
+		vals := m.prefetched[:len(some)]
 		for i, c := range some {
 			vals[i] = value(c)
 		}
@@ -164,7 +165,7 @@ func (m *chunkWriter) appendValues(dst []byte, codes []uint32, value func(code u
 	return dst
 }
 
-// texts writes byte strings that were never numbered.
+// texts writes byte strings that have no dictionary codes yet.
 func (m *chunkWriter) texts(rows indexer.Presence, vals [][]byte, coded bool) (index.Chunk, error) {
 	if len(vals) == 0 {
 		return m.nulls(page.ByteArray)

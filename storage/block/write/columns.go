@@ -11,8 +11,7 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 )
 
-// rowGroup writes all columns of a row group and returns what the index says of
-// it, Shapes excepted.
+// rowGroup writes all columns of a row group and returns its index entry, without Shapes.
 func (m *chunkWriter) rowGroup(ctx context.Context, l *indexer.Layout, g *indexer.RowGroup) (index.RowGroup, error) {
 	rg := index.RowGroup{FirstRow: uint32(g.First), Rows: uint32(len(g.Rows)), Wild: g.OutOfWindow,
 		Offset: m.file.Out.Size, Chunks: make([]index.Chunk, 0, len(l.Columns))}
@@ -34,7 +33,7 @@ func (m *chunkWriter) rowGroup(ctx context.Context, l *indexer.Layout, g *indexe
 	return rg, m.file.EndGroup()
 }
 
-// column writes column i of l.Cols.
+// column writes column i of l.Columns.
 func (m *chunkWriter) column(l *indexer.Layout, g *indexer.RowGroup, i int) (index.Chunk, error) {
 	if col := &l.Columns[i]; !col.Attr {
 		return columnWriters[col.Name](m, l, g)
@@ -45,7 +44,7 @@ func (m *chunkWriter) column(l *indexer.Layout, g *indexer.RowGroup, i int) (ind
 // columnWriter writes a fixed column of a row group.
 type columnWriter func(m *chunkWriter, l *indexer.Layout, g *indexer.RowGroup) (index.Chunk, error)
 
-// columnWriters has one for each of index.ColumnList.
+// columnWriters has a writer for each entry of index.ColumnList.
 var columnWriters = map[string]columnWriter{
 	index.StartColumn: func(m *chunkWriter, _ *indexer.Layout, _ *indexer.RowGroup) (index.Chunk, error) {
 		return m.starts(m.fields.starts)
@@ -105,14 +104,15 @@ var columnWriters = map[string]columnWriter{
 	"span_rest":      blobs(func(g *indexer.RowGroup) *indexer.Blobs { return &g.SpanRest }, false),
 }
 
-// number writes an Int32 of each row.
+// number returns a writer for a required Int32 column.
 func number(of func(f *fields) []uint32) columnWriter {
 	return func(m *chunkWriter, _ *indexer.Layout, _ *indexer.RowGroup) (index.Chunk, error) {
 		return m.int32s(of(&m.fields))
 	}
 }
 
-// blobs writes byte strings that some rows have, in a dictionary if coded.
+// blobs returns a writer for an optional column of byte strings. If coded is set, the column may use a
+// dictionary.
 func blobs(of func(g *indexer.RowGroup) *indexer.Blobs, coded bool) columnWriter {
 	return func(m *chunkWriter, _ *indexer.Layout, g *indexer.RowGroup) (index.Chunk, error) {
 		b := of(g)
@@ -120,7 +120,7 @@ func blobs(of func(g *indexer.RowGroup) *indexer.Blobs, coded bool) columnWriter
 	}
 }
 
-// operation writes a property of the operations of rows.
+// operation writes a column that is derived from each row's operation, such as its service or name.
 func (m *chunkWriter) operation(number []uint32, values [][]byte) (index.Chunk, error) {
 	m.global = translated(m.global, m.fields.ops, number)
 	return m.coded(nil, m.global, len(values), func(c uint32) []byte { return values[c] })
@@ -153,8 +153,8 @@ func (m *chunkWriter) attribute(l *indexer.Layout, g *indexer.RowGroup, i int) (
 	return m.plainCoded(v.Present, v.Codes, v.Dict.Value)
 }
 
-// parents returns the rows whose parent ID is not the span ID of the row that
-// parent_delta names, and puts those IDs into m.fixed.
+// parents returns the rows whose parent ID cannot be derived from parent_delta, and puts those parent IDs
+// into m.fixed.
 func (m *chunkWriter) parents(g *indexer.RowGroup) []uint32 {
 	m.fixed = m.fixed[:0]
 	var rows []uint32

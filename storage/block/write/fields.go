@@ -6,17 +6,17 @@ import (
 	"github.com/clewtrace/clew/storage/block/indexer"
 )
 
-// fields has the fields of the rows of a row group by column. The rows are larger than the
-// processor's cache, so they are read once for all columns.
+// fields holds the fields of a row group's rows, transposed into columns. The rows do not fit in the CPU
+// cache, so they are read only once for all columns.
 type fields struct {
 	starts, durations       []uint64
 	spanIDs                 []byte
-	ops                     []uint32 // as the rows have them
-	resources, scopes       []uint32 // these and shapes as the block numbers them
+	ops                     []uint32 // numbered as in the rows
+	resources, scopes       []uint32 // resources, scopes and shapes are numbered as in the block
 	shapes, statuses, flags []uint32
 }
 
-// resized returns n elements, those of s if there are enough. Their values are undefined.
+// resized returns a slice of n undefined elements. It reuses s if s is large enough.
 func resized[T any](s []T, n int) []T { return slices.Grow(s[:0], n)[:n] }
 
 func (f *fields) read(l *indexer.Layout, g *indexer.RowGroup) {
@@ -34,7 +34,7 @@ func (f *fields) read(l *indexer.Layout, g *indexer.RowGroup) {
 	}
 }
 
-// translated returns what a table has for each of some numbers, in dst if that is large enough.
+// translated returns table[n] for each n in numbers. It reuses dst if dst is large enough.
 func translated[T int32 | uint32](dst, numbers []uint32, table []T) []uint32 {
 	dst = resized(dst, len(numbers))
 	for i, n := range numbers {

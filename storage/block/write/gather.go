@@ -8,7 +8,7 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 )
 
-// gatherer cuts row groups from the order of a Set.
+// gatherer splits the sorted rows of a Set into row groups.
 type gatherer struct {
 	l     *setLayout
 	order *columns.Order
@@ -18,25 +18,25 @@ type gatherer struct {
 	group indexer.RowGroup
 
 	attrs     []indexer.AttrValues
-	restBytes []byte // of group.rest
+	restBytes []byte // backing memory of group.Rest
 
-	// group.rows[n:] are read ahead, and slots are theirs: one by one, each read
-	// of memory out of order would be waited for.
-	n       int
-	slots   [][]uint32
-	left    []columns.Row // read ahead when the row group before was full
-	touched byte          // keeps the reads that only fetch memory
-	ahead   [][]byte      // scratch of fetch
+	// group.Rows[n:] are prefetched rows, and slots holds their slots. Without prefetching, the CPU would
+	// stall on each random memory access in turn.
+	n          int
+	slots      [][]uint32
+	left       []columns.Row // prefetched rows that did not fit in the previous row group
+	touched    byte          // keeps the compiler from removing the prefetching reads
+	prefetched [][]byte      // scratch of fetch
 }
 
-// readAhead is how many rows are read at once.
-const readAhead = 256
+// prefetchRows is how many rows are read at once.
+const prefetchRows = 256
 
-// fetch reads the next rows, and has the processor fetch what they refer to. It can wait for many
-// places in memory at once only in loops that do little else.
+// fetch copies the next rows and prefetches the data that they refer to into the CPU cache. It uses
+// several small loops, because the CPU can only overlap many cache misses in a loop that does little else.
 func (c *gatherer) fetch() {
 	set, g := c.l.set, &c.group
-	next := c.order.Rows[c.at:min(c.at+readAhead, len(c.order.Rows))]
+	next := c.order.Rows[c.at:min(c.at+prefetchRows, len(c.order.Rows))]
 	set.Prefetch(next)
 	from := len(g.Rows)
 	g.Rows = slices.Grow(g.Rows, len(next))[:from+len(next)]
@@ -44,11 +44,11 @@ func (c *gatherer) fetch() {
 	for i, r := range next {
 		rows[i] = *set.Row(r)
 	}
-	c.slots, c.ahead = resized(c.slots, len(rows)), c.ahead[:0]
+	c.slots, c.prefetched = resized(c.slots, len(rows)), c.prefetched[:0]
 	for i := range rows {
 		c.slots[i] = set.SlotsOf(&rows[i])
 		if rows[i].Extra.Len() > 0 {
-			c.ahead = append(c.ahead, set.ExtraOf(&rows[i]))
+			c.prefetched = append(c.prefetched, set.ExtraOf(&rows[i]))
 		}
 	}
 	sum := uint32(0)
@@ -61,15 +61,16 @@ func (c *gatherer) fetch() {
 		rest := c.l.shapes[rows[i].Shape].rest
 		for k := range rest {
 			if p := &rest[k]; p.typ.HasDict() {
-				c.ahead = append(c.ahead, p.attr.Dict.Value(c.slots[i][p.slot]))
+				c.prefetched = append(c.prefetched, p.attr.Dict.Value(c.slots[i][p.slot]))
 			}
 		}
 	}
-	c.touched += byte(sum) + touch(c.ahead)
-	c.makeRoom()
+	c.touched += byte(sum) + touch(c.prefetched)
+	c.growAttrs()
 }
 
-// touch has the processor fetch both ends of byte strings. The result has to be kept.
+// touch prefetches both ends of each byte string into the CPU cache. The caller must store the result, or
+// the compiler may remove the reads.
 func touch(vals [][]byte) (sum byte) {
 	for _, v := range vals {
 		if len(v) > 0 {
@@ -79,21 +80,21 @@ func touch(vals [][]byte) (sum byte) {
 	return sum
 }
 
-// makeRoom lets each column take a value of each row that is read ahead.
-func (c *gatherer) makeRoom() {
+// growAttrs reserves capacity in each column for one value per prefetched row.
+func (c *gatherer) growAttrs() {
 	for i := range c.attrs {
 		if a, typ := &c.attrs[i], c.l.Columns[c.l.FirstAttribute+i].Type; typ == columns.Int || typ == columns.Double {
-			a.Nums = slices.Grow(a.Nums, readAhead)
+			a.Nums = slices.Grow(a.Nums, prefetchRows)
 		} else {
-			a.Codes = slices.Grow(a.Codes, readAhead)
+			a.Codes = slices.Grow(a.Codes, prefetchRows)
 		}
 	}
 }
 
-// next gathers the next row group; false means that there is none.
+// next gathers the next row group. It returns false if no rows are left.
 //
-// A row group ends with the first trace that fills it, by rows or by bytes.
-// A trace that would make it twice as large is cut.
+// A row group ends after the first trace that fills it, by rows or by bytes. A trace is split if the row
+// group would otherwise exceed twice its target size.
 func (c *gatherer) next() bool {
 	o, g := c.order, &c.group
 	if c.at == len(o.Rows) {
@@ -134,13 +135,13 @@ func (c *gatherer) next() bool {
 	return true
 }
 
-// reset empties the group for at most the given rows.
+// reset empties the group and prepares it for at most the given number of rows.
 func (c *gatherer) reset(rows int) {
 	g := &c.group
 	g.Reset()
 	c.restBytes = c.restBytes[:0]
 	if c.attrs == nil {
-		g.Rows = make([]columns.Row, 0, min(rows, c.opts.RowGroupRows+c.opts.RowGroupRows/8)+readAhead)
+		g.Rows = make([]columns.Row, 0, min(rows, c.opts.RowGroupRows+c.opts.RowGroupRows/8)+prefetchRows)
 		c.attrs = make([]indexer.AttrValues, len(c.l.attrs))
 		for i := range c.attrs {
 			c.attrs[i].Present = make(indexer.Presence, (rows+7)/8)
@@ -154,11 +155,11 @@ func (c *gatherer) reset(rows int) {
 	for i := range c.attrs {
 		a := &c.attrs[i]
 		clear(a.Present)
-		a.Codes, a.Nums = a.Codes[:0], a.Nums[:0] // they keep their room for the rows that are left
+		a.Codes, a.Nums = a.Codes[:0], a.Nums[:0] // keep the capacity for the leftover rows
 	}
 }
 
-// add gathers one row and returns about how many bytes of variable size it has.
+// add gathers one row and returns the approximate size of its variable-length values.
 func (c *gatherer) add() (bytes int) {
 	g := &c.group
 	if c.n == len(g.Rows) {
@@ -166,7 +167,7 @@ func (c *gatherer) add() (bytes int) {
 	}
 	i := c.n
 	row := &g.Rows[i]
-	slots := c.slots[len(c.slots)-len(g.Rows)+i] // of the rows read ahead, the last ones
+	slots := c.slots[len(c.slots)-len(g.Rows)+i] // slots covers only the last prefetched rows
 	c.n, c.at = i+1, c.at+1
 	shape := &c.l.shapes[row.Shape]
 	shape.distribute(c.attrs, i, slots)
@@ -184,7 +185,7 @@ func (c *gatherer) add() (bytes int) {
 	return bytes
 }
 
-// distribute gives the promoted columns the values of a row. They have room for them.
+// distribute appends the values of a row to the promoted columns, which must have the capacity.
 func (s *shapeLayout) distribute(attrs []indexer.AttrValues, row int, slots []uint32) {
 	at, bit := row>>3, byte(1)<<(row&7)
 	for _, p := range s.narrow {
@@ -222,7 +223,7 @@ func (c *gatherer) rest(row uint32, places []attrPlace, slots []uint32) int {
 		c.restBytes = index.AppendRestValue(c.restBytes, p.typ, bits, val)
 	}
 	n := len(c.restBytes) - from
-	if n > 0 { // the bytes stay where they are when restBytes moves on
+	if n > 0 { // the slice stays valid if restBytes is reallocated
 		g.Rest.Add(row, c.restBytes[from:len(c.restBytes):len(c.restBytes)])
 	}
 	return n

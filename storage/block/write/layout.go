@@ -8,7 +8,8 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 )
 
-// setLayout is the layout of a block that is made of a Set, and where each attribute goes.
+// setLayout is the layout of a block that is written from a Set, including the destination of each
+// attribute.
 type setLayout struct {
 	indexer.Layout
 	set    *columns.Set
@@ -19,14 +20,14 @@ type setLayout struct {
 // shapeLayout says where the values of a shape go.
 type shapeLayout struct {
 	promoted []attrPlace
-	// narrow and wide are promoted again, by whether they take one slot or two; large are those of
-	// which some values are large.
+	// narrow and wide split promoted by whether the value takes one slot or two. large lists the promoted
+	// attributes that have some large values.
 	narrow, wide []columnSlot
 	large        []attrPlace
 	rest         []attrPlace
 }
 
-// columnSlot says that a promoted column has its value in a slot.
+// columnSlot maps a promoted column to the slot that holds its value.
 type columnSlot struct{ col, slot uint32 }
 
 func (s *shapeLayout) promote(p attrPlace) {
@@ -60,11 +61,11 @@ func newSetLayout(set *columns.Set, rule *Promotion) *setLayout {
 	return l
 }
 
-// columns fills cols and shapes.
+// columns fills Columns and shapes.
 func (l *setLayout) columns() {
 	set := l.set
 	var attrs []index.Column
-	places := make(map[uint32]attrPlace, len(l.attrs)) // by attribute, but for the slot
+	places := make(map[uint32]attrPlace, len(l.attrs)) // by attribute; slot is not set
 	for i, a := range l.attrs {
 		attr := set.Attr(a)
 		places[a] = attrPlace{attr: attr, typ: attr.Type, col: uint16(i), large: hasLargeValues(&attr.Dict)}
@@ -90,8 +91,7 @@ func (l *setLayout) columns() {
 	}
 }
 
-// LargeValue is the size from which values count one by one toward the bytes
-// of a page.
+// LargeValue is the size from which a value counts toward the byte limit of a page.
 const LargeValue = 256
 
 func hasLargeValues(d *columns.Dict) bool {
@@ -103,7 +103,7 @@ func hasLargeValues(d *columns.Dict) bool {
 	return false
 }
 
-// number fills the tables with what rows use.
+// number fills the tables with the entries that rows use.
 func (l *setLayout) number(c *shapeCounts) {
 	set := l.set
 	l.ShapeNumber = make([]uint32, set.NumShapes())
@@ -137,7 +137,7 @@ func (l *setLayout) number(c *shapeCounts) {
 	l.operations()
 }
 
-// shape is the table form of a shape of the Set.
+// shape converts a shape of the Set to an entry of the shape table.
 func (l *setLayout) shape(s uint32) index.Shape {
 	sl := &l.shapes[s]
 	entries := l.set.Shape(s).Attrs
@@ -154,7 +154,7 @@ func (l *setLayout) shape(s uint32) index.Shape {
 	return out
 }
 
-// operations numbers the services, in the order of their names, and span names.
+// operations numbers the services, in name order, and the span names.
 func (l *setLayout) operations() {
 	n := l.set.NumOps()
 	l.OpService, l.OpName, l.OpKind = make([]uint32, n), make([]uint32, n), make([]int32, n)

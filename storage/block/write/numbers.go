@@ -11,9 +11,8 @@ import (
 	"github.com/clewtrace/clew/storage/block/vector"
 )
 
-// numbers writes Int32, Int64 or Double values, the latter as bits: in a
-// dictionary where that is small or takes fewer bytes, else Int64 as differences
-// and the others PLAIN.
+// numbers writes Int32, Int64 or Double values. Doubles are passed as bits. It uses a dictionary if that
+// is small or saves space. Otherwise it uses delta encoding for Int64 and PLAIN for the other types.
 func (m *chunkWriter) numbers(physical page.Physical, rows indexer.Presence, vals []uint64) (index.Chunk, error) {
 	if len(vals) == 0 {
 		return m.nulls(physical)
@@ -35,9 +34,9 @@ func (m *chunkWriter) numbers(physical page.Physical, rows indexer.Presence, val
 	return bounded(c, physical, lo, hi), err
 }
 
-// int32s writes an Int32 of each row, given as bits.
+// int32s writes a required Int32 column, whose values are passed as bits.
 func (m *chunkWriter) int32s(vals []uint32) (index.Chunk, error) {
-	all := uint32(0) // at least the largest, and less than twice that
+	all := uint32(0) // at least the largest value, and less than twice that
 	for _, v := range vals {
 		all |= v
 	}
@@ -51,7 +50,7 @@ func (m *chunkWriter) int32s(vals []uint32) (index.Chunk, error) {
 	return m.numbers(page.Int32, nil, m.widened(vals))
 }
 
-// widened returns Int32 values with their signs. They are valid until the next call.
+// widened sign-extends Int32 values. The result is valid until the next call.
 func (m *chunkWriter) widened(vals []uint32) []uint64 {
 	m.values = resized(m.values, len(vals))
 	for i, v := range vals {
@@ -80,7 +79,7 @@ func (m *chunkWriter) numbered(physical page.Physical, rows indexer.Presence, di
 	return c, err
 }
 
-// bounded adds the bounds that the index keeps: those of integers.
+// bounded sets the bounds of c. The index stores bounds only for integers.
 func bounded(c index.Chunk, physical page.Physical, lo, hi int64) index.Chunk {
 	if physical != page.Double {
 		c.Min, c.Max = lo, hi
@@ -88,9 +87,8 @@ func bounded(c index.Chunk, physical page.Physical, lo, hi int64) index.Chunk {
 	return c
 }
 
-// dictionaryLimit is up to how many distinct values a dictionary is worth it. A
-// dictionary lets a search skip the codes, but a look-up of one trace reads all
-// of it.
+// dictionaryLimit returns the largest number of distinct values for which a dictionary pays off. A
+// dictionary lets a search skip the codes, but a lookup of one trace must read the whole dictionary.
 func dictionaryLimit(physical page.Physical, n int, lo, hi int64) int {
 	if physical == page.Int32 {
 		return max(minPlainValues, n/2)
@@ -99,7 +97,7 @@ func dictionaryLimit(physical page.Physical, n int, lo, hi int64) int {
 	if physical == page.Int64 {
 		size = min(64, bits.Len64(uint64(hi)-uint64(lo))+1)
 	}
-	// d distinct values take 64*d bits, and page.CodeWidth(d) bits for each of n.
+	// A dictionary of d values takes 64*d bits, plus page.CodeWidth(d) bits for each of the n codes.
 	limit := minPlainValues
 	for d := 2 * limit; d <= n; d *= 2 {
 		if 64*d+n*int(page.CodeWidth(d)) > n*size {
@@ -122,8 +120,8 @@ func (m *chunkWriter) delta(rows indexer.Presence, vals []uint64) (index.Chunk, 
 	return c, err
 }
 
-// starts writes the starts of spans. Those of a trace lie close together, and far from those of the
-// next one, which is why they can be compressed.
+// starts writes the start times of spans. They compress well, because starts are close together within a
+// trace and jump only between traces.
 func (m *chunkWriter) starts(vals []uint64) (index.Chunk, error) {
 	m.beginValues()
 	c, err := m.write(nil, page.EncodingDelta, m.pageEncoder(
@@ -175,7 +173,7 @@ func (t *numberTable) dictionary(vals []uint64, lo, hi int64, limit int) []uint6
 	return t.dict
 }
 
-// small is dictionary for values that lie close together: lo and the n-1 above.
+// small is the fast path of dictionary for values in the narrow range [lo, lo+n).
 func (t *numberTable) small(vals []uint64, lo uint64, n, limit int) []uint64 {
 	if cap(t.direct) < n {
 		t.direct = make([]uint32, n)
@@ -226,7 +224,7 @@ func (t *numberTable) code(v uint64) uint32 {
 	return uint32(len(t.dict) - 1)
 }
 
-// resize empties the slots and makes them n.
+// resize replaces the slots with n empty ones.
 func (t *numberTable) resize(n int) {
 	if cap(t.slots) < n {
 		t.slots = make([]uint32, n)

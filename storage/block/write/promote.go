@@ -11,22 +11,20 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 )
 
-// Promotion is the rule that gives span attributes columns of their own. The
-// others stand in attrs_rest, from where they are as exact, but slower to
-// search. docs/components/blocks.md has the measurements behind the defaults.
+// Promotion is the rule that chooses which span attributes get dedicated columns. Other attributes are
+// stored in attrs_rest, which gives the same results but is slower to search. docs/components/blocks.md
+// has the measurements behind the defaults.
 type Promotion struct {
-	// MaxColumns is how many attributes get a column at most, the most
-	// frequent first.
+	// MaxColumns limits the number of promoted attributes. The most frequent attributes win.
 	MaxColumns int
-	// MinShare: an attribute on this share of the block's spans gets a column.
+	// MinShare is the share of the block's spans from which an attribute is promoted.
 	MinShare float64
-	// OperationShare and OperationKeyShare: so does one that stands on
-	// OperationKeyShare of the spans of some operation which itself has
-	// OperationShare of the block's spans.
+	// An attribute is also promoted if it is on at least OperationKeyShare of the spans of an operation,
+	// and that operation has at least OperationShare of the block's spans.
 	OperationShare    float64
 	OperationKeyShare float64
-	// ConventionShare is MinShare for keys of the semantic conventions that
-	// people search by, see searchedKeys.
+	// ConventionShare replaces MinShare for commonly searched keys of the semantic conventions. See
+	// searchedKeys.
 	ConventionShare float64
 }
 
@@ -35,14 +33,14 @@ func DefaultPromotion() Promotion {
 	return Promotion{MaxColumns: 100, MinShare: 0.05, OperationShare: 0.01, OperationKeyShare: 0.5, ConventionShare: 0.0005}
 }
 
-// String is how meta.json states the rule.
+// String returns the rule as meta.json records it.
 func (p Promotion) String() string {
 	return fmt.Sprintf("share>=%g or on %g of an operation with share>=%g or searched and share>=%g; at most %d",
 		p.MinShare, p.OperationKeyShare, p.OperationShare, p.ConventionShare, p.MaxColumns)
 }
 
-// searchedKeys are keys, and beginnings of keys (with a dot at the end), by which
-// people look for spans whatever their share.
+// searchedKeys lists keys and key prefixes (ending in a dot) that users search for even when few spans
+// have them.
 var searchedKeys = []string{
 	"http.", "url.", "rpc.", "db.", "messaging.", "error.", "exception.", "user.", "enduser.", "session.", "graphql.", "faas.", "gen_ai.",
 	"error", "peer.service", "server.address", "client.address",
@@ -57,7 +55,7 @@ func searched(key string) bool {
 	return false
 }
 
-// maxColumnKey bounds the keys that may name a column of a Parquet file.
+// maxColumnKey is the maximum length of a key that can become a Parquet column name.
 const maxColumnKey = 256
 
 // shapeCounts counts the rows of a Set by operation and shape.
@@ -65,7 +63,7 @@ type shapeCounts struct {
 	rows   uint64
 	counts []opShape
 	opRows []uint64 // by operation
-	// resources and scopes are those that rows have, in the order of the first such row.
+	// resources and scopes list the entries that rows use, in order of first use.
 	resources, scopes []uint32
 }
 
@@ -74,11 +72,11 @@ type opShape struct {
 	rows      uint64
 }
 
-// count walks all rows of the Set in the order in which they lie.
+// count visits all rows of the Set in storage order.
 func (c *shapeCounts) count(set *columns.Set) {
 	n := uint32(set.Len())
 	c.rows, c.opRows = uint64(n), make([]uint64, set.NumOps())
-	// Nearly every operation has one shape at a time.
+	// Consecutive rows of an operation nearly always have the same shape, so cache the last one.
 	last := make([]struct{ shape, entry uint32 }, set.NumOps())
 	for i := range last {
 		last[i].shape = index.NoRow
@@ -109,11 +107,11 @@ func (c *shapeCounts) count(set *columns.Set) {
 	}
 }
 
-// choose returns the attributes (numbers of the Set) that get columns, the most
-// frequent first. At most one type of a key is among them: the most frequent one.
+// choose returns the Set's numbers of the attributes to promote, most frequent first. For a key with
+// several types, only the most frequent type can be promoted.
 func (p *Promotion) choose(set *columns.Set, c *shapeCounts) []uint32 {
-	total := make([]uint64, set.NumAttrs()) // rows where the attribute could stand in a column
-	regular := make([]bool, set.NumAttrs()) // by the rule for operations
+	total := make([]uint64, set.NumAttrs()) // rows in which the attribute could be stored in a column
+	regular := make([]bool, set.NumAttrs()) // the attribute satisfies the per-operation rule
 	firsts := firstEntries(set)
 	slices.SortFunc(c.counts, func(a, b opShape) int {
 		return cmp.Or(cmp.Compare(a.op, b.op), cmp.Compare(a.shape, b.shape))
@@ -139,9 +137,9 @@ func (p *Promotion) choose(set *columns.Set, c *shapeCounts) []uint32 {
 	return p.Pick(c.rows, total, regular, func(a uint32) (string, columns.ValueType) { return set.Attr(a).Key, set.Attr(a).Type })
 }
 
-// Pick returns the numbers of the attributes that get columns of a block of the
-// given rows, the most frequent first. total has the rows where each could stand in
-// one, regular says which of them the rule for operations takes.
+// Pick returns the numbers of the attributes to promote in a block with the given number of rows, most
+// frequent first. For each attribute, total counts the rows in which it could be stored in a column, and
+// regular says whether it satisfies the per-operation rule.
 func (p *Promotion) Pick(rows uint64, total []uint64, regular []bool, attr func(a uint32) (string, columns.ValueType)) []uint32 {
 	best := map[string]uint32{} // by key: the most frequent type
 	for a := range uint32(len(total)) {
@@ -168,7 +166,7 @@ func (p *Promotion) Pick(rows uint64, total []uint64, regular []bool, attr func(
 	return chosen[:min(len(chosen), p.MaxColumns)]
 }
 
-// firstEntries returns, by shape, the attributes that are the first of their key.
+// firstEntries returns, for each shape, the attributes that are the first occurrence of their key.
 func firstEntries(set *columns.Set) [][]uint32 {
 	out := make([][]uint32, set.NumShapes())
 	seen := map[string]bool{}

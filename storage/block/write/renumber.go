@@ -2,22 +2,22 @@ package write
 
 import "slices"
 
-// A column chunk has a dictionary of its own, the local one, of the values that it uses of a
-// global one. The functions here put their global codes into m.local, and return the local code of
-// each value, which is valid until the next call.
+// Each column chunk has a local dictionary, which holds the values of a global dictionary that the chunk
+// uses. The functions in this file put the global codes of these values into m.local and return the local
+// code of each value. The result is valid until the next call.
 
-// sortedDictionary is up to which size dictionaries are sorted: they have the same order in every
-// row group.
+// sortedDictionary is the largest dictionary that is sorted. Sorted dictionaries have the same order in
+// every row group.
 const sortedDictionary = 4096
 
-// fill makes room for n global codes.
+// fill grows m.remap to hold n global codes.
 func (m *chunkWriter) fill(n int) {
 	if len(m.remap) < n {
 		m.remap = make([]uint32, n)
 	}
 }
 
-// renumberSparse is for codes below an n that is small enough to go through them all. The dictionary is
+// renumberSparse renumbers codes below n, where n is small enough to iterate over. The local dictionary is
 // sorted.
 func (m *chunkWriter) renumberSparse(codes []uint32, n int) []uint32 {
 	m.fill(n)
@@ -33,21 +33,21 @@ func (m *chunkWriter) renumberSparse(codes []uint32, n int) []uint32 {
 			m.local = append(m.local, uint32(c))
 		}
 	}
-	if int(m.local[len(m.local)-1]) == len(m.local)-1 { // none is left out
+	if int(m.local[len(m.local)-1]) == len(m.local)-1 { // the codes have no gaps, so they do not change
 		return codes
 	}
 	m.codes = translated(m.codes, codes, remap)
 	return m.codes
 }
 
-// numberMany is for codes below any n.
+// numberMany renumbers codes below n, for any n.
 func (m *chunkWriter) numberMany(codes []uint32, n int) []uint32 {
 	m.fill(n)
 	m.local, m.codes = resized(m.local, len(codes)), resized(m.codes, len(codes))
 	remap, local, out, distinct := m.remap, m.local, m.codes, uint32(0)
 	for i, c := range codes {
 		code := remap[c]
-		local[distinct] = c // stays if it is new: no branch, which could not be predicted
+		local[distinct] = c // kept only if c is new; this avoids an unpredictable branch
 		if code == 0 {
 			code = distinct + 1
 		}

@@ -16,10 +16,9 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// BenchmarkStudyRest compares forms of attrs_rest: values alone, which the shape
-// of the row explains; the OTLP attributes as they came; and values behind the
-// number of their key. For each the size, and the CPU to find a key that hardly
-// any row has, in decoded pages.
+// BenchmarkStudyRest compares encodings of attrs_rest: bare values that are interpreted by the row's
+// shape, the original OTLP attributes, and values prefixed with a key number. For each it reports the size
+// and the CPU time to find a rare key in decoded pages.
 func BenchmarkStudyRest(b *testing.B) {
 	for _, name := range blocktest.Studied {
 		b.Run(name, func(b *testing.B) {

@@ -1,11 +1,12 @@
-// Package write makes blocks of live columns:
+// Package write writes blocks from live columns:
 //
 //	columns.Set ──> layout: which attributes get columns, numbers of the tables
 //	     └────────> gatherer: row groups in the order of the block
 //	                   └──> chunkWriter: dictionary or not, pages ──> data.parquet
 //	                   └──> indexer.Builder ──> bloom-N, index, meta.json
 //
-// An ingester calls Write when it cuts a block. Merges drive a Writer with row groups of their own.
+// An ingester calls Write when it cuts a head. A merge builds its own row groups and passes them to a
+// Writer.
 package write
 
 import (
@@ -27,10 +28,10 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// ErrEmpty reports a Set without spans, of which there can be no block.
+// ErrEmpty reports an attempt to write a block from a Set without spans.
 var ErrEmpty = errors.New("no spans")
 
-// Options say what a block is called, and how it is made.
+// Options holds the identity of a block and the parameters for writing it.
 type Options struct {
 	ID        ulid.ULID
 	Tenant    tenant.ID
@@ -38,28 +39,28 @@ type Options struct {
 	Created   time.Time   // zero: now
 	Level     int         // see Meta
 	Lineage   []ulid.ULID // see Meta
-	// Format is the version of the format; 0: FormatVersion. All that this package reads
-	// can be written: others may read no newer one.
+	// Format is the format version to write; 0 means FormatVersion. Every readable version can be written,
+	// because other processes may not read newer ones yet.
 	Format int
 
-	// Coverage lists the portions that are wholly in the Set, Quarantined those
-	// of them that could not be decoded.
+	// Coverage lists the portions that the Set fully covers. Quarantined lists the covered portions that
+	// could not be decoded.
 	Coverage, Quarantined []meta.Coverage
 
 	// Promotion chooses the columns; the zero value means DefaultPromotion.
 	Promotion Promotion
-	// A row group ends with the first trace that makes it RowGroupRows or
-	// RowGroupBytes (of values of variable size); a trace that makes it twice
-	// as large is cut. A page ends at PageRows or PageBytes. 0 means 50,000
-	// rows, 16 MiB, 8,000 rows, 1 MiB; docs/components/blocks.md says why.
+	// A row group ends after the first trace that brings it to RowGroupRows or RowGroupBytes (counting
+	// variable-length values). A trace is split if the row group would exceed twice that size. A page ends
+	// at PageRows or PageBytes. 0 selects the defaults: 50,000 rows and 16 MiB per row group, 8,000 rows
+	// and 1 MiB per page. docs/components/blocks.md explains them.
 	RowGroupRows, RowGroupBytes int
 	PageRows, PageBytes         int
 
-	ShardTraces int // 0: bloom.MaxTraces; tests make small blocks of several
+	ShardTraces int // 0: bloom.MaxTraces; tests lower it to get several shards
 	BloomBytes  int // 0: bloom.MaxBytes; likewise
 }
 
-// WithDefaults returns the options with values where there were none.
+// WithDefaults returns a copy of the options with defaults for unset fields.
 func (o *Options) WithDefaults() Options {
 	out := *o
 	set := func(v *int, d int) {
@@ -85,10 +86,9 @@ func (o *Options) WithDefaults() Options {
 	return out
 }
 
-// Write makes a block of the spans of a sealed Set in the given order. It streams
-// the objects to out one after the other, data.parquet first and meta.json last;
-// beside the Set it needs memory for one row group and for the tables of the
-// index. After an error the objects that were made are of no use.
+// Write writes the spans of a sealed Set as a block, in the given order. It streams the objects to out one
+// at a time, data.parquet first and meta.json last. In addition to the Set, it needs memory for one row
+// group and for the index tables. After an error the objects written so far are unusable.
 func Write(ctx context.Context, out object.Output, set *columns.Set, order *columns.Order, opts Options) (*meta.Meta, error) {
 	opts = opts.WithDefaults()
 	m, err := writeSet(ctx, out, set, order, &opts)
@@ -98,14 +98,14 @@ func Write(ctx context.Context, out object.Output, set *columns.Set, order *colu
 	return m, nil
 }
 
-// Writer makes the objects of a block: NewWriter, Add for each row group, Finish. Merges drive it
-// too.
+// Writer writes the objects of a block. Call NewWriter, then Add for each row group, then Finish. Merges
+// use it too.
 type Writer struct {
 	out  object.Output
 	opts *Options
 
 	layout  *indexer.Layout
-	data    *object.Writer // data.parquet; nil once it is complete, or given up
+	data    *object.Writer // data.parquet; nil once it is complete or abandoned
 	file    *parquet.Writer
 	chunks  *chunkWriter
 	index   *indexer.Builder
@@ -113,7 +113,7 @@ type Writer struct {
 	blooms  []meta.Bloom
 }
 
-// writeSet makes a block of a Set.
+// writeSet writes a block from a Set.
 func writeSet(ctx context.Context, out object.Output, set *columns.Set, order *columns.Order, opts *Options) (*meta.Meta, error) {
 	if len(order.Rows) == 0 {
 		return nil, ErrEmpty
@@ -132,7 +132,7 @@ func writeSet(ctx context.Context, out object.Output, set *columns.Set, order *c
 	return w.Finish(ctx, order.Duplicates)
 }
 
-// NewWriter starts data.parquet. opts must have been through WithDefaults.
+// NewWriter starts data.parquet. opts must come from WithDefaults.
 func NewWriter(out object.Output, opts *Options, l *indexer.Layout) (*Writer, error) {
 	w := &Writer{out: out, opts: opts, layout: l, index: indexer.New(l, opts.Format)}
 	var err error
@@ -146,8 +146,8 @@ func NewWriter(out object.Output, opts *Options, l *indexer.Layout) (*Writer, er
 	return w, nil
 }
 
-// Add writes a row group and its row-group index, and collects all that the other objects say of it. After
-// an error the writer is of no use.
+// Add writes a row group and its row-group index, and collects the row group's data for the other objects.
+// After an error the Writer is unusable.
 func (w *Writer) Add(ctx context.Context, g *indexer.RowGroup) error {
 	err := ctx.Err()
 	if err == nil {
@@ -187,7 +187,7 @@ func (w *Writer) abandon(err error) error {
 	return data.Abandon(err)
 }
 
-// Close gives up the block, if data.parquet is not complete.
+// Close abandons the block if data.parquet is not complete.
 func (w *Writer) Close() error {
 	if w.data == nil {
 		return nil
@@ -196,8 +196,8 @@ func (w *Writer) Close() error {
 	return w.data.Out.Close()
 }
 
-// Finish ends data.parquet, and writes the other objects. duplicates counts equal spans that were
-// left out.
+// Finish completes data.parquet and writes the other objects. duplicates is the number of duplicate spans
+// that were dropped.
 func (w *Writer) Finish(ctx context.Context, duplicates int) (*meta.Meta, error) {
 	if err := w.footer(w.file); err != nil {
 		return nil, w.abandon(err)
@@ -224,7 +224,7 @@ func (w *Writer) Finish(ctx context.Context, duplicates int) (*meta.Meta, error)
 	return m, err
 }
 
-// object writes an object that is complete.
+// object writes b as a complete object and records it for meta.json.
 func (w *Writer) object(name string, b []byte) error {
 	o, err := object.Write(w.out, name, b)
 	if err == nil {
