@@ -1,11 +1,11 @@
-// Package read opens blocks and answers queries from them, each with as few requests as it can:
+// Package read opens blocks and answers queries from them with as few requests as possible:
 //
 //	trace by ID   bloom-N ──> row group and its index ──> spans
 //	search        index: zone maps, tables ──> columns of the row groups that are left ──> traces
 //	TraceQL       index ──> batches: the columns that the query asks for
 //
-// What was decoded stays in a Cache for all blocks. The querier sees a block as one or two
-// storage.Sources, see Part; merge and inspect read sections and row groups.
+// Decoded data is stored in a Cache that all blocks share. The querier sees a block as one or two
+// storage.Sources (see Part). The packages merge and inspect read sections and row groups directly.
 package read
 
 import (
@@ -20,12 +20,12 @@ import (
 	"github.com/clewtrace/clew/storage/block/object"
 )
 
-// Usage counts what a query reads. Its fields may be read while it runs.
+// Usage counts what a query reads. Its fields may be read while the query runs.
 type Usage struct {
-	Gets, Bytes atomic.Int64 // calls of Objects.ReadRange, and what they returned
+	Gets, Bytes atomic.Int64 // calls of Objects.ReadRange, and the bytes that they returned
 	RowGroups   atomic.Int64 // row groups that were evaluated, not pruned
-	// Cached of the calls, and CachedBytes of the bytes, took nothing of a far store: it was on the
-	// local disk.
+	// Cached and CachedBytes count the calls and bytes that the disk cache served instead of the remote
+	// store.
 	Cached, CachedBytes atomic.Int64
 	local               atomic.Int64 // calls for objects that are local files
 
@@ -34,8 +34,8 @@ type Usage struct {
 
 type usageKey struct{}
 
-// WithUsage makes reads under the returned context count in u, and in the Usage
-// of ctx if it has one. u is for one context.
+// WithUsage returns a context whose reads are counted in u, and also in the Usage of ctx if it has one. u
+// must not be used for another context.
 func WithUsage(ctx context.Context, u *Usage) context.Context {
 	u.outer = usageOf(ctx)
 	return context.WithValue(ctx, usageKey{}, u)
@@ -44,8 +44,8 @@ func WithUsage(ctx context.Context, u *Usage) context.Context {
 // Count counts a read of an object that belongs to no block.
 func Count(ctx context.Context, bytes int) { usageOf(ctx).read(bytes) }
 
-// CountCached is called beneath Objects.ReadRange with how many bytes were on the local disk, and
-// whether that was all.
+// CountCached records how many bytes of a read the disk cache served, and whether it served the whole
+// read. Implementations of Objects.ReadRange call it.
 func CountCached(ctx context.Context, bytes int64, all bool) {
 	for u := usageOf(ctx); u != nil; u = u.outer {
 		u.CachedBytes.Add(bytes)
@@ -55,7 +55,7 @@ func CountCached(ctx context.Context, bytes int64, all bool) {
 	}
 }
 
-// usageOf returns where to count, or nil.
+// usageOf returns the Usage of ctx, or nil.
 func usageOf(ctx context.Context) *Usage {
 	u, _ := ctx.Value(usageKey{}).(*Usage)
 	return u
@@ -68,7 +68,7 @@ func (u *Usage) read(bytes int) {
 	}
 }
 
-// Requests is how many requests to a far store the calls took.
+// Requests returns the number of requests that went to the remote store.
 func (u *Usage) Requests() int64 { return u.Gets.Load() - u.Cached.Load() - u.local.Load() }
 
 func (u *Usage) localRead() {
@@ -83,24 +83,25 @@ func (u *Usage) rowGroup() {
 	}
 }
 
-// Block reads one block. It is safe for concurrent use and holds nothing but
-// what the cache holds, and the header of the index.
+// Block reads one block. It is safe for concurrent use. It retains only the index header; all other
+// decoded data is in the cache.
 type Block struct {
-	tenant      string
-	id          ulid.ULID
-	objects     object.Objects
-	cache       *Cache // may be nil
-	gap         uint64 // bytes that may be read in vain to save a request
-	meta        *meta.Meta
-	indexHeader atomic.Pointer[index.Header] // once it was read
-	indexAsked  atomic.Bool                  // see prefetchIndex
-	ahead       aheadRanges
+	tenant          string
+	id              ulid.ULID
+	objects         object.Objects
+	cache           *Cache // may be nil
+	gap             uint64 // unneeded bytes that may be read to save a request
+	meta            *meta.Meta
+	indexHeader     atomic.Pointer[index.Header] // once it was read
+	indexPrefetched atomic.Bool                  // see prefetchIndex
+	prefetched      prefetchedRanges
 }
 
-// Local reports whether requests cost next to nothing.
+// Local reports whether the block is in local files, where reads are almost free.
 func (b *Block) Local() bool { return b.gap == localGap }
 
-// How many bytes may be read in vain to save a request: to a store, or to a file.
+// How many unneeded bytes may be read to save a request to a remote store (mergeGap) or a read of a file
+// (localGap).
 const (
 	mergeGap = 128 << 10
 	localGap = 8 << 10
@@ -110,20 +111,20 @@ func (b *Block) key(p part, i, j int) cacheKey {
 	return cacheKey{b.tenant, b.id, p, uint32(i), uint32(j)}
 }
 
-// Read reads a part of an object, or returns what was asked for ahead.
+// Read reads a range of an object. It uses prefetched data if there is any.
 func (b *Block) Read(ctx context.Context, name string, off, length uint64) ([]byte, error) {
 	return b.readFor(ctx, name, off, length, int64(length))
 }
 
-// readFor is Read of a range of which only so many bytes are wanted: the others lie between them.
+// readFor is Read for a range that includes gaps. wanted is the number of bytes that the caller needs.
 func (b *Block) readFor(ctx context.Context, name string, off, length uint64, wanted int64) ([]byte, error) {
-	if data, err := b.takeAhead(ctx, name, off, length, wanted); data != nil || err != nil {
+	if data, err := b.takePrefetched(ctx, name, off, length, wanted); data != nil || err != nil {
 		return data, err
 	}
 	return b.fetch(ctx, name, off, length)
 }
 
-// fetch reads a part of an object and counts it.
+// fetch reads a range of an object and counts the read in the Usage of ctx.
 func (b *Block) fetch(ctx context.Context, name string, off, length uint64) ([]byte, error) {
 	data, err := b.objects.ReadRange(ctx, name, int64(off), int64(length))
 	usageOf(ctx).read(len(data))
@@ -139,7 +140,8 @@ func (b *Block) fetch(ctx context.Context, name string, off, length uint64) ([]b
 	return data, nil
 }
 
-// withSlot does a step of decoding, some milliseconds at most, in a compute slot of the query.
+// withSlot runs a decoding step in one of the query's compute slots. A step should take at most a few
+// milliseconds.
 func withSlot(ctx context.Context, step func() error) error {
 	slots := storage.ComputeSlotsOf(ctx)
 	if err := slots.Acquire(ctx); err != nil {

@@ -11,9 +11,9 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// front returns the front of bloom-n. If it is not in the cache, so many bytes of
-// the object are read; what is behind the front comes back as tail and is not
-// kept: of most blocks nobody ever needs it.
+// front returns the header and filter of bloom-n. On a cache miss it reads length bytes of the object and
+// returns the bytes after the filter as tail. They are not cached, because the tails of most blocks are
+// never needed.
 func (b *Block) front(ctx context.Context, n int, length uint64) (f *bloom.Filter, tail []byte, err error) {
 	f, err = load(ctx, b.cache, b.key(partBloom, n, 0), func() (*bloom.Filter, int64, error) {
 		data, err := b.Read(ctx, object.Bloom(n), 0, length)
@@ -36,13 +36,14 @@ func (b *Block) front(ctx context.Context, n int, length uint64) (f *bloom.Filte
 	return f, tail, nil
 }
 
-// Bloom returns the front of bloom-n and reads no more.
+// Bloom returns the filter of bloom-n without reading the tail.
 func (b *Block) Bloom(ctx context.Context, n int) (*bloom.Filter, error) {
 	f, _, err := b.front(ctx, n, b.meta.Blooms[n].Probe)
 	return f, err
 }
 
-// Tail returns the tail of bloom-n. stored is how it is stored, or nil.
+// Tail returns the tail of bloom-n. stored holds the encoded tail if the caller has already read it, and
+// is nil otherwise.
 func (b *Block) Tail(ctx context.Context, n int, h *bloom.Header, stored []byte) (*bloom.Tail, error) {
 	t, err := load(ctx, b.cache, b.key(partShard, n, 0), func() (*bloom.Tail, int64, error) {
 		if stored == nil {
@@ -63,14 +64,14 @@ func (b *Block) Tail(ctx context.Context, n int, h *bloom.Header, stored []byte)
 	return t, nil
 }
 
-// BloomError says that something is wrong with bloom-n.
+// BloomError wraps err with the block ID and the name of bloom-n.
 func (b *Block) BloomError(n int, err error) error {
 	return fmt.Errorf("open block %s: %s: %w", b.id, object.Bloom(n), err)
 }
 
-// locate returns the row groups that may have rows of a trace by what bloom-n says: none
-// if it is of no wanted kind. Where requests cost time the whole object is read: one
-// more request brings the rows. (In blocks of version 1 some are very large.)
+// locate uses bloom-n to find the row groups that may contain a trace. It returns none if the trace is not
+// of a wanted kind. For a remote block it reads the whole object, so that only one more request is needed
+// for the rows. The exception is an oversized object, which version 1 can have.
 func (b *Block) locate(ctx context.Context, n int, id *trace.ID, want meta.Kinds) ([]bloom.RowGroupPlace, error) {
 	m := &b.meta.Blooms[n]
 	length := m.Size

@@ -52,9 +52,8 @@ func (l *lookup) ask(id trace.ID) (gets, bytes int64, found bool) {
 	return u.Gets.Load(), u.Bytes.Load(), found
 }
 
-// TestLookupReads counts what look-ups by ID read of a block. On a store: a bloom
-// object, and a row group with its row-group index. Of files: the filter, the tail, the row-group index, and
-// pages.
+// TestLookupReads counts the reads of lookups by ID. A remote block needs a bloom object and a row group
+// with its row-group index. A local block needs the filter, the tail, the row-group index and some pages.
 func TestLookupReads(t *testing.T) {
 	opts := formattest.TestOptions()
 	opts.RowGroupRows, opts.PageRows = 1000, 50
@@ -96,7 +95,7 @@ func TestLookupReads(t *testing.T) {
 	}
 }
 
-// singleSpans makes traces of one span, each of a process of its own.
+// singleSpans builds traces of one span, each from a different process.
 func singleSpans(t testing.TB, ids []trace.ID, outOfWindow func(i int) bool) *columns.Set {
 	t.Helper()
 	s := columns.New("spans", columns.DefaultOptions())
@@ -124,9 +123,9 @@ func singleSpans(t testing.TB, ids []trace.ID, outOfWindow func(i int) bool) *co
 	return s
 }
 
-// TestLookupBound looks for traces in a block of thousands of processes, whose normal and
-// traces out of window have the same range of IDs: whatever the filters say, two requests are
-// enough, and one of at most 100 kB where a filter is right that there is none.
+// TestLookupBound looks up traces in a block with thousands of processes, whose normal and out-of-window
+// traces have the same ID range. Every lookup must take at most two requests, and a true negative of the
+// filter only one request of at most 100 kB.
 func TestLookupBound(t *testing.T) {
 	seed := testseed.New(t)
 	rng := rand.New(rand.NewPCG(seed, 0))
@@ -192,9 +191,8 @@ func TestLookupBound(t *testing.T) {
 	}
 }
 
-// TestFalsePositives looks for strange traces, each time with nothing in memory. Of 1,000
-// the filters take one for a normal and one for a trace out of window; for all others one request is
-// made, of at most 100 kB.
+// TestFalsePositives looks up absent traces with a cold cache. Per 1,000 lookups, the filters give about
+// one false positive for each kind of trace. Every other lookup must take one request of at most 100 kB.
 func TestFalsePositives(t *testing.T) {
 	rng := rand.New(rand.NewPCG(47, 0)) // always the same: a filter may be good or bad by chance
 	random := func() (id trace.ID) {
@@ -236,8 +234,8 @@ func TestFalsePositives(t *testing.T) {
 	}
 }
 
-// TestLookupLargeTrace looks up a trace that lies in many row groups: they come with
-// one request, and each is kept for itself.
+// TestLookupLargeTrace looks up a trace that spans many row groups. They must be read with one request and
+// cached separately.
 func TestLookupLargeTrace(t *testing.T) {
 	s := blocktest.RandomSet(t, 44, 30)
 	opts := formattest.TestOptions()
@@ -266,8 +264,7 @@ func TestLookupLargeTrace(t *testing.T) {
 	}
 }
 
-// TestBloomBytes bounds the size of bloom objects: they cover fewer traces where that
-// would be too much.
+// TestBloomBytes checks that bloom objects cover fewer traces when they would exceed the size limit.
 func TestBloomBytes(t *testing.T) {
 	opts := formattest.TestOptions()
 	opts.RowGroupRows, opts.ShardTraces = 20, 400

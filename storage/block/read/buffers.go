@@ -11,37 +11,39 @@ import (
 	"github.com/clewtrace/clew/storage/memory"
 )
 
-// Pages are of no use once they are decoded: no vector and no dictionary refers to their bytes. So those of
-// the local disk are read into buffers that the next row group gets.
+// The raw bytes of a page are not needed after decoding, because no vector or dictionary aliases them.
+// Pages on the local disk are therefore read into pooled buffers, which the next row group reuses.
 
-// Buffers have 2^smallestBuffer to 2^largestBuffer bytes. More at once is read into memory of its own.
+// Pooled buffers have 2^smallestBuffer to 2^largestBuffer bytes. Larger reads allocate their own memory.
 const smallestBuffer, largestBuffer = 14, 22
 
 var buffers [largestBuffer + 1]sync.Pool // of *[]byte, by the power of two
 
 func bufferClass(bytes int) int { return max(bits.Len(uint(bytes-1)), smallestBuffer) }
 
-// pooledGroup is Group for a caller that keeps nothing of what Bytes returns, and calls release.
+// pooledGroup is like Group, but reads into pooled buffers. The caller must not retain the results of
+// Bytes and must call release.
 func (b *Block) pooledGroup(x *index.Index, g int) *RowGroupReader {
 	r := b.Group(x, g, 0)
 	r.pooled, _ = b.objects.(object.RangeReader)
 	return r
 }
 
-// usedBuffer has ranges that begin from one offset to before another.
+// usedBuffer is the memory behind the ranges that start in [from, to).
 type usedBuffer struct {
-	bytes    *[]byte // of the pool; nil: they came from far, and payer was charged
+	bytes    *[]byte // pooled; nil if the ranges are remote and were charged to payer
 	payer    *memory.Account
 	from, to uint64
 }
 
-// release forgets all pages that were read, and gives back what was charged for them. The reader can be used again.
+// release drops all pages that were read and releases the memory charged for them. The reader remains
+// usable.
 func (r *RowGroupReader) release() {
 	r.ranges = nil
 	r.releaseUnused()
 }
 
-// releaseUnused gives back the buffers of ranges that were forgotten.
+// releaseUnused releases the buffers that no range uses any more.
 func (r *RowGroupReader) releaseUnused() {
 	r.buffers = slices.DeleteFunc(r.buffers, func(b usedBuffer) bool {
 		if slices.ContainsFunc(r.ranges, func(s ByteRange) bool { return b.from <= s.Off && s.Off < b.to }) {
@@ -55,7 +57,7 @@ func (r *RowGroupReader) releaseUnused() {
 	})
 }
 
-// readSpans adds parts of data.parquet, which ascend, to what the reader has.
+// readSpans reads ascending ranges of data.parquet into the reader.
 func (r *RowGroupReader) readSpans(ctx context.Context, list []span) error {
 	if n := lengthOf(list); r.pooled != nil && n > 0 && n <= 1<<largestBuffer && r.block.allOnDisk(ctx, list) {
 		return r.readPooled(ctx, list, int(n))
@@ -68,10 +70,11 @@ func (r *RowGroupReader) readSpans(ctx context.Context, list []span) error {
 	return nil
 }
 
-// readSpan reads into memory of its own. What comes from far is charged before it is asked for: many requests
-// are under way at once, and each brings what lies between the columns too.
+// readSpan reads a range into newly allocated memory. A remote read is charged to the query before the
+// request is sent, because many requests are in flight at once and each also returns the gaps between
+// columns.
 func (r *RowGroupReader) readSpan(ctx context.Context, s span) error {
-	if payer := memory.Of(ctx); payer != nil && !r.block.Local() && r.block.ahead.find(object.Data, s.from, s.to) == nil {
+	if payer := memory.Of(ctx); payer != nil && !r.block.Local() && r.block.prefetched.find(object.Data, s.from, s.to) == nil {
 		if err := payer.Charge(int64(s.to - s.from)); err != nil {
 			return err
 		}

@@ -16,32 +16,29 @@ import (
 	"github.com/clewtrace/clew/storage/memory"
 )
 
-// DefaultCacheBytes is the budget of a Cache unless the configuration says
-// otherwise.
+// DefaultCacheBytes is the default memory budget of a Cache.
 const DefaultCacheBytes = 256 << 20
 
-// Cache keeps decoded parts of blocks within a budget of bytes, for all blocks
-// of all tenants of a process. A nil *Cache keeps nothing. It is safe for
-// concurrent use.
+// Cache holds decoded parts of blocks within a memory budget. All blocks of all tenants in a process share
+// it. A nil *Cache caches nothing. It is safe for concurrent use.
 //
-// The budget is divided into partitions. Where one is full, what was used least goes
-// for what is used more; among parts that were used as often, new ones come in.
-// So a search through many columns pushes out other columns, and never filters or
-// indexes.
+// The budget is divided into partitions. A full partition evicts less frequently used entries in favor of
+// more frequently used ones, and on a tie admits the new entry. A search through many columns therefore
+// evicts only other columns, never Bloom filters or indexes.
 type Cache struct {
 	decoders   *semaphore.Weighted // see newDecoders
 	partitions [numPartitions]*ristretto.Cache[uint64, *cacheEntry]
 	seed       maphash.Seed
 	metrics    *cacheMetrics
-	ahead      aheadList
-	passing    passing
+	prefetched prefetchedGroups
+	misses     missHistory
 
 	mu      sync.Mutex // guards flights
 	flights map[cacheKey]*flight
 }
 
-// cacheKey names one part of one block. Tenant and block are in every key, and
-// a hit is one only if the whole key is equal.
+// cacheKey identifies one part of one block. Every key includes the tenant and the block, and a hit
+// requires the whole key to be equal, not only its hash.
 type cacheKey struct {
 	tenant string
 	block  ulid.ULID
@@ -49,7 +46,7 @@ type cacheKey struct {
 	a, b   uint32 // shard; row group and column
 }
 
-// part is what a cache entry holds.
+// part is the kind of data in a cache entry.
 type part uint8
 
 const (
@@ -59,27 +56,27 @@ const (
 	partTraces                   // *traces
 	partTraceRows                // []uint32, see traceList
 	partTraceTimes               // *traceTimes
-	partTraceEnds                // []uint64, by first row group, see Block.over
+	partTraceEnds                // []uint64, by first row group, see Block.traceEnds
 	partOperations               // []OperationStats
-	partMinutes                  // *spanMinutes
+	partMinutes                  // *spanRollups
 	partStartMinutes             // *StartMinutes
 	partLinkEnds                 // *index.LinkEnds
 	partBloom                    // *bloom.Filter, by shard
-	partShard                    // *BloomTail, by shard
-	partRowGroup                 // []byte, by row group: its bytes in data.parquet
-	partDict                     // *values, by row group and column
+	partShard                    // *bloom.Tail, by shard
+	partRowGroup                 // *lookupGroup, by row group
+	partDict                     // *vector.Values, by row group and column
 	partVector                   // *Vector, by row group and column
 	partTree                     // *storage.Tree, by row group
 	partShapes                   // *shapeRows, by row group
 	numParts
 )
 
-// partition is a share of the budget for parts of one use.
+// partition is the share of the budget that is reserved for one purpose.
 type partition uint8
 
 const (
-	partitionLookup  partition = iota // what look-ups by ID need beside rows
-	partitionIndex                    // what searches need beside columns
+	partitionLookup  partition = iota // what lookups by ID need, except rows
+	partitionIndex                    // what searches need, except columns
 	partitionColumns                  // rows
 	numPartitions
 )
@@ -87,8 +84,8 @@ const (
 var (
 	partitionOf = [numParts]partition{partHeader: partitionIndex, partIndex: partitionIndex, partTraceIDs: partitionIndex, partTraces: partitionIndex, partTraceRows: partitionIndex, partTraceTimes: partitionIndex, partTraceEnds: partitionIndex, partOperations: partitionIndex, partMinutes: partitionIndex, partStartMinutes: partitionIndex, partLinkEnds: partitionIndex,
 		partBloom: partitionLookup, partShard: partitionLookup, partRowGroup: partitionColumns, partDict: partitionColumns, partVector: partitionColumns, partTree: partitionColumns, partShapes: partitionColumns}
-	// partitionShares are in eighths of the budget. Filters take 2 bytes a trace, what
-	// searches need beside columns 70, and a column up to 8 a span.
+	// partitionShares are in eighths of the budget. Bloom filters take 2 bytes per trace, search indexes
+	// 70 bytes per trace, and a column up to 8 bytes per span.
 	partitionShares = [numPartitions]int64{partitionLookup: 1, partitionIndex: 3, partitionColumns: 4}
 )
 
@@ -102,7 +99,7 @@ type cacheEntry struct {
 	cost int64
 }
 
-// flight is one load that others wait for.
+// flight is a load in progress, which other readers of the same key wait for.
 type flight struct {
 	done chan struct{} // closed when val and err are set
 	val  any
@@ -110,11 +107,10 @@ type flight struct {
 	err  error
 }
 
-// NewCache returns a cache of at most the given bytes of decoded data. Close
-// ends its goroutines.
+// NewCache returns a cache that holds at most the given bytes of decoded data. Close stops its goroutines.
 func NewCache(bytes int64, reg prometheus.Registerer) (*Cache, error) {
 	if bytes <= 0 {
-		return nil, fmt.Errorf("block cache of %d bytes: want more than none", bytes)
+		return nil, fmt.Errorf("block cache of %d bytes: the size must be positive", bytes)
 	}
 	c := &Cache{decoders: newDecoders(), seed: maphash.MakeSeed(), metrics: newCacheMetrics(reg), flights: map[cacheKey]*flight{}}
 	for i := range c.partitions {
@@ -124,7 +120,7 @@ func NewCache(bytes int64, reg prometheus.Registerer) (*Cache, error) {
 			MaxCost:            share,
 			BufferItems:        64,
 			IgnoreInternalCost: true,
-			// Nothing expires, and to wake an idle process costs as much as hundreds of spans.
+			// Entries never expire, and waking an idle process costs as much CPU as hundreds of spans.
 			TtlTickerDurationInSec: 24 * 3600,
 			OnExit: func(e *cacheEntry) {
 				if e != nil {
@@ -147,8 +143,8 @@ func (c *Cache) Close() {
 	}
 }
 
-// Wait returns when everything that was kept before can be found. Keeping is
-// asynchronous; tests and benchmarks need this, queries do not.
+// Wait blocks until all earlier insertions are visible. Insertion is asynchronous. Tests and benchmarks
+// need Wait, but queries do not.
 func (c *Cache) Wait() {
 	for _, s := range c.partitions {
 		s.Wait()
@@ -165,7 +161,7 @@ func (c *Cache) get(k *cacheKey) (any, bool) {
 	return e.val, true
 }
 
-// has reports whether k is there.
+// has reports whether k is cached.
 func (c *Cache) has(k *cacheKey) bool {
 	if c == nil {
 		return false
@@ -174,9 +170,9 @@ func (c *Cache) has(k *cacheKey) bool {
 	return ok
 }
 
-// load returns what the cache has for k, or what read returns together with
-// its cost in bytes. Reads of one key at the same time are one; a reader that
-// is cancelled does not fail those that wait for it.
+// load returns the cached value for k. On a miss it calls read, which returns the value and its cost in
+// bytes. Concurrent loads of one key share a single read. If the goroutine that reads is cancelled, the
+// waiting goroutines retry instead of failing.
 func load[T any](ctx context.Context, c *Cache, k cacheKey, read func() (T, int64, error)) (T, error) {
 	var zero T
 	if c == nil {
@@ -218,21 +214,22 @@ func load[T any](ctx context.Context, c *Cache, k cacheKey, read func() (T, int6
 		if f.err == nil {
 			return f.val.(T), charge(ctx, &k, f.val, f.cost)
 		}
-		if ctx.Err() != nil || !isOfReader(f.err) {
+		if ctx.Err() != nil || !isQueryError(f.err) {
 			return zero, f.err
 		}
 	}
 }
 
-// isOfReader reports whether an error says nothing about what was read: another query may have time and memory for it.
-func isOfReader(err error) bool {
+// isQueryError reports whether err is caused by the query's cancellation, deadline or memory limit and not
+// by the data. Another query may succeed with the same read.
+func isQueryError(err error) bool {
 	var full *memory.FullError
 	return errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) || errors.As(err, &full)
 }
 
-// charge has the query pay for what was not in the cache, which may drop it while the query holds
-// it: most parts as long as the step takes that reads them, what batches refer to until the query
-// ends, or forgets the batches.
+// charge charges the query for a value that was not cached, because the cache may evict the value while
+// the query still holds it. Most parts are charged until the end of the step that reads them. Parts that
+// batches refer to are charged until the query ends or forgets the batches.
 func charge(ctx context.Context, k *cacheKey, v any, cost int64) error {
 	if k.staysWithBatches() {
 		return memory.Of(ctx).HoldPart(*k, v, cost)
@@ -240,7 +237,7 @@ func charge(ctx context.Context, k *cacheKey, v any, cost int64) error {
 	return memory.Of(ctx).Charge(cost)
 }
 
-// staysWithBatches reports whether batches refer to the part as long as the query has them.
+// staysWithBatches reports whether batches hold a reference to the part for as long as they exist.
 func (k *cacheKey) staysWithBatches() bool {
 	switch k.part {
 	case partIndex, partTraceIDs, partTraces, partTraceRows, partTraceTimes, partTraceEnds:
@@ -249,8 +246,8 @@ func (k *cacheKey) staysWithBatches() bool {
 	return false
 }
 
-// ForgetTraces has the query, and what Batches has returned to it, let go the traces of the block. They are read
-// again if they are asked for once more.
+// ForgetTraces releases the block's trace table from the query and from the given results of Batches. The
+// table is read again if it is needed later.
 func (p *Part) ForgetTraces(ctx context.Context, batches []storage.Batch) {
 	for _, b := range batches {
 		b.(*batch).traces.Store(nil)
@@ -258,7 +255,8 @@ func (p *Part) ForgetTraces(ctx context.Context, batches []storage.Batch) {
 	p.b.release(ctx, func(of part) bool { return of != partIndex })
 }
 
-// Forget has a query that holds no batches of the block let go its index and its traces.
+// Forget releases the block's index and trace table from the query. The query must not hold any batches of
+// the block.
 func (p *Part) Forget(ctx context.Context) { p.b.release(ctx, func(part) bool { return true }) }
 
 func (b *Block) release(ctx context.Context, which func(part) bool) {
@@ -268,7 +266,7 @@ func (b *Block) release(ctx context.Context, which func(part) bool) {
 	})
 }
 
-// lead reads for itself and for those that wait for f.
+// lead calls read, caches the result and passes it to the goroutines that wait for f.
 func lead[T any](c *Cache, k cacheKey, f *flight, read func() (T, int64, error)) (T, error) {
 	defer func() {
 		c.mu.Lock()

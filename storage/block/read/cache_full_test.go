@@ -8,7 +8,7 @@ import (
 	"github.com/clewtrace/clew/storage/memory"
 )
 
-// TestLoadOfQueryWithoutMemory has a query wait for a part that another one has no room to read.
+// TestLoadOfQueryWithoutMemory makes a query wait for a load by another query that runs out of memory.
 func TestLoadOfQueryWithoutMemory(t *testing.T) {
 	c, err := NewCache(1<<20, nil)
 	if err != nil {

@@ -6,15 +6,14 @@ import (
 	dto "github.com/prometheus/client_model/go"
 )
 
-// CacheStats is what a Cache holds and how it was used since it was made.
+// CacheStats reports the size of a Cache and its usage since it was created.
 type CacheStats struct {
 	Bytes    int64            `json:"bytes"`
 	MaxBytes int64            `json:"max_bytes"`
 	Parts    []CachePartStats `json:"parts"`
 }
 
-// CachePartStats is what the cache holds of one kind of part, and how often it
-// was asked for.
+// CachePartStats reports the size, hits and misses of one kind of cache entry.
 type CachePartStats struct {
 	Part   string `json:"part"`
 	Bytes  int64  `json:"bytes"`
@@ -22,7 +21,7 @@ type CachePartStats struct {
 	Misses uint64 `json:"misses"`
 }
 
-// Stats returns the present figures, of every kind of part.
+// Stats returns the current statistics for every kind of entry.
 func (c *Cache) Stats() CacheStats {
 	var st CacheStats
 	for _, s := range c.partitions {
@@ -54,11 +53,11 @@ func newCacheMetrics(reg prometheus.Registerer) *cacheMetrics {
 	f := promauto.With(reg)
 	requests := f.NewCounterVec(prometheus.CounterOpts{
 		Name: "clew_storage_cache_requests_total",
-		Help: "Look-ups of decoded parts of blocks, by part and result (hit, miss).",
+		Help: "Lookups in the in-memory cache of decoded block data, by part of the block and result (hit, miss).",
 	}, []string{"part", "result"})
 	held := f.NewGaugeVec(prometheus.GaugeOpts{
 		Name: "clew_storage_cache_bytes",
-		Help: "Bytes of decoded parts of blocks that are kept, by part.",
+		Help: "Bytes in the in-memory cache of decoded block data, by part of the block.",
 	}, []string{"part"})
 	m := &cacheMetrics{}
 	for p := range numParts {

@@ -5,9 +5,8 @@ import (
 	"testing"
 )
 
-// TestCacheKeepsFilters fills the cache with what look-ups and searches by ID
-// need, once each, then reads ten times more columns than there is room for: not
-// one filter or index is read again, and the budget holds.
+// TestCacheKeepsFilters loads filters and indexes into the cache once each, and then reads ten times more
+// columns than fit. No filter or index may be evicted, and the cache must stay within its budget.
 func TestCacheKeepsFilters(t *testing.T) {
 	const budget, size = 4 << 20, 16 << 10
 	c := newTestCache(t, budget)

@@ -19,30 +19,31 @@ type RowGroupReader struct {
 	index  *index.Index
 	number int // in the block
 	group  *index.RowGroup
-	want   []int // columns that the query may need: read along if they are near
+	want   []int // columns that the query may need; nearby ones join a read
 	ranges []ByteRange
 
-	pooled  object.RangeReader // not nil: ranges may lie in buffers, see pooledGroup
+	pooled  object.RangeReader // if not nil, ranges may use pooled buffers; see pooledGroup
 	buffers []usedBuffer
 }
 
-// Group reads row group g of x, whose first one is number first of the block.
+// Group returns a reader for row group g of x. first is the number in the block of the first row group of
+// x.
 func (b *Block) Group(x *index.Index, g, first int) *RowGroupReader {
 	return &RowGroupReader{block: b, index: x, number: first + g, group: &x.RowGroups[g]}
 }
 
-// GroupError says in which row group something went wrong, ColumnError also in which column.
+// GroupError wraps err with the block ID and the row group.
 func (r *RowGroupReader) GroupError(err error) error {
 	return fmt.Errorf("open block %s: %s: row group %d: %w", r.block.id, object.Data, r.number, err)
 }
 
-// ColumnError says in which column something went wrong.
+// ColumnError wraps err with the block ID, the row group and the column.
 func (r *RowGroupReader) ColumnError(col int, err error) error {
 	return fmt.Errorf("open block %s: %s: row group %d, column %s: %w", r.block.id, object.Data, r.number, r.index.Columns[col].Name, err)
 }
 
-// Bytes returns the bytes of page p of a column: from what was read before,
-// or by reading the column, together with neighbours in want that are close.
+// Bytes returns the bytes of page p of a column. If they were not read yet, it reads the whole column,
+// together with nearby columns in want.
 func (r *RowGroupReader) Bytes(ctx context.Context, col int, p page.Place) ([]byte, error) {
 	if data := r.have(p); data != nil {
 		return data, nil
@@ -52,8 +53,8 @@ func (r *RowGroupReader) Bytes(ctx context.Context, col int, p page.Place) ([]by
 	if onDisk {
 		gap = localGap
 	}
-	// What was asked for ahead is there already, with all its neighbours.
-	for grown := r.block.ahead.find(object.Data, from, to) == nil; grown; {
+	// A prefetched range already includes its neighbours, so do not extend it.
+	for grown := r.block.prefetched.find(object.Data, from, to) == nil; grown; {
 		grown = false
 		for _, c := range r.want {
 			f, t := r.group.Chunks[c].Extent()
@@ -113,7 +114,7 @@ func (r *RowGroupReader) Vector(ctx context.Context, col int) (*vector.Vector, e
 	if err != nil {
 		return nil, err
 	}
-	if v, passing, err := r.passingVector(ctx, col, d); passing {
+	if v, transient, err := r.transientVector(ctx, col, d); transient {
 		return v, err
 	}
 	return load(ctx, r.block.cache, r.block.key(partVector, r.number, col), func() (*vector.Vector, int64, error) {
@@ -126,8 +127,8 @@ func (r *RowGroupReader) Vector(ctx context.Context, col int) (*vector.Vector, e
 	})
 }
 
-// decodeVector fills v with a column, whose dictionary is d. Where values may be missing, rows of other
-// pages than those in a set have none.
+// decodeVector decodes a column with the dictionary d into v. For an optional column it decodes only the
+// given pages and fills the others with nulls.
 func (r *RowGroupReader) decodeVector(ctx context.Context, v *vector.Vector, col int, d *vector.Values, pages pageSet) error {
 	c, info := &r.group.Chunks[col], &r.index.Columns[col]
 	v.Reset(info.Physical, d)
@@ -148,8 +149,8 @@ func (r *RowGroupReader) decodeVector(ctx context.Context, v *vector.Vector, col
 		}
 		raw = append(raw, data)
 	}
-	// Pages share a slot: where each waits for its own, other batches come between, and take the caches
-	// of the processor.
+	// Decode several pages per compute slot. If each page waited for its own slot, other batches would run
+	// in between and evict the CPU caches.
 	for i := 0; i < len(raw); {
 		err := withSlot(ctx, func() error {
 			for bytes := 0; i < len(raw) && bytes < bytesInSlot; i++ {
@@ -171,7 +172,7 @@ func (r *RowGroupReader) decodeVector(ctx context.Context, v *vector.Vector, col
 	return nil
 }
 
-// bytesInSlot is about how much is decoded in one compute slot, where a row counts as a byte.
+// bytesInSlot is roughly how many bytes are decoded in one compute slot. Each row counts as one more byte.
 const bytesInSlot = 256 << 10
 
 // pageBytes returns page i of a column as it is stored.
@@ -212,18 +213,18 @@ func (r *RowGroupReader) ReadAll(ctx context.Context) error {
 	return nil
 }
 
-// readPages reads page i of columns, and their dictionaries unless they are
-// cached, with one request for pages near each other.
+// readPages reads page i of the given columns, and their dictionaries unless these are cached. Nearby
+// pages share a request.
 func (r *RowGroupReader) readPages(ctx context.Context, cols []int, i int) error {
 	return r.fetch(ctx, r.missing(nil, cols, i))
 }
 
-// missing appends what has to be read for page i of columns.
+// missing appends the pages that must still be read to decode page i of the given columns.
 func (r *RowGroupReader) missing(pages []page.Place, cols []int, i int) []page.Place {
 	for _, col := range cols {
 		c := &r.group.Chunks[col]
 		if i >= len(c.Pages) {
-			continue // nulls alone; or an error, which decoding names
+			continue // only nulls, or corruption that decoding will report
 		}
 		key := r.block.key(partDict, r.number, col)
 		if c.Dict.Size > 0 && !r.block.cache.has(&key) && r.have(c.Dict) == nil {
@@ -236,7 +237,7 @@ func (r *RowGroupReader) missing(pages []page.Place, cols []int, i int) []page.P
 	return pages
 }
 
-// fetch reads pages, near ones with one request.
+// fetch reads pages. Nearby pages share a request.
 func (r *RowGroupReader) fetch(ctx context.Context, pages []page.Place) error {
 	slices.SortFunc(pages, func(a, b page.Place) int { return cmp.Compare(a.Offset, b.Offset) })
 	list := make([]span, len(pages))

@@ -12,28 +12,29 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 )
 
-// restValues are values of attrs_rest that wait to be counted, field by field. A row group has hundreds of
-// fields with a few values each: in the order of rows, each value would wait for the memory of its field.
+// restValues buffers values of attrs_rest so that they can be counted field by field. A row group has
+// hundreds of fields with a few values each, so counting in row order would cause a CPU cache miss for
+// every value.
 type restValues struct {
 	waiting, sorted []restValue
-	ends            []int32 // by key, of its values in sorted
+	ends            []int32 // by key: the end of its values in sorted
 	wanted          []uint8 // by key, a bit for each type that is counted
 }
 
 type restValue struct {
-	bits uint64 // a number; or where a text begins in the column, and its length, in 32 bits each
+	bits uint64 // a number, or the offset and length of a string in the column, 32 bits each
 	cell int32
-	key  uint32 // and below typeBits its type
+	key  uint32 // key<<typeBits | type
 }
 
 const (
 	typeBits = 3
-	// maxWaiting is so many values as the caches of a processor have room for.
+	// maxWaiting limits the buffered values, so that they fit in the CPU caches.
 	maxWaiting = 1 << 13
 )
 
-// countRest counts what stands in attrs_rest, in one pass for all attributes. fields has by key 1 + the
-// field that is wanted of it.
+// countRest counts all attributes in attrs_rest in one pass. For each key, fields holds 1 + the index of
+// its field in c.Fields, or 0 if the key is not wanted.
 func (s *countedColumns) countRest(ctx context.Context, b *batch, v *vector.Vector, c *storage.ValueCount, fields []int32) error {
 	shapes, values, r := s.wantedOfRest(b, c, fields), v.Values(), &s.rest
 	if values.Physical != page.ByteArray {
@@ -85,7 +86,7 @@ func (s *countedColumns) countRest(ctx context.Context, b *batch, v *vector.Vect
 	return nil
 }
 
-// wantedOfRest fills wanted. It returns the attributes of each shape up to the last one that is.
+// wantedOfRest fills s.rest.wanted. For each shape it returns the attributes up to the last wanted one.
 func (s *countedColumns) wantedOfRest(b *batch, c *storage.ValueCount, fields []int32) [][]restAttribute {
 	wanted := append(s.rest.wanted[:0], make([]uint8, len(fields))...)
 	for key, field := range fields {
@@ -108,7 +109,7 @@ func (s *countedColumns) wantedOfRest(b *batch, c *storage.ValueCount, fields []
 	return shapes
 }
 
-// countWaiting counts the values that wait, whose texts are in data.
+// countWaiting counts the buffered values. data holds their strings.
 func (s *countedColumns) countWaiting(c *storage.ValueCount, fields []int32, data []byte) {
 	r, from := &s.rest, int32(0)
 	r.sortByKey()
@@ -123,7 +124,7 @@ func (s *countedColumns) countWaiting(c *storage.ValueCount, fields []int32, dat
 	}
 }
 
-// countSome counts values of a field. It reports false if these are no longer counted.
+// countSome counts values of one field. It returns false if counting of the field has stopped.
 func (s *countedColumns) countSome(f *storage.ValueCounter, width int, some []restValue, data []byte) bool {
 	values, places := s.values[:len(some)], s.places[:len(some)]
 	for k, v := range some {
@@ -143,7 +144,7 @@ func (s *countedColumns) countSome(f *storage.ValueCounter, width int, some []re
 	return true
 }
 
-// sortByKey moves the values that wait to sorted.
+// sortByKey moves the buffered values from waiting to sorted, ordered by key.
 func (r *restValues) sortByKey() {
 	next := append(r.ends[:0], make([]int32, len(r.wanted))...)
 	for _, v := range r.waiting {

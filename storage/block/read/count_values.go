@@ -12,23 +12,23 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 )
 
-// countedColumns is the scratch space of CountValues: a column is decoded, counted, and
-// forgotten, unless the cache has it.
+// countedColumns is the scratch space of CountValues. Columns that are not already cached are decoded
+// here, counted and discarded.
 type countedColumns struct {
 	v     vector.Vector
 	c     vector.Counting
 	pages []page.Place
-	in    []pageSet    // by shape: pages with rows of it that count
+	in    []pageSet    // by shape: the pages that have selected rows with that shape
 	keys  []keyStorage // by key
 	rest  restValues
-	// Values that wait for their places.
+	// Buffers for the argument and the result of ValueCounter.Places.
 	values [storage.PlacedAtOnce]storage.Value
 	places [storage.PlacedAtOnce]int32
 }
 
 var countedPool = sync.Pool{New: func() any { return new(countedColumns) }}
 
-// done gives the space back.
+// done returns s to its pool.
 func (s *countedColumns) done() {
 	if s.v.Cost() < largestCounted {
 		s.v.Dict, s.c.Rows, s.c.Others, s.c.Cells, s.c.Counts, s.c.Places = nil, nil, nil, nil, nil, nil
@@ -37,25 +37,25 @@ func (s *countedColumns) done() {
 	}
 }
 
-// largestCounted is how many bytes a column may take that stays for the next one.
+// largestCounted is the size in bytes of the largest column buffer that is kept for reuse.
 const largestCounted = 8 << 20
 
 // countedColumn is a column that has values of a field.
 type countedColumn struct {
 	field, column int
 	typ           columns.ValueType
-	pages         pageSet        // with rows that count
-	decoded       *vector.Vector // nil: not yet
+	pages         pageSet        // pages with selected rows
+	decoded       *vector.Vector // nil: not decoded yet
 }
 
-// CountValues implements storage.Counted. The batch must have given groups.
+// CountValues implements storage.Counted. Groups must have returned groups for this batch.
 func (b *batch) CountValues(ctx context.Context, c *storage.ValueCount) error {
 	g := b.groups[0]
 	s := countedPool.Get().(*countedColumns)
 	defer s.done()
 	s.in = pagesByGroup(s.in, g.group.Pages, c)
 	var list []countedColumn
-	var rest []int32 // by key: 1 + the field that is wanted of attrs_rest
+	var rest []int32 // by key: 1 + the index of the field to count from attrs_rest
 	var restPages pageSet
 	all := s.findKeys(b, c)
 	for i := range c.Fields {
@@ -115,14 +115,15 @@ func (b *batch) CountValues(ctx context.Context, c *storage.ValueCount) error {
 	return withSlot(ctx, func() error { return s.countRest(ctx, b, v, c, rest) })
 }
 
-// keyStorage says where the rows that count have an attribute: in pages of a column, and of attrs_rest.
+// keyStorage lists the pages in which selected rows have an attribute, for its promoted column and for
+// attrs_rest.
 type keyStorage struct {
 	column      int
-	typ         columns.ValueType // of a key at most one type has a column
+	typ         columns.ValueType // at most one type of a key has a column
 	pages, rest pageSet
 }
 
-// findKeys fills keys. It returns the pages with rows that count.
+// findKeys fills s.keys and returns the pages that have selected rows.
 func (s *countedColumns) findKeys(b *batch, c *storage.ValueCount) (all pageSet) {
 	s.keys = append(s.keys[:0], make([]keyStorage, len(c.Spans.Table.Keys))...)
 	for sh, pages := range s.in {
@@ -143,7 +144,8 @@ func (s *countedColumns) findKeys(b *batch, c *storage.ValueCount) (all pageSet)
 	return all
 }
 
-// onlyValue reports whether the index says that a chunk has one text or number, and makes it the first of values.
+// onlyValue reports whether the index shows that a chunk has a single string or integer value. If so, it
+// stores the value in s.values[0].
 func (s *countedColumns) onlyValue(c *index.Chunk, typ columns.ValueType) bool {
 	switch {
 	case typ == columns.String && c.Small.Len() == 1:
@@ -156,7 +158,7 @@ func (s *countedColumns) onlyValue(c *index.Chunk, typ columns.ValueType) bool {
 	return true
 }
 
-// addRows counts all rows that have a field for the first of values.
+// addRows counts s.values[0] for all rows that have the field.
 func (s *countedColumns) addRows(f *storage.ValueCounter) {
 	if f.Places(s.values[:1], s.places[:1]) {
 		counts := (*f.Counts)[int(s.places[0])*len(f.Rows):]
@@ -166,7 +168,7 @@ func (s *countedColumns) addRows(f *storage.ValueCounter) {
 	}
 }
 
-// read reads what is not in the cache, near pages with one request.
+// read reads the needed pages of the columns that are not cached. Nearby pages share a request.
 func (s *countedColumns) read(ctx context.Context, r *RowGroupReader, list []countedColumn, rest int, restPages pageSet) error {
 	s.pages = s.pages[:0]
 	add := func(col int, pages pageSet) {
@@ -195,8 +197,8 @@ func (s *countedColumns) read(ctx context.Context, r *RowGroupReader, list []cou
 	return r.fetch(ctx, s.pages)
 }
 
-// decode returns a column, which is valid until the next one is decoded. Only rows of some pages need
-// have their values.
+// decode returns a column that is valid until the next call. Rows outside the given pages may lack their
+// values.
 func (s *countedColumns) decode(ctx context.Context, r *RowGroupReader, col int, pages pageSet) (*vector.Vector, error) {
 	key := r.block.key(partVector, r.number, col)
 	if r.block.cache.has(&key) {
@@ -216,17 +218,17 @@ func (s *countedColumns) decode(ctx context.Context, r *RowGroupReader, col int,
 	return &s.v, nil
 }
 
-// isScalar reports whether values of a type are counted as they are: texts, numbers and bools.
+// isScalar reports whether values of a type are counted directly: strings, numbers and bools.
 func isScalar(t columns.ValueType) bool {
 	return t == columns.String || t == columns.Bool || t == columns.Int || t == columns.Double
 }
 
-// setScalar is columns.ValueOf of such a value, for a fraction of its time. v aliases text.
+// setScalar is a much faster columns.ValueOf for scalar values. v aliases text.
 func setScalar(v *storage.Value, typ storage.ValueType, bits uint64, text []byte) {
 	v.Type, v.Num, v.Text = typ, bits, index.UnsafeString(text)
 }
 
-// counts reports whether the values that an attribute has of a type are wanted.
+// counts reports whether f counts values of type t.
 func counts(f *storage.ValueCounter, t columns.ValueType) bool {
 	return f.Places != nil && isScalar(t) || f.ByRow != nil && t == columns.Any
 }
@@ -258,7 +260,7 @@ func (s *countedColumns) count(ctx context.Context, r *RowGroupReader, c *storag
 	return withSlot(ctx, func() error { v.Count(&s.c); return nil })
 }
 
-// countByRow counts a column of byte arrays row by row. A value of a dictionary is looked at once.
+// countByRow counts a column of byte arrays row by row. It evaluates each dictionary value only once.
 func (s *countedColumns) countByRow(ctx context.Context, v *vector.Vector, typ columns.ValueType, rows storage.Bitmap, f *storage.ValueCounter) (err error) {
 	values, check := v.Values(), storage.NewCancelCheck(ctx)
 	counters := make([]func(row int), values.N)

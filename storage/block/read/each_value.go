@@ -64,7 +64,8 @@ func (b *batch) EachValue(ctx context.Context, f storage.Field, yield func(v *st
 	return true, nil
 }
 
-// dictionary decodes that of a column, which must have one. It is not kept, unless it was before.
+// dictionary returns the dictionary of a column, which must have one. It uses a cached dictionary but does
+// not add one to the cache.
 func dictionary(ctx context.Context, r *RowGroupReader, col int, c *index.Chunk) (d *vector.Values, err error) {
 	key := r.block.key(partDict, r.number, col)
 	if r.block.cache.has(&key) {

@@ -10,7 +10,7 @@ import (
 
 var _ storage.Estimator = (*Part)(nil)
 
-// TableBytes implements storage.Estimator. It goes by the header of the index.
+// TableBytes implements storage.Estimator. It takes the sizes from the index header.
 func (p *Part) TableBytes(ctx context.Context) (batches, traces int64) {
 	b := p.b
 	size := func(of part) int64 {
@@ -20,7 +20,7 @@ func (p *Part) TableBytes(ctx context.Context) (batches, traces int64) {
 		want := map[part]index.SectionSet{partIndex: SearchSections, partTraceIDs: 1 << index.SectionTraceIDs, partTraces: 1 << index.SectionTraces}[of]
 		h, err := b.Header(ctx)
 		if err != nil {
-			return 0 // reading it says so
+			return 0 // the actual read will report the error
 		}
 		n := int64(0)
 		for i := range h.Sections {
@@ -37,8 +37,8 @@ func (p *Part) TableBytes(ctx context.Context) (batches, traces int64) {
 	return batches + size(partIndex), size(partTraceIDs) + size(partTraces)
 }
 
-// OutlineBytes implements storage.Estimator: of the columns it counts only the IDs of
-// spans, which are most of it.
+// OutlineBytes implements storage.Estimator. Among the columns it counts only the span IDs, which make up
+// most of the bytes.
 func (p *Part) OutlineBytes(ctx context.Context, ordinals []uint32) int64 {
 	batches, traces := p.TableBytes(ctx)
 	sum := batches + traces
@@ -77,8 +77,8 @@ func (p *Part) OutlineBytes(ctx context.Context, ordinals []uint32) int64 {
 	return sum
 }
 
-// FragmentBytes implements storage.Estimator: a trace takes a row group, or of files at
-// hand a page of each column.
+// FragmentBytes implements storage.Estimator. Reading a trace costs one row group, or one page of each
+// column if the block is local.
 func (p *Part) FragmentBytes(ctx context.Context) int64 {
 	x, err := p.b.Index(ctx)
 	if err != nil || len(x.RowGroups) == 0 {

@@ -14,8 +14,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// describe makes the objects beside data.parquet, as version 1 has them: there row groups have no
-// index behind them, so that arrow's file is complete.
+// describe builds the objects other than data.parquet in version 1. That version has no row-group indexes,
+// so the file that Arrow wrote is complete.
 func (f *fixture) describe(t testing.TB) {
 	t.Helper()
 	x := f.index
@@ -82,7 +82,7 @@ func indexObject(x *index.Index) []byte {
 	})
 }
 
-// bloomObject makes the bloom object of a part, which says all of its row groups.
+// bloomObject builds the bloom object of a part, which covers all its row groups.
 func bloomObject(x *index.Index, outOfWindow bool) []byte {
 	from, to := formattest.TracesOf(x, outOfWindow)
 	first := slices.IndexFunc(x.RowGroups, func(g index.RowGroup) bool { return g.Wild == outOfWindow })

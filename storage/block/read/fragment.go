@@ -20,10 +20,9 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Fragment implements storage.Source. It asks the bloom object whose range has
-// the ID; then it reads what the trace needs of the row groups that it lies in,
-// and decodes the pages of the trace alone, of the attribute columns only those
-// that the shapes of its spans name.
+// Fragment implements storage.Source. It probes the bloom object that covers the ID and then reads the
+// needed parts of the trace's row groups. It decodes only the pages that contain the trace, and only the
+// attribute columns that occur in the shapes of its spans.
 func (p *Part) Fragment(ctx context.Context, dst []byte, id trace.ID) (out []byte, found bool, err error) {
 	if p.outOfWindow {
 		return p.b.fragment(ctx, dst, id, meta.OutOfWindowTraces)
@@ -31,8 +30,8 @@ func (p *Part) Fragment(ctx context.Context, dst []byte, id trace.ID) (out []byt
 	return p.b.fragment(ctx, dst, id, meta.NormalTraces)
 }
 
-// Fragment is Fragment of the part that has the trace. It reads no more than that of
-// one part does.
+// Fragment is like Part.Fragment, but looks in both parts of the block. It reads no more than a lookup in
+// one part.
 func (b *Block) Fragment(ctx context.Context, dst []byte, id trace.ID) (out []byte, found bool, err error) {
 	return b.fragment(ctx, dst, id, meta.NormalTraces|meta.OutOfWindowTraces)
 }
@@ -58,13 +57,14 @@ var (
 	traceWriters = sync.Pool{New: func() any { return new(traceWriter) }}
 )
 
-// newDecoders bounds the row groups of which a process decodes traces at the same time. The pages of each take
-// a MiB or two that no query is charged for, and more of them would only wait for processors.
+// newDecoders returns the semaphore that limits how many row groups a process decodes traces from
+// concurrently. Each decoder holds 1 or 2 MiB of pages that are not charged to any query, and more
+// decoders would only wait for a CPU.
 func newDecoders() *semaphore.Weighted {
 	return semaphore.NewWeighted(int64(max(16, 2*runtime.GOMAXPROCS(0))))
 }
 
-// usualPageBytes is what the pages of a decoder may take without being charged for.
+// usualPageBytes is how much memory a decoder's pages may use before the query is charged.
 const usualPageBytes = 2 << 20
 
 // traceReader is the scratch space of decoding spans.
@@ -73,10 +73,10 @@ type traceReader struct {
 	cols   []vector.Vector // by column, for the current pages
 	loaded []bool
 	want   []int // columns to read
-	inPage []int // rows to read, counted from the first one of their page
+	inPage []int // rows to read, relative to the start of their page
 }
 
-// traceWriter is what there is of a trace so far.
+// traceWriter accumulates the spans of a trace.
 type traceWriter struct {
 	em      columns.Emitter
 	held    memory.Meter   // of em
@@ -84,8 +84,8 @@ type traceWriter struct {
 	id      trace.ID
 }
 
-// readTrace appends the rows of a trace, which may be in some row groups that follow each
-// other. found is false if there are none: a bloom filter may have been wrong.
+// readTrace appends the rows of a trace from consecutive row groups. found is false if there are none,
+// which happens after a false positive of the Bloom filter.
 func (b *Block) readTrace(ctx context.Context, dst []byte, groups []bloom.RowGroupPlace, id trace.ID) (out []byte, found bool, err error) {
 	w := traceWriters.Get().(*traceWriter)
 	w.spanIDs, w.id, w.held = w.spanIDs[:0], id, memory.NewMeter(ctx)
@@ -96,9 +96,9 @@ func (b *Block) readTrace(ctx context.Context, dst []byte, groups []bloom.RowGro
 		w.em.Reset(nil)
 		traceWriters.Put(w)
 	}()
-	var ahead ByteRange
+	var prefetched ByteRange
 	for i := range groups {
-		if err := w.addGroup(ctx, b, groups[i:], &ahead); err != nil {
+		if err := w.addGroup(ctx, b, groups[i:], &prefetched); err != nil {
 			return dst, false, err
 		}
 	}
@@ -108,15 +108,15 @@ func (b *Block) readTrace(ctx context.Context, dst []byte, groups []bloom.RowGro
 	return w.em.Finish(), true, nil
 }
 
-// addGroup adds the rows of the first of some row groups.
-func (w *traceWriter) addGroup(ctx context.Context, b *Block, groups []bloom.RowGroupPlace, ahead *ByteRange) error {
+// addGroup adds the trace's rows in groups[0].
+func (w *traceWriter) addGroup(ctx context.Context, b *Block, groups []bloom.RowGroupPlace, prefetched *ByteRange) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	request := memory.Of(ctx) // pays for what is read ahead
+	request := memory.Of(ctx) // is charged for prefetched row groups
 	ctx, done := memory.Step(ctx)
 	defer done()
-	r, groupIndex, err := b.lookUp(ctx, &groups[0], b.affordable(request, groups, ahead), ahead)
+	r, groupIndex, err := b.lookUp(ctx, &groups[0], b.affordable(request, groups, prefetched), prefetched)
 	if err != nil {
 		return err
 	}
@@ -146,7 +146,7 @@ func (w *traceWriter) addGroup(ctx context.Context, b *Block, groups []bloom.Row
 	return err
 }
 
-// pageBytes is what the pages take that are loaded.
+// pageBytes returns the memory of the loaded pages.
 func (f *traceReader) pageBytes() (n int) {
 	for col, loaded := range f.loaded {
 		if loaded {
@@ -156,14 +156,14 @@ func (f *traceReader) pageBytes() (n int) {
 	return n
 }
 
-// grow makes room for the columns of a block.
+// grow sizes the scratch space for the columns of a block.
 func (f *traceReader) grow(x *index.Index) {
 	if len(f.cols) < len(x.Columns) {
 		f.cols, f.loaded = make([]vector.Vector, len(x.Columns)), make([]bool, len(x.Columns))
 	}
 }
 
-// load decodes page i of a column. A column of nulls alone is not read.
+// load decodes page i of a column. It does not read a column that has only nulls.
 func (f *traceReader) load(ctx context.Context, r *RowGroupReader, col, i int) (*vector.Vector, error) {
 	v := &f.cols[col]
 	if f.loaded[col] {
@@ -242,7 +242,7 @@ func (f *traceReader) page(ctx context.Context, r *RowGroupReader, c *index.Fixe
 	return nil
 }
 
-// loadSpans loads what the rows inPage of page i are made of.
+// loadSpans loads page i of all columns that the rows in f.inPage need.
 func (f *traceReader) loadSpans(ctx context.Context, r *RowGroupReader, c *index.FixedColumns, i int) error {
 	f.want = append(f.want[:0], c.Start, c.Duration, c.Resource, c.Name, c.Kind, c.Status, c.Scope, c.Shape, c.ParentDelta,
 		c.SpanID, c.ParentSpanID, c.Flags, c.StatusMessage, c.Rest, c.Events, c.Links, c.SpanRest)
@@ -288,8 +288,8 @@ func (f *traceReader) span(r *RowGroupReader, c *index.FixedColumns, i, row int)
 	return f.held.Reach(f.em.Bytes())
 }
 
-// emit writes one row of page i, whose columns are loaded, up to but without its end. It
-// returns the numbers of its resource and its scope.
+// emit writes one row of page i without ending the span. The columns must be loaded. It returns the
+// numbers of the row's resource and scope.
 func (f *traceReader) emit(r *RowGroupReader, c *index.FixedColumns, i, row int, parent trace.SpanID) (res, scope uint32, err error) {
 	tables := &r.index.Tables
 	where := func(k int, format string, args ...any) error {

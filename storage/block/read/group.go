@@ -11,43 +11,43 @@ import (
 	"github.com/clewtrace/clew/storage/memory"
 )
 
-// lookupGroup is what look-ups keep of a row group: its pages, unless they are in a local
-// file, and its row-group index.
+// lookupGroup is the cache entry of a row group for lookups by ID: its row-group index and, if the block
+// is remote, its pages.
 type lookupGroup struct {
 	pages      []byte
 	groupIndex *index.RowGroupIndex
 }
 
-// maxAhead is how many bytes of several row groups are read with one request.
-const maxAhead = 64 << 20
+// maxPrefetchBytes limits the size of a request that reads several row groups.
+const maxPrefetchBytes = 64 << 20
 
-// affordable returns the row groups behind the first one that are read with it: those that one request and
-// the memory of a query have room for. It charges for them.
-func (b *Block) affordable(account *memory.Account, groups []bloom.RowGroupPlace, ahead *ByteRange) []bloom.RowGroupPlace {
+// affordable returns the row groups after the first that can be read in the same request, within
+// maxPrefetchBytes and the query's memory budget. It charges the query for them.
+func (b *Block) affordable(account *memory.Account, groups []bloom.RowGroupPlace, prefetched *ByteRange) []bloom.RowGroupPlace {
 	first := &groups[0]
-	if b.Local() || ahead.has(first.Offset, first.End()) || b.cache.has(new(b.key(partRowGroup, first.Number, 0))) {
+	if b.Local() || prefetched.has(first.Offset, first.End()) || b.cache.has(new(b.key(partRowGroup, first.Number, 0))) {
 		return nil
 	}
-	account.Release(int64(len(ahead.Data)))
-	*ahead = ByteRange{}
+	account.Release(int64(len(prefetched.Data)))
+	*prefetched = ByteRange{}
 	for n := len(groups); n > 1; n-- {
-		if bytes := groups[n-1].End() - first.Offset; bytes <= maxAhead && account.HasRoom(4*int64(bytes)) && account.Try(int64(bytes)) {
+		if bytes := groups[n-1].End() - first.Offset; bytes <= maxPrefetchBytes && account.HasRoom(4*int64(bytes)) && account.Try(int64(bytes)) {
 			return groups[1:n]
 		}
 	}
 	return nil
 }
 
-// lookUp returns a reader of a row group for one trace, and its row-group index. Where requests
-// cost time the row group is read whole, with its row-group index. The row groups of next, which
-// follow it and will be read next, come with the same request, and wait in ahead.
-func (b *Block) lookUp(ctx context.Context, g *bloom.RowGroupPlace, next []bloom.RowGroupPlace, ahead *ByteRange) (*RowGroupReader, *index.RowGroupIndex, error) {
+// lookUp returns a reader and the row-group index of a row group, for the lookup of one trace. For a
+// remote block it reads the whole row group along with its row-group index. The same request prefetches
+// the following row groups in next and stores them in prefetched.
+func (b *Block) lookUp(ctx context.Context, g *bloom.RowGroupPlace, next []bloom.RowGroupPlace, prefetched *ByteRange) (*RowGroupReader, *index.RowGroupIndex, error) {
 	if b.Local() && g.Index != nil {
 		return b.Group(&g.Index.Index, 0, g.Number), g.Index, nil
 	}
 	key, coming := b.key(partRowGroup, g.Number, 0), memory.NewMeter(ctx)
 	defer coming.Release()
-	if !b.Local() && !b.cache.has(&key) { // many requests may be answered at once, before load charges for any
+	if !b.Local() && !b.cache.has(&key) { // charge first: many responses may arrive before load charges for any
 		if err := coming.Reach(int(g.End() - g.Offset)); err != nil {
 			return nil, nil, err
 		}
@@ -58,7 +58,7 @@ func (b *Block) lookUp(ctx context.Context, g *bloom.RowGroupPlace, next []bloom
 		if b.Local() {
 			from = g.Offset + g.Bytes
 		}
-		data, err := b.readAhead(ctx, from, end, next, ahead)
+		data, err := b.readWithNext(ctx, from, end, next, prefetched)
 		if err != nil {
 			return nil, 0, err
 		}
@@ -68,7 +68,7 @@ func (b *Block) lookUp(ctx context.Context, g *bloom.RowGroupPlace, next []bloom
 		}
 		if l.groupIndex == nil {
 			if l.groupIndex, err = index.OpenRowGroupIndex(data); err == nil && l.groupIndex.Index.RowGroups[0].Offset != g.Offset {
-				err = object.Corruptf("row-group index of one at %d, which is at %d", l.groupIndex.Index.RowGroups[0].Offset, g.Offset)
+				err = object.Corruptf("row-group index gives offset %d, but the row group is at %d", l.groupIndex.Index.RowGroups[0].Offset, g.Offset)
 			}
 		}
 		if err != nil {
@@ -86,10 +86,10 @@ func (b *Block) lookUp(ctx context.Context, g *bloom.RowGroupPlace, next []bloom
 	return r, l.groupIndex, nil
 }
 
-// readAhead returns bytes [from, end) of data.parquet, from what was read ahead if they are
-// there.
-func (b *Block) readAhead(ctx context.Context, from, end uint64, next []bloom.RowGroupPlace, ahead *ByteRange) ([]byte, error) {
-	if !ahead.has(from, end) {
+// readWithNext returns bytes [from, end) of data.parquet, from prefetched if possible. Otherwise it reads
+// them together with the row groups in next.
+func (b *Block) readWithNext(ctx context.Context, from, end uint64, next []bloom.RowGroupPlace, prefetched *ByteRange) ([]byte, error) {
+	if !prefetched.has(from, end) {
 		all := end
 		if len(next) > 0 {
 			all = next[len(next)-1].End()
@@ -98,10 +98,10 @@ func (b *Block) readAhead(ctx context.Context, from, end uint64, next []bloom.Ro
 		if err != nil || all == end {
 			return data, err
 		}
-		*ahead = ByteRange{from, data}
+		*prefetched = ByteRange{from, data}
 	}
-	// A copy, so that the cache keeps no more than what it counts.
-	return bytes.Clone(ahead.Data[from-ahead.Off:][:end-from]), nil
+	// Copy the bytes, so that the cache entry retains no more memory than its cost.
+	return bytes.Clone(prefetched.Data[from-prefetched.Off:][:end-from]), nil
 }
 
 // has reports whether bytes [from, end) are in the range.

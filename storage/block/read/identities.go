@@ -11,8 +11,8 @@ import (
 
 var _ storage.Identifier = (*batch)(nil)
 
-// Identities implements storage.Identifier. Beside the IDs of all spans it decodes the pages
-// alone that have the rows.
+// Identities implements storage.Identifier. Apart from the IDs of all spans, it decodes only the pages
+// that contain the given rows.
 func (b *batch) Identities(ctx context.Context, by trace.Likeness, rows []uint32) ([][32]byte, error) {
 	parents, err := b.parentIDs(ctx)
 	if err != nil {
@@ -25,13 +25,13 @@ func (b *batch) Identities(ctx context.Context, by trace.Likeness, rows []uint32
 	return b.identities(ctx, by, t, rows, parents, rows)
 }
 
-// identities is Identities where the parent ID of rows[i] is in row at[i] of a column. t has at least the traces
-// of the rows.
+// identities is like Identities, but takes the parent ID of rows[i] from row at[i] of parents. t must
+// include the traces of all the rows.
 func (b *batch) identities(ctx context.Context, by trace.Likeness, t *storage.TraceRows, rows []uint32, parents storage.Column, at []uint32) ([][32]byte, error) {
 	f := traceReaders.Get().(*traceReader)
 	defer traceReaders.Put(f)
 	m := identifier{traceReader: f, traces: t, parents: parents, at: at, ids: trace.Identities{By: by}, out: make([][32]byte, 0, len(rows))}
-	first := uint32(0) // row of the batch, of a page
+	first := uint32(0) // first row of the current page, relative to the batch
 	for _, g := range b.groups {
 		r := b.b.pooledGroup(b.x, g.number)
 		for i := range g.group.Pages {
@@ -54,13 +54,13 @@ func (b *batch) identities(ctx context.Context, by trace.Likeness, t *storage.Tr
 	return m.out, nil
 }
 
-// identifier makes the identities of rows.
+// identifier computes the identities of rows.
 type identifier struct {
 	*traceReader
 	traces  *storage.TraceRows
 	trace   int // of the last row
 	parents storage.Column
-	at      []uint32 // by place in out, the row in parents
+	at      []uint32 // for each index of out, the row in parents
 	ids     trace.Identities
 	out     [][32]byte
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace/tracetest"
 )
 
-// TestIdentities asks live columns and blocks for the identities of some rows. Both must
-// say what the bytes of the spans say.
+// TestIdentities computes the identities of some rows from live columns and from blocks. Both must match
+// the identities of the encoded spans.
 func TestIdentities(t *testing.T) {
 	seed := testseed.New(t)
 	for round := range uint64(blocktest.Cases(12, 6, 2)) {

@@ -9,20 +9,20 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// The index is read in parts, each when a query first needs it, and each with
-// its own place in the cache: to look for spans takes neither IDs nor times of
-// traces, to look whether a trace is there takes IDs alone.
+// The index is read in parts. Each part is read when a query first needs it and has its own cache entry.
+// Searching for spans needs neither the IDs nor the times of traces, and checking whether a trace exists
+// needs only the IDs.
 
-// SearchSections is what looking for spans takes.
+// SearchSections is the set of sections needed to search for spans.
 var SearchSections = index.Sections(index.SectionTables, index.SectionShapes, index.SectionRowGroups, index.SectionPages, index.SectionNames, index.SectionCuts)
 
-// IndexError says that something is wrong with the index.
+// IndexError wraps err with the block ID and the name of the index object.
 func (b *Block) IndexError(err error) error {
 	return fmt.Errorf("open block %s: %s: %w", b.id, object.Index, err)
 }
 
-// Header returns the header of the index object. Who has read it keeps it: the cache may
-// take a moment to.
+// Header returns the header of the index object. The Block keeps its own reference, because insertion into
+// the cache is asynchronous.
 func (b *Block) Header(ctx context.Context) (*index.Header, error) {
 	if h := b.indexHeader.Load(); h != nil {
 		return h, nil
@@ -38,13 +38,13 @@ func (b *Block) Header(ctx context.Context) (*index.Header, error) {
 	})
 	if err == nil {
 		b.indexHeader.Store(h)
-		b.ahead.expect(object.Index, wantedOf(scannedSections(h)))
+		b.prefetched.expect(object.Index, wantedOf(scannedSections(h)))
 	}
 	return h, err
 }
 
-// Sections reads and unpacks sections, those that lie near each other with one
-// request. The result may share memory with what was read.
+// Sections reads and decompresses sections. Nearby sections share a request. The result may alias the
+// bytes that were read.
 func (b *Block) Sections(ctx context.Context, want index.SectionSet) (*index.RawSections, error) {
 	h, err := b.Header(ctx)
 	if err != nil {
@@ -130,7 +130,8 @@ func (b *Block) ids(ctx context.Context) ([]trace.ID, error) {
 	return ids, nil
 }
 
-// operations returns the operations of the block; of their minutes only the last one, without counts.
+// operations returns the operations of the block. Each rollup is reduced to its last minute, without
+// counts.
 func (b *Block) operations(ctx context.Context) ([]index.OperationStats, error) {
 	ops, err := load(ctx, b.cache, b.key(partOperations, 0, 0), func() ([]index.OperationStats, int64, error) {
 		raw, err := b.Sections(ctx, 1<<index.SectionOperations)

@@ -12,7 +12,7 @@ var _ storage.LinkEndLister = (*batch)(nil)
 
 // LinkEnds implements storage.LinkEndLister.
 func (b *batch) LinkEnds(ctx context.Context) (list []storage.LinkEnd, ok bool, err error) {
-	if len(b.groups) > 1 { // each tells of its own rows whether they share an ID
+	if len(b.groups) > 1 { // shared span IDs are only detected within a row group
 		return nil, false, nil
 	}
 	all, err := whileInMemory(b.columnReader, &b.lastLinkEnds, func() (*index.LinkEnds, error) { return b.b.linkEnds(ctx, len(b.x.RowGroups)) })
@@ -26,7 +26,8 @@ func (b *batch) LinkEnds(ctx context.Context) (list []storage.LinkEnd, ok bool, 
 	return list, true, nil
 }
 
-// linkEnds returns those of a block with so many row groups; nil if it lacks the section.
+// linkEnds returns the link ends of a block with the given number of row groups, or nil if the block lacks
+// the section.
 func (b *Block) linkEnds(ctx context.Context, groups int) (*index.LinkEnds, error) {
 	all, err := load(ctx, b.cache, b.key(partLinkEnds, 0, 0), func() (*index.LinkEnds, int64, error) {
 		raw, err := b.Sections(ctx, 1<<index.SectionLinkEnds)

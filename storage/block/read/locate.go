@@ -11,14 +11,13 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// maxFiltered is for how many IDs filters are asked first. For more, a filter is
-// likely to be wrong once, and the list of IDs has to be read anyway.
+// maxFiltered is the largest number of IDs for which Locate probes the Bloom filters first. With more IDs
+// a false positive is likely, and the list of trace IDs has to be read anyway.
 const maxFiltered = 1000
 
-// Locate implements storage.Source. IDs in ascending order are found by
-// merging. Where nothing is found it reads filters alone: of each of those that
-// cover an ID the front, at the same time. The others take the IDs and starts of
-// all traces of the block.
+// Locate implements storage.Source. It finds ascending IDs with a merge join. It first probes,
+// concurrently, the Bloom filters that cover the IDs, and reads nothing else if none matches. Otherwise it
+// reads the IDs and start times of all traces in the block.
 func (p *Part) Locate(ctx context.Context, ids []trace.ID) ([]storage.Location, error) {
 	all := p.b.key(partTraceIDs, 0, 0)
 	if len(ids) <= maxFiltered && !p.b.cache.has(&all) {
@@ -32,7 +31,7 @@ func (p *Part) Locate(ctx context.Context, ids []trace.ID) ([]storage.Location, 
 	}
 	out := make([]storage.Location, len(ids))
 	from, to := p.span(own)
-	at, any := from, false // all before at are smaller than the ID before
+	at, any := from, false // all IDs before at are smaller than the previous ID
 	for i := range ids {
 		if i%4096 == 0 && ctx.Err() != nil {
 			return nil, ctx.Err()

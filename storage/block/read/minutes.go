@@ -12,10 +12,10 @@ import (
 
 var _ storage.MinuteCounter = (*Part)(nil)
 
-// counts reports whether a section of the index counts the spans of the part. It counts all of a block,
-// so it does not know those of one with traces out of window beside others. Blocks before format 3 lack
-// the section, and the list of blocks does not say which these are.
-func (p *Part) counts(ctx context.Context, section index.Section) (bool, error) {
+// hasRollup reports whether a rollup section of the index is usable for the part. Rollups cover the whole
+// block, so they are unusable if the block has both normal and out-of-window traces. Blocks before format
+// 3 lack the section, and the manifest does not record which blocks these are.
+func (p *Part) hasRollup(ctx context.Context, section index.Section) (bool, error) {
 	if m := p.b.meta; m.Normal.Traces > 0 && m.Normal.Traces < m.Traces {
 		return false, nil
 	}
@@ -28,16 +28,16 @@ func (p *Part) counts(ctx context.Context, section index.Section) (bool, error) 
 
 // Minutes implements storage.MinuteCounter.
 func (p *Part) Minutes(ctx context.Context) (list []storage.SpanMinutes, ok bool, err error) {
-	if ok, err := p.counts(ctx, index.SectionStates); !ok {
+	if ok, err := p.hasRollup(ctx, index.SectionStates); !ok {
 		return nil, false, err
 	}
-	known, err := load(ctx, p.b.cache, p.b.key(partMinutes, 0, 0), func() (*spanMinutes, int64, error) {
+	known, err := load(ctx, p.b.cache, p.b.key(partMinutes, 0, 0), func() (*spanRollups, int64, error) {
 		const want = 1<<index.SectionOperations | 1<<index.SectionStates
 		raw, err := p.b.Sections(ctx, want)
 		if err != nil {
 			return nil, 0, err
 		}
-		out := new(spanMinutes)
+		out := new(spanRollups)
 		err = withSlot(ctx, func() error {
 			x, err := raw.Decode(want)
 			if err == nil {
@@ -72,13 +72,13 @@ func (p *Part) EachResource(ctx context.Context, attributes []storage.Field, yie
 	return nil
 }
 
-// spanMinutes is what Minutes returns.
-type spanMinutes struct {
+// spanRollups is the cached result of Minutes.
+type spanRollups struct {
 	list     []storage.SpanMinutes
 	complete bool
 }
 
-func (s *spanMinutes) cost() int64 {
+func (s *spanRollups) cost() int64 {
 	n := int64(64)
 	for i := range s.list {
 		n += 128
@@ -89,21 +89,21 @@ func (s *spanMinutes) cost() int64 {
 	return n
 }
 
-// fill divides the spans of each operation by their states.
-func (s *spanMinutes) fill(x *index.Index) error {
+// fill splits the rollup of each operation by span state.
+func (s *spanRollups) fill(x *index.Index) error {
 	states := x.States
 	for i := range x.Operations {
 		o := &x.Operations[i]
 		if !sumsFit(o.Minutes) {
 			return nil
 		}
-		rest := counted(o.Minutes)
+		rest := copyRollup(o.Minutes)
 		for ; len(states) > 0 && int(states[0].Operation) == i; states = states[1:] {
 			state := states[0].State
 			if state&index.OtherServiceName != 0 || state&index.StatusOther == index.StatusOther {
-				return nil // it is not known what else the spans say
+				return nil // the rollup does not record the actual service name or status
 			}
-			own := counted(states[0].Minutes)
+			own := copyRollup(states[0].Minutes)
 			if !subtract(rest, own) {
 				return object.Corruptf("operation %d: more spans in a state than there are", i)
 			}
@@ -115,7 +115,7 @@ func (s *spanMinutes) fill(x *index.Index) error {
 	return nil
 }
 
-func (s *spanMinutes) add(o *index.OperationStats, state index.SpanState, minutes []storage.MinuteCount) {
+func (s *spanRollups) add(o *index.OperationStats, state index.SpanState, minutes []storage.MinuteCount) {
 	minutes = slices.DeleteFunc(minutes, func(m storage.MinuteCount) bool { return m.Spans == 0 })
 	if len(minutes) == 0 {
 		return
@@ -128,7 +128,8 @@ func (s *spanMinutes) add(o *index.OperationStats, state index.SpanState, minute
 	})
 }
 
-// sumsFit reports whether no sum of durations can have overflowed, as those of spans without a start do.
+// sumsFit reports whether it is certain that no sum of durations overflowed. Spans without a start time
+// can cause an overflow.
 func sumsFit(list []index.MinuteStats) bool {
 	for i := range list {
 		most := 0.0
@@ -142,8 +143,8 @@ func sumsFit(list []index.MinuteStats) bool {
 	return true
 }
 
-// counted returns a copy.
-func counted(list []index.MinuteStats) []storage.MinuteCount {
+// copyRollup converts a rollup to a new slice of storage.MinuteCount.
+func copyRollup(list []index.MinuteStats) []storage.MinuteCount {
 	out := make([]storage.MinuteCount, len(list))
 	for i := range list {
 		m := &list[i]
@@ -155,7 +156,8 @@ func counted(list []index.MinuteStats) []storage.MinuteCount {
 	return out
 }
 
-// subtract takes some of the spans away. It reports whether all of them were there.
+// subtract subtracts the rollup some from the rollup from. It returns false if from does not contain all
+// the spans.
 func subtract(from, some []storage.MinuteCount) bool {
 	at := 0
 	for i := range some {

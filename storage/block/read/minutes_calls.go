@@ -9,12 +9,12 @@ import (
 	"github.com/clewtrace/clew/storage/block/index"
 )
 
-// maxNamedPeers is from how many peers on a block may have left out some of their names: FORMAT.md.
+// maxNamedPeers is the number of peers from which a block may have dropped some peer names. See FORMAT.md.
 const maxNamedPeers = 1 << 14
 
-// Calls implements storage.MinuteCounter. Nothing of it is cached.
+// Calls implements storage.MinuteCounter. Its result is not cached.
 func (p *Part) Calls(ctx context.Context) (calls *storage.Calls, ok bool, err error) {
-	if ok, err := p.counts(ctx, index.SectionPeers); !ok {
+	if ok, err := p.hasRollup(ctx, index.SectionPeers); !ok {
 		return nil, false, err
 	}
 	want := index.Sections(index.SectionCallers, index.SectionPeers, index.SectionMorePeers, index.SectionNames)
@@ -38,7 +38,7 @@ func callsOf(x *index.Index) (calls *storage.Calls, ok bool) {
 	calls, ok = new(storage.Calls), len(x.Peers) < maxNamedPeers
 	minutes := func(list []index.MinuteStats) []storage.MinuteCount {
 		ok = ok && sumsFit(list)
-		return counted(list)
+		return copyRollup(list)
 	}
 	for _, e := range x.Edges {
 		calls.Edges = append(calls.Edges, storage.EdgeMinutes{Client: e.Client, Server: e.Server, Kind: e.Kind, Minutes: minutes(e.Minutes)})
@@ -60,7 +60,8 @@ func callsOf(x *index.Index) (calls *storage.Calls, ok bool) {
 
 const kindConsumer = 5 // as OTLP numbers it
 
-// takeOutRenamed has the peers lose the spans that count under another name. It reports whether they had these.
+// takeOutRenamed subtracts from peers the spans that are counted under another name in renamed. It returns
+// false if peers does not contain them.
 func takeOutRenamed(peers, renamed []storage.PeerMinutes) bool {
 	for _, p := range renamed {
 		p.Names[storage.PeerService] = ""

@@ -8,9 +8,8 @@ import (
 	"github.com/clewtrace/clew/storage/block/object"
 )
 
-// Open returns the block that meta describes. It reads nothing: what is needed
-// of the other objects is read, checked and kept in the cache when it is first
-// needed. cache may be nil.
+// Open returns the block that meta describes. It reads nothing: the other objects are read, verified and
+// cached on demand. cache may be nil.
 func Open(_ context.Context, objects object.Objects, meta *meta.Meta, cache *Cache) (*Block, error) {
 	for _, name := range []string{object.Index, object.Data} {
 		if _, ok := meta.Object(name); !ok {
@@ -32,5 +31,5 @@ func Open(_ context.Context, objects object.Objects, meta *meta.Meta, cache *Cac
 	return b, nil
 }
 
-// Meta is what the block was opened with. Do not write.
+// Meta returns the metadata that the block was opened with. The caller must not modify it.
 func (b *Block) Meta() *meta.Meta { return b.meta }

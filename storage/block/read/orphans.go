@@ -9,12 +9,12 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// orphanBytes is how much of the half-edges is read for each fragment with orphans,
-// instead of a page of parent IDs.
+// orphanBytes is how many bytes of SectionHalfEdges are worth reading, per fragment with orphans, to avoid
+// reading a page of parent IDs.
 const orphanBytes = 64 << 10
 
-// orphanParents fills in the parents that orphans name, if the index has them for less than
-// pages would cost, and reports whether it did.
+// orphanParents fills in the parent IDs of orphans from the index, if that is cheaper than reading pages.
+// It reports whether it did.
 func (b *Block) orphanParents(ctx context.Context, outlines []storage.Outline) (known bool, err error) {
 	want := map[trace.ID]*storage.Outline{}
 	for k := range outlines {

@@ -15,10 +15,10 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Outlines implements storage.Outliner. Most of an outline is in the trace table. Of
-// the columns it reads only the pages with the fragments, near ones with one request:
-// the IDs of spans, where there are orphans also those of parents if the index does not
-// tell them for less, and if wanted the start of the root. Row groups are read at the same time.
+// Outlines implements storage.Outliner. Most of an outline comes from the trace table. From the columns it
+// reads only the pages that contain the fragments: the span IDs, the parent IDs of orphans unless the
+// index supplies them more cheaply, and the start of the root if starts is set. Nearby pages share a
+// request, and row groups are read concurrently.
 func (p *Part) Outlines(ctx context.Context, ordinals []uint32, starts bool) ([]storage.Outline, error) {
 	sums, roots, err := p.summaries(ctx, ordinals)
 	if err != nil {
@@ -59,7 +59,7 @@ func (p *Part) Outlines(ctx context.Context, ordinals []uint32, starts bool) ([]
 				return nil, p.b.IndexError(object.Corruptf("no row %d", row))
 			}
 			to := min(end, x.RowGroups[g].FirstRow+x.RowGroups[g].Rows)
-			pieces = append(pieces, rowRange{of: o, first: first, group: g, from: row, to: to, root: root, lost: o.Orphans > 0 && !known})
+			pieces = append(pieces, rowRange{of: o, first: first, group: g, from: row, to: to, root: root, wantParents: o.Orphans > 0 && !known})
 			row = to
 		}
 	}
@@ -84,21 +84,21 @@ func (p *Part) Outlines(ctx context.Context, ordinals []uint32, starts bool) ([]
 	return out, nil
 }
 
-// rowRange is what a row group has of a fragment: the rows [from, to).
+// rowRange is the piece of a fragment that lies in one row group: the rows [from, to).
 type rowRange struct {
-	of       *storage.Outline
-	first    uint32 // row of the fragment
-	group    int
-	from, to uint32
-	root     uint32 // row whose start is wanted, or NoRow
-	lost     bool   // parents of orphans are wanted
-	parents  []trace.SpanID
+	of          *storage.Outline
+	first       uint32 // first row of the fragment
+	group       int
+	from, to    uint32
+	root        uint32 // row whose start is wanted, or NoRow
+	wantParents bool   // parents of orphans are wanted
+	parents     []trace.SpanID
 }
 
-// columns appends those that the piece needs of the page with its rows [from, to).
+// columns appends the columns that the piece needs from the page that holds its rows [from, to).
 func (p *rowRange) columns(dst []int, c *index.FixedColumns, from, to uint32) []int {
 	dst = append(dst, c.SpanID)
-	if p.lost {
+	if p.wantParents {
 		dst = append(dst, c.ParentSpanID)
 	}
 	if p.root >= from && p.root < to {
@@ -107,7 +107,7 @@ func (p *rowRange) columns(dst []int, c *index.FixedColumns, from, to uint32) []
 	return dst
 }
 
-// outline reads what pieces of one row group add to their outlines.
+// outline reads the pieces, which all lie in one row group, and adds them to their outlines.
 func (b *Block) outline(ctx context.Context, x *index.Index, c *index.FixedColumns, pieces []rowRange) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -148,7 +148,7 @@ func (b *Block) outline(ctx context.Context, x *index.Index, c *index.FixedColum
 				return r.ColumnError(c.SpanID, object.Corruptf("row %d: no span ID", row))
 			}
 			p.of.IDs[row-p.first] = trace.SpanID(id)
-			if !p.lost {
+			if !p.wantParents {
 				continue
 			}
 			if own := f.cols[c.ParentSpanID].BytesOf(int(row - first)); own != nil && trace.SpanID(own) != (trace.SpanID{}) {
@@ -162,8 +162,8 @@ func (b *Block) outline(ctx context.Context, x *index.Index, c *index.FixedColum
 	})
 }
 
-// eachPage calls visit with each page that has rows of a piece, and with these rows.
-// Pieces are in the order of their rows, and so are the pages.
+// eachPage calls visit for each page of each piece, with the piece's rows in that page. The pieces must be
+// sorted by row, so the pages are visited in order.
 func (r *RowGroupReader) eachPage(pieces []rowRange, visit func(p *rowRange, page int, from, to uint32) error) error {
 	pages := r.group.Pages
 	for k := range pieces {

@@ -14,8 +14,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// outlines returns the outlines of all traces of a source by ID, in one form: IDs
-// sorted, and of the parents those that no span has.
+// outlines returns the normalized outlines of all traces of a source, by ID. Span IDs are sorted, and only
+// parent IDs that match no span are kept.
 func outlines(t *testing.T, s storage.Source, ids []trace.ID) map[trace.ID]storage.Outline {
 	t.Helper()
 	places, err := s.Locate(t.Context(), ids)
@@ -77,8 +77,7 @@ func TestOutlines(t *testing.T) {
 	}
 }
 
-// TestOutlineReads counts what the outline of one trace of many reads: some pages of
-// the IDs of spans.
+// TestOutlineReads checks that the outline of one trace among many reads only a few pages of span IDs.
 func TestOutlineReads(t *testing.T) {
 	s := blocktest.RandomSet(t, 12, 2000)
 	opts := formattest.TestOptions()

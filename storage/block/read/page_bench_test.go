@@ -13,7 +13,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/vector"
 )
 
-// BenchmarkPage decodes pages of 2,000 rows; ns/value says what counts.
+// BenchmarkPage decodes pages of 2,000 rows. The relevant result is ns/value.
 func BenchmarkPage(b *testing.B) {
 	const rows = 2000
 	r := rand.New(rand.NewPCG(9, 10))

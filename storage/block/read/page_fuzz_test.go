@@ -14,8 +14,8 @@ import (
 	"github.com/clewtrace/clew/storage/block/vector"
 )
 
-// FuzzPage decodes any bytes as a page of any kind of column: no panic, no
-// memory beyond what the bytes can hold, and what is accepted can be read.
+// FuzzPage decodes arbitrary bytes as a page of every column type. Decoding must not panic or allocate
+// more than the bytes can represent, and an accepted page must be readable.
 func FuzzPage(f *testing.F) {
 	r := rand.New(rand.NewPCG(7, 8))
 	cols := forms(r, 100)

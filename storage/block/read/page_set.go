@@ -5,21 +5,22 @@ import (
 	"github.com/clewtrace/clew/storage/block/index"
 )
 
-// pageSet has a bit for each page of a row group. The last one is that of all pages from there on.
+// pageSet has one bit for each page of a row group. Bit 63 stands for page 63 and all later pages.
 type pageSet uint64
 
 const allPages = ^pageSet(0)
 
 func (s pageSet) has(page int) bool { return s>>min(page, 63)&1 != 0 }
 
-// pagesByGroup returns for each group of spans the pages in which rows of it count. Most attributes are on
-// few rows, and a query over a short time looks at few: then other pages need not be decoded.
-func pagesByGroup(room []pageSet, pages []index.PageZone, c *storage.ValueCount) []pageSet {
-	if n := len(c.Spans.Table.Groups); cap(room) < n {
-		room = make([]pageSet, n)
+// pagesByGroup returns, for each group of spans, the pages that contain selected rows of the group. The
+// other pages need not be decoded. This pays off because most attributes are on few rows, and a query over
+// a short time range selects few rows.
+func pagesByGroup(buf []pageSet, pages []index.PageZone, c *storage.ValueCount) []pageSet {
+	if n := len(c.Spans.Table.Groups); cap(buf) < n {
+		buf = make([]pageSet, n)
 	} else {
-		room = room[:n]
-		clear(room)
+		buf = buf[:n]
+		clear(buf)
 	}
 	page, end := -1, 0
 	for row := range c.Rows.Each {
@@ -27,7 +28,7 @@ func pagesByGroup(room []pageSet, pages []index.PageZone, c *storage.ValueCount)
 			page++
 			end += int(pages[page].Rows)
 		}
-		room[c.Spans.ByRow[row]] |= 1 << min(page, 63)
+		buf[c.Spans.ByRow[row]] |= 1 << min(page, 63)
 	}
-	return room
+	return buf
 }

@@ -184,7 +184,7 @@ func TestPagesOfArrow(t *testing.T) {
 	checkFile(t, cols[0], data, m.DictionaryPageOffset(), m.TotalCompressedSize())
 }
 
-// TestPagesOfParquetGo decodes what the other writer makes of the same columns.
+// TestPagesOfParquetGo decodes the same columns as written by parquet-go.
 func TestPagesOfParquetGo(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
 	var cols []*formattest.TestColumn
@@ -270,8 +270,8 @@ func TestPagesOfParquetGo(t *testing.T) {
 	}
 }
 
-// TestDamagedPages flips every bit of pages: an error must tell, or nothing has
-// changed. With the checksum made to fit, nothing may panic.
+// TestDamagedPages flips every bit of some pages. Decoding must either fail or return unchanged values.
+// With a corrected checksum, it must not panic.
 func TestDamagedPages(t *testing.T) {
 	r := rand.New(rand.NewPCG(5, 6))
 	cols := forms(r, 300)

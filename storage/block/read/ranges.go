@@ -4,7 +4,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/page"
 )
 
-// ByteRange is what was read of data.parquet from Off on.
+// ByteRange holds bytes of data.parquet that start at offset Off.
 type ByteRange struct {
 	Off  uint64
 	Data []byte
@@ -19,7 +19,7 @@ func (f *ByteRange) Page(p page.Place) []byte {
 	return f.Data[at : at+uint64(p.Size)]
 }
 
-// Done forgets what was fetched with its last page.
+// Done drops the bytes if p is the last page of the range.
 func (f *ByteRange) Done(p page.Place) {
 	if p.Offset+uint64(p.Size) == f.Off+uint64(len(f.Data)) {
 		*f = ByteRange{}

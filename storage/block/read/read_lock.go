@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// readLock is a mutex that is held while a store is read: who waits for it can give up.
+// readLock is a mutex that is held while reading from the store. Waiting for it can be cancelled.
 type readLock chan struct{}
 
 func newReadLock() readLock { return make(readLock, 1) }

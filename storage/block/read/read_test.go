@@ -111,7 +111,7 @@ func TestSearchAgainstLive(t *testing.T) {
 	}
 }
 
-// checkNewest asks for n matches: they are the newest of all.
+// checkNewest requests n matches and checks that they are the newest.
 func checkNewest(t *testing.T, s storage.Source, q storage.Query, all []storage.Match, n int) {
 	t.Helper()
 	q.Newest = n
@@ -186,8 +186,8 @@ func TestSummariesLocateOperations(t *testing.T) {
 	}
 }
 
-// TestDamagedData flips bits all over data.parquet: whatever is read of it must
-// be as it was, or be a named error.
+// TestDamagedData flips bits throughout data.parquet. Each read must return either the original data or an
+// error that names the location.
 func TestDamagedData(t *testing.T) {
 	ctx := context.Background()
 	s := blocktest.RandomSet(t, 21, 60)

@@ -9,46 +9,46 @@ import (
 	"github.com/clewtrace/clew/storage/memory"
 )
 
-// readahead is what a query asks for before it needs it, in all of its blocks. Bytes that
-// nobody takes may be held until the query ends, so there is a bound on them.
+// readahead manages the prefetches of one query across all its blocks. Prefetched bytes that are never
+// consumed may be held until the query ends, so they have a budget.
 type readahead struct {
-	ctx   context.Context
-	bytes int64
-	room  *semaphore.Weighted
-	held  *memory.Account // of the query
-	wg    sync.WaitGroup
+	ctx    context.Context
+	bytes  int64
+	budget *semaphore.Weighted
+	held   *memory.Account // of the query
+	wg     sync.WaitGroup
 
 	mu         sync.Mutex
-	indexes    []askedIndex // the oldest first
+	indexes    []prefetchedIndex // the oldest first
 	indexBytes int64
 }
 
-type askedIndex struct {
+type prefetchedIndex struct {
 	of    *Block
 	bytes int64
 }
 
 type readaheadKey struct{}
 
-// WithReadahead lets reads under the returned context go ahead of the query, for so many bytes that
-// it has not used yet. end ends those that are on their way, and returns when they have.
+// WithReadahead returns a context that enables prefetching. bytes limits the data that is prefetched but
+// not yet used. end cancels the prefetches in flight and waits for them.
 func WithReadahead(ctx context.Context, bytes int64) (out context.Context, end func()) {
-	a := &readahead{bytes: bytes, room: semaphore.NewWeighted(bytes), held: memory.Of(ctx).Query()}
+	a := &readahead{bytes: bytes, budget: semaphore.NewWeighted(bytes), held: memory.Of(ctx).Query()}
 	var cancel context.CancelFunc
 	a.ctx, cancel = context.WithCancel(ctx)
 	return context.WithValue(ctx, readaheadKey{}, a), func() { cancel(); a.wg.Wait() }
 }
 
-// Ahead runs what asks for things that the query will need beside it, if they may be far away. The
-// context ends with the query, not with the step of it that calls.
+// Ahead runs ask in the background, to prefetch possibly remote data that the query will need. It does
+// nothing without WithReadahead. The context passed to ask ends with the query, not with the calling step.
 func Ahead(ctx context.Context, ask func(context.Context)) {
 	if a := readaheadOf(ctx); a != nil {
 		a.run(ctx, ask)
 	}
 }
 
-// IsQuery reports whether a read is one of a query, which others may repeat: merges and checks read
-// without WithReadahead.
+// IsQuery reports whether ctx belongs to a query, whose reads other queries may repeat. Merges and checks
+// read without WithReadahead.
 func IsQuery(ctx context.Context) bool { return readaheadOf(ctx) != nil }
 
 func readaheadOf(ctx context.Context) *readahead {
@@ -58,54 +58,54 @@ func readaheadOf(ctx context.Context) *readahead {
 
 func (a *readahead) run(ctx context.Context, do func(context.Context)) {
 	a.wg.Go(func() {
-		own, cancel := context.WithCancel(context.WithoutCancel(ctx)) // with what ctx counts
+		own, cancel := context.WithCancel(context.WithoutCancel(ctx)) // keeps the values of ctx, such as its Usage
 		defer cancel()
 		defer context.AfterFunc(a.ctx, cancel)()
 		do(own)
 	})
 }
 
-// reserve takes room for bytes, and waits for it if it may.
+// reserve reserves bytes of the prefetch budget. If wait is set, it waits until they are available.
 func (a *readahead) reserve(ctx context.Context, bytes int64, wait bool) bool {
 	if bytes > a.bytes {
 		return false
 	}
-	if !a.room.TryAcquire(bytes) && (!wait || a.room.Acquire(ctx, bytes) != nil) {
+	if !a.budget.TryAcquire(bytes) && (!wait || a.budget.Acquire(ctx, bytes) != nil) {
 		return false
 	}
 	if a.held.Spare(bytes) {
 		return true
 	}
-	a.room.Release(bytes) // the process has no memory to spare: what is needed is read when it is
+	a.budget.Release(bytes) // the process has no spare memory, so the data is read on demand
 	return false
 }
 
-// reserveIndex is reserve for the index of a block. Whether all of it will be needed is not known, so indexes get
-// half of the room, and the oldest go for new ones.
+// reserveIndex is reserve for the index of a block. The query may not use all of an index, so indexes get
+// only half of the budget, and new ones evict the oldest.
 func (a *readahead) reserveIndex(ctx context.Context, b *Block, bytes int64) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for ; len(a.indexes) > 0 && a.indexBytes+bytes > a.bytes/2; a.indexes = a.indexes[1:] {
-		a.indexes[0].of.ahead.forgetIndex()
+		a.indexes[0].of.prefetched.forgetIndex()
 		a.indexBytes -= a.indexes[0].bytes
 	}
-	a.indexes, a.indexBytes = append(a.indexes, askedIndex{b, bytes}), a.indexBytes+bytes
+	a.indexes, a.indexBytes = append(a.indexes, prefetchedIndex{b, bytes}), a.indexBytes+bytes
 	return a.reserve(ctx, bytes, false)
 }
 
-// release gives room back.
+// release returns bytes to the prefetch budget.
 func (a *readahead) release(bytes int64) {
-	a.room.Release(bytes)
+	a.budget.Release(bytes)
 	a.held.Release(bytes)
 }
 
-// span is the bytes [from, to) of an object, of which so many are wanted.
+// span is the byte range [from, to) of an object. wanted counts the bytes in it that are needed.
 type span struct {
 	from, to uint64
 	wanted   int64
 }
 
-// joinSpans puts sorted spans together that are near each other, as reads do.
+// joinSpans coalesces sorted spans that are at most gap bytes apart, as reads do.
 func joinSpans(list []span, gap uint64) []span {
 	var out []span
 	for _, s := range list {

@@ -10,28 +10,28 @@ import (
 	"github.com/clewtrace/clew/storage/block/object"
 )
 
-// aheadRange is a part of an object that was asked for ahead.
-type aheadRange struct {
+// prefetchedRange is a range of an object that was prefetched or is being prefetched.
+type prefetchedRange struct {
 	object   string
 	off, end uint64
 	query    *readahead
 	done     chan struct{} // closed when data and err are set
 	data     []byte
 	err      error
-	untaken  int64    // bytes that are wanted of it
-	took     []uint64 // where ranges begin that were taken; some are read again before the cache has them
+	untaken  int64    // wanted bytes that were not consumed yet
+	took     []uint64 // offsets already consumed; some are read again before the cache has them
 	released atomic.Int32
 }
 
-// aheadRanges are those of one block.
-type aheadRanges struct {
+// prefetchedRanges holds the prefetched ranges of one block.
+type prefetchedRanges struct {
 	mu   sync.Mutex
-	list []*aheadRange
+	list []*prefetchedRange
 	used []span // of data.parquet, see use
 }
 
-// find returns one that has bytes [off, end) of an object, or will.
-func (r *aheadRanges) find(object string, off, end uint64) *aheadRange {
+// find returns a prefetched or in-flight range that contains bytes [off, end) of an object, or nil.
+func (r *prefetchedRanges) find(object string, off, end uint64) *prefetchedRange {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, a := range r.list {
@@ -42,14 +42,15 @@ func (r *aheadRanges) find(object string, off, end uint64) *aheadRange {
 	return nil
 }
 
-func (r *aheadRanges) add(a *aheadRange) {
+func (r *prefetchedRanges) add(a *prefetchedRange) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.list = append(r.list, a)
 }
 
-// taken notes that wanted bytes were taken, from off on, and forgets a range of which all were.
-func (r *aheadRanges) taken(a *aheadRange, off uint64, wanted int64) {
+// taken records that wanted bytes at off were consumed. It drops the range once all its wanted bytes are
+// consumed.
+func (r *prefetchedRanges) taken(a *prefetchedRange, off uint64, wanted int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if slices.Contains(a.took, off) {
@@ -59,11 +60,11 @@ func (r *aheadRanges) taken(a *aheadRange, off uint64, wanted int64) {
 	if a.untaken -= wanted; a.untaken > 0 || slices.ContainsFunc(r.used, a.within) {
 		return
 	}
-	r.forget(func(o *aheadRange) bool { return o == a })
+	r.forget(func(o *prefetchedRange) bool { return o == a })
 }
 
-// use keeps the ranges within a part of data.parquet until done is called, and forgets them then.
-func (r *aheadRanges) use(s span) (done func()) {
+// use pins the ranges within a span of data.parquet. Calling done drops them.
+func (r *prefetchedRanges) use(s span) (done func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.used = append(r.used, s)
@@ -72,19 +73,19 @@ func (r *aheadRanges) use(s span) (done func()) {
 		defer r.mu.Unlock()
 		at := slices.Index(r.used, s)
 		if r.used = slices.Delete(r.used, at, at+1); !slices.Contains(r.used, s) {
-			r.forget(func(a *aheadRange) bool { return a.within(s) })
+			r.forget(func(a *prefetchedRange) bool { return a.within(s) })
 		}
 	}
 }
 
-func (r *aheadRanges) forgetIndex() {
+func (r *prefetchedRanges) forgetIndex() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.forget(func(a *aheadRange) bool { return a.object == object.Index })
+	r.forget(func(a *prefetchedRange) bool { return a.object == object.Index })
 }
 
-// forget gives back the room of some ranges. r.mu is held.
-func (r *aheadRanges) forget(which func(*aheadRange) bool) {
+// forget drops the matching ranges and releases their budget. r.mu must be held.
+func (r *prefetchedRanges) forget(which func(*prefetchedRange) bool) {
 	for _, a := range r.list {
 		if which(a) {
 			a.release()
@@ -93,21 +94,22 @@ func (r *aheadRanges) forget(which func(*aheadRange) bool) {
 	r.list = slices.DeleteFunc(r.list, which)
 }
 
-func (a *aheadRange) within(s span) bool {
+func (a *prefetchedRange) within(s span) bool {
 	return a.object == object.Data && s.from <= a.off && a.end <= s.to
 }
 
-// release is called when the range has come, and when it is forgotten. After both it takes no room.
-func (a *aheadRange) release() {
+// release is called once when the read completes and once when the range is dropped. The second call
+// releases the budget.
+func (a *prefetchedRange) release() {
 	if a.released.Add(1) == 2 {
 		a.query.release(int64(a.end - a.off))
 	}
 }
 
-// takeAhead returns bytes that were asked for ahead, of which so many are wanted; nil if they were not,
-// or did not come.
-func (b *Block) takeAhead(ctx context.Context, object string, off, length uint64, wanted int64) ([]byte, error) {
-	a := b.ahead.find(object, off, off+length)
+// takePrefetched returns prefetched bytes, of which the caller needs wanted. It returns nil if the range
+// was not prefetched or the prefetch failed.
+func (b *Block) takePrefetched(ctx context.Context, object string, off, length uint64, wanted int64) ([]byte, error) {
+	a := b.prefetched.find(object, off, off+length)
 	if a == nil {
 		return nil, nil
 	}
@@ -117,18 +119,18 @@ func (b *Block) takeAhead(ctx context.Context, object string, off, length uint64
 		return nil, context.Cause(ctx)
 	}
 	if a.err != nil {
-		b.ahead.taken(a, math.MaxUint64, math.MaxInt64)
-		return nil, nil // who needs it asks again, and is told why it fails
+		b.prefetched.taken(a, math.MaxUint64, math.MaxInt64)
+		return nil, nil // the caller repeats the read and gets the error itself
 	}
-	defer b.ahead.taken(a, off, wanted)
+	defer b.prefetched.taken(a, off, wanted)
 	return a.data[off-a.off:][:length:length], nil
 }
 
-// askAhead asks for ranges, for which there is room.
-func (b *Block) askAhead(ctx context.Context, a *readahead, object string, ranges []span) {
+// startPrefetch starts reading ranges in the background. The caller must have reserved budget for them.
+func (b *Block) startPrefetch(ctx context.Context, a *readahead, object string, ranges []span) {
 	for _, s := range ranges {
-		r := &aheadRange{object: object, off: s.from, end: s.to, query: a, done: make(chan struct{}), untaken: s.wanted}
-		b.ahead.add(r)
+		r := &prefetchedRange{object: object, off: s.from, end: s.to, query: a, done: make(chan struct{}), untaken: s.wanted}
+		b.prefetched.add(r)
 		a.run(ctx, func(ctx context.Context) {
 			defer close(r.done)
 			defer r.release()
@@ -137,9 +139,9 @@ func (b *Block) askAhead(ctx context.Context, a *readahead, object string, range
 	}
 }
 
-// expect sets how many bytes are wanted of an object that was asked for from its beginning, when
-// that is known.
-func (r *aheadRanges) expect(object string, bytes int64) {
+// expect sets the number of wanted bytes for a prefetch that starts at the beginning of an object, once
+// that number is known.
+func (r *prefetchedRanges) expect(object string, bytes int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, a := range r.list {

@@ -11,7 +11,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/object"
 )
 
-// answers has an object of which each byte tells where it stands.
+// answers serves an object in which the value of each byte is derived from its offset.
 type answers struct {
 	asked chan struct{} // one for each request
 	fail  chan error    // its answer, if there is one
@@ -33,14 +33,14 @@ func (a *answers) ReadRange(ctx context.Context, _ string, off, length int64) ([
 	return out, nil
 }
 
-func aheadBlock(o *answers) *Block {
+func prefetchBlock(o *answers) *Block {
 	return &Block{tenant: "t", id: ulid.ULID{1}, objects: o, gap: mergeGap, meta: &meta.Meta{}}
 }
 
-// TestReadahead takes what was asked for ahead without another request, and frees its room.
+// TestReadahead checks that reading a prefetched range makes no further request and releases its budget.
 func TestReadahead(t *testing.T) {
 	o := &answers{asked: make(chan struct{}, 100), fail: make(chan error, 1)}
-	b := aheadBlock(o)
+	b := prefetchBlock(o)
 	var u Usage
 	ctx, end := WithReadahead(WithUsage(t.Context(), &u), 100)
 	defer end()
@@ -50,7 +50,7 @@ func TestReadahead(t *testing.T) {
 		if !a.reserve(ctx, 80, false) {
 			t.Fatal("no room")
 		}
-		b.askAhead(ctx, a, "x", []span{{10, 50, 40}, {100, 140, 40}})
+		b.startPrefetch(ctx, a, "x", []span{{10, 50, 40}, {100, 140, 40}})
 	}
 	ask()
 	if a.reserve(ctx, 80, false) {
@@ -65,8 +65,8 @@ func TestReadahead(t *testing.T) {
 	if n := u.Gets.Load(); n != 2 || len(o.asked) != 2 {
 		t.Errorf("%d requests, %d counted: want those asked for ahead", len(o.asked), n)
 	}
-	if len(b.ahead.list) != 0 {
-		t.Errorf("%d ranges are held that were taken", len(b.ahead.list))
+	if len(b.prefetched.list) != 0 {
+		t.Errorf("%d ranges are held that were taken", len(b.prefetched.list))
 	}
 	// What fails ahead is asked for again by who needs it.
 	o.fail <- errors.New("away")
@@ -84,7 +84,7 @@ func TestReadahead(t *testing.T) {
 	}
 }
 
-// TestReadaheadEnds waits for nothing when the query is over.
+// TestReadaheadEnds checks that ending the query does not block on prefetches.
 func TestReadaheadEnds(t *testing.T) {
 	ctx, end := WithReadahead(t.Context(), 100)
 	began, ended := make(chan struct{}), false
@@ -100,17 +100,17 @@ func TestReadaheadEnds(t *testing.T) {
 	}
 }
 
-// TestReadaheadOfABatch keeps what was asked for as long as its batch is looked at, whether it is read twice
-// or never.
+// TestReadaheadOfABatch checks that prefetched ranges are kept as long as their batch is in use, whether
+// they are read twice or never.
 func TestReadaheadOfABatch(t *testing.T) {
 	o := &answers{asked: make(chan struct{}, 100)}
-	b := aheadBlock(o)
+	b := prefetchBlock(o)
 	ctx, end := WithReadahead(t.Context(), 90)
 	defer end()
 	a := readaheadOf(ctx)
 	a.reserve(ctx, 90, false)
-	b.askAhead(ctx, a, object.Data, []span{{0, 30, 30}, {50, 80, 30}, {100, 130, 30}})
-	done := b.ahead.use(span{from: 0, to: 100})
+	b.startPrefetch(ctx, a, object.Data, []span{{0, 30, 30}, {50, 80, 30}, {100, 130, 30}})
+	done := b.prefetched.use(span{from: 0, to: 100})
 	for range 2 {
 		if _, err := b.Read(ctx, object.Data, 0, 30); err != nil {
 			t.Fatal(err)
@@ -126,19 +126,20 @@ func TestReadaheadOfABatch(t *testing.T) {
 	}
 }
 
-// TestIndexesLeaveRoom: a search that finds nothing takes no trace table, however many blocks it opens.
+// TestIndexesLeaveRoom checks that prefetched indexes leave budget for columns. A search without matches
+// never consumes the trace tables, however many blocks it opens.
 func TestIndexesLeaveRoom(t *testing.T) {
 	o := &answers{asked: make(chan struct{}, 100)}
 	ctx, end := WithReadahead(t.Context(), 100)
 	defer end()
 	a := readaheadOf(ctx)
 	for range 30 {
-		b := aheadBlock(o)
+		b := prefetchBlock(o)
 		b.meta.Objects = []object.Info{{Name: object.Index, Size: 10}}
 		b.prefetchIndex(ctx)
 		a.wg.Wait()
 	}
-	if room := a.reserve(ctx, 50, false); len(o.asked) != 30 || !room {
-		t.Errorf("%d of 30 indexes were asked for ahead; room for columns: %v", len(o.asked), room)
+	if reserved := a.reserve(ctx, 50, false); len(o.asked) != 30 || !reserved {
+		t.Errorf("%d of 30 indexes were asked for ahead; room for columns: %v", len(o.asked), reserved)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/object"
 )
 
-// roots returns those of a trace table, and room for n of them.
+// roots returns the root reader of a trace table and an empty result for n traces.
 func (b *Block) roots(t *traces, n int) (*index.TraceRoots, *storage.Roots, error) {
 	t.rootsOnce.Do(func() { t.roots = t.section.Roots(&t.table) })
 	if t.roots == nil {
@@ -18,7 +18,7 @@ func (b *Block) roots(t *traces, n int) (*index.TraceRoots, *storage.Roots, erro
 	return t.roots, &storage.Roots{Service: make([]int32, n), Name: make([]int32, n), Texts: t.table.Strings}, nil
 }
 
-// Roots implements storage.Counted. They stand in the trace table.
+// Roots implements storage.Counted. It reads the roots from the trace table.
 func (b *batch) Roots(ctx context.Context) (*storage.Roots, error) {
 	t, err := b.traceTable(ctx)
 	if err != nil {
@@ -35,7 +35,7 @@ func (b *batch) Roots(ctx context.Context) (*storage.Roots, error) {
 	return out, err
 }
 
-// Roots returns those of some traces, for less than Summaries.
+// Roots returns the roots of the given traces. It is cheaper than Summaries.
 func (p *Part) Roots(ctx context.Context, ordinals []uint32) (*storage.Roots, error) {
 	t, err := p.b.traces(ctx)
 	if err != nil {

@@ -20,8 +20,8 @@ import (
 
 var _ storage.Scanner = (*Part)(nil)
 
-// Batches implements storage.Scanner. A batch is a row group, or several where a trace
-// goes on from one to the next.
+// Batches implements storage.Scanner. A batch is one row group, or several if a trace continues from one
+// row group into the next.
 func (p *Part) Batches(ctx context.Context) ([]storage.Batch, error) {
 	p.b.prefetchIndex(ctx)
 	x, err := p.b.Index(ctx)
@@ -53,8 +53,8 @@ func (p *Part) Batches(ctx context.Context) ([]storage.Batch, error) {
 	return out, nil
 }
 
-// cuts returns the row groups that begin within a trace. Of blocks that do not say, it
-// takes the trace table.
+// cuts returns the row groups that begin in the middle of a trace. If the block lacks SectionCuts, it
+// derives them from the trace table.
 func (b *Block) cuts(ctx context.Context, x *index.Index) ([]uint32, error) {
 	if x.Cuts != nil {
 		return x.Cuts, nil
@@ -72,7 +72,7 @@ func (b *Block) cuts(ctx context.Context, x *index.Index) ([]uint32, error) {
 	return out, nil
 }
 
-// columnReader is what the batches of one part share.
+// columnReader holds the state that the batches of one part share.
 type columnReader struct {
 	b *Block
 	x *index.Index
@@ -90,20 +90,20 @@ type columnReader struct {
 	groups       attributeTables
 }
 
-// batch is row groups as a storage.Batch.
+// batch implements storage.Batch for consecutive row groups.
 type batch struct {
 	*columnReader
 	groups []*rowGroup
-	first  uint32 // row of the block
+	first  uint32 // first row, relative to the block
 	rows   int
-	traces atomic.Pointer[storage.TraceRows] // once they are asked for
+	traces atomic.Pointer[storage.TraceRows] // set on first use
 }
 
 // Rows implements storage.Batch.
 func (b *batch) Rows() int { return b.rows }
 
-// Mark names the batch for other processes, as storage.TraceRows.Mark names live ones. It reads
-// nothing.
+// Mark returns an ID by which other processes can refer to the batch, as storage.TraceRows.Mark does for
+// live batches. It reads nothing.
 func (b *batch) Mark() uint64 {
 	return xxhash.Sum64(binary.BigEndian.AppendUint32(b.b.id.Bytes(), b.first)) | 1
 }
@@ -116,7 +116,7 @@ func (b *batch) Times() storage.Times {
 		t.MinStart, t.MaxStart = min(t.MinStart, g.group.MinStart), max(t.MaxStart, g.group.MaxStart)
 		t.MinDuration, t.MaxDuration = min(t.MinDuration, g.group.MinDuration), max(t.MaxDuration, g.group.MaxDuration)
 	}
-	t.MinDuration, t.MaxDuration = max(t.MinDuration, 0), max(t.MaxDuration, 0) // of end - start, as they were sent
+	t.MinDuration, t.MaxDuration = max(t.MinDuration, 0), max(t.MaxDuration, 0) // the index has end - start as sent, which may be negative
 	return t
 }
 
@@ -176,7 +176,7 @@ func isTree(t *storage.Tree) bool {
 	return true
 }
 
-// tree returns the tree of a row group. whole says that it has whole traces.
+// tree returns the tree of a row group. whole must be set if the row group has only whole traces.
 func (g *rowGroup) tree(ctx context.Context, f *index.FixedColumns, whole bool) (*storage.Tree, error) {
 	return load(ctx, g.cache(), g.block.key(partTree, g.number, 0), func() (*storage.Tree, int64, error) {
 		t := &storage.Tree{Parent: make([]uint32, g.rows()), Subtree: make([]uint32, g.rows())}
@@ -200,7 +200,7 @@ func (g *rowGroup) tree(ctx context.Context, f *index.FixedColumns, whole bool) 
 // Column implements storage.Batch.
 func (b *batch) Column(ctx context.Context, f storage.Field) (storage.Column, error) {
 	if storage.FieldsOf(ctx) == nil {
-		ctx = storage.WithFields(ctx, []storage.Field{f}) // some take several columns
+		ctx = storage.WithFields(ctx, []storage.Field{f}) // some fields need several columns
 	}
 	if f.Of == storage.OfParentID {
 		return b.parentIDs(ctx)
@@ -254,8 +254,8 @@ func (r *columnReader) column(ctx context.Context, g *rowGroup, f storage.Field)
 	return nil, fmt.Errorf("block %s: no field %d", r.b.id, f.Of)
 }
 
-// durations returns how long spans took. The file has end - start, which is below 0 where
-// a span ends before it starts.
+// durations returns the span durations. The file stores end - start, which is negative if a span ends
+// before it starts.
 func (r *columnReader) durations(ctx context.Context, g *rowGroup) (storage.Column, error) {
 	c, err := r.whole(ctx, g, r.f.Duration, columns.Int)
 	if err != nil || g.group.Chunks[r.f.Duration].Min >= 0 {
@@ -268,7 +268,7 @@ func (r *columnReader) durations(ctx context.Context, g *rowGroup) (storage.Colu
 	return columns.NewIntegers(out), nil
 }
 
-// whole returns a column of the file as it is.
+// whole returns a column of the file without converting its values.
 func (r *columnReader) whole(ctx context.Context, g *rowGroup, col int, typ columns.ValueType) (storage.Column, error) {
 	if g.group.Chunks[col].Nulls == g.group.Rows {
 		return nullColumn{}, nil

@@ -10,15 +10,15 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 )
 
-// attrPlace is where spans of a shape have an attribute: the first one with the key.
+// attrPlace says where the spans of a shape store the first attribute with a given key.
 type attrPlace struct {
 	has    bool
 	typ    columns.ValueType
 	column int32 // of the file; -1: attrs_rest
-	rest   int   // values before it there
+	rest   int   // number of values that precede it in attrs_rest
 }
 
-// attrPlaces returns where spans have an attribute, by shape; nil if none has it.
+// attrPlaces returns the location of an attribute for each shape, or nil if no shape has it.
 func (r *columnReader) attrPlaces(key string) []attrPlace { return *r.attrs.Of(key, r.findPlaces) }
 
 func (r *columnReader) findPlaces(key string) (out []attrPlace) {
@@ -44,7 +44,7 @@ func (r *columnReader) findPlaces(key string) (out []attrPlace) {
 	return out
 }
 
-// attrStorage says how an attribute stands in a row group.
+// attrStorage says how an attribute is stored in a row group.
 type attrStorage struct {
 	column  int               // of the file, -1: none
 	typ     columns.ValueType // of column
@@ -63,7 +63,7 @@ func (r *columnReader) storageOf(rg *index.RowGroup, where []attrPlace) attrStor
 			w.without = true
 		case s.column < 0:
 			w.rest = true
-		default: // of a key at most one type has a column
+		default: // at most one type of a key has a column
 			w.column, w.typ = int(s.column), s.typ
 		}
 	}
@@ -163,13 +163,14 @@ func restTypes(attrs []index.ShapeAttr, n int) []columns.ValueType {
 	return out
 }
 
-// restRef is where a value stands: in which value of attrs_rest, and from which byte on.
+// restRef locates an attribute value: the index of the attrs_rest value, and the byte offset within it.
 type restRef struct {
 	value, at uint32
 	typ       columns.ValueType
 }
 
-// restAt returns where in a value of attrs_rest the one begins that stands behind some others.
+// restAt returns the offset in raw, a value of attrs_rest, of the attribute that follows attributes of the
+// types in before.
 func restAt(before []columns.ValueType, typ columns.ValueType, raw []byte) (at int, ok bool) {
 	next := raw
 	for _, t := range before {
@@ -181,10 +182,10 @@ func restAt(before []columns.ValueType, typ columns.ValueType, raw []byte) (at i
 	return len(raw) - len(next), ok
 }
 
-// shapeRows are the rows of a row group by their shape. An attribute that few spans have is
-// found by them in the time that those few take.
+// shapeRows groups the rows of a row group by shape. With it, reading a rare attribute takes time
+// proportional to the spans that have it.
 type shapeRows struct {
-	first []uint32 // of each of RowGroup.Shapes, and behind the last
+	first []uint32 // offset in rows for each of RowGroup.Shapes, then the end
 	rows  []uint32
 }
 
@@ -211,7 +212,7 @@ func (g *rowGroup) byShape(ctx context.Context, col int) (*shapeRows, error) {
 			if row == 0 || sh != last {
 				i, ok := place[sh]
 				if !ok {
-					return nil, 0, g.ColumnError(col, object.Corruptf("row %d: shape %d is none of the row group", row, sh))
+					return nil, 0, g.ColumnError(col, object.Corruptf("row %d: shape %d is not listed for the row group", row, sh))
 				}
 				last, at = sh, i
 			}
@@ -230,7 +231,7 @@ func (g *rowGroup) byShape(ctx context.Context, col int) (*shapeRows, error) {
 	})
 }
 
-// unionColumn is two columns of which each row has a value in one at most.
+// unionColumn combines two columns. Each row has a value in at most one of them.
 type unionColumn struct{ a, b storage.Column }
 
 func (c *unionColumn) Values() int { return c.a.Values() + c.b.Values() }

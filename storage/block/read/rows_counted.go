@@ -12,34 +12,35 @@ import (
 
 var _ storage.Counted = (*batch)(nil)
 
-// attributeTables are what the row groups of a part have in common for storage.Counted. Each is made
-// when it is first asked for.
+// attributeTables holds the tables for storage.Counted that the row groups of a part share. Each is built
+// on first use.
 type attributeTables struct {
 	resources, scopes, spans *storage.AttributeTable
 	rest                     [][]restAttribute   // by shape
 	inColumns                [][]columnAttribute // by shape
 }
 
-// columnAttribute is an attribute of a shape that has a column, and is the first one with its key.
+// columnAttribute is an attribute of a shape that is stored in a promoted column. It is the first
+// occurrence of its key.
 type columnAttribute struct {
 	typ         columns.ValueType
 	key, column int32
 }
 
-// restAttribute is an attribute of a shape that stands in attrs_rest.
+// restAttribute is an attribute of a shape that is stored in attrs_rest.
 type restAttribute struct {
 	typ columns.ValueType
-	key int32 // in spans.Keys; -1: the span has the key before
+	key int32 // index in spans.Keys; -1 if the key occurs earlier in the span
 }
 
 // Groups implements storage.Counted.
-func (b *batch) Groups(ctx context.Context, of storage.FieldOf, room []uint32) (*storage.Groups, error) {
+func (b *batch) Groups(ctx context.Context, of storage.FieldOf, buf []uint32) (*storage.Groups, error) {
 	if len(b.groups) > 1 {
 		return nil, nil
 	}
 	g, t, col := b.groups[0], b.attributeTable(of), map[storage.FieldOf]int{storage.OfSpan: b.f.Shape, storage.OfResource: b.f.Resource, storage.OfScope: b.f.Scope}[of]
 	if of != storage.OfSpan && len(t.Keys) == 0 {
-		return &storage.Groups{ByRow: room[:0], Table: t}, nil
+		return &storage.Groups{ByRow: buf[:0], Table: t}, nil
 	}
 	v, err := g.column(ctx, col)
 	if err != nil {
@@ -53,10 +54,10 @@ func (b *batch) Groups(ctx context.Context, of storage.FieldOf, room []uint32) (
 			return nil, g.ColumnError(col, object.Corruptf("number %d in a table of %d", n, len(t.Groups)))
 		}
 	}
-	if cap(room) < b.rows {
-		room = make([]uint32, b.rows)
+	if cap(buf) < b.rows {
+		buf = make([]uint32, b.rows)
 	}
-	out := &storage.Groups{ByRow: room[:b.rows], Table: t}
+	out := &storage.Groups{ByRow: buf[:b.rows], Table: t}
 	v.Int32s(out.ByRow)
 	return out, nil
 }

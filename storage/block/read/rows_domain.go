@@ -9,10 +9,10 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 )
 
-// maxDomain is how many values Domain tells at most.
+// maxDomain is the maximum number of values that Domain returns.
 const maxDomain = 1024
 
-// Domain implements storage.Batch. It asks the index alone.
+// Domain implements storage.Batch. It uses only the index.
 func (b *batch) Domain(f storage.Field) (values []storage.Value, null, ok bool) {
 	for _, g := range b.groups {
 		var n bool
@@ -81,7 +81,7 @@ func columnDomain(dst []storage.Value, rg *index.RowGroup, col int, typ columns.
 	return dst, null, true
 }
 
-// domain appends the values of those entries that rows may refer to.
+// domain appends the values of the table entries that the chunk's rows may refer to.
 func (t *table) domain(dst []storage.Value, c *index.Chunk) (values []storage.Value, null, ok bool) {
 	if c.Ints == nil && c.Max-c.Min >= maxDomain {
 		return nil, false, false
@@ -97,7 +97,7 @@ func (t *table) domain(dst []storage.Value, c *index.Chunk) (values []storage.Va
 	return dst, null, true
 }
 
-// scopeOf is the scope that attributes of a kind have in the index.
+// scopeOf returns the index scope that corresponds to a kind of field.
 func scopeOf(of storage.FieldOf) index.AttrScope {
 	switch of {
 	case storage.OfResource:
@@ -112,7 +112,7 @@ func scopeOf(of storage.FieldOf) index.AttrScope {
 	return index.ScopeSpan
 }
 
-// Keys implements storage.Batch. It tells those of the whole block.
+// Keys implements storage.Batch. It returns the keys of the whole block.
 func (r *columnReader) Keys(_ context.Context, of storage.FieldOf) ([]string, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -150,7 +150,7 @@ func (b *batch) Bytes(f storage.Field) (n int64) {
 	return n
 }
 
-// columnsOf returns the columns that a field takes in a row group.
+// columnsOf returns the columns that are needed to read a field in a row group.
 func (r *columnReader) columnsOf(rg *index.RowGroup, f storage.Field) []int {
 	switch f.Of {
 	case storage.OfStart:

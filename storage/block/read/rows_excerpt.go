@@ -17,10 +17,10 @@ var (
 	_ storage.TraceLister = (*excerpt)(nil)
 )
 
-// excerpt is some traces of a batch.
+// excerpt is a subset of the traces of a batch.
 type excerpt struct {
 	whole  *batch
-	picked *batch // of pickedRows: it has columns and a tree, and nothing else of it is right
+	picked *batch // backed by pickedRows; only its columns and tree are valid
 	places []uint32
 	from   []uint32          // by trace, its first row in whole
 	traces storage.TraceRows // without times
@@ -49,9 +49,9 @@ func (b *batch) Excerpt(ctx context.Context, places []uint32, fields []storage.F
 	for _, f := range fields {
 		cols = append(cols, b.columnsOf(g.group, f)...)
 	}
-	// The rest is large, and shapes tell whether any of the rows has a field there.
+	// attrs_rest is large, so defer it until the shapes show that one of the rows has a field there.
 	cols = slices.DeleteFunc(cols, func(col int) bool { return col == b.f.Rest && g.onDisk(ctx, col) })
-	if 2*rows.rows > b.rows || (b.b.alwaysFar() || b.askedAgain(cols)) && memory.Of(ctx).Plentiful() {
+	if 2*rows.rows > b.rows || (b.b.alwaysRemote() || b.requestedRecently(cols)) && memory.Of(ctx).Plentiful() {
 		return nil, nil
 	}
 	if len(cols) > 0 {
@@ -62,9 +62,9 @@ func (b *batch) Excerpt(ctx context.Context, places []uint32, fields []storage.F
 	return e, nil
 }
 
-// askedAgain reports whether an excerpt with the same columns was made a short time ago. Then these belong
-// into the cache, as columns that pass do.
-func (b *batch) askedAgain(cols []int) bool {
+// requestedRecently reports whether an excerpt with the same columns was made recently. If so, the columns
+// should be cached, by the same rule as in transient.go.
+func (b *batch) requestedRecently(cols []int) bool {
 	c := b.b.cache
 	if c == nil {
 		return false
@@ -74,7 +74,7 @@ func (b *batch) askedAgain(cols []int) bool {
 	for _, col := range cols {
 		hash = 31*hash + uint64(col) + 1
 	}
-	return c.passing.miss(hash, 4*int64(len(cols)*b.rows), c.partitions[partitionColumns].MaxCost())
+	return c.misses.miss(hash, 4*int64(len(cols)*b.rows), c.partitions[partitionColumns].MaxCost())
 }
 
 func (e *excerpt) Rows() int                   { return e.picked.rows }
@@ -115,7 +115,7 @@ func (e *excerpt) Traces(ctx context.Context) (*storage.TraceRows, error) {
 	return &t, nil
 }
 
-// rowInWhole returns which row of the whole batch one of the excerpt is.
+// rowInWhole maps a row of the excerpt to its row in the whole batch.
 func (e *excerpt) rowInWhole(row uint32) uint32 {
 	next, _ := slices.BinarySearch(e.traces.First, row+1)
 	return e.from[next-1] + row - e.traces.First[next-1]

@@ -19,7 +19,7 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-// TestExcerpts holds all that an excerpt tells against what its batch tells of the same rows.
+// TestExcerpts compares every result of an excerpt with the result of its batch for the same rows.
 func TestExcerpts(t *testing.T) {
 	seed, made := testseed.New(t), 0
 	for round := range uint64(blocktest.Cases(24, 12, 4)) {
@@ -51,8 +51,8 @@ func TestExcerpts(t *testing.T) {
 	}
 }
 
-// TestExcerptReads: one trace takes a small part of the bytes of its columns. Asked for again, these are
-// left to the cache.
+// TestExcerptReads checks that one trace reads only a small part of its columns. Columns that are
+// requested again go through the cache instead.
 func TestExcerptReads(t *testing.T) {
 	opts := formattest.TestOptions()
 	opts.RowGroupRows, opts.PageRows = 1<<20, 50

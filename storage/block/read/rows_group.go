@@ -29,7 +29,7 @@ func (g *rowGroup) rows() int {
 	return int(g.group.Rows)
 }
 
-// cache returns where to keep what is made of the columns.
+// cache returns the cache for data derived from the columns, or nil in an excerpt.
 func (g *rowGroup) cache() *Cache {
 	if g.only != nil {
 		return nil
@@ -37,29 +37,29 @@ func (g *rowGroup) cache() *Cache {
 	return g.block.cache
 }
 
-// column returns a column. Others that the query may need are read along if they are
-// near: with, and what storage.WithFields says.
+// column returns a column. The same read also fetches nearby columns that the query may need: the columns
+// in with, and the columns of the fields set by storage.WithFields.
 func (g *rowGroup) column(ctx context.Context, col int, with ...int) (*vector.Vector, error) {
 	if g.only != nil {
 		return g.only.column(ctx, g.RowGroupReader, col, with...)
 	}
-	v, ahead, err := g.decode(ctx, col, with)
-	if ahead {
-		g.block.cache.ahead.add(g)
+	v, prefetched, err := g.decode(ctx, col, with)
+	if prefetched {
+		g.block.cache.prefetched.add(g)
 		memory.Of(ctx).AtEnd(g.dropUnlessRead)
 	}
 	return v, err
 }
 
-// decode reports whether the group holds bytes of other columns too.
-func (g *rowGroup) decode(ctx context.Context, col int, with []int) (v *vector.Vector, ahead bool, err error) {
+// decode decodes a column. prefetched reports whether the group now also holds the bytes of other columns.
+func (g *rowGroup) decode(ctx context.Context, col int, with []int) (v *vector.Vector, prefetched bool, err error) {
 	if err := g.mu.lock(ctx); err != nil {
 		return nil, false, err
 	}
 	defer g.mu.unlock()
 	if key := g.block.key(partVector, g.number, col); g.block.cache.has(&key) {
 		v, err = g.Vector(ctx, col)
-		return v, g.readsAhead(), err
+		return v, g.hasPrefetched(), err
 	}
 	g.want = append(g.want[:0], with...)
 	for _, f := range storage.FieldsOf(ctx) {
@@ -75,12 +75,13 @@ func (g *rowGroup) decode(ctx context.Context, col int, with []int) (v *vector.V
 		})
 	})
 	g.releaseUnused()
-	return v, g.readsAhead(), err
+	return v, g.hasPrefetched(), err
 }
 
-func (g *rowGroup) readsAhead() bool { return len(g.ranges) > 0 && g.block.cache != nil }
+func (g *rowGroup) hasPrefetched() bool { return len(g.ranges) > 0 && g.block.cache != nil }
 
-// dropUnlessRead lets go what was read along. A step that is reading the group takes it over.
+// dropUnlessRead releases the bytes of other columns that were read along. If a step is reading the group,
+// that step takes them over instead.
 func (g *rowGroup) dropUnlessRead() {
 	if g.mu.tryLock() {
 		defer g.mu.unlock()
@@ -89,15 +90,16 @@ func (g *rowGroup) dropUnlessRead() {
 	}
 }
 
-// aheadList has the row groups that hold columns which nobody has asked for yet. They are let go
-// with the step that has read them, or, if that goes through many row groups, when many others have come.
-type aheadList struct {
+// prefetchedGroups tracks the row groups that hold the bytes of columns that were not requested yet. The
+// bytes are released when the step that read them ends or, if the step scans many row groups, when newer
+// row groups displace them from the list.
+type prefetchedGroups struct {
 	mu    sync.Mutex
 	list  [64]weak.Pointer[rowGroup]
 	place int
 }
 
-func (a *aheadList) add(g *rowGroup) {
+func (a *prefetchedGroups) add(g *rowGroup) {
 	p := weak.Make(g)
 	a.mu.Lock()
 	if slices.Contains(a.list[:], p) {

@@ -4,7 +4,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// concatColumn is the columns of row groups, one behind the other.
+// concatColumn is the concatenation of the columns of several row groups.
 type concatColumn struct {
 	parts []concatPart
 	rows  int
@@ -23,7 +23,7 @@ func (c *concatColumn) add(part storage.Column, rows int) {
 	c.rows, c.n = c.rows+rows, c.n+part.Values()
 }
 
-// allInts copies the numbers of the parts together, if all are numbers.
+// allInts concatenates the integers of the parts. It returns nil unless every part has Ints.
 func (c *concatColumn) allInts() []int64 {
 	out := make([]int64, 0, c.rows)
 	for i := range c.parts {

@@ -11,12 +11,12 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// placeOf is where attributes of each scope stand.
+// placeOf maps an attribute scope of the index to its storage.FieldOf.
 var placeOf = [...]storage.FieldOf{index.ScopeSpan: storage.OfSpan, index.ScopeResource: storage.OfResource, index.ScopeInstrumentation: storage.OfScope,
 	index.ScopeEvent: storage.OfEvent, index.ScopeLink: storage.OfLink}
 
-// Names implements storage.Namer. It reads only the section of names, and keeps
-// nothing. Both parts of a block report those of the whole block.
+// Names implements storage.Namer. It reads only SectionNames and does not cache it. Both parts of a block
+// report the names of the whole block.
 func (p *Part) Names(ctx context.Context) (out []storage.Field, err error) {
 	raw, err := p.b.Sections(ctx, 1<<index.SectionNames)
 	if err != nil {
@@ -42,7 +42,7 @@ func (b *batch) KeysOf(ctx context.Context, of storage.FieldOf, rows storage.Bit
 	col := map[storage.FieldOf]int{storage.OfSpan: b.f.Shape, storage.OfResource: b.f.Resource, storage.OfScope: b.f.Scope,
 		storage.OfEvent: b.f.Events, storage.OfLink: b.f.Links}[of]
 	tables, seen := &b.x.Tables, map[uint64]bool{}
-	first := 0 // row of the group
+	first := 0 // first row of the group
 	for _, g := range b.groups {
 		v, err := g.column(ctx, col)
 		if err != nil {

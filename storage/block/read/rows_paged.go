@@ -27,8 +27,8 @@ func (r *columnReader) pagedColumn(f storage.Field) (col int, typ columns.ValueT
 	return -1, 0
 }
 
-// ByPage implements storage.Paged. Where each read is a request, it takes longer to wait for several
-// than to decode all.
+// ByPage implements storage.Paged. It returns false for remote data, where waiting for several requests
+// takes longer than decoding the whole column.
 func (b *batch) ByPage(ctx context.Context, f storage.Field) bool {
 	col, _ := b.pagedColumn(f)
 	g, c := b.groups[0], b.b.cache
@@ -39,16 +39,17 @@ func (b *batch) ByPage(ctx context.Context, f storage.Field) bool {
 	if f.Of != storage.OfStart {
 		return true
 	}
-	// To decode the trace table takes as long as the starts do. Of inverted spans see trace_ends.go.
+	// Decoding the trace table takes as long as decoding all starts. For spans that end before they start,
+	// see trace_ends.go.
 	table, times := b.b.key(partTraces, 0, 0), b.b.key(partTraceTimes, 0, 0)
 	if g.group.Inverted() || b.traces.Load() == nil && !c.has(&table) && !c.has(&times) {
 		return false
 	}
-	// Starts that are asked for again and again belong into the cache, as columns that pass do.
-	return c == nil || !c.passing.miss(c.hash(&key), 8*int64(b.rows), c.partitions[partitionColumns].MaxCost())
+	// Starts that are requested repeatedly should be cached, by the same rule as in transient.go.
+	return c == nil || !c.misses.miss(c.hash(&key), 8*int64(b.rows), c.partitions[partitionColumns].MaxCost())
 }
 
-// Page implements storage.Paged, where ByPage says so.
+// Page implements storage.Paged. ByPage must have returned true for the field.
 func (b *batch) Page(ctx context.Context, f storage.Field, row int) (c storage.Column, from, to int, err error) {
 	col, typ := b.pagedColumn(f)
 	if col < 0 || len(b.groups) > 1 || row >= b.rows {
@@ -70,7 +71,7 @@ func (b *batch) Page(ctx context.Context, f storage.Field, row int) (c storage.C
 	v := new(vector.Vector)
 	if s := storage.ScratchOf(ctx); s != nil && b.x.Columns[col].Physical == page.Int64 {
 		v = vectors.Get().(*vector.Vector)
-		s.OnRelease(func() { giveBack(v) })
+		s.OnRelease(func() { recycle(v) })
 	}
 	v.Reset(b.x.Columns[col].Physical, d)
 	if err := r.appendPage(ctx, v, col, i); err != nil {

@@ -9,8 +9,8 @@ import (
 
 var _ storage.ParentlessLister = (*batch)(nil)
 
-// Parentless implements storage.ParentlessLister. It reads no IDs of spans, which take most of a block: a
-// parent's ID is stored only where the tree does not tell it, see parentIDs.
+// Parentless implements storage.ParentlessLister. It does not read span IDs, which take up most of a
+// block. That works because a parent ID is stored only if the tree does not determine it. See parentIDs.
 func (b *batch) Parentless(ctx context.Context) (*storage.Parentless, error) {
 	out, first := storage.NewParentless(b.rows), 0
 	for _, g := range b.groups {

@@ -13,18 +13,18 @@ import (
 // rowRun is the rows [from, to).
 type rowRun struct{ from, to uint32 }
 
-// pickedRows are some rows of a row group, with the columns that were read of them. Only pages with such
-// rows are decoded, one at a time and into the same memory, and the cache gets none of them.
+// pickedRows is a subset of the rows of a row group, with the columns read for it so far. Only pages that
+// contain these rows are decoded, one at a time into the same buffer, and they are not cached.
 type pickedRows struct {
 	ranges []rowRun // ascending, and not empty
 	rows   int
 
 	reading readLock
-	mu      sync.Mutex             // who writes to vectors holds both
+	mu      sync.Mutex             // writing to vectors requires both reading and mu
 	vectors map[int]*vector.Vector // by column
 }
 
-// column returns a column of the row group that r reads. Those of with are read along.
+// column returns a column of r's row group. It also reads the columns in with.
 func (p *pickedRows) column(ctx context.Context, r *RowGroupReader, col int, with ...int) (*vector.Vector, error) {
 	if err := p.reading.lock(ctx); err != nil {
 		return nil, err
@@ -33,7 +33,7 @@ func (p *pickedRows) column(ctx context.Context, r *RowGroupReader, col int, wit
 	if v := p.vectors[col]; v != nil {
 		return v, nil
 	}
-	r = r.block.pooledGroup(r.index, r.number) // what it reads is not kept
+	r = r.block.pooledGroup(r.index, r.number) // the raw bytes are not retained
 	defer r.release()
 	for _, c := range append([]int{col}, with...) {
 		if p.vectors[c] == nil && !slices.Contains(r.want, c) {
@@ -58,7 +58,7 @@ func (p *pickedRows) column(ctx context.Context, r *RowGroupReader, col int, wit
 	return p.vectors[col], nil
 }
 
-// has reports whether a column was read. Nil has none.
+// has reports whether a column was read. It returns false if p is nil.
 func (p *pickedRows) has(col int) bool {
 	if p == nil {
 		return false
@@ -68,8 +68,8 @@ func (p *pickedRows) has(col int) bool {
 	return p.vectors[col] != nil
 }
 
-// pages yields those with some of the rows, and these, counted from the first one of the page. They are
-// valid until the next page.
+// pages calls yield for each page that contains picked rows. The rows are relative to the start of the
+// page and are valid until yield returns.
 func (p *pickedRows) pages(r *RowGroupReader, yield func(i int, rows []rowRun) error) error {
 	var in []rowRun
 	first, rest := uint32(0), p.ranges
@@ -90,8 +90,8 @@ func (p *pickedRows) pages(r *RowGroupReader, yield func(i int, rows []rowRun) e
 	return nil
 }
 
-// missing returns what has to be read from the local disk for the columns that r wants. The others come whole,
-// with one request, or were asked for ahead.
+// missing returns the pages of r.want that must be read from the local disk. Remote columns are left out,
+// because they are prefetched or read whole with one request.
 func (p *pickedRows) missing(ctx context.Context, r *RowGroupReader) (list []page.Place) {
 	cols := slices.DeleteFunc(slices.Clone(r.want), func(col int) bool {
 		key := r.block.key(partVector, r.number, col)
@@ -127,7 +127,7 @@ func (p *pickedRows) decode(ctx context.Context, r *RowGroupReader, col int) (*v
 	}
 	p.begin(out, r, col, d)
 	v := vectors.Get().(*vector.Vector)
-	defer giveBack(v)
+	defer recycle(v)
 	return out, p.pages(r, func(i int, rows []rowRun) error {
 		v.Reset(physical, d)
 		if err := r.appendPage(ctx, v, col, i); err != nil {

@@ -12,8 +12,7 @@ import (
 
 var _ storage.Prefetcher = (*batch)(nil)
 
-// Prefetch implements storage.Prefetcher. Columns near each other come with one request, as
-// RowGroupReader.Bytes asks for them.
+// Prefetch implements storage.Prefetcher. Nearby columns share a request, as in RowGroupReader.Bytes.
 func (b *batch) Prefetch(ctx context.Context, fields []storage.Field, wait bool, claim func() bool) {
 	a := readaheadOf(ctx)
 	if a == nil || b.b.Local() {
@@ -30,7 +29,7 @@ func (b *batch) Prefetch(ctx context.Context, fields []storage.Field, wait bool,
 		a.release(lengthOf(all))
 		return
 	}
-	b.b.askAhead(ctx, a, object.Data, all)
+	b.b.startPrefetch(ctx, a, object.Data, all)
 }
 
 // UsePrefetched implements storage.PrefetchUser.
@@ -39,10 +38,11 @@ func (b *batch) UsePrefetched() (done func()) {
 		return func() {}
 	}
 	last := b.groups[len(b.groups)-1].group
-	return b.b.ahead.use(span{from: b.groups[0].group.Offset, to: last.Offset + last.Bytes})
+	return b.b.prefetched.use(span{from: b.groups[0].group.Offset, to: last.Offset + last.Bytes})
 }
 
-// missingColumns returns where the columns of fields lie that are neither in memory nor on the local disk.
+// missingColumns returns the byte ranges of the fields' columns that are neither in memory nor on the
+// local disk.
 func (g *rowGroup) missingColumns(ctx context.Context, fields []storage.Field) []span {
 	var list []span
 	for _, f := range fields {
@@ -55,28 +55,28 @@ func (g *rowGroup) missingColumns(ctx context.Context, fields []storage.Field) [
 	}
 	slices.SortFunc(list, func(a, b span) int { return cmp.Compare(a.from, b.from) })
 	return slices.DeleteFunc(joinSpans(slices.Compact(list), g.block.gap), func(s span) bool {
-		return g.block.ahead.find(object.Data, s.from, s.to) != nil
+		return g.block.prefetched.find(object.Data, s.from, s.to) != nil
 	})
 }
 
-// wholeIndex is the size of an index up to which all of it is read with one request: that of a
-// million spans. Larger ones are mostly trace tables, which are read when they are needed.
+// wholeIndex is the size of the largest index that is read whole with one request, about the index of a
+// million spans. A larger index is mostly trace table, which is read on demand.
 const wholeIndex = 2 << 20
 
-// prefetchIndex asks for a small index, unless the block was read before: then it is in memory, or what is
-// missing is little.
+// prefetchIndex prefetches a small index. It skips a block that was read before, because little or none of
+// its index is then missing from memory.
 func (b *Block) prefetchIndex(ctx context.Context) {
 	a := readaheadOf(ctx)
-	if key := b.key(partIndex, 0, 0); a == nil || b.Local() || b.cache.has(&key) || b.indexAsked.Swap(true) {
+	if key := b.key(partIndex, 0, 0); a == nil || b.Local() || b.cache.has(&key) || b.indexPrefetched.Swap(true) {
 		return
 	}
 	o, _ := b.meta.Object(object.Index)
 	if o.Size <= wholeIndex && a.reserveIndex(ctx, b, int64(o.Size)) {
-		b.askAhead(ctx, a, object.Index, []span{{0, o.Size, int64(o.Size)}})
+		b.startPrefetch(ctx, a, object.Index, []span{{0, o.Size, int64(o.Size)}})
 	}
 }
 
-// scannedSections are those that reading a block by column takes.
+// scannedSections returns the byte ranges of the sections that a column scan needs.
 func scannedSections(h *index.Header) (out []span) {
 	want := SearchSections | 1<<index.SectionTraceIDs | 1<<index.SectionTraces
 	for i := range h.Sections {

@@ -11,21 +11,23 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 )
 
-// Blocks have no index of all values. So a value without its key is looked for where each stands
-// once: in the index for resources, scopes and columns with few values, else in dictionaries. Only
-// what has no dictionary is read row by row: attrs_rest, events, links, and columns of unique values.
+// Blocks have no inverted index. A search for a value without a key therefore looks where each value is
+// stored only once: in the index for resources, scopes and low-cardinality columns, and otherwise in
+// dictionaries. Only columns without a dictionary are scanned row by row: attrs_rest, events, links and
+// columns of unique values.
 
 var _ storage.Seeker = (*batch)(nil)
 
-// seekPlan is what is left to be read of a row group when its index has been asked.
+// seekPlan lists what must still be read of a row group after consulting the index.
 type seekPlan struct {
 	promoted []int                   // columns
-	rest     [][]index.ShapeAttr     // by shape, what stands in attrs_rest; nil if nothing there can fit
+	rest     [][]index.ShapeAttr     // by shape: the attributes in attrs_rest; nil if none can match
 	lists    map[int]storage.FieldOf // columns of events and links
-	pages    []page.Place            // of all these, unless they are in memory
+	pages    []page.Place            // pages of all the above that are not cached
 }
 
-// planSeek adds to s what the index tells of promoted attributes.
+// planSeek adds to s the matches among promoted attributes that the index alone reveals, and returns the
+// plan for the rest.
 func (r *columnReader) planSeek(g *rowGroup, s *columns.Seek) *seekPlan {
 	p, rg := &seekPlan{lists: map[int]storage.FieldOf{}}, g.group
 	need := func(what part, col int, pages ...page.Place) {
@@ -100,7 +102,7 @@ func (b *batch) AttributesWith(ctx context.Context, sought *storage.Sought) ([]s
 	return s.Found(), nil
 }
 
-// seekIn reads what a plan says.
+// seekIn executes a plan.
 func (r *columnReader) seekIn(ctx context.Context, g *RowGroupReader, p *seekPlan, s *columns.Seek) error {
 	defer g.release()
 	if err := g.fetch(ctx, p.pages); err != nil {
@@ -131,8 +133,8 @@ func (r *columnReader) seekIn(ctx context.Context, g *RowGroupReader, p *seekPla
 	return r.seekInRest(ctx, g, p.rest, s)
 }
 
-// eachStored calls yield with the values of a column's dictionary, or of its rows if it has none,
-// until it says no.
+// eachStored calls yield with each value of a column's dictionary, or of its rows if it has no dictionary,
+// until yield returns false.
 func (r *RowGroupReader) eachStored(ctx context.Context, col int, yield func(bits uint64, val []byte) bool) error {
 	values, err := r.Dict(ctx, col)
 	if err != nil {
@@ -156,7 +158,7 @@ func (r *RowGroupReader) eachStored(ctx context.Context, col int, yield func(bit
 	})
 }
 
-// seekInRest goes through attrs_rest once, for all the keys that stand there.
+// seekInRest searches all keys in attrs_rest in one pass.
 func (r *columnReader) seekInRest(ctx context.Context, g *RowGroupReader, byShape [][]index.ShapeAttr, s *columns.Seek) error {
 	rest, err := g.Vector(ctx, r.f.Rest)
 	if err != nil {

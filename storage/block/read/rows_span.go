@@ -55,12 +55,12 @@ func (r *columnReader) listField(ctx context.Context, g *rowGroup, col int, f st
 	return out, nil
 }
 
-// lists returns the column of events, or of links. Their fields are asked for one after the other, sooner than
-// the cache has it.
+// lists returns the events or links column. It keeps a weak reference, because a query requests several of
+// their fields in a row, before the asynchronous cache insertion completes.
 func (r *columnReader) lists(ctx context.Context, g *rowGroup, col int) (*vector.Vector, error) {
 	read := func() (*vector.Vector, error) { return g.column(ctx, col) }
 	switch {
-	case g.group.Chunks[col].Dict.Size > 0: // it may be passing
+	case g.group.Chunks[col].Dict.Size > 0: // the vector may be transient
 		return read()
 	case col == r.f.Links:
 		return whileInMemory(r, &g.links, read)
@@ -68,8 +68,8 @@ func (r *columnReader) lists(ctx context.Context, g *rowGroup, col int) (*vector
 	return whileInMemory(r, &g.events, read)
 }
 
-// parentIDs returns the parent ID of each span: its own, or the ID of the span that is
-// its parent in the block.
+// parentIDs returns the parent ID of each span: the stored parent ID if there is one, and otherwise the
+// span ID of its parent in the tree.
 func (b *batch) parentIDs(ctx context.Context) (storage.Column, error) {
 	tree, err := b.Tree(ctx)
 	if err != nil {

@@ -7,7 +7,8 @@ import (
 	"github.com/clewtrace/clew/storage/block/vector"
 )
 
-// sparseColumn is a storage.Column in which few rows have a value, each its own. The others take a bit.
+// sparseColumn is a storage.Column in which few rows have a value. Each of them stores its own value, and
+// the other rows cost one bit.
 type sparseColumn struct {
 	has    storage.Bitmap
 	values []storage.Value // in the order of their rows

@@ -10,13 +10,13 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 )
 
-// table has the values that resources, or scopes, have of a field, by their number.
+// table holds the value of one field for each resource or scope, indexed by its number.
 type table struct {
 	values []storage.Value
 	has    []bool
 }
 
-// table has a field of each resource or scope of the block.
+// table returns the values of a field for all resources or scopes of the block.
 func (r *columnReader) table(f storage.Field) *table { return r.tables.Of(f, r.makeTable) }
 
 func (r *columnReader) makeTable(f storage.Field) table {
@@ -35,7 +35,7 @@ func (r *columnReader) makeTable(f storage.Field) table {
 	return t
 }
 
-// tableField returns a field of what rows refer to by the numbers in col.
+// tableField returns a field of the resources or scopes that the numbers in col refer to.
 func (r *columnReader) tableField(ctx context.Context, g *rowGroup, col int, f storage.Field) (storage.Column, error) {
 	t := r.table(f)
 	if !t.some(&g.group.Chunks[col]) {
@@ -56,7 +56,7 @@ func (r *columnReader) tableField(ctx context.Context, g *rowGroup, col int, f s
 	return &tableColumn{v, t}, nil
 }
 
-// some reports whether something that rows refer to has the field.
+// some reports whether any entry that the chunk's rows refer to has the field.
 func (t *table) some(c *index.Chunk) (some bool) {
 	c.Each(len(t.has), func(n int) bool {
 		some = t.has[n]
@@ -65,8 +65,8 @@ func (t *table) some(c *index.Chunk) (some bool) {
 	return some
 }
 
-// tableColumn is a field of what rows refer to by number. Its values are numbered as
-// the dictionary of the numbers is, or as the table if there is none.
+// tableColumn is a field of the resources or scopes that rows refer to by number. Its value numbers are
+// the dictionary codes of the referring column, or the table indexes if that column has no dictionary.
 type tableColumn struct {
 	v *vector.Vector // of Int32, all of them in the table
 	t *table
@@ -79,7 +79,7 @@ func (c *tableColumn) Values() int {
 	return len(c.t.values)
 }
 
-// entry is the place in the table of value i.
+// entry returns the table index of value i.
 func (c *tableColumn) entry(i int) int {
 	if c.v.Dict != nil {
 		return int(c.v.Dict.I32[i])
@@ -104,7 +104,7 @@ func (c *tableColumn) Numbers(dst []int32) {
 		copy(dst, c.v.Plain.I32)
 	}
 	for i := range c.Values() {
-		if !c.t.has[c.entry(i)] { // seldom
+		if !c.t.has[c.entry(i)] { // rare
 			for row, n := range dst {
 				if !c.t.has[c.entry(int(n))] {
 					dst[row] = -1

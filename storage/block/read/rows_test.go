@@ -40,7 +40,7 @@ func TestBatches(t *testing.T) {
 	}
 }
 
-// withoutCuts makes the index that of an early block.
+// withoutCuts removes SectionCuts from the index, as in early blocks.
 func withoutCuts(t *testing.T, objects blocktest.Memory, m *meta.Meta) {
 	t.Helper()
 	var sections []index.Packed
@@ -57,8 +57,8 @@ func withoutCuts(t *testing.T, objects blocktest.Memory, m *meta.Meta) {
 	}
 }
 
-// TestBatchesReadAlong counts requests: what a query says that it may read comes with
-// one, and is not held for ever.
+// TestBatchesReadAlong checks that the columns that a query declares are read with one request and are
+// eventually released.
 func TestBatchesReadAlong(t *testing.T) {
 	objects, meta := formattest.WriteSet(t, blocktest.RandomSet(t, 1, 300), formattest.TestOptions())
 	fields := []storage.Field{{Of: storage.OfName}, {Of: storage.OfKind}, {Of: storage.OfStatus}}
@@ -94,8 +94,7 @@ func TestBatchesReadAlong(t *testing.T) {
 	}
 }
 
-// TestBatchesTogether lets the race detector look at many that read the same batches,
-// through a cache that keeps little.
+// TestBatchesTogether reads the same batches concurrently through a small cache, for the race detector.
 func TestBatchesTogether(t *testing.T) {
 	opts := formattest.TestOptions()
 	opts.RowGroupRows = 100

@@ -14,14 +14,14 @@ import (
 
 var _ storage.TraceLister = (*batch)(nil)
 
-// traceList is where the traces of a block are: what most queries need of the trace table,
-// for a tenth of its price.
+// traceList holds the ID and first row of each trace in a block. Most queries need no more of the trace
+// table, and it costs a tenth as much.
 type traceList struct {
 	ids   []trace.ID
-	first []uint32 // row of each and, behind them, the number of rows
+	first []uint32 // first row of each trace, then the total number of rows
 }
 
-// traceList returns where the traces of the block are.
+// traceList returns the IDs and first rows of the block's traces.
 func (b *Block) traceList(ctx context.Context) (*traceList, error) {
 	ids, err := b.ids(ctx)
 	if err != nil {
@@ -44,7 +44,7 @@ func (b *Block) traceList(ctx context.Context) (*traceList, error) {
 	return &traceList{ids, first}, err
 }
 
-// readTraceSection gives unpack the trace table as it is stored.
+// readTraceSection reads SectionTraces and passes it to unpack, still compressed.
 func (b *Block) readTraceSection(ctx context.Context, unpack func(s *index.SectionPlace, data []byte) error) error {
 	h, err := b.Header(ctx)
 	if err != nil {
@@ -62,18 +62,19 @@ func (b *Block) readTraceSection(ctx context.Context, unpack func(s *index.Secti
 	return object.Corruptf("no section %s", index.SectionTraces)
 }
 
-// traceList returns that of the block.
+// traceList returns the trace list of the block.
 func (r *columnReader) traceList(ctx context.Context) (*traceList, error) {
 	return whileInMemory(r, &r.lastList, func() (*traceList, error) { return r.b.traceList(ctx) })
 }
 
-// traceTable returns that of the block.
+// traceTable returns the trace table of the block.
 func (r *columnReader) traceTable(ctx context.Context) (*traces, error) {
 	return whileInMemory(r, &r.lastTable, func() (*traces, error) { return r.b.traces(ctx) })
 }
 
-// whileInMemory returns what was read before, or reads it. The batches of a part ask for the same
-// one after the other. Where the cache has no room for it, it stays until memory is collected.
+// whileInMemory returns the value that last points to, or reads it and stores a weak pointer in last. The
+// batches of a part request the same value one after another. Even if it does not fit in the cache, it can
+// then be reused until the next garbage collection.
 func whileInMemory[T any](r *columnReader, last *weak.Pointer[T], read func() (*T, error)) (*T, error) {
 	r.mu.Lock()
 	v := last.Value()
@@ -107,18 +108,18 @@ func (b *batch) TraceIDs(ctx context.Context) (*storage.TraceRows, error) {
 	return &storage.TraceRows{IDs: l.ids[from:to:to], First: b.firstRows(l.first[from : to+1]), Ordinal: uint32(from)}, nil
 }
 
-// tracesIn returns which traces of the block are in the batch: [from, to). first is the first
-// row of each.
+// tracesIn returns the range [from, to) of the block's traces that are in the batch. first holds the first
+// row of each trace.
 func (b *batch) tracesIn(first []uint32) (from, to int, err error) {
 	from, begins := slices.BinarySearch(first, b.first)
 	to, ends := slices.BinarySearch(first, b.first+uint32(b.rows))
 	if !begins || !ends {
-		return 0, 0, b.b.IndexError(object.Corruptf("section %s: no trace begins at row %d, or ends %d rows behind it", index.SectionCuts, b.first, b.rows))
+		return 0, 0, b.b.IndexError(object.Corruptf("section %s: no trace begins at row %d, or ends %d rows after it", index.SectionCuts, b.first, b.rows))
 	}
 	return from, to, nil
 }
 
-// firstRows counts rows of the block from the first one of the batch.
+// firstRows converts row numbers of the block to row numbers of the batch.
 func (b *batch) firstRows(ofBlock []uint32) []uint32 {
 	out := make([]uint32, len(ofBlock))
 	for i, row := range ofBlock {
@@ -127,7 +128,8 @@ func (b *batch) firstRows(ofBlock []uint32) []uint32 {
 	return out
 }
 
-// batchRows remembers firstRows by batch: a new block is opened for each live batch that shares a trace with it.
+// batchRows caches firstRows per batch, because a recent block is opened once for each live batch that
+// shares a trace with it.
 type batchRows struct {
 	mu    sync.Mutex
 	known map[uint32][]uint32 // by batch.first

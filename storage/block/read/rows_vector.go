@@ -18,8 +18,8 @@ func (nullColumn) Ints() []int64           { return nil }
 
 func (nullColumn) Select([]uint8, storage.Bitmap, storage.Bitmap) {}
 
-// vectorColumn is a column of the file as a storage.Column. Values are those of the
-// dictionary, or of the rows if there is none.
+// vectorColumn adapts a column of the file to storage.Column. Its values are the dictionary's, or the
+// rows' if there is no dictionary.
 type vectorColumn struct {
 	v   *vector.Vector
 	typ columns.ValueType
@@ -46,7 +46,7 @@ func (c *vectorColumn) Ints() []int64 {
 	return c.v.Plain.I64
 }
 
-// vectorOf returns that of a vectorColumn, and nil for others.
+// vectorOf returns the vector of a vectorColumn or textColumn, and nil for other columns.
 func vectorOf(c storage.Column) *vector.Vector {
 	switch c := c.(type) {
 	case *vectorColumn:

@@ -14,15 +14,15 @@ import (
 	"github.com/clewtrace/clew/storage/block/object"
 )
 
-// minSearchers is how many row groups are read at once at least, unless the caller
-// says otherwise: waiting for objects takes no processor.
+// minSearchers is the lower bound of the default number of row groups that are read concurrently. It may
+// exceed the number of CPUs, because waiting for the store uses no CPU.
 const minSearchers = 8
 
 type groupsKey struct{}
 
-// WithRowGroups makes searches read up to n row groups of a block at the same time.
-// Each takes the columns that the search needs, compressed and decoded: about 1 MB,
-// if it looks into events several.
+// WithRowGroups lets searches read up to n row groups of a block concurrently. Each row group holds the
+// searched columns in compressed and decoded form, which is about 1 MB, or several MB if the search
+// includes events.
 func WithRowGroups(ctx context.Context, n int) context.Context {
 	return context.WithValue(ctx, groupsKey{}, n)
 }
@@ -34,9 +34,8 @@ func rowGroups(ctx context.Context) int {
 	return max(minSearchers, runtime.GOMAXPROCS(0))
 }
 
-// search returns the matches among the row groups of one part of the block. It
-// needs memory for three bitmaps of a row group and the columns being scanned in each
-// goroutine, and for the numbers of the traces that match.
+// search returns the matches in one part of the block. Each goroutine needs memory for three row group
+// bitmaps and for the columns that it scans. The numbers of the matching traces are kept too.
 func (b *Block) search(ctx context.Context, x *index.Index, outOfWindow bool, q *storage.Query) ([]storage.Match, error) {
 	p, err := newPlan(x, q)
 	if err != nil {
@@ -90,8 +89,8 @@ func (b *Block) search(ctx context.Context, x *index.Index, outOfWindow bool, q 
 	return p.matches(found, q.Newest)
 }
 
-// matches names the traces of each row group's result, or the newest of them. A
-// trace that lies in several row groups is one match.
+// matches converts the results of all row groups to matches. If newest is positive, it keeps only that
+// many of the newest traces. A trace in several row groups is one match.
 func (p *plan) matches(found [][]uint32, newest int) ([]storage.Match, error) {
 	n := 0
 	for _, f := range found {
@@ -108,7 +107,7 @@ func (p *plan) matches(found [][]uint32, newest int) ([]storage.Match, error) {
 	if newest <= 0 || newest > n {
 		newest = n
 	}
-	// Twice as many are kept, so that they are sorted seldom.
+	// Buffer twice as many as needed, so that sorting is rare.
 	kept, cut := make([]uint32, 0, min(2*newest, n)), uint64(0)
 	trim := func() {
 		if len(kept) > newest {
@@ -165,7 +164,7 @@ func (s *searcher) group(ctx context.Context, b *Block, p *plan, g int) ([]uint3
 		}
 		s.live, s.hits = s.hits, s.live
 	}
-	// Tags on fields, then what costs eight bytes a row, then other tags.
+	// Evaluate the cheap tags first, then durations and starts (eight bytes per row), then the other tags.
 	for pass := range 2 {
 		for i := range p.tags {
 			if t := &p.tags[i]; t.cheap() == (pass == 0) && s.live.Any() {
@@ -198,8 +197,8 @@ func (s *searcher) group(ctx context.Context, b *Block, p *plan, g int) ([]uint3
 	return s.tracesOf(t.table.FirstRow, r.group), nil
 }
 
-// pages sets live to the rows of the pages whose zones allow a match, and says
-// whether starts and durations must still be looked at.
+// pages sets s.live to the rows of the pages whose zone maps allow a match. It reports whether starts and
+// durations must still be checked per row.
 func (s *searcher) pages(p *plan, rg *index.RowGroup) (checkStart, checkDuration bool) {
 	for i := range rg.Pages {
 		z := &rg.Pages[i]
@@ -231,7 +230,7 @@ func (s *searcher) numbers(ctx context.Context, r *RowGroupReader, col int, lo, 
 // tracesOf returns the traces of the live rows, ascending.
 func (s *searcher) tracesOf(first []uint32, rg *index.RowGroup) []uint32 {
 	out := s.traces[:0]
-	t, end := 0, uint32(0) // the trace found last, and the row behind it
+	t, end := 0, uint32(0) // the last trace found, and the row after its end
 	for i := range s.live.Each {
 		row := rg.FirstRow + uint32(i)
 		if row < end {
@@ -251,7 +250,7 @@ func (s *searcher) tracesOf(first []uint32, rg *index.RowGroup) []uint32 {
 	return slices.Clone(out)
 }
 
-// emptied returns an empty set for n rows in the memory of m, if it fits.
+// emptied returns an empty bitmap for n rows. It reuses m if m is large enough.
 func emptied(m storage.Bitmap, n int) storage.Bitmap {
 	words := (n + 63) / 64
 	if cap(m) < words {

@@ -18,10 +18,10 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// The naive search: spans as pdata decodes them, each looked at from the front.
-// It shares nothing with what it judges but the words of storage.Query.
+// The naive search is the test oracle. It checks every span as pdata decodes it, and shares only
+// storage.Query with the code under test.
 
-// naiveTexts are those that a value can be searched by.
+// naiveTexts returns the strings that match a value in a search.
 func naiveTexts(v pcommon.Value) []string {
 	switch v.Type() {
 	case pcommon.ValueTypeStr, pcommon.ValueTypeBool, pcommon.ValueTypeInt:
@@ -100,7 +100,7 @@ func naiveTrace(td ptrace.Traces, q *storage.Query) bool {
 	return false
 }
 
-// compareWithNaive asks live columns and the block that is written of them.
+// compareWithNaive compares the naive search with live columns and with the block written from them.
 func compareWithNaive(t *testing.T, seed uint64, traces, queries int) (hits int) {
 	t.Helper()
 	ctx := context.Background()

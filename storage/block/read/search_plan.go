@@ -9,7 +9,7 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 )
 
-// plan is a query made ready for one block.
+// plan is a query compiled for one block.
 type plan struct {
 	x                *index.Index
 	traces           func() (*traces, error) // read when the first row matches
@@ -22,7 +22,7 @@ type plan struct {
 	want []int
 }
 
-// tagPlan says where in a block a tag can hold.
+// tagPlan lists the places in a block where a tag can match.
 type tagPlan struct {
 	m         *columns.TagMatcher
 	resources map[int32]bool
@@ -32,8 +32,8 @@ type tagPlan struct {
 	events    bool
 }
 
-// restPlace is an entry of a shape that stands in attrs_rest, as its number
-// among the entries that stand there.
+// restPlace is the position of an attribute among the attributes of its shape that are stored in
+// attrs_rest.
 type restPlace int
 
 // newPlan returns nil if no row of the block can match.

@@ -11,8 +11,8 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 )
 
-// scanText adds the rows of in that hold text. The codes of a column are read
-// only if its dictionary has the text.
+// scanText adds to out the rows of in whose value equals text. It reads the column's codes only if the
+// dictionary contains text.
 func (r *RowGroupReader) scanText(ctx context.Context, col int, text string, in, out storage.Bitmap) error {
 	c := &r.group.Chunks[col]
 	if c.Nulls >= r.group.Rows || !index.SmallMayHold(c, text) {
@@ -42,8 +42,8 @@ func (r *RowGroupReader) scanText(ctx context.Context, col int, text string, in,
 	return nil
 }
 
-// scanFitting adds the rows of in whose value fits: it gets the number of one of v. The
-// codes of a column are read only if a value of its dictionary fits.
+// scanFitting adds to out the rows of in whose value satisfies fits, which receives an index into v. It
+// reads the column's codes only if a dictionary value satisfies fits.
 func (r *RowGroupReader) scanFitting(ctx context.Context, col int, fits func(v *vector.Values, i int) bool, in, out storage.Bitmap) error {
 	if r.group.Chunks[col].Nulls >= r.group.Rows {
 		return nil
@@ -75,15 +75,15 @@ func (r *RowGroupReader) scanFitting(ctx context.Context, col int, fits func(v *
 	return nil
 }
 
-// scanNumbers adds the rows of in whose number fits.
+// scanNumbers adds to out the rows of in whose number satisfies fits.
 func (r *RowGroupReader) scanNumbers(ctx context.Context, col int, fits func(bits uint64) bool, in, out storage.Bitmap) error {
 	return r.scanFitting(ctx, col, func(v *vector.Values, i int) bool { return fits(v.Bits(i)) }, in, out)
 }
 
-// cheap reports whether the tag speaks of fields only: a byte a row.
+// cheap reports whether the tag needs only fixed columns, which cost about one byte per row.
 func (t *tagPlan) cheap() bool { return t.promoted == nil && t.rest == nil && !t.events }
 
-// tag keeps those live rows for which the tag holds, whichever way.
+// tag keeps the live rows that match the tag in any of its possible places.
 func (s *searcher) tag(ctx context.Context, r *RowGroupReader, p *plan, t *tagPlan) error {
 	clear(s.hits)
 	in := func(set map[int32]bool) func(uint64) bool {
@@ -150,7 +150,7 @@ func (s *searcher) promoted(ctx context.Context, r *RowGroupReader, t *tagPlan, 
 	return nil
 }
 
-// rest looks into attrs_rest of the rows whose shape has the key there.
+// rest searches attrs_rest in the rows whose shape stores the key there.
 func (s *searcher) rest(ctx context.Context, r *RowGroupReader, p *plan, t *tagPlan, left storage.Bitmap) error {
 	some := false
 	for _, sh := range r.group.Shapes {
@@ -214,7 +214,7 @@ func restHas(m *columns.TagMatcher, attrs []index.ShapeAttr, places []restPlace,
 	return false, true
 }
 
-// events walks the events of the rows that have some.
+// events searches the events of the rows that have any.
 func (s *searcher) events(ctx context.Context, r *RowGroupReader, p *plan, t *tagPlan, left storage.Bitmap) error {
 	if r.group.Chunks[p.f.Events].Nulls >= r.group.Rows {
 		return nil
@@ -223,8 +223,8 @@ func (s *searcher) events(ctx context.Context, r *RowGroupReader, p *plan, t *ta
 	if err != nil {
 		return err
 	}
-	// The bytes of the key stand in the wire form of whatever has it: searching
-	// them is far cheaper than walking messages.
+	// An event that has the key contains its bytes verbatim, and searching for them is far cheaper than
+	// parsing the messages.
 	key := []byte(t.m.Key)
 	if v.Dict == nil && !bytes.Contains(v.Plain.Data, key) {
 		return nil

@@ -7,8 +7,7 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Part is a block as a storage.Source: its normal traces, or those out of
-// window.
+// Part implements storage.Source for either the normal or the out-of-window traces of a block.
 type Part struct {
 	b           *Block
 	outOfWindow bool
@@ -18,8 +17,8 @@ type Part struct {
 
 var _ storage.Outliner = (*Part)(nil)
 
-// Parts returns the sources of the block: one or two, none if it has no spans.
-// Their bounds are those of its meta.json.
+// Parts returns the sources of the block: one or two, or none if it has no spans. Their bounds come from
+// meta.json.
 func (b *Block) Parts(context.Context) ([]storage.Source, error) {
 	var out []storage.Source
 	for _, outOfWindow := range []bool{false, true} {
@@ -30,8 +29,7 @@ func (b *Block) Parts(context.Context) ([]storage.Source, error) {
 	return out, nil
 }
 
-// Part returns the normal traces, or those out of window, of the block; ok is false if there
-// are none.
+// Part returns the normal or the out-of-window part of the block. ok is false if that part has no traces.
 func (b *Block) Part(outOfWindow bool) (p *Part, ok bool) {
 	p = &Part{b: b, outOfWindow: outOfWindow, first: !outOfWindow || b.normal() == 0}
 	part := &b.meta.Normal
@@ -45,7 +43,7 @@ func (b *Block) Part(outOfWindow bool) (p *Part, ok bool) {
 // Block returns the block.
 func (p *Part) Block() *Block { return p.b }
 
-// OutOfWindow reports whether it has the traces out of window.
+// OutOfWindow reports whether p is the out-of-window part.
 func (p *Part) OutOfWindow() bool { return p.outOfWindow }
 
 // Name implements storage.Source.
@@ -56,7 +54,7 @@ func (p *Part) Name() string {
 	return "block " + p.b.id.String()
 }
 
-// Release implements storage.Source. A Block holds nothing to give back.
+// Release implements storage.Source. A Block has nothing to release.
 func (p *Part) Release() {}
 
 // Bounds implements storage.Source.
@@ -74,7 +72,7 @@ func (p *Part) Search(ctx context.Context, q *storage.Query) ([]storage.Match, e
 	return p.b.search(ctx, x, p.outOfWindow, q)
 }
 
-// span returns the ordinals [from, to) of the part among those of the block.
+// span returns the range [from, to) of the block's trace ordinals that belong to the part.
 func (p *Part) span(ids []trace.ID) (from, to int) {
 	if p.outOfWindow {
 		return p.b.normal(), len(ids)
@@ -82,8 +80,8 @@ func (p *Part) span(ids []trace.ID) (from, to int) {
 	return 0, p.b.normal()
 }
 
-// TraceIDs returns the IDs of all traces, in ascending order, and the ordinal of the
-// first one; the others follow one by one. Do not write.
+// TraceIDs returns the IDs of all traces of the part in ascending order, and the ordinal of the first. The
+// ordinals are consecutive. The caller must not modify ids.
 func (p *Part) TraceIDs(ctx context.Context) (ids []trace.ID, first uint32, err error) {
 	own, err := p.b.ids(ctx)
 	if err != nil {
@@ -93,14 +91,14 @@ func (p *Part) TraceIDs(ctx context.Context) (ids []trace.ID, first uint32, err 
 	return own[from:to:to], uint32(from), nil
 }
 
-// Operations implements storage.Source. The first part of a block reports
-// those of the whole block.
+// Operations implements storage.Source. The first part of a block reports the operations of the whole
+// block.
 func (p *Part) Operations(ctx context.Context, add func(service, name string, kind uint8)) error {
 	return p.OperationsSince(ctx, 0, add)
 }
 
-// OperationsSince is Operations without those of which no span starts in or after the minute of a
-// time.
+// OperationsSince is like Operations, but reports only operations with a span that starts in the minute of
+// since or later.
 func (p *Part) OperationsSince(ctx context.Context, since uint64, add func(service, name string, kind uint8)) error {
 	if !p.first {
 		return nil

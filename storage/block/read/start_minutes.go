@@ -12,22 +12,22 @@ import (
 	"github.com/clewtrace/clew/storage/block/object"
 )
 
-// StartMinutes are the minutes in which the spans of a block start. Its bounds say less: one span of
-// another time moves them.
+// StartMinutes lists the minutes in which the spans of a block start. It is more precise than the block's
+// bounds, which a single outlier can widen.
 type StartMinutes struct {
 	minutes []uint32 // since the epoch, ascending
 	median  uint32
 }
 
-// Median returns the minute up to which half of the spans have started.
+// Median returns the minute by which half of the spans have started.
 func (s *StartMinutes) Median() time.Time { return time.Unix(60*int64(s.median), 0) }
 
-// Within returns the first and the last nanosecond of those minutes that are in a time, wholly or in part. ok is
-// false if none is.
+// Within returns the first and last nanosecond of the listed minutes that overlap t. ok is false if none
+// does.
 func (s *StartMinutes) Within(t storage.TimeRange) (first, last uint64, ok bool) {
 	const minute = uint64(time.Minute)
 	from, _ := slices.BinarySearch(s.minutes, uint32(t.Start/minute))
-	to, _ := slices.BinarySearch(s.minutes, uint32((t.End-1)/minute)+1) // the largest number if there is no end
+	to, _ := slices.BinarySearch(s.minutes, uint32((t.End-1)/minute)+1) // End 0 (no end) wraps to the largest time
 	if from >= to {
 		return 0, 0, false
 	}
@@ -35,7 +35,7 @@ func (s *StartMinutes) Within(t storage.TimeRange) (first, last uint64, ok bool)
 	return uint64(s.minutes[from]) * minute, last + min(minute-1, math.MaxUint64-last), true
 }
 
-// StartMinutes reads one section of the index. It counts all spans, also those out of window.
+// StartMinutes reads one section of the index. The result covers all spans, including out-of-window ones.
 func (b *Block) StartMinutes(ctx context.Context) (*StartMinutes, error) {
 	s, err := load(ctx, b.cache, b.key(partStartMinutes, 0, 0), func() (s *StartMinutes, cost int64, err error) {
 		const want = 1 << index.SectionOperations

@@ -21,9 +21,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// The studies measure what docs/components/blocks.md decides on, on
-// recorded spans and on those of clew load. Times are CPU, the least of several
-// runs:
+// The studies produce the measurements behind docs/components/blocks.md, using recorded spans and spans
+// from clew load. Times are the minimum CPU time of several runs:
 //
 //	go test -run '^$' -bench Study -cpu 1 -benchtime 1x -timeout 1h ./storage/block
 
@@ -111,8 +110,8 @@ func (s *sample) scan(t testing.TB, q storage.Query) (cold, warm float64, matche
 // studyQuery is a search for one tag.
 type studyQuery struct{ name, key, value string }
 
-// queries are the searches by which promotion is judged: keys that are rare over
-// all but often asked for, and one that the default rule leaves in attrs_rest.
+// queries returns the searches that promotion rules are evaluated with: keys that are rare but often
+// searched for, and one key that the default rule leaves in attrs_rest.
 func queries(t testing.TB, name string, set *columns.Set) []studyQuery {
 	t.Helper()
 	user := map[string]string{"synthetic": "user.id", "real": "app.user.id"}[name]
@@ -203,8 +202,8 @@ func BenchmarkStudyPages(b *testing.B) {
 	}
 }
 
-// lookups reads 200 traces without a cache, each by bloom object and row group,
-// and returns CPU seconds and bytes of one.
+// lookups reads 200 traces without a cache, each through its bloom object and row group. It returns the
+// CPU seconds and bytes per lookup.
 func (s *sample) lookups(t testing.TB) (cpu, bytes float64) {
 	t.Helper()
 	const n = 200

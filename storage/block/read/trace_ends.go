@@ -10,12 +10,12 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// The trace table has the largest end of each trace as it was sent. Where a span ends
-// before it starts, the trace may have been over later, see trace.EndOf. The smallest
-// duration of a row group tells whether it has such spans; only then are times read.
+// The trace table stores the largest end time of each trace as it was sent. If a span ends before it
+// starts, the trace's effective end may be later (see trace.EndOf). A row group has such spans only if its
+// minimum duration is negative, and only then are the span times read.
 
-// traceEnds returns when each trace in the row groups [from, to) was over. They hold traces
-// from end to end.
+// traceEnds returns the effective end of each trace in the row groups [from, to), which must contain only
+// whole traces.
 func (b *Block) traceEnds(ctx context.Context, x *index.Index, h *index.TraceTable, from, to int) ([]uint64, error) {
 	last := &x.RowGroups[to-1]
 	first, _ := slices.BinarySearch(h.FirstRow, x.RowGroups[from].FirstRow)
@@ -56,7 +56,7 @@ func (b *Block) traceEnds(ctx context.Context, x *index.Index, h *index.TraceTab
 	})
 }
 
-// correctEnds sets End of summaries, which are those of traces by ordinal.
+// correctEnds sets End in sums to the effective end. sums[k] is the summary of trace ordinals[k].
 func (b *Block) correctEnds(ctx context.Context, h *index.TraceTable, ordinals []uint32, sums []storage.Summary) error {
 	x, err := b.Index(ctx)
 	if err != nil || !slices.ContainsFunc(x.RowGroups, func(rg index.RowGroup) bool { return rg.Inverted() }) {

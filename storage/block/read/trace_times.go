@@ -9,24 +9,25 @@ import (
 	"github.com/clewtrace/clew/storage/block/index"
 )
 
-// The trace table of a merged block takes 50 MB and a tenth of a second, and a query may come back to it for a few
-// traces again and again. Where it will hardly stay in the cache, its times are read without the rest, and
-// decoded where they are asked for.
+// The trace table of a merged block takes 50 MB and 0.1 s to decode, and a query may return to it
+// repeatedly for a few traces. If the table is unlikely to stay cached, only its times are read, and they
+// are decoded on demand.
 
 const (
-	// usualTraceBytes is what the trace table takes for a trace, without its ID.
+	// usualTraceBytes is the typical memory of one trace in the trace table, excluding its ID.
 	usualTraceBytes = 64
-	// cachedTables is for how many such tables the cache must have room.
+	// cachedTables is how many tables of this size must fit in the cache for the whole table to be used.
 	cachedTables = 32
 )
 
-// timesAlone reports whether to do without the trace table where times are all that is needed of it.
+// timesAlone reports whether callers that need only times should avoid loading the whole trace table.
 func (b *Block) timesAlone() bool {
 	table := b.key(partTraces, 0, 0)
 	return b.cache != nil && int64(b.meta.Traces)*usualTraceBytes*cachedTables > b.cache.partitions[partitionIndex].MaxCost() && !b.cache.has(&table)
 }
 
-// traceTimes are those of a block, with what was decoded of them. They are safe for concurrent use.
+// traceTimes holds the encoded trace times of a block and the ranges decoded so far. It is safe for
+// concurrent use.
 type traceTimes struct {
 	*index.TraceTimes
 	mu      sync.Mutex
@@ -60,7 +61,8 @@ func (t *traceTimes) of(first uint32, n int) (starts, ends []uint64) {
 	return both[:n:n], both[n:]
 }
 
-// byTimesAlone reports whether tracesByTimes is the way. Of inverted spans see trace_ends.go.
+// byTimesAlone reports whether Traces should use tracesByTimes. For spans that end before they start, see
+// trace_ends.go.
 func (b *batch) byTimesAlone() bool {
 	return b.b.timesAlone() && !slices.ContainsFunc(b.groups, func(g *rowGroup) bool { return g.group.Inverted() })
 }
@@ -81,7 +83,7 @@ func (b *batch) tracesByTimes(ctx context.Context) (*storage.TraceRows, error) {
 	return &out, nil
 }
 
-// locateByTimes says of the traces that were found when they were, and how many spans they have.
+// locateByTimes fills in the start, end and span count of the traces that were found.
 func (b *Block) locateByTimes(ctx context.Context, list []storage.Location) error {
 	rows, err := b.traceList(ctx)
 	if err != nil {

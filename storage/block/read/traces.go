@@ -14,9 +14,9 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// traces is the trace table of a block. IDs, rows and times are decoded. The rest,
-// which summaries alone need, stays as it is stored: that takes a third of the
-// memory, and the places of some traces are enough to find any.
+// traces is the trace table of a block. IDs, rows and times are decoded. The details, which only summaries
+// need, stay encoded. That takes a third of the memory, and a sparse index of positions is enough to find
+// any trace.
 type traces struct {
 	table   index.TraceTable // Normal, IDs, FirstRow, Start, End and Strings are set
 	section index.TraceSection
@@ -32,7 +32,7 @@ type traces struct {
 
 const positionEvery = 16
 
-// findPositions walks through the whole section once.
+// findPositions builds t.positions on the first call, in one pass over the section.
 func (t *traces) findPositions() error {
 	t.once.Do(func() {
 		w := t.section.Iterate(&t.table)
@@ -55,7 +55,8 @@ func (t *traces) findPositions() error {
 	return t.err
 }
 
-// seek moves w to a trace, forward if that is near. findPositions must have returned nil.
+// seek moves w to a trace. It continues from the current position if the trace is close ahead.
+// findPositions must have succeeded.
 func (t *traces) seek(w *index.TraceIterator, trace int, scratch []index.TraceService) []index.TraceService {
 	if at := t.positions[trace/positionEvery]; w.Trace > trace || w.Trace < at.Trace {
 		w.TracePosition = at
@@ -98,19 +99,18 @@ func (b *Block) traces(ctx context.Context) (*traces, error) {
 	return t, err
 }
 
-// normal is how many traces of the block are normal ones.
+// normal returns the number of normal traces in the block.
 func (b *Block) normal() int {
 	return int(b.meta.Normal.Traces)
 }
 
-// Summaries implements storage.Source. It reads the index alone, unless spans end before
-// they start.
+// Summaries implements storage.Source. It reads only the index, unless some spans end before they start.
 func (p *Part) Summaries(ctx context.Context, ordinals []uint32) ([]storage.Summary, error) {
 	out, _, err := p.summaries(ctx, ordinals)
 	return out, err
 }
 
-// summaries returns also the rows of the roots, NoRow where every span names a parent.
+// summaries is like Summaries, but also returns the row of each root, or NoRow for a trace without a root.
 func (p *Part) summaries(ctx context.Context, ordinals []uint32) (out []storage.Summary, roots []uint32, err error) {
 	t, err := p.b.traces(ctx)
 	if err != nil {
@@ -130,7 +130,7 @@ func (p *Part) summaries(ctx context.Context, ordinals []uint32) (out []storage.
 	out, roots = make([]storage.Summary, len(ordinals)), make([]uint32, len(ordinals))
 	w := t.section.Iterate(&t.table)
 	var services []index.TraceService
-	var counts []storage.ServiceCount // room for those of several traces
+	var counts []storage.ServiceCount // one allocation serves several traces
 	for n, k := range order {
 		if n%4096 == 0 && ctx.Err() != nil {
 			return nil, nil, ctx.Err()
@@ -148,8 +148,8 @@ func (p *Part) summaries(ctx context.Context, ordinals []uint32) (out []storage.
 	return out, roots, p.b.correctEnds(ctx, &t.table, ordinals, out)
 }
 
-// seek returns the first place in [from, to) whose ID is not less than id. It
-// looks near from first, so that sorted IDs are found by merging.
+// seek returns the first index in [from, to) whose ID is not less than id. It gallops forward from from,
+// so a sequence of sorted IDs is found as in a merge join.
 func seek(ids []trace.ID, id *trace.ID, from, to int) int {
 	step := 1
 	for from+step < to && meta.CompareIDs(&ids[from+step], id) < 0 {

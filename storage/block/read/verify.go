@@ -15,15 +15,15 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Verified is what Verify has found in a block.
+// Verified is the result of Verify.
 type Verified struct {
 	Spans, Traces uint64
-	// Digest is a sum over all spans, whatever their order: blocks with the same
-	// spans have the same, and digests of blocks add up.
+	// Digest is an order-independent sum over all spans. Blocks with the same spans have the same digest,
+	// and the digests of several blocks can be added.
 	Digest uint64
 }
 
-// SpanDigest is what one span adds to a digest.
+// SpanDigest returns one span's contribution to a digest.
 func SpanDigest(id *trace.ID, span *trace.SpanID, start, duration uint64) uint64 {
 	h := binary.LittleEndian.Uint64(id[:])
 	for _, v := range [...]uint64{binary.LittleEndian.Uint64(id[8:]), binary.LittleEndian.Uint64(span[:]), start, duration} {
@@ -33,10 +33,10 @@ func SpanDigest(id *trace.ID, span *trace.SpanID, start, duration uint64) uint64
 	return h
 }
 
-// Verify reads the whole block and returns the first thing that is wrong with it: it
-// compares objects with their checksums, where meta has them, pages with theirs,
-// and the traces of the index and the bloom objects with the rows. It holds the
-// index and a row group in memory. Check compares more, and takes ten times as long.
+// Verify reads the whole block and returns the first problem that it finds. It verifies the object
+// checksums that the metadata has and all page checksums, and compares the traces in the index and the
+// bloom objects with the rows. It holds the index and one row group in memory. inspect.Check is more
+// thorough but takes ten times as long.
 func (b *Block) Verify(ctx context.Context) (Verified, error) {
 	v := verifier{b: b}
 	err := v.index(ctx)
@@ -57,8 +57,8 @@ func (b *Block) Verify(ctx context.Context) (Verified, error) {
 
 type verifier struct {
 	b       *Block
-	x       *index.Index // with the heads of the trace table
-	indexes []uint64     // by row group: their sizes
+	x       *index.Index // includes the trace table
+	indexes []uint64     // size of each row-group index
 	found   Verified
 	cols    [4]vector.Vector // of the current row group
 }
@@ -66,8 +66,8 @@ type verifier struct {
 // verifyRead is how much of an object is read at once.
 const verifyRead = 8 << 20
 
-// VerifyObject compares an object with its checksum. A block that was opened
-// from a manifest has none.
+// VerifyObject verifies the checksum of an object. A block that was opened from a manifest has no object
+// checksums.
 func (b *Block) VerifyObject(ctx context.Context, o *object.Info) error {
 	sum := uint32(0)
 	for at := uint64(0); at < o.Size; at += verifyRead {
@@ -102,7 +102,7 @@ func (b *Block) object(ctx context.Context, name string) ([]byte, error) {
 	return data, nil
 }
 
-// index decodes all sections of the index, and keeps what rows are compared with.
+// index decodes all sections of the index and keeps the ones that rows are compared with.
 func (v *verifier) index(ctx context.Context) error {
 	data, err := v.b.object(ctx, object.Index)
 	if err != nil {
@@ -127,8 +127,8 @@ func (v *verifier) index(ctx context.Context) error {
 	return nil
 }
 
-// blooms looks for every trace in the bloom object that covers it, and for the row
-// groups of the index.
+// blooms checks that each trace can be found in the bloom object that covers it, and that the row group
+// locations match the index.
 func (v *verifier) blooms(ctx context.Context) error {
 	ids, last := v.x.Traces.IDs, bloom.NoShard(v.x.Traces.Normal)
 	v.indexes = make([]uint64, len(v.x.RowGroups))
@@ -162,14 +162,14 @@ func (v *verifier) bloom(m *meta.Bloom, s *bloom.Shard, data []byte) error {
 		return object.Corruptf("%d traces: %d are left", m.Traces, s.Traces())
 	}
 	if r := s.IDs(ids); !m.Covers(&r.Min) || !m.Covers(&r.Max) {
-		return object.Corruptf("traces %s to %s: %s says that it is of others", r.Min, r.Max, object.Meta)
+		return object.Corruptf("traces %s to %s: outside the ID range in %s", r.Min, r.Max, object.Meta)
 	}
 	if id := s.Missing(m, &bloom.Filter{Header: h, Bytes: data}, t, ids); id != nil {
 		return object.Corruptf("no trace %s", id)
 	}
 	for _, g := range slices.Concat(t.Normal, t.OutOfWindow) {
 		if g.Number >= len(v.indexes) || g.Offset != v.x.RowGroups[g.Number].Offset || g.Bytes != v.x.RowGroups[g.Number].Bytes {
-			return object.Corruptf("row group %d lies elsewhere", g.Number)
+			return object.Corruptf("the location of row group %d does not match the index", g.Number)
 		}
 		v.indexes[g.Number] = g.IndexBytes
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// data reads data.parquet from one end to the other.
+// data verifies data.parquet in one sequential pass.
 func (v *verifier) data(ctx context.Context) error {
 	o, _ := v.b.meta.Object(object.Data)
 	at, sum := uint64(0), uint32(0)
@@ -32,7 +32,7 @@ func (v *verifier) data(ctx context.Context) error {
 		}
 		if err == nil {
 			if err = v.group(ctx, &f, g, data); err != nil {
-				return err // it names the object
+				return err // err already names the object
 			}
 		}
 		if err == nil && v.indexes[g] > 0 {
@@ -98,7 +98,7 @@ func (v *verifier) group(ctx context.Context, f *index.FixedColumns, g int, data
 			v.found.Traces++
 		}
 		if n := v.found.Traces; n == 0 || *id != t.IDs[n-1] {
-			return r.ColumnError(f.TraceID, object.Corruptf("row %d: trace %s: not as in the index", r.group.FirstRow+uint32(i), id))
+			return r.ColumnError(f.TraceID, object.Corruptf("row %d: trace %s does not match the index", r.group.FirstRow+uint32(i), id))
 		}
 		v.found.Spans++
 		v.found.Digest += SpanDigest(id, (*trace.SpanID)(cols[1].Bytes(i)), cols[2].Number(i), cols[3].Number(i))
