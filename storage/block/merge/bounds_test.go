@@ -49,8 +49,8 @@ func (d folder) Create(name string) (object.OutputObject, error) {
 	return os.Create(filepath.Join(string(d), name))
 }
 
-// cutIntoFolders writes requests as n blocks on disk, each of those that follow each
-// other, and returns them opened.
+// cutIntoFolders splits requests into n consecutive runs, writes each as a block on disk, and returns the
+// opened blocks.
 func cutIntoFolders(t testing.TB, requests [][]byte, n int, opts write.Options) (blocks []*read.Block) {
 	t.Helper()
 	for i := range n {
@@ -92,8 +92,7 @@ func (w weighed) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// heavyRequests are one request for each of n inputs, with spans of 1 KB: one of
-// every trace.
+// heavyRequests returns one request for each of n inputs. Each request has one 1 KB span of every trace.
 func heavyRequests(t testing.TB, n, traces int) (out [][]byte) {
 	t.Helper()
 	rng := rand.New(rand.NewPCG(1, 2))
@@ -121,8 +120,8 @@ func heavyRequests(t testing.TB, n, traces int) (out [][]byte) {
 	return out
 }
 
-// TestMergeMemory merges blocks of 1 KB a span, and others five times as large: what
-// is added is not in memory.
+// TestMergeMemory merges blocks with 1 KB spans, and then blocks five times as large. The additional data
+// must not be held in memory.
 func TestMergeMemory(t *testing.T) {
 	if testing.Short() {
 		t.Skip("measures memory with many spans, of which the race detector learns nothing")
@@ -154,8 +153,8 @@ func TestMergeShapes(t *testing.T) {
 	}
 }
 
-// TestMergeManyKeys merges blocks of a tenant with 10,000 attribute keys, each of them in
-// both: all are there afterwards.
+// TestMergeManyKeys merges two blocks that both have the same 10,000 attribute keys. All keys must
+// survive.
 func TestMergeManyKeys(t *testing.T) {
 	const keys, each = 10_000, 20
 	var requests [][]byte
@@ -195,7 +194,8 @@ func TestMergeManyKeys(t *testing.T) {
 	}
 }
 
-// TestNewerObjects refuses by name what a later version has written.
+// TestNewerObjects checks that objects of a newer version are rejected with an error that names the
+// version.
 func TestNewerObjects(t *testing.T) {
 	objects, _ := formattest.WriteSet(t, blocktest.RandomSet(t, 1, 10), formattest.TestOptions())
 	sections, blooms := slices.Clone(objects[object.Index]), slices.Clone(objects[object.Bloom(0)])

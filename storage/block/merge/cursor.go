@@ -9,13 +9,13 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// rowRun is some rows of a page that follow each other.
+// rowRun is a range of consecutive rows in a page.
 type rowRun struct {
 	page    *inputPage
 	from, n int
 }
 
-// traceKey is a trace ID as numbers that compare as the ID does.
+// traceKey is a trace ID as two integers that sort in the same order as the ID.
 type traceKey struct{ hi, lo uint64 }
 
 func keyOf(id []byte) traceKey {
@@ -30,19 +30,19 @@ func (k traceKey) id() (id trace.ID) {
 
 func (k traceKey) less(o traceKey) bool { return k.hi < o.hi || k.hi == o.hi && k.lo < o.lo }
 
-// cursor goes through the rows of an input: those of normal traces, of those
-// out of window, or those that were deferred.
+// cursor iterates over one set of rows of an input: its normal traces, its out-of-window traces, or its
+// deferred rows.
 type cursor struct {
 	m        *merger
 	input    int
-	groups   []*inputGroup // left, the one of page included
-	next     int           // page of groups[0]
-	deferred []rowRun      // instead of groups
+	groups   []*inputGroup // remaining row groups, including that of page
+	next     int           // next page of groups[0]
+	deferred []rowRun      // used instead of groups
 
 	page  *inputPage // nil at the end
-	trace int        // of page: the current one
-	row   int        // its first row that is left
-	end   int        // of the rows of page that the cursor goes through
+	trace int        // index of the current trace in page
+	row   int        // first unread row of that trace
+	end   int        // end of the cursor's rows in page
 	key   traceKey   // of the current trace
 }
 
@@ -75,7 +75,7 @@ func (c *cursor) open(ctx context.Context) error {
 	c.page = &inputPage{g: g, number: c.next, n: n, left: n}
 	c.trace, c.row, c.end = 0, 0, n
 	if c.next++; c.next == len(g.rg.Pages) && len(c.groups) > 1 {
-		c.m.fetcher.fetch(c.groups[1]) // ahead of its use
+		c.m.fetcher.fetch(c.groups[1]) // prefetch the next row group
 	}
 	c.m.pin(c.page)
 	if err := c.m.pages.load(ctx, c.page); err != nil {
@@ -86,8 +86,8 @@ func (c *cursor) open(ctx context.Context) error {
 	return nil
 }
 
-// run returns the rows of the current trace that lie in one page, and moves behind
-// them. more says that the trace goes on.
+// run returns the rows of the current trace in the current page and advances past them. more reports
+// whether the trace continues.
 func (c *cursor) run(ctx context.Context) (r rowRun, more bool, err error) {
 	key := c.key
 	end := min(c.page.traces[c.trace].end, c.end)
@@ -107,15 +107,15 @@ func (c *cursor) run(ctx context.Context) (r rowRun, more bool, err error) {
 	return r, c.key == key, nil
 }
 
-// unsortedError is the error that trace i of a page has a smaller ID than the one before.
+// unsortedError returns the error for trace i of a page having a smaller ID than its predecessor.
 func (p *inputPage) unsortedError(i int, before traceKey) error {
-	return p.g.columnError(p.g.in.fixed.TraceID, object.Corruptf("page %d: trace %s behind %s", p.number, p.traces[i].key.id(), before.id()))
+	return p.g.columnError(p.g.in.fixed.TraceID, object.Corruptf("page %d: trace %s is out of order: it follows %s", p.number, p.traces[i].key.id(), before.id()))
 }
 
-// cursors is a heap: the one with the smallest ID is first.
+// cursors is a min-heap ordered by trace ID.
 type cursors []*cursor
 
-// down puts the cursor at place i, whose ID has grown, into its place.
+// down restores the heap order after the ID of cursor i has increased.
 func (h cursors) down(i int) {
 	for {
 		least := i
@@ -132,7 +132,7 @@ func (h cursors) down(i int) {
 	}
 }
 
-// up puts the last cursor into its place.
+// up restores the heap order after a cursor was appended.
 func (h cursors) up() {
 	for i := len(h) - 1; i > 0; {
 		above := (i - 1) / 2

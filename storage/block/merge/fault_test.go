@@ -30,8 +30,8 @@ func mergeInto(ctx context.Context, inputs []*read.Block, o Options) (blocktest.
 	return objects, err
 }
 
-// TestMergeDamage flips bits of one input: the merge fails and says where, or makes
-// the same block as without.
+// TestMergeDamage flips bits in one input. The merge must either fail with the location or write the same
+// block as without the corruption.
 func TestMergeDamage(t *testing.T) {
 	c := newMergeCase(t, 12)
 	o := c.options(t)
@@ -87,8 +87,8 @@ func (c cancelling) ReadRange(ctx context.Context, object string, off, length in
 	return c.Memory.ReadRange(ctx, object, off, length)
 }
 
-// TestMergeEnds cancels merges at any of their reads, and breaks any operation on an
-// output: an error, and every object was closed.
+// TestMergeEnds cancels merges at their reads and makes operations on the outputs fail. Each merge must
+// return an error and close every object.
 func TestMergeEnds(t *testing.T) {
 	c := newMergeCase(t, 4)
 	reads := new(atomic.Int64)

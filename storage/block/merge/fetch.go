@@ -8,13 +8,12 @@ import (
 	"github.com/clewtrace/clew/storage/block/object"
 )
 
-// groupFetcher fetches row groups of inputs that are not local, each with one
-// request, and ahead of their use.
+// groupFetcher prefetches the row groups of remote inputs, with one request per row group.
 type groupFetcher struct {
 	ctx     context.Context
 	cancel  func()
 	running sync.WaitGroup
-	slots   chan struct{} // requests under way
+	slots   chan struct{} // semaphore for requests in flight
 	scratch string
 }
 
@@ -27,7 +26,7 @@ func newMergeFetcher(ctx context.Context, scratch string) *groupFetcher {
 	return f
 }
 
-// stop returns when nothing runs any more.
+// stop cancels all fetches and waits for them.
 func (f *groupFetcher) stop() {
 	f.cancel()
 	f.running.Wait()
@@ -35,13 +34,13 @@ func (f *groupFetcher) stop() {
 
 // remoteGroup is a row group that was fetched, or will be.
 type remoteGroup struct {
-	done chan struct{} // closed when the others are set
+	done chan struct{} // closed when the other fields are set
 	data []byte
 	file *os.File // has the bytes if data is nil
 	err  error
 }
 
-// fetch begins to fetch a row group, if that is necessary.
+// fetch starts fetching a row group, unless it is local or was already requested.
 func (f *groupFetcher) fetch(g *inputGroup) {
 	if g.in.b.Local() || g.remote != nil {
 		return
@@ -63,8 +62,7 @@ func (f *groupFetcher) fetch(g *inputGroup) {
 	})
 }
 
-// spillToDisk moves the bytes to a file without a name. Where that does not work they
-// stay in memory.
+// spillToDisk moves the bytes to an unlinked temporary file. If that fails, they stay in memory.
 func (r *remoteGroup) spillToDisk(folder string) {
 	f, err := os.CreateTemp(folder, "merge-*.tmp")
 	if err != nil {
@@ -80,7 +78,7 @@ func (r *remoteGroup) spillToDisk(folder string) {
 	r.file, r.data = f, nil
 }
 
-// close waits for the row group, and gives it back.
+// close waits for the fetch and closes the temporary file.
 func (r *remoteGroup) close() {
 	<-r.done
 	if r.file != nil {
@@ -88,7 +86,7 @@ func (r *remoteGroup) close() {
 	}
 }
 
-// read reads bytes [from, to) of data.parquet, which are of the row group.
+// read reads bytes [from, to) of data.parquet, which must lie within the row group.
 func (g *inputGroup) read(ctx context.Context, from, to uint64) ([]byte, error) {
 	if g.in.b.Local() {
 		return g.in.b.Read(ctx, object.Data, from, to-from)

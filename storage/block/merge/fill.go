@@ -10,8 +10,7 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// fill adds rows to the row group: all that is not of variable size. tree is as in
-// add.
+// fill adds the fixed-size fields of rows to the row group. See add for tree and at.
 func (o *outputWriter) fill(r rowRun, tree *columns.Tree, at int) error {
 	g, in := &o.group, r.page.g.in
 	for i := r.from; i < r.from+r.n; i++ {
@@ -34,7 +33,7 @@ func (o *outputWriter) fill(r rowRun, tree *columns.Tree, at int) error {
 			if int(parent) <= g.First && !o.isAncestor(parent-1) {
 				return r.page.badParent(i)
 			}
-			if from.far {
+			if from.parentInOtherPage {
 				row.Parent = o.spanID(parent - 1)
 			}
 		}
@@ -43,12 +42,12 @@ func (o *outputWriter) fill(r rowRun, tree *columns.Tree, at int) error {
 	return nil
 }
 
-// badParent is the error that the parent of a row is none of those above it.
+// badParent returns the error for a row whose parent_delta does not point to a valid ancestor.
 func (p *inputPage) badParent(row int) error {
 	return p.g.columnError(p.g.in.fixed.ParentDelta, object.Corruptf("page %d: row %d: parent %d rows before", p.number, row, p.rows[row].delta))
 }
 
-// tables gives what a row refers to its numbers in the tables of the output.
+// tables adds a row's resource and scope to the output's tables if they are new.
 func (o *outputWriter) tables(r *columns.Row) {
 	l, t := o.l, o.m.tables
 	if n := &l.Resources[r.Resource]; *n == index.NoRow {
@@ -61,14 +60,14 @@ func (o *outputWriter) tables(r *columns.Row) {
 	}
 }
 
-// cutAncestor is a row of an earlier row group, by its position.
+// cutAncestor is a row in an earlier row group, with its position in the block.
 type cutAncestor struct {
 	at uint32
 	indexer.Ancestor
 }
 
-// ancestorsOfCut returns what the rest of the trace may ask of its ancestors: in preorder they
-// are the last row and those above it.
+// ancestorsOfCut returns the rows that can be parents of the rest of a split trace. Rows are in preorder,
+// so these are the last row and its ancestors.
 func (o *outputWriter) ancestorsOfCut() []cutAncestor {
 	g := &o.group
 	var chain []cutAncestor
@@ -91,7 +90,7 @@ func (o *outputWriter) isAncestor(at uint32) bool {
 	return found
 }
 
-// before returns a row of an earlier row group, which isAncestor knows.
+// before returns a row of an earlier row group. isAncestor must be true for it.
 func (o *outputWriter) before(at uint32) indexer.Ancestor {
 	i, _ := slices.BinarySearchFunc(o.ancestors, at, func(a cutAncestor, at uint32) int { return int(a.at) - int(at) })
 	return o.ancestors[i].Ancestor

@@ -8,7 +8,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/read"
 )
 
-// mergeSections is what a merge needs of the index of an input.
+// mergeSections is the set of index sections that a merge reads from each input.
 var mergeSections = index.Sections(index.SectionTables, index.SectionShapes, index.SectionRowGroups, index.SectionPages)
 
 // inputBlock is one input of a merge.
@@ -17,15 +17,15 @@ type inputBlock struct {
 	fetcher *groupFetcher
 	x       *index.Index
 	fixed   index.FixedColumns
-	// resources and scopes have, by number in the input, the number in mergedTables.
+	// resources and scopes map numbers in the input to numbers in mergedTables.
 	resources, scopes []uint32
 	shapes            inputShapes
-	// column has, by column of the outputs, that of the input or -1.
+	// column maps each output column to the input's column, or to -1.
 	column []int
-	// promoted has, by attribute of mergedTables, the column of the input or -1.
+	// promoted maps each attribute of mergedTables to the input's column, or to -1.
 	promoted []int
-	// moved says, by number in the input, which shapes have attributes in a column
-	// there and in attrs_rest here, or the other way round.
+	// moved marks the input's shapes that have an attribute that moves from a promoted column to
+	// attrs_rest, or the other way.
 	moved  []bool
 	groups []*inputGroup
 }
@@ -52,7 +52,7 @@ func (m *merger) openInput(ctx context.Context, b *read.Block) (*inputBlock, err
 	return in, nil
 }
 
-// parse decodes the sections of the index. Of the tables it keeps what is new.
+// parse decodes the index sections. It keeps only the table entries that are new to the merge.
 func (in *inputBlock) parse(raw *index.RawSections, t *mergedTables) error {
 	x := &index.Index{}
 	for id := index.SectionTables; id <= index.SectionPages; id++ {
@@ -65,7 +65,7 @@ func (in *inputBlock) parse(raw *index.RawSections, t *mergedTables) error {
 			x.Tables.Resources, x.Tables.Scopes = index.ParseTables(&p)
 		case index.SectionShapes:
 			in.shapes.parse(&p, x, t)
-			x.Tables.Shapes = make([]index.Shape, len(in.shapes.at)) // ParseRowGroups looks how many there are
+			x.Tables.Shapes = make([]index.Shape, len(in.shapes.at)) // ParseRowGroups needs only their count
 		case index.SectionRowGroups:
 			index.ParseRowGroups(&p, x)
 		case index.SectionPages:
@@ -88,7 +88,7 @@ func (in *inputBlock) parse(raw *index.RawSections, t *mergedTables) error {
 	return nil
 }
 
-// place finds the columns of the outputs in the input, once they are chosen.
+// place maps the output columns to the input's columns. The output columns must have been chosen.
 func (in *inputBlock) place(t *mergedTables) {
 	in.promoted = make([]int, len(t.attrs))
 	for i := range in.promoted {

@@ -12,18 +12,18 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// traceJoiner puts the rows of one trace from several inputs together: equal spans
-// once, and the tree as if they had come together. Of each row it holds what the
-// tree is made of, and where the row is.
+// traceJoiner joins the rows of one trace from several inputs. It removes duplicates and builds the tree
+// as if the spans had arrived together. For each row it holds only the row's location and the fields that
+// the tree needs.
 type traceJoiner struct {
 	m     *merger
 	id    trace.ID
 	runs  []rowRun
-	first []uint32 // number of the first row of each run, and of all rows
-	from  []uint32 // number of the first row of the run's input
-	input int      // of the last run, plus 1
+	first []uint32 // number of the first row of each run, then the total
+	from  []uint32 // by run: number of the first row of its input
+	input int      // 1 + the input of the last run
 	tree  columns.Tree
-	ctx   context.Context // of the methods that Tree calls, and what they met
+	ctx   context.Context // for the methods that Tree calls; err holds their error
 	err   error
 	em    [2]columns.Emitter
 }
@@ -32,7 +32,7 @@ func (j *traceJoiner) reset(id trace.ID) {
 	j.id, j.runs, j.first, j.from, j.input, j.err = id, j.runs[:0], append(j.first[:0], 0), j.from[:0], 0, nil
 }
 
-// add adds rows. Those of an input come one behind the other.
+// add adds a run of rows. The runs of one input must be added consecutively.
 func (j *traceJoiner) add(input int, r rowRun) error {
 	at := j.first[len(j.runs)]
 	if uint64(at)+uint64(r.n) >= uint64(index.NoRow) {
@@ -64,11 +64,11 @@ func (j *traceJoiner) build(ctx context.Context) error {
 	if j.err != nil || len(j.tree.Order) == int(n) {
 		return j.err
 	}
-	return j.dropEqual(ctx)
+	return j.dropDuplicates(ctx)
 }
 
-// spans tells the tree of the rows of a run, which are numbered from at. Those of
-// its input begin at from.
+// spans adds the rows of a run to the tree, numbered from at. The rows of the run's input are numbered
+// from from.
 func (j *traceJoiner) spans(ctx context.Context, r rowRun, at, from uint32) error {
 	j.m.pin(r.page)
 	defer j.m.unpin(r.page)
@@ -81,7 +81,7 @@ func (j *traceJoiner) spans(ctx context.Context, r rowRun, at, from uint32) erro
 			return r.page.badParent(i)
 		}
 		parent := row.parent
-		if row.far {
+		if row.parentInOtherPage {
 			parent = j.tree.ID(at - row.delta)
 		}
 		j.tree.Span(int(at), row.id, parent, row.start)
@@ -90,7 +90,7 @@ func (j *traceJoiner) spans(ctx context.Context, r rowRun, at, from uint32) erro
 	return nil
 }
 
-// place finds row i: in run k, at row.
+// place returns the run k that contains row i, and the row's number in its page.
 func (j *traceJoiner) place(i uint32) (k, row int) {
 	k, found := slices.BinarySearch(j.first, i)
 	if !found {
@@ -99,8 +99,8 @@ func (j *traceJoiner) place(i uint32) (k, row int) {
 	return k, j.runs[k].from + int(i-j.first[k])
 }
 
-// dropEqual counts the rows that have no place in the tree: an equal one has.
-func (j *traceJoiner) dropEqual(ctx context.Context) error {
+// dropDuplicates accounts for the rows that the tree omitted as duplicates.
+func (j *traceJoiner) dropDuplicates(ctx context.Context) error {
 	kept := storage.NewBitmap(int(j.first[len(j.runs)]))
 	for _, i := range j.tree.Order {
 		kept.Set(int(i))
@@ -114,13 +114,12 @@ func (j *traceJoiner) dropEqual(ctx context.Context) error {
 			return err
 		}
 		j.m.out.Equal++
-		j.m.output.equal++
+		j.m.output.duplicates++
 	}
 	return nil
 }
 
-// write writes the rows in the order of the tree, those that follow each other in a
-// page together.
+// write writes the rows in tree order. Rows that are consecutive in a page are written as one run.
 func (j *traceJoiner) write(ctx context.Context, o *outputWriter) error {
 	order := j.tree.Order
 	for at := 0; at < len(order); {
@@ -150,7 +149,7 @@ func (j *traceJoiner) Kind(i uint32) int32 {
 	return j.m.pages.ops.kind[p.rows[row].op]
 }
 
-// emit returns row i, unless there is an error.
+// emit returns row i as an encoded span. It does nothing after an error.
 func (j *traceJoiner) emit(e *columns.Emitter, i uint32) (s wireSpan) {
 	if k, row := j.place(i); j.err == nil {
 		s, j.err = j.m.emit(j.ctx, e, j.runs[k].page, row, j.id, j.tree.ParentID(i))

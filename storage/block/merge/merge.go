@@ -1,12 +1,12 @@
-// Package merge makes blocks of blocks, without more in memory than a page of each input, a row
-// group of the output, and the tables:
+// Package merge merges blocks into new blocks. It holds only one page of each input, one row group of the
+// output and the tables in memory:
 //
 //	inputs ──> cursors, by trace ID ──┬─ trace of one input: rows are copied column by column
 //	                                  └─ of several: joined, equal spans once, one tree
 //	       ──> row group in the making ──> write.Writer
 //
-// Traces that are out of window in any input come in a second pass, for they stand last. The
-// compactor calls Merge, and then Merged.Verify before the inputs are deleted.
+// Traces that are out of window in any input are merged in a second pass, because they are stored last.
+// The compactor calls Merge, and then Merged.Verify before the inputs are deleted.
 package merge
 
 import (
@@ -25,7 +25,7 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Options say what becomes of the spans of several blocks.
+// Options configures a merge.
 type Options struct {
 	Tenant    tenant.ID
 	ClusterID string
@@ -34,30 +34,30 @@ type Options struct {
 	Lineage   []ulid.ULID // see Meta
 	Format    int         // of the outputs, see WriteOptions
 
-	// Hidden reports traces that are left out; nil hides none. It does not keep id.
+	// Hidden reports whether a trace must be dropped. If it is nil, no trace is dropped. It must not
+	// retain id.
 	Hidden func(id *trace.ID) bool
-	// MaxRows: an output ends with the first trace that makes it as large. 0
-	// means one output.
+	// MaxRows ends an output after the first trace that brings it to this many rows. 0 means a single
+	// output.
 	MaxRows uint64
 	// Promotion chooses the columns; the zero value means DefaultPromotion.
 	Promotion write.Promotion
-	// Scratch is a folder for what was fetched of inputs that are not local: a
-	// row group of each. Without one it takes memory.
+	// Scratch is a directory for data fetched from remote inputs, one row group per input. If it is empty,
+	// the data stays in memory.
 	Scratch string
 
-	// For tests: as in WriteOptions, and maxMergeShapes.
+	// For tests: overrides of the sizes in write.Options and of maxMergeShapes.
 	rowGroupRows, pageRows, shardTraces, maxShapes int
-	idleBytes                                      int // 0: maxIdle; tests keep less
+	idleBytes                                      int // 0: maxIdle; tests lower it
 }
 
-// Merged is what a merge has done.
+// Merged is the result of a merge.
 type Merged struct {
-	// Blocks are the outputs. Their traces follow each other in the order of a
-	// block: by ID, and those out of window after all others. There is none if all traces
-	// were hidden.
+	// Blocks lists the outputs. Their traces are in block order across all outputs: by ID, with
+	// out-of-window traces last. Blocks is empty if all traces were hidden.
 	Blocks []*meta.Meta
-	// Spans and Traces count what the outputs hold, InputSpans what the inputs
-	// do: the others are Equal to one that was kept, or of Hidden traces.
+	// Spans and Traces count the contents of the outputs, and InputSpans the spans of the inputs. The
+	// difference consists of duplicates (Equal) and spans of hidden traces (Hidden).
 	Spans, Traces             uint64
 	InputSpans, Equal, Hidden uint64
 	HiddenTraces              uint64
@@ -66,10 +66,9 @@ type Merged struct {
 	samples []sampledTrace
 }
 
-// Merge writes the spans of all inputs, equal ones once, to new blocks: next is
-// called for each when its first span is there. Traces of several inputs are put
-// together. The outputs have no coverage. After an error, what was written is of
-// no use.
+// Merge writes the spans of all inputs to new blocks. It removes duplicates and joins traces that are
+// split across inputs. It calls next to create each output block when the first span for that block is
+// ready. The outputs have no coverage. After an error, anything written is unusable.
 func Merge(ctx context.Context, inputs []*read.Block, next func() (ulid.ULID, object.Output, error), o Options) (*Merged, error) {
 	if o.Promotion == (write.Promotion{}) {
 		o.Promotion = write.DefaultPromotion()
@@ -78,14 +77,13 @@ func Merge(ctx context.Context, inputs []*read.Block, next func() (ulid.ULID, ob
 	if err := m.run(ctx); err != nil {
 		return nil, fmt.Errorf("merge %d blocks: %w", len(inputs), errors.Join(err, m.output.abandon()))
 	}
-	out := m.out // alone: nothing else of the merge stays in memory
+	out := m.out // a copy, so that the rest of the merger can be freed
 	return &out, nil
 }
 
-// Verify reads the outputs back through open, and proves that they can take the
-// place of the inputs: all objects are as they were written, spans and traces as
-// many as the merge has counted, their IDs and times those that were read, and some
-// traces equal as a whole. The inputs must still be there.
+// Verify opens the outputs with open, reads them back and checks that they can replace the inputs. All
+// checksums must match, the span and trace counts must equal the merge's counts, the IDs and times must be
+// those read from the inputs, and a sample of traces must be equal in full. The inputs must still exist.
 func (m *Merged) Verify(ctx context.Context, open func(*meta.Meta) (*read.Block, error)) error {
 	var spans, traces, digest uint64
 	blocks := make([]*read.Block, len(m.Blocks))
@@ -102,11 +100,11 @@ func (m *Merged) Verify(ctx context.Context, open func(*meta.Meta) (*read.Block,
 		spans, traces, digest = spans+v.Spans, traces+v.Traces, digest+v.Digest
 	}
 	if spans != m.Spans || traces != m.Traces || m.InputSpans != spans+m.Equal+m.Hidden {
-		return fmt.Errorf("verify merge: %d spans of %d traces: want %d of %d: %d went in, %d were equal, %d hidden",
+		return fmt.Errorf("verify merge: %d spans of %d traces: want %d of %d: %d input spans, %d duplicates, %d hidden",
 			spans, traces, m.Spans, m.Traces, m.InputSpans, m.Equal, m.Hidden)
 	}
 	if digest != m.digest {
-		return errors.New("verify merge: the outputs hold other spans than the inputs")
+		return errors.New("verify merge: the spans of the outputs differ from those of the inputs")
 	}
 	for i := range m.samples {
 		if err := m.samples[i].compare(ctx, blocks); err != nil {

@@ -124,7 +124,7 @@ func newMergeCase(t testing.TB, seed uint64) *mergeCase {
 	return c
 }
 
-// openMemory opens a block as one of local files, or of a store elsewhere.
+// openMemory opens an in-memory block as either local or remote.
 func openMemory(t testing.TB, objects blocktest.Memory, m *meta.Meta, local bool) *read.Block {
 	t.Helper()
 	var o object.Objects = objects
@@ -143,8 +143,8 @@ func (c *mergeCase) options(t testing.TB) Options {
 	return Options{Format: 1 + c.rng.IntN(2), Scratch: []string{"", t.TempDir(), "/no/such/folder"}[c.rng.IntN(3)], Promotion: mergeRules[c.rng.IntN(len(mergeRules))], rowGroupRows: 1 + c.rng.IntN(300), pageRows: 1 + c.rng.IntN(90), shardTraces: 1 + c.rng.IntN(50), idleBytes: 1 << c.rng.IntN(27)}
 }
 
-// TestMerge compares a block merged of random ones with all spans in memory, and
-// with a block that is written of them at once.
+// TestMerge merges random blocks and compares the result with the same spans in memory and with a block
+// written directly from them.
 func TestMerge(t *testing.T) {
 	for seed := range uint64(blocktest.Cases(60, 20, 6)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -166,8 +166,7 @@ func TestMerge(t *testing.T) {
 	}
 }
 
-// sameStatistics compares all of two indexes that does not speak of columns and
-// pages, and returns the first.
+// sameStatistics compares two indexes, except for their columns and pages, and returns the first.
 func sameStatistics(t *testing.T, merged, written blocktest.Memory) *index.Index {
 	t.Helper()
 	var x [2]*index.Index
@@ -248,8 +247,8 @@ func sameAnswers(t *testing.T, c *mergeCase, b *read.Block) {
 	}
 }
 
-// TestMergeOutputs merges into several blocks, without some of the traces: every
-// other span is in one of them, once, and no trace is in two.
+// TestMergeOutputs merges into several blocks while hiding some traces. Every remaining span must be in
+// the outputs exactly once, and no trace may be in two outputs.
 func TestMergeOutputs(t *testing.T) {
 	ctx := context.Background()
 	hidden, outputs := uint64(0), 0

@@ -8,9 +8,9 @@ import (
 	"github.com/clewtrace/clew/storage/block/object"
 )
 
-// move makes the columns that the input does not have as the outputs do: promoted
-// attributes that stand in attrs_rest there, and attrs_rest itself. It leaves them
-// out where no shape of the row group has such attributes.
+// move builds the columns that differ between the input and the outputs: attrs_rest, and the promoted
+// attributes that the input stores in attrs_rest. It does nothing if no shape of the row group has a moved
+// attribute.
 func (m *pagePool) move(ctx context.Context, p *inputPage) error {
 	in, any := p.g.in, false
 	for _, s := range p.g.rg.Shapes {
@@ -59,11 +59,11 @@ type attrMover struct {
 	m     *pagePool
 	p     *inputPage
 	rest  *pageColumn
-	only  map[int]*pageColumn // columns that the input alone has
+	only  map[int]*pageColumn // columns that only the input has
 	value []byte
 }
 
-// made returns a column of the page that is being made.
+// made returns column c of the page, and starts building it on first use.
 func (w *attrMover) made(c int) *pageColumn {
 	if v := w.p.cols[c]; v != nil {
 		return v
@@ -75,8 +75,8 @@ func (w *attrMover) made(c int) *pageColumn {
 	return v
 }
 
-// row moves the attributes of a row of shape s, of which rest is attrs_rest in the
-// input. It returns what is to stand there.
+// row moves the attributes of a row with shape s. It takes the row's attrs_rest in the input and returns
+// its attrs_rest for the output.
 func (w *attrMover) row(ctx context.Context, row int, s uint32, rest []byte) ([]byte, error) {
 	in, t := w.p.g.in, w.m.t
 	w.value = w.value[:0]
@@ -125,7 +125,7 @@ func (w *attrMover) column(ctx context.Context, col int) (*pageColumn, error) {
 	if v := w.only[col]; v != nil {
 		return v, nil
 	}
-	// Its memory comes from that of attrs_rest, and goes back to nobody.
+	// The column takes its memory from the free list of attrs_rest and is never returned to it.
 	v, err := w.m.decode(ctx, w.p, w.m.t.fixed.Rest, col)
 	w.only[col] = v
 	return v, err

@@ -4,7 +4,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/indexer"
 )
 
-// operation is an operation by numbers.
+// operation identifies an operation by the numbers of its service and name, and its kind.
 type operation struct {
 	service, name uint32 // in mergedTables.services, in names
 	kind          int32
@@ -15,12 +15,12 @@ type operations struct {
 	names   *textTable
 	numbers map[operation]uint32
 	recent  [1 << 10]recentOp
-	// By operation, as layout has them.
+	// Indexed by operation number, as in indexer.Layout.
 	service, name []uint32
 	kind          []int32
 }
 
-// recentOp is an operation that rows had lately: most look-ups end there.
+// recentOp is an entry in a small cache of recently used operations, which serves most lookups.
 type recentOp struct {
 	operation
 	number uint32 // plus 1
@@ -45,7 +45,7 @@ func (o *operations) number(op operation) uint32 {
 	return n
 }
 
-// layout tells an output of the operations that there are by now.
+// layout updates l with the operations that are known so far.
 func (o *operations) layout(l *indexer.Layout) {
 	l.Names, l.OpService, l.OpName, l.OpKind = o.names.values, o.service, o.name, o.kind
 }

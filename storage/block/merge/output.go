@@ -11,8 +11,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// outputWriter makes the outputs of a merge, one after the other. It is given the
-// rows of each trace in their order, and writes a row group when one is full.
+// outputWriter writes the outputs of a merge, one at a time. It receives the rows of each trace in order
+// and writes a row group whenever one is full.
 type outputWriter struct {
 	m    *merger
 	opts write.Options
@@ -23,16 +23,16 @@ type outputWriter struct {
 	number      int // of the row group over all outputs, from 1
 	runs        []rowRun
 	pages       []*inputPage // of runs
-	bytes       int          // of variable size in the row group
-	page        int          // of them in the page
+	bytes       int          // bytes of variable-length values in the row group
+	page        int          // the same for the current page
 	from        int          // first row of the page
 	trace       trace.ID
 	outOfWindow bool
 	first       int           // position of the current trace
-	ancestors   []cutAncestor // if a trace was cut before the row group: its last row there and those above it
-	equal       int           // spans left out of the output
+	ancestors   []cutAncestor // if the trace began in an earlier row group: its last row there and that row's ancestors
+	duplicates  int           // duplicates dropped from the output
 
-	maxShapes int // end the output
+	maxShapes int // the output ends at this many shapes
 
 	shapes *textTable
 	key    []byte       // of a shape in shapes
@@ -41,8 +41,8 @@ type outputWriter struct {
 	cols   []*pageColumn // one column of pages
 }
 
-// maxMergeShapes ends an output before its table of shapes becomes a burden: each
-// reader holds all of it.
+// maxMergeShapes ends an output before its shape table gets too large, because every reader holds the
+// whole table in memory.
 const maxMergeShapes = 1 << 16
 
 func newMergeOutput(m *merger) *outputWriter {
@@ -72,7 +72,7 @@ func (o *outputWriter) start() error {
 		o.l.ServiceBytes = append(o.l.ServiceBytes, []byte(s))
 	}
 	o.l.MaxDict = len(t.services)
-	o.shapes, o.first, o.equal = newTextTable(), 0, 0
+	o.shapes, o.first, o.duplicates = newTextTable(), 0, 0
 	w, err := write.NewWriter(out, &o.opts, o.l)
 	if err != nil {
 		return err
@@ -119,13 +119,13 @@ func (o *outputWriter) begin(ctx context.Context, id trace.ID, outOfWindow bool)
 	return nil
 }
 
-// full reports whether a trace is cut here.
+// full reports whether the row group is so large that the current trace must be split here.
 func (o *outputWriter) full() bool {
 	return len(o.group.Rows) >= 2*o.opts.RowGroupRows || o.bytes >= 2*o.opts.RowGroupBytes
 }
 
-// add adds rows of the trace. tree, if the trace was put together, has them from
-// place at on.
+// add adds rows of the current trace. For a joined trace, tree is not nil and at is the position of the
+// first row in the tree's order.
 func (o *outputWriter) add(ctx context.Context, r rowRun, tree *columns.Tree, at int) error {
 	p, g := r.page, &o.group
 	o.m.pin(p)
@@ -174,7 +174,7 @@ func (o *outputWriter) add(ctx context.Context, r rowRun, tree *columns.Tree, at
 	return nil
 }
 
-// end ends the trace, and what is full with it.
+// end ends the current trace. It also ends the row group and the output if they are full.
 func (o *outputWriter) end(ctx context.Context) error {
 	if len(o.group.Rows) >= o.opts.RowGroupRows || o.bytes >= o.opts.RowGroupBytes {
 		if err := o.flush(ctx); err != nil {
@@ -220,7 +220,7 @@ func (o *outputWriter) finish(ctx context.Context) error {
 			return err
 		}
 	}
-	meta, err := o.w.Finish(ctx, o.equal)
+	meta, err := o.w.Finish(ctx, o.duplicates)
 	if err != nil {
 		return err
 	}
@@ -231,7 +231,7 @@ func (o *outputWriter) finish(ctx context.Context) error {
 	return nil
 }
 
-// abandon gives up the output in the making.
+// abandon abandons the unfinished output.
 func (o *outputWriter) abandon() error {
 	if o == nil || o.w == nil {
 		return nil

@@ -10,32 +10,33 @@ import (
 	"github.com/clewtrace/clew/storage/block/write"
 )
 
-// inputPage is one page of all columns of an input, in the columns of the outputs.
-// They are decoded when they are asked for, and again after they were dropped.
+// inputPage is one page of an input across all columns, mapped to the columns of the outputs. Columns are
+// decoded on demand, and decoded again if they are needed after being dropped.
 type inputPage struct {
 	g      *inputGroup
 	number int  // in the row group
 	n      int  // rows
-	left   int  // of them, those that are in no output yet
-	pins   int  // by a cursor, and by the row group in the making
+	left   int  // rows that were not yet written or dropped
+	pins   int  // pins by cursors and by the current output row group
 	idle   bool // in merger.idle
-	group  int  // the last row group of the outputs that has rows of it, and
-	place  int  // the place of the page among those of that row group
+	group  int  // the last output row group that has rows of this page
+	place  int  // index of this page among the pages of that row group
 
 	rows   []spanRow // see load
 	traces []pageTrace
-	cols   []*pageColumn // of variable size, and promoted attributes
-	moved  bool          // the columns of moved attributes were made
-	held   bool          // some of it is decoded
-	// valueBytes has, by row, the bytes of values of variable size up to its end.
+	cols   []*pageColumn // variable-length columns and promoted attributes
+	moved  bool          // the columns of moved attributes were built
+	held   bool          // some of the page is decoded
+	// valueBytes holds, for each row, the cumulative size of the variable-length values up to and
+	// including that row.
 	valueBytes []uint32
 }
 
 // pageColumn is a column of a page.
 type pageColumn struct {
 	vector.Vector
-	codes  *pageDictionary // of Vector.dict
-	making bool            // values are still put into it
+	codes  *pageDictionary // wraps Vector.Dict
+	making bool            // the column is still being built
 }
 
 // at returns the number of the value of a row; ok is false for null.
@@ -46,7 +47,7 @@ func (v *pageColumn) at(row int) (i int, ok bool) {
 	return v.Index(row)
 }
 
-// rowBytes is the bytes of values of variable size in a row.
+// rowBytes returns the size of the variable-length values in a row.
 func (p *inputPage) rowBytes(row int) int {
 	if row == 0 {
 		return int(p.valueBytes[0])
@@ -54,7 +55,7 @@ func (p *inputPage) rowBytes(row int) int {
 	return int(p.valueBytes[row] - p.valueBytes[row-1])
 }
 
-// size is about what a decoded page takes in memory, in bytes.
+// size estimates the memory of the decoded page in bytes.
 func (p *inputPage) size() int {
 	n := 160 * p.n
 	if len(p.valueBytes) > 0 {
@@ -66,7 +67,7 @@ func (p *inputPage) size() int {
 // noValues is a column of nulls.
 var noValues = new(pageColumn)
 
-// pagePool hands out the memory of pages.
+// pagePool decodes pages and recycles their memory.
 type pagePool struct {
 	t     *mergedTables
 	ops   *operations
@@ -83,7 +84,7 @@ func newMergePages(t *mergedTables) *pagePool {
 	return &pagePool{t: t, ops: newMergeOps(), free: make([][]*pageColumn, len(t.cols))}
 }
 
-// release gives back the memory of a column.
+// release returns the memory of a column to the pool.
 func (m *pagePool) release(c int, v *pageColumn) {
 	if v != nil && v != noValues {
 		m.free[c] = append(m.free[c], v)
@@ -108,7 +109,7 @@ func (m *pagePool) acquire(c int, p page.Physical, dict *pageDictionary) *pageCo
 	return v
 }
 
-// hold keeps what was read of the row group of a page.
+// hold marks the page as open, so that its row group keeps the bytes that were read.
 func (m *pagePool) hold(p *inputPage) {
 	if !p.held {
 		p.held = true
@@ -116,7 +117,7 @@ func (m *pagePool) hold(p *inputPage) {
 	}
 }
 
-// column returns column c of the outputs, which is none of those that load reads.
+// column returns output column c of a page. c must not be one of the columns that load reads.
 func (m *pagePool) column(ctx context.Context, p *inputPage, c int) (*pageColumn, error) {
 	if p.cols == nil {
 		m.hold(p)
@@ -177,7 +178,7 @@ func (m *pagePool) decode(ctx context.Context, p *inputPage, c, col int) (*pageC
 	return v, nil
 }
 
-// drop gives back the memory of a page.
+// drop returns the memory of a page to the pool.
 func (m *pagePool) drop(p *inputPage) {
 	for c, v := range p.cols {
 		m.release(c, v)

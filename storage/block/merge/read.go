@@ -12,14 +12,14 @@ import (
 	"github.com/clewtrace/clew/storage/block/write"
 )
 
-// inputGroup is a row group of an input. What was read of it is kept while some
-// of its pages are open.
+// inputGroup is a row group of an input. It keeps the bytes that were read for as long as any of its pages
+// is open.
 type inputGroup struct {
 	in   *inputBlock
 	n    int
 	rg   *index.RowGroup
-	open int // pages
-	// spans are what was read of many columns at once, windows of single ones.
+	open int // number of open pages
+	// spans holds reads that cover several small columns. windows holds reads within one large column.
 	spans   []read.ByteRange
 	windows []read.ByteRange // by column
 	dicts   []*pageDictionary
@@ -30,13 +30,13 @@ type inputGroup struct {
 type pageDictionary struct {
 	*vector.Values
 	large bool // some values are large
-	// codes has, by code, 1 + the code of the value in of, or 0.
+	// codes maps each code of this dictionary to 1 + the value's code in the table of, or to 0 if unknown.
 	codes []uint32
 	of    *textTable
 }
 
-// A page takes a little of every column, so that a row group is read in many small
-// parts: of a large column, or of small ones that lie side by side.
+// Each page needs a little of every column, so a row group is read in many small pieces: up to readWindow
+// bytes of a large column, or up to readAcross bytes of adjacent small columns.
 const (
 	readWindow = 4 << 10
 	readAcross = 256 << 10
@@ -125,12 +125,12 @@ func (g *inputGroup) dict(ctx context.Context, col int) (*pageDictionary, error)
 	return d, nil
 }
 
-// columnError says where in the input something went wrong.
+// columnError wraps err with the input's block ID, the row group and the column.
 func (g *inputGroup) columnError(col int, err error) error {
 	return fmt.Errorf("open block %s: %s: row group %d, column %s: %w", g.in.b.Meta().Block, object.Data, g.n, g.in.x.Columns[col].Name, err)
 }
 
-// close forgets what was read. It is read again if it is needed.
+// close drops the bytes that were read. They are read again if needed.
 func (g *inputGroup) close() {
 	g.spans, g.windows, g.dicts = nil, nil, nil
 	if g.remote != nil {

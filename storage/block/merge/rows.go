@@ -9,27 +9,27 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// spanRow is what every row has, of one row of a page. The rows of a trace are
-// needed together: in columns each value would be a place of its own in memory.
+// spanRow holds the fixed-size fields of one row of a page. The merge needs all fields of a trace's rows
+// together, and in columnar form each field would be a separate memory access.
 type spanRow struct {
-	start, duration uint64
-	id, parent      trace.SpanID
-	far             bool // parent is not known: it is the ID of the row delta before, in another page
-	op              uint32
-	resource, scope uint32 // numbers in mergedTables
-	shape           uint32 // number in the input
-	subtree, delta  uint32
-	flags           uint32
-	status          int32
+	start, duration   uint64
+	id, parent        trace.SpanID
+	parentInOtherPage bool // parent is not set: it is the ID of the row delta rows earlier, in another page
+	op                uint32
+	resource, scope   uint32 // numbers in mergedTables
+	shape             uint32 // number in the input
+	subtree, delta    uint32
+	flags             uint32
+	status            int32
 }
 
-// pageTrace is the rows of a page, from the trace before on, that are of one trace.
+// pageTrace is the rows of one trace in a page. They start at the end of the previous trace.
 type pageTrace struct {
 	key traceKey
 	end int
 }
 
-// The columns of numbers that a spanRow is made of.
+// The numeric columns that a spanRow is built from.
 const (
 	mergeStart = iota
 	mergeDuration
@@ -44,7 +44,7 @@ const (
 	mergeNumbers
 )
 
-// load makes the rows and the traces of a page, if it does not have them.
+// load decodes the rows and traces of a page, unless they are already decoded.
 func (m *pagePool) load(ctx context.Context, p *inputPage) error {
 	if p.rows != nil {
 		return nil
@@ -84,7 +84,7 @@ func (m *pagePool) load(ctx context.Context, p *inputPage) error {
 		if own, ok := cols[2].at(i); ok {
 			r.parent = trace.SpanID(cols[2].Bytes(own))
 		} else if int(delta) > i {
-			r.far = true
+			r.parentInOtherPage = true
 		} else if delta > 0 {
 			r.parent = rows[i-int(delta)].id
 		}
@@ -106,7 +106,7 @@ func (m *pagePool) load(ctx context.Context, p *inputPage) error {
 	return nil
 }
 
-// spare returns the memory of rows that are no longer needed.
+// spare returns a recycled slice for rows, or nil.
 func (m *pagePool) spare() []spanRow {
 	if n := len(m.rows); n > 0 {
 		rows := m.rows[n-1]

@@ -8,7 +8,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/formattest"
 )
 
-// TestBatchesOfMerge does so with merged blocks.
+// TestBatchesOfMerge reads merged blocks by column.
 func TestBatchesOfMerge(t *testing.T) {
 	for seed := range uint64(blocktest.Cases(10, 5, 4)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

@@ -12,10 +12,9 @@ import (
 	"github.com/clewtrace/clew/storage/block/read"
 )
 
-// merger is one merge. It goes through the traces of all inputs in the order of a
-// block. Those of one input are copied column by column; those of several are
-// joined. Memory holds a page of each input, a row group of the output, and the
-// tables.
+// merger holds the state of one merge. It visits the traces of all inputs in block order. A trace from one
+// input is copied column by column, and a trace from several inputs is joined. It holds one page of each
+// input, one row group of the output and the tables in memory.
 type merger struct {
 	blocks []*read.Block
 	next   func() (ulid.ULID, object.Output, error)
@@ -26,13 +25,13 @@ type merger struct {
 	pages       *pagePool
 	inputs      []*inputBlock
 	outOfWindow []traceKey // traces that are out of window in some input, ascending
-	deferred    [][]rowRun // by input: their rows that are normal there
+	deferred    [][]rowRun // by input: rows of those traces that the input stores as normal
 	fetcher     *groupFetcher
 	output      *outputWriter
 	join        traceJoiner
-	current     []*cursor    // with the current trace
-	sampled     int          // traces that could have been samples
-	idle        []*inputPage // decoded, with rows that are still needed, oldest first
+	current     []*cursor    // cursors positioned at the current trace
+	sampled     int          // number of traces that were eligible as samples
+	idle        []*inputPage // unpinned decoded pages with rows still to write, oldest first
 	held        int          // bytes of idle
 }
 
@@ -71,7 +70,7 @@ func (m *merger) run(ctx context.Context) error {
 	return m.output.finish(ctx)
 }
 
-// close gives back what a merge holds beside memory.
+// close stops the fetches and closes the temporary files.
 func (m *merger) close() {
 	m.fetcher.stop()
 	for _, in := range m.inputs {
@@ -81,7 +80,7 @@ func (m *merger) close() {
 	}
 }
 
-// findOutOfWindow reads the IDs of traces out of window.
+// findOutOfWindow reads the IDs of the out-of-window traces of all inputs.
 func (m *merger) findOutOfWindow(ctx context.Context) error {
 	for _, b := range m.blocks {
 		if b.Meta().Wild.Traces == 0 {
@@ -135,7 +134,7 @@ func (m *merger) cursors(ctx context.Context, outOfWindow bool) (h cursors, err 
 	return h, nil
 }
 
-// traces goes through the traces of one pass.
+// traces merges the traces of one pass.
 func (m *merger) traces(ctx context.Context, h cursors, outOfWindow bool) error {
 	late := m.outOfWindow
 	for n := 0; len(h) > 0; n++ {

@@ -10,26 +10,25 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// A digest proves that no span is lost or doubled, not that each has its own name
-// and attributes. So some traces, any of them, are read from inputs and outputs as
-// queries read them, and compared as a whole.
+// The digest shows that no span was lost or duplicated, but not that each span kept its name and
+// attributes. A random sample of traces is therefore read from the inputs and the outputs, in the same way
+// as queries read them, and compared in full.
 
-// sampledTrace is one of them.
+// sampledTrace is a trace in the sample.
 type sampledTrace struct {
 	id     trace.ID
-	inputs []*read.Block // that have it
+	inputs []*read.Block // the inputs that contain the trace
 }
 
 const (
-	// spansPerSample: of so many spans one trace is compared, of a large merge at
-	// most maxSamples.
+	// One trace is sampled per spansPerSample spans, up to maxSamples traces per merge.
 	spansPerSample, maxSamples = 400_000, 8
-	// maxSampledSpans keeps traces out that are large to hold as a whole.
+	// maxSampledSpans excludes traces that are too large to hold in memory.
 	maxSampledSpans = 2_000
 )
 
-// sample decides whether the trace that was written last, of the given spans, is
-// compared.
+// sample decides by reservoir sampling whether to compare the trace that was just written. spans is its
+// number of spans.
 func (m *merger) sample(id trace.ID, spans int) {
 	if spans > maxSampledSpans {
 		return
@@ -50,7 +49,7 @@ func (m *merger) sample(id trace.ID, spans int) {
 	m.out.samples[at] = s
 }
 
-// compare compares a trace with what the outputs have of it.
+// compare checks that the outputs have the same spans for the trace as the inputs.
 func (s *sampledTrace) compare(ctx context.Context, outputs []*read.Block) error {
 	before, err := fragmentsOf(ctx, s.inputs, s.id)
 	if err != nil {
@@ -60,7 +59,7 @@ func (s *sampledTrace) compare(ctx context.Context, outputs []*read.Block) error
 	if err != nil {
 		return err
 	}
-	var spans [3]int // together they are no more than either
+	var spans [3]int // the union must be no larger than either side
 	for i, fragments := range [...][][]byte{before, after, slices.Concat(before, after)} {
 		t, err := trace.Assemble(fragments...)
 		if err != nil {
@@ -71,12 +70,12 @@ func (s *sampledTrace) compare(ctx context.Context, outputs []*read.Block) error
 		}
 	}
 	if spans[0] == 0 || spans[0] != spans[1] || spans[0] != spans[2] {
-		return fmt.Errorf("trace %s had %d spans and has %d: %d of them are others", s.id, spans[0], spans[1], spans[2]-spans[0])
+		return fmt.Errorf("trace %s has %d spans in the inputs and %d in the outputs, of which %d are not in the inputs", s.id, spans[0], spans[1], spans[2]-spans[0])
 	}
 	return nil
 }
 
-// fragmentsOf reads what blocks have of a trace.
+// fragmentsOf reads the fragments of a trace from blocks.
 func fragmentsOf(ctx context.Context, blocks []*read.Block, id trace.ID) (out [][]byte, err error) {
 	for _, b := range blocks {
 		raw, found, err := b.Fragment(ctx, nil, id)

@@ -6,9 +6,8 @@ import (
 	"github.com/clewtrace/clew/storage/block/index"
 )
 
-// A tenant may have nearly as many shapes as spans, where each picks its keys from
-// thousands. So a merge leaves those of its inputs as they are stored, and reads
-// one when it meets a row that has it.
+// A tenant can have nearly as many shapes as spans, if each span picks its keys from thousands. A merge
+// therefore keeps the shapes of its inputs encoded, and decodes a shape when it meets a row that has it.
 
 // inputShapes are the shapes of an input.
 type inputShapes struct {
@@ -16,11 +15,11 @@ type inputShapes struct {
 	at    []uint32 // by shape: where its attributes are in list
 	attrs []uint32 // by number in the section: attribute of mergedTables
 	rows  []uint32 // by shape, until columns are chosen
-	// out has, by shape, 1 + the number in the current output, or 0.
+	// out maps each shape to 1 + its number in the current output, or to 0.
 	out []uint32
 }
 
-// parse reads the section but for the shapes, and finds where they are.
+// parse reads SectionShapes. It validates the shapes and records their offsets, but leaves them encoded.
 func (s *inputShapes) parse(p *index.Parser, x *index.Index, t *mergedTables) {
 	promoted := index.ParseColumns(p, x)
 	for i := range promoted {
@@ -39,7 +38,7 @@ func (s *inputShapes) parse(p *index.Parser, x *index.Index, t *mergedTables) {
 				return
 			}
 			first := t.isFirst(s.attrs[v>>1])
-			if (v&1 != 0) != (first && promoted[v>>1].Column >= 0) { // not as FORMAT.md says
+			if (v&1 != 0) != (first && promoted[v>>1].Column >= 0) { // violates FORMAT.md
 				p.Fail()
 				return
 			}
@@ -53,7 +52,7 @@ func (s *inputShapes) parse(p *index.Parser, x *index.Index, t *mergedTables) {
 	}
 }
 
-// isFirst reports whether an attribute is the first of its key since t.stamp grew.
+// isFirst reports whether attr is the first attribute with its key since t.stamp was last incremented.
 func (t *mergedTables) isFirst(attr uint32) bool {
 	seen := &t.seen[t.attrs[attr].number]
 	first := *seen != t.stamp
@@ -61,8 +60,8 @@ func (t *mergedTables) isFirst(attr uint32) bool {
 	return first
 }
 
-// read appends the attributes of shape i: their numbers in mergedTables, times 2,
-// plus 1 where one is the first of its key.
+// read appends the attributes of shape i. Each entry is 2 times the attribute's number in mergedTables,
+// plus 1 if it is the first occurrence of its key.
 func (s *inputShapes) read(dst []uint32, i int, t *mergedTables) []uint32 {
 	b := s.list[s.at[i]:]
 	n, k := binary.Uvarint(b)

@@ -10,10 +10,10 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// wireSpan is a span as trace.Identity takes it.
+// wireSpan is an encoded span in the form that trace.Identity takes.
 type wireSpan struct{ resource, scope, span []byte }
 
-// emit returns a row of a page, which is valid until e is used again.
+// emit encodes a row of a page. The result is valid until e is used again.
 func (m *merger) emit(ctx context.Context, e *columns.Emitter, p *inputPage, row int, id trace.ID, parent trace.SpanID) (wireSpan, error) {
 	m.pin(p)
 	defer m.unpin(p)

@@ -10,8 +10,7 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 )
 
-// mergedTables are the tables of all inputs of a merge as one, and the columns of
-// its outputs.
+// mergedTables holds the union of the tables of all inputs, and the columns of the outputs.
 type mergedTables struct {
 	rows      uint64 // in the inputs
 	services  []string
@@ -41,8 +40,8 @@ type mergedAttr struct {
 	attrKind
 	number   uint32 // of the key
 	column   int32  // of the outputs, or -1
-	rows     uint64 // that have it as the first of its key
-	promoted uint64 // of them, those where it has a column
+	rows     uint64 // rows in which it is the first occurrence of its key
+	promoted uint64 // how many of these rows store it in a column
 }
 
 func newMergeTables() *mergedTables {
@@ -59,7 +58,7 @@ func number(m map[string]uint32, b []byte) (n uint32, fresh bool) {
 	return n, !ok
 }
 
-// add adds resources and scopes of an input, and numbers them.
+// add adds the resources and scopes of an input and records their new numbers.
 func (t *mergedTables) add(in *inputBlock) {
 	x := in.x
 	t.rows += uint64(x.Rows)
@@ -123,9 +122,9 @@ func (t *mergedTables) finish(rule *write.Promotion) error {
 	return err
 }
 
-// choose applies the rule to the inputs as a whole. Which attributes an operation
-// has is not in their indexes: one that most of its spans have in a column already
-// keeps it, while it is as frequent as the rule for operations lets one be.
+// choose applies the promotion rule to all inputs together. Their indexes do not record attributes per
+// operation, so the per-operation rule is approximated: an attribute keeps its column if most of its spans
+// already store it in a column and it has at least the minimum frequency that the rule implies.
 func (t *mergedTables) choose(rule *write.Promotion) []uint32 {
 	total, regular := make([]uint64, len(t.attrs)), make([]bool, len(t.attrs))
 	for i := range t.attrs {

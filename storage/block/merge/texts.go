@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// textTable numbers byte strings for a merge, equal ones with the same number.
+// textTable interns byte strings during a merge: equal strings get the same number.
 type textTable struct {
 	values [][]byte
 	slots  []uint64 // upper half of the hash | 1 + number; power of two, at most half full
@@ -26,7 +26,7 @@ func (t *textTable) Value(code uint32) []byte { return t.values[code] }
 // Distinct implements dictionary.
 func (t *textTable) Distinct() bool { return true }
 
-// number returns the number of b, of which it keeps a copy.
+// number returns the number of b. It copies b if b is new.
 func (t *textTable) number(b []byte) uint32 {
 	h := maphash.Bytes(textSeed, b)
 	mask := uint64(len(t.slots) - 1)
@@ -66,8 +66,8 @@ func (t *textTable) grow() {
 	}
 }
 
-// append appends the numbers of n values of a column from value from on. A value of
-// a dictionary is looked up once for each row group that it came in.
+// append appends the numbers of n values of a column, starting at value from. Each dictionary value is
+// looked up only once per input row group.
 func (t *textTable) append(dst []uint32, v *pageColumn, from, n int) []uint32 {
 	at := len(dst)
 	dst = slices.Grow(dst, n)[:at+n]

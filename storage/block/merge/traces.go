@@ -8,11 +8,11 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// maxIdle is about how many bytes of pages are kept beside those that cursors and
-// the row group in the making hold.
+// maxIdle is the approximate memory budget for decoded pages that are not pinned by a cursor or by the
+// current output row group.
 const maxIdle = 32 << 20
 
-// copyTrace writes a trace of one input as it is.
+// copyTrace copies a trace that only one input has.
 func (m *merger) copyTrace(ctx context.Context, outOfWindow bool) error {
 	id, spans := m.current[0].key.id(), 0
 	if err := m.output.begin(ctx, id, outOfWindow); err != nil {
@@ -29,7 +29,7 @@ func (m *merger) copyTrace(ctx context.Context, outOfWindow bool) error {
 	return m.output.end(ctx)
 }
 
-// joinTrace writes a trace of several inputs.
+// joinTrace joins and writes a trace that several inputs have.
 func (m *merger) joinTrace(ctx context.Context, outOfWindow bool) error {
 	id := m.current[0].key.id()
 	if err := m.output.begin(ctx, id, outOfWindow); err != nil {
@@ -51,7 +51,7 @@ func (m *merger) joinTrace(ctx context.Context, outOfWindow bool) error {
 	return m.output.end(ctx)
 }
 
-// skipHidden passes over a trace.
+// skipHidden drops the current trace.
 func (m *merger) skipHidden(ctx context.Context) error {
 	m.out.HiddenTraces++
 	id := m.current[0].key.id()
@@ -61,7 +61,7 @@ func (m *merger) skipHidden(ctx context.Context) error {
 	})
 }
 
-// deferTrace leaves a trace that is out of window in another input for the second pass.
+// deferTrace defers a trace to the second pass because it is out of window in another input.
 func (m *merger) deferTrace(ctx context.Context) error {
 	return m.each(ctx, func(c *cursor, r rowRun) error {
 		m.deferred[c.input] = append(m.deferred[c.input], r)
@@ -69,7 +69,7 @@ func (m *merger) deferTrace(ctx context.Context) error {
 	})
 }
 
-// read counts the rows of a page that was not read before.
+// read adds the rows of a newly read page to the input count and the digest.
 func (m *merger) read(p *inputPage) {
 	m.out.InputSpans += uint64(p.n)
 	from := 0
@@ -80,7 +80,7 @@ func (m *merger) read(p *inputPage) {
 	}
 }
 
-// dropRows takes rows that no output gets from what went in.
+// dropRows subtracts rows that are not written to any output from the digest, and marks them as used.
 func (m *merger) dropRows(ctx context.Context, id *trace.ID, r rowRun) error {
 	m.pin(r.page)
 	defer m.unpin(r.page)
@@ -109,8 +109,8 @@ func (m *merger) pin(p *inputPage) {
 	p.pins++
 }
 
-// unpin lets go of a page. While some of its rows are still needed, it is kept as
-// long as there is room.
+// unpin releases a pin. An unpinned page with rows that are still needed stays decoded as long as it fits
+// within maxIdle.
 func (m *merger) unpin(p *inputPage) {
 	if p.pins--; p.pins > 0 {
 		return
@@ -129,7 +129,7 @@ func (m *merger) unpin(p *inputPage) {
 	}
 }
 
-// use counts rows that are in an output, or left out.
+// use records that n rows of a page were written or dropped.
 func (m *merger) use(p *inputPage, n int) {
 	if p.left -= n; p.left == 0 && p.idle {
 		m.forget(p)
@@ -137,7 +137,7 @@ func (m *merger) use(p *inputPage, n int) {
 	}
 }
 
-// forget takes a page from the idle ones.
+// forget removes a page from m.idle.
 func (m *merger) forget(p *inputPage) {
 	for i, q := range m.idle {
 		if p == q {

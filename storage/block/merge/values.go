@@ -7,7 +7,7 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 )
 
-// blobs gathers the columns that are byte strings of their own in each row.
+// blobs gathers the optional byte string columns: attrs_rest, events, links, span_rest and status_message.
 func (o *outputWriter) blobs(ctx context.Context) error {
 	f, g := &o.m.tables.fixed, &o.group
 	for _, b := range []struct {
@@ -34,8 +34,8 @@ func (o *outputWriter) blobs(ctx context.Context) error {
 	return nil
 }
 
-// column collects a column of all pages of the row group in cols; empty says that
-// it has nothing but nulls.
+// column collects column c of all input pages of the row group in o.cols. empty reports that it has only
+// nulls.
 func (o *outputWriter) column(ctx context.Context, c int) (empty bool, err error) {
 	o.cols, empty = o.cols[:0], true
 	for _, p := range o.pages {
@@ -49,7 +49,8 @@ func (o *outputWriter) column(ctx context.Context, c int) (empty bool, err error
 	return empty, nil
 }
 
-// Of a column whose values hardly repeat, the table would grow for ever.
+// A column's textTable is replaced when it exceeds these limits. Otherwise it would grow without bound if
+// values rarely repeat.
 const maxTexts, maxTextBytes = 16 << 10, 1 << 20
 
 // attribute gathers promoted attribute i of the row group.
@@ -59,7 +60,7 @@ func (o *outputWriter) attribute(ctx context.Context, i int) (*indexer.AttrValue
 	if n := (len(o.group.Rows) + 7) / 8; cap(a.Present) < n+8 {
 		a.Present = make(indexer.Presence, n+8, 2*n+8)
 	}
-	a.Present = a.Present[:(len(o.group.Rows)+7)/8+8] // words are written at any byte
+	a.Present = a.Present[:(len(o.group.Rows)+7)/8+8] // CopyPresence writes whole words at any byte offset
 	clear(a.Present)
 	a.Codes, a.Nums = a.Codes[:0], a.Nums[:0]
 	var texts *textTable
