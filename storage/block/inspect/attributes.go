@@ -17,25 +17,26 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// AttributeReport is one key with one type of value.
+// AttributeReport describes one attribute key with one value type.
 type AttributeReport struct {
 	Scope string `json:"scope"` // span, event or link
 	Key   string `json:"key"`
 	Type  string `json:"type"`
-	// Column is where its values are. If that is not its Own, Bytes is an estimate:
-	// the column's, shared out by how well the values of each attribute compress.
+	// Column is the column that stores the values. Own is set if it is a dedicated column. Otherwise Bytes
+	// is an estimate: the column's size, divided among its attributes according to how well their values
+	// compress.
 	Column   string `json:"column"`
 	Own      bool   `json:"own_column"`
 	Bytes    uint64 `json:"bytes"`
 	Values   uint64 `json:"values"`
-	Distinct uint64 `json:"distinct"` // as that of columns
+	Distinct uint64 `json:"distinct"` // see ColumnReport.Distinct
 }
 
-// attrCosts finds what attributes cost that have no column of their own.
+// attrCosts estimates the stored size of attributes that have no dedicated column.
 type attrCosts struct {
 	x      *index.Index
 	byName map[attrName]*attrCost
-	shapes [][]*attrCost // by shape: what attrs_rest has of it, in order
+	shapes [][]*attrCost // by shape: its attributes in attrs_rest, in order
 	other  [index.ScopeLink + 1]uint64
 }
 
@@ -52,8 +53,7 @@ type attrCost struct {
 	sample      []byte
 }
 
-// costSample is how many bytes of values are compressed to learn how well that
-// goes.
+// costSample is how many bytes of an attribute's values are compressed to estimate its compression ratio.
 const costSample = 4 << 10
 
 func newAttrCosts(x *index.Index) *attrCosts {
@@ -81,8 +81,8 @@ func (a *attrCost) add(value []byte) {
 	a.values++
 	a.raw += uint64(len(value))
 	a.distinct.add(xxhash.Sum64(value))
-	if room := costSample - len(a.sample); room > 0 {
-		a.sample = append(a.sample, value[:min(len(value), room)]...)
+	if free := costSample - len(a.sample); free > 0 {
+		a.sample = append(a.sample, value[:min(len(value), free)]...)
 	}
 }
 
@@ -167,7 +167,7 @@ func (c *attrCosts) finish(cols []ColumnReport, f *index.FixedColumns) []Attribu
 	}
 	for _, a := range c.byName {
 		col := &cols[places[a.scope]]
-		// Names, times and keys compress as the column does.
+		// Assume that names, times and keys compress as well as the whole column.
 		all := total[a.scope] + float64(c.other[a.scope])*float64(col.Bytes)/float64(max(col.RawBytes, 1))
 		bytes := uint64(0)
 		if all > 0 {

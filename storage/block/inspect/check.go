@@ -18,9 +18,9 @@ import (
 	"github.com/clewtrace/clew/storage/block/read"
 )
 
-// Check reads a whole block and returns all that is wrong with it: objects that
-// are not as meta.json says, pages that are damaged, and an index or bloom
-// objects that say anything else than data.parquet. Each error names the object.
+// Check reads a whole block and returns every problem that it finds: objects that do not match meta.json,
+// corrupt pages, and an index or bloom objects that disagree with data.parquet. Each error names the
+// object.
 func Check(ctx context.Context, objects object.Objects, meta *meta.Meta) []error {
 	b, err := read.Open(ctx, objects, meta, nil)
 	if err != nil {
@@ -31,7 +31,7 @@ func Check(ctx context.Context, objects object.Objects, meta *meta.Meta) []error
 		o := &meta.Objects[i]
 		c.report(o.Name, b.VerifyObject(ctx, o))
 	}
-	if c.bad[object.Data] { // nothing to compare the others with
+	if c.bad[object.Data] { // the other objects cannot be compared with it
 		if !c.bad[object.Index] {
 			c.pages(ctx)
 		}
@@ -54,10 +54,10 @@ func Check(ctx context.Context, objects object.Objects, meta *meta.Meta) []error
 	return c.errs
 }
 
-// checker compares a block with what its data.parquet says.
+// checker compares the objects of a block with its data.parquet.
 type checker struct {
 	b    *read.Block
-	want *indexer.Builder // as it was before the index was written
+	want *indexer.Builder // rebuilt from data.parquet
 	bad  map[string]bool
 	errs []error
 }
@@ -69,8 +69,8 @@ func (c *checker) report(object string, err error) {
 	}
 }
 
-// pages finds the damaged columns and row-group indexes of data.parquet. There is none if its
-// footer is what is damaged, which no query reads.
+// pages reports the corrupt columns and row-group indexes of data.parquet. It finds none if only the
+// footer is corrupt, which no query reads.
 func (c *checker) pages(ctx context.Context) {
 	x, err := c.b.Index(ctx)
 	if err != nil {
@@ -98,7 +98,7 @@ func (c *checker) pages(ctx context.Context) {
 	}
 }
 
-// meta compares what meta.json says of the spans.
+// meta checks the span summaries in meta.json.
 func (c *checker) meta() {
 	m := c.b.Meta()
 	normal, outOfWindow := c.want.Parts()
@@ -107,12 +107,12 @@ func (c *checker) meta() {
 		got, want *meta.Part
 	}{{"normal", &m.Normal, &normal}, {"out-of-window", &m.Wild, &outOfWindow}} {
 		if *p.got != *p.want {
-			c.report(object.Meta, object.Corruptf("%s traces are others than in %s", p.name, object.Data))
+			c.report(object.Meta, object.Corruptf("the summary of %s traces does not match %s", p.name, object.Data))
 		}
 	}
 }
 
-// index compares the sections of the index.
+// index checks the sections of the index.
 func (c *checker) index(ctx context.Context) error {
 	h, err := c.b.Header(ctx)
 	if err != nil {
@@ -133,14 +133,14 @@ func (c *checker) index(ctx context.Context) error {
 	}
 	for _, s := range h.Sections {
 		if s.ID <= index.LastSection && !bytes.Equal(stored[s.ID], want[s.ID]) && (s.ID != index.SectionTraces || !sameTraces(stored, &want)) {
-			return object.Corruptf("section %s says something else than %s", s.ID, object.Data)
+			return object.Corruptf("section %s does not match %s", s.ID, object.Data)
 		}
 	}
 	return nil
 }
 
-// sameTraces reports whether two trace tables say the same: their texts may have
-// other numbers, since some may be of no span.
+// sameTraces reports whether two trace tables are equivalent. Their strings may be numbered differently,
+// because a table can contain strings that no span uses.
 func sameTraces(a, b *index.RawSections) bool {
 	var tables [2]*index.TraceTable
 	for i, raw := range []*index.RawSections{a, b} {
@@ -165,7 +165,7 @@ func sameTraces(a, b *index.RawSections) bool {
 	return true
 }
 
-// blooms compares the bloom objects.
+// blooms checks the bloom objects.
 func (c *checker) blooms(ctx context.Context) {
 	normal, _ := c.want.Parts()
 	last := bloom.NoShard(int(normal.Traces))
@@ -177,15 +177,15 @@ func (c *checker) blooms(ctx context.Context) {
 	}
 }
 
-// bloom compares a bloom object.
+// bloom checks one bloom object.
 func (c *checker) bloom(ctx context.Context, n int, s *bloom.Shard) error {
 	m, ids := &c.b.Meta().Blooms[n], c.want.IDs()
 	if s.Traces() == 0 || uint64(s.Traces()) != m.Traces || m.IDs != s.IDs(ids) {
-		return object.Corruptf("%s says that it is of other traces", object.Meta)
+		return object.Corruptf("its trace count or ID range in %s does not match the data", object.Meta)
 	}
 	f, err := c.b.Bloom(ctx, n)
 	if err != nil {
-		return errors.Unwrap(err) // which names the object too
+		return errors.Unwrap(err) // the caller adds the object's name
 	}
 	t, err := c.b.Tail(ctx, n, f.Header, nil)
 	if err != nil {
@@ -196,7 +196,7 @@ func (c *checker) bloom(ctx context.Context, n int, s *bloom.Shard) error {
 	}
 	for _, p := range [][2][]bloom.RowGroupPlace{{t.Normal, c.want.Places(s.Normal)}, {t.OutOfWindow, c.want.Places(s.OutOfWindow)}} {
 		if !slices.EqualFunc(p[0], p[1], func(a, b bloom.RowGroupPlace) bool { return a.Same(&b) }) {
-			return object.Corruptf("its tail says something else than %s", object.Data)
+			return object.Corruptf("the row group locations in its tail do not match %s", object.Data)
 		}
 	}
 	return nil

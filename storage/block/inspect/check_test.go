@@ -37,8 +37,8 @@ func TestCheckSound(t *testing.T) {
 	}
 }
 
-// TestCheckDamage flips bits and cuts objects short: with checksums each one is
-// found, and named. Without, nothing may panic.
+// TestCheckDamage flips bits and truncates objects. With checksums, Check must detect and name each
+// corruption. Without them, it must not panic.
 func TestCheckDamage(t *testing.T) {
 	s := blocktest.RandomSet(t, 78, 25)
 	opts := formattest.TestOptions()
@@ -86,7 +86,7 @@ func TestCheckDamage(t *testing.T) {
 	}
 }
 
-// TestCheckDisagree puts together objects that are sound, but of two blocks.
+// TestCheckDisagree mixes valid objects from two different blocks.
 func TestCheckDisagree(t *testing.T) {
 	var blocks [2]blocktest.Memory
 	var metas [2]*meta.Meta
@@ -111,7 +111,7 @@ func TestCheckDisagree(t *testing.T) {
 	}
 	m := *metas[0]
 	m.Normal.MaxEnd++
-	if got := fmt.Sprint(Check(context.Background(), blocks[0], &m)); !strings.HasPrefix(got, "[meta.json: normal traces are others") {
+	if got := fmt.Sprint(Check(context.Background(), blocks[0], &m)); !strings.HasPrefix(got, "[meta.json: the summary of normal traces does not match") {
 		t.Errorf("other bounds: %s", got)
 	}
 }

@@ -19,15 +19,15 @@ type ColumnReport struct {
 	Name  string `json:"name"`
 	Type  string `json:"type"`
 	Bytes uint64 `json:"bytes"`
-	// RawBytes is what the pages take before compression.
+	// RawBytes is the size of the pages before compression.
 	RawBytes uint64 `json:"raw_bytes"`
 	Values   uint64 `json:"values"`
 	Nulls    uint64 `json:"nulls"`
-	// Distinct is exact up to ExactDistinct, and above right to within a few percent.
+	// Distinct is exact up to ExactDistinct, and accurate to a few percent above that.
 	Distinct uint64 `json:"distinct"`
 	// Encodings of data pages: dictionary, delta, plain.
 	Encodings []string `json:"encodings"`
-	// A dictionary is of one row group: these are sums over all of them.
+	// Each row group has its own dictionary. These fields are sums over all row groups.
 	DictionaryBytes  uint64 `json:"dictionary_bytes"`
 	DictionaryValues uint64 `json:"dictionary_values"`
 

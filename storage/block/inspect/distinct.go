@@ -4,15 +4,14 @@ import (
 	"maps"
 )
 
-// distinct counts distinct values by their hashes: exactly up to ExactDistinct, and
-// above by those hashes alone that end with shift zero bits, which is right to
-// within a few percent.
+// distinct counts distinct values by their hashes. The count is exact up to ExactDistinct. Above that it
+// samples the hashes that end in shift zero bits, which is accurate to a few percent.
 type distinct struct {
 	shift  uint
 	hashes map[uint64]struct{}
 }
 
-// ExactDistinct is up to which number distinct values are counted exactly.
+// ExactDistinct is the largest number of distinct values that is counted exactly.
 const ExactDistinct = 2048
 
 func (d *distinct) add(hash uint64) {
@@ -31,5 +30,5 @@ func (d *distinct) add(hash uint64) {
 
 func (d *distinct) skips(hash uint64) bool { return hash&(1<<d.shift-1) != 0 }
 
-// count is the number of distinct values among values.
+// count returns the estimated number of distinct values, capped at the total number of values.
 func (d *distinct) count(values uint64) uint64 { return min(uint64(len(d.hashes))<<d.shift, values) }

@@ -27,8 +27,8 @@ func smallBlock(t testing.TB) (blocktest.Memory, *meta.Meta) {
 	return formattest.WriteSet(t, blocktest.RandomSet(t, 3, 12), opts)
 }
 
-// boundedDecode runs decode and fails if it allocates more than a few KB and a
-// multiple of the size of its input. Other goroutines count too; they do little.
+// boundedDecode runs decode and fails if it allocates more than a few KB plus a multiple of its input
+// size. Allocations of other goroutines count too, but they are small.
 func boundedDecode(t *testing.T, size int, decode func()) {
 	t.Helper()
 	var before, after runtime.MemStats
@@ -63,8 +63,8 @@ func use(x *index.Index) {
 	}
 }
 
-// FuzzSection decodes an index in which one section is any bytes: no panic, and
-// no memory beyond what they can hold.
+// FuzzSection decodes an index in which one section is arbitrary bytes. Decoding must not panic or
+// allocate more than the bytes can represent.
 func FuzzSection(f *testing.F) {
 	objects, _ := smallBlock(f)
 	h, err := index.ParseHeader(objects[object.Index])
@@ -95,8 +95,8 @@ func FuzzSection(f *testing.F) {
 	})
 }
 
-// FuzzIndex decodes any bytes as an index object, as they are and with the
-// checksum of their header made to fit.
+// FuzzIndex decodes arbitrary bytes as an index object, both unchanged and with a corrected header
+// checksum.
 func FuzzIndex(f *testing.F) {
 	objects, _ := smallBlock(f)
 	f.Add(objects[object.Index])
@@ -125,8 +125,8 @@ func FuzzIndex(f *testing.F) {
 	})
 }
 
-// FuzzBloom decodes any bytes as a bloom object, as they are and with checksums
-// made to fit, and any bytes as its tail and as a row-group index.
+// FuzzBloom decodes arbitrary bytes as a bloom object, both unchanged and with corrected checksums, and
+// also as a tail and as a row-group index.
 func FuzzBloom(f *testing.F) {
 	objects, m := smallBlock(f)
 	for i := range m.Blooms {
@@ -179,7 +179,8 @@ func FuzzBloom(f *testing.F) {
 	})
 }
 
-// addRowGroupIndex adds a row-group index, as it is stored and as the tails of version 1 have it.
+// addRowGroupIndex adds a row-group index to the corpus, in its stored form and in the form of version 1
+// tails.
 func addRowGroupIndex(f *testing.F, objects blocktest.Memory, m *meta.Meta) {
 	f.Helper()
 	b, err := read.Open(f.Context(), objects, m, nil)
@@ -215,8 +216,7 @@ func decodeTail(t *testing.T, h *bloom.Header, stored []byte, id *trace.ID) {
 	}
 }
 
-// FuzzRest reads values from any bytes; what is read can be written and read
-// again.
+// FuzzRest reads values from arbitrary bytes. Every value that it reads must survive a round trip.
 func FuzzRest(f *testing.F) {
 	var all, types []byte
 	for typ := columns.Empty; typ <= columns.Any; typ++ {

@@ -22,8 +22,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// peerRequest has traces of services that call each other and others: several deep, some spans on
-// the minute, some without a name of their service, some without their parent.
+// peerRequest builds deep traces of services that call each other and external peers. Some spans start
+// exactly on a minute, some have no service name, and some are orphans.
 func peerRequest(rng *rand.Rand, traces int) ptrace.Traces {
 	td := ptrace.NewTraces()
 	pick := func(list ...string) string { return list[rng.IntN(len(list))] }
@@ -77,7 +77,7 @@ func rngBytes(rng *rand.Rand, b []byte) {
 	}
 }
 
-// naivePeers counts what format 3 says more, from decoded spans.
+// naivePeers computes the rollups that format 3 added, from decoded spans.
 func naivePeers(t *testing.T, raw []byte) (states, callers, peers map[string]string) {
 	t.Helper()
 	counts := [3]map[string]*naiveCount{{}, {}, {}}
@@ -166,8 +166,8 @@ func naivePeers(t *testing.T, raw []byte) (states, callers, peers map[string]str
 	return out[0], out[1], out[2]
 }
 
-// TestPeers compares what an index says of states, callers and peers with decoded spans: in row
-// groups that cut traces, with attributes in columns and without.
+// TestPeers compares the states, callers and peers in an index with decoded spans. It covers traces that
+// are split across row groups, and both promoted and unpromoted attributes.
 func TestPeers(t *testing.T) {
 	seed := testseed.New(t)
 	for n := range uint64(30) {

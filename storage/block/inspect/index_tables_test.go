@@ -26,8 +26,7 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// naive are the tables of an index, counted from decoded OTLP and from nothing
-// else but the tree.
+// naive holds the tables of an index, computed only from decoded OTLP and the tree.
 type naive struct {
 	operations map[string]string // operation and minute: counts
 	edges      map[string]string
@@ -313,8 +312,8 @@ func checkTraceTable(t *testing.T, s *columns.Set, x *index.Index) {
 	}
 }
 
-// TestBlooms looks up every trace by the bloom objects alone, and checks what their
-// tails and the row-group indexes say of row groups.
+// TestBlooms looks up every trace using only the bloom objects, and checks the row group data in their
+// tails and in the row-group indexes.
 func TestBlooms(t *testing.T) {
 	formattest.WriteCases(t, func(t *testing.T, s *columns.Set, objects blocktest.Memory, m *meta.Meta, x *index.Index) {
 		b, err := read.Open(t.Context(), objects, m, nil)

@@ -1,10 +1,10 @@
-// Package inspect says what a block consists of and whether its objects agree:
+// Package inspect reports on the contents of a block and checks that its objects are consistent:
 //
 //	Inspect       all objects ──> Report: what takes the space
 //	RebuildIndex  data.parquet ──> rebuilder ──> indexer.Builder ──> index
 //	Check         the same, compared with index, bloom objects and meta.json
 //
-// People call it with `clew inspect block`.
+// It implements `clew inspect block`.
 package inspect
 
 import (
@@ -22,23 +22,23 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Report says what a block consists of, and what takes its space. Sizes are in
-// bytes. Its JSON form is that of clew inspect block.
+// Report describes the contents of a block and how its space is used. Sizes are in bytes. `clew inspect
+// block` prints its JSON form.
 type Report struct {
 	Meta *meta.Meta `json:"meta"`
-	// Columns are those of data.parquet, the largest first.
+	// Columns lists the columns of data.parquet, largest first.
 	Columns []ColumnReport `json:"columns"`
-	// FooterBytes of data.parquet, and RowGroupIndexBytes, which look-ups by ID need beside
-	// pages, are no column's.
+	// FooterBytes is the size of the footer of data.parquet. AnnexBytes is the size of its row-group
+	// indexes, which lookups by ID need in addition to the pages. Neither belongs to a column.
 	FooterBytes uint64 `json:"footer_bytes"`
 	AnnexBytes  uint64 `json:"annex_bytes"`
-	// Attributes are those of spans, events and links, the largest first.
+	// Attributes lists the attributes of spans, events and links, largest first.
 	Attributes []AttributeReport `json:"attributes"`
 	RowGroups  []RowGroupReport  `json:"row_groups"`
 	Sections   []SectionReport   `json:"index_sections"` // in file order
 	Tables     []TableReport     `json:"tables"`
-	Blooms     []BloomReport     `json:"blooms"`   // bloom-N at place N
-	Services   []ServiceReport   `json:"services"` // the one with most spans first
+	Blooms     []BloomReport     `json:"blooms"`   // bloom-N is at index N
+	Services   []ServiceReport   `json:"services"` // by descending number of spans
 }
 
 // RowGroupReport is one row group.
@@ -69,8 +69,7 @@ type BloomReport struct {
 	Traces uint64  `json:"traces"`
 	Bytes  uint64  `json:"bytes"`
 	Fill   float64 `json:"fill"` // share of the bits that are set
-	// FalsePositives is the share of IDs that the filter takes for its own, as
-	// measured with IDs that no trace has.
+	// FalsePositives is the filter's false positive rate, measured with random IDs.
 	FalsePositives float64 `json:"false_positives"`
 }
 
@@ -105,7 +104,7 @@ func Inspect(ctx context.Context, objects object.Objects, meta *meta.Meta) (*Rep
 	return r, nil
 }
 
-// index reads the index and reports what it says.
+// index reads the index and reports its sections, tables and services.
 func (r *Report) index(ctx context.Context, b *read.Block) (*index.Index, error) {
 	h, err := b.Header(ctx)
 	if err != nil {
@@ -169,8 +168,8 @@ func (r *Report) services(ops []index.OperationStats) {
 	slices.SortStableFunc(r.Services, func(a, b ServiceReport) int { return cmp.Compare(b.Spans, a.Spans) })
 }
 
-// bloomProbes is how many IDs a bloom filter is asked for: a rate of one in
-// 1,000 is then found to within a third.
+// bloomProbes is the number of random IDs that are tested against a filter. It measures a rate of 1 in
+// 1,000 to within a third.
 const bloomProbes = 50_000
 
 func (r *Report) bloom(ctx context.Context, b *read.Block, n int) error {

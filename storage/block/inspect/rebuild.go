@@ -16,8 +16,8 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 )
 
-// RebuildIndex makes the index of a block again from data.parquet. The result is what
-// was written, byte for byte, if the same version of zstd compresses it.
+// RebuildIndex rebuilds the index of a block from data.parquet. The result is identical to the original
+// index if the same version of zstd compresses it.
 func RebuildIndex(ctx context.Context, objects object.Objects, meta *meta.Meta) ([]byte, error) {
 	b, err := read.Open(ctx, objects, meta, nil)
 	if err != nil {
@@ -35,7 +35,7 @@ func RebuildIndex(ctx context.Context, objects object.Objects, meta *meta.Meta) 
 	sections := r.index.Sections()
 	rebuilt := index.Append(nil, sections)
 	if was, _ := meta.Object(object.Index); uint64(len(rebuilt)) != was.Size {
-		// Early blocks have no such section.
+		// Early blocks lack SectionCuts.
 		early := index.Append(nil, slices.DeleteFunc(sections, func(s index.Packed) bool { return s.ID == index.SectionCuts }))
 		if uint64(len(early)) == was.Size {
 			return early, nil
@@ -44,17 +44,17 @@ func RebuildIndex(ctx context.Context, objects object.Objects, meta *meta.Meta) 
 	return rebuilt, nil
 }
 
-// rebuilder reads data.parquet and collects what was collected when it was written.
+// rebuilder reads data.parquet and collects the same index data as the writer did.
 type rebuilder struct {
 	b      *read.Block
 	index  *indexer.Builder
 	rows   uint32 // of the block
 	fixed  index.FixedColumns
-	normal uint64 // rows before traces out of window
+	normal uint64 // number of rows before the out-of-window traces
 
 	footer     *parquet.Footer
 	format     int
-	mismatches []error // row-group indexes that say something else than their row groups
+	mismatches []error // row-group indexes that disagree with their row groups
 
 	group indexer.RowGroup // the current row group
 	cols  []vector.Vector  // its columns
@@ -65,8 +65,8 @@ type rebuilder struct {
 	first      uint32             // position of the first of them
 }
 
-// rebuild reads data.parquet. Then its indexer.Builder is as it was before the other objects
-// were written.
+// rebuild reads data.parquet. Afterwards the indexer.Builder of the result is in the same state as the
+// writer's was before it wrote the other objects.
 func rebuild(ctx context.Context, b *read.Block) (*rebuilder, error) {
 	f, err := footerOf(ctx, b)
 	if err != nil {
@@ -91,7 +91,7 @@ func rebuild(ctx context.Context, b *read.Block) (*rebuilder, error) {
 	return r, nil
 }
 
-// open learns columns and tables.
+// open reads the format version, the columns and the tables.
 func (r *rebuilder) open(ctx context.Context, f *parquet.Footer) error {
 	var err error
 	if r.format, err = strconv.Atoi(f.KeyValues["clew.format"]); err != nil || r.format > meta.FormatVersion() {

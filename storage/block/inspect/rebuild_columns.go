@@ -14,7 +14,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/vector"
 )
 
-// rowGroup reads a row group and collects what the index says of it.
+// rowGroup reads a row group and adds it to the index.
 func (r *rebuilder) rowGroup(ctx context.Context, f *parquet.RowGroup) error {
 	x, g := &r.index.Index, len(r.index.Index.RowGroups)
 	if len(f.Chunks) != len(x.Columns) || f.Rows <= 0 || f.Rows > int64(r.rows) {
@@ -58,14 +58,14 @@ func (r *rebuilder) rowGroup(ctx context.Context, f *parquet.RowGroup) error {
 	}
 	if r.index.RowGroupIndexSize(len(groupIndex)); r.format > 1 {
 		if stored, err := index.UnpackRowGroupIndex(groupIndex); err != nil || !bytes.Equal(stored, says) {
-			r.mismatches = append(r.mismatches, fmt.Errorf("row group %d: %w", g, cmp.Or(err, object.Corruptf("its row-group index says something else"))))
+			r.mismatches = append(r.mismatches, fmt.Errorf("row group %d: %w", g, cmp.Or(err, object.Corruptf("its row-group index does not match its data"))))
 		}
 	}
 	return nil
 }
 
-// chunk decodes column i of a row group into r.cols, and describes it. data are its pages, which
-// lie at offset.
+// chunk decodes column i of a row group into r.cols and fills in its index entry. data holds the column's
+// pages, which start at offset in the file.
 func (r *rebuilder) chunk(rg *index.RowGroup, i int, offset uint64, data []byte) error {
 	c, info, v := &rg.Chunks[i], &r.index.Index.Columns[i], &r.cols[i]
 	var dict *vector.Values
@@ -102,7 +102,7 @@ func (r *rebuilder) chunk(rg *index.RowGroup, i int, offset uint64, data []byte)
 		return object.Corruptf("%d rows: want %d", v.Rows, rg.Rows)
 	}
 	if c.Nulls = uint32(v.Rows - v.N); v.N == 0 {
-		*c = index.Chunk{Nulls: c.Nulls} // one page, whatever the others have
+		*c = index.Chunk{Nulls: c.Nulls} // the index lists no pages for a chunk of nulls
 		return nil
 	}
 	if r.pages == nil {
@@ -115,7 +115,7 @@ func (r *rebuilder) chunk(rg *index.RowGroup, i int, offset uint64, data []byte)
 	return nil
 }
 
-// describe fills what the index says of the values of a column.
+// describe fills in the bounds and value lists that the index stores for a chunk.
 func describe(c *index.Chunk, v *vector.Vector) {
 	all := &v.Plain
 	if v.Dict != nil {

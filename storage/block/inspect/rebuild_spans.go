@@ -14,13 +14,12 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// spans collects the rows of the row group whose columns were decoded, and fills
-// its bounds.
+// spans builds the rows of the row group from its decoded columns and fills in its zone maps.
 func (r *rebuilder) spans(rg *index.RowGroup) error {
 	g := &r.group
 	g.Reset()
 	g.First, g.OutOfWindow, g.Parents = int(rg.FirstRow), rg.Wild, g.Parents[:0]
-	before, first := r.trace, r.first // of a trace that was cut
+	before, first := r.trace, r.first // of a trace that began in an earlier row group
 	g.Before = func(at uint32) indexer.Ancestor { return before[at-first] }
 	for i := range int(rg.Rows) {
 		if err := r.span(i); err != nil {
@@ -61,14 +60,14 @@ func (r *rebuilder) attribute(i int) (*indexer.AttrValues, error) {
 	return out, nil
 }
 
-// eachValue has the values of a column as if all were different.
+// eachValue presents a column as a dictionary with one entry per value, without deduplication.
 type eachValue struct{ *vector.Vector }
 
 func (v eachValue) Len() int                 { return v.N }
 func (v eachValue) Value(code uint32) []byte { return v.Bytes(int(code)) }
 func (v eachValue) Distinct() bool           { return false }
 
-// span takes row i of the row group.
+// span adds row i of the row group.
 func (r *rebuilder) span(i int) error {
 	f, c, g, at := r.cols, &r.fixed, &r.group, uint32(r.group.First+i)
 	row := columns.Row{Start: f[c.Start].NumberOf(i), Resource: uint32(f[c.Resource].NumberOf(i)), Scope: uint32(f[c.Scope].NumberOf(i)),
@@ -104,8 +103,8 @@ func (r *rebuilder) span(i int) error {
 	return nil
 }
 
-// enter begins a trace, unless id is that of the current one. The last trace of a
-// row group is taken for cut until the next row shows that it is not.
+// enter begins a new trace unless id is the current one. The last trace of a row group is assumed to
+// continue until the next row shows otherwise.
 func (r *rebuilder) enter(id *trace.ID, at uint32) error {
 	g := &r.group
 	if n := len(g.Traces); n > 0 {
@@ -113,11 +112,11 @@ func (r *rebuilder) enter(id *trace.ID, at uint32) error {
 		case 0:
 			return nil
 		case 1:
-			return fmt.Errorf("trace %s is behind %s", id, g.Traces[n-1].ID)
+			return fmt.Errorf("trace %s is out of order: it follows %s", id, g.Traces[n-1].ID)
 		}
 		g.Traces[n-1].Cut = false
 		if n == 1 {
-			r.trace = nil // group.before needs it
+			r.trace = nil // group.Before still needs the old slice
 		}
 	} else if r.index.IsOpen(id, g.OutOfWindow) {
 		g.Traces = append(g.Traces, indexer.TracePart{ID: *id, Cut: true})
@@ -130,7 +129,7 @@ func (r *rebuilder) enter(id *trace.ID, at uint32) error {
 	return nil
 }
 
-// operation numbers operations.
+// operation returns the number of an operation, and assigns one if it is new.
 func (r *rebuilder) operation(service, name []byte, kind int32) (uint32, error) {
 	op := columns.Op{Service: index.UnsafeString(service), Name: index.UnsafeString(name), Kind: kind}
 	if n, ok := r.operations[op]; ok {
@@ -139,7 +138,7 @@ func (r *rebuilder) operation(service, name []byte, kind int32) (uint32, error) 
 	l := r.index.Layout
 	s, ok := slices.BinarySearch(l.Services, op.Service)
 	if !ok {
-		return 0, fmt.Errorf("no resource is of service %.100q", op.Service)
+		return 0, fmt.Errorf("no resource has the service %.100q", op.Service)
 	}
 	op.Service, op.Name = l.Services[s], strings.Clone(op.Name)
 	n := uint32(len(l.OpKind))

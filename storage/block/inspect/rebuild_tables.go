@@ -16,8 +16,8 @@ import (
 	"github.com/clewtrace/clew/storage/block/read"
 )
 
-// tablesOf returns columns and tables. They are in the row-group indexes; in blocks of version 1 in
-// the footer of data.parquet, or, if they are very large, in the bloom objects.
+// tablesOf recovers the columns and tables from the row-group indexes. In version 1 it reads them from the
+// footer of data.parquet or, if they are too large for the footer, from the bloom objects.
 func tablesOf(ctx context.Context, b *read.Block, f *parquet.Footer, format int) (*index.Index, error) {
 	if format == 1 && f.KeyValues["clew.tables"] != "" && f.KeyValues["clew.shapes"] != "" {
 		raw := new(index.RawSections)
@@ -65,7 +65,7 @@ func rowGroupIndexOf(ctx context.Context, b *read.Block, f *parquet.Footer, g in
 	return index.OpenRowGroupIndex(raw)
 }
 
-// bloomTables puts together what the bloom objects of version 1 repeat of the tables.
+// bloomTables joins the partial tables that the bloom objects of version 1 contain.
 func bloomTables(ctx context.Context, b *read.Block, x *index.Index) error {
 	for n := range b.Meta().Blooms {
 		front, err := b.Bloom(ctx, n)
@@ -85,8 +85,7 @@ func bloomTables(ctx context.Context, b *read.Block, x *index.Index) error {
 	return nil
 }
 
-// footerSection returns a section that the footer of version 1 repeats, as it was before
-// compression.
+// footerSection decodes and decompresses a section that the footer of version 1 repeats.
 func footerSection(f *parquet.Footer, name string) (raw []byte, err error) {
 	codec, err := strconv.ParseUint(f.KeyValues[name+".codec"], 10, 16)
 	if err != nil {
@@ -103,7 +102,7 @@ func footerSection(f *parquet.Footer, name string) (raw []byte, err error) {
 	if err := h.Decode(stored); err != nil {
 		return nil, object.Corruptf("%s: %v", name, err)
 	}
-	size := uint64(256) // the encoder names no smaller one
+	size := uint64(256) // the encoder omits the size of smaller frames
 	if h.HasFCS {
 		size = min(h.FrameContentSize, index.MaxRaw(uint64(len(stored))))
 	}

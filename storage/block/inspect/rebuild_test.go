@@ -13,7 +13,7 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 )
 
-// TestRebuildIndex makes the index again from data.parquet: every byte.
+// TestRebuildIndex checks that the index rebuilt from data.parquet is identical to the original.
 func TestRebuildIndex(t *testing.T) {
 	formattest.WriteCases(t, func(t *testing.T, _ *columns.Set, objects blocktest.Memory, m *meta.Meta, _ *index.Index) {
 		formattest.SameIndex(t, rebuilt(t, objects, m), objects[object.Index])
@@ -31,8 +31,8 @@ func TestRebuildKept(t *testing.T) {
 	}
 }
 
-// TestBloomTables compares the tables that bloom objects of version 1 repeat with those in
-// the footer of data.parquet, which very large ones are not in.
+// TestBloomTables compares the tables in version 1 bloom objects with the tables in the footer of
+// data.parquet. Very large tables are only in the bloom objects.
 func TestBloomTables(t *testing.T) {
 	objects := blocktest.ReadFolder(t, formattest.KeptFolders()[0])
 	m, err := meta.Parse(objects[object.Meta])
@@ -67,7 +67,7 @@ func TestBloomTables(t *testing.T) {
 	}
 }
 
-// rebuilt is the index that is made again from data.parquet alone.
+// rebuilt returns the index rebuilt from data.parquet alone.
 func rebuilt(t testing.TB, objects blocktest.Memory, m *meta.Meta) []byte {
 	t.Helper()
 	got, err := RebuildIndex(t.Context(), blocktest.Memory{object.Data: objects[object.Data]}, m)
