@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// CPUSeconds is what the process has used, garbage collection included.
+// CPUSeconds returns the CPU time that the process has used, including garbage collection.
 func CPUSeconds(t testing.TB) float64 {
 	t.Helper()
 	var u syscall.Rusage

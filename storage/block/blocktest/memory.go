@@ -1,5 +1,5 @@
-// Package blocktest has what tests of blocks are made of: random and recorded spans, objects in
-// memory. It knows no layer of storage/block, so that the tests of each may use it.
+// Package blocktest provides fixtures for block tests: random and recorded spans, and in-memory objects.
+// From storage/block it imports only object, so the tests of the other packages can use it.
 package blocktest
 
 import (
@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// Memory is Objects in memory.
+// Memory is an in-memory implementation of object.Objects.
 type Memory map[string][]byte
 
 // ReadRange implements object.Objects.
@@ -22,7 +22,7 @@ func (m Memory) ReadRange(_ context.Context, object string, off, length int64) (
 	return b[off : off+length], nil
 }
 
-// LocalMemory is memory that calls itself files.
+// LocalMemory is a Memory that claims to be local files.
 type LocalMemory struct{ Memory }
 
 // Local implements object.LocalObjects.

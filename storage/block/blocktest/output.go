@@ -6,7 +6,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/object"
 )
 
-// MemoryOutput is Output in memory. fail, if set, says what does not work.
+// MemoryOutput is an in-memory implementation of object.Output. Fail, if set, injects errors.
 type MemoryOutput struct {
 	Objects Memory
 	order   []string
@@ -52,7 +52,7 @@ func (f *memoryObject) Close() error {
 	return nil
 }
 
-// Nowhere is an Output that only counts.
+// Nowhere is an Output that discards everything.
 type Nowhere struct{}
 
 func (Nowhere) Create(string) (object.OutputObject, error) { return Nowhere{}, nil }

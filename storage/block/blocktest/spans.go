@@ -19,8 +19,7 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Shorter is n, or the smaller number when tests are to be short: under the race
-// detector they take ten times as long.
+// Shorter returns n, or short with -short. Tests take ten times as long under the race detector.
 func Shorter(n, short int) int {
 	if testing.Short() {
 		return short
@@ -28,8 +27,8 @@ func Shorter(n, short int) int {
 	return n
 }
 
-// Cases is how many cases a campaign looks at: some of them each time, and all when
-// CLEW_BLOCK_CASES is "all", as make soak has it.
+// Cases returns how many cases a randomized test runs: some by default, short with -short, and all if
+// CLEW_BLOCK_CASES is "all", as in make soak.
 func Cases(all, some, short int) int {
 	if os.Getenv("CLEW_BLOCK_CASES") == "all" {
 		return all
@@ -39,7 +38,7 @@ func Cases(all, some, short int) int {
 
 const TestEpoch = 1_700_000_000_000_000_000
 
-// RandomSet makes traces with few keys of many types, so that everything meets.
+// RandomSet generates traces with few keys and many types, so that keys, types and values collide often.
 func RandomSet(t testing.TB, seed uint64, traces int) *columns.Set {
 	t.Helper()
 	s := columns.New("random", columns.DefaultOptions())
@@ -54,7 +53,7 @@ func RandomSet(t testing.TB, seed uint64, traces int) *columns.Set {
 // RandomArrival is when the requests of RandomRequests arrive.
 const RandomArrival = TestEpoch + 1800e9
 
-// RandomRequests are those that RandomSet takes.
+// RandomRequests returns the requests that RandomSet is built from.
 func RandomRequests(t testing.TB, seed uint64, traces int) (out [][]byte) {
 	t.Helper()
 	r := rand.New(rand.NewPCG(seed, 1))
@@ -163,7 +162,7 @@ func RandomRequests(t testing.TB, seed uint64, traces int) (out [][]byte) {
 	return out
 }
 
-// RandomQuery finds something among RandomRequests now and then.
+// RandomQuery returns a query that sometimes matches spans of RandomRequests.
 func RandomQuery(r *rand.Rand) storage.Query {
 	var q storage.Query
 	if r.IntN(3) == 0 {
@@ -194,7 +193,7 @@ func RandomQuery(r *rand.Rand) storage.Query {
 			Value: []string{"1", "true", "false", "", "x", "1.5", "NaN", "+Inf", "0", "-0", "-1", "server", "ERROR", "OK", "lib", "svc-1", "2", "77", `["x"]`, `["x",77]`, "[]"}[r.IntN(21)],
 		})
 	}
-	for i := range q.Tags { // an absent message is no empty one; live search is of two minds
+	for i := range q.Tags { // an absent message is not an empty one, and live search is inconsistent here
 		if t := &q.Tags[i]; t.Key == "otel.status_description" && t.Value == "" {
 			t.Value = "x"
 		}
