@@ -15,7 +15,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/page"
 )
 
-// TestColumn is a column with its truth: one cell per row.
+// TestColumn is a column with its expected values, one per row.
 type TestColumn struct {
 	Name     string
 	Physical page.Physical
@@ -23,7 +23,7 @@ type TestColumn struct {
 	Dict     bool
 	Delta    bool
 	Null     []bool
-	Num      []uint64 // numbers, as values.bits gives them
+	Num      []uint64 // numbers, as vector.Values.Bits returns them
 	Str      [][]byte
 }
 
@@ -157,8 +157,8 @@ func (c *TestColumn) writePage(t testing.TB, cw file.ColumnChunkWriter, from, to
 	}
 }
 
-// ChunkPages walks the pages of one column chunk and appends them to out, with
-// checksums, which not every writer makes. The places are those in out.
+// ChunkPages appends the pages of one column chunk to out and adds checksums, which not every writer
+// produces. The returned locations refer to out.
 func ChunkPages(t testing.TB, data []byte, from, size int64, out *[]byte) (dict page.Place, dictValues int, pages []page.Place, rows []int) {
 	t.Helper()
 	for at := from; at < from+size; {
@@ -179,14 +179,14 @@ func ChunkPages(t testing.TB, data []byte, from, size int64, out *[]byte) (dict 
 	return dict, dictValues, pages, rows
 }
 
-// withChecksum is a page of the given body whose header has its checksum.
+// withChecksum returns a page with the given body and a header that has its checksum.
 func withChecksum(h *page.Header, body []byte) []byte {
 	own := *h
 	own.CRC, own.HasCRC = crc32.ChecksumIEEE(body), true
 	return append(page.AppendHeader(nil, &own), body...)
 }
 
-// Refit gives a damaged page the checksum that fits it; nil if it has no header.
+// Refit gives a corrupted page a matching checksum. It returns nil if the page has no valid header.
 func Refit(raw []byte) []byte {
 	h, n, err := page.ParseHeader(raw)
 	if err != nil || n+h.Compressed != len(raw) {

@@ -31,7 +31,7 @@ func Assembled(t testing.TB, s *columns.Set) (out []*trace.Trace) {
 	return out
 }
 
-// CheckBatches compares what a block says by column with traces.
+// CheckBatches compares the columns that a block's batches return with the expected traces.
 func CheckBatches(t *testing.T, b interface {
 	Parts(ctx context.Context) ([]storage.Source, error)
 }, want []*trace.Trace) {

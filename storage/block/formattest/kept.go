@@ -16,9 +16,9 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// KeptFolders returns folders that have a block each, as a version wrote it, with the requests
-// that it was made of and what it answered. They are never made again: a reader that cannot read
-// them is wrong. It is for the tests of storage/block and of its layers.
+// KeptFolders returns the golden blocks for the tests of storage/block and its subpackages. Each directory
+// holds a block as one version wrote it, the requests that it was built from, and its query results. They
+// are never regenerated: if a reader cannot read them, the reader is wrong.
 func KeptFolders() []string {
 	dir := "testdata"
 	if _, err := os.Stat(dir); err != nil {
@@ -27,8 +27,7 @@ func KeptFolders() []string {
 	return []string{filepath.Join(dir, "v1"), filepath.Join(dir, "v2"), filepath.Join(dir, "v3")}
 }
 
-// AsReleased has spans that share an ID in the order that they have in blocks of formats 1 and 2,
-// until the test ends.
+// AsReleased makes spans that share an ID sort as in blocks of formats 1 and 2, until the test ends.
 func AsReleased(t testing.TB) {
 	trace.WholeOrder = true
 	t.Cleanup(func() { trace.WholeOrder = false })

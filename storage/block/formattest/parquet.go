@@ -16,8 +16,8 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 )
 
-// CheckParquet reads every column of every row with a reader that shares nothing with ours, and
-// compares them with Truth.
+// CheckParquet reads every column of every row with an independent Parquet reader and compares the values
+// with Truth.
 func CheckParquet(t *testing.T, s *columns.Set, data []byte, x *index.Index) {
 	t.Helper()
 	f, err := pq.OpenFile(bytes.NewReader(data), int64(len(data)))
@@ -74,7 +74,7 @@ func checkParquetRow(t *testing.T, s *columns.Set, x *index.Index, k int, row pq
 	}
 }
 
-// checkEncodings compares what the footer says of a chunk with its pages.
+// checkEncodings compares the encodings that the footer lists for a chunk with the chunk's pages.
 func checkEncodings(t *testing.T, data []byte, m *format.ColumnMetaData, col *index.Column, c *index.Chunk) {
 	t.Helper()
 	for at := m.TotalCompressedSize; at > 0; {

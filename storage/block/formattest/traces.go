@@ -88,7 +88,7 @@ func FixtureTraces(s *columns.Set, o *columns.Order, x *index.Index) {
 	tt.SvcFirst = append(tt.SvcFirst, uint32(len(tt.Services)))
 }
 
-// earlier orders rows as roots of a trace are chosen.
+// earlier reports whether a takes precedence over b as the root of a trace.
 func earlier(s *columns.Set, a, b *columns.Row) bool {
 	x, y := s.Op(a.Op), s.Op(b.Op)
 	return cmp.Or(cmp.Compare(a.Start, b.Start), bytes.Compare(a.SpanID[:], b.SpanID[:]), cmp.Compare(x.Service, y.Service), cmp.Compare(x.Name, y.Name)) < 0
@@ -102,7 +102,7 @@ func TracesOf(x *index.Index, outOfWindow bool) (from, to int) {
 	return 0, x.Traces.Normal
 }
 
-// PartOf sums up a part of the block, as meta.json does.
+// PartOf summarizes a part of the block, as meta.json does.
 func PartOf(x *index.Index, outOfWindow bool) (m meta.Part) {
 	from, to := TracesOf(x, outOfWindow)
 	if from == to {

@@ -27,8 +27,8 @@ func optionalCell(b []byte) cell {
 	return bytesCell(b)
 }
 
-// Truth says, from the Set alone, what each column of data.parquet must hold in
-// the row at a position. x is only asked for names, columns and shapes.
+// Truth computes from the Set the expected value of each column of data.parquet in row k. It uses x only
+// for names, columns and shapes.
 func Truth(s *columns.Set, o *columns.Order, x *index.Index, k int) map[string]cell {
 	row := s.Row(o.Rows[k])
 	op := s.Op(row.Op)
@@ -50,7 +50,7 @@ func Truth(s *columns.Set, o *columns.Order, x *index.Index, k int) map[string]c
 	if row.Parent != known {
 		out["parent_span_id"] = bytesCell(row.Parent[:])
 	}
-	// Numbers of tables are free: what they stand for is not.
+	// Table numbers are arbitrary, so compare the entries that they refer to.
 	out["resource_id"], out["scope_id"] = bytesCell(s.Resource(row.Resource)), bytesCell(s.Scope(row.Scope))
 	promoted := map[string]columns.ValueType{}
 	for i := range x.Columns {
@@ -92,7 +92,7 @@ func Truth(s *columns.Set, o *columns.Order, x *index.Index, k int) map[string]c
 	return out
 }
 
-// tableCell replaces numbers of tables by what they stand for.
+// tableCell replaces a table number with the entry that it refers to.
 func tableCell(x *index.Index, name string, c cell) cell {
 	if c.Null || name != "resource_id" && name != "scope_id" && name != "attr_shape" {
 		return c

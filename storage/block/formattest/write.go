@@ -1,5 +1,5 @@
-// Package formattest writes blocks for tests, and says from live columns alone what must be in them.
-// Tests of the layers above write use it, and those of storage/block.
+// Package formattest writes blocks for tests and computes their expected contents from the live columns
+// alone. The tests of storage/block and of the packages above write use it.
 package formattest
 
 import (
@@ -18,7 +18,7 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 )
 
-// TestOptions are for blocks of any test.
+// TestOptions returns default write options for tests.
 func TestOptions() write.Options {
 	return write.Options{ID: ulid.ULID{1, 2, 3}, Tenant: "tenant", ClusterID: "cluster", Created: time.Unix(1_700_000_000, 0)}
 }
@@ -35,7 +35,7 @@ func WriteSet(t testing.TB, s *columns.Set, opts write.Options) (blocktest.Memor
 	return out.Objects, m
 }
 
-// WriteCases are blocks of odd data in all sizes of row groups and pages.
+// WriteCases calls check with blocks of unusual data, written with various row group and page sizes.
 func WriteCases(t *testing.T, check func(t *testing.T, s *columns.Set, objects blocktest.Memory, m *meta.Meta, x *index.Index)) {
 	rules := []write.Promotion{write.DefaultPromotion(), {}, {MaxColumns: 3, MinShare: 0.0001}, {MaxColumns: 1, MinShare: 2}, {MaxColumns: 1000, MinShare: 1e-9}}
 	for seed, rule := range rules {
