@@ -19,7 +19,7 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 )
 
-// The objects of a block: where they are read from, and written to.
+// Types for reading and writing the objects of a block.
 type (
 	Objects       = object.Objects
 	LocalObjects  = object.LocalObjects
@@ -31,7 +31,7 @@ type (
 	ObjectMeta    = object.Info
 )
 
-// Names of the objects that a block has once.
+// Names of the objects that occur exactly once in a block.
 const (
 	DataObject  = object.Data
 	IndexObject = object.Index
@@ -42,15 +42,15 @@ const (
 func BloomObject(n int) string { return object.Bloom(n) }
 
 var (
-	// ErrCorrupt reports bytes of a block that are not what was written.
+	// ErrCorrupt reports that the bytes of a block differ from what was written.
 	ErrCorrupt = object.ErrCorrupt
 	// ErrNewer reports a block that only newer versions of Clew can read.
 	ErrNewer = object.ErrNewer
-	// ErrEmpty reports a Set without spans, of which there can be no block.
+	// ErrEmpty reports an attempt to write a block from a Set without spans.
 	ErrEmpty = write.ErrEmpty
 )
 
-// What meta.json says.
+// The contents of meta.json.
 type (
 	Meta      = meta.Meta
 	PartMeta  = meta.Part
@@ -61,11 +61,11 @@ type (
 	Intervals = meta.Intervals
 )
 
-// FormatVersion is the newest version of the format that this process reads, and writes unless it
-// is told otherwise.
+// FormatVersion is the newest format version that this process can read. It is also the default version
+// for writing.
 func FormatVersion() int { return meta.FormatVersion() }
 
-// ParseMeta reads meta.json and checks that it is as it was written.
+// ParseMeta parses meta.json and verifies its checksum.
 func ParseMeta(b []byte) (*Meta, error) { return meta.Parse(b) }
 
 // CompareStreams orders coverage by stream: (boot, builder, incarnation).
@@ -80,10 +80,10 @@ type (
 	Promotion    = write.Promotion
 )
 
-// DefaultPromotion returns the rule by which attributes get columns of their own.
+// DefaultPromotion returns the default rule for choosing which attributes get dedicated columns.
 func DefaultPromotion() Promotion { return write.DefaultPromotion() }
 
-// Write makes a block of the spans of a sealed Set in the given order.
+// Write writes the spans of a sealed Set as a block, in the given order.
 func Write(ctx context.Context, out Output, set *columns.Set, order *columns.Order, opts WriteOptions) (*Meta, error) {
 	return write.Write(ctx, out, set, order, opts)
 }
@@ -101,10 +101,10 @@ type (
 	Vector         = vector.Vector
 )
 
-// DefaultCacheBytes is the budget of a Cache unless the configuration says otherwise.
+// DefaultCacheBytes is the default memory budget of a Cache.
 const DefaultCacheBytes = read.DefaultCacheBytes
 
-// NewCache returns a cache of at most the given bytes of decoded data. Close ends its goroutines.
+// NewCache returns a cache that holds at most the given bytes of decoded data. Close stops its goroutines.
 func NewCache(bytes int64, reg prometheus.Registerer) (*Cache, error) {
 	return read.NewCache(bytes, reg)
 }
@@ -114,28 +114,28 @@ func Open(ctx context.Context, objects Objects, meta *Meta, cache *Cache) (*Bloc
 	return read.Open(ctx, objects, meta, cache)
 }
 
-// WithUsage makes reads under the returned context count in u, and in the Usage of ctx.
+// WithUsage returns a context whose reads are counted in u, and also in the Usage of ctx.
 func WithUsage(ctx context.Context, u *Usage) context.Context { return read.WithUsage(ctx, u) }
 
-// WithReadahead lets reads under the returned context go ahead of the query, for so many bytes that
-// it has not used yet. end returns when none is on its way any more.
+// WithReadahead returns a context that enables prefetching. bytes limits the data that is prefetched but
+// not yet used. end cancels the prefetches in flight and waits for them.
 func WithReadahead(ctx context.Context, bytes int64) (out context.Context, end func()) {
 	return read.WithReadahead(ctx, bytes)
 }
 
-// Ahead runs what asks for things that the query will need beside it.
+// Ahead runs ask in the background, to prefetch data that the query will need.
 func Ahead(ctx context.Context, ask func(context.Context)) { read.Ahead(ctx, ask) }
 
-// IsQuery reports whether a read is one of a query, and none of a merge or a check.
+// IsQuery reports whether ctx belongs to a query, as opposed to a merge or a check.
 func IsQuery(ctx context.Context) bool { return read.IsQuery(ctx) }
 
-// CountCached counts what a read found on the local disk in place of a far store.
+// CountCached records how much of a read was served by the disk cache instead of the remote store.
 func CountCached(ctx context.Context, bytes int64, all bool) { read.CountCached(ctx, bytes, all) }
 
 // Count counts a read of an object that belongs to no block.
 func Count(ctx context.Context, bytes int) { read.Count(ctx, bytes) }
 
-// WithRowGroups makes searches read up to n row groups of a block at the same time.
+// WithRowGroups lets searches read up to n row groups of a block concurrently.
 func WithRowGroups(ctx context.Context, n int) context.Context { return read.WithRowGroups(ctx, n) }
 
 // Merging blocks.
@@ -144,13 +144,13 @@ type (
 	Merged       = merge.Merged
 )
 
-// Merge writes the spans of all inputs, equal ones once, to new blocks: next is called for each
-// when its first span is there.
+// Merge writes the spans of all inputs to new blocks and removes duplicates. It calls next to create each
+// output block when the first span for that block is ready.
 func Merge(ctx context.Context, inputs []*Block, next func() (ulid.ULID, Output, error), o MergeOptions) (*Merged, error) {
 	return merge.Merge(ctx, inputs, next, o)
 }
 
-// What a block consists of, and whether its objects agree.
+// Reports on the contents of a block.
 type (
 	Report          = inspect.Report
 	ColumnReport    = inspect.ColumnReport
@@ -162,20 +162,20 @@ type (
 	ServiceReport   = inspect.ServiceReport
 )
 
-// ExactDistinct is up to which number distinct values are counted exactly.
+// ExactDistinct is the largest number of distinct values that is counted exactly.
 const ExactDistinct = inspect.ExactDistinct
 
-// Inspect reads a whole block and reports what takes its space.
+// Inspect reads a whole block and reports how its space is used.
 func Inspect(ctx context.Context, objects Objects, meta *Meta) (*Report, error) {
 	return inspect.Inspect(ctx, objects, meta)
 }
 
-// Check reads a whole block and returns all that is wrong with it.
+// Check reads a whole block and returns every problem that it finds.
 func Check(ctx context.Context, objects Objects, meta *Meta) []error {
 	return inspect.Check(ctx, objects, meta)
 }
 
-// RebuildIndex makes the index of a block again from data.parquet.
+// RebuildIndex rebuilds the index of a block from data.parquet.
 func RebuildIndex(ctx context.Context, objects Objects, meta *Meta) ([]byte, error) {
 	return inspect.RebuildIndex(ctx, objects, meta)
 }
@@ -186,10 +186,10 @@ func ParseBloomHeader(b []byte) (*BloomHeader, error) { return bloom.ParseHeader
 // BloomHeader is the decoded header of a bloom object.
 type BloomHeader = bloom.Header
 
-// Page is where a page lies in data.parquet.
+// Page is the location of a page in data.parquet.
 type Page = page.Place
 
-// Physical is how a column's values look once decoded.
+// Physical is the physical type of a column's decoded values.
 type Physical = page.Physical
 
 // The physical types of columns.
@@ -203,8 +203,9 @@ const (
 	Fixed16   = page.Fixed16
 )
 
-// DecodeIndex decodes a whole index object. The Index keeps parts of data.
+// DecodeIndex decodes a whole index object. The Index aliases data.
 func DecodeIndex(data []byte) (*Index, error) { return index.Decode(data) }
 
-// Parser reads uvarints and counted lists, as the index and objects about blocks have them.
+// Parser reads uvarints and length-prefixed lists, the encoding of the index and of other objects that
+// describe blocks.
 type Parser = index.Parser

@@ -20,7 +20,7 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// everything asks a block all that it can answer, part by part.
+// everything runs every kind of query on each part of a block.
 func everything(objects blocktest.Memory, ids []trace.ID) (map[string]string, error) {
 	ctx := context.Background()
 	m, err := meta.Parse(objects[object.Meta])
@@ -83,8 +83,8 @@ func everything(objects blocktest.Memory, ids []trace.ID) (map[string]string, er
 	return out, errors.Join(errs...)
 }
 
-// TestDamage flips bits all over every object, and cuts objects short. Whatever
-// is still answered is right, what is not is an error that names the place.
+// TestDamage flips bits throughout every object and truncates objects. Each query must either return the
+// right result or an error that names the location.
 func TestDamage(t *testing.T) {
 	s := blocktest.RandomSet(t, 77, 25)
 	s.Seal()

@@ -1,22 +1,23 @@
-// Package block is the block format: what an ingester writes from its live columns, and what
-// queries, merges and people read. A block is a folder of immutable objects, written in this order:
+// Package block implements the block format. Ingesters write blocks from their live columns; queries,
+// compaction and inspection tools read them. A block is a directory of immutable objects, written in this
+// order:
 //
-//	data.parquet  spans as ordinary Parquet, sorted by trace, preorder within
-//	bloom-N       the N-th range of trace IDs: bloom filter, and where the rows are
-//	index         tables, places of pages, zone maps, trace and operation statistics
-//	meta.json     identity, coverage, sizes, checksums; a folder without it is no block
+//	data.parquet  spans as standard Parquet, sorted by trace, in preorder within a trace
+//	bloom-N       Bloom filter and row group locations for the N-th range of trace IDs
+//	index         tables, page locations, zone maps, trace table and rollups
+//	meta.json     identity, coverage, sizes, checksums; without it the directory is not a block
 //
-// Everybody else uses the names of this package. What they stand for is in layers beneath, of which
-// each imports only those below it, and which nobody outside imports:
+// The rest of Clew imports only this package, which re-exports names from the packages below. Each of them
+// imports only packages that are lower in this list:
 //
-//	inspect   reports, compares and rebuilds blocks      merge   makes blocks of blocks
-//	read      opens blocks for queries                   write   makes blocks of live columns
-//	indexer   makes index and bloom objects of row groups
-//	parquet   writes data.parquet; reads its footer      bloom   the objects bloom-N
-//	index     the object index, and the lists of columns and sections
-//	vector    decoded columns, and scans of them         meta    meta.json, coverage
-//	page      encodings, compression, headers of pages
-//	thrift    the protocol of Parquet's headers          object  names, checksums, errors of damage
+//	inspect  reports on, checks and rebuilds blocks    merge   merges blocks
+//	read     opens blocks for queries                  write   writes blocks from live columns
+//	indexer  builds the index and bloom objects
+//	parquet  writes data.parquet, reads its footer     bloom   the bloom-N objects
+//	index    the index object, column and section lists
+//	vector   decoded columns and column scans          meta    meta.json, coverage
+//	page     page encodings, compression and headers
+//	thrift   the protocol of Parquet's headers         object  names, checksums, corruption errors
 //
-// ../FORMAT.md says every byte, and how to change the format.
+// ../FORMAT.md specifies the format and explains how to change it.
 package block

@@ -37,10 +37,10 @@ const (
 	keptAnswers  = "answers.txt"
 )
 
-// Until a version is final, its folder may be written again.
+// The golden block of a format version may be regenerated until that version is final.
 var update = flag.Bool("update", false, "write the newest testdata again")
 
-// TestKeptBlock opens the blocks and compares all that they say.
+// TestKeptBlock opens the golden blocks and compares all their query results.
 func TestKeptBlock(t *testing.T) {
 	if *update {
 		writeKept(t, formattest.KeptFolders()[len(formattest.KeptFolders())-1])
@@ -130,7 +130,7 @@ func firstDifference(got, want string) string {
 	return fmt.Sprintf("%d lines, want %d", len(g), len(w))
 }
 
-// answers is what a block says beside its spans, in lines.
+// answers returns the query results of a block, other than its spans, as lines of text.
 func answers(t *testing.T, objects blocktest.Memory) string {
 	t.Helper()
 	var out bytes.Buffer
@@ -233,8 +233,8 @@ func keptSearches(t *testing.T, objects blocktest.Memory, line func(string, ...a
 	}
 }
 
-// writeKept makes the block: requests with everything in them, several row
-// groups, pages and bloom objects, traces out of window, equal spans.
+// writeKept writes a golden block. It uses every OTLP feature and has several row groups, pages and bloom
+// objects, out-of-window traces and duplicates.
 func writeKept(t *testing.T, dir string) {
 	t.Helper()
 	rng := rand.New(rand.NewPCG(2026, 1))

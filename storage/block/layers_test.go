@@ -11,8 +11,8 @@ import (
 	"testing"
 )
 
-// layers are the packages beneath storage/block from top to bottom. Each imports only those below
-// it; those in one row do not know each other.
+// layers lists the packages under storage/block from top to bottom. Each may import only packages in lower
+// rows.
 var layers = [][]string{
 	{"inspect", "merge"},
 	{"read", "write"},
@@ -27,8 +27,8 @@ var layers = [][]string{
 // helpers are for tests alone.
 var helpers = []string{"blocktest", "formattest"}
 
-// TestLayers looks at the imports of all files of the module: layers know only those below them,
-// and nobody else knows a layer.
+// TestLayers checks the imports of all files in the module. A layer may import only lower layers, and no
+// outside package may import a layer.
 func TestLayers(t *testing.T) {
 	const own = "github.com/clewtrace/clew/storage/block"
 	floor := func(layer string) int {

@@ -17,7 +17,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// linkEndsOf returns those of a block with one trace, whose n spans start in the order of their IDs.
+// linkEndsOf returns the link ends of a block with one trace, whose n spans start in the order of their
+// IDs.
 func linkEndsOf(t *testing.T, n int, change func(i int, s ptrace.Span)) (list []storage.LinkEnd, ok bool) {
 	td := ptrace.NewTraces()
 	rs := td.ResourceSpans().AppendEmpty()
@@ -87,7 +88,7 @@ func TestLinkEnds(t *testing.T) {
 	}
 }
 
-// A row group has no list of more than 256, unless these are a sixteenth of its rows at most.
+// A row group lists more than 256 link ends only if they are at most a sixteenth of its rows.
 func TestTooManyLinkEnds(t *testing.T) {
 	for _, c := range []struct {
 		rows, producers int

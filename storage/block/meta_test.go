@@ -86,8 +86,8 @@ func TestMetaThatMakesNoSense(t *testing.T) {
 	}
 }
 
-// FuzzMeta parses any bytes, with and without the checksum that fits: what is
-// accepted encodes to something equal.
+// FuzzMeta parses arbitrary bytes, with and without a corrected checksum. Accepted input must survive a
+// round trip.
 func FuzzMeta(f *testing.F) {
 	b, err := formattest.TestMeta().Encode()
 	if err != nil {

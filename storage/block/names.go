@@ -5,7 +5,7 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 )
 
-// What the index says of a block.
+// The contents of a block's index.
 type (
 	Index          = index.Index
 	IndexHeader    = index.Header
@@ -68,11 +68,11 @@ const (
 const (
 	// NoRow marks the absence of a row.
 	NoRow = index.NoRow
-	// IndexHeaderMax is how many bytes of the front of an index object always contain its header.
+	// IndexHeaderMax is the maximum size of the header of an index object.
 	IndexHeaderMax = index.HeaderMax
 )
 
-// Sections makes a set. A section that needs another one to be decoded brings it along.
+// Sections returns the set of the given sections and of the sections that they depend on.
 func Sections(list ...Section) SectionSet { return index.Sections(list...) }
 
 // ParseIndexHeader reads the header of an index object from its first IndexHeaderMax bytes.

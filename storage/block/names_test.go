@@ -2,7 +2,7 @@ package block_test
 
 import "github.com/clewtrace/clew/storage/block"
 
-// The names that other programs may use, whatever lies beneath: who takes one away notices here.
+// These exported names are a stable interface. Removing one breaks the compilation of this file.
 var (
 	_ = []any{ // constants and errors
 		block.Boolean, block.ByteArray, block.DataObject, block.DefaultCacheBytes, block.Double, block.ExactDistinct,

@@ -59,7 +59,7 @@ func mergedSample(t *testing.T) (*columns.Set, blocktest.Memory, *block.Meta) {
 	return all, out, m.Blocks[0]
 }
 
-// describes reports whether a table of FORMAT.md has a row whose cell says what.
+// describes reports whether a table in FORMAT.md has a row with the given cell.
 func describes(t *testing.T, cell string) bool {
 	t.Helper()
 	b, err := os.ReadFile(filepath.Join("..", "FORMAT.md"))
@@ -69,8 +69,8 @@ func describes(t *testing.T, cell string) bool {
 	return regexp.MustCompile(`(?m)^\|[^|]*` + regexp.QuoteMeta(cell) + `[^|]*\|`).Match(b)
 }
 
-// TestEveryColumn goes through index.ColumnList: what was forgotten for a column when it was added
-// shows here. Its values went through writer and merge, look-ups and a rebuilt index.
+// TestEveryColumn detects a step that was forgotten when a column was added to index.ColumnList. It passes
+// the values of each column through the writer, a merge, lookups and an index rebuild.
 func TestEveryColumn(t *testing.T) {
 	all, objects, m := mergedSample(t)
 	x, err := block.DecodeIndex(objects[block.IndexObject])
@@ -145,7 +145,7 @@ func distinctValues(t *testing.T, f *parquet.File, name string) int {
 	return len(distinct)
 }
 
-// TestEverySection goes through the sections of the index likewise.
+// TestEverySection is like TestEveryColumn, but for the sections of the index.
 func TestEverySection(t *testing.T) {
 	_, objects, m := mergedSample(t)
 	raw := formattest.RawIndex(t, objects[block.IndexObject])

@@ -25,8 +25,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace/tracetest"
 )
 
-// roundTrip writes a block of requests and reads every trace back: the same
-// identities, each once, under every trace ID that a span has.
+// roundTrip writes requests to a block and reads every trace back. Each span identity must come back
+// exactly once, under its trace ID.
 func roundTrip(t testing.TB, requests [][]byte, opts write.Options) {
 	t.Helper()
 	s := columns.New("round trip", columns.DefaultOptions())
@@ -107,8 +107,8 @@ func readTraces(t testing.TB, objects blocktest.Memory, s *columns.Set) func(yie
 	}
 }
 
-// FuzzRoundTrip makes OTLP from a seed, with all that the protocol can carry,
-// and puts it through a block.
+// FuzzRoundTrip generates OTLP that uses every feature of the protocol from a seed, writes it to a block
+// and reads it back.
 func FuzzRoundTrip(f *testing.F) {
 	for seed := range uint64(blocktest.Cases(40, 20, 4)) {
 		f.Add(seed, uint8(seed), uint8(seed*3), uint8(seed))
@@ -130,7 +130,7 @@ func FuzzRoundTrip(f *testing.F) {
 	})
 }
 
-// oddSpans are what must survive, by name; each changes one span of a trace.
+// oddSpans returns named edge cases that must survive a round trip. Each modifies one span of a trace.
 func oddSpans() map[string]func(sp ptrace.Span) {
 	value := func(set func(v pcommon.Value)) func(ptrace.Span) {
 		return func(sp ptrace.Span) { set(sp.Attributes().PutEmpty("k")) }
@@ -269,8 +269,8 @@ func oddRequest(t testing.TB, id byte, change func(ptrace.Span)) []byte {
 	return b
 }
 
-// rawAttributes is a request whose span has its attributes twice: the same keys
-// again, with the same and with other values. No client library makes such.
+// rawAttributes builds a request whose span repeats its attribute keys, with equal and with different
+// values. No client library produces this.
 func rawAttributes(t testing.TB) []byte {
 	t.Helper()
 	once := oddRequest(t, 200, func(sp ptrace.Span) { sp.Attributes().PutInt("n", 1) })

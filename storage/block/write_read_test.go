@@ -18,8 +18,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// TestParquetGo reads every column of every row with a reader that shares
-// nothing with ours, and compares with what went in.
+// TestParquetGo reads every column of every row with an independent Parquet reader and compares the values
+// with the input.
 func TestParquetGo(t *testing.T) {
 	formattest.WriteCases(t, func(t *testing.T, s *columns.Set, objects blocktest.Memory, _ *meta.Meta, x *index.Index) {
 		formattest.CheckParquet(t, s, objects[object.Data], x)

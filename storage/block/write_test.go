@@ -13,8 +13,8 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 )
 
-// TestWriteFails makes every operation on every object fail once: an error that
-// names block and object, and none of the later objects is made.
+// TestWriteFails makes every operation on every object fail once. The error must name the block and the
+// object, and no later object may be created.
 func TestWriteFails(t *testing.T) {
 	s := blocktest.RandomSet(t, 5, 10)
 	objects, m := formattest.WriteSet(t, s, formattest.TestOptions())

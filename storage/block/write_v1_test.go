@@ -20,8 +20,8 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 )
 
-// TestWriteVersion1 writes the block that version 1 has left behind, and compares every
-// byte: readers of that version are not here any more to say whether they like it.
+// TestWriteVersion1 rewrites the golden block of version 1 and compares every byte, because no reader of
+// that version is available to test with.
 func TestWriteVersion1(t *testing.T) {
 	formattest.AsReleased(t)
 	kept := blocktest.ReadFolder(t, filepath.Join("testdata", "v1"))
