@@ -3,9 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"log/slog"
-	"net/http"
-	"os"
 	"strings"
 	"time"
 
@@ -13,8 +10,6 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/conf"
 	"github.com/clewtrace/clew/compactor"
 	"github.com/clewtrace/clew/distributor"
-	"github.com/clewtrace/clew/distributor/forward"
-	"github.com/clewtrace/clew/distributor/sampling"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/gateway"
 	"github.com/clewtrace/clew/ingester"
@@ -22,7 +17,6 @@ import (
 	"github.com/clewtrace/clew/remotewrite"
 	"github.com/clewtrace/clew/ruler"
 	"github.com/clewtrace/clew/storage/backend/stores"
-	"github.com/clewtrace/clew/storage/certs"
 	"github.com/clewtrace/clew/storage/limits"
 	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -236,41 +230,6 @@ func (c *config) validate() error {
 		errs = append(errs, c.named("distributor.max_request_bytes", fmt.Errorf("distributor.max_request_bytes: %s is above ingester.max_portion_bytes (%s)", c.Distributor.MaxRequestBytes, most)))
 	}
 	return errors.Join(errs...)
-}
-
-// validateFiles looks at the files and folders that the configuration names. It
-// changes nothing.
-func (c *config) validateFiles() error {
-	var errs []error
-	if st, err := os.Stat(c.DataDir); err == nil && !st.IsDir() {
-		errs = append(errs, c.named("data_dir", fmt.Errorf("data_dir: %s is not a folder", c.DataDir)))
-	}
-	if _, err := newWebApp(c, http.NotFoundHandler(), version, slog.New(slog.DiscardHandler)); err != nil {
-		errs = append(errs, err)
-	}
-	if c.TLS.enabled() {
-		if _, err := certs.Open(certs.Files{Cert: c.TLS.CertFile, Key: c.TLS.KeyFile, CA: c.TLS.CAFile}, slog.New(slog.DiscardHandler)); err != nil {
-			errs = append(errs, fmt.Errorf("tls: %w", err))
-		}
-	}
-	if c.roles()&ring.Distributor != 0 {
-		if _, err := sampling.New(c.Distributor.SamplingFile, slog.New(slog.DiscardHandler)); err != nil {
-			errs = append(errs, err)
-		}
-		if file := c.Distributor.ForwardFile; file != "" {
-			if _, err := forward.Read(file, c.Multitenancy); err != nil {
-				errs = append(errs, c.named("distributor.forward_file", fmt.Errorf("distributor.forward_file: %w", err)))
-			}
-		}
-	}
-	if err := c.Storage.CheckFiles(); err != nil {
-		errs = append(errs, err)
-	}
-	if _, err := c.checkRuleFiles(); err != nil {
-		errs = append(errs, err)
-	}
-	_, err := limits.New(c.Limits, limits.Options{})
-	return errors.Join(append(errs, err, c.Gateway.CheckFiles(), c.checkRemoteWriteFiles())...)
 }
 
 // named adds to an error where the value of its key comes from.

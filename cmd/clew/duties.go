@@ -2,23 +2,21 @@ package main
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/storage/backend/stores"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// duties is what remote write and rules share. Frontends do both, each for some of the tenants.
+// duties is what remote write and rules share. Each frontend runs both for the tenants that it owns.
 type duties struct {
 	*duty.Runner
-	// querier is not held to the limits of tenants.
+	// querier is exempt from the query limits of tenants.
 	querier frontend.FullQuerier
 }
 
-// buildDuties finds out which tenants are this process's.
+// buildDuties sets up the runner that decides which tenants this process owns.
 func (p *process) buildDuties(context.Context) error {
 	o := duty.Options{Store: p.store, Logger: p.component("duty"), Registerer: p.reg}
 	if p.cluster != nil {
@@ -32,19 +30,19 @@ func (p *process) buildDuties(context.Context) error {
 	return nil
 }
 
-// dutyQuerier returns a querier beside that of clients. In a cluster it has a queue of its own,
-// so that duties do not wait behind dashboards, and its jobs are not in the metrics of queries.
+// dutyQuerier returns a second querier. In a cluster it has its own queue, so that duties do not wait
+// behind dashboards, and its jobs do not appear in the query metrics.
 func (p *process) dutyQuerier() frontend.FullQuerier {
 	defer func(reg *registry) { p.reg = reg }(p.reg)
 	p.reg = newRegistry()
 	return p.fullQuerier()
 }
 
-// runDuty has run called from when the store is known to be this process's to the stop. key is the one
-// that asks for the duty.
+// runDuty calls run in the background once the store is known to belong to this process. key is the
+// configuration key that enables the duty.
 func (p *process) runDuty(key string, run func(context.Context)) error {
 	if p.store == nil {
-		return p.c.named(key, fmt.Errorf("%s: a frontend keeps the state of this in the bucket of the cluster: set %s", key, stores.BucketSettings()))
+		return p.c.needsBucket(key)
 	}
 	p.background(func(ctx context.Context) error {
 		if p.stores != nil {

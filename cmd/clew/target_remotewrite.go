@@ -5,12 +5,11 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/remotewrite"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// buildRemoteWrite sends metrics out of spans to the targets of tenants.
+// buildRemoteWrite sends span metrics to the remote write targets.
 func (p *process) buildRemoteWrite(context.Context) error {
 	w, err := remotewrite.New(p.c.RemoteWrite, remotewrite.Options{
 		Source: p.duties.querier, Duties: p.duties.Runner, Limits: p.limits.Of, Multitenancy: p.c.Multitenancy, Version: version,
@@ -29,11 +28,8 @@ func (p *process) buildRemoteWrite(context.Context) error {
 	return p.runDuty("remote_write.file", w.Run)
 }
 
-// checkRemoteWriteFiles reads the file of targets.
+// checkRemoteWriteFiles checks the settings of remote write and reads the targets file.
 func (c *config) checkRemoteWriteFiles() error {
-	if c.roles()&ring.Frontend == 0 {
-		return nil
-	}
 	if err := c.RemoteWrite.Check(); err != nil {
 		return c.named("remote_write.interval", err)
 	}

@@ -1,0 +1,184 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"regexp"
+
+	"github.com/hashicorp/memberlist"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/distributor/forward"
+	"github.com/clewtrace/clew/distributor/sampling"
+	"github.com/clewtrace/clew/storage/backend/stores"
+	"github.com/clewtrace/clew/storage/certs"
+	"github.com/clewtrace/clew/storage/limits"
+)
+
+// validateFiles is the second half of the checks, after validate: the files that the configuration names, and
+// what each role of the target needs. A start and --verify-config both run it, so they refuse the same
+// configurations. A part that can fail on its configuration alone needs a row here.
+//
+// It changes nothing and uses no network. It does not check the machine or the stored data, because
+// configurations are often verified elsewhere.
+func (c *config) validateFiles() error {
+	discard := slog.New(slog.DiscardHandler)
+	var errs []error
+	for _, check := range []struct {
+		of  ring.Roles
+		run func() error
+	}{
+		{everything, c.checkHosts},
+		{everything, c.checkRing},
+		{everything, c.checkSelfTracing},
+		{everything, func() error { return c.checkCerts(discard) }},
+		{blockRoles, c.checkDataDir},
+		{blockRoles | limited, c.checkBucket},
+		{limited, func() error { _, err := limits.New(c.Limits, limits.Options{}); return err }},
+		{ring.Ingester, func() error { return inSection("ingester.", c.Ingester.Validate()) }},
+		{ring.Distributor, func() error { _, err := sampling.New(c.Distributor.SamplingFile, discard); return err }},
+		{ring.Distributor, func() error { return c.checkForwarding(discard) }},
+		{ring.Frontend, func() error { _, err := newWebApp(c, http.NotFoundHandler(), version, discard); return err }},
+		{ring.Frontend, func() error { _, err := c.checkRuleFiles(); return err }},
+		{ring.Frontend, c.checkRemoteWriteFiles},
+		{ring.Frontend, c.checkDuties},
+		{ring.Gateway, c.Gateway.CheckFiles},
+	} {
+		if c.roles()&check.of != 0 {
+			errs = append(errs, check.run())
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func inSection(prefix string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%s%w", prefix, err)
+}
+
+// keyError returns an error about a key, with where its value comes from.
+func (c *config) keyError(key, format string, args ...any) error {
+	return c.named(key, fmt.Errorf(key+": "+format, args...))
+}
+
+var hostName = regexp.MustCompile(`^([\w][\w-]{0,62}\.)*[\w][\w-]{0,62}\.?$`)
+
+// checkHosts refuses what can be neither an IP address nor a host name. It resolves nothing.
+func (c *config) checkHosts() error {
+	var errs []error
+	for _, h := range []struct {
+		key, host string
+		used      bool
+	}{
+		{"listen_host", c.ListenHost, true},
+		{"gateway.listen_host", c.Gateway.ListenHost, c.hasGateway()},
+		{"ring.advertise_host", c.Ring.AdvertiseHost, c.Ring.Enabled},
+	} {
+		_, err := netip.ParseAddr(h.host)
+		if h.used && h.host != "" && err != nil && (!hostName.MatchString(h.host) || onlyDigits.MatchString(h.host)) {
+			errs = append(errs, c.keyError(h.key, "%.80q is not an IP address or a host name: write it without a scheme, a port or brackets", h.host))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// onlyDigits matches a mistyped IPv4 address. Some resolvers accept short forms, such as 0 and 127.1.
+var onlyDigits = regexp.MustCompile(`^\d+(\.\d+){3,}$`)
+
+func (c *config) checkRing() error {
+	if !c.Ring.Enabled {
+		return nil
+	}
+	if n := len(c.Storage.ClusterID); n > memberlist.LabelMaxSize {
+		return c.keyError("storage.cluster_id", "has %d bytes, and a ring allows %d", n, memberlist.LabelMaxSize)
+	}
+	if ip := net.ParseIP(c.ListenHost); c.Ring.AdvertiseHost == "" && ip.IsUnspecified() && ip.To4() == nil {
+		return c.keyError("ring.advertise_host", "set the address at which the others reach this member: listen_host %s does not tell it", c.ListenHost)
+	}
+	return nil
+}
+
+func (c *config) checkSelfTracing() error {
+	t := &c.SelfTracing
+	if !t.Enabled || t.Endpoint == "" || c.roles()&ring.Distributor != 0 {
+		return nil
+	}
+	conn, err := grpc.NewClient(t.Endpoint, grpc.WithTransportCredentials(insecure.NewCredentials())) // which does not connect
+	if err != nil {
+		return c.keyError("self_tracing.endpoint", "want host:port: %w", err)
+	}
+	return conn.Close()
+}
+
+func (c *config) checkCerts(log *slog.Logger) error {
+	if !c.TLS.enabled() {
+		return nil
+	}
+	_, err := certs.Open(certs.Files{Cert: c.TLS.CertFile, Key: c.TLS.KeyFile, CA: c.TLS.CAFile}, log)
+	return inSection("tls: ", err)
+}
+
+// checkDataDir refuses a data directory that is a file or lies below one.
+func (c *config) checkDataDir() error {
+	for dir := filepath.Clean(c.DataDir); dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if st, err := os.Stat(dir); err == nil && st.IsDir() {
+			break
+		} else if err == nil {
+			return c.keyError("data_dir", "%s is not a folder", dir)
+		}
+	}
+	return nil
+}
+
+// checkBucket builds the client of the bucket, which sends no request.
+func (c *config) checkBucket() error {
+	if err := c.Storage.CheckFiles(); err != nil || !c.Storage.Shared() {
+		return err
+	}
+	bucket, err := stores.OpenReadOnly(&c.Storage, c.DataDir)
+	if err != nil {
+		return inSection("storage."+c.Storage.Backend+".", err)
+	}
+	return bucket.Close()
+}
+
+// checkForwarding builds the clients of the backends that get copies of spans. They connect on first use.
+func (c *config) checkForwarding(log *slog.Logger) error {
+	if c.Distributor.ForwardFile == "" {
+		return nil
+	}
+	targets, err := forward.Read(c.Distributor.ForwardFile, c.Multitenancy)
+	if err == nil {
+		var f *forward.Forwarder
+		if f, err = forward.New(targets, forward.Options{Multitenancy: c.Multitenancy, Logger: log}); err == nil {
+			f.Close(0)
+			return nil
+		}
+	}
+	return c.keyError("distributor.forward_file", "%w", err)
+}
+
+// checkDuties refuses remote write and rules on a frontend without a store.
+func (c *config) checkDuties() error {
+	var errs []error
+	for _, d := range [][2]string{{"remote_write.file", c.RemoteWrite.File}, {"ruler.path", c.Ruler.Path}} {
+		if d[1] != "" && c.roles()&blockRoles == 0 && !c.Storage.Shared() {
+			errs = append(errs, c.needsBucket(d[0]))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func (c *config) needsBucket(key string) error {
+	return c.keyError(key, "a frontend keeps the state for this in the bucket of the cluster: set %s", stores.BucketSettings())
+}
