@@ -69,6 +69,11 @@ func searchConditions(v url.Values) (all []string, err error) {
 	if len(tags) > maxSearchTags {
 		return nil, frontend.BadParam("tags", "has %d: want %d at most", len(tags), maxSearchTags)
 	}
+	edge, err := edgeConditions(tags)
+	if err != nil {
+		return nil, err
+	}
+	all = append(all, edge...)
 	for _, key := range slices.Sorted(maps.Keys(tags)) {
 		all = append(all, (&traceql.Has{Key: &key, Value: tags[key]}).String())
 	}
