@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -56,7 +57,7 @@ func (d *Distributor) Run(ctx context.Context) {
 			return
 		}
 		now := time.Now()
-		outage := d.pushes.outage(now, health, !maps.Equal(before.Accepting, health.Accepting))
+		outage := d.pushes.outage(now, health, mayHaveRecovered(before, health))
 		before = health
 		switch {
 		case health.NoQuorum == nil:
@@ -69,6 +70,16 @@ func (d *Distributor) Run(ctx context.Context) {
 		}
 		d.setOutage(outage)
 	}
+}
+
+// mayHaveRecovered reports whether an ingester has come, gone, or begun to pass its probe.
+func mayHaveRecovered(before, now replicate.Health) bool {
+	for id, accepts := range now.Accepting {
+		if accepted, known := before.Accepting[id]; !known || accepts && !accepted {
+			return true
+		}
+	}
+	return len(before.Accepting) != len(now.Accepting)
 }
 
 func (d *Distributor) setOutage(o *Outage) {
@@ -93,27 +104,50 @@ type pushRecord struct {
 	first, last time.Time  // of the failures
 	expires     time.Time  // when they stop counting
 	err         error      // of the last failure
-	refused     bool       // an ingester refused one of the pushes
-	probeSees   bool       // probes fail as long as the cause of the last failure lasts
+	cause       cause      // of the last failure
+	refusals    int        // failures in which an ingester refused spans
 }
 
-// failed records the error of a push that began when successes had the given value. The
-// sender's own faults and the limits of one tenant say nothing about the write path.
-func (r *pushRecord) failed(successes uint64, err error) {
-	if errors.Is(err, otlpwire.ErrMalformed) {
-		return
+// cause is the kind of a push's failure.
+type cause uint8
+
+const (
+	clientFault   cause = iota // a bad request, or the limits of one tenant
+	noAnswer                   // a timeout, or an error that is no refusal
+	misconfigured              // a refusal that probes do not get
+	ingesterFull               // a refusal that probes get too, and that fails pushes while it lasts
+	ingesterAway               // the same, but the next pushes choose another builder
+)
+
+func causeOf(err error) cause {
+	refusal, ok := errors.AsType[*portion.Refusal](err)
+	switch {
+	case errors.Is(err, otlpwire.ErrMalformed):
+		return clientFault
+	case !ok:
+		return noAnswer
 	}
-	refused, probeSees := false, false
-	if refusal, ok := errors.AsType[*portion.Refusal](err); ok {
-		switch refusal.Reason {
-		case reasons.RateBytes, reasons.TenantLiveBytes, reasons.TenantLogBytes:
-			return
-		case reasons.Quorum, reasons.InFlightBytes:
-		case reasons.Owners:
-			refused = true
-		default:
-			refused, probeSees = true, true
-		}
+	if q, ok := errors.AsType[*replicate.QuorumError](err); ok && q.Cause != nil {
+		refusal = q.Cause
+	}
+	switch refusal.Reason {
+	case reasons.RateBytes, reasons.TenantLiveBytes, reasons.TenantLogBytes:
+		return clientFault
+	case reasons.Quorum, reasons.InFlightBytes:
+		return noAnswer
+	case reasons.Owners:
+		return misconfigured
+	case reasons.Starting, reasons.Stopping, reasons.Leaving, reasons.DiskFull:
+		return ingesterAway
+	}
+	return ingesterFull
+}
+
+// failed records the error of a push that began when successes had the given value.
+func (r *pushRecord) failed(successes uint64, err error) {
+	why := causeOf(err)
+	if why == clientFault {
+		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -122,31 +156,34 @@ func (r *pushRecord) failed(successes uint64, err error) {
 	}
 	now := time.Now()
 	if r.after != successes || now.Sub(r.last) > failureMemory {
-		r.after, r.first, r.refused = successes, now, false
+		r.after, r.first, r.refusals = successes, now, 0
 	}
-	r.last, r.expires = now, now.Add(failureMemory)
-	r.err, r.refused, r.probeSees = err, r.refused || refused, probeSees
+	r.last, r.expires, r.err, r.cause = now, now.Add(failureMemory), err, why
+	if why != noAnswer {
+		r.refusals++
+	}
 	r.failing.Store(true)
 }
 
-// outage returns the outage that the failed pushes show, if any. changed says that an ingester
-// has come, gone, or answered its probe differently since the last call.
-func (r *pushRecord) outage(now time.Time, health replicate.Health, changed bool) *Outage {
+// probesClear reports whether probes show that the cause of the failures is gone. They are not
+// believed once pushes have kept failing for long. The caller holds mu.
+func (r *pushRecord) probesClear(health replicate.Health) bool {
+	allAccept := !slices.Contains(slices.Collect(maps.Values(health.Accepting)), false)
+	return r.last.Sub(r.first) < unwritableGrace && (r.cause == ingesterAway || r.cause == ingesterFull && allAccept)
+}
+
+// outage returns the outage that the failed pushes show, if any. recovered says that the
+// ingesters may have recovered since the last call.
+func (r *pushRecord) outage(now time.Time, health replicate.Health, recovered bool) *Outage {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !r.failing.Load() {
 		return nil
 	}
-	allAccept := true
-	for _, ok := range health.Accepting {
-		allAccept = allAccept && ok
-	}
-	// Probes are believed unless pushes have kept failing in spite of them.
-	mayBeOver := changed || allAccept && r.probeSees && r.last.Sub(r.first) < unwritableGrace
 	switch soon := now.Add(writableCheckInterval); {
-	case health.NoQuorum != nil || !allAccept && r.probeSees && !changed:
-		r.expires = now.Add(failureMemory) // the probes confirm the failures
-	case mayBeOver && soon.Before(r.expires):
+	case health.NoQuorum != nil:
+		r.expires = now.Add(failureMemory) // so that the probes go on
+	case (recovered || r.probesClear(health)) && soon.Before(r.expires):
 		r.expires = soon // unless another push fails first
 	}
 	if r.after != r.successes.Load() || !now.Before(r.expires) {
@@ -156,6 +193,7 @@ func (r *pushRecord) outage(now time.Time, health replicate.Health, changed bool
 	if now.Sub(r.first) < unwritableGrace {
 		return nil
 	}
-	return &Outage{TooFewIngesters: r.refused,
+	// One refused push is too little reason to take the distributor away from its clients.
+	return &Outage{TooFewIngesters: r.refusals > 1,
 		Cause: fmt.Errorf("no push has succeeded for %s; the last one failed with: %w", now.Sub(r.first).Round(time.Second), r.err)}
 }

@@ -12,6 +12,8 @@ import (
 
 	"github.com/clewtrace/clew/cluster/peer"
 	"github.com/clewtrace/clew/cluster/portion"
+	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/distributor/replicate"
 	"github.com/clewtrace/clew/storage/reasons"
 )
 
@@ -102,7 +104,9 @@ func TestWritableFollowsPushes(t *testing.T) {
 		pushes         int // three seconds apart
 		outage, tooFew bool
 	}{
-		"unknown replica, one push":       {refusal(reasons.Owners), 1, true, true},
+		"unknown replica, one push":       {refusal(reasons.Owners), 1, true, false},
+		"an ingester that was stopping":   {refusal(reasons.Stopping), 1, false, false},
+		"a tenant's limit at a follower":  {&replicate.QuorumError{Refusal: &portion.Refusal{Reason: reasons.Quorum}, Cause: &portion.Refusal{Reason: reasons.TenantLogBytes}}, 5, false, false},
 		"unknown replica":                 {refusal(reasons.Owners), 5, true, true},
 		"memory that probes do not see":   {refusal(reasons.LiveBytes), 5, true, true},
 		"a reason of a later version":     {refusal("new"), 5, true, true},
@@ -161,6 +165,71 @@ func TestBadRequestsAreNoOutage(t *testing.T) {
 		}
 		if o := d.Outage(); o != nil {
 			t.Error(o.Cause)
+		}
+	})
+}
+
+type anyPeer = peer.Peer
+
+// renamedRing is three ingesters, of which the first is announced under a name that it does not
+// have. It answers nothing, and the others refuse every portion that names it.
+type renamedRing struct {
+	anyPeer // nil: distributors call nothing else
+	view    atomic.Pointer[ring.View]
+}
+
+func (r *renamedRing) announce(names ...string) {
+	var all []*ring.Instance
+	for k, name := range names {
+		all = append(all, &ring.Instance{Name: name, State: ring.Active, Tokens: []uint32{uint32(k) << 30}})
+	}
+	r.view.Store(ring.NewView(all, func(*ring.Instance) bool { return true }))
+}
+
+func (*renamedRing) Members() []peer.Member { return nil }
+
+func (r *renamedRing) Peer(id portion.Identity) (peer.Peer, error) {
+	if id.Name == "renamed" {
+		return nil, errors.New("this is another ingester")
+	}
+	return r, nil
+}
+
+func (*renamedRing) Push(context.Context, *portion.Portion) (portion.Receipt, error) {
+	return portion.Receipt{}, &portion.Refusal{Reason: reasons.Owners, Detail: "renamed is not in the roster"}
+}
+
+func (*renamedRing) Promote(context.Context, portion.ID) (portion.Receipt, error) {
+	return portion.Receipt{}, peer.ErrUnknown
+}
+
+func (*renamedRing) Abort(context.Context, []portion.Set) error { return nil }
+
+// TestOneIngesterFailsAllPushes has a quorum pass the probe while no push succeeds.
+func TestOneIngesterFailsAllPushes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var r renamedRing
+		r.announce("renamed", "b", "c")
+		d, err := New(DefaultConfig(), replicate.Of(r.view.Load, &r, 3), Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer d.Close()
+		go d.Run(t.Context())
+		time.Sleep(2500 * time.Millisecond)
+		for range 3 {
+			if _, err := d.Push(t.Context(), "single-tenant", wireOf(t, false)); err == nil {
+				t.Fatal("the push succeeded")
+			}
+		}
+		time.Sleep(2 * unwritableGrace)
+		if o := d.Outage(); o == nil || !o.TooFewIngesters || !strings.Contains(o.Cause.Error(), "not in the roster") {
+			t.Fatalf("outage: %+v", o)
+		}
+		r.announce("a", "b", "c")
+		time.Sleep(2 * writableCheckInterval)
+		if o := d.Outage(); o != nil {
+			t.Errorf("when the ingester has its name back: %v", o.Cause)
 		}
 	})
 }

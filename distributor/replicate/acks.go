@@ -134,6 +134,7 @@ func (t *ackTable) failure(after time.Duration) error {
 	}
 	retry := time.Second
 	var answers []string
+	var cause *portion.Refusal
 	for i := range t.owners {
 		o := &t.owners[i]
 		what := "has them"
@@ -143,7 +144,7 @@ func (t *ackTable) failure(after time.Duration) error {
 		case o.err != nil:
 			what = o.err.Error()
 			if r := refusal(o.err); r != nil {
-				retry = max(retry, r.RetryAfter)
+				retry, cause = max(retry, r.RetryAfter), r
 			}
 		case o.push == waiting || o.build == waiting:
 			what = fmt.Sprintf("no answer after %s", after.Round(time.Millisecond))
@@ -153,9 +154,19 @@ func (t *ackTable) failure(after time.Duration) error {
 		}
 		answers = append(answers, what)
 	}
-	return &portion.Refusal{Reason: reasons.Quorum, RetryAfter: retry,
-		Detail: fmt.Sprintf("%d ingesters must have the spans on disk, one of which builds their block; %s", t.quorum, strings.Join(answers, "; "))}
+	return &QuorumError{Cause: cause, Refusal: &portion.Refusal{Reason: reasons.Quorum, RetryAfter: retry,
+		Detail: fmt.Sprintf("%d ingesters must have the spans on disk, one of which builds their block; %s", t.quorum, strings.Join(answers, "; "))}}
 }
+
+// QuorumError is the refusal of a portion that too few owners have taken.
+type QuorumError struct {
+	*portion.Refusal
+	// Cause is the refusal of one of the owners. It is nil if none has refused.
+	Cause *portion.Refusal
+}
+
+// Unwrap returns what the client is told.
+func (e *QuorumError) Unwrap() error { return e.Refusal }
 
 // refusedBy says which ingester has refused.
 func refusedBy(id portion.Identity, r *portion.Refusal) *portion.Refusal {
