@@ -13,15 +13,16 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// After an outage, or when old spans are loaded, one hour stores the spans of many. Merges sort by trace ID, so
-// each output would have all of that time, and a query for one hour would read them all.
+// After an outage, or when old spans are loaded, the blocks stored in one hour hold the spans of many
+// hours. Merges sort by trace ID, so every output would cover that whole period, and a query for one hour
+// would read all of them.
 
-// onTime is how long before the hour in which a block was stored most of its spans may start, and still
-// belong to that hour.
+// onTime is how long before the hour in which a block was stored its median span may start while the block
+// still belongs to that hour.
 const onTime = 30 * time.Minute
 
-// hourOf returns the hour that most spans of a block belong to. Its bounds do not tell: one late span moves the
-// first, and one of Clew's own the last.
+// hourOf returns the hour that most spans of a block belong to. The block's time range cannot tell: a
+// single late span moves its start, and one of Clew's own spans moves its end.
 func (p *planner) hourOf(e *manifest.Entry) time.Time {
 	stored := time.Unix(0, e.Committed).Truncate(hour.length)
 	earliest := stored.Add(-onTime)
@@ -34,9 +35,10 @@ func (p *planner) hourOf(e *manifest.Entry) time.Time {
 	return stored
 }
 
-// byHourOfSpans divides blocks that were stored in one hour, the oldest spans first. Hours stay together until
-// they are no longer small; but not across a gap before their hour is over, as more may come for that. Each part
-// is in the order of in.
+// byHourOfSpans groups blocks that were stored in one hour by the hour of their spans, oldest first. A
+// group takes consecutive hours until it is no longer small. Until the storage hour is over, a group does
+// not extend across a gap, because blocks for the missing hours may still arrive. Each group keeps the
+// order of in.
 func (p *planner) byHourOfSpans(in []*manifest.Entry, over bool) (parts [][]*manifest.Entry) {
 	if p.MedianStart == nil || len(in) < 2 || p.allSmall(in) {
 		return [][]*manifest.Entry{in}
@@ -59,17 +61,17 @@ func (p *planner) byHourOfSpans(in []*manifest.Entry, over bool) (parts [][]*man
 	return parts
 }
 
-// medianStarts returns Limits.MedianStart for a list. Each block is read once. Of one that cannot be read
-// the merge will tell.
+// medianStarts returns the Limits.MedianStart function for a manifest. It reads each block once and caches
+// the result. It ignores read errors, which the merge will report.
 func (c *Compactor) medianStarts(ctx context.Context, id tenant.ID, s *manifest.State) func(*manifest.Entry) (time.Time, bool) {
 	c.mu.Lock()
 	known := c.state(id).medians
 	c.mu.Unlock()
 	maps.DeleteFunc(known, func(b ulid.ULID, _ time.Time) bool { return s.Block(b) == nil })
-	inRow := 0 // failures; after some the store may be away
+	consecutiveFailures := 0 // consecutive failures; after three, the store may be unavailable
 	return func(e *manifest.Entry) (time.Time, bool) {
 		median, ok := known[e.ID]
-		if ok || inRow == 3 {
+		if ok || consecutiveFailures == 3 {
 			return median, ok
 		}
 		b, err := c.open(id, e.Meta(id))
@@ -78,10 +80,10 @@ func (c *Compactor) medianStarts(ctx context.Context, id tenant.ID, s *manifest.
 			minutes, err = b.StartMinutes(ctx)
 		}
 		if err != nil {
-			inRow++
+			consecutiveFailures++
 			return median, false
 		}
-		known[e.ID], inRow = minutes.Median(), 0
+		known[e.ID], consecutiveFailures = minutes.Median(), 0
 		return minutes.Median(), true
 	}
 }

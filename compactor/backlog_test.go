@@ -18,8 +18,8 @@ import (
 	"github.com/clewtrace/clew/storage/testseed"
 )
 
-// timedWorld knows when the spans of its blocks start. The bounds of each say nothing of that, as it has a span
-// that is days late, and one of the time when it was stored.
+// timedWorld is a world that knows when the spans of its blocks start. A block's time range does not
+// reveal that, because each block has one span that is days late and one from the time it was stored.
 type timedWorld struct {
 	*world
 	starts map[*manifest.Entry][]time.Time // medians of the blocks of level 0 that it was made of, sorted
@@ -45,7 +45,7 @@ func (w *timedWorld) addOf(start time.Time, spans uint64) {
 	w.note([]time.Time{start})
 }
 
-// mergeSome does at most so many merges, each of a new plan.
+// mergeSome runs a limited number of merges, and replans before each.
 func (w *timedWorld) mergeSome(t *testing.T, most int) {
 	for range most {
 		jobs := Plan(&w.state, w.limits)
@@ -62,8 +62,8 @@ func (w *timedWorld) mergeSome(t *testing.T, most int) {
 	}
 }
 
-// TestBacklog stores a day of spans within minutes, while merges keep up or do not. In the end a query for some
-// minutes has the spans of a few hours to read at most, and blocks are not small.
+// TestBacklog stores a day of spans within minutes, with merges keeping up and falling behind. In the end
+// a query for a few minutes must read at most a few hours of spans, and blocks must not be small.
 func TestBacklog(t *testing.T) {
 	seed := testseed.New(t)
 	const blocks, spans = 83, 1_200_000
@@ -102,7 +102,7 @@ func TestBacklog(t *testing.T) {
 	}
 }
 
-// TestLateSpansAreNoBacklog: where most spans are on time, plans are those that know nothing of their times.
+// TestLateSpansAreNoBacklog checks that span times do not affect plans when most spans are on time.
 func TestLateSpansAreNoBacklog(t *testing.T) {
 	w := newTimedWorld()
 	for range 300 {
@@ -120,7 +120,7 @@ func TestLateSpansAreNoBacklog(t *testing.T) {
 	}
 }
 
-// addOld adds a block whose spans start at a time, but for one that is older and one of now.
+// addOld adds a block whose spans start at the given time, except for one older span and one current span.
 func (l *lab) addOld(start time.Time) *manifest.Entry {
 	var spans []*tracepb.Span
 	for i := range 20 {
@@ -141,7 +141,7 @@ func (l *lab) addOld(start time.Time) *manifest.Entry {
 	return blocks[slices.IndexFunc(blocks, func(e *manifest.Entry) bool { return e.ID == id })]
 }
 
-// noise is a text that takes three quarters of its bytes when it is compressed.
+// noise returns text that compresses to three quarters of its size.
 func (l *lab) noise(n int) []byte {
 	b := make([]byte, n)
 	for i := range b {
@@ -150,8 +150,8 @@ func (l *lab) noise(n int) []byte {
 	return b
 }
 
-// TestBacklogOfBlocks: the compactor learns from the blocks when their spans start, reads that once, and merges the
-// others if it cannot.
+// TestBacklogOfBlocks checks that the compactor reads each block's span times once, and still merges the
+// other blocks if that read fails.
 func TestBacklogOfBlocks(t *testing.T) {
 	l, store := newMemoryLab(t, 5)
 	l.now = l.now.Truncate(time.Hour)

@@ -11,41 +11,41 @@ import (
 	"github.com/clewtrace/clew/storage/backend"
 )
 
-// clockObject is written to learn the time from the store. No tenant has a tilde
-// in its name.
+// clockObject is written to read the store's clock from its modification time. It cannot collide with a
+// tenant, because tenant names contain no tilde.
 const clockObject = "~clock"
 
 const (
-	resyncInterval = 10 * time.Minute // after which the store is asked again
-	maxSkew        = time.Minute      // more is a jump of one of the clocks
+	resyncInterval = 10 * time.Minute // how often the store's clock is read
+	maxSkew        = time.Minute      // a larger difference means that one of the clocks has jumped
 )
 
-// storeClock estimates the time by the clock of the store, which all ages of blocks are told
-// by. Between two answers of the store our own monotonic clock counts on, so the estimate is
-// never ahead of the store. It is safe for concurrent use.
+// storeClock estimates the time on the store's clock, which determines the age of every block. Between two
+// readings it advances with the local monotonic clock, so the estimate is never ahead of the store. It is
+// safe for concurrent use.
 type storeClock struct {
 	store     backend.Store
-	monotonic func() time.Time // monotonic
+	monotonic func() time.Time // the local clock
 
 	mu                    sync.Mutex
-	syncedAt, agreedSince time.Time // by our own clock; steady: since when both agree
-	storeTime             time.Time // by the store's, when it was asked
+	syncedAt, agreedSince time.Time // local times: the last sync, and since when both clocks agree
+	storeTime             time.Time // the store's time at the last sync
 }
 
-// now returns the store's time, and whether it has agreed with our own clock for a
-// while. A machine whose clock is about to be set right does not say when data expire.
+// now returns the store's time. settled reports whether that time has agreed with the local clock for a
+// while, so that a wrong clock that is about to be corrected does not expire data.
 func (c *storeClock) now(ctx context.Context) (now time.Time, settled bool, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.syncedAt.IsZero() || c.monotonic().Sub(c.syncedAt) >= resyncInterval {
-		if err := c.sync(ctx); err != nil && c.syncedAt.IsZero() { // else our own clock counts on
-			return time.Time{}, false, fmt.Errorf("ask the store for the time: %w", err)
+		if err := c.sync(ctx); err != nil && c.syncedAt.IsZero() { // after the first sync, the local clock bridges failures
+			return time.Time{}, false, fmt.Errorf("read the store's clock: %w", err)
 		}
 	}
 	return c.storeTime.Add(c.monotonic().Sub(c.syncedAt)), c.syncedAt.Sub(c.agreedSince) >= resyncInterval, nil
 }
 
-// newJob returns an ID that tells the time of a change of a list.
+// newJob returns an ID that records the time of a manifest change.
 func newJob(now time.Time) ulid.ULID {
 	return ulid.MustNew(ulid.Timestamp(now), ulid.DefaultEntropy())
 }

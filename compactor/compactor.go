@@ -19,86 +19,86 @@ import (
 	"github.com/clewtrace/clew/storage/versions"
 )
 
-// Options are what a Compactor is made with beside its configuration.
+// Options are the dependencies of a Compactor.
 type Options struct {
-	ClusterID string // of the blocks that it writes
-	// Scratch is a folder on the local disk for what merges have fetched of blocks
-	// elsewhere, at most two row groups of an input. Without one it takes memory.
+	ClusterID string // recorded in the blocks that the compactor writes
+	// Scratch is a local directory for the data that merges fetch from remote blocks, at most two row
+	// groups per input. If it is empty, that data is kept in memory.
 	Scratch string
-	// DiskSpace returns how many bytes merges may add to the disk of a local store; nil: any
-	// number.
+	// DiskSpace returns how many bytes merges may add to the disk of a local store. Nil means no limit.
 	DiskSpace func() (int64, error)
-	// Owns reports whether this compactor owns the work of a name, where several work on one
-	// store; nil: it owns all. The answer may change at any time.
+	// Owns reports whether this compactor owns the named work, when several compactors share a store. The
+	// result may change at any time. If Owns is nil, the compactor owns everything.
 	Owns func(name string) bool
-	// AllPeersNotify reports whether all others that change lists notify this compactor, by
-	// ListChanged; nil: they do not, and it polls the store for each list.
+	// AllPeersNotify reports whether every other process that changes manifests notifies this compactor
+	// through ListChanged. If it is nil, the compactor polls the store for each manifest.
 	AllPeersNotify func() bool
-	// Busy reports that the process has more urgent work than merges; nil: never.
+	// Busy reports whether the process has more urgent work than merges. It may be nil.
 	Busy func() bool
-	// Correct makes the corrections of edges; nil: none are stored.
+	// Correct computes the cross-block edge deltas of the service graph. If it is nil, none are stored.
 	Correct Corrector
-	// Writes are the versions of what it writes; nil: the newest, as nobody else reads it.
+	// Writes returns the format versions to write. If it is nil, no other process reads the store, and the
+	// compactor writes the newest versions.
 	Writes     func() versions.Set
 	Logger     *slog.Logger          // may be nil
 	Registerer prometheus.Registerer // may be nil
 }
 
-// Compactor looks after the blocks of all tenants of a store. Several may work on
-// one store: of two that merge the same blocks one is refused.
+// Compactor maintains the blocks of all tenants of a store. Several compactors may share a store: if two
+// merge the same blocks, the manifest refuses the second commit.
 type Compactor struct {
 	cfg           Config
 	store         backend.Store
 	lists         *manifest.Manifests
-	reads         backend.Store // the same, for merges
+	reads         backend.Store // store, wrapped for the reads of merges
 	opts          Options
 	log           *slog.Logger
 	logLimit      loglimit.Limiter
 	m             *metrics
 	clock         storeClock
-	lastDiscovery time.Time        // of tenants; for merges alone
-	now           func() time.Time // by our own clock, which is monotonic; tests have another
-	// started is when no other process wrote to a local store.
+	lastDiscovery time.Time        // of new tenants; used only by the merge loop
+	now           func() time.Time // the local monotonic clock; tests replace it
+	// started is when the compactor was created. No other process was writing to a local store then.
 	started time.Time
 
-	// For compareAll alone.
-	compared    map[tenant.ID]map[ulid.ULID]bool // blocks in the table of copies, as far as that is known
+	// Used only by compareAll.
+	compared    map[tenant.ID]map[ulid.ULID]bool // blocks known to be in the duplicate index
 	nextCompare time.Time
 
-	// For correctAll alone.
+	// Used only by correctAll.
 	corrected   map[tenant.ID]*correctedBlocks
 	nextCorrect time.Time
 
 	mu             sync.Mutex
 	tenants        map[tenant.ID]*tenantState
-	allNotify      bool      // AllPeersNotify, when it was last asked
-	lastUnnotified time.Time // when it was last false
-	waitedForDisk  time.Time // when a merge last had to wait for room on the disk; zero: none waits
-	running        *Merge    // nil: none
+	allNotify      bool      // the last result of AllPeersNotify
+	lastUnnotified time.Time // when AllPeersNotify was last false
+	waitedForDisk  time.Time // when a merge last waited for disk space; zero if none waits
+	running        *Merge    // nil if no merge is running
 	last           []Merge   // newest first
 }
 
-// tenantState is what the compactor keeps of a tenant beside its list.
+// tenantState is the compactor's in-memory state for a tenant.
 type tenantState struct {
-	version    uint64    // of the list when it was last read
+	version    uint64    // of the manifest when it was last read
 	changed    time.Time // when that version was first read
 	debt       Debt
-	debtSince  time.Time                   // since when debt has not been zero; zero: it is
-	excluded   map[ulid.ULID]*exclusion    // blocks that are not merged now
-	removed    map[ulid.ULID]*removedBlock // blocks that left the list
+	debtSince  time.Time                   // since when debt has been nonzero; zero if there is no debt
+	excluded   map[ulid.ULID]*exclusion    // blocks that are excluded from merges
+	removed    map[ulid.ULID]*removedBlock // blocks that were removed from the manifest
 	traceIndex traceIndexState
-	medians    map[ulid.ULID]time.Time // of blocks that may be a backlog; for mergeNext alone, without mu
+	medians    map[ulid.ULID]time.Time // cached median span starts; used only by mergeNext, without mu
 
-	// In real time, as the ages of lists are.
-	notified     time.Time // when another process was last heard to have changed the list
-	lastActivity time.Time // when something last happened that may leave objects for a sweep
-	lastSweep    time.Time // zero: not yet
-	unlisted     int       // blocks that it found then and kept
+	// These times come from time.Now rather than Compactor.now, as the ages of cached manifests do.
+	notified     time.Time // when another process last reported a manifest change
+	lastActivity time.Time // the last event that may have left objects to sweep
+	lastSweep    time.Time // zero before the first sweep
+	unlisted     int       // blocks missing from the manifest that the last sweep kept
 }
 
-// New returns a compactor of the lists in a store. It does nothing before Run. On a
-// local store call it before anything is written: what is older and in no list is
-// what a crash has left.
+// New returns a compactor for the manifests of a store. It does nothing until Run is called. On a local
+// store, call New before anything is written: the compactor treats older objects that are in no manifest
+// as leftovers of a crash.
 func New(lists *manifest.Manifests, store backend.Store, cfg Config, o Options) (*Compactor, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -119,13 +119,13 @@ func New(lists *manifest.Manifests, store backend.Store, cfg Config, o Options) 
 	return c, nil
 }
 
-// Run works until ctx ends, and returns when all has stopped.
+// Run works until ctx is done, and returns when all background work has stopped.
 func (c *Compactor) Run(ctx context.Context) {
 	often := func(error) time.Duration { return c.cfg.Interval }
 	var wg sync.WaitGroup
 	wg.Go(func() { c.repeat(ctx, "searching for unfinished blocks", 0, nextSweep, c.sweep) })
 	wg.Go(func() { c.repeat(ctx, "merging", c.cfg.Interval, often, c.mergeAndCompare) })
-	wg.Go(func() { c.repeat(ctx, "noting traces", c.cfg.Interval, often, c.indexAllTraces) })
+	wg.Go(func() { c.repeat(ctx, "updating the trace index", c.cfg.Interval, often, c.indexAllTraces) })
 	wg.Go(func() { c.repeat(ctx, "retention", c.cfg.Interval, often, c.retireAll) })
 	wg.Go(func() {
 		c.repeat(ctx, "sweeping quiet tenants", quietSweepInterval, func(error) time.Duration { return quietSweepInterval }, c.sweepLongestUnswept)
@@ -133,8 +133,8 @@ func (c *Compactor) Run(ctx context.Context) {
 	wg.Wait()
 }
 
-// repeat calls fn after wait, then again and again, each time after what next says. It logs the
-// first of several errors in a row, and the end of them.
+// repeat calls fn after wait, and then repeatedly with the delay that next returns. It logs the first of
+// several consecutive errors, and the recovery.
 func (c *Compactor) repeat(ctx context.Context, what string, wait time.Duration, next func(error) time.Duration, fn func(context.Context) error) {
 	failing := false
 	for sleep(ctx, wait) {
@@ -143,16 +143,16 @@ func (c *Compactor) repeat(ctx context.Context, what string, wait time.Duration,
 			return
 		}
 		if err != nil && !failing {
-			c.log.Error(what+" cannot go on; it is tried again", "store", c.store, "err", err)
+			c.log.Error(what+" failed; retrying", "store", c.store, "err", err)
 		}
 		if err == nil && failing {
-			c.log.Info(what+" goes on", "store", c.store)
+			c.log.Info(what+" recovered", "store", c.store)
 		}
 		failing, wait = err != nil, next(err)
 	}
 }
 
-// sleep returns false if ctx ended before.
+// sleep waits for d. It returns false if ctx is done first.
 func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():
@@ -162,24 +162,24 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// eachTenant calls fn for tenants, in any order, also after errors: but after three in a row it
-// stops, for then the store may be away.
+// eachTenant calls fn for each tenant in random order. It continues after an error, but stops after three
+// consecutive errors, because the store may then be unavailable.
 func eachTenant(ctx context.Context, ids []tenant.ID, fn func(tenant.ID) error) error {
 	rand.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
 	var errs []error
-	inRow := 0
+	consecutiveFailures := 0
 	for _, id := range ids {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 		if err := fn(id); err != nil {
 			errs = append(errs, fmt.Errorf("tenant %s: %w", id, err))
-			if inRow++; inRow == 3 {
+			if consecutiveFailures++; consecutiveFailures == 3 {
 				break
 			}
 			continue
 		}
-		inRow = 0
+		consecutiveFailures = 0
 	}
 	return errors.Join(errs...)
 }
@@ -194,10 +194,10 @@ func (c *Compactor) state(id tenant.ID) *tenantState {
 	return w
 }
 
-// readList returns the tenant's list, not older than maxListAge. What this process has changed
-// is always there.
+// readList returns the tenant's manifest, cached for at most maxManifestAge. The result always includes the
+// changes that this process has made.
 func (c *Compactor) readList(ctx context.Context, id tenant.ID) (*manifest.State, error) {
-	s, err := c.lists.Read(ctx, id, c.maxListAge(id))
+	s, err := c.lists.Read(ctx, id, c.maxManifestAge(id))
 	if err != nil {
 		return nil, err
 	}

@@ -16,7 +16,7 @@ func newMemoryLab(t *testing.T, seed uint64) (*lab, *backendtest.Memory) {
 	return l, store
 }
 
-// pass does once what Run does again and again.
+// pass runs one iteration of Run's loops.
 func (l *lab) pass(c *Compactor) {
 	l.t.Helper()
 	if err := c.mergeAndCompare(l.t.Context()); err != nil {
@@ -27,9 +27,9 @@ func (l *lab) pass(c *Compactor) {
 	}
 }
 
-// TestDays compacts for days of simulated time, while blocks are stored and queries
-// go on for as long as they may: no span is lost before its time or stays after it,
-// no object is gone that a query may need, and nothing is left over.
+// TestDays compacts for days of simulated time, while blocks are stored and queries run for as long as
+// they are allowed to. No span may be lost before its retention ends or remain after it, no object that a
+// query may need may be deleted, and nothing may be left over.
 func TestDays(t *testing.T) {
 	cfg := DefaultConfig()
 	cfg.Retention, cfg.TenantRetention = 24*time.Hour, map[string]time.Duration{"short": 5 * time.Hour}

@@ -11,23 +11,23 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Config of the compactor.
+// Config configures the compactor.
 type Config struct {
-	// Retention is how long spans are kept, counted from when they were stored. 0
-	// keeps them for ever.
+	// Retention is how long spans are kept, counted from when they were stored. 0 keeps them forever.
 	Retention time.Duration `yaml:"retention" min:"0"`
-	// TenantRetention is the retention of single tenants, by name.
+	// TenantRetention overrides the retention for individual tenants, by tenant name.
 	TenantRetention map[string]time.Duration `yaml:"tenant_retention"`
-	// BlockBytes is about the size of a full block. Merges write as many as their
-	// inputs fill.
+	// BlockBytes is the target size of a compacted block. A merge writes as many blocks as its inputs
+	// fill.
 	BlockBytes setting.Bytes `yaml:"block_bytes" min:"1MiB" max:"4GiB"`
-	// Interval is the time between two looks at the blocks of a tenant.
+	// Interval is how often the compactor checks each tenant's blocks for work.
 	Interval time.Duration `yaml:"interval" min:"1s"`
-	// CorrectionsInterval is how often the calls between blocks are noted for the service graph; sooner
-	// after a backlog. 0: never, and each querier reads spans for them after its start.
+	// CorrectionsInterval is how often the compactor precomputes the service graph's cross-block edge
+	// deltas. It does so sooner after a backlog. 0 disables this, and each querier then computes the
+	// deltas from spans after it starts.
 	CorrectionsInterval time.Duration `yaml:"corrections_interval" min:"0"`
-	// Grace is how long the objects of a merged or expired block are kept for
-	// queries that began before: frontend.query_timeout and 10 minutes, or longer.
+	// Grace is how long the objects of a merged or expired block are kept for queries that are still
+	// running. It must be at least frontend.query_timeout plus 10 minutes.
 	Grace time.Duration `yaml:"grace"`
 }
 
@@ -36,7 +36,7 @@ func DefaultConfig() Config {
 	return Config{Retention: 14 * 24 * time.Hour, BlockBytes: 512 << 20, Interval: 30 * time.Second, CorrectionsInterval: 6 * time.Hour, Grace: 15 * time.Minute}
 }
 
-// Validate reports every value that cannot work, by its key.
+// Validate reports every invalid value with its key.
 func (c *Config) Validate() error {
 	var errs []error
 	for _, v := range append(setting.CheckAll(c), c.Check()...) {
@@ -45,7 +45,7 @@ func (c *Config) Validate() error {
 	return errors.Join(errs...)
 }
 
-// Check reports the values that are within their limits and cannot work.
+// Check reports the invalid values that the min and max tags do not catch.
 func (c *Config) Check() (out []*setting.Violation) {
 	for _, name := range slices.Sorted(maps.Keys(c.TenantRetention)) {
 		if _, err := tenant.Parse(name); err != nil {
@@ -58,7 +58,7 @@ func (c *Config) Check() (out []*setting.Violation) {
 	return out
 }
 
-// LongestRetention is after what time nobody's spans are kept; 0 stands for ever.
+// LongestRetention returns the longest retention of any tenant. 0 means forever.
 func (c *Config) LongestRetention() time.Duration {
 	longest := c.Retention
 	for _, r := range c.TenantRetention {
@@ -70,7 +70,7 @@ func (c *Config) LongestRetention() time.Duration {
 	return longest
 }
 
-// retention is that of a tenant; 0 stands for ever.
+// retention returns the retention of a tenant. 0 means forever.
 func (c *Config) retention(id tenant.ID) time.Duration {
 	if r, ok := c.TenantRetention[string(id)]; ok {
 		return r

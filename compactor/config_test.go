@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// TestLongestRetention looks for the time after which nobody's spans are kept.
+// TestLongestRetention checks the longest retention across tenants.
 func TestLongestRetention(t *testing.T) {
 	for _, c := range []struct {
 		all     time.Duration

@@ -14,10 +14,9 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// TestPowerCuts cuts the power at a random operation on the disk, again and again on
-// the same data: while outputs are written and verified, while the list changes,
-// while objects are deleted, and while starting. No span may be lost, no live block
-// lack an object, and in the end nothing is left over.
+// TestPowerCuts repeatedly cuts the power at a random disk operation: while outputs are written and
+// verified, while the manifest changes, while objects are deleted, and during startup. No span may be
+// lost, no live block may lack an object, and nothing may be left over in the end.
 func TestPowerCuts(t *testing.T) {
 	histories := 12
 	if testing.Short() {
@@ -82,8 +81,8 @@ func TestPowerCuts(t *testing.T) {
 	}
 }
 
-// live runs a compactor for some time, whatever fails, and returns how many merges it
-// has done.
+// live runs a compactor for a while, ignoring failures, and returns the number of merges that it
+// completed.
 func (l *lab) live() (merges int) {
 	c := l.compactor(DefaultConfig())
 	_ = c.sweep(l.t.Context())

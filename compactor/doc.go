@@ -1,13 +1,17 @@
-// Package compactor looks after the blocks of a store. cmd/clew runs one Compactor in each
-// process with that role; of several on one store each owns some tenants.
+// Package compactor merges blocks, enforces retention and builds the cross-block indexes. cmd/clew runs
+// one Compactor in each process that has the compactor role. When several share a store, each owns some of
+// the tenants.
 //
-//	merge.go        Plan says which merges a list needs; they are done one at a time
-//	backlog.go      spans of many hours that were stored in one stay apart
-//	corrections.go  the calls between blocks are noted for the service graph
-//	retire.go       blocks whose retention has passed leave the list; later their objects go
-//	sweep.go        what crashes have left is deleted
-//	tombstones.go   blocks with deleted traces are written anew without them
-//	trace_index.go  which blocks have which traces, for queries by ID
+//	plan.go         decides which merges a manifest needs
+//	merge.go        runs the merges, one at a time
+//	backlog.go      keeps spans of different hours apart when they were stored in one hour
+//	duplicates.go   updates the duplicate index
+//	corrections.go  precomputes cross-block edge deltas for the service graph
+//	retire.go       removes expired blocks from the manifest, and later deletes their objects
+//	sweep.go        deletes what crashes left behind
+//	tombstones.go   rewrites blocks without their deleted traces
+//	trace_index.go  indexes which blocks contain which traces, for lookups by ID
 //
-// What no list has is deleted, and nothing else: the list (storage/manifest) decides.
+// The manifest (storage/manifest) is authoritative: the compactor deletes only blocks that no manifest
+// lists.
 package compactor

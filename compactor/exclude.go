@@ -14,16 +14,16 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// exclusion is why a block is left out of plans: it is damaged, or a merge of it has failed and
-// is tried again after a backoff.
+// exclusion records why a block is left out of plans: either it is damaged, or its merge failed and will
+// be retried after a backoff.
 type exclusion struct {
-	until time.Time // end of the backoff; zero: it is damaged, and left out as long as this process runs
+	until time.Time // end of the backoff; zero for a damaged block, which is excluded until a restart
 	tries int
 	err   error
 }
 
-// excludedBlocks returns the blocks of a list that are not to be merged now, and the damaged
-// ones of them.
+// excludedBlocks returns the blocks of a manifest that must not be merged now, and the damaged blocks
+// among them.
 func (c *Compactor) excludedBlocks(id tenant.ID, s *manifest.State) (all, damaged map[ulid.ULID]bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -42,8 +42,8 @@ func (c *Compactor) excludedBlocks(id tenant.ID, s *manifest.State) (all, damage
 	return all, damaged
 }
 
-// failed finds out why a merge has failed. A damaged input is left out from now on,
-// and its neighbours are merged without it; else all of them wait, with a backoff that doubles.
+// failed handles a failed merge. If an input is damaged, it is excluded from now on, and its neighbours
+// are merged without it. Otherwise all inputs are retried with exponential backoff.
 func (c *Compactor) failed(ctx context.Context, id tenant.ID, j *Job, cause error) {
 	damaged := map[ulid.ULID]error{}
 	if isDamage(cause) {
@@ -75,7 +75,7 @@ func (c *Compactor) failed(ctx context.Context, id tenant.ID, j *Job, cause erro
 		w.excluded[e.ID] = &exclusion{until: c.now().Add(min(time.Minute<<tries, time.Hour)), tries: min(tries+1, 10), err: cause}
 	}
 	if tries == 0 {
-		c.log.Error("merge will be tried again", "tenant", id, "blocks", len(j.Inputs), "err", cause)
+		c.log.Error("merge failed; retrying with backoff", "tenant", id, "blocks", len(j.Inputs), "err", cause)
 	}
 }
 
@@ -83,7 +83,7 @@ func isDamage(err error) bool {
 	return errors.Is(err, block.ErrCorrupt) || errors.Is(err, backend.ErrNotFound)
 }
 
-// check reads a whole block.
+// check reads and verifies a whole block.
 func (c *Compactor) check(ctx context.Context, id tenant.ID, e *manifest.Entry) error {
 	raw, _, err := c.store.Read(ctx, backend.BlockPrefix(id, e.ID)+block.MetaObject, "")
 	if err != nil {

@@ -27,8 +27,8 @@ func (l *lab) anHour(id tenant.ID, n int) (out []ulid.ULID) {
 	return out
 }
 
-// TestDamagedInput flips a bit in a block: it is named and stays, and its neighbours
-// are merged without it.
+// TestDamagedInput flips a bit in a block. The block must be reported and kept, and its neighbours must be
+// merged without it.
 func TestDamagedInput(t *testing.T) {
 	for object, at := range map[string]int{block.DataObject: 1000, block.IndexObject: 0} {
 		l, store := newMemoryLab(t, 4)
@@ -59,8 +59,8 @@ func TestDamagedInput(t *testing.T) {
 	}
 }
 
-// TestFailingMerge lets the store refuse the last object of each output: merges are
-// tried again less and less often, leave nothing behind, and work when it does.
+// TestFailingMerge makes the store reject the last object of each output. Merges must be retried with
+// backoff, leave nothing behind, and succeed when the store recovers.
 func TestFailingMerge(t *testing.T) {
 	l, store := newMemoryLab(t, 5)
 	c := l.compactor(DefaultConfig())
@@ -95,8 +95,8 @@ func TestFailingMerge(t *testing.T) {
 	l.check(nil)
 }
 
-// TestDamagedOutput flips a bit of each output before it is read back: the inputs stay until
-// there is a sound one.
+// TestDamagedOutput flips a bit in each output before it is verified. The inputs must stay until an output
+// is intact.
 func TestDamagedOutput(t *testing.T) {
 	l, store := newMemoryLab(t, 6)
 	c := l.compactor(DefaultConfig())
@@ -134,8 +134,8 @@ func TestDamagedOutput(t *testing.T) {
 	l.check(nil)
 }
 
-// TestLostReply applies the change of the list and loses the reply, and the next
-// reads too: what the list has is not taken for a failure.
+// TestLostReply applies a manifest change but loses the response and the next reads. The committed merge
+// must not be treated as a failure.
 func TestLostReply(t *testing.T) {
 	l, store := newMemoryLab(t, 6)
 	c := l.compactor(DefaultConfig())
@@ -158,7 +158,7 @@ func TestLostReply(t *testing.T) {
 	l.check(nil)
 }
 
-// TestManyCompactors lets several work on one store, and blocks come.
+// TestManyCompactors runs several compactors on one store while blocks arrive.
 func TestManyCompactors(t *testing.T) {
 	l, store := newMemoryLab(t, 7)
 	l.anHour("a", 40)
@@ -191,7 +191,7 @@ func TestManyCompactors(t *testing.T) {
 	l.check(nil)
 }
 
-// TestRoom lets merges wait while the disk is nearly full, but not small ones.
+// TestRoom checks that large merges wait while the disk is nearly full, and small ones do not.
 func TestRoom(t *testing.T) {
 	l, _ := newMemoryLab(t, 11)
 	c := l.compactor(DefaultConfig())
@@ -212,7 +212,7 @@ func TestRoom(t *testing.T) {
 	}
 }
 
-// TestBrokenTenant spoils the list of one tenant: the others are looked after.
+// TestBrokenTenant corrupts one tenant's manifest. The other tenants must still be compacted.
 func TestBrokenTenant(t *testing.T) {
 	l, store := newMemoryLab(t, 12)
 	for _, id := range []tenant.ID{"a", "b", "c"} {
@@ -249,8 +249,8 @@ func TestRun(t *testing.T) {
 	l.check(nil)
 }
 
-// TestFullDisk fills the disk to the last byte while merged blocks wait to be deleted:
-// that frees it.
+// TestFullDisk fills the disk completely while merged blocks are waiting to be deleted. Deleting them must
+// free space.
 func TestFullDisk(t *testing.T) {
 	l, store := newMemoryLab(t, 15)
 	c := l.compactor(DefaultConfig())

@@ -22,7 +22,7 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// lab is a store with blocks of real spans, and the truth about them.
+// lab is a store with blocks of real spans, and the ground truth about them.
 type lab struct {
 	t     testing.TB
 	now   time.Time // everyone's, and the store's if it is in memory
@@ -43,7 +43,7 @@ func newLab(t testing.TB, store backend.Store, seed uint64) *lab {
 	return l
 }
 
-// restart goes on with another process's view of the store.
+// restart continues as a new process on the same store.
 func (l *lab) restart(store backend.Store) {
 	lists, err := manifest.Open(store, manifest.Options{})
 	if err != nil {
@@ -62,8 +62,8 @@ func (l *lab) compactor(cfg Config) *Compactor {
 	return c
 }
 
-// build writes a block of random spans, some of which are in earlier ones too, and
-// returns them, and what adds it to the list.
+// build writes a block of random spans, some of which duplicate spans of earlier blocks. It returns the
+// operation that adds the block to the manifest, and the spans.
 func (l *lab) build(id tenant.ID, requests int) (manifest.Add, map[[32]byte]int) {
 	l.t.Helper()
 	return l.buildOf(id, l.randomRequests(requests))
@@ -110,19 +110,19 @@ func (l *lab) buildOf(id tenant.ID, requests [][]byte) (manifest.Add, map[[32]by
 	return manifest.Add{Block: manifest.NewEntry(m, st.Modified.Add(-l.age)), Coverage: m.Coverage, BegunAt: s.Version}, spans
 }
 
-// commit changes the list of a tenant.
+// commit changes a tenant's manifest.
 func (l *lab) commit(id tenant.ID, ops ...manifest.Op) error {
 	_, err := l.lists.Commit(l.t.Context(), id, ops...)
 	return err
 }
 
-// add puts a block of random spans into the list.
+// add adds a block of random spans to the manifest.
 func (l *lab) add(id tenant.ID, requests int) ulid.ULID {
 	l.t.Helper()
 	return l.addRequests(id, l.randomRequests(requests)...)
 }
 
-// addRequests puts a block of the spans of some requests into the list.
+// addRequests adds a block with the spans of the requests to the manifest.
 func (l *lab) addRequests(id tenant.ID, requests ...[]byte) ulid.ULID {
 	l.t.Helper()
 	a, spans := l.buildOf(id, requests)
@@ -178,7 +178,7 @@ func (l *lab) read(id tenant.ID, blocks []*manifest.Entry) map[[32]byte]int {
 	return got
 }
 
-// readable looks for every object of some blocks.
+// readable checks that every object of the blocks exists.
 func (l *lab) readable(id tenant.ID, blocks []*manifest.Entry) {
 	l.t.Helper()
 	for _, e := range blocks {
@@ -190,8 +190,8 @@ func (l *lab) readable(id tenant.ID, blocks []*manifest.Entry) {
 	}
 }
 
-// check compares the blocks of all tenants with the truth: what was stored within
-// the retention is there, and what is two hours older is not. None means for ever.
+// check compares the blocks of all tenants with the ground truth. Spans stored within the retention must
+// be present, and spans that are two hours older must be gone. No retention means forever.
 func (l *lab) check(retentions map[tenant.ID]time.Duration) {
 	l.t.Helper()
 	for id, stored := range l.stored {

@@ -6,7 +6,7 @@ import (
 	"github.com/clewtrace/clew/storage/failpoint"
 )
 
-// MinGrace is by how much Grace is longer than any query.
+// MinGrace is the minimum margin by which Config.Grace must exceed the longest query.
 var MinGrace = minGrace()
 
 func minGrace() time.Duration {

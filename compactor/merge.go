@@ -16,11 +16,11 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// mergeAll does what the plans of all tenants say, one merge at a time, one for
-// each tenant, then the next for each. After one that failed the rest waits for the next call.
+// mergeAll runs the planned merges of all tenants, one at a time and round-robin by tenant. After a failed
+// merge, the remaining merges wait for the next call.
 func (c *Compactor) mergeAll(ctx context.Context) error {
 	began := c.now()
-	discovered := c.discoverTenants(ctx) // an error keeps no other tenant back
+	discovered := c.discoverTenants(ctx) // an error here must not block the known tenants
 	ids := c.knownTenants()
 	for len(ids) > 0 {
 		var more []tenant.ID
@@ -36,12 +36,12 @@ func (c *Compactor) mergeAll(ctx context.Context) error {
 		}
 		ids = more
 	}
-	c.diskHasRoom(began)
+	c.clearDiskWait(began)
 	return discovered
 }
 
-// mergeNext does the first merge of a tenant's plan for which there is room, and
-// reports whether there was one.
+// mergeNext runs the first merge in a tenant's plan that fits on the disk, and reports whether there was
+// one.
 func (c *Compactor) mergeNext(ctx context.Context, id tenant.ID) (bool, error) {
 	s, err := c.readList(ctx, id)
 	if err != nil {
@@ -55,12 +55,12 @@ func (c *Compactor) mergeNext(ctx context.Context, id tenant.ID) (bool, error) {
 	limits := Limits{Now: now, Retention: c.cfg.retention(id), BlockBytes: uint64(c.cfg.BlockBytes), Exclude: excluded, MedianStart: c.medianStarts(ctx, id, s)}
 	jobs := Plan(s, limits)
 	debt := jobs
-	if len(excluded) > len(damaged) { // merges that have failed and will be tried again count as debt too
+	if len(excluded) > len(damaged) { // failed merges that will be retried also count as debt
 		limits.Exclude = damaged
 		debt = Plan(s, limits)
 	}
 	if !c.owns(id) {
-		c.setDebt(id, nil) // others count it
+		c.setDebt(id, nil) // the owner reports the debt
 	} else if c.setDebt(id, debt); len(jobs) == 0 {
 		j, more, err := c.nextRewrite(ctx, id, s, now)
 		if j == nil || err != nil {
@@ -90,7 +90,7 @@ func (c *Compactor) mergeNext(ctx context.Context, id tenant.ID) (bool, error) {
 			return false, again
 		}
 		if slices.ContainsFunc(j.Inputs, func(e *manifest.Entry) bool { return s.Block(e.ID) == nil }) {
-			c.m.failures.WithLabelValues("refused").Inc() // another has merged or removed it
+			c.m.failures.WithLabelValues("refused").Inc() // another compactor merged or removed an input
 			return true, nil
 		}
 	}
@@ -103,26 +103,26 @@ func (c *Compactor) firstThatFits(jobs []Job) (*Job, error) {
 	if c.opts.DiskSpace == nil {
 		return &jobs[0], nil
 	}
-	room, err := c.opts.DiskSpace()
+	free, err := c.opts.DiskSpace()
 	if err != nil {
 		return nil, err
 	}
 	for i := range jobs {
-		if int64(jobs[i].Bytes) <= room {
+		if int64(jobs[i].Bytes) <= free {
 			return &jobs[i], nil
 		}
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.waitedForDisk.IsZero() {
-		c.log.Warn("merges wait for room on the disk", "room_bytes", room, "need_bytes", jobs[0].Bytes)
+		c.log.Warn("merges wait for room on the disk", "room_bytes", free, "need_bytes", jobs[0].Bytes)
 	}
 	c.waitedForDisk = c.now()
 	return nil, nil
 }
 
-// diskHasRoom ends the wait for the disk if no merge had to wait since the given time.
-func (c *Compactor) diskHasRoom(since time.Time) {
+// clearDiskWait clears the waiting-for-disk state if no merge has had to wait since the given time.
+func (c *Compactor) clearDiskWait(since time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.waitedForDisk.IsZero() && c.waitedForDisk.Before(since) {
@@ -131,8 +131,8 @@ func (c *Compactor) diskHasRoom(since time.Time) {
 	}
 }
 
-// merge writes the outputs of a job, reads them back, and puts them in place of
-// the inputs. Nothing is retired before it is proven that all of it is in them.
+// merge writes the outputs of a job, verifies them, and swaps them for the inputs in the manifest. No
+// input is removed until the outputs are proven to contain all of its data.
 func (c *Compactor) merge(ctx context.Context, id tenant.ID, s *manifest.State, j *Job, job ulid.ULID) (*block.Merged, error) {
 	inputs, ids := make([]*block.Block, len(j.Inputs)), make([]ulid.ULID, len(j.Inputs))
 	committed := int64(0)
@@ -156,7 +156,7 @@ func (c *Compactor) merge(ctx context.Context, id tenant.ID, s *manifest.State, 
 	if err == nil {
 		err = m.Verify(ctx, func(m *block.Meta) (*block.Block, error) { return c.open(id, m) })
 	}
-	if err != nil { // nobody else knows of the outputs
+	if err != nil { // no other process knows the outputs, so deleting them is safe
 		return nil, errors.Join(err, c.discard(ctx, id, made))
 	}
 	r := manifest.Replace{Job: job, Inputs: ids, Why: manifest.Merged, BegunAt: s.Version}
@@ -174,8 +174,8 @@ func (c *Compactor) merge(ctx context.Context, id tenant.ID, s *manifest.State, 
 	if err == nil || len(made) == 0 {
 		return m, err
 	}
-	// The outputs may be in the list, or come into it late. Once they are given up
-	// they cannot; where that does not work a sweep will do it.
+	// The commit may have succeeded, or may still take effect later. Aborting the outputs rules out both,
+	// so that they can be deleted. If the abort fails, a sweep cleans up.
 	a := manifest.Abort{}
 	for _, b := range made {
 		a.Blocks = append(a.Blocks, manifest.Removed{ID: b, Job: job})
@@ -186,13 +186,13 @@ func (c *Compactor) merge(ctx context.Context, id tenant.ID, s *manifest.State, 
 	return nil, err
 }
 
-// open returns a block whose parts are not kept in memory.
+// open opens a block without a cache.
 func (c *Compactor) open(id tenant.ID, m *block.Meta) (*block.Block, error) {
 	return block.Open(context.Background(), backend.BlockObjects(c.reads, id, m.Block), m, nil)
 }
 
-// discard deletes outputs that will never be in the list, also when ctx has ended.
-// Where that does not work a sweep will do it.
+// discard deletes outputs that will never be in the manifest, even if ctx is done. If it fails, a sweep
+// deletes them.
 func (c *Compactor) discard(ctx context.Context, id tenant.ID, made []ulid.ULID) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
 	defer cancel()

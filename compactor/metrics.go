@@ -26,37 +26,37 @@ func newMetrics(reg prometheus.Registerer, c *Compactor) *metrics {
 		return f.NewCounter(prometheus.CounterOpts{Name: "clew_compactor_" + name, Help: help})
 	}
 	m := &metrics{
-		merges:        counter("merges_total", "Merges done."),
+		merges:        counter("merges_total", "Completed merges (compaction jobs)."),
 		blocks:        counter("merged_blocks_total", "Blocks that merges have replaced."),
 		spans:         counter("merged_spans_total", "Spans read by merges."),
-		equal:         counter("duplicate_spans_total", "Equal spans removed by merges."),
+		equal:         counter("duplicate_spans_total", "Duplicate spans removed by merges."),
 		hidden:        counter("deleted_spans_total", "Spans of deleted traces removed by merges."),
 		expired:       counter("expired_blocks_total", "Blocks whose retention has passed."),
 		deleted:       counter("deleted_blocks_total", "Blocks whose objects were deleted."),
 		orphans:       counter("orphans_total", "Unfinished blocks that sweeps have found."),
-		indexedTraces: counter("noted_traces_total", "Traces of which was noted which blocks have them, so that searches need not ask all blocks for the spans of a trace that pauses. Each time that the notes are renewed, all count."),
-		compared:      counter("compared_blocks_total", "Blocks of which was noted which of their spans other blocks have too, so that queries need not compare them."),
-		leftOpen:      counter("uncompared_pairs_total", "Pairs of blocks that are left to queries to compare: one is damaged, or they share too much."),
-		corrections:   counter("noted_corrections_total", "Notes of the calls that a block has with other blocks, or by links, so that queries for the service graph need not read its spans."),
-		failures:      f.NewCounterVec(prometheus.CounterOpts{Name: "clew_compactor_merge_failures_total", Help: "Merges that failed, by reason: damaged (an input), refused (another has merged or removed an input), failed (all else)."}, []string{"reason"}),
-		oldestSpan:    f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_compactor_oldest_span_timestamp_seconds", Help: "Start of the oldest span in blocks, without those out of window."}, []string{"tenant"}),
-		blockBytes:    f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_compactor_block_bytes", Help: "Bytes of a tenant's blocks, told by the compactor that looks after them."}, []string{"tenant"}),
-		blockSpans:    f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_compactor_block_spans", Help: "Spans in a tenant's blocks, told by the compactor that looks after them."}, []string{"tenant"}),
-		unlisted:      f.NewGauge(prometheus.GaugeOpts{Name: "clew_compactor_unlisted_blocks", Help: "Whole blocks that no list has and that may be the only ones with their spans."}),
+		indexedTraces: counter("noted_traces_total", "Traces written to the trace index, which saves searches from checking every block for the spans of a trace that pauses. Each rebuild of the index counts all of its traces again."),
+		compared:      counter("compared_blocks_total", "Blocks that were checked for duplicate spans and added to the duplicate index, so that queries need not compare them."),
+		leftOpen:      counter("uncompared_pairs_total", "Pairs of blocks that queries must check for duplicates themselves, because one block is damaged or the two share too much."),
+		corrections:   counter("noted_corrections_total", "Precomputed edge deltas for calls that cross blocks or are known from span links, so that service graph queries need not read the block's spans."),
+		failures:      f.NewCounterVec(prometheus.CounterOpts{Name: "clew_compactor_merge_failures_total", Help: "Failed merges, by reason: damaged (an input block is damaged), refused (another compactor merged or removed an input) or failed (any other error)."}, []string{"reason"}),
+		oldestSpan:    f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_compactor_oldest_span_timestamp_seconds", Help: "Start time of the oldest span in a tenant's blocks, ignoring out-of-window traces."}, []string{"tenant"}),
+		blockBytes:    f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_compactor_block_bytes", Help: "Total size of a tenant's blocks in bytes, reported by the compactor that owns the tenant."}, []string{"tenant"}),
+		blockSpans:    f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_compactor_block_spans", Help: "Spans in a tenant's blocks, reported by the compactor that owns the tenant."}, []string{"tenant"}),
+		unlisted:      f.NewGauge(prometheus.GaugeOpts{Name: "clew_compactor_unlisted_blocks", Help: "Complete blocks that are missing from the manifest and may hold the only copy of their spans."}),
 		seconds: f.NewHistogram(prometheus.HistogramOpts{Name: "clew_compactor_merge_seconds", Help: "Duration of a merge.",
 			Buckets: prometheus.ExponentialBuckets(0.01, 4, 10)}),
 	}
 	gauge := func(name, help string, of func() float64) {
 		f.NewGaugeFunc(prometheus.GaugeOpts{Name: "clew_compactor_" + name, Help: help}, of)
 	}
-	gauge("debt_blocks", "Blocks that wait to be merged.", func() float64 { return float64(c.debt().Blocks) })
-	gauge("debt_bytes", "Bytes of the blocks that wait to be merged.", func() float64 { return float64(c.debt().Bytes) })
-	gauge("debt_seconds", "How long a tenant has had blocks that wait to be merged, without a break; that of the one that waits longest.", func() float64 { return c.debtAge().Seconds() })
-	gauge("damaged_blocks", "Blocks that are left out of merges because they cannot be read.", func() float64 { return float64(c.damaged()) })
+	gauge("debt_blocks", "Compaction backlog: blocks that are waiting to be merged.", func() float64 { return float64(c.debt().Blocks) })
+	gauge("debt_bytes", "Compaction backlog: bytes of the blocks that are waiting to be merged.", func() float64 { return float64(c.debt().Bytes) })
+	gauge("debt_seconds", "The longest time for which any tenant has continuously had a compaction backlog.", func() float64 { return c.debtAge().Seconds() })
+	gauge("damaged_blocks", "Blocks that are excluded from merges because they cannot be read.", func() float64 { return float64(c.damaged()) })
 	return m
 }
 
-// stored notes what a tenant has in blocks.
+// stored updates the gauges that describe a tenant's blocks.
 func (m *metrics) stored(id tenant.ID, s *manifest.State) {
 	var bytes, spans uint64
 	for _, e := range s.Blocks {
@@ -72,15 +72,15 @@ func (m *metrics) stored(id tenant.ID, s *manifest.State) {
 	m.oldestSpan.WithLabelValues(string(id)).Set(float64(first.UnixNano()) / 1e9)
 }
 
-// forget leaves a tenant to another compactor.
+// forget deletes the gauges of a tenant that another compactor owns.
 func (m *metrics) forget(id tenant.ID) {
 	for _, g := range []*prometheus.GaugeVec{m.oldestSpan, m.blockBytes, m.blockSpans} {
 		g.DeleteLabelValues(string(id))
 	}
 }
 
-// oldestSpan is the smallest start of a span in the blocks of a list, without those
-// out of window; zero if there is none.
+// oldestSpan returns the earliest span start in the blocks of a manifest, ignoring out-of-window traces.
+// It returns the zero time if there are no spans.
 func oldestSpan(s *manifest.State) time.Time {
 	first := uint64(0)
 	for _, e := range s.Blocks {

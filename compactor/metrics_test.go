@@ -38,8 +38,8 @@ func gauges(t *testing.T, reg *prometheus.Registry, name string) map[string]floa
 	return out
 }
 
-// TestDebt has merges fail for hours: their blocks are owed all the time, also while
-// they wait to be tried again, and no more once they are merged.
+// TestDebt makes merges fail for hours. Their blocks must count as backlog throughout, including during
+// the backoff, until they are merged.
 func TestDebt(t *testing.T) {
 	l, store := newMemoryLab(t, 31)
 	reg := prometheus.NewRegistry()
@@ -129,8 +129,8 @@ func (l *lab) oldestStart(id tenant.ID) (first uint64) {
 	return first
 }
 
-// TestOldestSpan lets one day after the other expire: metric and status name the
-// oldest span that is left, and none once there is none.
+// TestOldestSpan lets one day after another expire. The metric and the status must report the oldest
+// remaining span, and nothing once no span remains.
 func TestOldestSpan(t *testing.T) {
 	l, _ := newMemoryLab(t, 32)
 	reg := prometheus.NewRegistry()
@@ -168,8 +168,8 @@ func TestOldestSpan(t *testing.T) {
 	}
 }
 
-// TestOldestSpanMoves gives tenants to other compactors: only who looks after one tells
-// of it, or alerts would see what was true long ago.
+// TestOldestSpanMoves moves tenants to other compactors. Only a tenant's owner may export its metric, or
+// alerts would see stale values.
 func TestOldestSpanMoves(t *testing.T) {
 	w := newCrew(t, 33, "a", "b")
 	tenants := []tenant.ID{"x", "y", "z", "u", "v", "w"}

@@ -11,21 +11,21 @@ import (
 )
 
 const (
-	// quietSweepInterval is how often one tenant is swept although nobody has notified us of it:
-	// whoever should have may have died.
+	// quietSweepInterval is how often one tenant is swept without a notification. The process that should
+	// have sent one may have died.
 	quietSweepInterval = 2 * time.Minute
-	// discoverInterval is how often the names of tenants are read where all others notify us, and
-	// discoverIntervalUnnotified where some do not.
+	// The compactor lists the tenants every discoverInterval if all peers notify it, and every
+	// discoverIntervalUnnotified otherwise.
 	discoverInterval, discoverIntervalUnnotified = 5 * time.Minute, time.Minute
-	// Where some do not notify us, one list is read in pollPerTenant, of those that have not
-	// changed for quietAfter.
+	// If some peers do not notify the compactor, it polls the manifests that have not changed for
+	// quietAfter at a total rate of one per pollPerTenant.
 	pollPerTenant, quietAfter = 30 * time.Second, 5 * time.Minute
-	// activeFor is how long every sweep includes a tenant after its list has changed: whoever
-	// changed it may have left objects, which are old enough to be deleted by then.
+	// activeFor is how long every sweep includes a tenant after its manifest has changed. The writer may
+	// have left objects behind, and by the end of this time they are old enough to delete.
 	activeFor = orphanAge + 8*time.Hour
 )
 
-// ListChanged says that another process has changed the list of a tenant, or begins to.
+// ListChanged tells the compactor that another process has changed a tenant's manifest, or is about to.
 func (c *Compactor) ListChanged(id tenant.ID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -38,10 +38,10 @@ func (c *Compactor) allPeersNotify() bool {
 	return c.opts.AllPeersNotify != nil && c.opts.AllPeersNotify()
 }
 
-// maxListAge is how old the version of a tenant's list may be that this compactor works with.
-// Where all others notify it, the list is read after a change. Else it is polled, the less often
-// the longer it has not changed.
-func (c *Compactor) maxListAge(id tenant.ID) time.Duration {
+// maxManifestAge returns how stale a tenant's cached manifest may be. If all peers notify the compactor, it
+// rereads the manifest after each change. Otherwise it polls, and polls less often the longer the manifest
+// has been unchanged.
+func (c *Compactor) maxManifestAge(id tenant.ID) time.Duration {
 	notified, least := c.allPeersNotify(), c.cfg.Interval
 	if !c.owns(id) {
 		least *= pollFactor
@@ -49,7 +49,7 @@ func (c *Compactor) maxListAge(id tenant.ID) time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	w := c.state(id)
-	if !notified || !c.allNotify { // once more when all do: the last change may have gone untold
+	if !notified || !c.allNotify { // reread once when all peers begin to notify: a change may have been missed
 		c.allNotify, c.lastUnnotified = notified, time.Now()
 	}
 	if !notified {
@@ -63,10 +63,10 @@ func (c *Compactor) maxListAge(id tenant.ID) time.Duration {
 	if w.notified.After(last) {
 		last = w.notified
 	}
-	return max(least, time.Since(last)-time.Nanosecond) // a read of the same instant may have come before
+	return max(least, time.Since(last)-time.Nanosecond) // a read at the same instant may have preceded the change
 }
 
-// sweepLongestUnswept sweeps the tenant whose last sweep was the longest ago.
+// sweepLongestUnswept sweeps the least recently swept tenant.
 func (c *Compactor) sweepLongestUnswept(ctx context.Context) error {
 	var next *tenantState
 	var id tenant.ID
@@ -91,7 +91,7 @@ func (c *Compactor) recentlyActive(id tenant.ID) bool {
 	return w.lastSweep.IsZero() || time.Since(w.lastActivity) < activeFor
 }
 
-// discoverTenants reads the lists of new tenants.
+// discoverTenants reads the manifests of new tenants.
 func (c *Compactor) discoverTenants(ctx context.Context) error {
 	often := discoverInterval
 	if !c.allPeersNotify() {
@@ -104,7 +104,7 @@ func (c *Compactor) discoverTenants(ctx context.Context) error {
 	return c.lists.DiscoverTenants(ctx)
 }
 
-// knownTenants returns the tenants whose lists this process has read, or was notified of.
+// knownTenants returns the tenants whose manifests this process has read or was notified about.
 func (c *Compactor) knownTenants() []tenant.ID {
 	all := map[tenant.ID]bool{}
 	c.lists.Each(func(id tenant.ID, _ *manifest.State) { all[id] = true })

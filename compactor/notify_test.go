@@ -14,8 +14,8 @@ import (
 	"github.com/clewtrace/clew/storage/testwait"
 )
 
-// TestQuietTenants has a compactor look after many tenants of which one gets blocks: the
-// store is asked for that one, and seldom for all others, whether it is told of blocks or not.
+// TestQuietTenants gives a compactor many tenants, of which only one gets new blocks. With or without
+// notifications, the compactor must read that tenant's manifest, and only rarely those of the others.
 func TestQuietTenants(t *testing.T) {
 	testwait.Bubble(t, func(t *testing.T) {
 		tenants := 300
@@ -92,8 +92,8 @@ func TestQuietTenants(t *testing.T) {
 	})
 }
 
-// watched is a compactor in a process of its own, which is told of changes. Its requests are
-// counted.
+// watched returns a compactor in a separate simulated process that is notified of changes. Its store
+// requests are counted.
 func (l *lab) watched(store *backendtest.Memory, requests *atomic.Int64) *Compactor {
 	l.t.Helper()
 	own := store.Client(func(_, _ string, do func() error) error { requests.Add(1); return do() })
@@ -110,8 +110,8 @@ func (l *lab) watched(store *backendtest.Memory, requests *atomic.Int64) *Compac
 	return c
 }
 
-// TestInformedLate has a compactor that is not told of all changes at first: what happened
-// before is seen.
+// TestInformedLate checks that a compactor sees the changes that happened before it began to receive all
+// notifications.
 func TestInformedLate(t *testing.T) {
 	testwait.Bubble(t, func(t *testing.T) {
 		store := &backendtest.Memory{}
@@ -136,7 +136,7 @@ func TestInformedLate(t *testing.T) {
 	})
 }
 
-// TestToldAtOnce has a list change, and be told of, before the clock has moved since it was read.
+// TestToldAtOnce changes a manifest and sends the notification at the same clock instant as the last read.
 func TestToldAtOnce(t *testing.T) {
 	testwait.Bubble(t, func(t *testing.T) {
 		store := &backendtest.Memory{}

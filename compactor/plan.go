@@ -17,24 +17,24 @@ type Job struct {
 	Level  int               // of the outputs
 	Spans  uint64            // in the inputs
 	Bytes  uint64            // of the inputs
-	// MaxSpans is how many spans make an output full.
+	// MaxSpans is the number of spans in a full output block.
 	MaxSpans uint64
 }
 
-// Limits are what a plan depends on beside the list. Blocks are neighbours if they were
-// stored one after the other, whatever the clocks of clients say. Times of spans only
-// keep apart what would be large enough without the other.
+// Limits are the inputs of Plan besides the manifest. Blocks are neighbours if they were stored
+// consecutively, regardless of the clients' clocks. Span times are used only to keep apart groups of
+// blocks that are large enough on their own.
 type Limits struct {
-	Now        time.Time          // by the clock of the store, or earlier
-	Retention  time.Duration      // 0: for ever
-	BlockBytes uint64             // of a full output
-	Exclude    map[ulid.ULID]bool // blocks that are left out
-	// MedianStart returns when half of the spans of a block have started, if that is known. It may be nil.
+	Now        time.Time          // on the store's clock, or earlier
+	Retention  time.Duration      // 0 means forever
+	BlockBytes uint64             // size of a full output block
+	Exclude    map[ulid.ULID]bool // blocks that must not be merged
+	// MedianStart returns the median start time of a block's spans, if it is known. It may be nil.
 	MedianStart func(*manifest.Entry) (time.Time, bool)
 }
 
-// window is a stage in the life of blocks: when the time in which they were stored
-// is over, those of lower levels are merged into some of this one.
+// window is a compaction time window. When a window ends, the lower-level blocks that were stored during
+// it are merged into blocks of the window's level.
 type window struct {
 	level  uint8
 	length time.Duration
@@ -43,28 +43,30 @@ type window struct {
 var hour, longer = window{2, time.Hour}, [...]window{{3, 24 * time.Hour}, {4, 30 * 24 * time.Hour}}
 
 const (
-	// youngInputs is how many new blocks are merged before their hour is over. More
-	// would leave queries more blocks to ask, fewer rewrite spans more often.
+	// youngInputs is how many new blocks trigger a merge before their hour is over. A higher value would
+	// make queries read more blocks, and a lower value would rewrite spans more often.
 	youngInputs = 16
-	// maxInputs bounds the inputs of a merge, maxOutputs their bytes in full outputs.
+	// maxInputs limits the number of inputs of a merge. maxOutputs limits their total size, in full output
+	// blocks.
 	maxInputs, maxOutputs = 64, 16
-	// arrivalGrace is how long after the end of a window blocks may still come into the list
-	// that were stored in it.
+	// arrivalGrace is how long after a window ends the blocks stored during it may still be added to the
+	// manifest.
 	arrivalGrace = 5 * time.Minute
 )
 
-// Plan returns the merges that a tenant needs now, the one with the most inputs
-// first. No block is in two of them.
+// Plan returns the merges that a tenant needs now, ordered by descending number of inputs. No block is in
+// two merges.
 //
-//	level 0  as cut by an ingester
-//	level 1  16 or more of level 0, merged while their hour lasts
-//	level 2  all of an hour, in blocks that have no trace in common
-//	level 3  small ones of a day; level 4 of 30 days
+//	level 0  written by an ingester
+//	level 1  16 or more level-0 blocks, merged before their hour is over
+//	level 2  all blocks of an hour, merged into blocks that share no trace
+//	level 3  the small blocks of a day
+//	level 4  the small blocks of 30 days
 //
-// Spans are rewritten twice where traffic is heavy, and four times at most. From
-// level 2 on a block is left alone once it has a quarter of BlockBytes: in a larger
-// one of a longer time, queries for a short one would have more to read. For the same
-// reason a backlog is merged by the hours of its spans (backlog.go).
+// Spans are rewritten twice under heavy traffic, and at most four times. From level 2 on, a block is no
+// longer merged once it reaches a quarter of BlockBytes, because a larger block that covers more time
+// would make queries over a short range read more. For the same reason, a backlog is merged by the hours
+// of its spans (backlog.go).
 func Plan(s *manifest.State, l Limits) []Job {
 	p := planner{Limits: l}
 	var blocks []*manifest.Entry
@@ -78,7 +80,7 @@ func Plan(s *manifest.State, l Limits) []Job {
 	})
 	blocks = p.each(blocks, hour, p.hour)
 	for _, w := range longer {
-		// A block is kept until the last of its spans expires.
+		// A block is kept until its last span expires, so a long window would overrun the retention.
 		if l.Retention > 0 && w.length > l.Retention/10 {
 			break
 		}
@@ -95,18 +97,18 @@ type planner struct {
 	jobs []Job
 }
 
-// smallBytes is the size from which on a block is not merged with those of another time.
+// smallBytes is the size from which a block is no longer merged with blocks of other periods.
 func (p *planner) smallBytes() uint64 { return p.BlockBytes / 4 }
 
 func (p *planner) small(e *manifest.Entry) bool { return e.Bytes() < p.smallBytes() }
 
-// allSmall reports whether some blocks together are small.
+// allSmall reports whether the total size of the blocks is small.
 func (p *planner) allSmall(in []*manifest.Entry) bool {
 	return jobOf(in, 0, p.BlockBytes).Bytes < p.smallBytes()
 }
 
-// each calls plan with the blocks of each window, and whether it is over. It
-// returns the small blocks that are left for longer windows.
+// each calls plan for each window with the window's blocks and whether the window is over. It returns the
+// small blocks that remain for longer windows.
 func (p *planner) each(blocks []*manifest.Entry, w window, plan func([]*manifest.Entry, uint8, bool)) (left []*manifest.Entry) {
 	for len(blocks) > 0 {
 		at := blocks[0].Committed / int64(w.length)
@@ -133,7 +135,7 @@ func (p *planner) each(blocks []*manifest.Entry, w window, plan func([]*manifest
 	return left
 }
 
-// waits reports whether merges that are planned will add to a window.
+// waits reports whether an already planned merge will add blocks to a window.
 func (p *planner) waits(at int64, w window) bool {
 	return slices.ContainsFunc(p.jobs, func(j Job) bool {
 		return j.Level >= int(hour.level) && j.Inputs[0].Committed/int64(w.length) == at
@@ -149,7 +151,8 @@ func below(in []*manifest.Entry, level uint8) (out []*manifest.Entry) {
 	return out
 }
 
-// hour merges all blocks of an hour that is over, and many young ones of another.
+// hour plans the merges of one hour: of all its blocks if the hour is over, and otherwise of its level-0
+// blocks if there are enough.
 func (p *planner) hour(in []*manifest.Entry, level uint8, over bool) {
 	if !over {
 		if in, level = below(in, 1), 1; len(in) < youngInputs {
@@ -163,8 +166,7 @@ func (p *planner) hour(in []*manifest.Entry, level uint8, over bool) {
 	}
 }
 
-// fill merges small blocks as soon as there is enough of them, and what is left
-// when the window is over.
+// fill merges small blocks as soon as they add up to enough, and merges the rest when the window is over.
 func (p *planner) fill(in []*manifest.Entry, level uint8, over bool) {
 	first, size := 0, uint64(0)
 	for i, e := range in {
@@ -178,7 +180,7 @@ func (p *planner) fill(in []*manifest.Entry, level uint8, over bool) {
 	}
 }
 
-// merge plans as few merges of about equal size as the limits allow.
+// merge splits the blocks into as few jobs of about equal size as the limits allow.
 func (p *planner) merge(in []*manifest.Entry, level uint8) {
 	all := jobOf(in, level, p.BlockBytes)
 	n := max((len(in)+maxInputs-1)/maxInputs, int(all.Bytes/(maxOutputs*p.BlockBytes))+1)

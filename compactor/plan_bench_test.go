@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// BenchmarkPlan plans for a list of 100,000 blocks: as it is after months of heavy
-// traffic, and as it is when nothing was ever merged.
+// BenchmarkPlan plans for a manifest of 100,000 blocks, both as it is after months of heavy traffic and as
+// it is if nothing was ever merged.
 func BenchmarkPlan(b *testing.B) {
 	for name, level := range map[string]int{"merged": 2, "never merged": 0} {
 		b.Run(name, func(b *testing.B) {

@@ -36,8 +36,8 @@ func randomWorld(rng *rand.Rand) *world {
 	return w
 }
 
-// TestPlan looks at the plans of random lists: each keeps its limits, and doing
-// what they say comes to an end.
+// TestPlan checks the plans for random manifests. Each plan must respect its limits, and repeated planning
+// and merging must terminate.
 func TestPlan(t *testing.T) {
 	seed := testseed.New(t)
 	jobs := 0

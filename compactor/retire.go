@@ -14,16 +14,16 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// removedBlock is a block that left the list, or was aborted.
+// removedBlock tracks a block that was removed from the manifest or aborted.
 type removedBlock struct {
-	seen    time.Time // first, by our own clock: no other tells when queries end
+	seen    time.Time // when it was first seen as removed, on the local clock, which also times queries
 	deleted bool
 }
 
-// removedRetention is how long the list names blocks whose objects are deleted: whoever
-// began a block before they left it cannot add it afterwards.
-// Where processes live shorter, the time of the job that removed a block counts:
-// forgetting too early costs no more than building such a block again.
+// removedRetention is how long the manifest keeps a record of blocks whose objects are deleted. The record
+// stops a writer that began a block before its removal from adding it afterwards. Processes may not live
+// this long, so the time of the job that removed the block counts too. Dropping a record too early only
+// means that such a block is built again.
 const removedRetention = 24 * time.Hour
 
 func (c *Compactor) retireAll(ctx context.Context) error {
@@ -31,14 +31,15 @@ func (c *Compactor) retireAll(ctx context.Context) error {
 		if c.owns(id) {
 			return false
 		}
-		c.m.forget(id) // another tells of it
+		c.m.forget(id) // the owner exports the tenant's gauges
 		return true
 	})
 	return eachTenant(ctx, own, func(id tenant.ID) error { return c.retire(ctx, id) })
 }
 
-// retire deletes the objects of blocks that left a tenant's list long ago, and then
-// takes the expired ones off it: on a full disk the list can only change afterwards.
+// retire deletes the objects of blocks whose grace period has passed, and then removes expired blocks from
+// the tenant's manifest. The order matters: on a full disk, the manifest can be written only after space
+// is freed.
 func (c *Compactor) retire(ctx context.Context, id tenant.ID) error {
 	s, err := c.readList(ctx, id)
 	if err != nil {
@@ -46,7 +47,7 @@ func (c *Compactor) retire(ctx context.Context, id tenant.ID) error {
 	}
 	removed, aborted := c.deletable(id, s)
 	if len(removed) > 0 {
-		// Somebody may have said meanwhile that they are to be kept.
+		// Reread the manifest, because the blocks may have been pinned in the meantime.
 		if s, err = c.lists.Read(ctx, id, 0); err != nil {
 			return err
 		}
@@ -63,7 +64,7 @@ func (c *Compactor) retire(ctx context.Context, id tenant.ID) error {
 		return err
 	}
 	ops := expiredTombstones(s, c.cfg.retention(id), now)
-	if forget := c.expiredTombstones(id, s, now); len(forget) > 0 {
+	if forget := c.expiredRemovals(id, s, now); len(forget) > 0 {
 		ops = append(ops, manifest.Forget{Blocks: forget})
 	}
 	var old []ulid.ULID
@@ -86,8 +87,8 @@ func (c *Compactor) retire(ctx context.Context, id tenant.ID) error {
 	return nil
 }
 
-// expired returns the blocks of which all was stored longer ago than the retention.
-// They expire hour by hour, so that the list changes seldom.
+// expired returns the blocks whose data was all stored longer ago than the retention. Blocks expire on the
+// hour, so that the manifest changes rarely.
 func expired(s *manifest.State, retention time.Duration, now time.Time) (out []ulid.ULID) {
 	if retention == 0 {
 		return nil
@@ -101,8 +102,8 @@ func expired(s *manifest.State, retention time.Duration, now time.Time) (out []u
 	return out
 }
 
-// deletable returns the blocks whose objects can be deleted. What was aborted never was in
-// the list: no query reads it, so it has no grace.
+// deletable returns the blocks whose objects can be deleted. An aborted block needs no grace period: it
+// was never in the manifest, so no query reads it.
 func (c *Compactor) deletable(id tenant.ID, s *manifest.State) (removed []manifest.Removed, aborted []ulid.ULID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -128,8 +129,8 @@ func (c *Compactor) deletable(id tenant.ID, s *manifest.State) (removed []manife
 	return removed, aborted
 }
 
-// expiredTombstones returns the blocks that the list has named long enough.
-func (c *Compactor) expiredTombstones(id tenant.ID, s *manifest.State, now time.Time) (out []ulid.ULID) {
+// expiredRemovals returns the deleted blocks whose records the manifest no longer needs to keep.
+func (c *Compactor) expiredRemovals(id tenant.ID, s *manifest.State, now time.Time) (out []ulid.ULID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, list := range [][]manifest.Removed{s.Removed, s.Aborted} {
@@ -143,7 +144,8 @@ func (c *Compactor) expiredTombstones(id tenant.ID, s *manifest.State, now time.
 	return out
 }
 
-// deleteRemoved deletes blocks that were in the list: first what makes them blocks.
+// deleteRemoved deletes blocks that were in the manifest. It deletes their meta objects first, so that a
+// partly deleted block never looks complete.
 func (c *Compactor) deleteRemoved(ctx context.Context, id tenant.ID, blocks []manifest.Removed) error {
 	var metas, rest []string
 	for i := range blocks {
@@ -175,8 +177,7 @@ func (c *Compactor) deleteRemoved(ctx context.Context, id tenant.ID, blocks []ma
 	return nil
 }
 
-// deleteAll deletes whatever there is of blocks that are not, and never will be, in
-// the list.
+// deleteAll deletes all objects of blocks that are not in the manifest and never will be.
 func (c *Compactor) deleteAll(ctx context.Context, id tenant.ID, blocks []ulid.ULID) error {
 	for _, b := range blocks {
 		var keys []string

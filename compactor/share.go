@@ -5,10 +5,11 @@ import (
 )
 
 const (
-	// shareThreshold is from how many waiting merges of a tenant on other compactors help.
+	// shareThreshold is the number of pending merges at which other compactors start to help a tenant's
+	// owner.
 	shareThreshold = 4
-	// pollFactor is how many times less often than its own tenants a compactor reads the lists
-	// of others, to see whether they need help.
+	// pollFactor multiplies the polling interval for the manifests of tenants that other compactors own.
+	// They are polled to see whether their owners need help.
 	pollFactor = 10
 )
 
@@ -17,9 +18,9 @@ func (c *Compactor) owns(id tenant.ID) bool {
 	return c.opts.Owns == nil || c.opts.Owns(string(id))
 }
 
-// ownJobs returns those of a tenant's merges that this compactor is to do: all if it owns the
-// tenant, unless there are many: then each merge has an owner of its own. Where two compactors
-// think that a merge is theirs, the list takes the first.
+// ownJobs returns the merges of a tenant that this compactor should run. Normally the tenant's owner runs
+// all of them. If there are many, each merge has its own owner. If two compactors run the same merge, the
+// manifest accepts the first commit.
 func (c *Compactor) ownJobs(id tenant.ID, jobs []Job) (mine []Job) {
 	if c.opts.Owns == nil || len(jobs) < shareThreshold {
 		if c.owns(id) {

@@ -49,7 +49,7 @@ func newCrew(t *testing.T, seed uint64, names ...string) *crew {
 	return w
 }
 
-// owns gives work to one of those that are alive.
+// owns assigns each piece of work to one of the live compactors.
 func (w *crew) owns(name, work string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -61,14 +61,13 @@ func (w *crew) owns(name, work string) bool {
 	}) == name
 }
 
-// work has those that are alive look once, at the same time. It returns how many merges
-// each has done in all.
+// work runs one concurrent pass of all live compactors. It returns the total number of merges of each.
 func (w *crew) work() map[string]int {
 	w.t.Helper()
 	return w.workOf(w.alive)
 }
 
-// workOf is work of some of them.
+// workOf is like work, but for the named compactors.
 func (w *crew) workOf(names []string) map[string]int {
 	w.t.Helper()
 	for _, name := range names { // before one of them has done it all
@@ -103,8 +102,8 @@ func (w *crew) workOf(names []string) map[string]int {
 	return done
 }
 
-// TestShared has three compactors on one store: each merge is done by one. One dies;
-// the others have its tenants.
+// TestShared runs three compactors on one store. Each merge must run once. When one compactor dies, the
+// others must take over its tenants.
 func TestShared(t *testing.T) {
 	w := newCrew(t, 21, "a", "b", "c")
 	// In the 24 hours to come no day ends that has two hours of a tenant: they would be
@@ -149,7 +148,7 @@ func TestShared(t *testing.T) {
 	w.check(nil)
 }
 
-// TestHelp has a tenant with more to do than one compactor should.
+// TestHelp gives a tenant more merges than its owner should run alone.
 func TestHelp(t *testing.T) {
 	w := newCrew(t, 22, "a", "b", "c")
 	w.lists.Commit(t.Context(), "large")
@@ -170,8 +169,8 @@ func TestHelp(t *testing.T) {
 	w.check(nil)
 }
 
-// TestBothOwn has each of three think that all is its own. Merges are done more than
-// once, and the list takes one of them; no span is lost or doubled.
+// TestBothOwn makes each of three compactors believe that it owns everything. Merges run more than once
+// and the manifest accepts one of them. No span may be lost or duplicated.
 func TestBothOwn(t *testing.T) {
 	w := newCrew(t, 23, "a", "b", "c")
 	for _, c := range w.all {

@@ -16,7 +16,7 @@ import (
 // bytesPerSpan is about what blocks take (docs/performance.md).
 const bytesPerSpan = 45
 
-// world is a tenant's list in simulated time, and what became of it.
+// world simulates a tenant's manifest over time, and records what happens to it.
 type world struct {
 	limits            Limits
 	state             manifest.State
@@ -59,8 +59,8 @@ func (w *world) merge(j *Job) {
 	w.merges++
 }
 
-// run lets days pass: a block of so many spans comes whenever every has passed, and
-// merges read spansPerSecond.
+// run simulates some days. A block of the given number of spans arrives at the interval every, and merges
+// read spansPerSecond.
 func (w *world) run(days int, every time.Duration, spans, spansPerSecond uint64) {
 	next, end, busy := w.limits.Now, w.limits.Now.AddDate(0, 0, days), w.limits.Now
 	for ; w.limits.Now.Before(end); w.limits.Now = w.limits.Now.Add(time.Minute) {
@@ -84,8 +84,7 @@ func (w *world) run(days int, every time.Duration, spans, spansPerSecond uint64)
 	}
 }
 
-// TestDaysOfTraffic prints what becomes of steady traffic, and holds the promises
-// of Plan's comment.
+// TestDaysOfTraffic prints the result of steady traffic, and checks the guarantees in Plan's comment.
 func TestDaysOfTraffic(t *testing.T) {
 	days := 3
 	if s := os.Getenv("CLEW_SIMULATED_DAYS"); s != "" {

@@ -12,7 +12,7 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Debt is what waits to be merged.
+// Debt is the compaction backlog: the blocks that are waiting to be merged.
 type Debt struct {
 	Merges int    `json:"merges"`
 	Blocks int    `json:"blocks"`
@@ -24,7 +24,7 @@ type Merge struct {
 	Tenant  tenant.ID `json:"tenant"`
 	Level   int       `json:"level"`
 	Began   time.Time `json:"began"`
-	Seconds float64   `json:"seconds"` // until now, or its end
+	Seconds float64   `json:"seconds"` // duration, so far or in total
 	Inputs  int       `json:"inputs"`
 	Outputs int       `json:"outputs"`
 	Spans   uint64    `json:"spans"` // of the inputs
@@ -40,26 +40,26 @@ type Damaged struct {
 	Error  string    `json:"error"`
 }
 
-// Tenant is what the compactor knows of a tenant.
+// Tenant is the compaction status of a tenant.
 type Tenant struct {
 	Tenant    tenant.ID `json:"tenant"`
 	Levels    [5]int    `json:"levels"` // number of blocks, by level; see Plan
 	Debt      Debt      `json:"debt"`
-	Retention float64   `json:"retention_seconds"` // 0: for ever
-	// OldestSpan is the first start of a span in its blocks, without those out of window.
+	Retention float64   `json:"retention_seconds"` // 0 means forever
+	// OldestSpan is the earliest span start in the tenant's blocks, ignoring out-of-window traces.
 	OldestSpan time.Time `json:"oldest_span,omitzero"`
 }
 
-// Status is what the compactor does, and has to do.
+// Status describes the compactor's current, recent and pending work.
 type Status struct {
 	Running        *Merge    `json:"running"`
 	Last           []Merge   `json:"last"`    // newest first
-	Tenants        []Tenant  `json:"tenants"` // by name
+	Tenants        []Tenant  `json:"tenants"` // sorted by name
 	Damaged        []Damaged `json:"damaged"`
-	WaitingForDisk bool      `json:"cramped"` // merges wait for room on the disk
+	WaitingForDisk bool      `json:"cramped"` // merges are waiting for disk space
 }
 
-// Status describes the compactor as it is now.
+// Status returns the compactor's current status.
 func (c *Compactor) Status() Status {
 	s := Status{Tenants: []Tenant{}, Damaged: []Damaged{}}
 	c.lists.Each(func(id tenant.ID, list *manifest.State) {
@@ -92,7 +92,7 @@ func (c *Compactor) Status() Status {
 	return s
 }
 
-// damaged is the number of blocks that are left out of merges for good.
+// damaged returns the number of blocks that are excluded from merges because they are damaged.
 func (c *Compactor) damaged() (n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -106,7 +106,7 @@ func (c *Compactor) damaged() (n int) {
 	return n
 }
 
-// debt is that of all tenants.
+// debt returns the total compaction backlog of all tenants.
 func (c *Compactor) debt() (sum Debt) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -116,7 +116,7 @@ func (c *Compactor) debt() (sum Debt) {
 	return sum
 }
 
-// setDebt counts the merges that a tenant waits for.
+// setDebt records a tenant's pending merges.
 func (c *Compactor) setDebt(id tenant.ID, jobs []Job) {
 	d := Debt{Merges: len(jobs)}
 	for i := range jobs {
@@ -132,7 +132,7 @@ func (c *Compactor) setDebt(id tenant.ID, jobs []Job) {
 	}
 }
 
-// debtAge is how long the tenant that waits longest has had merges waiting, without a break.
+// debtAge returns the longest time for which any tenant has continuously had pending merges.
 func (c *Compactor) debtAge() (longest time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -150,10 +150,10 @@ func (c *Compactor) mergeStarted(id tenant.ID, j *Job) {
 	c.running = &Merge{Tenant: id, Level: j.Level, Began: time.Now(), Inputs: len(j.Inputs), Spans: j.Spans, Bytes: j.Bytes}
 }
 
-// keptMerges is how many merges Status tells of.
+// keptMerges is how many recent merges Status reports.
 const keptMerges = 50
 
-// mergeEnded notes how the running merge went.
+// mergeEnded records the outcome of the running merge.
 func (c *Compactor) mergeEnded(done *block.Merged, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

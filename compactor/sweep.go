@@ -17,11 +17,11 @@ import (
 	"github.com/clewtrace/clew/storage/traceindex"
 )
 
-// orphanAge is the age of the newest object of an unfinished block from which on it is taken
-// for an orphan. Whoever goes on with it all the same has to build it again.
+// orphanAge is how old the newest object of an unfinished block must be for the block to count as an
+// orphan. A writer that resumes the block after that has to build it again.
 const orphanAge = 6 * time.Hour
 
-// nextSweep is after 6 hours or so, or soon if the last one failed.
+// nextSweep returns the delay before the next sweep: about 6 hours, or a minute if the last sweep failed.
 func nextSweep(err error) time.Duration {
 	if err != nil {
 		return time.Minute
@@ -29,7 +29,7 @@ func nextSweep(err error) time.Duration {
 	return 6*time.Hour + rand.N(time.Hour)
 }
 
-// sweep looks for what crashes left. Nothing else lists the objects of a store.
+// sweep cleans up what crashes left behind. It is the only job that lists all objects of a store.
 func (c *Compactor) sweep(ctx context.Context) error {
 	ids, err := c.lists.Tenants(ctx)
 	if err != nil {
@@ -41,7 +41,7 @@ func (c *Compactor) sweep(ctx context.Context) error {
 	return err
 }
 
-// sweepOne does so for one tenant.
+// sweepOne sweeps one tenant.
 func (c *Compactor) sweepOne(ctx context.Context, id tenant.ID) error {
 	kept, err := c.sweepTenant(ctx, id)
 	if err == nil {
@@ -52,7 +52,7 @@ func (c *Compactor) sweepOne(ctx context.Context, id tenant.ID) error {
 	w := c.state(id)
 	w.lastSweep, w.unlisted = time.Now(), kept
 	if err != nil {
-		w.lastActivity = w.lastSweep // the next sweep tries it again
+		w.lastActivity = w.lastSweep // makes the next sweep retry this tenant
 	}
 	unlisted := 0
 	for id, w := range c.tenants {
@@ -64,8 +64,8 @@ func (c *Compactor) sweepOne(ctx context.Context, id tenant.ID) error {
 	return err
 }
 
-// dropUploads frees what uploads take that were cut short. Where the credentials do
-// not allow it the bucket's own rule may.
+// dropUploads aborts incomplete uploads to free their storage. If the credentials do not allow that, the
+// bucket's own lifecycle rule may still do it.
 func (c *Compactor) dropUploads(ctx context.Context) {
 	u, ok := c.store.(backend.Uploads)
 	if !ok {
@@ -77,30 +77,29 @@ func (c *Compactor) dropUploads(ctx context.Context) {
 		n, err = u.DropUploads(ctx, now.Add(-orphanAge))
 	}
 	if err != nil {
-		c.log.Warn("uploads that were cut short are not given up", "err", err)
+		c.log.Warn("cannot abort incomplete uploads", "err", err)
 	} else if n > 0 {
-		c.log.Info("uploads that were cut short are given up", "uploads", n)
+		c.log.Info("aborted incomplete uploads", "uploads", n)
 	}
 }
 
-// folder is what a LIST tells of a block.
+// folder is what a LIST request reveals about a block.
 type folder struct {
 	block  ulid.ULID
 	newest time.Time
-	whole  bool // has its last object
+	whole  bool // the meta object, which is written last, exists
 }
 
-// sweepTenant gives up the blocks that no list has and nobody works on, and returns
-// the number of those that it keeps because they may be the only ones with their
-// spans.
+// sweepTenant aborts the blocks that are not in the manifest and that no writer is working on. It returns
+// the number of such blocks that it keeps because they may hold the only copy of their spans.
 func (c *Compactor) sweepTenant(ctx context.Context, id tenant.ID) (kept int, err error) {
 	now, _, err := c.clock.now(ctx)
 	if err != nil {
 		return 0, err
 	}
 	before := now.Add(-orphanAge)
-	if started := c.startedFor(now); c.store.Local() && started.After(before) {
-		before = started // this process alone writes here: who began earlier is gone
+	if started := c.startByStoreClock(now); c.store.Local() && started.After(before) {
+		before = started // only this process writes to a local store, so earlier writers are gone
 	}
 	if err := traceindex.DeleteOrphans(ctx, c.store, id, before); err != nil {
 		return 0, err
@@ -109,7 +108,7 @@ func (c *Compactor) sweepTenant(ctx context.Context, id tenant.ID) (kept int, er
 	if err != nil {
 		return 0, err
 	}
-	// Read after the LIST, the list has whatever was added before it.
+	// Read the manifest after the LIST, so that it includes every block that was added before the LIST.
 	s, err := c.lists.Read(ctx, id, 0)
 	if err != nil {
 		return 0, err
@@ -121,7 +120,7 @@ func (c *Compactor) sweepTenant(ctx context.Context, id tenant.ID) (kept int, er
 		}
 		if !f.newest.Before(before) {
 			c.mu.Lock()
-			c.state(id).lastActivity = time.Now() // somebody works on it, or did
+			c.state(id).lastActivity = time.Now() // a writer is, or recently was, working on the block
 			c.mu.Unlock()
 			continue
 		}
@@ -140,13 +139,13 @@ func (c *Compactor) sweepTenant(ctx context.Context, id tenant.ID) (kept int, er
 		a.Blocks = append(a.Blocks, manifest.Removed{ID: f.block, Job: job})
 	}
 	if kept > 0 {
-		c.log.Warn("blocks are in no list, and may be the only ones with their spans: clew inspect manifest --rebuild brings them back", "tenant", id, "blocks", kept)
+		c.log.Warn("blocks are missing from the manifest and may hold the only copy of their spans: clew inspect manifest --rebuild restores them", "tenant", id, "blocks", kept)
 	}
 	if len(a.Blocks) == 0 {
 		return kept, nil
 	}
 	if _, err := c.lists.Commit(ctx, id, a); errors.Is(err, manifest.ErrRefused) {
-		return kept, nil // one of them was added meanwhile; the next sweep has the others
+		return kept, nil // a block was added in the meantime; the next sweep handles the others
 	} else if err != nil {
 		return kept, err
 	}
@@ -155,23 +154,24 @@ func (c *Compactor) sweepTenant(ctx context.Context, id tenant.ID) (kept int, er
 	return kept, nil
 }
 
-// startedFor returns when this process began, given the time of the store. If that is behind, as after the clock
-// was set back, all that is written seems to be older than the process, and no long merge would be finished.
-func (c *Compactor) startedFor(now time.Time) time.Time {
+// startByStoreClock returns this process's start time, adjusted to the store's current time. Without the
+// adjustment, a store clock that is behind (for example, after it was set back) would make every new
+// object look older than the process, and no long merge would ever finish.
+func (c *Compactor) startByStoreClock(now time.Time) time.Time {
 	if byStore := now.Add(maxSkew - time.Since(c.started)).Round(0); byStore.Before(c.started) {
 		return byStore
 	}
 	return c.started
 }
 
-// folders lists the blocks of a tenant that have objects.
+// folders lists the tenant's blocks that have objects in the store.
 func (c *Compactor) folders(ctx context.Context, id tenant.ID) (out []folder, err error) {
 	prefix := string(id) + "/blocks/"
 	err = c.store.List(ctx, prefix, func(o backend.Object) error {
 		name, object, _ := strings.Cut(strings.TrimPrefix(o.Key, prefix), "/")
 		b, err := ulid.ParseStrict(name)
 		if err != nil {
-			return nil // not ours
+			return nil // not a block
 		}
 		if len(out) == 0 || out[len(out)-1].block != b {
 			out = append(out, folder{block: b})
@@ -186,7 +186,7 @@ func (c *Compactor) folders(ctx context.Context, id tenant.ID) (out []folder, er
 	return out, err
 }
 
-// meta returns what a block says of itself, or nil.
+// meta returns a block's metadata, or nil if it cannot be read.
 func (c *Compactor) meta(ctx context.Context, id tenant.ID, b ulid.ULID) *block.Meta {
 	raw, _, err := c.store.Read(ctx, backend.BlockPrefix(id, b)+block.MetaObject, "")
 	if err != nil {
@@ -199,9 +199,9 @@ func (c *Compactor) meta(ctx context.Context, id tenant.ID, b ulid.ULID) *block.
 	return m
 }
 
-// adopt adds a block as an ingester cut it, with portions that no other has: its
-// ingester lost its disk before it could, or an earlier version of Clew, which knew
-// no lists, was run for a while.
+// adopt adds to the manifest a block that an ingester wrote and whose portions are in no other block. Such
+// a block exists if the ingester lost its disk before it could commit the block, or if an earlier version
+// of Clew without manifests ran for a while.
 func (c *Compactor) adopt(ctx context.Context, s *manifest.State, m *block.Meta, stored time.Time) bool {
 	if len(m.Lineage) > 0 || len(m.Coverage) == 0 {
 		return false
@@ -209,15 +209,16 @@ func (c *Compactor) adopt(ctx context.Context, s *manifest.State, m *block.Meta,
 	_, err := c.lists.Commit(ctx, m.Tenant, manifest.Add{Block: manifest.NewEntry(m, stored), BegunAt: s.Version,
 		Coverage: block.MergeCoverage(m.Coverage, m.Quarantined)})
 	if err != nil {
-		c.log.Error("a block that is in no list cannot be added", "tenant", m.Tenant, "block", m.Block, "err", err)
+		c.log.Error("cannot add a block that is missing from the manifest", "tenant", m.Tenant, "block", m.Block, "err", err)
 		return false
 	}
-	c.log.Info("a block that was in no list is added", "tenant", m.Tenant, "block", m.Block, "spans", m.Rows)
+	c.log.Info("added a block that was missing from the manifest", "tenant", m.Tenant, "block", m.Block, "spans", m.Rows)
 	return true
 }
 
-// redundant reports whether all that a complete block holds is, or was, in blocks of the list: its portions are covered, or it is a merge of blocks that the list knows. So
-// a list that was lost and begun anew costs no data.
+// redundant reports whether all data of a complete block is, or was, in blocks of the manifest: either its
+// portions are covered, or it was merged from blocks that the manifest knows. Because sweeps delete only
+// redundant blocks, no data is lost when a manifest is lost and recreated.
 func redundant(s *manifest.State, m *block.Meta) bool {
 	for _, input := range m.Lineage {
 		if s.Block(input) == nil && !s.WasRemoved(input) {
@@ -227,7 +228,7 @@ func redundant(s *manifest.State, m *block.Meta) bool {
 	return len(m.Lineage) > 0 || len(m.Coverage) > 0 && s.CoversAll(block.MergeCoverage(m.Coverage, m.Quarantined))
 }
 
-// deleteAgain has the objects of a block deleted that were written after its deletion.
+// deleteAgain schedules another deletion of a block, for objects that were written after it was deleted.
 func (c *Compactor) deleteAgain(id tenant.ID, b ulid.ULID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -23,8 +23,8 @@ func (l *lab) sweep(c *Compactor) {
 	l.pass(c)
 }
 
-// TestOrphans leaves blocks unfinished at several stages, and comes back to them
-// before and after they are given up.
+// TestOrphans leaves blocks unfinished at several stages, and resumes them before and after they are
+// aborted.
 func TestOrphans(t *testing.T) {
 	l, store := newMemoryLab(t, 2)
 	c := l.compactor(DefaultConfig())
@@ -85,8 +85,8 @@ func TestOrphans(t *testing.T) {
 	}
 }
 
-// TestLostList sweeps a store whose list is gone, and one whose list was rebuilt
-// after that: no block that was live is touched.
+// TestLostList sweeps a store whose manifest is lost, and one whose manifest was then rebuilt. No block
+// that was live may be touched.
 func TestLostList(t *testing.T) {
 	l, store := newMemoryLab(t, 3)
 	c := l.compactor(DefaultConfig())
@@ -132,8 +132,8 @@ type onDisk struct{ *backendtest.Memory }
 
 func (onDisk) Local() bool { return true }
 
-// TestOrphansOnDisk has what an earlier process left deleted at once, and what this one works on kept, whatever
-// times the files have.
+// TestOrphansOnDisk checks that leftovers of an earlier process are deleted immediately, and that this
+// process's unfinished blocks are kept, whatever the files' timestamps are.
 func TestOrphansOnDisk(t *testing.T) {
 	for _, c := range []struct {
 		name         string

@@ -10,20 +10,20 @@ import (
 )
 
 const (
-	// minRewriteAge is the age up to which a block is not written anew for tombstones: merges
-	// that it has before it anyway apply them.
+	// minRewriteAge is the minimum age of a block that is rewritten for tombstones. Younger blocks are due
+	// to be merged anyway, and merges apply tombstones.
 	minRewriteAge = 2 * time.Hour
-	// maxBlocksChecked is how many blocks are searched for deleted traces before the list is
-	// told which are free of them.
+	// maxBlocksChecked is how many blocks are searched for deleted traces before the clean ones are
+	// recorded in the manifest.
 	maxBlocksChecked = 100
-	// tombstoneGrace is how long a tombstone outlives the retention of its spans: a log may
-	// come back that still has them.
+	// tombstoneGrace is how long a tombstone outlives the retention of its spans, because a WAL that still
+	// has the spans may reappear.
 	tombstoneGrace = 7 * 24 * time.Hour
 )
 
-// nextRewrite looks for a block with deleted traces, and returns the job that writes it anew
-// without them, or nil. The list is told of blocks that have none; more reports whether there
-// are others to search.
+// nextRewrite looks for a block that contains deleted traces, and returns the job that rewrites the block
+// without them, or nil. It records in the manifest which blocks contain none. more reports whether blocks
+// remain to be searched.
 func (c *Compactor) nextRewrite(ctx context.Context, id tenant.ID, s *manifest.State, now time.Time) (j *Job, more bool, err error) {
 	if len(s.Tombstones) == 0 {
 		return nil, false, nil
@@ -37,17 +37,17 @@ func (c *Compactor) nextRewrite(ctx context.Context, id tenant.ID, s *manifest.S
 		if more = len(free.Blocks) == maxBlocksChecked; more {
 			break
 		}
-		anew := jobOf([]*manifest.Entry{e}, e.Level, uint64(c.cfg.BlockBytes))
+		rewrite := jobOf([]*manifest.Entry{e}, e.Level, uint64(c.cfg.BlockBytes))
 		found, err := c.hasDeleted(ctx, id, s, e)
 		if err != nil && ctx.Err() == nil {
-			c.failed(ctx, id, &anew, err)
+			c.failed(ctx, id, &rewrite, err)
 			return nil, false, nil
 		}
 		if err != nil {
 			return nil, false, err
 		}
 		if found {
-			j = &anew
+			j = &rewrite
 			break
 		}
 		free.Blocks = append(free.Blocks, e.ID)
@@ -58,8 +58,8 @@ func (c *Compactor) nextRewrite(ctx context.Context, id tenant.ID, s *manifest.S
 	return j, more, err
 }
 
-// hasDeleted reports whether a block has spans of traces that were deleted since it
-// was written. Its filters tell most of them without more being read.
+// hasDeleted reports whether a block contains spans of traces that were deleted after it was written. For
+// most traces the block's Bloom filters decide this without further reads.
 func (c *Compactor) hasDeleted(ctx context.Context, id tenant.ID, s *manifest.State, e *manifest.Entry) (bool, error) {
 	b, err := c.open(id, e.Meta(id))
 	if err != nil {
@@ -78,7 +78,8 @@ func (c *Compactor) hasDeleted(ctx context.Context, id tenant.ID, s *manifest.St
 	return false, nil
 }
 
-// isDeleted returns a function that reports whether a trace of a list is deleted; nil: none is.
+// isDeleted returns a function that reports whether a trace has a tombstone in the manifest. It returns
+// nil if there are no tombstones.
 func isDeleted(s *manifest.State) func(*trace.ID) bool {
 	if len(s.Tombstones) == 0 {
 		return nil
@@ -92,8 +93,8 @@ func isDeleted(s *manifest.State) func(*trace.ID) bool {
 	return func(t *trace.ID) bool { return all[*t] }
 }
 
-// expiredTombstones drops the tombstones that are no longer needed: all blocks that were stored
-// before their end are free of their traces.
+// expiredTombstones returns operations that drop the tombstones that are no longer needed. A tombstone is
+// dropped when it has expired and has been applied to every block that was stored before its expiry.
 func expiredTombstones(s *manifest.State, retention time.Duration, now time.Time) (out []manifest.Op) {
 	if retention == 0 {
 		return nil

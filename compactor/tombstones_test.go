@@ -25,8 +25,8 @@ func (l *lab) ids(e ...*manifest.Entry) map[trace.ID]bool {
 	return out
 }
 
-// TestDeletedTraces deletes traces of blocks that no merge waits for: those that
-// have them are written anew, the others are not, and the mark ends when it may.
+// TestDeletedTraces deletes traces in blocks that are not due to be merged. Only the blocks that contain
+// them must be rewritten, and the tombstone must be dropped when it is no longer needed.
 func TestDeletedTraces(t *testing.T) {
 	l, _ := newMemoryLab(t, 8)
 	cfg := DefaultConfig()
@@ -83,8 +83,8 @@ func TestDeletedTraces(t *testing.T) {
 	}
 }
 
-// TestPins keeps the objects of a merged block as long as a pin does, and not those
-// of blocks that were gone before.
+// TestPins checks that a pin keeps the objects of a merged block, but not those of blocks that were
+// removed before the pin.
 func TestPins(t *testing.T) {
 	l, _ := newMemoryLab(t, 9)
 	c := l.compactor(DefaultConfig())
@@ -135,8 +135,8 @@ func TestClockJump(t *testing.T) {
 	}
 }
 
-// TestUnreadableBlock deletes a trace while a block cannot be read: it is not taken
-// to be free of it.
+// TestUnreadableBlock deletes a trace while a block is unreadable. The block must not be recorded as free
+// of the trace.
 func TestUnreadableBlock(t *testing.T) {
 	l, store := newMemoryLab(t, 14)
 	c := l.compactor(DefaultConfig())

@@ -15,30 +15,30 @@ import (
 )
 
 const (
-	// maxUnindexedBlocks is how many blocks may be missing in the index before it is made anew:
-	// queries ask them all. Fewer are enough if they have more than one in minNewShare of all
+	// The index is rebuilt when it lacks more than maxUnindexedBlocks blocks, because queries have to
+	// check each of them. It is rebuilt sooner if the missing blocks hold more than 1/minNewShare of all
 	// traces.
 	maxUnindexedBlocks, minNewShare = 8, 16
-	// indexBytesPerSecond bounds how much of trace IDs is read for it, on average.
+	// indexBytesPerSecond limits the average rate at which trace IDs are read for rebuilds.
 	indexBytesPerSecond = 1 << 20
 	idBytes             = 16
 )
 
-// traceIndexState is what the compactor knows of the trace index of a tenant.
+// traceIndexState is the compactor's view of a tenant's trace index.
 type traceIndexState struct {
-	blocks map[ulid.ULID]bool // in the index; nil: not known yet
-	next   time.Time          // when it may be made again
-	over   bool               // there are too many traces, and the log says so
-	empty  bool               // there are no blocks, and no index
+	blocks map[ulid.ULID]bool // the indexed blocks; nil if not known yet
+	next   time.Time          // earliest time of the next rebuild
+	over   bool               // there are too many traces to index, and that has been logged
+	empty  bool               // the tenant has no blocks and no index
 }
 
-// indexAllTraces renews the trace indexes of the tenants that this compactor owns, where that
-// saves queries something.
+// indexAllTraces rebuilds the trace indexes of the tenants that this compactor owns, if that saves queries
+// enough work.
 func (c *Compactor) indexAllTraces(ctx context.Context) error {
 	return eachTenant(ctx, c.knownTenants(), func(id tenant.ID) error {
 		if !c.owns(id) {
 			c.mu.Lock()
-			c.state(id).traceIndex = traceIndexState{} // another writes it now
+			c.state(id).traceIndex = traceIndexState{} // another compactor writes the index now
 			c.mu.Unlock()
 			return nil
 		}
@@ -50,7 +50,7 @@ func (c *Compactor) indexAllTraces(ctx context.Context) error {
 	})
 }
 
-// indexTraces makes a new index if many blocks are missing in the last one.
+// indexTraces rebuilds a tenant's trace index if it lacks many blocks.
 func (c *Compactor) indexTraces(ctx context.Context, id tenant.ID, s *manifest.State) error {
 	c.mu.Lock()
 	n := c.state(id).traceIndex
@@ -84,7 +84,7 @@ func (c *Compactor) indexTraces(ctx context.Context, id tenant.ID, s *manifest.S
 	return nil
 }
 
-// due reports whether queries would have to ask many blocks, and how many traces there are.
+// due reports whether the index lacks enough blocks to be rebuilt, and returns the total number of traces.
 func (n *traceIndexState) due(s *manifest.State) (due bool, traces uint64) {
 	blocks, fresh := 0, uint64(0)
 	for _, e := range s.Blocks {
@@ -112,7 +112,7 @@ func (c *Compactor) buildTraceIndex(ctx context.Context, id tenant.ID, s *manife
 	made, err := traceindex.Build(ctx, c.store, id, blocks)
 	if errors.Is(err, traceindex.ErrTooLarge) {
 		if !n.over {
-			c.log.Warn("it is not noted which blocks have which traces; searches ask all blocks for the spans of traces that pause", "tenant", id, "err", err)
+			c.log.Warn("cannot build the trace index; searches check all blocks for the spans of traces that pause", "tenant", id, "err", err)
 		}
 		n.over = true
 		return nil
@@ -121,7 +121,7 @@ func (c *Compactor) buildTraceIndex(ctx context.Context, id tenant.ID, s *manife
 		return err
 	}
 	n.over = false
-	for _, e := range s.Blocks { // also those that cannot be read: they are no reason to begin again
+	for _, e := range s.Blocks { // include unreadable blocks, so that they do not trigger another rebuild
 		n.blocks[e.ID] = true
 	}
 	for b := range n.blocks {
@@ -130,6 +130,6 @@ func (c *Compactor) buildTraceIndex(ctx context.Context, id tenant.ID, s *manife
 		}
 	}
 	c.m.indexedTraces.Add(float64(made.Traces))
-	c.log.Debug("it is noted which blocks have which traces", "tenant", id, "blocks", made.Blocks, "traces", made.Traces, "shared", made.Shared, "took", time.Since(began))
+	c.log.Debug("rebuilt the trace index", "tenant", id, "blocks", made.Blocks, "traces", made.Traces, "shared", made.Shared, "took", time.Since(began))
 	return nil
 }

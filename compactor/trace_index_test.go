@@ -10,9 +10,8 @@ import (
 	"github.com/clewtrace/clew/storage/traceindex"
 )
 
-// TestNoteTraces: which blocks have which traces is noted when there are many that queries
-// would have to ask, again when many are new, and also by the next process. Nothing is left
-// of a tenant without blocks.
+// TestNoteTraces checks that the trace index is built when queries would have to check many blocks, and is
+// rebuilt when many blocks are new, also after a restart. The index of a tenant without blocks is deleted.
 func TestNoteTraces(t *testing.T) {
 	l, store := newMemoryLab(t, 3)
 	c := l.compactor(DefaultConfig())

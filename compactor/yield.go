@@ -8,8 +8,8 @@ import (
 	"github.com/clewtrace/clew/storage/backend"
 )
 
-// yieldingStore is a Store whose reads wait while the process has more urgent work. Merges
-// read through it, so that they do not slow down pushes.
+// yieldingStore is a Store that delays reads while the process has more urgent work. Merges read through
+// it, so that they do not slow down pushes.
 type yieldingStore struct {
 	backend.Store
 	busy func() bool
@@ -18,7 +18,7 @@ type yieldingStore struct {
 	resumed time.Time
 }
 
-// minSlice is how long a merge works, or waits, at least before that changes.
+// minSlice is the minimum time that a merge works before it pauses, or pauses before it resumes.
 const minSlice = 50 * time.Millisecond
 
 // ReadRange implements backend.Store.
@@ -27,8 +27,8 @@ func (p *yieldingStore) ReadRange(ctx context.Context, key string, off, length i
 	return p.Store.ReadRange(ctx, key, off, length)
 }
 
-// wait takes at most three times as long as was worked since it last did: a merge
-// goes on, however busy the process is.
+// wait pauses for at most three times as long as the merge has worked since its last pause, so a merge
+// makes progress however busy the process is.
 func (p *yieldingStore) wait(ctx context.Context) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

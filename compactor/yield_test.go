@@ -8,7 +8,7 @@ import (
 	"github.com/clewtrace/clew/storage/testwait"
 )
 
-// TestPace reads beside more urgent work, and without it.
+// TestPace reads with and without more urgent work in the process.
 func TestPace(t *testing.T) {
 	testwait.Bubble(t, func(t *testing.T) {
 		for _, busy := range []bool{true, false} {

@@ -16,32 +16,34 @@ import (
 )
 
 const (
-	// Blocks are compared for about compareTime at once. The rest after it is compareRest times as long as it took.
+	// One pass compares blocks for about compareTime. The pause after a pass is compareRest times as long
+	// as the pass took.
 	compareTime, compareRest = 30 * time.Second, 9
-	// What comparing may hold, and the cache that it has meanwhile.
+	// The memory budget and the block cache size for comparing blocks.
 	compareBytes, compareCacheBytes = 192 << 20, 64 << 20
 )
 
-// mergeAndCompare compares the blocks that merges have left, and has their corrections made. One comes after the
-// other, so they share their memory.
+// mergeAndCompare merges blocks, then updates the duplicate index and the edge deltas for the resulting
+// blocks. The steps run in sequence, so their memory use does not add up.
 func (c *Compactor) mergeAndCompare(ctx context.Context) error {
 	merged := c.mergeAll(ctx)
 	if err := c.compareAll(ctx); err != nil && ctx.Err() == nil && c.logLimit.Allow("compare") {
-		c.log.Warn("it is not noted which spans several blocks have; it is tried again, and queries compare the blocks until then", "store", c.store, "err", err)
+		c.log.Warn("cannot update the duplicate index; retrying, and queries compare the blocks until then", "store", c.store, "err", err)
 	}
 	if err := c.correctAll(ctx); err != nil && ctx.Err() == nil && c.logLimit.Allow("correct") {
-		c.log.Warn("the calls between blocks are not noted; it is tried again, and queries find them in the blocks until then", "store", c.store, "err", err)
+		c.log.Warn("cannot update the cross-block edge deltas; retrying, and queries compute them from the blocks until then", "store", c.store, "err", err)
 	}
 	return merged
 }
 
-// readingMemory is what the compactor has while it reads blocks as a query does.
+// readingMemory returns the cache and memory budget that the compactor uses to read blocks as a query
+// does.
 func readingMemory() (*block.Cache, *memory.Budget, error) {
 	cache, err := block.NewCache(int64(memory.Fit(compareCacheBytes)), nil)
 	return cache, memory.NewForRequests(setting.Bytes(memory.Fit(compareBytes)), "memory_limit_bytes", nil, nil), err
 }
 
-// compareAll updates the tables of copies of the tenants that this compactor owns, where they are outdated.
+// compareAll updates the outdated duplicate indexes of the tenants that this compactor owns.
 func (c *Compactor) compareAll(ctx context.Context) error {
 	began := c.now()
 	if began.Before(c.nextCompare) {
@@ -88,10 +90,10 @@ func (c *Compactor) compare(ctx context.Context, id tenant.ID, s *manifest.State
 	}
 	c.compared[id] = map[ulid.ULID]bool{}
 	for _, e := range s.Blocks {
-		c.compared[id][e.ID] = done.Table.Has(e.ID) || done.Full // then they are no reason to try again
+		c.compared[id][e.ID] = done.Table.Has(e.ID) || done.Full // if the index is full, a retry would not add the block
 	}
 	c.m.compared.Add(float64(done.Blocks))
 	c.m.leftOpen.Add(float64(done.LeftOpen))
-	c.log.Debug("it is noted which spans several blocks have", "tenant", id, "blocks", done.Blocks, "pairs_left_open", done.LeftOpen, "full", done.Full, "took", time.Since(began))
+	c.log.Debug("updated the duplicate index", "tenant", id, "blocks", done.Blocks, "pairs_left_open", done.LeftOpen, "full", done.Full, "took", time.Since(began))
 	return nil
 }

@@ -14,8 +14,9 @@ import (
 	"github.com/clewtrace/clew/storage/manifest"
 )
 
-// TestNoteCopies: blocks are compared once there are many, each once, by the compactor that owns the tenant, and
-// with rests between. Nothing is left of a tenant without blocks.
+// TestNoteCopies checks the duplicate index. Blocks are compared once there are many, each only once, by
+// the compactor that owns the tenant, and with pauses in between. The index of a tenant without blocks is
+// deleted.
 func TestNoteCopies(t *testing.T) {
 	l, store := newMemoryLab(t, 3)
 	var asked atomic.Int64
