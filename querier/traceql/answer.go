@@ -5,56 +5,57 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// SearchRequest asks for traces. Times are nanoseconds since the Unix epoch.
+// SearchRequest is a search for traces. Times are nanoseconds since the Unix epoch.
 type SearchRequest struct {
 	Query *Query `json:"-"`
-	// A span can be selected if it starts in [Start, End). End == 0: no upper bound.
+	// A span can be selected if it starts in [Start, End). If End is 0, there is no upper bound.
 	Start, End uint64
-	// Limit is how many traces the answer has at most.
+	// Limit is the maximum number of traces in the answer.
 	Limit int
-	// SpansPerSpanset bounds the spans that come with each spanset; 0: no bound.
+	// SpansPerSpanset limits the spans that are returned with each spanset. 0 means no limit.
 	SpansPerSpanset int
-	// After continues behind an earlier answer: the traces that come after this key
-	// in the order of the answer. nil: from the beginning.
+	// After is a pagination cursor: only traces that sort after this key are returned. If it is nil, the
+	// answer starts at the beginning.
 	After *Key
-	// Progress, if not nil, is called now and then with what is found so far, in
-	// order; what it gets must not be changed. It may delay the search.
+	// Progress, if not nil, is called periodically with the sorted results so far. It must not modify its
+	// argument. It may delay the search.
 	Progress func(*SearchAnswer) `json:"-"`
-	// Shard is the traces that are looked at, where several processes answer together.
+	// Shard selects the traces to search when several processes share a query.
 	Shard storage.Shard
-	// Explain asks for Plan.
+	// Explain requests the query plan in SearchAnswer.Plan.
 	Explain bool
 }
 
-// Key is the place of a trace in an answer, which is ordered by start descending,
-// then by ID ascending.
+// Key is the position of a trace in an answer. Traces are sorted by start descending, then by ID
+// ascending.
 type Key struct {
 	Start uint64
 	ID    trace.ID
-	// By is what `order by` goes by first: a start, a duration, or errors. Nth is how
-	// many traces there were up to this one, for the limit that it may have.
+	// By is the primary sort key of `order by`: a start, a duration or an error count. Nth counts the
+	// traces up to and including this one, to enforce the limit of `order by` across pages.
 	By  uint64
 	Nth uint32
 }
 
-// SearchAnswer is the traces that match, newest first.
+// SearchAnswer holds the matching traces, newest first.
 type SearchAnswer struct {
 	Traces []TraceMatch
-	// Next continues behind the last trace; nil if it is known that there is nothing more.
+	// Next is the cursor for the next page. It is nil if no further results can exist.
 	Next *Key
 	Completeness
 	Plan []PlanStep
 }
 
-// TraceMatch is a trace that matches: the summary is of all of its spans.
+// TraceMatch is a matching trace. Its summary covers all of its spans, not only the matching ones.
 type TraceMatch struct {
 	storage.Summary
 	Spansets []Spanset
 }
 
-// Spanset is spans of one trace that belong together.
+// Spanset is a group of spans of one trace.
 type Spanset struct {
-	// Matched counts the spans; Spans has the first of them, by start and ID.
+	// Matched is the number of spans in the spanset. Spans holds the first of them, sorted by start and
+	// ID.
 	Matched int
 	Spans   []SpanMatch
 	// Attributes are the values of by() and of aggregates, named as in the query.
@@ -75,83 +76,79 @@ type Attribute struct {
 	Value Value
 }
 
-// Completeness is what a search or a metrics query rests on.
+// Completeness describes the data that the answer to a search or metrics query is based on.
 type Completeness struct {
 	storage.Completeness
-	// Spans and Traces count those that were looked at.
+	// Spans and Traces count the spans and traces that were inspected.
 	Spans, Traces int64
-	// Truncated says why there would be more, if the limits of the query allowed; it
-	// is empty if nothing was left out. An answer that just has Limit traces is not
-	// truncated.
+	// Truncated explains which query limit cut the answer short. It is empty if nothing was left out.
+	// Reaching the request's Limit does not count as truncation.
 	Truncated string
-	// Newest and Oldest bound the starts of traces for which the answer is proved
-	// to be whole: [Oldest, Newest].
+	// The answer is known to be complete for traces that start in [Oldest, Newest].
 	Newest, Oldest uint64
 }
 
-// RestsOn returns c: answers that embed it have the method.
+// RestsOn returns c. It gives all answers that embed Completeness a common accessor.
 func (c *Completeness) RestsOn() *Completeness { return c }
 
-// PlanStep is a step of the plan of a query, with what it was expected to read and
-// what it read.
+// PlanStep is one step of a query plan, with its estimated and actual reads.
 type PlanStep struct {
 	Step, On              string
 	EstimatedBytes, Bytes int64
-	Requests              int64   // to a bucket
-	Dollars               float64 // that they cost
+	Requests              int64   // to object storage
+	Dollars               float64 // cost of the requests
 	Spans                 int64
 	Nanoseconds           int64
 	Note                  string
 }
 
-// MetricsRequest asks for series. Times are nanoseconds since the Unix epoch.
+// MetricsRequest is a request for time series. Times are nanoseconds since the Unix epoch.
 type MetricsRequest struct {
 	Query *Query `json:"-"`
-	// Point i stands for the spans that start in (Start + (i-1)·Step, Start + i·Step]
-	// after Start and End were aligned to Step, see Steps.
+	// Point i covers the spans that start in (Start + (i-1)·Step, Start + i·Step], after Start and End are
+	// aligned to Step. See Steps.
 	Start, End, Step uint64
-	// Instant asks for one value over the whole time.
+	// Instant requests a single value for the whole time range.
 	Instant bool
-	// Exemplars is how many there may be in all; 0: none.
+	// Exemplars is the maximum total number of exemplars. 0 requests none.
 	Exemplars int
-	// MaxSeries bounds the series of the answer; 0: the default of the server.
+	// MaxSeries limits the number of series in the answer. 0 selects the server's default.
 	MaxSeries int
-	// Partial: where by() finds more than can be counted at once, the answer has what comes
-	// first by its labels, and is Truncated. Else it is an error, as for all who do not know
-	// of parts.
+	// Partial decides what happens if by() produces more series than can be aggregated at once. If it is
+	// set, the answer holds the first series in label order and is Truncated. Otherwise the query fails,
+	// which suits callers that cannot handle partial answers.
 	Partial bool
-	// After continues behind an earlier answer to the same request. nil: from the
-	// beginning.
+	// After is a pagination cursor from an earlier answer to the same request. If it is nil, the answer
+	// starts at the beginning.
 	After *SeriesKey
-	// Progress, if not nil, is called now and then with the series at points that change
-	// no more; what it gets must not be changed.
+	// Progress, if not nil, is called periodically with the points that are already final. It must not
+	// modify its argument.
 	Progress func(*MetricsAnswer) `json:"-"`
-	// Shard is as for SearchRequest.
+	// Shard has the same meaning as in SearchRequest.
 	Shard   storage.Shard
 	Explain bool
 }
 
-// SeriesKey is the place of a series in an answer: the Nth, from 1, with a hash of its
-// labels. It is found by the hash, so that series which come in before it shift nothing.
+// SeriesKey is the position of a series in an answer: its 1-based index and a hash of its labels. The
+// series is located by the hash, so new series that sort before it do not shift the next page.
 type SeriesKey struct {
 	Nth  uint32
 	Hash uint64
 }
 
-// MetricsAnswer is series, sorted by their labels.
+// MetricsAnswer holds series, sorted by their labels.
 type MetricsAnswer struct {
 	Series []Series
-	// Next continues behind the last series; nil if there is nothing more.
+	// Next is the cursor for the next page, or nil if there are no more series.
 	Next *SeriesKey
 	Completeness
 	Plan []PlanStep
 }
 
-// Series is one line of a diagram.
+// Series is a time series.
 type Series struct {
 	Labels []Attribute
-	// Times are milliseconds since the Unix epoch, ascending; a time without a value
-	// is left out.
+	// Points are in ascending time order. A time without a value has no point.
 	Points    []Point
 	Exemplars []Exemplar
 }
@@ -162,7 +159,7 @@ type Point struct {
 	Value float64
 }
 
-// Exemplar is a span behind a point.
+// Exemplar is a span that contributed to a point.
 type Exemplar struct {
 	Trace  trace.ID
 	Span   trace.SpanID

@@ -1,13 +1,13 @@
 package traceql
 
-// Query is a parsed query: a search has Pipeline, a metrics query Metrics.
+// Query is a parsed query. Pipeline is set for a search, and Metrics for a metrics query.
 type Query struct {
 	Pipeline *Pipeline
 	Metrics  MetricsExpr
 	Hints    []Hint
 }
 
-// Hint is one of `with (name=value, …)`.
+// Hint is one name=value pair of `with (name=value, …)`.
 type Hint struct {
 	Name  string
 	Value Value
@@ -27,14 +27,14 @@ type Stage interface {
 	stage()
 }
 
-// Pipeline is stages joined by `|`. Each gets the spansets of a trace that the one
-// before has left, the first one all spans of the trace as one spanset.
+// Pipeline is a sequence of stages joined by `|`. The first stage receives all spans of a trace as one
+// spanset. Each later stage receives the spansets that the previous stage produced.
 type Pipeline struct{ Stages []Stage }
 
-// Filter is `{ Expr }`. `{}` has the literal true.
+// Filter is `{ Expr }`. For `{}`, Expr is the literal true.
 type Filter struct{ Expr FieldExpr }
 
-// SpansetOp joins two selections of spans: && and ||, or a structural operator.
+// SpansetOp combines two spanset expressions with &&, || or a structural operator.
 type SpansetOp struct {
 	Op   Op
 	L, R SpansetExpr
@@ -46,7 +46,7 @@ type ScalarFilter struct {
 	L, R ScalarExpr
 }
 
-// ScalarExpr is a value of a spanset: *Aggregate, *ScalarOp or *Literal.
+// ScalarExpr evaluates to one value per spanset: *Aggregate, *ScalarOp or *Literal.
 type ScalarExpr interface {
 	String() string
 	scalarExpr()
@@ -59,23 +59,23 @@ type Aggregate struct {
 	Expr FieldExpr
 }
 
-// ScalarOp is arithmetic between values of a spanset.
+// ScalarOp is arithmetic on two scalar expressions.
 type ScalarOp struct {
 	Op   Op
 	L, R ScalarExpr
 }
 
-// GroupBy is `by(Expr)`: one spanset for each value.
+// GroupBy is `by(Expr)`. It produces one spanset for each value of Expr.
 type GroupBy struct{ Expr FieldExpr }
 
-// Coalesce is `coalesce()`: all spansets of a trace become one.
+// Coalesce is `coalesce()`. It merges all spansets of a trace into one.
 type Coalesce struct{}
 
-// Select is `select(…)`: fields that the answer has beside those of conditions.
+// Select is `select(…)`. It lists fields to return in addition to the fields used in conditions.
 type Select struct{ Fields []*Field }
 
-// OrderBy is `order by KEY [asc|desc] [limit N]`, which TraceQL elsewhere lacks.
-// Limit is 0 where it is not given. It can only be the last stage.
+// OrderBy is `order by KEY [asc|desc] [limit N]`, a Clew extension to TraceQL. It must be the last stage.
+// Limit is 0 if the query gives none.
 type OrderBy struct {
 	Key   OrderKey
 	Asc   bool
@@ -90,12 +90,12 @@ type FieldExpr interface {
 
 // Field is an attribute or an intrinsic field of a span.
 type Field struct {
-	// Parent: of the parent span, not of the span itself.
+	// Parent selects the field of the parent span instead of the span itself.
 	Parent bool
 	// Intrinsic is NotIntrinsic for attributes.
 	Intrinsic Intrinsic
-	// Scope and Name are those of an attribute. ScopeNone is `.name`: of the span,
-	// or if it has none of the resource.
+	// Scope and Name identify an attribute. ScopeNone is `.name`: the span's attribute, or the resource's
+	// if the span has none.
 	Scope Scope
 	Name  string
 }
@@ -103,7 +103,7 @@ type Field struct {
 // Literal is a constant.
 type Literal struct{ Value Value }
 
-// Unary is OpNot or OpSub before an expression.
+// Unary applies OpNot or OpSub to an expression.
 type Unary struct {
 	Op Op
 	X  FieldExpr
@@ -121,39 +121,39 @@ type MetricsExpr interface {
 	metricsExpr()
 }
 
-// MetricsPipeline makes series of the spans that a pipeline selects.
+// MetricsPipeline computes series from the spans that a pipeline selects.
 type MetricsPipeline struct {
 	Pipeline *Pipeline
 	Func     MetricsFunc
-	// Attr is the field of all functions but Rate, CountOverTime and Compare.
+	// Attr is the field to aggregate. It is nil for Rate, CountOverTime and CompareOverTime.
 	Attr *Field
-	// Quantiles of QuantileOverTime, each in [0, 1].
+	// Quantiles are the arguments of QuantileOverTime, each in [0, 1].
 	Quantiles []float64
-	// Compare is nil for all functions but Compare.
+	// Compare is set only for CompareOverTime.
 	Compare *Compare
 	By      []*Field
 	Second  []SecondStage
 }
 
-// Compare are the arguments of `compare({…}, topN, start, end)`: spans that Selection
-// holds for, and that start in (Start, End] if End is not 0, are compared with all
-// others.
+// Compare holds the arguments of `compare({…}, topN, start, end)`. The function compares the selected
+// spans with all other spans. A span is selected if it matches Selection and, unless End is 0, starts in
+// (Start, End].
 type Compare struct {
 	Selection  *Filter
 	TopN       int
 	Start, End uint64 // nanoseconds since the Unix epoch
 }
 
-// MetricsOp is arithmetic between series, or with a number. Second are the stages
-// behind it.
+// MetricsOp is arithmetic on two sets of series, or on series and a number. Second holds the stages that
+// follow it.
 type MetricsOp struct {
 	Op     Op
 	L, R   MetricsExpr
 	Second []SecondStage
 }
 
-// SecondStage works on series: TopK and BottomK keep N of them at each time, a
-// comparison (Op) the points for which it holds.
+// SecondStage transforms series. TopK and BottomK keep N series at each timestamp. A comparison (Op) keeps
+// the points that satisfy it.
 type SecondStage struct {
 	Func  SecondFunc
 	N     int

@@ -7,12 +7,12 @@ import (
 	"strings"
 )
 
-// anyType is the type of attributes, which is known only span by span.
+// anyType is the static type of attributes, whose real type can differ from span to span.
 const anyType Type = 255
 
 func (t Type) number() bool { return t == Int || t == Float || t == Duration }
 
-// article names a type in a sentence.
+// article returns the name of a type with its article, for error messages.
 func (t Type) article() string {
 	switch t {
 	case Int, Float:
@@ -33,7 +33,7 @@ func (t Type) article() string {
 	return "an attribute"
 }
 
-// typeOf is the type of an expression as far as the query tells.
+// typeOf returns the static type of an expression.
 func typeOf(e FieldExpr) Type {
 	switch e := e.(type) {
 	case *Literal:
@@ -133,8 +133,8 @@ func (p *parser) checkBinary(pos int, o Op, l, r FieldExpr) {
 	}
 }
 
-// completeID makes an ID that is compared with a field as long as the field's are:
-// clients leave out zeros in front, and some write capital letters.
+// completeID normalizes an ID literal that is compared with an ID field: it pads the literal with zeros
+// and converts it to lower case. Clients omit leading zeros, and some use upper case.
 func completeID(field, id FieldExpr) {
 	f, isField := field.(*Field)
 	l, isLiteral := id.(*Literal)
@@ -168,10 +168,11 @@ func (p *parser) checkRegex(pos int, o Op, r FieldExpr) {
 	}
 }
 
-// Regexp compiles a pattern as `=~` means it: RE2, for the whole of a text, in which
-// a dot stands for line breaks too.
+// Regexp compiles a pattern with the semantics of `=~`: RE2 syntax, anchored at both ends, and with a dot
+// that also matches newlines.
 func Regexp(pattern string) (*regexp.Regexp, error) {
-	// Alone first, so that a parenthesis cannot close that of the anchors.
+	// Parse the pattern on its own first, so that an unbalanced parenthesis cannot close the anchoring
+	// group.
 	re, err := syntax.Parse(pattern, syntax.Perl)
 	if err != nil {
 		return nil, fmt.Errorf("regular expression %q: %w", shorten(pattern), err)
@@ -182,12 +183,11 @@ func Regexp(pattern string) (*regexp.Regexp, error) {
 	return regexp.Compile(`\A(?s:` + pattern + `)\z`)
 }
 
-// maxRegexpSize bounds the program that a regular expression is compiled to. Each character of a text
-// may take as many steps as it has, and `{1000}` makes a thousand of a few bytes.
+// maxRegexpSize limits the number of instructions in a compiled regular expression. Matching may execute
+// every instruction for each input character, and `{1000}` turns a few bytes into a thousand instructions.
 const maxRegexpSize = 5_000
 
-// RegexpSize is about how many instructions an expression is compiled to. It does not compile
-// it.
+// RegexpSize estimates the number of instructions that an expression compiles to, without compiling it.
 func RegexpSize(re *syntax.Regexp) int {
 	n := 1
 	if re.Op == syntax.OpLiteral {
@@ -202,7 +202,7 @@ func RegexpSize(re *syntax.Regexp) int {
 	return n
 }
 
-// refersToSpan reports whether an expression has a field, and is no mere constant.
+// refersToSpan reports whether an expression contains a field, that is, whether it is not constant.
 func refersToSpan(e FieldExpr) bool {
 	switch e := e.(type) {
 	case *Field:

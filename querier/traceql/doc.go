@@ -1,6 +1,6 @@
-// Package traceql is the query language: its grammar, its checks, and what a query
-// and its answer consist of. It reads no spans.
+// Package traceql defines the TraceQL query language: its parser, its type checks, and the types of
+// requests and answers. It does not read spans.
 //
-// The language is that of Grafana Tempo 3.1, whose documentation it follows, and a
-// few things of its own; docs/traceql.md has both.
+// The language is the TraceQL of Grafana Tempo 3.1, as Tempo documents it, plus a few extensions.
+// docs/traceql.md describes both.
 package traceql

@@ -6,8 +6,7 @@ import (
 	"testing"
 )
 
-// TestDocs parses every query of the documentation, and makes the errors that it
-// shows.
+// TestDocs parses every query in the documentation, and reproduces the errors that it shows.
 func TestDocs(t *testing.T) {
 	b, err := os.ReadFile("../../docs/traceql.md")
 	if err != nil {

@@ -6,9 +6,9 @@ import (
 	"unicode/utf8"
 )
 
-// Error says what is wrong with the text of a query, and where.
+// Error is a syntax or type error in a query, with its position.
 type Error struct {
-	// Line and Column count from 1, Column in characters.
+	// Line and Column are 1-based. Column counts characters, not bytes.
 	Line, Column int
 	Message      string
 }
@@ -27,7 +27,7 @@ func errorAt(text string, pos int, message string) *Error {
 	return &Error{Line: line, Column: utf8.RuneCountInString(before) + 1, Message: message}
 }
 
-// nearest returns the word of words that is most like s, or "" if none is.
+// nearest returns the word that is most similar to s, or "" if none is similar enough.
 func nearest(s string, words []string) string {
 	best, found := len(s)/3+1, ""
 	for _, w := range words {
@@ -41,13 +41,13 @@ func nearest(s string, words []string) string {
 	return found
 }
 
-// distance counts the letters to insert, delete, replace or swap with the next to
-// make b of a.
+// distance returns the edit distance from a to b: the number of insertions, deletions, substitutions and
+// swaps of adjacent letters.
 func distance(a, b string) int {
 	if len(a) > 40 || len(b) > 40 {
 		return 40
 	}
-	var rows [3][42]int // the two before, and the one that is filled
+	var rows [3][42]int // the two previous rows and the current row
 	for j := range rows[1] {
 		rows[1][j] = j
 	}

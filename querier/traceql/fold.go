@@ -2,8 +2,8 @@ package traceql
 
 import "math"
 
-// fold calculates with two constants. As everywhere, integers give an integer. A
-// duration times or divided by a number stays a duration.
+// fold evaluates an operator on two constants. As elsewhere in the language, two integers give an integer.
+// A duration that is multiplied or divided by a number stays a duration.
 func (p *parser) fold(t token, a, b Value) *Literal {
 	o := operators[t.text].field
 	if a.Type == Int && b.Type == Int && o != OpPow {
@@ -30,7 +30,7 @@ func (p *parser) fold(t token, a, b Value) *Literal {
 		f = math.Pow(x, y)
 	}
 	if math.IsNaN(f) || math.IsInf(f, 0) {
-		p.fail(t.pos, "`%s %s %s` is no finite number", a, o, b)
+		p.fail(t.pos, "`%s %s %s` is not a finite number", a, o, b)
 		return nil
 	}
 	durations := 0
@@ -44,13 +44,13 @@ func (p *parser) fold(t token, a, b Value) *Literal {
 		return &Literal{Value{Type: Float, F: f}}
 	case durations == 2 && (o == OpMul || o == OpPow), o == OpPow, math.Abs(f) >= math.MaxInt64,
 		b.Type == Duration && (o == OpDiv || o == OpMod) && durations == 1:
-		p.fail(t.pos, "`%s %s %s` is no duration", a, o, b)
+		p.fail(t.pos, "`%s %s %s` is not a duration", a, o, b)
 		return nil
 	}
 	return &Literal{Value{Type: Duration, N: int64(math.Round(f))}}
 }
 
-// integer calculates with integers; b is not 0 where o divides.
+// integer applies an operator to two integers. For division and modulo, b must not be 0.
 func integer(o Op, a, b int64) int64 {
 	switch o {
 	case OpAdd:
@@ -65,7 +65,7 @@ func integer(o Op, a, b int64) int64 {
 	return a % b
 }
 
-// float is the value of a number; of a duration its nanoseconds.
+// float returns a number as a float64. A duration gives its nanoseconds.
 func (v Value) float() float64 {
 	if v.Type == Float {
 		return v.F

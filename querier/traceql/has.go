@@ -2,9 +2,9 @@ package traceql
 
 import "strconv"
 
-// Has is a condition on a value whose place and type are not known, which TraceQL elsewhere lacks.
-// `has("v")` holds for spans that have it anywhere, see storage.Sought: as their ID, name or status
-// message, or in any attribute. `tag("k", "v")` is a tag of Jaeger's search, see storage.Tag.
+// Has matches a value whose location and type are unknown. It is a Clew extension to TraceQL. `has("v")`
+// matches spans that have the value as their ID, name or status message, or in any attribute (see
+// storage.Sought). `tag("k", "v")` matches like a tag in Jaeger's search (see storage.Tag).
 type Has struct {
 	Key   *string // nil for has()
 	Value string
@@ -19,7 +19,8 @@ func (h *Has) String() string {
 	return "tag(" + strconv.Quote(*h.Key) + ", " + strconv.Quote(h.Value) + ")"
 }
 
-// atHas reports whether `has(` or `tag(` comes next. Without the parenthesis they are unknown fields.
+// atHas reports whether `has(` or `tag(` comes next. Without the parenthesis, these words are unknown
+// fields.
 func (p *parser) atHas() bool {
 	if !p.word("has") && !p.word("tag") {
 		return false
@@ -56,10 +57,10 @@ func (p *parser) has() *Has {
 	return h
 }
 
-// checkHas refuses an operator that takes has() or tag() for a value. before is how many of them
-// were read before its left side.
+// checkHas rejects an operator that uses has() or tag() as a value. before is the value of p.hasCalls
+// before the operator's left operand was parsed.
 func (p *parser) checkHas(pos int, o Op, before int) {
 	if p.hasCalls > before && o != OpAnd && o != OpOr {
-		p.fail(pos, "has() and tag() are joined with `&&` and `||`, and turned round with `!`: `%s` cannot be used with them", o)
+		p.fail(pos, "has() and tag() are joined with `&&` and `||`, and negated with `!`: `%s` cannot be used with them", o)
 	}
 }

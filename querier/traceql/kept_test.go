@@ -9,9 +9,9 @@ import (
 	"github.com/clewtrace/clew/storage/wiretest"
 )
 
-// TestKept holds fields and values on the wire to the bytes of release f494173, which wrote
-// the file: each is there as the language says it. A number that moves would have two
-// processes mean different fields.
+// TestKept checks the wire encoding of fields and values against a file that release f494173 wrote, in
+// which each is named as in the language. If a number changed, two processes would mean different fields
+// by it.
 func TestKept(t *testing.T) {
 	const file = "testdata/f494173.txt"
 	if wiretest.Recording() {
@@ -51,7 +51,7 @@ func TestKept(t *testing.T) {
 	}
 }
 
-// TestKnown tells fields of newer versions.
+// TestKnown checks that fields of newer versions are detected.
 func TestKnown(t *testing.T) {
 	for f, want := range map[Field]bool{{Name: "a"}: true, {Intrinsic: SpanStart}: true, {Intrinsic: NestedSetParent}: true, {Intrinsic: 255}: false, {Scope: ScopeInstrumentation}: true, {Scope: 255}: false} {
 		if f.Known() != want {

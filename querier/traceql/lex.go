@@ -15,26 +15,26 @@ type tokenKind uint8
 const (
 	tokenEnd    tokenKind = iota
 	tokenWord             // a keyword, an intrinsic field, a constant
-	tokenField            // an attribute: field
-	tokenValue            // a number, a duration or a string: value
+	tokenField            // an attribute, in token.field
+	tokenValue            // a number, a duration or a string, in token.value
 	tokenSymbol           // an operator, a parenthesis, a brace, `|` or `,`
 )
 
 type token struct {
 	kind  tokenKind
-	text  string // as it stands in the query
-	pos   int    // of its first byte
+	text  string // as written in the query
+	pos   int    // byte offset in the query
 	field Field
 	value Value
 }
 
-// lexer cuts the text of a query into tokens, one at a time.
+// lexer splits a query into tokens, one at a time.
 type lexer struct {
 	text string
 	next int
 }
 
-// token returns the next token. After an error there is no other.
+// token returns the next token. It must not be called again after an error.
 func (l *lexer) token() (t token, err *Error) {
 	if err := l.skipSpace(); err != nil {
 		return t, err
@@ -94,7 +94,7 @@ func (l *lexer) skipSpace() *Error {
 	}
 }
 
-// upTo is s before the first of the characters in ends, or all of it.
+// upTo returns the part of s before the first character that is in ends, or all of s.
 func upTo(s, ends string) string {
 	if i := strings.IndexAny(s, ends); i >= 0 {
 		return s[:i]
@@ -104,7 +104,7 @@ func upTo(s, ends string) string {
 
 func isDigit(c byte) bool { return c >= '0' && c <= '9' }
 
-// symbolSize is the length of the symbol that s begins with, 0 if it is none.
+// symbolSize returns the length of the symbol at the start of s, or 0 if there is none.
 func symbolSize(s string) int {
 	for n := min(3, len(s)); n > 0; n-- {
 		if _, ok := operators[s[:n]]; ok {
@@ -138,8 +138,8 @@ func (l *lexer) quoted(t *token, quote byte) *Error {
 	return l.errorf(t.pos, "the string has no end: add `%c`", quote)
 }
 
-// number reads an integer, a float or a duration. What begins with a dot and is none
-// is an attribute.
+// number reads an integer, a float or a duration. Text that starts with a dot and is none of these is read
+// as an attribute.
 func (l *lexer) number(t *token) *Error {
 	end := t.pos
 	for end < len(l.text) {
@@ -257,15 +257,15 @@ func (l *lexer) parent(t *token) *Error {
 	return l.attribute(t, Field{Parent: true})
 }
 
-// letters is the word that s begins with.
+// letters returns the word at the start of s.
 func letters(s string) string {
 	return s[:len(s)-len(strings.TrimLeftFunc(s, func(r rune) bool {
 		return r == '_' || unicode.IsLetter(r) || unicode.IsDigit(r)
 	}))]
 }
 
-// attribute reads the name of an attribute. It ends at whitespace and at the
-// characters that endsName knows; parts of it can be quoted.
+// attribute reads an attribute name, up to the first character for which endsName is true. Parts of the
+// name can be quoted.
 func (l *lexer) attribute(t *token, f Field) *Error {
 	var name strings.Builder
 	for l.next < len(l.text) {
@@ -283,7 +283,7 @@ func (l *lexer) attribute(t *token, f Field) *Error {
 		}
 	}
 	if name.Len() == 0 {
-		return l.errorf(l.next, "the name of an attribute is missing behind `%s`", l.text[t.pos:l.next])
+		return l.errorf(l.next, "the name of an attribute is missing after `%s`", l.text[t.pos:l.next])
 	}
 	f.Name = name.String()
 	t.kind, t.field = tokenField, f

@@ -1,14 +1,13 @@
 package traceql
 
-// Matchers returns the conditions of a query that somebody is still typing, so that
-// values can be suggested that fit the rest of it: of `{ .a = "b" && .c = }` the
-// first. Conditions that are incomplete are left out. It returns nil if no condition
-// is left, if it cannot be told which ones belong together, or if there are several
-// selections of spans.
+// Matchers extracts the complete conditions from a partly typed query, so that autocompletion can suggest
+// values that match them. For `{ .a = "b" && .c = }` it returns `{ .a = "b" }`. It returns nil if no
+// complete condition remains, if the grouping of the conditions is ambiguous, or if the query has several
+// span filters.
 func Matchers(text string) *Filter {
 	l := lexer{text: text}
 	braces, depth := 0, 0
-	first, begin, end := 0, 0, len(text) // of all conditions, and of the next one
+	first, begin, end := 0, 0, len(text) // first and end enclose all conditions; begin is the start of the next one
 	var conditions []string
 	either := false
 	for n := 0; ; n++ {
@@ -44,7 +43,7 @@ func Matchers(text string) *Filter {
 			either = true
 		}
 	}
-	if either { // all or nothing
+	if either { // no operand of || can be dropped, so use the whole filter or nothing
 		return condition(text[first:end])
 	}
 	var all *Filter
@@ -60,7 +59,7 @@ func Matchers(text string) *Filter {
 	return all
 }
 
-// condition parses what stands between two `&&`; nil if it is no comparison.
+// condition parses one operand of `&&`. It returns nil if the text is not a valid, non-constant condition.
 func condition(text string) *Filter {
 	q, err := Parse("{" + text + "\n}")
 	if err != nil || q.Pipeline == nil || len(q.Pipeline.Stages) != 1 {

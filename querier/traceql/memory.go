@@ -15,17 +15,17 @@ type Memory struct {
 	held atomic.Int64
 }
 
-// NewMemory returns a budget that nothing was taken of; 0 is none.
+// NewMemory returns an unused budget of the given size. 0 means no limit.
 func NewMemory(most setting.Bytes) *Memory { return &Memory{most: most} }
 
-// MemoryError refuses a search whose answer would take too much memory.
+// MemoryError reports that the answer to a search would use too much memory.
 type MemoryError struct{ *RequestError }
 
-// Unwrap returns what is wrong with the request.
+// Unwrap returns the underlying *RequestError.
 func (e *MemoryError) Unwrap() error { return e.RequestError }
 
-// Take notes spansets that are kept for the answer. It is an error from the moment on that
-// there are too many. Texts do not count: many spans share one.
+// Take charges the budget for spansets that are kept for the answer. Once the budget is exceeded, every
+// call returns an error. Strings are not counted, because many spans share them.
 func (m *Memory) Take(sets []Spanset) error {
 	attributes, spans := 0, 0
 	for i := range sets {

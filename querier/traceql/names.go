@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// intrinsicNames has the names of intrinsic fields, the canonical one first. What
-// has no scope is older; Tempo's answers use those names where there are two.
+// intrinsicNames lists the names of each intrinsic field, canonical name first. The unscoped names are
+// older, and Tempo's responses use them for fields that have two names.
 var intrinsicNames = [...]struct {
 	field Intrinsic
 	names []string
@@ -36,7 +36,7 @@ var intrinsicNames = [...]struct {
 
 var (
 	intrinsics = map[string]Intrinsic{}
-	// fieldWords are all names of intrinsic fields, to suggest one.
+	// fieldWords lists all names of intrinsic fields, for suggestions in error messages.
 	fieldWords []string
 )
 
@@ -62,7 +62,7 @@ func (i Intrinsic) String() string {
 	return ""
 }
 
-// scoped is the name of an intrinsic field with its scope, as it follows `parent.`.
+// scoped returns the name of an intrinsic field with its scope, as it is written after `parent.`.
 func (i Intrinsic) scoped() string {
 	for _, n := range intrinsicNames {
 		for _, name := range n.names {
@@ -76,7 +76,8 @@ func (i Intrinsic) scoped() string {
 
 var scopeNames = [...]string{"", "span", "resource", "event", "link", "instrumentation"}
 
-// String returns the name, "" for ScopeNone and for a scope that only a newer version knows.
+// String returns the name of the scope. It returns "" for ScopeNone and for a scope that only a newer
+// version knows.
 func (s Scope) String() string {
 	if int(s) >= len(scopeNames) {
 		return ""
@@ -84,8 +85,8 @@ func (s Scope) String() string {
 	return scopeNames[s]
 }
 
-// Known reports whether this version knows the field. One that came from another process may
-// be of a newer version.
+// Known reports whether this version knows the field. A field that came from another process may have been
+// defined by a newer version.
 func (f *Field) Known() bool {
 	return int(f.Scope) < len(scopeNames) && (f.Intrinsic == NotIntrinsic || f.Intrinsic.String() != "")
 }
@@ -99,7 +100,7 @@ func scopeOf(name string) Scope {
 	return ScopeNone
 }
 
-// constants are the literals that are words.
+// constants are the keyword literals.
 var constants = map[string]Value{
 	"nil":         {},
 	"true":        {Type: Bool, N: 1},
@@ -127,7 +128,7 @@ var (
 	}
 	secondNames = [...]string{"topk", "bottomk"}
 	orderNames  = [...]string{"start", "duration", "errors"}
-	// stageWords are what a stage can begin with, to suggest one.
+	// stageWords lists the words that can start a stage, for suggestions in error messages.
 	stageWords = append(append(append([]string{"by", "coalesce", "select", "order"},
 		aggregateNames[:]...), metricsNames[:]...), secondNames[:]...)
 )
@@ -136,7 +137,7 @@ func (f AggregateFunc) String() string { return aggregateNames[f] }
 func (f MetricsFunc) String() string   { return metricsNames[f] }
 func (k OrderKey) String() string      { return orderNames[k] }
 
-// index is the place of a word in a list of names, -1 if it is not there.
+// index returns the position of word in names, or -1.
 func index(names []string, word string) int {
 	for i, n := range names {
 		if n == word {

@@ -2,7 +2,7 @@ package traceql_test
 
 import "github.com/clewtrace/clew/querier/traceql"
 
-// The names that other programs may use: who takes one away notices here.
+// These are the names that other programs may use. Removing one breaks the build here.
 var (
 	_ = []any{ // constants, variables and functions
 		traceql.Array, traceql.Avg, traceql.AvgOverTime, traceql.Bool, traceql.BottomK, traceql.ByDuration,

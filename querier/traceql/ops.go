@@ -1,6 +1,6 @@
 package traceql
 
-// Levels of binding, from loose to tight. `&&` and `||` bind alike, as in Tempo:
+// Operator precedence levels, from lowest to highest. As in Tempo, `&&` and `||` have the same precedence:
 // `a || b && c` is `(a || b) && c`.
 const (
 	levelNone = iota
@@ -12,8 +12,8 @@ const (
 	levelPow
 )
 
-// operators has the symbols of operators, and what they mean between fields or
-// numbers and between spansets; OpNone where they mean nothing.
+// operators maps each operator symbol to its precedence and its two meanings: between fields or numbers,
+// and between spansets. OpNone means that the symbol is invalid in that position.
 var operators = map[string]struct {
 	level          int
 	field, spanset Op
@@ -48,7 +48,7 @@ var operators = map[string]struct {
 	"^":   {levelPow, OpPow, OpNone},
 }
 
-// symbols has the symbol of each operator.
+// symbols maps each operator to its symbol.
 var symbols = func() (s [OpUnionSibling + 1]string) {
 	for text, o := range operators {
 		s[o.field], s[o.spanset] = text, text
@@ -65,7 +65,7 @@ func (o Op) compares() bool { return o >= OpEqual && o <= OpLessEqual }
 
 func (o Op) calculates() bool { return o >= OpAdd && o <= OpPow }
 
-// mistakes are operators of other languages, and what to write instead.
+// mistakes maps operators of other languages to a hint about the TraceQL equivalent.
 var mistakes = map[string]string{
 	"==":       "equality is `=`",
 	"===":      "equality is `=`",
@@ -78,7 +78,7 @@ var mistakes = map[string]string{
 	"in":       "one of several values: `=~ \"a|b\"`",
 	"like":     "a part of a text: `=~ \".*part.*\"`",
 	"contains": "a part of a text: `=~ \".*part.*\"`",
-	"where":    "conditions stand in braces: `{ … }`",
-	"null":     "what is not there is `nil`",
+	"where":    "conditions go in braces: `{ … }`",
+	"null":     "a missing value is `nil`",
 	"limit":    "a limit follows an order: `order by start limit 10`",
 }

@@ -7,14 +7,14 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// Order returns the last stage of a pipeline if it orders the answer, else nil: then the
-// newest traces come first.
+// Order returns the pipeline's `order by` stage, or nil if it has none. Without one, the newest traces
+// come first.
 func (p *Pipeline) Order() *OrderBy {
 	by, _ := p.Stages[len(p.Stages)-1].(*OrderBy)
 	return by
 }
 
-// KeyOf returns what a trace is ordered by, as Key.By has it.
+// KeyOf returns the primary sort key of a trace, for Key.By.
 func (o *OrderBy) KeyOf(s *storage.Summary) uint64 {
 	switch o.Key {
 	case ByDuration:
@@ -25,8 +25,8 @@ func (o *OrderBy) KeyOf(s *storage.Summary) uint64 {
 	return s.Start
 }
 
-// Compare says which of two places comes first. Without an order, or where that is the
-// same, it is the newer trace, then the one with the smaller ID.
+// Compare compares two positions in an answer. If o is nil or the primary keys are equal, the newer trace
+// comes first, and then the trace with the smaller ID.
 func (o *OrderBy) Compare(a, b *Key) int {
 	c := 0
 	if o != nil {

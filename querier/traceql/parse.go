@@ -6,38 +6,39 @@ import (
 	"unicode/utf8"
 )
 
-// Limits bound what a query may be.
+// Limits restrict the size and complexity of a query.
 type Limits struct {
-	// Bytes is the length of the query. 0: it is bounded by what it came in.
+	// Bytes is the maximum length of the query. If it is 0, only the size of the request limits the query.
 	Bytes int
-	// Tokens are words, values and signs: what a query costs grows with them. 0: any number.
+	// Tokens is the maximum number of words, values and symbols, which determines the cost of a query. 0
+	// means no limit.
 	Tokens int
-	// Depth is how deep parentheses and operators may be nested.
+	// Depth is the maximum nesting depth of parentheses and operators.
 	Depth int
-	// Selections is how many `{ … }` there may be: each takes memory for every span
-	// that is looked at.
+	// Selections is the maximum number of `{ … }` filters. Each filter uses memory for every inspected
+	// span.
 	Selections int
-	// By is how many fields the `by` of a metrics query may have.
+	// By is the maximum number of fields in the `by` of a metrics query.
 	By int
-	// Regex is the length of a regular expression in bytes.
+	// Regex is the maximum length of a regular expression in bytes.
 	Regex int
 }
 
-// DefaultLimits are those of Parse.
+// DefaultLimits are the limits that Parse applies.
 var DefaultLimits = Limits{Tokens: 128 << 10, Depth: 200, Selections: 200, By: 100, Regex: 4 << 10}
 
-// Parse reads a query. An error is an *Error.
+// Parse parses a query. Any error is an *Error.
 func Parse(text string) (*Query, error) { return DefaultLimits.Parse(text) }
 
-// ParseSent reads a query that another process has parsed. What String makes of it may have
-// more parentheses, so that it would be beyond the limits where the query was within.
+// ParseSent parses a query that another process has already parsed and formatted with String. It applies
+// higher limits, because String may add parentheses that would push a valid query over the default limits.
 func ParseSent(text string) (*Query, error) {
 	l := DefaultLimits
 	l.Tokens, l.Depth = 4*l.Tokens, 4*l.Depth
 	return l.Parse(text)
 }
 
-// Parse reads a query within other limits than the default. An error is an *Error.
+// Parse parses a query with the limits l. Any error is an *Error.
 func (l Limits) Parse(text string) (*Query, error) {
 	if l.Bytes > 0 && len(text) > l.Bytes {
 		return nil, errorAt(text[:l.Bytes], l.Bytes, fmt.Sprintf("the query has more than %d bytes", l.Bytes))
@@ -54,7 +55,7 @@ func (l Limits) Parse(text string) (*Query, error) {
 	return q, nil
 }
 
-// upToInvalid is what stands before the first byte that is no UTF-8.
+// upToInvalid returns the text before the first byte that is not valid UTF-8.
 func upToInvalid(text string) string {
 	for i, c := range text {
 		if c == utf8.RuneError && !strings.HasPrefix(text[i:], "\uFFFD") {
@@ -64,15 +65,15 @@ func upToInvalid(text string) string {
 	return text
 }
 
-// parser reads a query by recursive descent, and checks types while it does, as long
-// as it knows the columns. After the first error every token is the end, so that
-// all of it returns; what it returns then is not used.
+// parser is a recursive descent parser. It checks types as it goes, while it still knows the positions of
+// the tokens. After the first error every token reads as the end of the query, so all parse functions
+// return, and their results are discarded.
 type parser struct {
 	lexer
 	limits    Limits
 	tok, last token
 	tokens    int // read so far
-	depth     int // of nesting, at the moment
+	depth     int // current nesting depth
 	filters   int // read so far
 	hasCalls  int // has() and tag() read so far
 	inFilter  bool
@@ -134,7 +135,7 @@ func (p *parser) expect(text string) {
 	}
 }
 
-// unexpected says what stands here, and what would fit.
+// unexpected reports the current token as an error. fits describes what was expected instead.
 func (p *parser) unexpected(fits string) {
 	found := "the end of the query"
 	if p.tok.kind != tokenEnd {
@@ -188,7 +189,7 @@ func (p *parser) afterQuery(q *Query) {
 	p.unexpected("`|` or an operator")
 }
 
-// hints reads `(name=value, …)`. Their meaning is for others to know.
+// hints reads `(name=value, …)`. The parser does not interpret them.
 func (p *parser) hints(q *Query) {
 	p.expect("(")
 	for {
@@ -219,10 +220,10 @@ func (p *parser) hints(q *Query) {
 	p.expect(")")
 }
 
-// negative is -v, if v is a number.
+// negative returns -v. It reports an error if v is not a number.
 func (p *parser) negative(pos int, v Value) Value {
 	if !v.Type.number() {
-		p.fail(pos, "`-` stands before a number, not before `%s`", v)
+		p.fail(pos, "`-` applies to a number, not to `%s`", v)
 	}
 	v.N, v.F = -v.N, -v.F
 	return v

@@ -2,8 +2,8 @@ package traceql
 
 import "strings"
 
-// fieldExpr reads an expression over one span, as far as its operators bind at
-// least as tight as level.
+// fieldExpr reads an expression over one span, and stops at the first operator with a precedence below
+// level.
 func (p *parser) fieldExpr(level int) FieldExpr {
 	p.enter()
 	defer p.leave()
@@ -16,7 +16,7 @@ func (p *parser) fieldExpr(level int) FieldExpr {
 		}
 		t := p.tok
 		if o.field == OpNone {
-			p.fail(t.pos, "`%s` stands between selections of spans, as in `{ … } %s { … }`, not between fields", t.text, t.text)
+			p.fail(t.pos, "`%s` goes between selections of spans, as in `{ … } %s { … }`, not between fields", t.text, t.text)
 			break
 		}
 		p.advance()
@@ -42,13 +42,13 @@ func (p *parser) fieldOperand() FieldExpr {
 			return &Literal{p.negative(t.pos, l.Value)}
 		}
 		if typ := typeOf(x); typ != anyType && !typ.number() {
-			p.fail(t.pos, "`-` stands before a number, and `%s` is %s", x, typ.article())
+			p.fail(t.pos, "`-` applies to a number, and `%s` is %s", x, typ.article())
 		}
 		return &Unary{OpSub, x}
 	case p.accept("!"):
 		x := p.fieldExpr(levelUnary + 1)
 		if typ := typeOf(x); typ != anyType && typ != Bool {
-			p.fail(t.pos, "`!` stands before a condition, and `%s` is %s", x, typ.article())
+			p.fail(t.pos, "`!` applies to a condition, and `%s` is %s", x, typ.article())
 		}
 		return &Unary{OpNot, x}
 	case t.kind == tokenValue:
@@ -83,7 +83,7 @@ func (p *parser) field() *Field {
 func (p *parser) unknownField() {
 	word := p.tok.text
 	if p.next < len(p.text) && p.text[p.next] == '.' {
-		// service.name without a dot before it
+		// An attribute without its leading dot, such as service.name.
 		name := word + strings.TrimRight(upTo(p.text[p.next:], " \t\r\n{}()=~!<>&|^,"), "\"")
 		p.fail(p.tok.pos, "unknown field `%s`: attributes begin with a dot or a scope: `.%s`, `span.%s` or `resource.%s`", name, name, name, name)
 		return
@@ -101,7 +101,7 @@ func (p *parser) unknownField() {
 		p.fail(p.tok.pos, "unknown field %q: did you mean %q? Attributes begin with a dot: `.%s`", word, near, word)
 		return
 	}
-	p.fail(p.tok.pos, "unknown field %q: attributes begin with a dot, `.%s`, and strings stand in quotes, %q", word, word, word)
+	p.fail(p.tok.pos, "unknown field %q: attributes begin with a dot, `.%s`, and strings need quotes, %q", word, word, word)
 }
 
 // fields reads a list of fields up to the closing parenthesis.

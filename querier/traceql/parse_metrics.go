@@ -4,7 +4,7 @@ import (
 	"math"
 )
 
-// metrics reads a function over time, which takes the spans of pipe.
+// metrics reads a metrics function that aggregates the spans of pipe.
 func (p *parser) metrics(pipe *Pipeline, f MetricsFunc) *MetricsPipeline {
 	m := &MetricsPipeline{Pipeline: pipe, Func: f}
 	p.advance()
@@ -63,7 +63,7 @@ func (p *parser) compare() *Compare {
 			p.expect(",")
 			c.End = uint64(p.count("an end in nanoseconds", 0, math.MaxInt64))
 			if p.err == nil && c.End <= c.Start && c.End+c.Start > 0 {
-				p.fail(pos, "the end of the selection, %d, is not behind its start, %d", c.End, c.Start)
+				p.fail(pos, "the end of the selection, %d, is not after its start, %d", c.End, c.Start)
 			}
 		}
 	}
@@ -109,7 +109,7 @@ func (p *parser) secondStages(e any) MetricsExpr {
 	return s
 }
 
-// joinSeries makes arithmetic of series and numbers.
+// joinSeries builds an arithmetic expression of series and numbers.
 func (p *parser) joinSeries(t token, left, right any) any {
 	o := operators[t.text].field
 	if o != OpAdd && o != OpSub && o != OpMul && o != OpDiv {
@@ -119,12 +119,12 @@ func (p *parser) joinSeries(t token, left, right any) any {
 		switch e := side.(type) {
 		case *MetricsPipeline:
 			if e.Func == CompareOverTime {
-				p.fail(t.pos, "`compare` cannot be calculated with")
+				p.fail(t.pos, "`compare` cannot be used in arithmetic")
 			}
 		case *MetricsOp:
 		case *Literal:
 			if e.Value.Type == Duration {
-				p.fail(t.pos, "series cannot be calculated with a duration: write %v for `%s`", float64(e.Value.N)/1e9, e)
+				p.fail(t.pos, "arithmetic on series cannot use a duration: write %v for `%s`", float64(e.Value.N)/1e9, e)
 			}
 		default:
 			p.fail(t.pos, "`%s` needs series or a number on both sides", t.text)

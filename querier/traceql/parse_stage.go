@@ -54,8 +54,8 @@ func (p *parser) pipeline(inner bool) any {
 	}
 }
 
-// stageExpr reads operands and the operators between them, as far as these bind at
-// least as tight as level.
+// stageExpr reads operands and the operators between them, and stops at the first operator with a
+// precedence below level.
 func (p *parser) stageExpr(level int) any {
 	p.enter()
 	defer p.leave()
@@ -66,7 +66,7 @@ func (p *parser) stageExpr(level int) any {
 			break
 		}
 		if _, ok := left.(series); ok && o.field.compares() {
-			break // a second stage
+			break // a comparison of series is a second stage
 		}
 		t := p.tok
 		p.advance()
@@ -82,7 +82,7 @@ func (p *parser) stageExpr(level int) any {
 	return left
 }
 
-// series is a MetricsExpr that is no number.
+// series is a MetricsExpr that is not a number.
 type series interface {
 	MetricsExpr
 	second() *[]SecondStage
@@ -110,7 +110,7 @@ func (p *parser) join(t token, left, right any) any {
 	r, rok := right.(ScalarExpr)
 	switch {
 	case !lok || !rok:
-		p.fail(t.pos, "`%s` cannot stand here: put `|` between stages", t.text)
+		p.fail(t.pos, "`%s` cannot be used here: put `|` between stages", t.text)
 	case o.field.calculates():
 		a, aok := l.(*Literal)
 		b, bok := r.(*Literal)
@@ -143,7 +143,7 @@ func (p *parser) stageOperand() any {
 		defer p.leave()
 		l, ok := p.stageOperand().(*Literal)
 		if !ok || p.err != nil {
-			p.fail(t.pos, "`-` stands before a number")
+			p.fail(t.pos, "`-` applies to a number")
 			return nil
 		}
 		return &Literal{p.negative(t.pos, l.Value)}
@@ -160,8 +160,8 @@ func (p *parser) stageOperand() any {
 	return nil
 }
 
-// parenthesis reads what follows `(`, the closing one included. Parentheses around a
-// single selection of spans mean nothing.
+// parenthesis reads what follows `(`, including the closing parenthesis. It drops redundant parentheses
+// around a single spanset expression.
 func (p *parser) parenthesis(pos int) any {
 	p.enter()
 	defer p.leave()
@@ -210,7 +210,7 @@ func (p *parser) stageWord() any {
 		p.expect("(")
 		e := p.fieldExpr(0)
 		if p.symbol(",") {
-			p.fail(p.tok.pos, "by() of a search takes one expression: put another `| by(…)` behind it")
+			p.fail(p.tok.pos, "by() of a search takes one expression: put another `| by(…)` after it")
 		}
 		p.expect(")")
 		if p.err == nil && !refersToSpan(e) {
@@ -236,7 +236,7 @@ func (p *parser) stageWord() any {
 	} else if near := nearest(word, stageWords); near != "" {
 		p.fail(pos, "unknown stage %q: did you mean %q?", word, near)
 	} else {
-		p.fail(pos, "found `%s`, expected `{`: conditions stand in braces, as in `{ name = \"GET /\" }`", shorten(word))
+		p.fail(pos, "found `%s`, expected `{`: conditions go in braces, as in `{ name = \"GET /\" }`", shorten(word))
 	}
 	return nil
 }

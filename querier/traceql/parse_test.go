@@ -149,7 +149,7 @@ func TestErrors(t *testing.T) {
 	}
 }
 
-// TestLimitOfBytes is a limit that callers choose.
+// TestLimitOfBytes checks a caller's limit on the query length.
 func TestLimitOfBytes(t *testing.T) {
 	l := DefaultLimits
 	l.Bytes = 10
@@ -161,7 +161,7 @@ func TestLimitOfBytes(t *testing.T) {
 	}
 }
 
-// TestLimitOfBy is another one.
+// TestLimitOfBy checks a caller's limit on the fields of by().
 func TestLimitOfBy(t *testing.T) {
 	l := DefaultLimits
 	l.By = 2

@@ -1,56 +1,56 @@
 package traceql
 
-// What metrics queries answer, where the language leaves it open or Clew decides:
+// Clew defines the results of metrics queries as follows, where TraceQL leaves them open or Clew makes its
+// own choice:
 //
-//   - A span counts for the point that Steps says. All functions but Rate and
-//     CountOverTime need a finite number; spans whose field has none do not count.
-//   - A list counts with each of its numbers, as fields of events and links do. In by(),
-//     a span with several events or links counts for the values of each, but if what is
-//     measured is no list, once for each series. Lists are combined element by element: what
-//     is measured of an event counts for the values of the same event. An attribute that is a list is one
-//     value of by().
-//   - Durations count in seconds, in every function and comparison, and as bounds of
-//     buckets. In labels of by() they stay durations.
-//   - Where no span counts, Rate, CountOverTime and HistogramOverTime say 0; all others
-//     have no point. A series exists if a span counts for it; without by(), the one of
-//     Rate and CountOverTime always does.
-//   - Sums are exact before they are rounded to a float, so that no order of spans
-//     shows.
-//   - Buckets are powers of two, of durations in nanoseconds: a value is in the one of
-//     the smallest power that is not less, from 2^-62 to 2^64, which has all that are
-//     larger. 0 and what is below is in a bucket whose bound is 0. The quantile q of n values is the one at place max(1, ⌈q·n⌉) in ascending
-//     order. Of the k values in its bucket, that at place i, from 1, is taken to be
-//     upper·2^(i/k - 1).
-//   - by() gives a label for each attribute that has a value, named as in the query, in
-//     its order. If none has one, the first has the label nil. Series that have neither
-//     these nor a quantile or a bucket have LabelName.
-//   - Series are ordered by their labels, one after the other: by name, then by the type
-//     and the content of the value.
-//   - TopK and BottomK go by points. Of equal values, TopK keeps those of the series whose
-//     labels come first by their texts, or have the larger numbers; BottomK those that come
-//     last, or have the smaller ones. So does Tempo.
-//   - Arithmetic joins series whose labels are equal, in any order, without LabelName.
-//     If one side has a series without other labels, it is joined with every series of
-//     the other side that has no equal. A point that one side lacks is lacking; x/0 as
-//     well. LabelName becomes `(rate / rate)` where both sides have it.
-//   - A series without a point is left out, but for those with LabelError.
+//   - A span contributes to the point that Steps assigns it to. All functions except Rate and
+//     CountOverTime need a finite number, and ignore spans whose field has none.
+//   - An array contributes each of its numbers, and so do the fields of events and links. In by(), a span
+//     with several events or links contributes to the series of each of them, but only once per series if
+//     the measured field is a single value. Such lists are paired element by element: an event's
+//     measurement goes to the series of the same event's values. An array attribute is a single value in
+//     by().
+//   - Durations are measured in seconds in all functions, comparisons and bucket bounds. In the labels of
+//     by() they stay durations.
+//   - At a time without spans, Rate, CountOverTime and HistogramOverTime give 0, and the other functions
+//     give no point. A series exists if a span contributes to it. Without by(), Rate and CountOverTime
+//     always return their series.
+//   - Sums are exact until they are rounded to a float, so they do not depend on the order of spans.
+//   - Bucket bounds are powers of two from 2^-62 to 2^64, in nanoseconds for durations. A value goes into
+//     the bucket with the smallest bound that is not below it, and the last bucket also takes all larger
+//     values. Zero and negative values go into a bucket with the bound 0. The quantile q of n values is
+//     the value of rank max(1, ⌈q·n⌉) in ascending order. If its bucket holds k values, the i-th of them
+//     (from 1) is estimated as upper·2^(i/k - 1).
+//   - by() adds a label for each attribute that has a value, with the name and order used in the query. If
+//     no attribute has a value, the first gets a label with the value nil. A series without such labels
+//     and without a quantile or bucket label has LabelName.
+//   - Series are sorted label by label: by name, then by the type and content of the value.
+//   - TopK and BottomK select at each point separately. They break ties as Tempo does: TopK keeps the
+//     series whose labels sort first as text or have the larger numbers, and BottomK keeps the series
+//     whose labels sort last or have the smaller numbers.
+//   - Arithmetic matches series with equal labels, ignoring label order and LabelName. If one side has a
+//     series without other labels, it matches every otherwise unmatched series of the other side. The
+//     result has no point where either side has none, or where it divides by 0. If both sides have
+//     LabelName, the result's is, for example, `(rate / rate)`.
+//   - A series without points is omitted, unless it has LabelError.
 
-// Labels that are no attributes.
+// Labels that are not attributes.
 const (
-	LabelName     = "__name__" // the function, of series without by()
-	LabelQuantile = "p"        // Float, of QuantileOverTime
-	LabelBucket   = "__bucket" // Float: the upper bound, of HistogramOverTime
+	LabelName     = "__name__" // the function name, on series without by()
+	LabelQuantile = "p"        // Float: the quantile, for QuantileOverTime
+	LabelBucket   = "__bucket" // Float: the upper bound, for HistogramOverTime
 	LabelMeta     = "__meta_type"
 	LabelError    = "__meta_error"
 )
 
-// CompareOverTime counts, for each attribute of spans, their resources, scopes and
-// events, and for their name, kind, status, status message and root, how many spans have
-// which value. Arrays count as their elements, each once. Each series has LabelMeta, and
-// the attribute with its value. Only the TopN most frequent values are there, of equally
-// frequent ones the first in order; if there are more, a series without points says so with LabelError and the
-// label nil of the attribute. Totals have the label nil as well, and count the spans
-// that have the attribute at all.
+// CompareOverTime counts the spans that have each value of each attribute. It covers the attributes of
+// spans, resources, scopes and events, and the span's name, kind, status, status message and root. Each
+// distinct element of an array counts once.
+//
+// Every series has LabelMeta and a label for the attribute and its value. Only the TopN most frequent
+// values are returned, with ties going to the value that sorts first. If there are more values, a series
+// without points reports that: it has LabelError, and its attribute label is nil. Totals also have a nil
+// attribute label, and count the spans that have the attribute with any value.
 const (
 	MetaBaseline       = "baseline"
 	MetaSelection      = "selection"

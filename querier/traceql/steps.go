@@ -6,23 +6,22 @@ import (
 	"time"
 )
 
-// Steps are the times for which a metrics query has values. Point i, from 0, is at
-// First + i·Step and stands for the spans that start after the point before it, and
-// not later than itself: in (First + (i-1)·Step, First + i·Step].
+// Steps are the timestamps at which a metrics query has values. Point i, counted from 0, is at First +
+// i·Step and covers the spans that start in (First + (i-1)·Step, First + i·Step].
 type Steps struct {
 	First, Step uint64 // nanoseconds since the Unix epoch; nanoseconds
 	Points      int
 }
 
-// RequestError reports a request that cannot be answered as it stands.
+// RequestError reports an invalid request.
 type RequestError struct{ Field, Reason string }
 
 func (e *RequestError) Error() string { return e.Field + ": " + e.Reason }
 
-// Steps aligns the request: Start down and End up to a multiple of Step, so that
-// equal spans give equal points whenever one asks. Both are points themselves. An
-// instant query has one point, at End, for all spans that start in (Start, End]. What
-// cannot be aligned, or has more than maxPoints, is a *RequestError.
+// Steps aligns the request by rounding Start down and End up to a multiple of Step, so that the same spans
+// give the same points whenever the query runs. Both ends are points. An instant query has one point, at
+// End, for all spans that start in (Start, End]. Steps returns a *RequestError if the request cannot be
+// aligned or has more than maxPoints points.
 func (r *MetricsRequest) Steps(maxPoints int) (Steps, error) {
 	switch {
 	case r.End <= r.Start:
@@ -47,8 +46,7 @@ func (r *MetricsRequest) Steps(maxPoints int) (Steps, error) {
 	return Steps{First: first * step, Step: step, Points: int(last - first + 1)}, nil
 }
 
-// Of returns the point that stands for a span that starts at a time; ok is false if
-// there is none.
+// Of returns the point that covers a span with the given start time. ok is false if no point covers it.
 func (s Steps) Of(start uint64) (point int, ok bool) {
 	switch {
 	case start > s.First+uint64(s.Points-1)*s.Step, s.First >= s.Step && start <= s.First-s.Step:
@@ -64,9 +62,9 @@ func (s Steps) Time(point int) int64 {
 	return int64((s.First + uint64(point)*s.Step) / uint64(time.Millisecond))
 }
 
-// DefaultStep is the step of a request that names none, as Tempo has it: a 240th of
-// the time, down to a multiple of 1 h, 5 min, 1 min, 15 s, 5 s or 1 s, whichever is
-// the first that is smaller; for less than a minute, to a multiple of 50 ms.
+// DefaultStep returns the step for a request that gives none, as Tempo does. It is 1/240 of the time
+// range, rounded down to a multiple of the largest smaller unit among 1 h, 5 min, 1 min, 15 s, 5 s and 1
+// s. For a range of less than a minute, the unit is 50 ms.
 func DefaultStep(start, end uint64) uint64 {
 	total := time.Duration(end - start)
 	units := []time.Duration{time.Hour, 5 * time.Minute, time.Minute, 15 * time.Second, 5 * time.Second, time.Second}

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// The text that String returns is canonical: Parse makes an equal tree of it.
+// String returns the canonical text of the query. Parsing that text gives an equal tree.
 
 func (q *Query) String() string {
 	var b []byte
@@ -101,8 +101,7 @@ func appendSpanset(b []byte, e SpansetExpr) []byte {
 	return b
 }
 
-// appendOperand puts a spanset operation into parentheses if it binds looser than
-// level.
+// appendOperand parenthesizes a spanset operation if its precedence is below level.
 func appendOperand(b []byte, e SpansetExpr, level int) []byte {
 	if o, ok := e.(*SpansetOp); ok && o.Op.level() < level {
 		return append(appendSpanset(append(b, '('), e), ')')
@@ -130,8 +129,7 @@ func appendScalar(b []byte, e ScalarExpr, level int) []byte {
 	return b
 }
 
-// sides returns how tight the operands of an operator must bind to stand without
-// parentheses.
+// sides returns the minimum precedence that each operand of an operator must have to need no parentheses.
 func (o Op) sides() (left, right int) {
 	if o == OpPow {
 		return o.level() + 1, o.level()
@@ -210,7 +208,7 @@ func (f *Field) append(b []byte) []byte {
 	return append(b, '"')
 }
 
-// needsQuotes reports whether the name, as it is, would be read as something else.
+// needsQuotes reports whether the name would be parsed as something else without quotes.
 func (f *Field) needsQuotes() bool {
 	if strings.IndexFunc(f.Name, endsName) >= 0 || strings.IndexByte(f.Name, '"') >= 0 || f.Name == "" {
 		return true
@@ -277,8 +275,8 @@ func appendSecond(b []byte, stages []SecondStage) []byte {
 	return b
 }
 
-// Text returns the value as labels and lists show it: as String does, but strings without quotes, and numbers
-// always in digits.
+// Text formats the value for labels and lists. It is like String, but does not quote strings and always
+// writes numbers in plain digits.
 func (v Value) Text() string {
 	switch v.Type {
 	case String:
@@ -291,8 +289,8 @@ func (v Value) Text() string {
 	return v.String()
 }
 
-// String returns the value as it stands in a query: strings in quotes, durations
-// with units. Arrays, which queries cannot have, are values in brackets.
+// String formats the value as it is written in a query: strings in quotes, durations with units. Arrays,
+// which queries cannot contain, are written in brackets.
 func (v Value) String() string {
 	switch v.Type {
 	case Int:
@@ -322,8 +320,7 @@ func (v Value) String() string {
 	return "nil"
 }
 
-// nameOf returns the name of a status or a kind; what OTLP does not know stays a
-// number.
+// nameOf returns the name of a status or a kind, or its number if OTLP does not define it.
 func nameOf(names []string, n int64) string {
 	if n >= 0 && n < int64(len(names)) {
 		return names[n]
@@ -339,7 +336,7 @@ func floatText(f float64) string {
 	return s
 }
 
-// durationText is like time.Duration's, without the zeros of 1h0m0s.
+// durationText is like time.Duration.String, but omits trailing zero units: 1h instead of 1h0m0s.
 func durationText(n int64) string {
 	s := time.Duration(n).String()
 	if strings.HasSuffix(s, "m0s") {

@@ -2,61 +2,57 @@ package traceql
 
 import "github.com/clewtrace/clew/storage"
 
-// TagNamesRequest asks for the names of attributes. Times are nanoseconds since the
-// Unix epoch.
+// TagNamesRequest is a request for attribute names. Times are nanoseconds since the Unix epoch.
 type TagNamesRequest struct {
-	// Scope is where the attributes stand; ScopeNone: anywhere.
+	// Scope restricts the names to one scope. ScopeNone selects all scopes.
 	Scope Scope
-	// Names are those of spans that start in [Start, End). End == 0: no upper bound.
+	// The names come from spans that start in [Start, End). If End is 0, there is no upper bound.
 	Start, End uint64
-	// Filter, if not nil, must hold for the spans.
+	// Filter, if not nil, restricts the request to matching spans.
 	Filter *Filter `json:"-"`
-	// Limit is how many names each scope has at most; 0: no bound.
+	// Limit is the maximum number of names per scope. 0 means no limit.
 	Limit int
-	// Shard is the traces that are looked at, where several processes answer together.
+	// Shard selects the traces to read when several processes share a query.
 	Shard storage.Shard
-	// Progress, if not nil, is called now and then with the names found so far; what
-	// it gets must not be changed.
+	// Progress, if not nil, is called periodically with the names found so far. It must not modify its
+	// argument.
 	Progress func(*TagNamesAnswer) `json:"-"`
 }
 
-// TagNamesAnswer is names by scope, in the order of the constants of Scope. Scopes
-// without a name are left out.
+// TagNamesAnswer holds names grouped by scope, in the order of the Scope constants. Scopes without names
+// are omitted.
 type TagNamesAnswer struct {
 	Scopes []ScopeNames
 	Completeness
 }
 
-// ScopeNames is names of attributes of one scope, sorted, each once.
+// ScopeNames holds the sorted, distinct attribute names of one scope.
 type ScopeNames struct {
 	Scope Scope
 	Names []string
 }
 
-// TagValuesRequest asks for the values that a field has. Times are nanoseconds since
-// the Unix epoch.
+// TagValuesRequest is a request for the values of a field. Times are nanoseconds since the Unix epoch.
 type TagValuesRequest struct {
-	// Field is an attribute, or one of the intrinsic fields that have few values or
-	// texts. Of ScopeNone: values of the span's and of the resource's attribute.
+	// Field is an attribute, or an intrinsic field that is a string or has few values. ScopeNone selects
+	// both the span attribute and the resource attribute.
 	Field *Field
-	// Everywhere: of ScopeNone, also values of attributes of events, links and
-	// instrumentation.
+	// Everywhere extends ScopeNone to the attributes of events, links and instrumentation scopes.
 	Everywhere bool
-	// Values are those of spans that start in [Start, End). End == 0: no upper bound.
+	// The values come from spans that start in [Start, End). If End is 0, there is no upper bound.
 	Start, End uint64
-	// Filter, if not nil, must hold for the spans.
+	// Filter, if not nil, restricts the request to matching spans.
 	Filter *Filter `json:"-"`
-	// Limit is how many values the answer has at most; 0: no bound.
+	// Limit is the maximum number of values in the answer. 0 means no limit.
 	Limit int
-	// Shard is the traces that are looked at, where several processes answer together.
+	// Shard selects the traces to read when several processes share a query.
 	Shard storage.Shard
-	// Progress, if not nil, is called now and then with the values found so far; what
-	// it gets must not be changed.
+	// Progress, if not nil, is called periodically with the values found so far. It must not modify its
+	// argument.
 	Progress func(*TagValuesAnswer) `json:"-"`
 }
 
-// TagValuesAnswer is values, sorted by type and value, each once. Arrays count as
-// their elements.
+// TagValuesAnswer holds distinct values, sorted by type and value. An array contributes its elements.
 type TagValuesAnswer struct {
 	Values []Value
 	Completeness

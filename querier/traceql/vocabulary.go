@@ -1,9 +1,9 @@
 package traceql
 
-// Queries travel between processes as text, so operators and functions have numbers that
-// nobody else sees. Scopes, intrinsic fields and types of values travel as numbers, between
-// processes of neighbouring versions too: each keeps its number for ever, and a new one takes
-// the next that was never given out.
+// Queries are sent between processes as text, so the numbers of operators and functions are private to a
+// process. Scopes, intrinsic fields and value types are sent as numbers, also between processes of
+// adjacent versions. Those numbers must never change, and a new constant takes the next number that has
+// never been used.
 
 // Op is an operator.
 type Op uint8
@@ -25,12 +25,12 @@ const (
 	OpGreaterEqual
 	OpLess
 	OpLessEqual
-	OpAnd // &&: of booleans; of spansets: both are there, the spans of both
+	OpAnd // &&; on spansets, the spans of both sides if neither is empty
 	OpOr
 	OpNot
 
-	// Structural operators. They keep the spans of the right side (Union…: of both)
-	// that stand in the relation to one of the left side.
+	// Structural operators. They keep the spans of the right side that have the given relation to a span
+	// of the left side. The Union operators keep the related spans of both sides.
 	OpChild         // >   the parent is on the left
 	OpParent        // <
 	OpDescendant    // >>
@@ -48,10 +48,10 @@ const (
 	OpUnionSibling
 )
 
-// Scope is where an attribute stands.
+// Scope says what an attribute belongs to.
 type Scope uint8
 
-// Scopes of attributes, with numbers that stay.
+// Attribute scopes. The numbers must not change.
 const (
 	ScopeNone            Scope = 0
 	ScopeSpan            Scope = 1
@@ -64,7 +64,7 @@ const (
 // Intrinsic is a field that every span, event or link has.
 type Intrinsic uint8
 
-// Intrinsic fields, with numbers that stay.
+// Intrinsic fields. The numbers must not change.
 const (
 	NotIntrinsic           Intrinsic = 0
 	SpanDuration           Intrinsic = 1
@@ -75,7 +75,7 @@ const (
 	SpanID                 Intrinsic = 6
 	SpanParentID           Intrinsic = 7
 	SpanChildCount         Intrinsic = 8
-	SpanStart              Intrinsic = 9 // not in the language: for the answer
+	SpanStart              Intrinsic = 9 // used only in answers, not in queries
 	TraceDuration          Intrinsic = 10
 	TraceRootName          Intrinsic = 11
 	TraceRootService       Intrinsic = 12
@@ -94,7 +94,7 @@ const (
 // AggregateFunc is a function over the spans of a spanset.
 type AggregateFunc uint8
 
-// Functions over spansets. CountDistinct is Clew's own.
+// Aggregate functions. CountDistinct is a Clew extension.
 const (
 	Count AggregateFunc = iota
 	Avg
@@ -130,10 +130,10 @@ const (
 	KeepPoints
 )
 
-// OrderKey is what order by goes by.
+// OrderKey is the sort key of `order by`.
 type OrderKey uint8
 
-// Keys of order by: of the trace its start, its duration, its spans with errors.
+// Sort keys: the trace's start, its duration, and its number of spans with errors.
 const (
 	ByStart OrderKey = iota
 	ByDuration
@@ -143,7 +143,8 @@ const (
 // Type is the type of a Value.
 type Type uint8
 
-// Types of values, with numbers that stay. Arrays are of one type, and only attributes have them.
+// Value types. The numbers must not change. Only attributes can be arrays, and all elements of an array
+// have the same type.
 const (
 	Nil      Type = 0
 	Int      Type = 1
@@ -159,9 +160,9 @@ const (
 // Value is a constant, or the value of a field of a span.
 type Value struct {
 	Type Type
-	// N is the value of Int, of Duration in nanoseconds, of Status and Kind as their
-	// numbers in OTLP (status unset 0, ok 1, error 2; kind unspecified 0, internal 1,
-	// server 2, client 3, producer 4, consumer 5), and of Bool as 0 or 1.
+	// N holds an Int, a Duration in nanoseconds, a Bool as 0 or 1, or a Status or Kind as its OTLP number
+	// (status: unset 0, ok 1, error 2; kind: unspecified 0, internal 1, server 2, client 3, producer 4,
+	// consumer 5).
 	N int64
 	F float64 // of Float
 	S string  // of String
