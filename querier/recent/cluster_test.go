@@ -19,8 +19,8 @@ import (
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 )
 
-// cluster is some ingesters that answer by the rules of docs/components/replication.md, each when and
-// if it likes.
+// cluster simulates ingesters that follow the rules of docs/components/replication.md, and that can answer
+// late or not at all.
 type cluster struct {
 	*testing.T
 	store     *backendtest.Memory
@@ -150,7 +150,7 @@ func (i *ingester) Recent(ctx context.Context, ask *peer.RecentRequest) (*peer.R
 	return r, nil
 }
 
-// hold adds a portion of some owners, the first of which builds it.
+// hold adds a portion that is replicated to the holders. The first holder is its builder.
 func (c *cluster) hold(holders ...*ingester) {
 	p := &held{name: fmt.Sprint("portion ", len(c.portions)), builder: holders[0].Identity}
 	for _, i := range holders {
@@ -160,7 +160,7 @@ func (c *cluster) hold(holders ...*ingester) {
 	c.portions = append(c.portions, p)
 }
 
-// query asks as a querier does that has an own copy of the roster.
+// query queries the cluster like a querier with its own copy of the roster.
 func (c *cluster) query(g *Ingesters) (r storage.Recent, newer uint64) {
 	c.Helper()
 	ctx, cancel := context.WithCancel(c.Context())

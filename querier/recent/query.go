@@ -13,21 +13,21 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Recent returns the sources of the spans that are in no block of a version of the
-// tenant's list, each to be released. newer is not 0 if spans have moved into blocks of
-// that version: read it, and ask again.
+// Recent returns the sources of the spans that are in no block of the given version of the tenant's
+// manifest. The caller must release each source. If newer is not 0, spans have moved into blocks of that
+// newer version: the caller must read it and call Recent again.
 func (g *Ingesters) Recent(ctx context.Context, id tenant.ID, version uint64) (out storage.Recent, newer uint64) {
 	q := &query{ingesters: g}
 	q.list, q.rosterErr = g.roster.Read(ctx, roster.MaxAge)
-	if q.rosterErr != nil { // an old one may lack ingesters
-		q.list = &roster.List{Version: q.list.Version, Entries: q.list.Entries} // without those who had left: they may be back
-		q.noteRosterFailure(q.rosterErr)
+	if q.rosterErr != nil { // a stale roster may lack ingesters
+		q.list = &roster.List{Version: q.list.Version, Entries: q.list.Entries} // forget who had left: they may have rejoined
+		q.recordRosterFailure(q.rosterErr)
 	}
 	q.members = g.members(q.list)
 	began := time.Now()
 	for round := 1; ; round++ {
-		if round < maxRounds && !g.wholeWithoutMissing(q.members) {
-			q.askSpares()
+		if round < maxRounds && !g.completeWithoutMissing(q.members) {
+			q.retryRefused()
 		}
 		answers := g.ask(ctx, q.members, &peer.RecentRequest{Tenant: id, Version: version, Asked: askedOf(q.members), Since: time.Since(began)})
 		r := q.learn(ctx, answers)
@@ -43,27 +43,26 @@ func (g *Ingesters) Recent(ctx context.Context, id tenant.ID, version uint64) (o
 	}
 }
 
-// query is one question to all ingesters, which may take several rounds.
+// query is one request to all ingesters. It may take several rounds.
 type query struct {
 	ingesters *Ingesters
 	list      *roster.List
-	rosterErr error // the list may be an old one
+	rosterErr error // if not nil, list may be stale
 	members   []member
 	failed    []storage.FailedSource
 }
 
-// round is what the answers to a round change.
+// round summarizes the answers of one round.
 type round struct {
-	newer  uint64             // version of the list that has spans which ingesters have dropped
-	more   bool               // more ingesters were named, or still read their logs
-	silent []portion.Identity // they were asked, and did not answer
+	newer  uint64             // the manifest version that has the spans that ingesters have dropped
+	more   bool               // the answers named more ingesters, or some are replaying their WALs
+	silent []portion.Identity // ingesters that were asked and did not answer
 }
 
-// askAgain reports whether the answers do not count: more ingesters must be asked, or the same
-// without those that are silent.
+// askAgain reports whether the round must be repeated, with more ingesters or without the silent ones.
 func (r *round) askAgain() bool { return r.more || len(r.silent) > 0 }
 
-// learn notes in members what the answers say of them, and adds those that they name.
+// learn updates q.members from the answers, and adds the ingesters that the answers name.
 func (q *query) learn(ctx context.Context, answers []answer) (r round) {
 	for k := range answers {
 		a := &answers[k]
@@ -89,9 +88,9 @@ func (q *query) learn(ctx context.Context, answers []answer) (r round) {
 	return r
 }
 
-// askSpares gives those another try that have refused earlier queries: when ingesters restart in turn, one is
-// back by the time that the next one is away.
-func (q *query) askSpares() {
+// retryRefused gives another try to the ingesters that refused earlier queries. During a rolling restart, one
+// ingester is back by the time the next goes down.
+func (q *query) retryRefused() {
 	for k := range q.members {
 		if m := &q.members[k]; m.retryable {
 			m.skipped, m.retryable = "", false
@@ -107,10 +106,10 @@ func (q *query) addMember(m member) (added bool) {
 	return true
 }
 
-// readRoster reads the newest roster, and adds whom it names.
+// readRoster reads the latest roster and adds its ingesters to q.members.
 func (q *query) readRoster(ctx context.Context) (added bool) {
-	if q.list, q.rosterErr = q.ingesters.roster.Read(ctx, 0); q.rosterErr != nil { // whom only the new one names is not asked
-		q.noteRosterFailure(q.rosterErr)
+	if q.list, q.rosterErr = q.ingesters.roster.Read(ctx, 0); q.rosterErr != nil { // ingesters that only the new roster lists are not asked
+		q.recordRosterFailure(q.rosterErr)
 		return false
 	}
 	for _, m := range q.ingesters.members(q.list) {
@@ -119,11 +118,11 @@ func (q *query) readRoster(ctx context.Context) (added bool) {
 	return added
 }
 
-func (q *query) noteRosterFailure(err error) {
+func (q *query) recordRosterFailure(err error) {
 	q.failed = append(q.failed, storage.FailedSource{Name: "roster of ingesters", Reason: err.Error()})
 }
 
-// result puts the answers of the last round together, and says what they lack.
+// result combines the answers of the last round and reports what is missing from them.
 func (q *query) result(ctx context.Context, answers []answer, r round) storage.Recent {
 	out := storage.Recent{Failed: q.failed}
 	needed, unsettled := q.members, r.askAgain()
@@ -131,7 +130,7 @@ func (q *query) result(ctx context.Context, answers []answer, r round) storage.R
 		needed = q.ingesters.withoutGone(ctx, needed)
 		unsettled = r.more || slices.ContainsFunc(needed, func(m member) bool { return slices.Contains(r.silent, m.Identity) })
 	}
-	whole := q.ingesters.wholeWithoutMissing(needed)
+	whole := q.ingesters.completeWithoutMissing(needed)
 	for k, a := range answers {
 		if a.Recent != nil {
 			out.Replaying = out.Replaying || a.Replaying && (!q.members[k].replaying || !whole)

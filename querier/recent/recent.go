@@ -1,10 +1,10 @@
-// Package recent finds the spans of a tenant that are in no block yet: on all ingesters
-// that may have some, whatever the time asked for.
+// Package recent finds a tenant's live spans, which are not in a block yet. It asks every ingester that
+// may hold some, regardless of the query's time range.
 //
-// Several ingesters have each span. Those that only keep it in their log leave it out of their
-// answer if the one that builds its block is asked too. So each ingester is told who is asked.
-// If one of these does not answer, the others are asked again without it. Rules R11 to R14 of
-// docs/components/replication.md.
+// Each span is replicated to several ingesters. A follower, which has the span only in its WAL, omits it
+// from its answer if the span's builder is asked too. Each request therefore lists all the ingesters that
+// are asked. If one of them does not answer, the others are asked again without it. See rules R11 to R14
+// in docs/components/replication.md.
 package recent
 
 import (
@@ -22,42 +22,42 @@ import (
 )
 
 const (
-	// maxRounds is how often ingesters are asked for one query.
+	// maxRounds is the maximum number of times that ingesters are asked for one query.
 	maxRounds = 3
-	// askTimeout is how long one may take to say what it has; it reads nothing for that.
+	// askTimeout is how long an ingester may take to list its sources, which requires no reads.
 	askTimeout = time.Second
-	// rosterAge is how old the roster may be by which an answer says that somebody is missing.
+	// rosterAge is the maximum age of the roster that is used to report an ingester as missing.
 	rosterAge = time.Second
-	// retryAfter is how long an ingester that did not answer is left out at first.
+	// retryAfter is how long an ingester is initially skipped after it failed to answer.
 	retryAfter = 5 * time.Second
 )
 
-// Ingesters are those of the cluster. It is safe for concurrent use.
+// Ingesters queries the ingesters of a cluster. It is safe for concurrent use.
 type Ingesters struct {
 	roster *roster.Roster
 	ring   func() []peer.Member
 	dial   func(portion.Identity) (peer.Source, error)
-	quorum int // owners that must have a span before it is acknowledged
+	quorum int // replicas that must have a span before it is acknowledged
 
 	mu           sync.Mutex
 	unresponsive map[portion.Identity]silence
 }
 
-// silence is that of an ingester that does not answer.
+// silence records that an ingester is not answering.
 type silence struct {
 	since   time.Time
-	refused bool // at once: it takes no time to ask again
+	refused bool // it failed immediately instead of timing out, so a retry is cheap
 }
 
 var errSlow = fmt.Errorf("no answer within %s", askTimeout)
 
-// New returns the ingesters of a roster. Each span has up to replicas owners.
+// New returns an Ingesters for the members of a roster. Each span is on up to replicas ingesters.
 func New(r *roster.Roster, ring peer.Directory, replicas int) *Ingesters {
 	return &Ingesters{roster: r, ring: ring.Members, quorum: replicas/2 + 1, unresponsive: map[portion.Identity]silence{},
 		dial: func(id portion.Identity) (peer.Source, error) { return ring.Peer(id) }}
 }
 
-// Alone returns the ingester of a process that has the only one.
+// Alone returns an Ingesters for a process that runs the only ingester.
 func Alone(id portion.Identity, s peer.Source) *Ingesters {
 	return &Ingesters{roster: roster.Alone(id), quorum: 1, unresponsive: map[portion.Identity]silence{},
 		ring: func() []peer.Member { return []peer.Member{{Identity: id, Alive: true}} },
@@ -68,19 +68,19 @@ func Alone(id portion.Identity, s peer.Source) *Ingesters {
 type member struct {
 	portion.Identity
 	zone      string
-	skipped   string // why it is not asked; empty: it is
-	retryable bool   // it is skipped for having refused an earlier query, and may be back
-	replaying bool   // it has not read all of its log yet, so the others answer as if it were skipped
+	skipped   string // why it is not asked; empty if it is asked
+	retryable bool   // it is skipped because it refused an earlier query, and may be back
+	replaying bool   // it is replaying its WAL, so the others answer as if it were skipped
 }
 
-// answer is what one said.
+// answer is the response of one ingester.
 type answer struct {
 	*peer.Recent
 	err error
 }
 
-// members returns those of the roster, and those of the ring that are not in it yet.
-// The dead are not asked.
+// members returns the ingesters in the roster, and the ring members that are not in the roster yet. Dead
+// ingesters are marked as skipped.
 func (g *Ingesters) members(list *roster.List) []member {
 	var out []member
 	ring, alive := g.ring(), map[portion.Identity]bool{}
@@ -91,7 +91,7 @@ func (g *Ingesters) members(list *roster.List) []member {
 	add := func(id portion.Identity, zone string, lost bool) {
 		m := member{Identity: id, zone: zone}
 		if !alive[id] {
-			g.noteAnswer(id, nil) // it is asked at once when it is back
+			g.recordAnswer(id, nil) // so that it is asked as soon as it is back
 		}
 		was, silent := g.silenceOf(id, now)
 		switch {
@@ -108,7 +108,7 @@ func (g *Ingesters) members(list *roster.List) []member {
 		add(e.Identity, e.Zone, e.State == roster.Lost)
 	}
 	for _, m := range ring {
-		// Where there is no roster, it was deleted: nothing else tells of the dead.
+		// Version 0 means that the roster was deleted. Then only the ring knows about dead ingesters.
 		if (m.Alive || list.Version == 0) && list.Find(m.Identity) == nil && !list.IsGone(m.Identity) {
 			add(m.Identity, m.Zone, false)
 		}
@@ -116,8 +116,8 @@ func (g *Ingesters) members(list *roster.List) []member {
 	return out
 }
 
-// withoutGone returns the members but for those that do not answer and are gone by now: nobody
-// leaves the roster before every query goes by a list of blocks that has what it had.
+// withoutGone removes the skipped members that have left the roster by now. That is safe because an
+// ingester leaves the roster only after every query uses a manifest that has its spans.
 func (g *Ingesters) withoutGone(ctx context.Context, members []member) []member {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
@@ -128,7 +128,7 @@ func (g *Ingesters) withoutGone(ctx context.Context, members []member) []member 
 	return slices.DeleteFunc(slices.Clone(members), func(m member) bool { return m.skipped != "" && list.IsGone(m.Identity) })
 }
 
-// askedOf are the members whose spans the others may leave out.
+// askedOf returns the members whose spans the other ingesters may omit.
 func askedOf(members []member) (out []portion.Identity) {
 	for _, m := range members {
 		if m.skipped == "" && !m.replaying {
@@ -138,7 +138,7 @@ func askedOf(members []member) (out []portion.Identity) {
 	return out
 }
 
-// ask asks all members at the same time that are not skipped.
+// ask concurrently asks all members that are not skipped.
 func (g *Ingesters) ask(ctx context.Context, members []member, req *peer.RecentRequest) []answer {
 	out := make([]answer, len(members))
 	var wg sync.WaitGroup
@@ -147,7 +147,7 @@ func (g *Ingesters) ask(ctx context.Context, members []member, req *peer.RecentR
 			continue
 		}
 		req := req
-		if members[k].replaying { // it must know that it is asked
+		if members[k].replaying { // its own request must list it as asked
 			own := *req
 			own.Asked = append(slices.Clip(own.Asked), members[k].Identity)
 			req = &own
@@ -159,7 +159,7 @@ func (g *Ingesters) ask(ctx context.Context, members []member, req *peer.RecentR
 			}
 			out[k].err = err
 			if ctx.Err() == nil {
-				g.noteAnswer(members[k].Identity, err)
+				g.recordAnswer(members[k].Identity, err)
 			}
 		})
 	}
@@ -167,8 +167,8 @@ func (g *Ingesters) ask(ctx context.Context, members []member, req *peer.RecentR
 	return out
 }
 
-// askInTime asks one ingester, and gives up when it is too slow. Its sources live as long as
-// ctx.
+// askInTime asks one ingester, with a timeout of askTimeout. The returned sources are valid until ctx is
+// done.
 func askInTime(ctx context.Context, p peer.Source, req *peer.RecentRequest) (*peer.Recent, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	timer := time.AfterFunc(askTimeout, func() { cancel(errSlow) })
@@ -176,7 +176,7 @@ func askInTime(ctx context.Context, p peer.Source, req *peer.RecentRequest) (*pe
 	if timer.Stop() && err == nil {
 		return r, nil
 	}
-	if err == nil { // the timer has fired, and may not have cancelled yet
+	if err == nil { // the timer has fired, but may not have cancelled ctx yet
 		release([]answer{{Recent: r}})
 		err = errSlow
 	}
@@ -197,7 +197,7 @@ func release(answers []answer) {
 	}
 }
 
-// silenceOf tells since when an ingester has not answered, if that was lately.
+// silenceOf reports whether an ingester has recently failed to answer, and since when.
 func (g *Ingesters) silenceOf(id portion.Identity, now time.Time) (s silence, ok bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -209,7 +209,7 @@ func (g *Ingesters) silenceOf(id portion.Identity, now time.Time) (s silence, ok
 	return s, ok
 }
 
-func (g *Ingesters) noteAnswer(id portion.Identity, err error) {
+func (g *Ingesters) recordAnswer(id portion.Identity, err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if err == nil {
@@ -224,9 +224,9 @@ func (g *Ingesters) noteAnswer(id portion.Identity, err error) {
 	g.unresponsive[id] = s
 }
 
-// failures names the ingesters without which the answer is not whole.
+// failures lists the missing ingesters, unless the answer is complete without them.
 func (g *Ingesters) failures(members []member, unsettled bool) (out []storage.FailedSource) {
-	if g.wholeWithoutMissing(members) && !unsettled {
+	if g.completeWithoutMissing(members) && !unsettled {
 		return nil
 	}
 	for _, m := range members {
@@ -237,10 +237,10 @@ func (g *Ingesters) failures(members []member, unsettled bool) (out []storage.Fa
 	return out
 }
 
-// wholeWithoutMissing reports whether the answer is whole without those that were skipped, or
-// have not read their logs. A span that was acknowledged has owners in as many zones as the quorum: so those in
-// fewer zones may be missing, as long as the others knew that they are.
-func (g *Ingesters) wholeWithoutMissing(members []member) bool {
+// completeWithoutMissing reports whether the answer is complete without the members that are skipped or are
+// replaying their WALs. An acknowledged span has replicas in a quorum of zones. Ingesters in fewer zones
+// than that may therefore be missing, provided that the others were told so.
+func (g *Ingesters) completeWithoutMissing(members []member) bool {
 	zones := map[string]bool{}
 	for _, m := range members {
 		if m.skipped != "" || m.replaying {

@@ -18,8 +18,8 @@ import (
 	"github.com/clewtrace/clew/storage/testseed"
 )
 
-// TestAnswers asks three ingesters in three zones, and sometimes a fourth, in all kinds
-// of trouble.
+// TestAnswers queries three ingesters in three zones, and sometimes a fourth, under many kinds of
+// failures.
 func TestAnswers(t *testing.T) {
 	for name, c := range map[string]struct {
 		trouble func(c *cluster, i []*ingester)
@@ -89,7 +89,7 @@ func TestAnswers(t *testing.T) {
 	}
 }
 
-// TestUnresponsive asks an ingester that hangs once, leaves it out for a while, and finds it
+// TestUnresponsive checks that a hanging ingester is asked once, skipped for a while, and then asked
 // again.
 func TestUnresponsive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -116,7 +116,8 @@ func TestUnresponsive(t *testing.T) {
 	})
 }
 
-// TestRestartsInTurn has an ingester refuse a query, and the next one go away as soon as it is back.
+// TestRestartsInTurn simulates a rolling restart: one ingester refuses a query, and the next goes down as
+// soon as the first is back.
 func TestRestartsInTurn(t *testing.T) {
 	for name, away := range map[string]func(*ingester){
 		"it refuses":     func(i *ingester) { i.behave = func(context.Context) error { return errReset } },
@@ -139,8 +140,8 @@ func TestRestartsInTurn(t *testing.T) {
 	}
 }
 
-// TestNewIngesters has a querier with an old roster learn of those that came since: one of
-// the others has a newer one.
+// TestNewIngesters checks that a querier with a stale roster discovers new ingesters when another ingester
+// has a newer roster.
 func TestNewIngesters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, "z0", "z1", "z2")
@@ -160,9 +161,9 @@ func TestNewIngesters(t *testing.T) {
 	})
 }
 
-// TestIngesterLeaves has ingesters leave that others still name as owners: no answer lacks anything
-// without them, whatever the number of replicas. One that lost its disk is another matter,
-// and so is one that left and is back.
+// TestIngesterLeaves removes ingesters that others still name as owners. Answers must be complete without
+// them, for any replication factor. That does not apply to an ingester that lost its disk, or to one that
+// left and came back.
 func TestIngesterLeaves(t *testing.T) {
 	for replicas := 1; replicas <= 3; replicas++ {
 		t.Run(fmt.Sprint("replicas ", replicas), func(t *testing.T) {
@@ -210,7 +211,8 @@ func TestIngesterLeaves(t *testing.T) {
 	}
 }
 
-// TestNoRoster asks those that the ring knows, and says that there may be others.
+// TestNoRoster checks that without a roster the ring's members are asked, and the answer reports that
+// there may be others.
 func TestNoRoster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, "z0", "z1", "z2")
@@ -223,9 +225,8 @@ func TestNoRoster(t *testing.T) {
 	})
 }
 
-// TestRandom has ingesters fail, hang and come back between two questions of a query. No
-// portion may be missing unless the answer says so, and it may only if a quorum of zones
-// is not to be had.
+// TestRandom makes ingesters fail, hang and recover between the rounds of a query. A portion may be
+// missing only if the answer says so, and only if no quorum of zones is available.
 func TestRandom(t *testing.T) {
 	rounds := 3000
 	if n, err := strconv.Atoi(os.Getenv("CLEW_RECENT_ROUNDS")); err == nil {
