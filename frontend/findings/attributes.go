@@ -7,8 +7,9 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 )
 
-// broadest are attributes that often say the same of a call, in the order in which people want to hear of them.
-// A pod comes before its node: were it the node, other services would have findings too.
+// broadest lists attributes that are often correlated, in the order in which they are preferred as an
+// explanation. A pod comes before its node, because a faulty node would cause findings in other services
+// too.
 var broadest = []string{
 	"resource.service.name", "name", "resource.service.version", "resource.container.image.tag", "resource.container.image.name",
 	"resource.deployment.environment.name", "resource.deployment.environment", "resource.cloud.region", "resource.k8s.cluster.name",
@@ -16,7 +17,7 @@ var broadest = []string{
 	"resource.k8s.pod.name", "resource.k8s.node.name", "resource.host.name",
 }
 
-// breadth orders attributes that differ alike: the lowest is first.
+// breadth ranks attributes that have equal scores. The lowest rank comes first.
 func breadth(attribute string) int {
 	switch i := slices.Index(broadest, attribute); {
 	case i >= 0:
@@ -35,15 +36,15 @@ func keyOf(attribute string) string {
 	return attribute
 }
 
-// isID reports whether an attribute is named as identifiers are.
+// isID reports whether the name of an attribute suggests an identifier.
 func isID(attribute string) bool {
 	key := keyOf(attribute)
 	last := strings.ToLower(key[strings.LastIndexAny(key, "._-:")+1:])
 	return slices.Contains([]string{"id", "uid", "uuid", "guid", "pid"}, last) || strings.HasSuffix(key, "Id") || strings.HasSuffix(key, "ID")
 }
 
-// tellsOutcome reports whether an attribute says that a call has failed, or how.
-func tellsOutcome(attribute string) bool {
+// describesOutcome reports whether an attribute describes whether or how a call failed.
+func describesOutcome(attribute string) bool {
 	if attribute == "status" || attribute == "statusMessage" {
 		return true
 	}
@@ -53,7 +54,8 @@ func tellsOutcome(attribute string) bool {
 		slices.Contains([]string{"otel.status_description", "http.status_text", "grpc.status", "response_flags"}, key)
 }
 
-// repeatsSelection returns whether an attribute only repeats a selection: that names it, or both tell the outcome.
+// repeatsSelection returns a function that reports whether an attribute merely repeats the selection:
+// either the selection names the attribute, or both describe the outcome of a call.
 func repeatsSelection(selection *traceql.Filter) func(attribute string) bool {
 	named, outcome := map[string]bool{}, false
 	var walk func(traceql.FieldExpr)
@@ -66,12 +68,12 @@ func repeatsSelection(selection *traceql.Filter) func(attribute string) bool {
 			walk(e.X)
 		case *traceql.Field:
 			name := e.String()
-			named[name], outcome = true, outcome || !e.Parent && tellsOutcome(name)
+			named[name], outcome = true, outcome || !e.Parent && describesOutcome(name)
 			if strings.HasPrefix(name, ".") {
 				named["span"+name], named["resource"+name] = true, true
 			}
 		}
 	}
 	walk(selection.Expr)
-	return func(attribute string) bool { return named[attribute] || outcome && tellsOutcome(attribute) }
+	return func(attribute string) bool { return named[attribute] || outcome && describesOutcome(attribute) }
 }

@@ -17,15 +17,15 @@ import (
 )
 
 const (
-	// shownBefore is how many steps before its start a finding shows at least.
+	// shownBefore is the minimum number of steps that a finding's series shows before the finding starts.
 	shownBefore = 15
-	// mostOperations are in the numbers and queries of a finding.
-	mostOperations = 20
-	// leastForTail is how many calls a 95th percentile takes to be worth telling.
-	leastForTail = 40
+	// maxOperations limits the operations that a finding's statistics and queries cover.
+	maxOperations = 20
+	// minCallsForTail is the minimum number of calls for a meaningful 95th percentile.
+	minCallsForTail = 40
 )
 
-// finding returns what the minutes say of a group.
+// finding builds the finding of a group from rollups alone.
 func (g *group) finding() *Finding {
 	lead := g.lead()
 	f := &Finding{Kind: lead.what(), Service: lead.service, Dependency: lead.dependency.Name, Since: g.line.time(g.from).UnixMilli(),
@@ -57,23 +57,24 @@ func (g *group) finding() *Finding {
 	return f
 }
 
-// own returns the members that are of the lead's service, one for each operation.
+// own returns the members that belong to the lead's service, one per operation.
 func (g *group) own() (own []*episode) {
 	for _, e := range g.members {
 		same := func(o *episode) bool { return o.operation == e.operation && o.kind == e.kind }
-		if e.service == g.lead().service && !slices.ContainsFunc(own, same) && len(own) < mostOperations {
+		if e.service == g.lead().service && !slices.ContainsFunc(own, same) && len(own) < maxOperations {
 			own = append(own, e)
 		}
 	}
 	return own
 }
 
-// measure gives a finding its numbers: those of all operations that show it as the lead does.
+// measure fills in the statistics of a finding from all operations that are affected in the same way as
+// the lead.
 func (g *group) measure(f *Finding, own []*episode) {
 	var points []minutes.Point
 	var usual tally
 	for _, e := range own {
-		// Inner operations would count the calls of their entries again.
+		// Mixing inner and entry operations would count the same requests twice.
 		if e.part == g.lead().part && e.isEntry() == g.lead().isEntry() {
 			points = append(points, e.points...)
 			usual.add(&e.usual, 1)
@@ -84,7 +85,7 @@ func (g *group) measure(f *Finding, own []*episode) {
 	f.Calls = int64(during.calls)
 	of := func(t *tally) float64 { return t.share(failed) }
 	if f.Measure = string(Errors); f.Kind == Slow {
-		q := tellingQuantile(&usual, &during)
+		q := quantileToReport(&usual, &during)
 		f.Measure, of = fmt.Sprintf("p%.0f", 100*q), func(t *tally) float64 { return t.quantile(q) * t.skew() }
 	}
 	f.Before, f.Now = of(&usual), of(&during)
@@ -100,25 +101,26 @@ func (g *group) measure(f *Finding, own []*episode) {
 	}
 }
 
-// tellingQuantile returns the 95th percentile if that shows the change, else one that does.
-func tellingQuantile(usual, during *tally) float64 {
+// quantileToReport returns the quantile to report: the 95th percentile if it shows the change, otherwise
+// one that does.
+func quantileToReport(usual, during *tally) float64 {
 	factor := func(q float64) float64 {
 		return during.quantile(q) * during.skew() / (usual.quantile(q) * usual.skew())
 	}
 	quantiles := []float64{0.95, 0.5, 0.99}
-	if during.calls < leastForTail {
+	if during.calls < minCallsForTail {
 		quantiles = []float64{0.5, 0.95, 0.99}
 	}
 	best := quantiles[0]
 	for _, q := range quantiles[1:] {
-		if factor(best) < leastFactor && factor(q) > factor(best) {
+		if factor(best) < minFactor && factor(q) > factor(best) {
 			best = q
 		}
 	}
 	return best
 }
 
-// spansOf returns TraceQL for the spans of a service for which one of some conditions holds.
+// spansOf returns a TraceQL filter for the spans of a service that match any of the conditions.
 func spansOf(service string, conditions ...string) string {
 	return "{ " + bracketed(frontend.OfService(service), service == trace.UnknownService) + " && " + bracketed(strings.Join(conditions, " || "), len(conditions) > 1) + " }"
 }
@@ -130,7 +132,7 @@ func bracketed(condition string, needed bool) string {
 	return condition
 }
 
-// condition is TraceQL for the bad calls.
+// condition returns the TraceQL condition for the bad calls.
 func (t test) condition() string {
 	if t == failed {
 		return "status = error"
@@ -138,7 +140,8 @@ func (t test) condition() string {
 	return "duration > " + durationText(float64(t.bound())/1e9)
 }
 
-// calls is TraceQL for those of the subject among the spans of its service, of all parts.
+// calls returns the TraceQL condition that selects the subject's calls among the spans of its service. It
+// ignores s.part.
 func (s *subject) calls() string {
 	if s.dependency.Name == "" {
 		return "name = " + strconv.Quote(s.operation) + " && kind = " + traceql.Value{Type: traceql.Kind, N: int64(s.kind)}.String()
@@ -154,7 +157,7 @@ func (s *subject) calls() string {
 	return kind + " && " + bracketed(strings.Join(names, " || "), len(names) > 1)
 }
 
-// peerKeys returns the attributes that may have the address of a dependency.
+// peerKeys returns the attributes that may hold the address of the dependency.
 func (s *subject) peerKeys() []string {
 	if s.peerKey != "" {
 		return []string{s.peerKey}

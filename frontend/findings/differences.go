@@ -13,21 +13,24 @@ import (
 )
 
 const (
-	// comparedValues is how many values of an attribute are asked for on each side. One that is not among them has
-	// at most 1 in so many of that side's spans, and is taken to have as many as it may.
+	// comparedValues is how many values of an attribute are requested for each side. Any other value
+	// occurs in at most 1/comparedValues of that side's spans, and is assumed to occur as often as it
+	// could.
 	comparedValues = 200
-	// shownValues is how many an attribute has in an answer.
+	// shownValues is the maximum number of values per attribute in an answer.
 	shownValues = 6
-	// leastEvidence keeps chance out of the ranking; each value that an attribute has raises it.
-	leastEvidence = 3
+	// minEvidence keeps chance differences out of the ranking. The bar rises with the number of values
+	// that an attribute has.
+	minEvidence = 3
 )
 
-// Comparison asks how some spans differ from the others. Times are nanoseconds since the Unix epoch.
+// Comparison asks how selected spans differ from the rest. Times are nanoseconds since the Unix epoch.
 type Comparison struct {
-	// Spans that start in (Start, End] are compared.
+	// Spans selects the spans to compare, among those that start in (Start, End].
 	Spans      *traceql.Pipeline
 	Start, End uint64
-	// Selection chooses among them: with a SelectionEnd, of those that start in (SelectionStart, SelectionEnd].
+	// Selection picks the selected spans. If SelectionEnd is set, they must also start in (SelectionStart,
+	// SelectionEnd].
 	Selection                    *traceql.Filter
 	SelectionStart, SelectionEnd uint64
 }
@@ -36,35 +39,39 @@ type Comparison struct {
 type Differences struct {
 	Selected int64 `json:"selected"`
 	Rest     int64 `json:"rest"`
-	// Attributes have a value that is more frequent in the selection than chance explains. The most telling is first.
+	// Attributes lists the attributes with a value that is significantly more frequent in the selection,
+	// highest score first.
 	Attributes   []Difference         `json:"attributes"`
 	Completeness traceql.Completeness `json:"-"`
 
 	compared map[string]*compared // all attributes
 }
 
-// Difference is how an attribute differs.
+// Difference describes how an attribute differs between the selection and the rest.
 type Difference struct {
-	Attribute string `json:"attribute"` // as TraceQL writes it
-	// Score is 1 if one value tells the selection from the rest for sure, and near 0 if values hardly do.
+	Attribute string `json:"attribute"` // in TraceQL syntax
+	// Score is 1 if one value perfectly separates the selection from the rest, and near 0 if the values
+	// hardly do.
 	Score float64 `json:"score"`
-	// Restates says that the attribute only repeats the selection, as the status code does for errors.
+	// Restates is set if the attribute merely repeats the selection, as the status code does when errors
+	// are selected.
 	Restates bool `json:"restates"`
-	// Values are those that differ most, from the most typical of the selection to the most typical of the rest.
+	// Values lists the values that differ most, from the most typical of the selection to the most typical
+	// of the rest.
 	Values []Value `json:"values"`
 }
 
-// Value is one of an attribute, with the shares of the selected spans and of the rest that have it.
+// Value is an attribute value, with the fractions of the selected spans and of the rest that have it.
 type Value struct {
 	Value     string  `json:"value"`
-	Condition string  `json:"condition"` // of TraceQL
+	Condition string  `json:"condition"` // in TraceQL syntax
 	Selected  float64 `json:"selected"`
 	Rest      float64 `json:"rest"`
 
-	evidence float64 // that it is more frequent in the selection, less what so many values have by chance
+	evidence float64 // that it is more frequent in the selection, corrected for the number of values tested
 }
 
-// Compare ranks the attributes by how far the selection differs in them from the rest.
+// Compare ranks attributes by how much they differ between the selection and the rest.
 func Compare(ctx context.Context, ql frontend.TraceQL, id tenant.ID, c *Comparison) (*Differences, error) {
 	query := &traceql.Query{Metrics: &traceql.MetricsPipeline{Pipeline: c.Spans, Func: traceql.CompareOverTime,
 		Compare: &traceql.Compare{Selection: c.Selection, TopN: comparedValues, Start: c.SelectionStart, End: c.SelectionEnd}}}
@@ -100,12 +107,13 @@ type sides [2]float64
 
 const selected, rest = 0, 1
 
-// compared is what compare() says of an attribute.
+// compared is the result of compare() for one attribute.
 type compared struct {
 	total  sides
-	values map[string]*sides // by their text in TraceQL
-	texts  map[string]string // of those that are strings, without quotes
-	// Of the values that a side lists: how many, their spans, and the spans of the rarest.
+	values map[string]*sides // keyed by TraceQL literal
+	texts  map[string]string // the unquoted text of string values
+	// For the values that each side lists: their number, their total span count, and the span count of the
+	// rarest.
 	listed, sum, rarest sides
 }
 
@@ -131,7 +139,7 @@ func readCompared(series []traceql.Series) map[string]*compared {
 			continue
 		}
 		if v := label.Value; v.Type == traceql.Float && (math.IsNaN(v.F) || math.IsInf(v.F, 0)) {
-			continue // no condition can ask for it
+			continue // TraceQL has no literal for this value
 		}
 		text := label.Value.String()
 		if of.values[text] == nil {
@@ -150,9 +158,10 @@ func readCompared(series []traceql.Series) map[string]*compared {
 	return attributes
 }
 
-// difference scores an attribute by the mean of two things: how much more frequent its most typical value is in
-// the selection, and how much all typical values together are. So a version comes before its five pods, and
-// those before what explains half. Few spans count for less.
+// difference scores an attribute. The score is the mean of two gains in frequency from the rest to the
+// selection: the gain of the most typical value, and the total gain of all typical values. A version
+// therefore ranks above its five pods, and the pods rank above an attribute that explains only half of the
+// selection. Small samples are discounted.
 func (of *compared) difference(name string, spans sides) Difference {
 	d := Difference{Attribute: name}
 	var best float64
@@ -164,17 +173,17 @@ func (of *compared) difference(name string, spans sides) Difference {
 			}
 		}
 		v := Value{Value: text, Selected: n[selected] / spans[selected], Rest: n[rest] / spans[rest]}
-		// A value that one span has tells nothing, however rare it is: any ID is.
+		// A value that occurs in only one span is no evidence, however rare it is: that is true of any ID.
 		if n[selected] >= min(2, spans[selected]) {
 			v.evidence = evidence(n[selected], spans[selected], n[rest], spans[rest]) - math.Log(float64(len(of.values)))
 		}
-		if v.evidence >= leastEvidence {
+		if v.evidence >= minEvidence {
 			gain := max(atLeast(n[selected], spans[selected])-v.Rest, 0)
 			best, gains = max(best, gain), append(gains, gain)
 		}
 		d.Values = append(d.Values, v)
 	}
-	slices.Sort(gains) // so that attributes with equal counts have equal sums
+	slices.Sort(gains) // a fixed order gives attributes with equal counts exactly equal sums
 	var all float64
 	for _, gain := range gains {
 		all += gain
@@ -185,7 +194,7 @@ func (of *compared) difference(name string, spans sides) Difference {
 	slices.SortFunc(d.Values, func(a, b Value) int {
 		return cmp.Or(cmp.Compare(b.Selected-b.Rest, a.Selected-a.Rest), strings.Compare(a.Value, b.Value))
 	})
-	if n := len(d.Values); n > shownValues { // and the two that are most typical of the rest
+	if n := len(d.Values); n > shownValues { // keep the top values, and the two that are most typical of the rest
 		d.Values = slices.Concat(d.Values[:shownValues-2], d.Values[n-2:])
 	}
 	for i := range d.Values {

@@ -5,84 +5,90 @@ import (
 	"slices"
 )
 
-// What a change is judged against: the last usualSteps normal steps before it, if they have enough.
+// A change is measured against a baseline: the last maxBaselineSteps normal steps before it. The baseline needs
+// a minimum number of steps and calls.
 const (
-	usualSteps      = 60
-	leastUsualSteps = 3
-	leastUsualCalls = 20
-	// longestOnset is over how many steps evidence may add up.
-	longestOnset = 30
+	maxBaselineSteps = 60
+	minBaselineSteps = 3
+	minBaselineCalls = 20
+	// maxOnsetSteps is the maximum number of steps over which evidence accumulates.
+	maxOnsetSteps = 30
 )
 
-// How large a change must be, however sure it is.
+// Minimum effect sizes. A smaller change is ignored, however significant it is.
 const (
-	leastBadCalls = 5
-	// Slow: so many more of the calls are slow, so many times as slow as before, and by so many seconds.
-	leastSlowShare = 0.02
-	leastFactor    = 1.5
-	leastDelay     = 0.001
-	// Errors: so many more of the calls fail, and twice as many as before unless it is muchErrorShare more.
-	leastErrorShare = 0.01
-	muchErrorShare  = 0.2
+	minBadCalls = 5
+	// Slow: the increase in the share of slow calls, their slowdown factor, and their added delay in
+	// seconds.
+	minSlowShare = 0.02
+	minFactor    = 1.5
+	minDelay     = 0.001
+	// Errors: the increase in the error rate. The rate must also double, unless it increases by
+	// largeErrorShare.
+	minErrorShare   = 0.01
+	largeErrorShare = 0.2
 )
 
-// When an episode is over.
+// Thresholds for the end of an episode.
 const (
-	// Evidence that calls are as before again: with which it counts as over, and with which nothing prolongs it.
+	// Evidence that calls are back to normal. At seemsOver the episode is reported as over, and at isOver
+	// it can no longer be extended.
 	seemsOver, isOver = 4, 8
-	// longestSilence is for how many steps it goes on without bad calls, if there are too few to tell.
-	longestSilence = 10
-	// longestGap is how many normal steps may lie within one.
-	longestGap = 2
+	// maxSilentSteps is how many steps without bad calls an episode survives when there are too few calls
+	// to tell.
+	maxSilentSteps = 10
+	// maxGapSteps is the maximum number of consecutive normal steps within an episode.
+	maxGapSteps = 2
 )
 
-// threshold is the evidence, and the bad calls, that an episode takes.
+// threshold is the minimum evidence and number of bad calls for an episode.
 type threshold struct{ evidence, bad float64 }
 
-// thresholdFor returns that where so many subjects are judged. It keeps the false findings of a day below one,
-// whatever the size of the fleet.
+// thresholdFor returns the threshold for testing the given number of subjects. It keeps false findings
+// below one per day, whatever the size of the fleet.
 func thresholdFor(subjects int) threshold {
-	return threshold{11 + math.Log(float64(max(subjects, 20))), leastBadCalls}
+	return threshold{11 + math.Log(float64(max(subjects, 20))), minBadCalls}
 }
 
-// episode is a time in which a subject is slower, or fails more, than before.
+// episode is a period in which a subject is slower, or fails more, than before.
 type episode struct {
 	*subject
-	from, to int // steps; to is excluded
+	from, to int // the steps [from, to)
 	ongoing  bool
-	test     test // that tells most clearly
+	test     test // the test that shows the change most clearly
 	evidence float64
-	// usual is the sum of baselineSteps, during that from from to to. Those of a part are judged against the
-	// usual calls of its whole operation.
+	// usual sums the steps in baselineSteps, and during sums the steps [from, to). The baseline of a part
+	// is that of its whole operation.
 	usual, during tally
 	baselineSteps []int
 
-	cause *episode // of which it only suffers
+	cause *episode // the episode that this one is a symptom of, or nil
 }
 
 func (e *episode) what() Kind { return e.test.kind() }
 
-// overlaps allows for the step by which either may be off.
+// overlaps reports whether two episodes overlap, with a tolerance of one step.
 func (e *episode) overlaps(o *episode) bool { return e.from <= o.to && o.from <= e.to }
 
-// detector finds episodes. It goes through the steps in their order, so what it has found stays when time goes on.
-// It keeps its room from one subject to the next.
+// detector finds episodes. It scans the steps in order, so later data does not undo what it has found. It
+// reuses its buffers from one subject to the next.
 type detector struct {
 	kind          Kind
 	steps         []tally // of the whole subject
 	baselineSteps []int   // steps with calls outside of episodes
-	usual         []tally // by step: the sum of the last normal ones before it
-	known         []int   // by step: how many of baselineSteps are before it
+	usual         []tally // for each step, the sum of its baseline
+	known         []int   // for each step, how many of baselineSteps precede it
 }
 
-// whole returns the episodes of a subject. After it, part judges parts of that subject.
+// whole returns the episodes of a subject. It must be called before part is called for that subject's
+// parts.
 func (d *detector) whole(s *subject, k Kind, steps []tally, least threshold) (found []*episode) {
 	d.kind, d.steps, d.baselineSteps, d.usual, d.known = k, steps, d.baselineSteps[:0], d.usual[:0], d.known[:0]
 	var usual tally
 	for now, after := 0, 0; now < len(steps); now++ {
 		d.usual, d.known = append(d.usual, usual), append(d.known, len(d.baselineSteps))
 		if e := d.detect(s, steps, after, now, least); e != nil {
-			// Its first steps have passed for normal ones.
+			// The episode's first steps were counted as normal. Remove them from the baseline.
 			usual, d.baselineSteps = d.usual[e.from], d.baselineSteps[:d.known[e.from]]
 			for d.usual, d.known = d.usual[:e.from], d.known[:e.from]; len(d.usual) < e.to; {
 				d.usual, d.known = append(d.usual, usual), append(d.known, len(d.baselineSteps))
@@ -90,15 +96,16 @@ func (d *detector) whole(s *subject, k Kind, steps []tally, least threshold) (fo
 			found, after, now = join(found, e, steps), e.to, e.to-1
 		} else if steps[now].calls > 0 {
 			usual.add(&steps[now], 1)
-			if d.baselineSteps = append(d.baselineSteps, now); len(d.baselineSteps) > usualSteps {
-				usual.add(&steps[d.baselineSteps[len(d.baselineSteps)-1-usualSteps]], -1)
+			if d.baselineSteps = append(d.baselineSteps, now); len(d.baselineSteps) > maxBaselineSteps {
+				usual.add(&steps[d.baselineSteps[len(d.baselineSteps)-1-maxBaselineSteps]], -1)
 			}
 		}
 	}
 	return found
 }
 
-// part returns the episodes of some of the calls of the last whole subject, from a step on.
+// part returns the episodes that start at step after or later in a part of the subject that was last
+// passed to whole.
 func (d *detector) part(s *subject, steps []tally, after int, least threshold) (found []*episode) {
 	for now := after; now < len(steps); now++ {
 		if e := d.detect(s, steps, after, now, least); e != nil {
@@ -108,14 +115,14 @@ func (d *detector) part(s *subject, steps []tally, after int, least threshold) (
 	return found
 }
 
-// join adds an episode, or prolongs the last one.
+// join appends an episode, or extends the last one if the gap between them is short.
 func join(found []*episode, e *episode, steps []tally) []*episode {
-	if len(found) == 0 || e.from-found[len(found)-1].to > longestGap {
+	if len(found) == 0 || e.from-found[len(found)-1].to > maxGapSteps {
 		return append(found, e)
 	}
 	last := found[len(found)-1]
 	last.to, last.ongoing, last.during = e.to, e.ongoing, sum(steps[last.from:e.to])
-	last.evidence = max(last.evidence, e.evidence) // a sum would make one sure thing of two accidents
+	last.evidence = max(last.evidence, e.evidence) // a sum would turn two chance events into a significant one
 	return found
 }
 
@@ -127,10 +134,11 @@ func (d *detector) tests() (from, to test) {
 }
 
 func (d *detector) baselineBefore(step int) []int {
-	return d.baselineSteps[max(d.known[step]-usualSteps, 0):d.known[step]]
+	return d.baselineSteps[max(d.known[step]-maxBaselineSteps, 0):d.known[step]]
 }
 
-// detect returns the episode that is plain by the step now, and began at after or later; nil if there is none.
+// detect returns the episode that is significant by step now and starts at step after or later. It returns
+// nil if there is none.
 func (d *detector) detect(s *subject, steps []tally, after, now int, least threshold) (best *episode) {
 	for t, end := d.tests(); t < end && steps[now].bad[t] > 0; t++ {
 		from, sure := d.onset(steps, t, after, now, least.evidence)
@@ -150,21 +158,23 @@ func (d *detector) detect(s *subject, steps []tally, after, now int, least thres
 	return best
 }
 
-// onset returns since which step it is surest that more calls are bad, up to the step now, and how sure.
+// onset returns the most likely first step of an increase in bad calls that lasts until step now, and the
+// evidence for that increase.
 func (d *detector) onset(steps []tally, t test, after, now int, least float64) (from int, sure float64) {
 	var worse, bad, calls float64
-	for s := now; s >= max(after, now+1-longestOnset); s-- {
+	for s := now; s >= max(after, now+1-maxOnsetSteps); s-- {
 		usual := &d.usual[s]
-		if d.known[s] < leastUsualSteps || usual.calls < leastUsualCalls {
+		if d.known[s] < minBaselineSteps || usual.calls < minBaselineCalls {
 			break
 		}
 		bad, calls = bad+steps[s].bad[t], calls+steps[s].calls
 		worse += steps[s].worse(t)
 		p := usual.bad[t] / usual.calls
 		if bad <= 1.2*p*calls {
-			break // which is soon where all is normal
+			break // the usual early exit when everything is normal
 		}
-		// Pearson's statistic is about twice the evidence or more, and takes no logarithms.
+		// Pearson's statistic is a cheap filter: it is about twice the evidence or more, and needs no
+		// logarithms.
 		if more := bad - p*calls; steps[s].bad[t] == 0 || more*more < least*p*(1-p)*calls {
 			continue
 		}
@@ -175,8 +185,9 @@ func (d *detector) onset(steps []tally, t test, after, now int, least float64) (
 	return from, sure
 }
 
-// overdispersion is how many times as much the share of bad calls varied before a step as it would by chance, at
-// least. Real calls come in bursts, and what always goes up and down is no news.
+// overdispersion returns a lower bound on how much the share of bad calls varied before a step, as a
+// multiple of the variance expected by chance. Real traffic is bursty, and a share that always fluctuates
+// should not cause a finding.
 func (d *detector) overdispersion(t test, step int) float64 {
 	baseline, p := d.baselineBefore(step), d.usual[step].share(t)
 	if p == 0 || p == 1 {
@@ -185,28 +196,28 @@ func (d *detector) overdispersion(t test, step int) float64 {
 	var pearson float64
 	for _, s := range baseline {
 		off := d.steps[s].bad[t] - p*d.steps[s].calls
-		pearson += off * off / (p*(1-p)*d.steps[s].calls + 0.5) // or a single bad call among few would count for much
+		pearson += off * off / (p*(1-p)*d.steps[s].calls + 0.5) // 0.5 limits the weight of a single bad call among few
 	}
 	free := float64(len(baseline) - 1)
 	return max(pearson/free/(1+2*math.Sqrt(2/free)), 1)
 }
 
-// matters reports whether a change is large enough to tell somebody.
+// matters reports whether a change is large enough to report.
 func matters(t test, usual, during *tally) bool {
 	before, now := usual.share(t), during.share(t)
 	if t == failed {
-		return now-before >= leastErrorShare && (now >= 2*before || now-before >= muchErrorShare)
+		return now-before >= minErrorShare && (now >= 2*before || now-before >= largeErrorShare)
 	}
-	q := 1 - now/2 // the middle of the slow calls
+	q := 1 - now/2 // the median of the slow calls
 	was, is := usual.quantile(q)*usual.skew(), during.quantile(q)*during.skew()
-	return now-before >= leastSlowShare && is >= leastFactor*was && is-was >= leastDelay
+	return now-before >= minSlowShare && is >= minFactor*was && is-was >= minDelay
 }
 
-// follow prolongs an episode for as long as calls are more like its own than like the usual ones.
+// follow extends an episode for as long as later calls resemble it more than they resemble the baseline.
 func (d *detector) follow(e *episode, steps []tally) {
 	before := (e.usual.bad[e.test] + 0.5) / (e.usual.calls + 1)
 	var over float64
-	for s := e.to; s < len(steps) && over < isOver && s-e.to <= longestOnset; s++ {
+	for s := e.to; s < len(steps) && over < isOver && s-e.to <= maxOnsetSteps; s++ {
 		bad, calls := steps[s].bad[e.test], steps[s].calls
 		during := (e.during.bad[e.test] + 0.5) / (e.during.calls + 1)
 		over += logLikelihood(bad, calls, before) - logLikelihood(bad, calls, during)
@@ -216,7 +227,7 @@ func (d *detector) follow(e *episode, steps []tally) {
 			over, e.to = 0, s+1
 		}
 	}
-	e.ongoing = over < seemsOver && len(steps)-e.to <= longestSilence
+	e.ongoing = over < seemsOver && len(steps)-e.to <= maxSilentSteps
 	sure := func(t test) float64 { return evidence(e.during.bad[t], e.during.calls, e.usual.bad[t], e.usual.calls) }
 	for t, end := d.tests(); t < end; t++ {
 		if sure(t) > sure(e.test) {

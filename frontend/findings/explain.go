@@ -13,27 +13,30 @@ import (
 )
 
 const (
-	// Causes are looked for in so many minutes of an episode, or in as many as have so many spans of all services.
+	// The search for causes reads at most comparedMinutes of an episode. It reads fewer minutes if they
+	// hold more than comparedSpans spans of all services.
 	comparedMinutes, comparedSpans = 30, 1e6
-	// leastCause is the evidence that a cause needs. Versions, regions and pods are so often the cause that
-	// they start with some.
-	leastCause, usualSuspect = 9, 4
-	// A cause has so much of the calls that are bad beyond the usual, and so much more of the bad calls than of others.
-	leastCovered, leastApart = 0.4, 0.15
-	// Calls with it have become so many times as much worse as those without.
-	leastContrast = 3
-	// mostMessage is in bytes.
-	mostMessage = 300
+	// minCauseEvidence is the minimum evidence for a cause. Versions, regions and pods are such frequent causes
+	// that they get a bonus of usualSuspect.
+	minCauseEvidence, usualSuspect = 9, 4
+	// A cause must cover minCovered of the excess bad calls. Its share of the bad calls must exceed its
+	// share of the other calls by minShareGap.
+	minCovered, minShareGap = 0.4, 0.15
+	// Calls with the cause must have degraded minContrast times as much as calls without it.
+	minContrast = 3
+	// maxMessageBytes is the maximum length of Finding.Message in bytes.
+	maxMessageBytes = 300
 )
 
-// period is the spans that start in (from, to], in nanoseconds since the Unix epoch.
+// period selects the spans that start in (from, to], in nanoseconds since the Unix epoch.
 type period struct{ from, to uint64 }
 
 func periodOf(from, to time.Time) period {
 	return period{uint64(max(from.UnixNano(), 0)), uint64(max(to.UnixNano(), 0))}
 }
 
-// compared returns the time of a group that is read: its last, or its middle once it is over.
+// compared returns the time range whose spans are read for a group: the end of the group while it is
+// ongoing, and its middle once it is over.
 func (g *group) compared() (from, to time.Time) {
 	from, to = g.line.time(g.from), g.line.time(g.to)
 	perMinute := slices.Max(g.fleet.spans[g.from:g.to]) / float64(g.line.step)
@@ -48,8 +51,9 @@ func (g *group) compared() (from, to time.Time) {
 	}
 }
 
-// explain reads spans for the causes, the message and the examples of a finding. They are those of its clearest
-// operation: among several, whatever tells the operations apart would pass for a cause.
+// explain reads spans to find the causes, error message and examples of a finding. It looks only at the
+// operation with the strongest evidence: with several operations, any attribute that distinguishes them
+// would look like a cause.
 func (f *finder) explain(ctx context.Context, found *Finding) error {
 	g := found.group
 	lead := g.lead()
@@ -71,7 +75,8 @@ func (f *finder) explain(ctx context.Context, found *Finding) error {
 	calls := lead.calls()
 	if cause, ok := d.cause(lead.usual.share(lead.test)); ok {
 		found.Causes, calls = append(found.Causes, cause), calls+" && "+cause.Condition
-		// What only goes with the first cause, as the pods of a version do, tells nothing among its calls.
+		// Look for a second cause among the calls that have the first. That rules out attributes that are
+		// merely correlated with the first, such as the pods of a version.
 		within, err := f.compare(ctx, spansOf(lead.service, calls), bad, during, period{})
 		if err != nil {
 			return err
@@ -82,7 +87,8 @@ func (f *finder) explain(ctx context.Context, found *Finding) error {
 	} else if lead.part != (part{}) {
 		found.Causes, calls = append(found.Causes, d.causeOf(lead.part.attribute(), strconv.Quote(lead.part.value))), calls+" && "+lead.part.condition()
 	} else {
-		// If all pods got a new version at once, the calls of that time do not differ in it.
+		// If all pods got a new version at once, the calls of that time do not differ in version. Compare
+		// them with earlier calls instead.
 		after := periodOf(since, since.Add(min(g.line.time(g.to).Sub(since), length/2+time.Minute)))
 		around, err := f.compare(ctx, spansOf(lead.service, calls), "true", period{periodOf(since.Add(-max(length/2, 5*time.Minute)), since).from, after.to}, after)
 		if err != nil {
@@ -90,7 +96,7 @@ func (f *finder) explain(ctx context.Context, found *Finding) error {
 		}
 		found.Causes = append(found.Causes, around.arrived()...)
 	}
-	// One that is plainly slow, if there is one.
+	// Prefer an example that is clearly slow.
 	if typical := lead.during.quantile(1-lead.during.share(lead.test)/2) * 0.9; found.Kind == Slow {
 		found.Example, err = f.example(ctx, spansOf(lead.service, calls+" && "+bad+" && duration > "+durationText(typical)), during)
 	}
@@ -121,7 +127,7 @@ func (f *finder) compare(ctx context.Context, spans, selection string, all, sele
 	return d, err
 }
 
-// example returns a span of the newest trace that has one; nil if there is none.
+// example returns a matching span of the newest matching trace, or nil.
 func (f *finder) example(ctx context.Context, spans string, p period) (*Example, error) {
 	q, err := traceql.Parse(spans)
 	if err != nil {
@@ -139,16 +145,18 @@ func (f *finder) example(ctx context.Context, spans string, p period) (*Example,
 	return &Example{hex.EncodeToString(t.ID[:]), hex.EncodeToString(t.Spansets[0].Spans[0].ID[:])}, nil
 }
 
-// mayCause reports whether an attribute can be a cause: it says something of a call other than how it went.
+// mayCause reports whether an attribute can be a cause, that is, whether it describes something about a
+// call other than its outcome.
 func mayCause(attribute string) bool {
-	return !tellsOutcome(attribute) && !strings.HasPrefix(attribute, "event") && (!isID(attribute) || attribute == "resource.service.instance.id")
+	return !describesOutcome(attribute) && !strings.HasPrefix(attribute, "event") && (!isID(attribute) || attribute == "resource.service.instance.id")
 }
 
-// cause returns the value that explains best why calls are selected, of which the share usual always was.
+// cause returns the value that best explains why calls are selected. usual is the share of calls that the
+// selection matches in the baseline.
 func (d *Differences) cause(usual float64) (best Cause, ok bool) {
 	bad, others := float64(d.Selected), float64(d.Rest)
 	most := 0.0
-	for _, a := range d.Attributes { // of those that say the same the broadest is first, and stays
+	for _, a := range d.Attributes { // among equivalent attributes the broadest comes first, and wins
 		v := a.Values[0]
 		sure := v.evidence
 		if slices.Contains(broadest, a.Attribute) {
@@ -156,15 +164,15 @@ func (d *Differences) cause(usual float64) (best Cause, ok bool) {
 		}
 		with := v.Selected*bad + v.Rest*others
 		added, covered := bad-usual*(bad+others), v.Selected*bad-usual*with
-		explains := covered >= leastCovered*added && covered*(bad+others-with) >= leastContrast*(added-covered)*with
-		if mayCause(a.Attribute) && sure >= leastCause && sure > most+0.01 && v.Selected-v.Rest >= leastApart && explains {
+		explains := covered >= minCovered*added && covered*(bad+others-with) >= minContrast*(added-covered)*with
+		if mayCause(a.Attribute) && sure >= minCauseEvidence && sure > most+0.01 && v.Selected-v.Rest >= minShareGap && explains {
 			best, most, ok = Cause{Attribute: a.Attribute, Value: v.Value, Condition: v.Condition, Affected: v.Selected, Others: v.Rest}, sure, true
 		}
 	}
 	return best, ok
 }
 
-// causeOf returns the shares of a value, given as TraceQL writes it.
+// causeOf returns the Cause for an attribute value, which is given as a TraceQL literal.
 func (d *Differences) causeOf(attribute, value string) Cause {
 	c := Cause{Attribute: attribute, Value: value, Condition: attribute + " = " + value}
 	if text, err := strconv.Unquote(value); err == nil {
@@ -176,10 +184,11 @@ func (d *Differences) causeOf(attribute, value string) Cause {
 	return c
 }
 
-// arrived returns the version or image that most selected calls have, and hardly any before; if there is one.
+// arrived returns the version or image, if any, that most selected calls have and that hardly any earlier
+// calls had.
 func (d *Differences) arrived() []Cause {
 	for _, a := range d.Attributes {
-		// Another region or pod is rather where a few large traces happened to be.
+		// A different region or pod more likely just shows where a few large traces happened to run.
 		release := strings.HasPrefix(a.Attribute, "resource.") && (strings.Contains(a.Attribute, "version") || strings.Contains(a.Attribute, "image"))
 		if v := a.Values[0]; release && v.Selected >= 0.6 && v.Rest <= 0.1*v.Selected {
 			return []Cause{{a.Attribute, v.Value, v.Condition, v.Selected, v.Rest, true}}
@@ -188,7 +197,7 @@ func (d *Differences) arrived() []Cause {
 	return nil
 }
 
-// keyWith returns the attribute of spans in which all have a text; empty if none of keys is one.
+// keyWith returns the first of keys whose span attribute equals text in all compared spans, or "".
 func (d *Differences) keyWith(keys []string, text string) string {
 	for _, key := range keys {
 		if of := d.compared["span."+key]; of != nil {
@@ -200,7 +209,8 @@ func (d *Differences) keyWith(keys []string, text string) string {
 	return ""
 }
 
-// message returns the most common text of errors in the selection. A type stands in where each has another.
+// message returns the most common error message in the selection. It falls back to the error type if the
+// messages all differ.
 func (d *Differences) message() string {
 	best, most := "", 0.0
 	for _, attribute := range []string{"event.exception.message", "statusMessage", "event.exception.type", "span.error.type"} {
@@ -218,8 +228,8 @@ func (d *Differences) message() string {
 			best, most = text, n
 		}
 	}
-	if len(best) > mostMessage {
-		return strings.ToValidUTF8(best[:mostMessage], "") + "…"
+	if len(best) > maxMessageBytes {
+		return strings.ToValidUTF8(best[:maxMessageBytes], "") + "…"
 	}
 	return best
 }

@@ -1,12 +1,14 @@
-// Package findings says what is wrong, since when, and what the affected calls share.
+// Package findings detects latency and error regressions, when they started, and what the affected calls
+// have in common.
 //
-//	minutes ─► subjects ─► episodes ─► findings ─► causes and examples
-//	           subjects.go  episodes.go  fold.go     explain.go, by differences.go
-//	           parts.go                  describe.go, words.go
+//	rollups ─► subjects ─► episodes ─► findings ─► causes and examples
+//	          subjects.go  episodes.go  fold.go     explain.go, using differences.go
+//	          parts.go                  describe.go, words.go
 //
-// A subject is an operation, the calls of a dependency, or the part of an operation that one version, region
-// or pod has. An episode is a time in which it is slower or fails more than before. Episodes that others explain
-// are folded into the finding of those. Nothing is kept between requests. docs/findings.md has the thresholds.
+// A subject is an operation, the calls to a dependency, or the part of an operation that runs in one
+// version, region or pod. An episode is a period in which a subject is slower or fails more than before.
+// An episode that another episode explains is folded into the finding of that episode. The package keeps
+// no state between requests. docs/findings.md lists the thresholds.
 package findings
 
 import (
@@ -23,7 +25,7 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Kind is what is wrong.
+// Kind is the type of a regression.
 type Kind string
 
 // The kinds of findings.
@@ -32,33 +34,37 @@ const (
 	Errors Kind = "errors"
 )
 
-// Finding is one thing that is wrong. Times are milliseconds since 1970, durations are seconds.
+// Finding is one regression. Times are milliseconds since the Unix epoch, and durations are seconds.
 type Finding struct {
 	// ID is the same for the same kind, service, operation and dependency.
 	ID      string `json:"id"`
 	Kind    Kind   `json:"kind"`
 	Service string `json:"service"`
-	// Operation is empty if it is several, or if it is the service's calls of a Dependency.
+	// Operation is empty if several operations are affected, or if the finding is about the service's
+	// calls to Dependency.
 	Operation  string `json:"operation"`
 	Dependency string `json:"dependency"`
 	Since      int64  `json:"since"`
-	Until      int64  `json:"until,omitempty"` // 0 while it goes on
+	Until      int64  `json:"until,omitempty"` // 0 while the finding is ongoing
 	Title      string `json:"title"`
 	Summary    string `json:"summary"`
-	// Measure is what Before, Now and Series are: p50, p95 or p99 of durations, or the share of errors.
+	// Measure says what Before, Now and Series measure: the p50, p95 or p99 duration, or the error rate.
 	Measure string  `json:"measure"`
 	Before  float64 `json:"before"`
 	Now     float64 `json:"now"`
-	// Only is the condition for the version, region or pod that Now and Calls are of, if the whole shows too little.
+	// Only is set if the change is too small to show in the whole operation. It is the condition for the
+	// version, region or pod that Now and Calls cover.
 	Only   string  `json:"only,omitempty"`
-	Calls  int64   `json:"calls"` // since it began
+	Calls  int64   `json:"calls"` // since the finding began
 	Series Series  `json:"series"`
 	Causes []Cause `json:"causes"`
-	// Message is the most common one of the failed calls.
+	// Message is the most common error message of the failed calls.
 	Message string `json:"message,omitempty"`
-	// Suffering are the services that are slower or fail only because of this, the worst off first.
+	// Suffering lists the services that are slower or fail only because of this finding, most affected
+	// first.
 	Suffering []string `json:"suffering"`
-	// Query is TraceQL for all calls in question, Selection for the affected ones among them.
+	// Query is the TraceQL for all calls that the finding covers. Selection is the TraceQL for the
+	// affected calls among them.
 	Query     string   `json:"query"`
 	Selection string   `json:"selection"`
 	Example   *Example `json:"example,omitempty"`
@@ -67,54 +73,56 @@ type Finding struct {
 	group *group
 }
 
-// Series has a value for each step; nil where there were no calls.
+// Series has one value per step. The value is nil for a step without calls.
 type Series struct {
 	Start  int64      `json:"start"`
 	Step   int64      `json:"step"`
 	Values []*float64 `json:"values"`
 }
 
-// Cause is a value that the affected calls share, with the shares of these and of the others that have it.
+// Cause is an attribute value that the affected calls have in common. Affected and Others are the
+// fractions of the affected calls and of the other calls that have it.
 type Cause struct {
-	Attribute string  `json:"attribute"` // as TraceQL writes it
+	Attribute string  `json:"attribute"` // in TraceQL syntax
 	Value     string  `json:"value"`
 	Condition string  `json:"condition"`
 	Affected  float64 `json:"affected"`
 	Others    float64 `json:"others"`
 
-	arrived bool // the shares are of all calls since the finding began, and of those before
+	arrived bool // the fractions compare all calls since the finding began with the calls before
 }
 
-// Example is a call.
+// Example identifies the span of one call.
 type Example struct {
 	TraceID string `json:"traceId"`
 	SpanID  string `json:"spanId"`
 }
 
-// Request asks for what was wrong at some time from Start to End.
+// Request asks for the findings that overlap the time from Start to End.
 type Request struct {
 	Start, End time.Time
-	// Service, if set, leaves the findings that are of it, or from which it suffers.
+	// Service, if set, keeps only the findings that are about this service or affect it.
 	Service string
-	// Causes has spans read: for causes and examples, and for what shows only in one version, region or pod.
+	// Causes enables reading spans, which is needed for causes, examples, and regressions that show only
+	// in one version, region or pod.
 	Causes bool
 }
 
-// Answer has the findings that go on before those that are over, and causes before what may follow from them.
+// Answer lists ongoing findings before those that are over, and causes before their possible effects.
 type Answer struct {
 	Findings     []*Finding
 	Completeness storage.Completeness
-	// Lacks says what a bound or an error has left out.
+	// Lacks describes what is missing because of a limit or an error.
 	Lacks []string
 }
 
 const (
-	// judgedSteps is how many steps of a request are judged: the last so many minutes, and a longer time once
-	// more in as many longer steps.
-	judgedSteps = 120
-	// mostFindings are in an answer, and the first mostExplained get causes and examples.
-	mostFindings  = 20
-	mostExplained = 5
+	// analyzedSteps is how many steps of a request are analyzed. The last analyzedSteps minutes are analyzed
+	// minute by minute. A longer range is analyzed a second time, in analyzedSteps longer steps.
+	analyzedSteps = 120
+	// An answer has at most maxFindings findings. The first maxExplained get causes and examples.
+	maxFindings  = 20
+	maxExplained = 5
 )
 
 // finder answers one request.
@@ -124,17 +132,18 @@ type finder struct {
 	*Answer
 }
 
-// Find answers a request. Only the minutes must be there for it: what else fails is in Answer.Lacks.
+// Find answers a request. It fails only if the rollups cannot be read. Other failures are reported in
+// Answer.Lacks.
 func Find(ctx context.Context, source frontend.Counter, id tenant.ID, r Request) (*Answer, error) {
 	f := &finder{source, id, &Answer{Findings: []*Finding{}}}
 	from, to := minutes.Of(r.Start), minutes.Of(r.End.Add(-1))+1
-	recent := max(from, to-min(to, judgedSteps))
+	recent := max(from, to-min(to, analyzedSteps))
 	groups, err := f.detect(ctx, timelineOf(recent, to, 1), r.Causes)
 	if err != nil {
 		return nil, err
 	}
 	if from < recent {
-		earlier, err := f.detect(ctx, timelineOf(from, to, (uint32(to-from)+judgedSteps-1)/judgedSteps), false)
+		earlier, err := f.detect(ctx, timelineOf(from, to, (uint32(to-from)+analyzedSteps-1)/analyzedSteps), false)
 		if err != nil {
 			return nil, err
 		}
@@ -147,11 +156,12 @@ func Find(ctx context.Context, source frontend.Counter, id tenant.ID, r Request)
 		if r.Service != "" && !g.concerns(r.Service) {
 			continue
 		}
-		if len(f.Findings) == mostFindings {
-			f.noteMissing("there are more than these %d findings: ask for one service", mostFindings)
+		if len(f.Findings) == maxFindings {
+			f.reportMissing("there are more than these %d findings: ask for one service", maxFindings)
 			break
 		}
-		// Of a fault that came back one time is told: that which goes on, else the clearest.
+		// Report a recurring fault once: the ongoing occurrence, or else the one with the strongest
+		// evidence.
 		if found := g.finding(); !slices.ContainsFunc(f.Findings, func(o *Finding) bool { return o.ID == found.ID }) {
 			f.Findings = append(f.Findings, found)
 		}
@@ -159,11 +169,11 @@ func Find(ctx context.Context, source frontend.Counter, id tenant.ID, r Request)
 	for i, found := range f.Findings {
 		switch {
 		case !r.Causes:
-		case i >= mostExplained:
-			f.noteMissing("only the first %d findings have causes and examples: ask for one service", mostExplained)
+		case i >= maxExplained:
+			f.reportMissing("only the first %d findings have causes and examples: ask for one service", maxExplained)
 		default:
 			if err := f.explain(ctx, found); err != nil {
-				f.noteMissing("causes or examples are missing: %s", reason(ctx, err))
+				f.reportMissing("causes or examples are missing: %s", reason(ctx, err))
 			}
 		}
 		found.Summary = summary(found, r.End)
@@ -171,7 +181,7 @@ func Find(ctx context.Context, source frontend.Counter, id tenant.ID, r Request)
 	return f.Answer, nil
 }
 
-// detect returns what is wrong in a timeline, in the order of an Answer.
+// detect returns the groups of episodes in a timeline, in the order of an Answer.
 func (f *finder) detect(ctx context.Context, line *timeline, withParts bool) ([]*group, error) {
 	fleet, err := f.readFleet(ctx, line)
 	if err != nil {
@@ -184,13 +194,13 @@ func (f *finder) detect(ctx context.Context, line *timeline, withParts bool) ([]
 	if withParts {
 		more, err := f.partEpisodes(ctx, fleet, episodes)
 		if err != nil {
-			f.noteMissing("versions, regions and pods were not judged one by one: %s", reason(ctx, err))
+			f.reportMissing("versions, regions and pods were not judged one by one: %s", reason(ctx, err))
 		}
 		episodes = append(episodes, more...)
 	}
 	groups, cut := fleet.fold(episodes)
 	if cut {
-		f.noteMissing("so much is wrong that only the %d clearest changes were looked at", mostEpisodes)
+		f.reportMissing("so much is wrong that only the %d clearest changes were looked at", maxEpisodes)
 	}
 	return groups, nil
 }
@@ -199,13 +209,14 @@ func (f *finder) addCompleteness(c *storage.Completeness) {
 	f.Completeness = frontend.MergeCompleteness(&f.Completeness, c)
 }
 
-func (f *finder) noteMissing(format string, args ...any) {
+func (f *finder) reportMissing(format string, args ...any) {
 	if text := fmt.Sprintf(format, args...); !slices.Contains(f.Lacks, text) {
 		f.Lacks = append(f.Lacks, text)
 	}
 }
 
-// reason is an error as any reader may see it: only refusals are sure to name nothing that is hidden.
+// reason returns an error text that is safe to show to any user. Only errors that reject the request are
+// certain not to reveal hidden data.
 func reason(ctx context.Context, err error) string {
 	var refused *traceql.RequestError
 	var own *frontend.Error

@@ -45,7 +45,7 @@ func change(from, to int, failing, ms float64) func(int) (int, float64, float64)
 	}
 }
 
-// flows has minutes, and no spans.
+// flows is a source that has rollups but no spans.
 type flows struct {
 	frontend.TraceQL
 	list []flow
@@ -181,7 +181,7 @@ func TestMuchIsWrong(t *testing.T) {
 		t.Skip("takes seconds under the race detector")
 	}
 	var all flows
-	for i := range mostEpisodes + 1 {
+	for i := range maxEpisodes + 1 {
 		all.list = append(all.list, flow{Key: operation(fmt.Sprint("s", i), "x"), at: func(m int) (int, float64, float64) {
 			return 10 * min(max(m+16, 0), 1), float64(min(max(m+4, 0), 1)), -1
 		}})
@@ -191,7 +191,7 @@ func TestMuchIsWrong(t *testing.T) {
 		t.Fatal(err)
 	}
 	lacks := strings.Join(a.Lacks, "; ")
-	if len(a.Findings) != mostFindings || !strings.Contains(lacks, "500 clearest") || !strings.Contains(lacks, "these 20") || !strings.Contains(lacks, "first 5") {
+	if len(a.Findings) != maxFindings || !strings.Contains(lacks, "500 clearest") || !strings.Contains(lacks, "these 20") || !strings.Contains(lacks, "first 5") {
 		t.Errorf("%d findings; %s", len(a.Findings), lacks)
 	}
 }

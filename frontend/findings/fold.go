@@ -8,28 +8,29 @@ import (
 )
 
 const (
-	// mostEpisodes bounds the work when all is wrong: each is compared with each.
-	mostEpisodes = 500
-	// leastExplained is how much of what a caller loses must be lost in a callee, for it to only suffer.
-	leastExplained = 0.4
+	// maxEpisodes limits the work during a widespread outage, because episodes are compared pairwise.
+	maxEpisodes = 500
+	// minExplained is the share of a caller's excess time or errors that a callee must account for to
+	// make the caller's episode a symptom.
+	minExplained = 0.4
 )
 
-// group is the episodes of one finding.
+// group holds the episodes of one finding.
 type group struct {
 	fleet    *fleet
 	line     *timeline
-	members  []*episode // the clearest first
+	members  []*episode // strongest evidence first
 	from, to int
 	ongoing  bool
-	// symptoms has the episodes that follow from the members, the clearest first.
+	// symptoms are the episodes that the members cause, strongest evidence first.
 	symptoms []*episode
 	weight   float64
-	above    int // how many other groups it may follow from
+	above    int // number of other groups that may be its cause
 }
 
 func (g *group) lead() *episode { return g.members[0] }
 
-// node is where an episode has its place in the service graph.
+// node returns the subject's node in the service graph.
 func (s *subject) node() minutes.Node {
 	if s.dependency.Name != "" {
 		return s.dependency
@@ -37,7 +38,7 @@ func (s *subject) node() minutes.Node {
 	return minutes.Node{Name: s.service}
 }
 
-// isOfSame reports whether two episodes would be one finding, were they at one time.
+// isOfSame reports whether two episodes would belong to one finding if they happened at the same time.
 func (e *episode) isOfSame(o *episode) bool {
 	return e.what() == o.what() && e.node() == o.node() && e.dependency == o.dependency
 }
@@ -56,15 +57,15 @@ func (e *episode) root() *episode {
 	return e
 }
 
-// fold makes groups of the episodes that reach into the time asked for, in the order of an Answer. cut says that
-// there were too many.
+// fold groups the episodes that overlap the requested time range, and returns the groups in the order of
+// an Answer. cut reports that episodes were dropped because there were too many.
 func (fl *fleet) fold(episodes []*episode) (groups []*group, cut bool) {
 	episodes = slices.DeleteFunc(episodes, func(e *episode) bool { return e.to <= fl.line.asked && !e.ongoing })
 	slices.SortStableFunc(episodes, func(a, b *episode) int { return cmp.Compare(b.evidence, a.evidence) })
-	cut = len(episodes) > mostEpisodes
-	episodes = episodes[:min(len(episodes), mostEpisodes)]
+	cut = len(episodes) > maxEpisodes
+	episodes = episodes[:min(len(episodes), maxEpisodes)]
 	graph := &graph{fl, map[string]map[minutes.Node]bool{}}
-	for _, e := range slices.Backward(episodes) { // where services call each other, the clearest stays
+	for _, e := range slices.Backward(episodes) { // weakest first, so that in a call cycle the strongest remains the root
 		e.cause = graph.causeOf(e, episodes)
 	}
 	for _, e := range episodes {
@@ -73,7 +74,7 @@ func (fl *fleet) fold(episodes []*episode) (groups []*group, cut bool) {
 		}
 	}
 	groupOf := map[*episode]*group{}
-	// Those of whole operations lead: they have more to show.
+	// Episodes of whole operations lead their groups, because they have more data to show.
 	roots := slices.DeleteFunc(slices.Clone(episodes), func(e *episode) bool { return e.cause != nil })
 	slices.SortStableFunc(roots, func(a, b *episode) int { return falseFirst(a.part != part{}, b.part != part{}) })
 	for _, e := range roots {
@@ -96,13 +97,13 @@ func (fl *fleet) fold(episodes []*episode) (groups []*group, cut bool) {
 	return groups, cut
 }
 
-// graph knows who waits for whom.
+// graph is the service graph, with cached reachability.
 type graph struct {
 	*fleet
 	below map[string]map[minutes.Node]bool
 }
 
-// reaches reports whether a node is another, or calls it through any others.
+// reaches reports whether from is to, or calls it directly or indirectly.
 func (g *graph) reaches(from, to minutes.Node) bool {
 	if from.Kind != minutes.Service {
 		return from == to
@@ -122,12 +123,13 @@ func (g *graph) reaches(from, to minutes.Node) bool {
 	return g.below[from.Name][to]
 }
 
-// mayFollow reports whether an episode is at the time of another, and above it in the graph.
+// mayFollow reports whether e could be a symptom of from: they overlap in time, and e is on the caller's
+// side of from in the graph.
 func (g *graph) mayFollow(e, from *episode) bool {
 	switch {
-	case !e.overlaps(from) || e.ongoing && !from.ongoing && e.to > from.to+longestGap:
+	case !e.overlaps(from) || e.ongoing && !from.ongoing && e.to > from.to+maxGapSteps:
 		return false
-	case e.dependency.Name != "": // only a service that does not answer in time can have a cause of its own
+	case e.dependency.Name != "": // only a dependency that is a service, and answers too late, can have a cause of its own
 		return e.dependency.Kind == minutes.Service && from.dependency != e.dependency && g.reaches(e.dependency, from.node())
 	case from.dependency.Name != "":
 		return g.reaches(e.node(), minutes.Node{Name: from.service})
@@ -135,7 +137,8 @@ func (g *graph) mayFollow(e, from *episode) bool {
 	return e.service != from.service && g.reaches(e.node(), from.node())
 }
 
-// causeOf returns the episode below another that explains most of what that loses; nil if none does enough.
+// causeOf returns the episode among e's callees that explains the most of e's excess time or errors. It
+// returns nil if none explains enough.
 func (g *graph) causeOf(e *episode, all []*episode) (cause *episode) {
 	type place struct {
 		minutes.Node
@@ -153,7 +156,7 @@ func (g *graph) causeOf(e *episode, all []*episode) (cause *episode) {
 		}
 		during := g.sumOf(c.points, func(step int) bool { return step >= e.from && step < e.to })
 		excess := during.excess(&c.usual, c.what())
-		if c.what() != e.what() { // what fails is tried again
+		if c.what() != e.what() { // failed calls are retried, which takes time
 			excess *= during.seconds / max(during.calls, 1)
 		}
 		lost[p] += max(excess, 0)
@@ -162,10 +165,10 @@ func (g *graph) causeOf(e *episode, all []*episode) (cause *episode) {
 		return nil
 	}
 	waited := g.waited(e)
-	most := leastExplained * e.during.excess(&e.usual, e.what())
+	most := minExplained * e.during.excess(&e.usual, e.what())
 	for _, p := range places {
 		explained := lost[p]
-		// Edges do not tell parts apart, and the other calls would drown one.
+		// Skip this check for a part: edges are not broken down by part, so the other calls would mask it.
 		if e.part == (part{}) && e.dependency.Name == "" {
 			var on float64
 			for i, c := range g.calls[e.service] {
@@ -182,7 +185,7 @@ func (g *graph) causeOf(e *episode, all []*episode) (cause *episode) {
 	return cause
 }
 
-// waited returns what a service has lost during an episode on each of its calls.
+// waited returns the excess time or errors on each outgoing edge of e's service during the episode.
 func (g *graph) waited(e *episode) (lost []float64) {
 	for _, c := range g.calls[e.service] {
 		usual := g.sumOf(c.points, func(step int) bool { _, ok := slices.BinarySearch(e.baselineSteps, step); return ok })
@@ -192,7 +195,7 @@ func (g *graph) waited(e *episode) (lost []float64) {
 	return lost
 }
 
-// sumOf adds up the calls, errors and seconds of some steps.
+// sumOf adds up the calls, errors and seconds of the steps that in selects.
 func (fl *fleet) sumOf(points []minutes.Point, in func(step int) bool) (t tally) {
 	for i := range points {
 		if p := &points[i]; in(fl.line.stepOf(p.Minute)) {
@@ -202,8 +205,8 @@ func (fl *fleet) sumOf(points []minutes.Point, in func(step int) bool) (t tally)
 	return t
 }
 
-// innerCause returns the one inner operation of a service that loses about what all of its entries do; nil if
-// e is no entry, or there is none.
+// innerCause returns the service's only degraded inner operation, if its excess is about the same as that
+// of all entry operations together. It returns nil if there is no such operation or e is not an entry.
 func innerCause(e *episode, all []*episode) *episode {
 	if !e.isEntry() {
 		return nil
@@ -226,7 +229,7 @@ func innerCause(e *episode, all []*episode) *episode {
 	return nil
 }
 
-// order puts what goes on first, then the clearest; and before each group those that it may follow from.
+// order sorts ongoing groups first, and then by evidence. A group's possible causes come before it.
 func (g *graph) order(groups []*group) {
 	weights := map[*group]float64{}
 	for _, below := range groups {

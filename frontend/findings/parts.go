@@ -10,34 +10,38 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// One pod of ten that is four times slower hardly shows in its operation, and plainly by itself. So versions,
-// regions and pods are judged one by one too. Indexes do not count them: spans are read, within bounds.
+// If one pod in ten is four times slower, that hardly shows in the whole operation but is obvious in the
+// pod's own calls. Versions, regions and pods are therefore analyzed separately too. Rollups do not have
+// these attributes, so the analysis reads spans, up to the following limits.
 const (
-	// The last screeningSteps of all services are looked at, or as many as have screeningSpans. Services that stand
-	// out then are read again for longer, to see since when, and whether they always did.
+	// Screening reads the last screeningSteps of all services, or as many steps as fit in screeningSpans.
+	// The services that stand out are then examined over a longer time, to find when the change began or
+	// whether they were always different.
 	screeningSteps, screeningSpans = 10, 1e6
 	examinedSteps, examinedSpans   = 90, 3e6
 	maxExamined                    = 10
-	leastPartSteps                 = 3
+	minPartSteps                   = 3
 )
 
-// part is the calls whose resource has a value. The zero value is all calls.
+// part selects the calls whose resource attribute key has the given value. The zero value selects all
+// calls.
 type part struct{ key, value string }
 
 func (p part) attribute() string { return "resource." + p.key }
 func (p part) condition() string { return p.attribute() + " = " + strconv.Quote(p.value) }
 
-// partKeys are the broadest first. The last stands in for the one before where there are no pods.
+// partKeys are the attributes that define parts, broadest first. The host name is used only if there is no
+// pod name.
 var partKeys = []string{"service.version", "cloud.region", "k8s.pod.name", "host.name"}
 
-// partEpisodes returns the episodes of parts for which their whole operation has none.
+// partEpisodes returns the episodes of parts whose whole operation has no matching episode.
 func (f *finder) partEpisodes(ctx context.Context, fl *fleet, whole []*episode) ([]*episode, error) {
 	last := fl.line.steps
-	if fl.stepsWith(last, leastPartSteps, examinedSpans) < leastPartSteps {
-		f.noteMissing("versions, regions and pods were not judged one by one: %d minutes have more than %d spans", leastPartSteps, int(examinedSpans))
+	if fl.stepsWith(last, minPartSteps, examinedSpans) < minPartSteps {
+		f.reportMissing("versions, regions and pods were not judged one by one: %d minutes have more than %d spans", minPartSteps, int(examinedSpans))
 		return nil, nil
 	}
-	parts, err := f.readParts(ctx, fl, last-max(fl.stepsWith(last, screeningSteps, screeningSpans), leastPartSteps), nil)
+	parts, err := f.readParts(ctx, fl, last-max(fl.stepsWith(last, screeningSteps, screeningSpans), minPartSteps), nil)
 	if err != nil {
 		return nil, err
 	}
@@ -52,7 +56,7 @@ func (f *finder) partEpisodes(ctx context.Context, fl *fleet, whole []*episode) 
 			continue
 		}
 		if len(services) == maxExamined {
-			f.noteMissing("versions, regions or pods stand out in more than %d services, and only so many were looked at", maxExamined)
+			f.reportMissing("versions, regions or pods stand out in more than %d services, and only so many were looked at", maxExamined)
 			break
 		}
 		services = append(services, e.service)
@@ -64,7 +68,8 @@ func (f *finder) partEpisodes(ctx context.Context, fl *fleet, whole []*episode) 
 	return parts.episodes(ctx, fl, whole, least, true)
 }
 
-// stepsWith returns how many steps before one, at most so many, have no more than some spans together.
+// stepsWith returns how many steps before end hold no more than the given number of spans in total, up to
+// a limit.
 func (fl *fleet) stepsWith(end, most int, spans float64) (n int) {
 	for ; n < min(most, end); n++ {
 		if spans -= fl.spans[end-1-n]; spans < 0 {
@@ -74,10 +79,10 @@ func (fl *fleet) stepsWith(end, most int, spans float64) (n int) {
 	return n
 }
 
-// parts are those of operations, from a step on.
+// parts holds the parts of each operation, with data from step from on.
 type parts struct {
 	from  int
-	of    map[minutes.Key][]*subject // the broadest first
+	of    map[minutes.Key][]*subject // broadest first
 	count int
 }
 
@@ -100,7 +105,7 @@ func (f *finder) readParts(ctx context.Context, fl *fleet, from int, services []
 		for i := range series {
 			s := &series[i]
 			values := s.AttributeValues()
-			if !isJudged(s.Kind) || len(values) != len(partKeys) || values[place] == "" || name == "host.name" && values[place-1] != "" {
+			if !isAnalyzed(s.Kind) || len(values) != len(partKeys) || values[place] == "" || name == "host.name" && values[place-1] != "" {
 				continue
 			}
 			k := key{minutes.Key{Service: s.Service, Name: s.Name, Kind: s.Kind}, part{name, values[place]}}
@@ -115,14 +120,14 @@ func (f *finder) readParts(ctx context.Context, fl *fleet, from int, services []
 	return all, nil
 }
 
-// hint is what an episode takes to count together with those of the same part in other operations of its service.
-// Each further one adds its evidence less hintCost.
+// hint is the threshold for a weak episode. Weak episodes of the same part in several operations of a
+// service are combined: each further one adds its evidence minus hintCost.
 var hint = threshold{evidence: 6, bad: 2}
 
 const hintCost = 4
 
-// episodes returns, for each operation and kind, the clearest one of a part. With changed, the part must
-// have been better before.
+// episodes returns the strongest episode of any part for each operation and kind. If changed is set, the
+// part must have been better before the episode.
 func (p *parts) episodes(ctx context.Context, fl *fleet, whole []*episode, least threshold, changed bool) ([]*episode, error) {
 	ofWhole := map[*subject][]*episode{}
 	for _, e := range whole {
@@ -152,16 +157,17 @@ func (p *parts) episodes(ctx context.Context, fl *fleet, whole []*episode, least
 			for _, d := range detectors {
 				if found := d.part(one, partSteps, p.from, least); len(found) > 0 {
 					sure = append(sure, slices.DeleteFunc(found, known)...)
-				} else if s.isEntry() { // inner operations are no second witness
+				} else if s.isEntry() { // inner operations are not independent evidence
 					hints = append(hints, slices.DeleteFunc(d.part(one, partSteps, p.from, hint), known)...)
 				}
 			}
 		}
 	}
-	return clearestOfEach(append(sure, corroborated(hints, least)...)), nil
+	return strongestOfEach(append(sure, corroborated(hints, least)...)), nil
 }
 
-// corroborated returns the hints that meet a threshold with others of the same service, part and time.
+// corroborated returns the hints that reach a threshold when they are combined with other hints of the
+// same service, part and time.
 func corroborated(hints []*episode, least threshold) (sure []*episode) {
 	type key struct {
 		service string
@@ -187,8 +193,9 @@ func corroborated(hints []*episode, least threshold) (sure []*episode) {
 	return sure
 }
 
-// clearestOfEach leaves one episode for each operation and kind. Of equals it is the first.
-func clearestOfEach(episodes []*episode) []*episode {
+// strongestOfEach keeps the episode with the strongest evidence for each operation and kind. Ties go to the
+// first.
+func strongestOfEach(episodes []*episode) []*episode {
 	type key struct {
 		minutes.Key
 		kind Kind
@@ -203,12 +210,12 @@ func clearestOfEach(episodes []*episode) []*episode {
 	})
 }
 
-// isNew reports whether a part was better before its episode, or not there. One region may always be slower
-// than the others. Its steps are known from one on.
+// isNew reports whether a part was better, or absent, before its episode. The check is needed because one
+// region may always be slower than the others. known is the first step that has data.
 func (e *episode) isNew(steps []tally, known int) bool {
-	if e.from-known <= longestGap {
+	if e.from-known <= maxGapSteps {
 		return false
 	}
-	past := sum(steps[known : e.from-longestGap])
+	past := sum(steps[known : e.from-maxGapSteps])
 	return past.share(e.test) < (e.usual.share(e.test)+e.during.share(e.test))/2
 }

@@ -2,8 +2,8 @@ package findings
 
 import "math"
 
-// evidence says how sure it is that x of n is a larger share than x0 of n0: the logarithm of how much likelier the
-// counts are with two shares than with one. Chance alone reaches e less than once in exp(e) times.
+// evidence measures how significantly x/n exceeds x0/n0. It is the log-likelihood ratio of a model with
+// two proportions to a model with one. Chance alone reaches a value e with a probability below exp(-e).
 func evidence(x, n, x0, n0 float64) float64 {
 	if n == 0 || n0 == 0 || x*n0 <= x0*n {
 		return 0
@@ -11,7 +11,7 @@ func evidence(x, n, x0, n0 float64) float64 {
 	return logLikelihood(x, n, x/n) + logLikelihood(x0, n0, x0/n0) - logLikelihood(x+x0, n+n0, (x+x0)/(n+n0))
 }
 
-// logLikelihood is that of x of n if each is one with probability p.
+// logLikelihood returns the log-likelihood of x successes in n trials with success probability p.
 func logLikelihood(x, n, p float64) (l float64) {
 	if x > 0 {
 		l = x * math.Log(p)
@@ -22,7 +22,7 @@ func logLikelihood(x, n, p float64) (l float64) {
 	return l
 }
 
-// atLeast is a share that x of n very likely has at least: Wilson's bound, two standard deviations away.
+// atLeast returns the lower Wilson score bound for the proportion x/n, at two standard deviations.
 func atLeast(x, n float64) float64 {
 	const z = 2
 	return (x + z*z/2 - z*math.Sqrt(x*(n-x)/n+z*z/4)) / (n + z*z)

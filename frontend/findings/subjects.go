@@ -9,7 +9,7 @@ import (
 	"github.com/clewtrace/clew/engine/minutes"
 )
 
-// timeline is the steps that are judged, after up to usualSteps that they are judged against.
+// timeline covers the steps to analyze, preceded by up to maxBaselineSteps baseline steps.
 type timeline struct {
 	first minutes.Minute
 	step  uint32 // minutes
@@ -17,10 +17,11 @@ type timeline struct {
 	steps int
 }
 
-// timelineOf has steps at whole multiples, which the querier remembers from one request to the next.
+// timelineOf aligns steps to multiples of their length, so that successive requests hit the querier's
+// cache.
 func timelineOf(from, to minutes.Minute, step uint32) *timeline {
 	first, last := uint32(from)/step, (uint32(to)+step-1)/step
-	before := min(first, usualSteps)
+	before := min(first, maxBaselineSteps)
 	return &timeline{minutes.Minute((first - before) * step), step, int(before), int(last - first + before)}
 }
 
@@ -30,12 +31,12 @@ func (l *timeline) minute(step int) minutes.Minute {
 func (l *timeline) time(step int) time.Time     { return l.minute(step).Time() }
 func (l *timeline) stepOf(m minutes.Minute) int { return int(uint32(m-l.first) / l.step) }
 
-// request asks for the steps from one on.
+// request returns a rollup request for step from and all later steps.
 func (l *timeline) request(subject minutes.Subject, by minutes.Fields, from int) *minutes.Request {
 	return &minutes.Request{Subject: subject, From: l.minute(from), To: l.minute(l.steps), Step: l.step, By: by, Durations: true}
 }
 
-// tallies counts points by step, in the room of buf.
+// tallies adds up points by step. It reuses buf.
 func (l *timeline) tallies(buf []tally, points []minutes.Point) []tally {
 	buf = slices.Grow(buf[:0], l.steps)[:l.steps]
 	clear(buf)
@@ -53,31 +54,33 @@ const (
 	kindConsumer = 5
 )
 
-// subject is calls that are judged together: of an operation, or from a service to a dependency.
+// subject is a set of calls that are analyzed together: the calls of an operation, or from a service to a
+// dependency.
 type subject struct {
 	service   string
 	operation string
 	kind      int32
-	// dependency is a database, cache, queue or outside service. If it is a service that sends spans, only the calls
-	// that fail without a span of it count as failed, and address is what callers name it.
+	// dependency is a database, cache, queue or external service. It can also be an instrumented service.
+	// Then only calls that fail without a server span count as failed, and address is the name that
+	// callers use for it.
 	dependency minutes.Node
 	address    string
-	peerKey    string // the one attribute that has the address, once that is known
+	peerKey    string // the attribute that holds the address, once known
 	part       part
-	points     []minutes.Point // in any order, and several for a step
+	points     []minutes.Point // unordered; a step may have several
 }
 
-// isEntry reports whether it is an operation that others call.
+// isEntry reports whether the subject is an operation that other services call.
 func (s *subject) isEntry() bool { return s.kind == kindServer || s.kind == kindConsumer }
 
-// call is an edge of the service graph on which the caller waits. Durations are the caller's.
+// call is an edge of the service graph on which the caller waits. Durations are measured at the caller.
 type call struct {
 	to       minutes.Node
-	answered bool // by spans of a service
+	answered bool // the callee is a service and has spans for these calls
 	points   []minutes.Point
 }
 
-// fleet is what the minutes say of a timeline.
+// fleet holds the rollups of all services for a timeline.
 type fleet struct {
 	line     *timeline
 	subjects []*subject
@@ -87,8 +90,9 @@ type fleet struct {
 
 const byOperation = minutes.ByService | minutes.ByName | minutes.ByKind
 
-// isJudged reports whether spans of a kind are judged as operations. Those of clients are as edges.
-func isJudged(kind int32) bool { return kind != kindClient && kind != kindProducer }
+// isAnalyzed reports whether spans of a kind are analyzed as operations. Client and producer spans are
+// analyzed as edges instead.
+func isAnalyzed(kind int32) bool { return kind != kindClient && kind != kindProducer }
 
 func (f *finder) minutes(ctx context.Context, r *minutes.Request) ([]minutes.Series, error) {
 	a, err := f.source.Minutes(ctx, f.tenant, r)
@@ -116,7 +120,7 @@ func (f *finder) readFleet(ctx context.Context, line *timeline) (*fleet, error) 
 		for j := range s.Points {
 			fl.spans[line.stepOf(s.Points[j].Minute)] += float64(s.Points[j].Calls)
 		}
-		if isJudged(s.Kind) {
+		if isAnalyzed(s.Kind) {
 			fl.subjects = append(fl.subjects, &subject{service: s.Service, operation: s.Name, kind: s.Kind, points: s.Points})
 		}
 	}
@@ -148,7 +152,7 @@ func (fl *fleet) addEdges(edges []minutes.Series, services map[string]bool) {
 	for _, s := range unanswered {
 		s.points = slices.Clone(s.points)
 		for i := range s.points {
-			// Where most went well, the spans of the server are only late, and its errors with them.
+			// If most calls succeeded, the server spans are merely late, and will bring their own errors.
 			if p := &s.points[i]; 2*p.Errors <= p.Calls {
 				p.Errors = 0
 			}
@@ -165,20 +169,21 @@ func (fl *fleet) addEdges(edges []minutes.Series, services map[string]bool) {
 	}
 }
 
-// serviceAt returns the service that an outside node is after all. Calls count towards their address while the
-// span of the server is on its way, and when there is none because the service is down.
+// serviceAt returns the instrumented service that an external node really is, if any. Calls are attributed
+// to their address while the server span has not arrived yet, and when there is no server span because the
+// service is down.
 func serviceAt(n minutes.Node, services map[string]bool) (minutes.Node, bool) {
 	if n.Kind != minutes.External {
 		return n, false
 	}
 	name := n.Name
-	if !services[name] && (strings.Contains(name, ".svc") || strings.Count(name, ".") == 1) { // of Kubernetes
+	if !services[name] && (strings.Contains(name, ".svc") || strings.Count(name, ".") == 1) { // a Kubernetes DNS name
 		name, _, _ = strings.Cut(name, ".")
 	}
 	return minutes.Node{Name: name}, services[name]
 }
 
-// episodes returns those of all subjects.
+// episodes returns the episodes of all subjects.
 func (fl *fleet) episodes(ctx context.Context) (all []*episode, err error) {
 	least := thresholdFor(len(fl.subjects))
 	var steps []tally

@@ -6,18 +6,18 @@ import (
 	"github.com/clewtrace/clew/engine/minutes"
 )
 
-// Durations are told apart from 2^firstBound ns, a microsecond, to more than an hour.
+// Duration bounds are powers of two from 2^firstBound ns, about a microsecond, to more than an hour.
 const (
 	firstBound = 10
 	bounds     = 33
 )
 
-// test says which calls are bad ones: failed, or those that take longer than its bound.
+// test defines which calls are bad: those that failed, or those that take longer than the test's bound.
 type test int
 
 const failed test = bounds
 
-// bound is in nanoseconds.
+// bound returns the test's duration bound in nanoseconds.
 func (t test) bound() int64 { return 1 << (firstBound + t) }
 
 func (t test) kind() Kind {
@@ -48,7 +48,7 @@ func (t *tally) addPoint(p *minutes.Point) {
 	}
 }
 
-// add adds another tally, or with a sign of -1 takes it away.
+// add adds another tally, or subtracts it if sign is -1.
 func (t *tally) add(o *tally, sign float64) {
 	t.calls += sign * o.calls
 	t.seconds += sign * o.seconds
@@ -66,7 +66,7 @@ func sum(steps []tally) (all tally) {
 
 func (t *tally) share(of test) float64 { return t.bad[of] / max(t.calls, 1) }
 
-// worse counts the bad calls that take twice as long as they would have to.
+// worse counts the bad calls that take more than twice the test's bound.
 func (t *tally) worse(of test) float64 {
 	if of+1 >= bounds {
 		return 0
@@ -74,13 +74,14 @@ func (t *tally) worse(of test) float64 {
 	return t.bad[of+1]
 }
 
-// against returns the evidence that more of some calls are bad than of these, and more of the bad ones worse.
-// The second look costs what chance gives it.
+// against returns the evidence that a sample has a larger share of bad calls than the baseline t, plus the
+// evidence that more of its bad calls are worse. The second term is reduced by what chance alone would
+// contribute.
 func (t *tally) against(of test, worse, bad, calls float64) float64 {
 	return evidence(bad, calls, t.bad[of], t.calls) + max(evidence(worse, bad, t.worse(of), t.bad[of])-1, 0)
 }
 
-// quantile is in seconds, and lies in the right bucket.
+// quantile estimates a quantile in seconds. The estimate is in the same bucket as the true value.
 func (t *tally) quantile(q float64) float64 {
 	longer, inOrAbove := (1-q)*t.calls, t.calls
 	for k := range bounds {
@@ -92,8 +93,9 @@ func (t *tally) quantile(q float64) float64 {
 	return t.seconds / max(t.calls, 1)
 }
 
-// skew is by how much the calls take longer than the middles of their buckets say. Calls that all go from 16 to
-// 17 ms are in the next bucket, but not twice as slow: their skew tells.
+// skew returns the ratio of the real total duration to the total that the bucket midpoints imply. It
+// corrects quantiles: calls that all go from 16 to 17 ms move to the next bucket, but are not twice as
+// slow.
 func (t *tally) skew() float64 {
 	nanos, inOrAbove := 0.0, t.calls
 	for k := range test(bounds) {
@@ -106,7 +108,7 @@ func (t *tally) skew() float64 {
 	return min(max(t.seconds*1e9/nanos, 1/math.Sqrt2), math.Sqrt2)
 }
 
-// cost is what calls of a kind of finding lose: seconds, or calls that fail.
+// cost returns the quantity that matters for a kind of finding: seconds or failed calls.
 func (t *tally) cost(k Kind) float64 {
 	if k == Errors {
 		return t.bad[failed]
@@ -114,7 +116,7 @@ func (t *tally) cost(k Kind) float64 {
 	return t.seconds
 }
 
-// excess is how much more the calls cost than as many usual ones.
+// excess returns how much more the calls cost than the same number of baseline calls.
 func (t *tally) excess(usual *tally, k Kind) float64 {
 	return t.cost(k) - t.calls*usual.cost(k)/max(usual.calls, 1)
 }

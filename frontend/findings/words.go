@@ -11,8 +11,8 @@ import (
 	"github.com/clewtrace/clew/engine/minutes"
 )
 
-// mostNamed is how many suffering services a summary names.
-const mostNamed = 5
+// maxNamed is the maximum number of affected services that a summary names.
+const maxNamed = 5
 
 var partWords = map[string]string{"service.version": " in version ", "cloud.region": " in ", "k8s.pod.name": " on pod ", "host.name": " on host "}
 
@@ -20,7 +20,7 @@ func (p part) words() string { return partWords[p.key] + p.value }
 
 func title(f *Finding) string { return headline(f, cmp.Or(f.Dependency, f.Service)) }
 
-// headline says what is wrong with somebody.
+// headline describes a finding in one clause, with who as its subject.
 func headline(f *Finding, who string) string {
 	is, fail, where := "is", "fail", f.group.lead().part.words()
 	if f.Until != 0 {
@@ -39,7 +39,8 @@ func headline(f *Finding, who string) string {
 	return fmt.Sprintf("%s %s slower at times%s", who, is, where)
 }
 
-// summary says all of a finding in sentences. Times that are not of the day of now have their date.
+// summary describes a finding in full sentences. Times include the date unless they are on the same day as
+// now.
 func summary(f *Finding, now time.Time) string {
 	clock := func(ms int64) string {
 		t := time.UnixMilli(ms).UTC()
@@ -85,9 +86,9 @@ func summary(f *Finding, now time.Time) string {
 		fmt.Fprintf(&b, " The most common error is %q.", f.Message)
 	}
 	if n := len(f.Suffering); n > 0 {
-		fmt.Fprintf(&b, " Callers that suffer from it: %s", strings.Join(f.Suffering[:min(n, mostNamed)], ", "))
-		if n > mostNamed {
-			fmt.Fprintf(&b, " and %d more", n-mostNamed)
+		fmt.Fprintf(&b, " Callers that suffer from it: %s", strings.Join(f.Suffering[:min(n, maxNamed)], ", "))
+		if n > maxNamed {
+			fmt.Fprintf(&b, " and %d more", n-maxNamed)
 		}
 		b.WriteString(".")
 	}
@@ -101,7 +102,7 @@ func roleOf(n minutes.Node) string {
 	return "a " + n.Kind.String()
 }
 
-// percent says 0 and 100 only of none and all.
+// percent formats a share. It gives 0 % and 100 % only for exactly none and all.
 func percent(share float64) string {
 	switch p := 100 * share; {
 	case p > 0 && p < 0.1:
@@ -115,7 +116,7 @@ func percent(share float64) string {
 	}
 }
 
-// durationText has three digits, and is a duration of TraceQL.
+// durationText formats a TraceQL duration with three significant digits.
 func durationText(seconds float64) string {
 	value, unit := seconds, "s"
 	switch {
@@ -124,6 +125,6 @@ func durationText(seconds float64) string {
 	case seconds < 1:
 		value, unit = seconds*1e3, "ms"
 	}
-	value, _ = strconv.ParseFloat(strconv.FormatFloat(value, 'g', 3, 64), 64) // of its own text
+	value, _ = strconv.ParseFloat(strconv.FormatFloat(value, 'g', 3, 64), 64) // cannot fail on FormatFloat's output
 	return strconv.FormatFloat(value, 'f', -1, 64) + unit
 }
