@@ -5,18 +5,19 @@ import (
 	"slices"
 )
 
-// Change is a figure that differs from that of another time or version, by much and beyond chance.
+// Change is a figure that differs substantially and significantly from that of another period or version.
 type Change struct {
-	// Of is "errors" (their share), "p95", "mean" or "rate".
+	// Of names the figure: "errors" (the error rate), "p95", "mean" or "rate".
 	Of     string  `json:"of"`
 	Before float64 `json:"before"`
 	Now    float64 `json:"now"`
 	Worse  bool    `json:"worse"`
-	// times is how far the two are apart, 1 or more; a figure of 0 counts as half a call.
+	// times is the ratio of the larger figure to the smaller, so it is at least 1. A count of 0 is treated
+	// as half a call.
 	times float64
 }
 
-// weight orders changes: all that got worse before all else.
+// weight ranks changes. Any regression ranks above all other changes.
 func (c *Change) weight() float64 {
 	switch {
 	case c == nil:
@@ -27,7 +28,7 @@ func (c *Change) weight() float64 {
 	return math.Log2(c.times)
 }
 
-// changeOf returns what changed most of errors and durations.
+// changeOf returns the largest change in errors or durations, or nil.
 func changeOf(c *counts, h *Health) (most *Change) {
 	if c[0].Calls == 0 || c[1].Calls == 0 {
 		return nil
@@ -40,7 +41,7 @@ func changeOf(c *counts, h *Health) (most *Change) {
 				most = found
 			}
 		}
-		if times := f.errorShare() / (max(float64(q.Errors), .5) / float64(q.Calls)); p.Errors >= fewestErrors && times >= moreErrors && larger(p.Errors, p.Calls, q.Errors, q.Calls) {
+		if times := f.errorShare() / (max(float64(q.Errors), .5) / float64(q.Calls)); p.Errors >= minErrors && times >= minErrorFactor && larger(p.Errors, p.Calls, q.Errors, q.Calls) {
 			note("errors", times, (*Figures).errorShare)
 		}
 		if !shifted(&p.Durations, &q.Durations) {
@@ -57,8 +58,8 @@ func changeOf(c *counts, h *Health) (most *Change) {
 
 func (f *Figures) errorShare() float64 { return float64(f.Errors) / float64(f.Calls) }
 
-// moreCalls is the times by which a rate must differ.
-const moreCalls = 1.5
+// minRateFactor is the minimum factor by which a call rate must change.
+const minRateFactor = 1.5
 
 func changeOfRate(c *counts, h *Health, periods [2]Period) *Change {
 	if h.Before == nil {
@@ -67,9 +68,10 @@ func changeOfRate(c *counts, h *Health, periods [2]Period) *Change {
 	rate := func(i int) float64 { return max(float64(c[i].Calls), .5) / periods[i].Length.Seconds() }
 	times := max(rate(0)/rate(1), rate(1)/rate(0))
 	gone := slices.Contains(h.Trouble, Gone)
-	// At an even rate each call is in the later time with the chance that is its share of both.
+	// At a constant rate, the probability that a call is in the later period is that period's share of the
+	// total time.
 	n, share := float64(c[0].Calls+c[1].Calls), float64(periods[0].Length)/float64(periods[0].Length+periods[1].Length)
-	if !gone && (times < moreCalls || math.Abs(float64(c[0].Calls)-n*share) < minZScore*math.Sqrt(n*share*(1-share)) || n < 2*manyCalls) {
+	if !gone && (times < minRateFactor || math.Abs(float64(c[0].Calls)-n*share) < minZScore*math.Sqrt(n*share*(1-share)) || n < 2*manyCalls) {
 		return nil
 	}
 	return &Change{"rate", h.Before.Rate, h.Now.Rate, gone, times}

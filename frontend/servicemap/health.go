@@ -8,14 +8,14 @@ import (
 	"github.com/clewtrace/clew/engine/minutes"
 )
 
-// Health is the figures of a node or an edge, and what they mean.
+// Health holds the figures of a node or an edge, and their assessment.
 type Health struct {
 	Now Figures `json:"now"`
-	// Before is of the time before, nil if that had no such calls.
+	// Before holds the figures of the previous period. It is nil if that period had no such calls.
 	Before *Figures `json:"before,omitempty"`
-	// Trouble has Failing, Slower or Gone; nothing for the healthy.
+	// Trouble lists any of Failing, Slower and Gone. It is empty if the calls are healthy.
 	Trouble []string `json:"trouble,omitempty"`
-	// New says that the time before had other calls, but none of these.
+	// New is set if the previous period had traffic, but none of these calls.
 	New bool `json:"new,omitempty"`
 }
 
@@ -26,34 +26,36 @@ const (
 	Gone    = "gone"    // there were many calls before, and are none now
 )
 
-// Figures are those of calls. Durations are seconds; the mean is exact, quantiles come from buckets.
+// Figures are statistics of calls. Durations are in seconds. The mean is exact, and quantiles are
+// estimated from buckets.
 type Figures struct {
 	Calls  uint64  `json:"calls"`
 	Errors uint64  `json:"errors"`
-	Rate   float64 `json:"rate"` // calls a second
+	Rate   float64 `json:"rate"` // calls per second
 	Mean   float64 `json:"mean"`
 	P50    float64 `json:"p50"`
 	P95    float64 `json:"p95"`
 }
 
-// A map has thousands of edges, and must be calm when nothing is wrong. So a change counts only if it is
-// both large and beyond chance.
+// A map has thousands of edges and must not raise false alarms. A change therefore counts only if it is
+// both large and statistically significant.
 const (
-	// minZScore is the standard deviations by which two shares must differ.
+	// minZScore is the number of standard deviations by which two proportions must differ.
 	minZScore = 4
-	// manyCalls are not absent by chance, if they come one by one; beyondBurst are not even if one
-	// request makes dozens.
+	// The absence of manyCalls independent calls is not chance. The absence of beyondBurst calls is not
+	// chance even if one request makes dozens of them.
 	manyCalls, beyondBurst = 20, 100
-	// fewestErrors make a share worth telling.
-	fewestErrors = 3
-	// Of 100 calls, alwaysFailing errors are trouble whatever was before, and newlyFailing if nothing was.
+	// minErrors is the minimum number of errors for an error rate to be reported.
+	minErrors = 3
+	// Error rates in percent. A rate above alwaysFailing is trouble regardless of the previous period. A
+	// rate above newlyFailing is trouble if the previous period had no calls.
 	alwaysFailing, newlyFailing = 25, 5
-	// plainlyFailing of 100 need no proof.
+	// An error rate of plainlyFailing percent needs no significance test.
 	plainlyFailing = 40
 
-	moreErrors = 2     // times
-	moreTime   = 1.5   // times
-	noticeable = 0.001 // seconds
+	minErrorFactor    = 2     // minimum factor for error rates
+	minDurationFactor = 1.5   // minimum factor for durations
+	noticeable        = 0.001 // minimum added duration, in seconds
 )
 
 func healthOf(c *counts, periods [2]Period) Health {
@@ -90,27 +92,31 @@ func figuresOf(p *minutes.Point, length time.Duration) Figures {
 	return f
 }
 
-// rounded keeps nanoseconds of a duration: more digits would only make answers longer.
+// rounded rounds to nine decimals, which is nanoseconds for a duration. More digits would only make
+// responses longer.
 func rounded(x float64) float64 { return math.Round(x*1e9) / 1e9 }
 
 func failing(now, before *minutes.Point) bool {
-	if now.Errors < fewestErrors {
+	if now.Errors < minErrors {
 		return false
 	}
 	above := func(percent uint64) bool { return larger(now.Errors, now.Calls, percent*1e10, 1e12) }
-	if now.Errors >= manyCalls/2 && 100*now.Errors >= plainlyFailing*now.Calls { // too few to be sure, but nobody would call it healthy
+	if now.Errors >= manyCalls/2 && 100*now.Errors >= plainlyFailing*now.Calls { // too few calls for significance, but clearly unhealthy
 		return true
 	}
 	if before.Calls == 0 {
 		return above(newlyFailing)
 	}
 	return above(alwaysFailing) ||
-		larger(now.Errors, now.Calls, before.Errors, before.Calls) && float64(now.Errors)/float64(now.Calls) >= moreErrors*float64(before.Errors)/float64(before.Calls)
+		larger(now.Errors, now.Calls, before.Errors, before.Calls) && float64(now.Errors)/float64(now.Calls) >= minErrorFactor*float64(before.Errors)/float64(before.Calls)
 }
 
-func grew(now, before float64) bool { return now >= moreTime*before && now-before >= noticeable }
+func grew(now, before float64) bool {
+	return now >= minDurationFactor*before && now-before >= noticeable
+}
 
-// shifted says whether more calls than before take longer than some bound.
+// shifted reports whether, for any bucket bound, a significantly larger share of calls exceeds it than
+// before.
 func shifted(now, before *minutes.Histogram) bool {
 	n, m := now.Count(), before.Count()
 	for e := max(int(now.First)-1, 0); e < int(now.First)+len(now.Counts); e++ {
@@ -121,8 +127,8 @@ func shifted(now, before *minutes.Histogram) bool {
 	return false
 }
 
-// larger says whether a of n is surely a larger share than b of m. It is the G-test, which unlike that
-// by the normal distribution is not misled by a single rare call.
+// larger reports whether a/n is significantly larger than b/m. It uses the G-test, which, unlike the
+// normal approximation, is not misled by a single rare call.
 func larger(a, n, b, m uint64) bool {
 	if n == 0 || m == 0 || float64(a)/float64(n) <= float64(b)/float64(m) {
 		return false

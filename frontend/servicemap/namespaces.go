@@ -11,12 +11,13 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// namespaceFields say a namespace; the first that a service has counts.
+// namespaceFields are the attributes that hold a namespace, in order of preference.
 var namespaceFields = []storage.Field{{Of: storage.OfResource, Key: "k8s.namespace.name"}, {Of: storage.OfResource, Key: "service.namespace"}}
 
-// FindNamespaces gives the services that have calls from one minute up to another their namespaces; of
-// several the one with most spans. No index has them, so spans are read: those of the last minutes, and
-// older ones only while a service has not been seen. It stops at the first error, as when ctx is over.
+// FindNamespaces sets the namespace of each service that has calls in the minutes [from, to). A service
+// with several namespaces gets the one with the most spans. Rollups do not record namespaces, so it reads
+// spans: first the latest minutes, and then older ones only while a service has not been seen. It stops at
+// the first error, for example when ctx is done.
 func (m *Map) FindNamespaces(ctx context.Context, q minutes.Source, t tenant.ID, from, to minutes.Minute) error {
 	active := map[string]bool{}
 	for i := range m.Edges {

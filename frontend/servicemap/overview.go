@@ -12,22 +12,23 @@ import (
 	"github.com/clewtrace/clew/engine/minutes"
 )
 
-// Row is how a service does, or one of its operations.
+// Row describes the health of a service or of one of its operations.
 type Row struct {
 	Name string `json:"name"`
-	// Kind is that of an operation's spans, as TraceQL writes it.
+	// Kind is the span kind of an operation, in TraceQL syntax.
 	Kind string `json:"kind,omitempty"`
-	// Incoming says that the calls are SERVER and CONSUMER spans. Of a service that has none, all count.
+	// Incoming is set if the calls are SERVER and CONSUMER spans. For a service without such spans, all
+	// spans count as calls.
 	Incoming bool `json:"incoming"`
 	Health
-	// Change is what changed most against the time before, nil if nothing surely did.
+	// Change is the largest change from the previous period, or nil if there is no significant change.
 	Change *Change `json:"change,omitempty"`
 	Lines  Lines   `json:"lines"`
-	// LinesBefore are there if the time before had calls.
+	// LinesBefore is set if the previous period had calls.
 	LinesBefore *Lines `json:"linesBefore,omitempty"`
 }
 
-// Lines have a value for each point of a Window. Errors are a share of the calls.
+// Lines are chart series with one value for each point of a Window. Errors are fractions of the calls.
 type Lines struct {
 	Rate   []Value `json:"rate"`
 	Errors []Value `json:"errors"`
@@ -35,7 +36,7 @@ type Lines struct {
 	P95    []Value `json:"p95"`
 }
 
-// Value is NaN where a line has none.
+// Value is one point of a line. NaN means no value.
 type Value float64
 
 // MarshalJSON writes the four digits that a chart can show, or null.
@@ -46,8 +47,8 @@ func (v Value) MarshalJSON() ([]byte, error) {
 	return strconv.AppendFloat(nil, float64(v), 'g', 4, 64), nil
 }
 
-// Overview makes rows of the operations that were counted over a window and the one before it, by
-// service, kind and, for Operations, name.
+// Overview builds rows from the operation rollups of a window and the previous window. The rollups must be
+// grouped by service and kind, and for Operations also by name.
 type Overview struct {
 	window  Window
 	series  []minutes.Series
@@ -55,13 +56,14 @@ type Overview struct {
 	periods [2]Period
 }
 
-// NewOverview takes series from w.Before().From to w.To, in steps of w.
+// NewOverview returns the overview of series that run from w.Before().From to w.To in steps of w.Step.
 func NewOverview(w Window, series []minutes.Series) *Overview {
 	o := &Overview{window: w, series: series, first: w.To}
 	for i := range series {
 		o.first = min(o.first, series[i].Points[0].Minute)
 	}
-	// Rates are of the time since the first span: where Clew is new, no service has had fewer calls before.
+	// Compute rates over the time since the first span. Otherwise every service would seem to have had
+	// fewer calls before Clew was installed.
 	o.periods[0].Length = w.since(o.first)
 	if o.first < w.From {
 		o.periods[1] = Period{Length: w.Before().since(o.first), Edges: series}
@@ -73,7 +75,7 @@ func incoming(kind int32) bool {
 	return kind == int32(ptrace.SpanKindServer) || kind == int32(ptrace.SpanKindConsumer)
 }
 
-// callsOf returns those series of one service that count as its calls.
+// callsOf returns the series of one service that count as its calls, and whether they are incoming calls.
 func callsOf(all []minutes.Series) (calls []minutes.Series, in bool) {
 	for _, s := range all {
 		if incoming(s.Kind) {
@@ -86,7 +88,7 @@ func callsOf(all []minutes.Series) (calls []minutes.Series, in bool) {
 	return calls, true
 }
 
-// byService cuts series, which are sorted, where their service changes.
+// byService splits sorted series into one slice per service.
 func byService(series []minutes.Series) (parts [][]minutes.Series) {
 	for len(series) > 0 {
 		n := 1
@@ -98,7 +100,8 @@ func byService(series []minutes.Series) (parts [][]minutes.Series) {
 	return parts
 }
 
-// Services returns at most so many, what changed most first, then those in trouble, and how many more there are.
+// Services returns a limited number of service rows, and the number that it omits. The rows with the
+// largest changes come first, then those in trouble.
 func (o *Overview) Services(most int) (rows []Row, omitted int) {
 	var all []draft
 	for _, part := range byService(o.series) {
@@ -117,7 +120,7 @@ func kindName(kind int32) string {
 	return kindNames[kind]
 }
 
-// Operations is Services for the operations of one service.
+// Operations is like Services, but for the operations of one service.
 func (o *Overview) Operations(most int) (rows []Row, omitted int) {
 	var all []draft
 	for i, s := range o.series {
@@ -126,7 +129,7 @@ func (o *Overview) Operations(most int) (rows []Row, omitted int) {
 	return o.finish(all, most)
 }
 
-// draft is a row without its lines, which only those get that are in the answer.
+// draft is a row without its lines, which are computed only for the rows that are returned.
 type draft struct {
 	Row
 	series []minutes.Series
@@ -181,7 +184,7 @@ func (o *Overview) lines(w Window, series []minutes.Series) (l Lines) {
 		length := time.Duration(w.Step) * time.Minute
 		f := figuresOf(&points[i], length)
 		rate, errors, p50, p95 := Value(f.Rate), none, none, none
-		// A point that is not over would look like a fall of the rate.
+		// An unfinished point would look like a drop in the rate.
 		if at < o.first || at.Time().Add(length).After(w.Now) {
 			rate = none
 		}

@@ -1,5 +1,5 @@
-// Package servicemap says who calls whom, and how it goes beside the time before: the edges of the
-// minutes as nodes and edges with figures, each with a verdict.
+// Package servicemap builds the service graph from edge rollups. Each node and edge has call statistics
+// and a health assessment against the previous period.
 package servicemap
 
 import (
@@ -13,41 +13,43 @@ import (
 
 // Map is a service graph.
 type Map struct {
-	Nodes []Node `json:"nodes"` // by name
-	Edges []Edge `json:"edges"` // by from, then to
-	// OmittedEdges counts those that Limit left out.
+	Nodes []Node `json:"nodes"` // sorted by name
+	Edges []Edge `json:"edges"` // sorted by From, then To
+	// OmittedEdges is the number of edges that Limit removed.
 	OmittedEdges int `json:"omittedEdges,omitempty"`
 }
 
-// Node is a service, or something without spans that services speak with. Its figures are those of all
-// calls to it, with the time that it took itself.
+// Node is a service, or an uninstrumented system that services talk to. Its figures cover all calls to it,
+// with durations measured at the node.
 type Node struct {
-	// Name is that of no other node.
+	// Name is unique within the map.
 	Name string `json:"name"`
 	Kind string `json:"kind"`
-	// Peer is what spans call the node, if its kind had to be added to tell it from another.
+	// Peer is the node's name in spans. It is set only if the kind had to be appended to Name to make it
+	// unique.
 	Peer      string `json:"peer,omitempty"`
 	Namespace string `json:"namespace,omitempty"`
 	Health
 }
 
-// Edge is the calls from one node to another, with the time that the caller waited. Nobody waits for a
-// message: from a queue it is the time of the consumer.
+// Edge represents the calls from one node to another, with durations measured at the caller. No caller
+// waits for a message, so an edge from a queue has the consumer's durations.
 type Edge struct {
 	From string `json:"from"`
 	To   string `json:"to"`
 	Health
 }
 
-// Period is the edges of a time.
+// Period holds the edge rollups of a time range.
 type Period struct {
 	Edges  []minutes.Series
 	Length time.Duration
-	// Halves says that Edges are those of its first half, and then those of its second.
+	// Halves is set if Edges holds the series of the period's first half, followed by those of its second
+	// half.
 	Halves bool
 }
 
-// counts are the calls now and before.
+// counts holds the calls of the current period and of the previous period.
 type counts [2]minutes.Point
 
 func (c *counts) add(period int, p *minutes.Point, durations *minutes.Histogram) {
@@ -56,12 +58,13 @@ func (c *counts) add(period int, p *minutes.Point, durations *minutes.Histogram)
 	c[period].Durations.Add(durations)
 }
 
-// New returns the map of a time. What had calls only before is in it too.
+// New returns the map of a period. It includes nodes and edges that had calls only in the previous period.
 func New(now, before Period) *Map {
 	periods := [2]Period{now, before}
 	nodes := nameNodes(periods)
 	toNode, overEdge := map[string]*counts{}, map[[2]string]*counts{}
-	// A job that runs now and then is not gone: only what had calls in both halves of the time before is.
+	// An occasional job must not be reported as Gone, so Gone requires calls in both halves of the
+	// previous period.
 	first, steady := map[*counts]minutes.Minute{}, map[*counts]bool{}
 	health := func(c *counts) Health {
 		h := healthOf(c, periods)
@@ -116,8 +119,8 @@ func entry[K comparable](m map[K]*counts, k K) *counts {
 	return m[k]
 }
 
-// nameNodes gives each node a name of its own. An external one that is named as a service is that
-// service, whose span is missing.
+// nameNodes gives each node a unique name. An external node with the name of a service is treated as that
+// service: the calls merely lack their server spans.
 func nameNodes(periods [2]Period) map[minutes.Node]Node {
 	nodes := map[minutes.Node]Node{}
 	for _, period := range periods {
@@ -141,8 +144,8 @@ func nameNodes(periods [2]Period) map[minutes.Node]Node {
 	return nodes
 }
 
-// Around leaves the edges by which a node is called, or calls, within so many steps. Others who call the
-// same database are no neighbours.
+// Around keeps only the edges within depth hops upstream or downstream of a node. Other callers of the
+// same database are therefore not kept.
 func (m *Map) Around(name string, depth int) {
 	near := map[[2]string]bool{}
 	for _, ends := range []func(*Edge) (string, string){
@@ -168,7 +171,7 @@ func (m *Map) Around(name string, depth int) {
 	m.dropLoneNodes()
 }
 
-// Limit leaves so many edges at most: those in trouble first, then the busiest.
+// Limit keeps at most the given number of edges. It prefers edges in trouble, and then the busiest.
 func (m *Map) Limit(edges int) {
 	if len(m.Edges) <= edges {
 		return

@@ -9,18 +9,20 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// VersionField tells versions apart. It is the one of Request.Attributes for the series of this file.
+// VersionField is the attribute that identifies a version. The series that Marks and Versions take must be
+// requested with it as the only element of Request.Attributes.
 var VersionField = storage.Field{Of: storage.OfResource, Key: "service.version"}
 
-// Mark is the arrival of a version: its first span, in a service that had others before.
+// Mark is a deployment marker: the first span of a version in a service that had other versions before.
 type Mark struct {
 	Service string `json:"service"`
 	Version string `json:"version"`
-	At      int64  `json:"at"` // the beginning of the point with that span, in milliseconds since 1970
+	At      int64  `json:"at"` // start of the point that has the span, in milliseconds since the Unix epoch
 }
 
-// Marks returns the versions that arrived from a minute on, oldest first. series are by service, and
-// begin earlier: what is seen only now and then is not new for that.
+// Marks returns the versions that first appeared at minute from or later, oldest first. series must be
+// sorted by service and should start before from, so that a version with only occasional calls is not
+// mistaken for a new one.
 func Marks(series []minutes.Series, from minutes.Minute) []Mark {
 	marks := []Mark{}
 	for _, part := range byService(series) {
@@ -36,7 +38,7 @@ func Marks(series []minutes.Series, from minutes.Minute) []Mark {
 	return marks
 }
 
-// minuteOfManyCalls returns the point with which some series have had manyCalls together.
+// minuteOfManyCalls returns the first point at which the series have accumulated manyCalls calls in total.
 func minuteOfManyCalls(series []minutes.Series) (at minutes.Minute, ok bool) {
 	calls := map[minutes.Minute]uint64{}
 	for i := range series {
@@ -53,31 +55,33 @@ func minuteOfManyCalls(series []minutes.Series) (at minutes.Minute, ok bool) {
 	return 0, false
 }
 
-// Version is how one of a service does.
+// Version describes the health of one version of a service.
 type Version struct {
-	Name string `json:"name"` // empty for spans without one
-	// First and Last are the beginnings of its first and last point, in milliseconds since 1970.
+	Name string `json:"name"` // empty for spans without a version
+	// First and Last are the starts of the version's first and last points, in milliseconds since the Unix
+	// epoch.
 	First int64 `json:"first"`
 	Last  int64 `json:"last"`
 	Figures
-	// Differences are the operations in which it differs from the version that is named by Against: the
-	// one that was there first, and of these the one with most calls. That one has neither.
+	// Against names the baseline version: the oldest version, or the busiest of several equally old ones.
+	// Differences lists the operations in which this version differs from the baseline. The baseline
+	// itself has neither.
 	Against     *string      `json:"against,omitempty"`
 	Differences []Difference `json:"differences"`
 }
 
-// Difference is a Change of an operation, with the other version as Before.
+// Difference is a Change in one operation. Before is the figure of the baseline version.
 type Difference struct {
 	Name string `json:"name"`
 	Kind string `json:"kind"`
 	*Change
 }
 
-// mostDifferences are named of a version.
-const mostDifferences = 5
+// maxDifferences is the maximum number of differences per version.
+const maxDifferences = 5
 
-// Versions returns at most so many of one service, oldest first: the one that others are compared with,
-// and the newest. series are those of w, by name and kind.
+// Versions returns a limited number of versions of one service, oldest first: the baseline version and the
+// newest ones. series must cover w and be grouped by name and kind.
 func Versions(w Window, series []minutes.Series, most int) (list []Version, omitted int) {
 	of := map[string][]minutes.Series{}
 	for _, s := range series {
@@ -128,5 +132,5 @@ func differences(version, other []minutes.Series) []Difference {
 		}
 	}
 	slices.SortStableFunc(found, func(a, b Difference) int { return cmp.Compare(b.weight(), a.weight()) })
-	return found[:min(len(found), mostDifferences)]
+	return found[:min(len(found), maxDifferences)]
 }

@@ -6,16 +6,16 @@ import (
 	"github.com/clewtrace/clew/engine/minutes"
 )
 
-// Window is a time in points of whole minutes.
+// Window is a time range that is divided into points of Step whole minutes.
 type Window struct {
 	From, To minutes.Minute
 	Step     uint32
-	// Now cuts the last point short, if that is not over.
+	// Now is the current time. It shortens the last point if that point is unfinished.
 	Now time.Time
 }
 
-// NewWindow covers the time from start to end with at most so many points. It begins less than a step
-// earlier where the time is no whole number of them.
+// NewWindow covers the time from start to end with at most the given number of points. If the range is not
+// a whole number of steps, the window starts up to one step early.
 func NewWindow(start, end, now time.Time, points uint32) Window {
 	to := minutes.Of(end.Add(-1)) + 1
 	n := max(uint32(to-min(to, minutes.Of(start.Add(time.Minute-1)))), 1)
@@ -24,16 +24,17 @@ func NewWindow(start, end, now time.Time, points uint32) Window {
 	return Window{to - minutes.Minute(whole), to, step, now}
 }
 
-// Points returns how many there are.
+// Points returns the number of points.
 func (w Window) Points() int { return int(uint32(w.To-w.From) / w.Step) }
 
-// Before returns the time of the same length that ends where w begins; less if that is before 1970.
+// Before returns the window of the same length that ends where w begins. It is shorter if it would start
+// before 1970.
 func (w Window) Before() Window {
 	length := min(uint32(w.To-w.From), uint32(w.From)/w.Step*w.Step)
 	return Window{w.From - minutes.Minute(length), w.From, w.Step, w.Now}
 }
 
-// since returns how much of the window has passed from a minute on.
+// since returns how much of the window has elapsed since minute m.
 func (w Window) since(m minutes.Minute) time.Duration {
 	from := max(m, w.From).Time()
 	if sofar := w.Now.Sub(from); sofar > 0 {
