@@ -10,29 +10,31 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 )
 
-// Attribute is one that differs.
+// Attribute is an attribute whose value differs between the traces.
 type Attribute struct {
-	// Scope is span, resource or event (of an exception); it is empty for name and statusMessage.
+	// Scope is "span", "resource" or "event" (an exception event). It is empty for name and statusMessage.
 	Scope string `json:"scope"`
 	Key   string `json:"key"`
-	// A and B are nil where the span lacks it. Long ones are cut.
+	// A and B are the values, or nil if the span lacks the attribute. Long values are truncated.
 	A *string `json:"a"`
 	B *string `json:"b"`
-	// Rows are the places of those that differ in this way, all of one service; a cause comes first.
+	// Rows holds the indexes of the rows that have this difference. They all belong to one service, and a
+	// cause comes first.
 	Rows []int `json:"rows"`
-	// Incidental says that it differs between any two traces: an ID, a time, a pod.
+	// Incidental is set for an attribute that differs between any two traces, such as an ID, a timestamp
+	// or a pod.
 	Incidental bool `json:"incidental,omitempty"`
 
 	class class
-	// nearCause is 2 on the row of a cause, 1 in the service of one.
+	// nearCause is 2 if the difference is on the row of a cause, and 1 if it is in the service of a cause.
 	nearCause int
 }
 
-// class is how much a difference tells, the most first.
+// class ranks differences from most to least informative.
 type class int
 
 const (
-	significant class = iota // a version, a region, an error, a switch
+	significant class = iota // a version, a region, an error, a feature flag
 	ordinary                 // all others
 	instance                 // which pod answered
 	identity                 // IDs and times
@@ -40,13 +42,13 @@ const (
 
 const (
 	maxAttributes = 200
-	// maxOfSpan bounds the attributes that are looked at of one span, resource or event.
-	maxOfSpan = 256
+	// maxAttributesPerSpan limits the attributes that are compared per span, resource or event.
+	maxAttributesPerSpan = 256
 )
 
 type field struct{ scope, key string }
 
-// attributes compares the spans that stand for the rows.
+// attributes compares the attributes of each row's representative spans.
 func (m *merged) attributes(shown []int, rows []Row) (list []Attribute, omitted int) {
 	type difference struct {
 		field
@@ -109,7 +111,7 @@ func present(value string, has bool) *string {
 	return &value
 }
 
-// truncateAtDifference cuts two long values so that where they differ stays.
+// truncateAtDifference truncates two long values, and keeps the place where they first differ.
 func truncateAtDifference(a, b string) (string, string) {
 	same := 0
 	for same < min(len(a), len(b)) && a[same] == b[same] {
@@ -127,7 +129,7 @@ type decoded struct {
 	span     ptrace.Span
 }
 
-// decode returns the spans that stand for paths, by path. No others are decoded.
+// decode returns the representative span of each path, keyed by path. It decodes no other spans.
 func (m *merged) decode(side int, paths []int) map[int]decoded {
 	tr := m.trees[side]
 	keep, pathOf := make([]bool, len(tr.t.Spans)), map[int]int{}
@@ -154,7 +156,7 @@ func (d decoded) fields() map[field]string {
 	add := func(scope string, attributes pcommon.Map) {
 		n := 0
 		for key, v := range attributes.All() {
-			if n++; n > maxOfSpan {
+			if n++; n > maxAttributesPerSpan {
 				return
 			}
 			if _, has := out[field{scope, key}]; !has {
@@ -179,7 +181,7 @@ func (d decoded) fields() map[field]string {
 var (
 	camelHump = regexp.MustCompile(`([a-z0-9])([A-Z])`)
 	isoTime   = regexp.MustCompile(`^\d{4}-\d\d-\d\d[T ]\d\d:\d\d`)
-	// classes are by the words of a key; the first that fits counts.
+	// classes assigns a class by the words in an attribute key. The first match wins.
 	classes = []struct {
 		class
 		words *regexp.Regexp
@@ -190,7 +192,7 @@ var (
 	}
 )
 
-// classOf judges by the words of a key, and by what the values look like.
+// classOf classifies a difference by the words in its key, and then by the form of its values.
 func classOf(key, a, b string) class {
 	words := strings.ToLower(strings.NewReplacer(".", " ", "_", " ", "-", " ").Replace(camelHump.ReplaceAllString(cut(key), "$1 $2")))
 	for _, c := range classes {

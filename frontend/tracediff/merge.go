@@ -6,10 +6,10 @@ import (
 	"slices"
 )
 
-// merged is two trees by call path. Index 0 of a pair is A, 1 is B.
+// merged is two trees merged by call path. In each pair, index 0 is trace A and index 1 is trace B.
 type merged struct {
 	trees [2]*Tree
-	paths []path // each behind its parent
+	paths []path // a parent comes before its children
 	roots [2]int // the paths of the trees' roots
 }
 
@@ -19,14 +19,15 @@ type path struct {
 	mixedNames    bool
 }
 
-// calls has nanoseconds, as floats since the sum of odd spans may be beyond any integer.
+// calls aggregates one trace's spans on a path. Times are nanoseconds. They are floats because the sum of
+// implausibly long spans could overflow an integer.
 type calls struct {
 	count, errors int32
-	// origins are the errors that no child has too: where failing began.
+	// origins counts the failed spans without a failed child, which is where a failure began.
 	origins              int32
-	span                 int32 // as Calls.Span
+	span                 int32 // the representative span; see Calls.Span
 	total, own, critical float64
-	offset               float64 // of the first, from its parent's start
+	offset               float64 // from the parent's start to the start of the first span
 }
 
 func merge(a, b *Tree) *merged {
@@ -95,7 +96,7 @@ func (c *calls) add(tr *Tree, i, parent int, critical uint64) {
 	c.origins++
 }
 
-// side returns the first that has the path.
+// side returns the first side that has the path.
 func (p *path) side() int {
 	if p.calls[0].count > 0 {
 		return 0
@@ -105,8 +106,8 @@ func (p *path) side() int {
 
 func (p *path) inBoth() bool { return p.calls[0].count > 0 && p.calls[1].count > 0 }
 
-// moreOwn is how much more own time A has than B.
-func (p *path) moreOwn() float64 { return p.calls[0].own - p.calls[1].own }
+// selfTimeDiff returns A's self time minus B's.
+func (p *path) selfTimeDiff() float64 { return p.calls[0].own - p.calls[1].own }
 
 func (m *merged) names(at int) (service, name string) {
 	p := &m.paths[at]
@@ -121,20 +122,20 @@ func (m *merged) duration(side int) float64 {
 	return float64(m.trees[side].duration(m.trees[side].root))
 }
 
-// noticeable is the least difference of own times that counts.
+// noticeable returns the smallest difference in self time that counts.
 func (m *merged) noticeable() float64 { return max(0.02*max(m.duration(0), m.duration(1)), 1) }
 
-// keptAbove is how many of the paths above a chosen one come with it.
-const keptAbove = 24
+// keptAncestors is how many ancestors of a chosen path are included with it.
+const keptAncestors = 24
 
-// choose returns at most limit paths in preorder: those that must be there, then what differs most, each
-// with the paths above it.
+// choose returns at most limit paths in preorder. It takes the paths in must first, then those that differ
+// most, each with its ancestors.
 func (m *merged) choose(must []int, limit int) []int {
 	weights, byWeight := make([]float64, len(m.paths)), make([]int, len(m.paths))
 	noticeable := m.noticeable()
 	for i := range m.paths {
 		p := &m.paths[i]
-		byWeight[i], weights[i] = i, math.Abs(p.moreOwn())/noticeable
+		byWeight[i], weights[i] = i, math.Abs(p.selfTimeDiff())/noticeable
 		if p.calls[0].origins != p.calls[1].origins {
 			weights[i] += 10
 		}
@@ -155,14 +156,14 @@ func (m *merged) choose(must []int, limit int) []int {
 		take(at, 0)
 	}
 	for _, at := range slices.Concat(must, byWeight) {
-		take(at, keptAbove)
+		take(at, keptAncestors)
 	}
 	return slices.DeleteFunc(m.preorder(), func(at int) bool { return !chosen[at] })
 }
 
-// preorder returns all paths, those with the same parent by when they begin.
+// preorder returns all paths in preorder, with siblings ordered by start time.
 func (m *merged) preorder() []int {
-	children := make([][]int, len(m.paths)+1) // by parent, from -1
+	children := make([][]int, len(m.paths)+1) // indexed by parent+1
 	for i := range m.paths {
 		children[m.paths[i].parent+1] = append(children[m.paths[i].parent+1], i)
 	}
@@ -178,7 +179,7 @@ func (m *merged) preorder() []int {
 }
 
 func (m *merged) rows(shown, causes []int) []Row {
-	// nearest is the row of a path, or that of the nearest path above it.
+	// nearest maps each path to its row, or to the row of its nearest shown ancestor.
 	nearest := make([]int32, len(m.paths))
 	for i := range nearest {
 		nearest[i] = -1
@@ -198,7 +199,7 @@ func (m *merged) rows(shown, causes []int) []Row {
 		service, name := m.names(at)
 		rows[i] = Row{
 			Parent: -1, Depth: int(p.depth), Service: cut(service), Name: cut(name), A: a.answer(m.trees[0]), B: b.answer(m.trees[1]),
-			Differs: a.count != b.count || a.errors != b.errors || math.Abs(p.moreOwn()) >= max(m.noticeable(), 0.2*min(a.own, b.own)),
+			Differs: a.count != b.count || a.errors != b.errors || math.Abs(p.selfTimeDiff()) >= max(m.noticeable(), 0.2*min(a.own, b.own)),
 			Cause:   slices.Contains(causes, at),
 		}
 		if p.parent >= 0 {

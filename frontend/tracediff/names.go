@@ -15,8 +15,8 @@ func (tr *Tree) operation(i int) operation {
 	return operation{tr.service(i), withoutIDs(tr.span(i).Name()), tr.span(i).Kind}
 }
 
-// withoutIDs puts {id} for the numbers in a URL, and for long IDs anywhere. Otherwise two calls of
-// "GET /users/7" and "GET /users/8" would have nothing in common, and neither would all below them.
+// withoutIDs replaces numbers in a URL, and long IDs anywhere, with {id}. Otherwise "GET /users/7" and
+// "GET /users/8" would be different call paths, and so would all their descendants.
 func withoutIDs(name string) string {
 	if !strings.ContainsAny(name, digits) {
 		return name
@@ -42,12 +42,12 @@ func withoutIDs(name string) string {
 
 const digits = "0123456789"
 
-// isID says whether a text is a UUID, a hash or a very long number.
+// isID reports whether s looks like a UUID, a hash or a very long number.
 func isID(s string) bool {
 	return len(s) >= 12 && strings.ContainsAny(s, digits) && strings.Trim(s, digits+"abcdefABCDEF-") == ""
 }
 
-// maxText bounds the bytes of a name or a value in a Diff.
+// maxText is the maximum length in bytes of a name or a value in a Diff.
 const maxText = 300
 
 func cut(s string) string { return cutTo(s, maxText) }

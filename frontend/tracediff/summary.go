@@ -12,23 +12,23 @@ import (
 
 var sideNames = [2]string{"A", "B"}
 
-// explanation is the paths that a summary names; -1 stands for none.
+// explanation holds the paths that a summary mentions. -1 means no path.
 type explanation struct {
-	// failing is where the trace of failingSide fails, and the other does not.
+	// failing is the path on which trace failingSide fails and the other trace does not.
 	failing, failingSide int
-	// fatal says that its error reached the root.
+	// fatal is set if that error reached the root.
 	fatal bool
-	// longer is the side that took longer, and causes are where most of that time went. There are none
-	// if both took about as long.
+	// longer is the side that took longer, and causes are the paths where most of the extra time went.
+	// causes is empty if both sides took about equally long.
 	longer int
 	causes []cause
-	// ownTimeOutlier differs much in own time, though the durations do not.
+	// ownTimeOutlier is a path whose self time differs greatly although the total durations are similar.
 	ownTimeOutlier int
 }
 
 type cause struct {
 	path int
-	more float64 // nanoseconds of the root's duration
+	more float64 // nanoseconds added to the root's duration
 }
 
 func (e *explanation) paths() (list []int) {
@@ -44,7 +44,7 @@ const similarRatio = 1.15
 
 func (m *merged) explain() *explanation {
 	e := &explanation{failing: -1, ownTimeOutlier: -1}
-	// An error that reached the root comes before one that a caller got over.
+	// Prefer an error that reached the root to one that a caller recovered from.
 	reaches := make([][2]bool, len(m.paths))
 	for i := range m.paths {
 		p := &m.paths[i]
@@ -62,13 +62,13 @@ func (m *merged) explain() *explanation {
 	if long <= similarRatio*short {
 		most := 0.5 * long
 		for i := range m.paths {
-			if more := math.Abs(m.paths[i].moreOwn()); more > most {
+			if more := math.Abs(m.paths[i].selfTimeDiff()); more > most {
 				e.ownTimeOutlier, most = i, more
 			}
 		}
 		return e
 	}
-	// What only one trace has counts as a whole, at its top.
+	// A subtree that only one trace has is attributed entirely to its top path.
 	all := make([]cause, len(m.paths))
 	for i := range slices.Backward(m.paths) {
 		p := &m.paths[i]
@@ -88,7 +88,8 @@ func (m *merged) explain() *explanation {
 func (m *merged) summary(e *explanation, shown []int, attributes []Attribute) string {
 	var said []string
 	say := func(format string, args ...any) { said = append(said, fmt.Sprintf(format, args...)) }
-	// sayAttribute tells the most telling difference at a path, or in the process that it ran in.
+	// sayAttribute reports the most informative attribute difference on a path, or in the resource of its
+	// service.
 	told := map[string]bool{}
 	sayAttribute := func(at int) {
 		service, _ := m.names(at)
@@ -102,7 +103,7 @@ func (m *merged) summary(e *explanation, shown []int, attributes []Attribute) st
 			}
 		}
 	}
-	// An error that a caller got over is told last, if there is time to explain.
+	// If there is a slowdown to explain, an error that a caller recovered from is mentioned last.
 	failsLast := e.failing >= 0 && !e.fatal && len(e.causes) > 0 && m.roots[0] == m.roots[1]
 	if e.failing >= 0 && !failsLast {
 		say("Only %s fails in %s%s.", sideNames[e.failingSide], m.words(e.failing), m.reason(e.failing, e.failingSide))
@@ -148,7 +149,7 @@ func (m *merged) words(at int) string {
 	return "“" + cutTo(name, 80) + "” of " + cutTo(service, 80)
 }
 
-// reason returns what the failed span of a path says, with a colon before it.
+// reason returns the error message of a path's failed span, preceded by a colon, or "".
 func (m *merged) reason(at, side int) string {
 	tr := m.trees[side]
 	keep := make([]bool, len(tr.t.Spans))
@@ -174,7 +175,7 @@ func (m *merged) howOften(at, side int) string {
 	return ""
 }
 
-// shapes says whether the same calls were made.
+// shapes describes whether both traces made the same calls.
 func (m *merged) shapes() string {
 	var only [2]int
 	recounted := 0
@@ -204,7 +205,7 @@ func times(n int32) string {
 	return fmt.Sprintf("%d times", n)
 }
 
-// number has so many digits, or more before the point.
+// number formats x with the given number of significant digits, or more if its integer part is longer.
 func number(x float64, digits int) string {
 	if x >= math.Pow10(digits)-0.5 {
 		return strconv.FormatFloat(x, 'f', 0, 64)
@@ -212,7 +213,7 @@ func number(x float64, digits int) string {
 	return strconv.FormatFloat(x, 'g', digits, 64)
 }
 
-// duration writes nanoseconds as the web app does: "1.24 s".
+// duration formats nanoseconds as the UI does: "1.24 s".
 func duration(ns float64) string {
 	for _, u := range []struct {
 		size time.Duration

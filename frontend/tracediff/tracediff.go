@@ -1,39 +1,40 @@
-// Package tracediff says how two traces differ. Spans with the same call path, which is the services and
-// operations from the root down to them, are one row:
+// Package tracediff describes how two traces differ. The call path of a span is the sequence of services
+// and operations from the root to the span. Spans with the same call path form one row:
 //
 //	trace A ─► Tree ─┐
 //	                 ├► call paths ─► the rows that matter ─► their attributes ─► a summary
 //	trace B ─► Tree ─┘
 //
-// FindTypical finds a B for an A. Work and memory grow with the spans, whatever the depth; a Diff is
-// bounded. Durations are seconds.
+// FindTypical finds a typical trace B to compare a trace A with. Time and memory grow with the number of
+// spans, regardless of depth, and the size of a Diff is bounded. Durations are in seconds.
 package tracediff
 
-// Diff is how trace A differs from trace B.
+// Diff describes how trace A differs from trace B.
 type Diff struct {
-	// Summary says it in a few sentences.
+	// Summary describes the difference in a few sentences.
 	Summary string `json:"summary"`
 	A       Side   `json:"a"`
 	B       Side   `json:"b"`
-	// Rows are call paths, each before those below it.
+	// Rows are call paths in preorder.
 	Rows []Row `json:"rows"`
-	// OmittedRows counts the call paths beyond the limit, which are those that differ least.
+	// OmittedRows is the number of call paths beyond the limit. The paths that differ least are omitted.
 	OmittedRows int `json:"omittedRows,omitempty"`
-	// Attributes are those that differ between the spans that Rows name, the most telling first.
+	// Attributes lists the attributes that differ between the representative spans of Rows, most
+	// informative first.
 	Attributes        []Attribute `json:"attributes"`
 	OmittedAttributes int         `json:"omittedAttributes,omitempty"`
 }
 
-// Side is what was compared of a trace: all, or a span with those below it.
+// Side describes the compared part of a trace: the whole trace, or the subtree of one span.
 type Side struct {
 	Trace string `json:"trace"`
-	// Span, Service, Name, Start and Duration are those of the root of what was compared.
+	// Span, Service, Name, Start and Duration describe the root of the compared part.
 	Span     string  `json:"span"`
 	Service  string  `json:"service"`
 	Name     string  `json:"name"`
-	Start    int64   `json:"start"` // milliseconds since 1970
+	Start    int64   `json:"start"` // milliseconds since the Unix epoch
 	Duration float64 `json:"duration"`
-	// Whole says that this is all of the trace.
+	// Whole is set if the whole trace was compared.
 	Whole  bool `json:"whole"`
 	Spans  int  `json:"spans"`
 	Errors int  `json:"errors"`
@@ -41,36 +42,39 @@ type Side struct {
 
 // Row is a call path.
 type Row struct {
-	// Parent is the place in Rows of the nearest row above it, -1 if there is none. Depth counts all
-	// spans above it, also those of omitted rows.
+	// Parent is the index in Rows of the nearest ancestor row, or -1. Depth counts all ancestor spans,
+	// including those of omitted rows.
 	Parent  int    `json:"parent"`
 	Depth   int    `json:"depth"`
 	Service string `json:"service"`
-	// Name has {id} for IDs, if the spans have different ones in their names.
+	// Name has {id} in place of IDs if the spans' names contain different IDs.
 	Name string `json:"name"`
-	// A and B are nil where the trace has no such span.
+	// A and B are nil if that trace has no span on this path.
 	A *Calls `json:"a,omitempty"`
 	B *Calls `json:"b,omitempty"`
-	// Differs says that calls or errors differ in number, or own times by much.
+	// Differs is set if the numbers of calls or errors differ, or the self times differ substantially.
 	Differs bool `json:"differs,omitempty"`
-	// Cause says that the Summary names it.
+	// Cause is set if the Summary mentions this row.
 	Cause bool `json:"cause,omitempty"`
 }
 
-// Calls are the spans of one trace that have a call path.
+// Calls aggregates the spans of one trace on one call path.
 type Calls struct {
 	Count  int `json:"count"`
 	Errors int `json:"errors,omitempty"`
-	// Total is the sum of their durations, Own that of the time in which none of their children ran.
+	// Total is the sum of the spans' durations. Own is the sum of their self times, during which none of
+	// their children ran.
 	Total float64 `json:"total"`
 	Own   float64 `json:"own"`
-	// Critical is their part of the root's duration: own time on the critical path.
+	// Critical is the spans' self time on the critical path, which is their contribution to the root's
+	// duration.
 	Critical float64 `json:"critical"`
-	// Span stands for them: the longest of those that failed, else of all.
+	// Span is the ID of the representative span: the longest failed span, or the longest span if none
+	// failed.
 	Span string `json:"span"`
 }
 
-// Compare returns how a differs from b, in so many rows at most.
+// Compare describes how a differs from b, in at most maxRows rows.
 func Compare(a, b *Tree, maxRows int) *Diff {
 	m := merge(a, b)
 	found := m.explain()

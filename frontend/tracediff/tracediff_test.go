@@ -17,7 +17,7 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// span is numbered by its place, from 1. Times are milliseconds.
+// span is identified by its 1-based position. Times are milliseconds.
 type span struct {
 	parent        int
 	service, name string

@@ -7,15 +7,15 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-const statusError = 2 // of OTLP
+const statusError = 2 // as OTLP numbers it
 
-// Tree is the spans of a trace, or those from one span down, in preorder. Spans are known by their place
-// in that order.
+// Tree holds the spans of a trace, or of one subtree, in preorder. A span is identified by its position in
+// that order.
 type Tree struct {
 	t     *trace.Trace
-	order []int32  // places in t.Spans
-	size  []uint32 // of the subtree that begins at a place
-	root  int      // the one whose duration counts; a trace has more if parents are missing
+	order []int32  // indexes into t.Spans
+	size  []uint32 // size of the subtree at each position
+	root  int      // the root whose duration counts; a trace with missing parents has several roots
 }
 
 // NewTree returns the tree of a whole trace, which must have a span.
@@ -39,7 +39,7 @@ func (tr *Tree) failed(i int) bool      { return tr.span(i).Status == statusErro
 func (tr *Tree) duration(i int) int64   { return trace.Duration(tr.span(i).Start, tr.span(i).End) }
 func (tr *Tree) end(i int) uint64       { return trace.EndOf(tr.span(i).Start, tr.span(i).End) }
 
-// children calls back for those of a span, by start.
+// children iterates over the children of span i in order of start time.
 func (tr *Tree) children(i int) func(yield func(int) bool) {
 	return func(yield func(int) bool) {
 		for c := i + 1; c < i+int(tr.size[i]) && yield(c); {
@@ -56,13 +56,14 @@ func (tr *Tree) from(i int) *Tree {
 	return &Tree{t: tr.t, order: tr.order[i:end], size: tr.size[i:end]}
 }
 
-// Below returns the tree of a span, nil if there is no such span. That of the root is the whole trace.
-// Zipkin's client and server share an ID: the client is taken.
+// Below returns the subtree of a span, or nil if there is no such span. For the root it returns the whole
+// trace. If a Zipkin client span and server span share the ID, it uses the client span.
 func (tr *Tree) Below(id trace.SpanID) *Tree {
 	return tr.longest(func(i int) bool { return tr.span(i).ID == id })
 }
 
-// Like returns the tree of the longest span that has the operation of another tree's root, nil if there is none.
+// Like returns the subtree of the longest span that has the same operation as the root of other, or nil if
+// there is none.
 func (tr *Tree) Like(other *Tree) *Tree {
 	want := other.operation(other.root)
 	return tr.longest(func(i int) bool { return tr.service(i) == want.service && tr.operation(i) == want })
@@ -97,7 +98,7 @@ func (tr *Tree) side() Side {
 	return s
 }
 
-// own returns the nanoseconds of a span in which none of its children runs.
+// own returns the self time of a span: the nanoseconds during which none of its children runs.
 func (tr *Tree) own(i int) uint64 {
 	at, end, own := tr.span(i).Start, tr.end(i), uint64(tr.duration(i))
 	for c := range tr.children(i) {
@@ -108,8 +109,9 @@ func (tr *Tree) own(i int) uint64 {
 	return own
 }
 
-// critical divides the root's duration among the spans, in nanoseconds. Going back from its end, a span
-// waits for the child that ends last, then for what ran before that began. Nobody waits for a consumer.
+// critical computes the critical path, and returns each span's share of the root's duration in
+// nanoseconds. Working backwards from its end, a span waits for the child that ends last, and then for
+// whatever ran before that child began. No span waits for a consumer span.
 func (tr *Tree) critical() []uint64 {
 	parts := make([]uint64, len(tr.order))
 	type stretch struct {

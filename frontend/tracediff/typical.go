@@ -15,15 +15,16 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Typical is a usual call of an operation, and how it was chosen.
+// Typical is a typical call of an operation, with an account of how it was chosen.
 type Typical struct {
-	// How says it in a sentence.
+	// How explains the choice in one sentence.
 	How string `json:"how"`
-	// Calls counts those without an error from Start to End, which are milliseconds since 1970.
+	// Calls is the number of successful calls from Start to End, which are milliseconds since the Unix
+	// epoch.
 	Calls int   `json:"calls"`
 	Start int64 `json:"start"`
 	End   int64 `json:"end"`
-	// Query selects them.
+	// Query is the TraceQL that selects these calls.
 	Query string `json:"query"`
 
 	Trace trace.ID     `json:"-"`
@@ -34,21 +35,21 @@ type Typical struct {
 type Finder struct {
 	Querier frontend.TraceQL
 	Tenant  tenant.ID
-	// MaxRange and MaxResults are what a query may ask for; 0: any.
+	// MaxRange and MaxResults limit each query. 0 means no limit.
 	MaxRange   time.Duration
 	MaxResults int
-	// RestsOn is called for each query.
+	// RestsOn is called with the completeness of each query.
 	RestsOn func(*storage.Completeness)
 }
 
 const (
-	// enoughCalls have a median that means something.
+	// enoughCalls is the number of calls that gives a meaningful median.
 	enoughCalls = 10
-	// candidates is how many traces near the median are looked at.
+	// candidates is how many traces near the median are considered.
 	candidates = 100
 )
 
-// window is a time in which calls are looked for, and their durations.
+// window is a time range to search for calls, with a histogram of their durations.
 type window struct {
 	words      string
 	start, end uint64
@@ -56,16 +57,18 @@ type window struct {
 	buckets    []bucket // ascending
 }
 
-// bucket counts the durations above half of upTo seconds, up to that.
+// bucket counts the durations in (upTo/2, upTo] seconds.
 type bucket struct {
 	upTo  float64
 	count int
 }
 
-// FindTypical returns a call of the operation of a's root, in another trace, that did not fail and took
-// about the median time; nil if there is none. It looks at the hour before a, since what is wrong with a
-// may be wrong with all its neighbours, and further only if that has few calls. With ago it looks as if a
-// had been so much earlier, and at that hour alone.
+// FindTypical returns a successful call of about median duration that has the same operation as a's root
+// and is in another trace. It returns nil if there is none.
+//
+// It searches the hour before a, because a's problem may also affect the calls around a. It widens the
+// search only if that hour has few calls. If ago is positive, it searches only the hour that ended that
+// long before a.
 func (f *Finder) FindTypical(ctx context.Context, a *Tree, ago time.Duration) (*Typical, error) {
 	root := a.span(a.root)
 	text := func(s string) string { return traceql.Value{Type: traceql.String, S: s}.String() }
@@ -90,7 +93,7 @@ func (f *Finder) FindTypical(ctx context.Context, a *Tree, ago time.Duration) (*
 	if best.calls == 0 {
 		return nil, nil
 	}
-	// Buckets say between which bounds the median lies, and at which place among the calls there.
+	// Find the bucket that holds the median, and the median's rank within the bucket.
 	at, place := 0, float64(best.calls)/2
 	for ; place > float64(best.buckets[at].count); at++ {
 		place -= float64(best.buckets[at].count)
@@ -177,7 +180,7 @@ type candidate struct {
 
 func (c candidate) duration() int64 { return trace.Duration(c.span.Start, c.span.End) }
 
-// search returns calls of the newest traces but one.
+// search returns matching calls from the newest traces, except the trace not.
 func (f *Finder) search(ctx context.Context, conditions string, w *window, not trace.ID) (list []candidate, err error) {
 	q, err := traceql.Parse("{ " + conditions + " }")
 	if err != nil {
@@ -200,8 +203,8 @@ func (f *Finder) search(ctx context.Context, conditions string, w *window, not t
 	return list, nil
 }
 
-// pick returns the candidate that is nearest to a share of the way from the shortest to the longest. If
-// there are any, it is one whose trace has no error at all, lacks no span, and begins as a's does.
+// pick returns the candidate whose duration is nearest to the quantile share of all candidates. It prefers
+// traces that have no errors, no missing spans, and the same root operation as a's trace.
 func pick(list []candidate, share float64, a *Tree) candidate {
 	slices.SortStableFunc(list, func(a, b candidate) int { return cmp.Compare(a.duration(), b.duration()) })
 	median := list[min(max(int(math.Ceil(share*float64(len(list))))-1, 0), len(list)-1)].duration()
