@@ -12,25 +12,26 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 )
 
-// Limits of a query, in characters.
+// Maximum lengths of a saved query's name and text, in characters.
 const (
 	MaxName  = 100
 	MaxQuery = 4096
 )
 
-// Query is a saved query. Its JSON is the stored form, too.
+// Query is a saved query. Its JSON encoding is also the stored format.
 type Query struct {
-	// ID follows from the name, whatever its case.
+	// ID is derived from the name, ignoring case.
 	ID    string `json:"id"`
 	Name  string `json:"name"`
 	Query string `json:"query"`
-	// By is who saved it, if that is known; At when, in milliseconds since 1970.
+	// By is the user who saved the query, if known. At is the time of saving, in milliseconds since the
+	// Unix epoch.
 	By string `json:"by,omitempty"`
 	At int64  `json:"at"`
 }
 
-// NewQuery checks what somebody wants to save. Blanks around name and text are dropped. Errors are those
-// of frontend.BadParam.
+// NewQuery validates a query for saving. It trims whitespace from name and text. Its errors come from
+// frontend.BadParam.
 func NewQuery(name, text, by string, now time.Time) (Query, error) {
 	name, text = strings.Join(strings.Fields(name), " "), strings.TrimSpace(text)
 	if n := utf8.RuneCountInString(name); n == 0 || n > MaxName || strings.ContainsFunc(name, unicode.IsControl) {

@@ -1,6 +1,6 @@
-// Package savedqueries keeps the TraceQL queries that the readers of a tenant share. They are one small
-// object of the store, which any frontend replaces by a conditional write: changes that meet are made one
-// after the other, and none is lost.
+// Package savedqueries stores the TraceQL queries that a tenant's users share. They are kept in one small
+// object per tenant, which any frontend can replace with a conditional write. Concurrent changes are
+// therefore applied in sequence, and none is lost.
 package savedqueries
 
 import (
@@ -22,39 +22,40 @@ import (
 )
 
 const (
-	// MaxQueries is how many a tenant may have.
+	// MaxQueries is the maximum number of saved queries per tenant.
 	MaxQueries = 200
 
-	// object is their name among the states of the tenant, and version that of its data.
+	// object is the name of the tenant's state object, and version is the version of its format.
 	object  = "queries"
 	version = 1
 
 	attempts = 30
 )
 
-// stored is the data of the object, as JSON.
+// stored is the JSON content of the object.
 type stored struct {
 	Queries []Query `json:"queries"`
 }
 
-// Store has the queries of all tenants. It is safe for concurrent use. Errors of callers are
-// *frontend.Error.
+// Store holds the saved queries of all tenants. It is safe for concurrent use. Errors that the caller
+// caused are of type *frontend.Error.
 type Store struct {
 	store backend.Store
-	// writeMu is held for a change: a store without conditional writes has one process, and no other guard.
+	// writeMu serializes changes. It is the only protection on a store without conditional writes, which
+	// only one process uses.
 	writeMu sync.Mutex
 }
 
-// New returns the queries that are kept in store.
+// New returns a Store that keeps its queries in store.
 func New(store backend.Store) *Store { return &Store{store: store} }
 
-// List returns the queries of a tenant, by name.
+// List returns the queries of a tenant, sorted by name.
 func (s *Store) List(ctx context.Context, t tenant.ID) ([]Query, error) {
 	return load(ctx, duty.NewState(s.store, t, object))
 }
 
-// Save adds a query of NewQuery, and returns all. Another one of the same name is replaced if replace says so,
-// else that is an error.
+// Save adds a query that NewQuery returned, and returns all of the tenant's queries. If a different query
+// has the same name, Save replaces it if replace is set, and fails otherwise.
 func (s *Store) Save(ctx context.Context, t tenant.ID, q Query, replace bool) ([]Query, error) {
 	return s.change(ctx, t, func(all []Query) ([]Query, error) {
 		at := slices.IndexFunc(all, func(o Query) bool { return o.ID == q.ID })
@@ -64,7 +65,7 @@ func (s *Store) Save(ctx context.Context, t tenant.ID, q Query, replace bool) ([
 		case at >= 0:
 			return nil, &frontend.Error{Code: http.StatusConflict, Msg: fmt.Sprintf("the team has another query named %q: choose another name, or replace it", all[at].Name)}
 		case len(all) >= MaxQueries:
-			return nil, &frontend.Error{Code: http.StatusConflict, Msg: fmt.Sprintf("the team has %d queries, as many as are kept: delete one first", len(all))}
+			return nil, &frontend.Error{Code: http.StatusConflict, Msg: fmt.Sprintf("the team has %d queries, which is the maximum: delete one first", len(all))}
 		default:
 			all = append(all, q)
 		}
@@ -73,15 +74,16 @@ func (s *Store) Save(ctx context.Context, t tenant.ID, q Query, replace bool) ([
 	})
 }
 
-// Delete removes a query, and returns those that are left. One that is not there is no error.
+// Delete removes a query and returns the remaining ones. Deleting a query that does not exist is not an
+// error.
 func (s *Store) Delete(ctx context.Context, t tenant.ID, id string) ([]Query, error) {
 	return s.change(ctx, t, func(all []Query) ([]Query, error) {
 		return slices.DeleteFunc(all, func(q Query) bool { return q.ID == id }), nil
 	})
 }
 
-// change applies how to the newest list until no other write is in the way. how may meet its own result,
-// if the answer to a write was lost.
+// change applies how to the latest list, and retries when another write conflicts. how must be idempotent:
+// it sees its own result if the response to a write was lost.
 func (s *Store) change(ctx context.Context, t tenant.ID, how func([]Query) ([]Query, error)) ([]Query, error) {
 	for attempt := range attempts {
 		all, err := s.try(ctx, t, how)
@@ -94,7 +96,7 @@ func (s *Store) change(ctx context.Context, t tenant.ID, how func([]Query) ([]Qu
 		case <-time.After(rand.N(time.Duration(attempt+1) * 10 * time.Millisecond)):
 		}
 	}
-	return nil, &frontend.Error{Code: http.StatusServiceUnavailable, Msg: "others change the team's queries all the time: try again"}
+	return nil, &frontend.Error{Code: http.StatusServiceUnavailable, Msg: "too many concurrent changes to the team's queries: try again"}
 }
 
 func (s *Store) try(ctx context.Context, t tenant.ID, how func([]Query) ([]Query, error)) ([]Query, error) {
@@ -116,7 +118,8 @@ func (s *Store) try(ctx context.Context, t tenant.ID, how func([]Query) ([]Query
 	return all, state.Save(ctx, version, data)
 }
 
-// load never takes what it cannot read for an empty list: the next change would replace it.
+// load reads the queries. It never treats an unreadable object as an empty list, because the next change
+// would then overwrite the object.
 func load(ctx context.Context, state *duty.State) ([]Query, error) {
 	data, found, err := state.Load(ctx, version)
 	s := stored{Queries: []Query{}}
@@ -126,7 +129,7 @@ func load(ctx context.Context, state *duty.State) ([]Query, error) {
 		}
 	}
 	if errors.Is(err, duty.ErrDamaged) {
-		err = fmt.Errorf("%w: restore the object, or delete it to begin anew", err)
+		err = fmt.Errorf("%w: restore the object, or delete it to start over", err)
 	}
 	return s.Queries, err
 }

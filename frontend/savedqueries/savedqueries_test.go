@@ -34,7 +34,7 @@ func named(t *testing.T, name string) Query {
 	return q
 }
 
-// lostAnswers writes, and says that it has not.
+// lostAnswers performs writes but reports that they failed.
 type lostAnswers struct{ backend.Store }
 
 func (s lostAnswers) Swap(ctx context.Context, key string, data []byte, old backend.Tag) (backend.Tag, error) {
