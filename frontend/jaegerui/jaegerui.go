@@ -1,10 +1,9 @@
-// Package jaegerui serves a stock build of the Jaeger UI in place of Clew's own,
-// for those who prefer it. The build is a folder of the
-// operator's; what Jaeger's own server puts into its page is put in here: the
-// UI's configuration, the version, what the backend can do, and the base path.
+// Package jaegerui serves a stock build of the Jaeger UI instead of Clew's own UI. The operator provides
+// the build in a directory. Like Jaeger's server, the package injects the UI configuration, the version,
+// the backend's capabilities and the base path into the page.
 //
-// The placeholders in the page are those of the Jaeger UI (index.html and
-// internal/…/static_handler.go of Jaeger 2, and the older forms of 1.x).
+// The placeholders in the page are defined by the Jaeger UI (index.html and internal/…/static_handler.go
+// in Jaeger 2, and the older forms in 1.x).
 package jaegerui
 
 import (
@@ -21,14 +20,14 @@ import (
 	"github.com/clewtrace/clew/frontend"
 )
 
-// Options are what New takes.
+// Options configure the handler that New returns.
 type Options struct {
-	// Dir is the folder of the build: index.html and static/.
+	// Dir is the directory of the build, with index.html and static/.
 	Dir string
-	// ConfigFile is the UI's own configuration: .json, or .js with a function
-	// UIConfig. It is read again when it changes. Empty: none.
+	// ConfigFile is the optional configuration of the UI: a .json file, or a .js file with a function
+	// UIConfig. It is reloaded when it changes.
 	ConfigFile string
-	// BasePath is as in package ui.
+	// BasePath has the same meaning as in package ui.
 	BasePath string
 	// API answers the paths under /api/.
 	API     http.Handler
@@ -36,7 +35,7 @@ type Options struct {
 	Logger  *slog.Logger // may be nil
 }
 
-// reloadInterval is how old a page may be before the files are looked at again.
+// reloadInterval is how often the files are checked for changes.
 const reloadInterval = 10 * time.Second
 
 type handler struct {
@@ -52,12 +51,12 @@ type handler struct {
 	lastError string       // the last error that was logged
 }
 
-// New returns the handler, or an error if the folder has no build of the Jaeger UI.
+// New returns the handler, or an error if the directory has no build of the Jaeger UI.
 func New(o Options) (http.Handler, error) {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	root, err := os.OpenRoot(o.Dir) // links may not lead out of it
+	root, err := os.OpenRoot(o.Dir) // symlinks must not escape the directory
 	if err != nil {
 		return nil, fmt.Errorf("ui.path: %w", err)
 	}
@@ -68,7 +67,7 @@ func New(o Options) (http.Handler, error) {
 	return frontend.StripBasePath(o.BasePath, h), nil
 }
 
-// load makes the page from the files, if they have changed.
+// load rebuilds the page if the files have changed.
 func (h *handler) load() error {
 	var stamps [2]time.Time
 	st, err := fs.Stat(h.root, "index.html")
@@ -104,7 +103,7 @@ func (h *handler) load() error {
 	return nil
 }
 
-// current is the page. Files that cannot be read now leave the last one.
+// current returns the page. If the files cannot be reloaded, it keeps the previous page.
 func (h *handler) current() *page {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -115,9 +114,9 @@ func (h *handler) current() *page {
 			failed = err.Error()
 		}
 		if failed != h.lastError && failed != "" {
-			h.logger.Warn("the page of the Jaeger UI stays as it was", "err", failed)
+			h.logger.Warn("cannot reload the page of the Jaeger UI; keeping the previous one", "err", failed)
 		} else if h.page != before {
-			h.logger.Info("the page of the Jaeger UI was read again", "dir", h.o.Dir, "config_file", h.o.ConfigFile)
+			h.logger.Info("reloaded the page of the Jaeger UI", "dir", h.o.Dir, "config_file", h.o.ConfigFile)
 		}
 		h.lastError = failed
 	}
@@ -132,9 +131,9 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.Method != http.MethodGet && r.Method != http.MethodHead:
 		w.Header().Set("Allow", "GET, HEAD")
 		http.Error(w, "method not allowed", http.StatusMethodNotAllowed)
-	case p == "" || p == "/" || p == "/services": // the start page of Clew's own, to which a gateway leads
-		// The UI finds its base in the address, and would take the "trace" of a
-		// prefix such as /api/traces/v1/TENANT/ for its own.
+	case p == "" || p == "/" || p == "/services": // /services is the start page of Clew's UI, where a gateway sends users
+		// The UI derives its base path from the URL, and would mistake the "trace" in a prefix such as
+		// /api/traces/v1/TENANT/ for one of its own routes.
 		frontend.RedirectBelow(w, r, "search", http.StatusFound)
 	case strings.HasPrefix(p, "/static/") || p == "/favicon.ico":
 		w.Header().Set("X-Content-Type-Options", "nosniff")

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// The marks as they stand in the pages of Jaeger UI 2 and 1.
+// The placeholders as they appear in the pages of Jaeger UI 2 and 1.
 const (
 	pageToday = "<html><head><script>\nconst DEFAULT_CONFIG = null;\n      function getJaegerUiConfig() {\n        const DEFAULT_CONFIG = null;\n" +
 		"        const JAEGER_CONFIG = DEFAULT_CONFIG;\n        return JAEGER_CONFIG;\n      }\n" +
