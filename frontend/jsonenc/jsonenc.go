@@ -1,7 +1,6 @@
-// Package jsonenc writes JSON front to back: tokens are appended to a buffer
-// that is written out when it is full, so that an answer of any size needs
-// little memory and no reflection. It checks nothing: the caller writes keys
-// and values in an order that makes sense.
+// Package jsonenc is a streaming JSON encoder. It appends tokens to a buffer and flushes the buffer when
+// it is full, so a response of any size needs little memory and no reflection. It does not validate: the
+// caller must write keys and values in a valid order.
 package jsonenc
 
 import (
@@ -13,12 +12,11 @@ import (
 	"unicode/utf8"
 )
 
-// Encoder writes to an io.Writer. The first error of the writer sticks: what
-// follows is dropped.
+// Encoder writes JSON to an io.Writer. After the first write error it discards all further output.
 type Encoder struct {
 	w     io.Writer
 	buf   []byte
-	comma bool // a value stands before: the next one needs a comma
+	comma bool // the next value must be preceded by a comma
 	err   error
 }
 
@@ -27,7 +25,7 @@ const flushAt = 32 << 10
 // New returns an Encoder that writes to w.
 func New(w io.Writer) *Encoder { return &Encoder{w: w, buf: make([]byte, 0, flushAt+4096)} }
 
-// Close writes what is left and returns the first error.
+// Close flushes the buffer and returns the first write error.
 func (e *Encoder) Close() error {
 	e.flush()
 	return e.err
@@ -40,7 +38,7 @@ func (e *Encoder) flush() {
 	e.buf = e.buf[:0]
 }
 
-// next makes room for a value.
+// next prepares for a value: it writes a comma if needed, and flushes a full buffer.
 func (e *Encoder) next() {
 	if e.comma {
 		e.buf = append(e.buf, ',')
@@ -51,7 +49,7 @@ func (e *Encoder) next() {
 	}
 }
 
-// Object, EndObject, Array and EndArray write brackets.
+// Object opens an object.
 func (e *Encoder) Object() { e.open('{') }
 
 // EndObject closes an object.
@@ -74,21 +72,21 @@ func (e *Encoder) close(c byte) {
 	e.comma = true
 }
 
-// Key writes the name of a member; name needs no escapes.
+// Key writes a member name that needs no escaping.
 func (e *Encoder) Key(name string) {
 	e.next()
 	e.buf = append(append(append(e.buf, '"'), name...), '"', ':')
 	e.comma = false
 }
 
-// Name is Key for any name.
+// Name is like Key, but escapes the name.
 func (e *Encoder) Name(name string) {
 	e.Str(name)
 	e.buf = append(e.buf, ':')
 	e.comma = false
 }
 
-// Raw writes a value that is JSON already.
+// Raw writes a value that is already encoded as JSON.
 func (e *Encoder) Raw(json []byte) {
 	e.next()
 	e.buf = append(e.buf, json...)
@@ -106,7 +104,7 @@ func (e *Encoder) Bool(v bool) {
 	e.buf = strconv.AppendBool(e.buf, v)
 }
 
-// Int and Uint write numbers.
+// Int writes a number.
 func (e *Encoder) Int(v int64) {
 	e.next()
 	e.buf = strconv.AppendInt(e.buf, v, 10)
@@ -118,8 +116,7 @@ func (e *Encoder) Uint(v uint64) {
 	e.buf = strconv.AppendUint(e.buf, v, 10)
 }
 
-// IntString and UintString write numbers as strings, for values that
-// JavaScript cannot hold.
+// IntString writes a number as a string, for values that JavaScript numbers cannot represent.
 func (e *Encoder) IntString(v int64) {
 	e.next()
 	e.buf = append(strconv.AppendInt(append(e.buf, '"'), v, 10), '"')
@@ -131,7 +128,7 @@ func (e *Encoder) UintString(v uint64) {
 	e.buf = append(strconv.AppendUint(append(e.buf, '"'), v, 10), '"')
 }
 
-// Float writes a number; NaN and infinities as the strings of protobuf's JSON.
+// Float writes a number. It writes NaN and infinities as strings, as protobuf's JSON mapping does.
 func (e *Encoder) Float(v float64) {
 	switch {
 	case math.IsNaN(v):
@@ -164,8 +161,8 @@ func (e *Encoder) Base64(b []byte) {
 
 const hexDigits = "0123456789abcdef"
 
-// Str writes a string. Bytes that are no UTF-8 become U+FFFD; <, > and & are
-// escaped, so that the answer is harmless where it is taken for HTML.
+// Str writes a string. Invalid UTF-8 becomes U+FFFD. <, > and & are escaped, so that the response is
+// harmless if it is interpreted as HTML.
 func (e *Encoder) Str(s string) {
 	e.next()
 	b := append(e.buf, '"')
@@ -211,7 +208,7 @@ func (e *Encoder) Str(s string) {
 	e.buf = append(append(b, s[start:]...), '"')
 }
 
-// safe marks the ASCII characters that stand for themselves in a string.
+// safe marks the ASCII characters that need no escaping in a string.
 var safe = func() (t [utf8.RuneSelf]bool) {
 	for c := ' '; c < utf8.RuneSelf; c++ {
 		t[c] = c != '"' && c != '\\' && c != '<' && c != '>' && c != '&'
