@@ -14,5 +14,5 @@ func Raw(ctx context.Context, conn grpc.ClientConnInterface, method string, req 
 	return err
 }
 
-// Decode reads what travels.
+// Decode decodes a wire message.
 func Decode(b []byte, v any) error { return engine.Decoding.Unmarshal(b, v) }

@@ -9,8 +9,8 @@ import (
 	"github.com/clewtrace/clew/storage/wiretest"
 )
 
-// TestKept holds what frontends and queriers say to each other to the messages of release
-// f494173, which wrote the file. A method keeps its name, too.
+// TestKept checks the messages and method names between frontends and queriers against a file that release
+// f494173 wrote.
 func TestKept(t *testing.T) {
 	wiretest.Check(t, "testdata/f494173.txt", map[string]any{
 		"ask Traces":           lookup{},

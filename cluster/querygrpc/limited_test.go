@@ -15,7 +15,7 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// readers is a querier that tells who asks.
+// readers is a querier that reports which user is asking.
 type readers struct{ querygrpc.Querier }
 
 func (readers) Services(ctx context.Context, _ tenant.ID) ([]string, storage.Completeness, error) {
@@ -25,21 +25,22 @@ func (readers) Services(ctx context.Context, _ tenant.ID) ([]string, storage.Com
 	return []string{"all"}, storage.Completeness{}, nil
 }
 
-// older leads to a querier that knows no limited readers: it has one service.
+// older connects to a querier that does not support namespace-restricted users, and so has only one
+// service.
 type older struct{ *grpc.ClientConn }
 
 func (o older) NewStream(ctx context.Context, d *grpc.StreamDesc, method string, opts ...grpc.CallOption) (grpc.ClientStream, error) {
 	return o.ClientConn.NewStream(ctx, d, strings.Replace(method, "LimitedQuerier", "NotThere", 1), opts...)
 }
 
-// careless asks for limited readers as for all others.
+// careless sends the queries of namespace-restricted users to the unrestricted service.
 type careless struct{ *grpc.ClientConn }
 
 func (c careless) NewStream(ctx context.Context, d *grpc.StreamDesc, method string, opts ...grpc.CallOption) (grpc.ClientStream, error) {
 	return c.ClientConn.NewStream(ctx, d, strings.Replace(method, "LimitedQuerier", "Querier", 1), opts...)
 }
 
-// TestLimitedReader has the limits of a reader arrive, or no answer.
+// TestLimitedReader checks that a query either arrives with its namespace restrictions or is not answered.
 func TestLimitedReader(t *testing.T) {
 	conn, _ := querygrpctest.Serve(t, readers{})
 	for _, c := range []struct {

@@ -9,7 +9,7 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// What travels for each method, where storage and traceql have no struct for it.
+// Wire types for the methods that have no request or answer struct in storage or traceql.
 type (
 	lookup struct {
 		IDs    []trace.ID
@@ -19,20 +19,20 @@ type (
 		Query storage.Query
 		Limit int
 	}
-	// answer is a list with what it rests on.
+	// answer is a list of results with its completeness.
 	answer[T any] struct {
 		List         []T
 		Completeness storage.Completeness
 	}
-	// traceqlRequest is a request of traceql. What its syntax tree says travels as Text.
+	// traceqlRequest wraps a traceql request. The request's syntax tree is sent as Text.
 	traceqlRequest[R any] struct {
 		Request  R
 		Text     string
-		Progress bool // it wants answers before the last one
+		Progress bool // the client wants interim answers
 	}
 )
 
-// parse returns the query that a request was made of.
+// parse parses the query text of a request.
 func parse(text string) (*traceql.Query, error) {
 	q, err := traceql.ParseSent(text)
 	if err != nil {
@@ -49,7 +49,7 @@ func textOf(f *traceql.Filter) string {
 }
 
 var (
-	errFilter = errors.New("filter from a frontend is no selection of spans")
+	errFilter = errors.New("filter from a frontend is not a single span filter")
 	errField  = errors.New("a frontend asks for a field that this querier does not know: update it")
 )
 
@@ -71,10 +71,10 @@ func parseFilter(text string) (*traceql.Filter, error) {
 	return f, nil
 }
 
-// failure is an error on its way.
+// failure is the wire form of an error.
 type failure struct {
 	Field, Reason string // of a *traceql.RequestError
-	Status        int    // of an error with a status of HTTP
+	Status        int    // of an error that has an HTTP status
 	Text          string
 }
 
@@ -108,5 +108,5 @@ type statusError struct {
 
 func (e *statusError) Error() string { return e.text }
 
-// HTTPStatus is what a frontend answers with.
+// HTTPStatus returns the status code that a frontend responds with.
 func (e *statusError) HTTPStatus() int { return e.status }

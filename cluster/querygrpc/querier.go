@@ -1,11 +1,10 @@
-// Package querygrpc is a querier in another process: Server gives it to others, and Client
-// asks it, over gRPC.
+// Package querygrpc carries queries to a querier in another process over gRPC. Register serves a querier,
+// and Client calls it.
 //
-// What is asked and answered are the structs of the packages storage, querier/traceql and
-// engine, in CBOR by their field names. So a field that one side does not know is
-// passed over, and one that it misses is empty: versions can be mixed as long as fields
-// keep their meaning. An answer may come in several parts, each larger than a message of
-// gRPC should be.
+// Requests and answers are the structs of the packages storage, querier/traceql and engine, encoded in
+// CBOR by field name. A receiver ignores unknown fields and leaves missing fields empty, so versions can
+// be mixed as long as fields keep their meaning. An answer that is too large for one gRPC message is split
+// into several.
 package querygrpc
 
 import (
@@ -19,8 +18,7 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Querier answers queries of one tenant, or the part of them that a Shard says.
-// *querier.Querier is one, and so is a Client.
+// Querier answers a tenant's queries, or one Shard of them. *querier.Querier and *Client implement it.
 type Querier interface {
 	Traces(ctx context.Context, id tenant.ID, ids []trace.ID, within storage.TimeRange) ([]*trace.Trace, storage.Completeness, error)
 	Search(ctx context.Context, id tenant.ID, q *storage.Query, limit int) ([]storage.Summary, storage.Completeness, error)
@@ -31,11 +29,11 @@ type Querier interface {
 	TagNames(context.Context, tenant.ID, *traceql.TagNamesRequest) (*traceql.TagNamesAnswer, error)
 	TagValues(context.Context, tenant.ID, *traceql.TagValuesRequest) (*traceql.TagValuesAnswer, error)
 	minutes.Source
-	// Rows estimates how many spans a query over a time looks at.
+	// Rows estimates how many spans a query over a time range reads.
 	Rows(ctx context.Context, id tenant.ID, within storage.TimeRange) (int64, error)
 }
 
-// Unavailable is the error of a querier that has given no answer: another one may.
+// Unavailable reports that a querier did not answer. The query can be retried on another querier.
 type Unavailable struct {
 	Querier string
 	Err     error

@@ -96,7 +96,8 @@ func TestRequests(t *testing.T) {
 	}
 }
 
-// TestErrors tells errors of queries, which are the client's, from a querier that is away.
+// TestErrors checks that query errors, which the client caused, are distinguished from an unavailable
+// querier.
 func TestErrors(t *testing.T) {
 	var fail func(context.Context) error
 	e := &echo{search: func(ctx context.Context, _ tenant.ID, _ *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
@@ -142,7 +143,7 @@ func TestErrors(t *testing.T) {
 	}
 }
 
-// TestLargeAnswer takes one that is many messages.
+// TestLargeAnswer receives an answer that spans many messages.
 func TestLargeAnswer(t *testing.T) {
 	e := &echo{names: func(*traceql.TagNamesRequest) (*traceql.TagNamesAnswer, error) {
 		names := make([]string, 200_000)
@@ -158,7 +159,7 @@ func TestLargeAnswer(t *testing.T) {
 	}
 }
 
-// FuzzServer sends anything to every method: it is an error, and no more.
+// FuzzServer sends arbitrary bytes to every method. The worst allowed outcome is an error.
 func FuzzServer(f *testing.F) {
 	e := &echo{
 		search: func(context.Context, tenant.ID, *traceql.SearchRequest) (*traceql.SearchAnswer, error) {

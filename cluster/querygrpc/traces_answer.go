@@ -10,8 +10,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// tracesAnswer travels as an answer[[]byte] with the wire form of each trace. It is written piece by piece, as
-// the library would make three copies of all.
+// tracesAnswer is sent as an answer[[]byte] that holds the wire form of each trace. It is encoded by hand
+// and streamed, because the CBOR library would copy all the data three times.
 type tracesAnswer struct {
 	traces       []*trace.Trace
 	completeness storage.Completeness
@@ -20,7 +20,8 @@ type tracesAnswer struct {
 // The major types of CBOR (RFC 8949, 3.1).
 const cborBytes, cborText, cborArray, cborMap = 2, 3, 4, 5
 
-// cborHead appends the type and the length of an item, in the form that any length may have.
+// cborHead appends the type and length of an item. It always uses the 8-byte form, which is valid for any
+// length.
 func cborHead(dst []byte, major byte, length int) []byte {
 	return binary.BigEndian.AppendUint64(append(dst, major<<5|27), uint64(length))
 }
@@ -34,7 +35,7 @@ func (a tracesAnswer) send(s grpc.ServerStream) error {
 	}
 	b := append(cborKey(cborHead(nil, cborMap, 2), "Completeness"), completeness...)
 	w := &answerWriter{stream: s}
-	_, _ = w.Write(cborHead(cborKey(b, "List"), cborArray, len(a.traces))) // end tells of errors
+	_, _ = w.Write(cborHead(cborKey(b, "List"), cborArray, len(a.traces))) // end reports write errors
 	for _, t := range a.traces {
 		if t == nil {
 			t = &trace.Trace{}

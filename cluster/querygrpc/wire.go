@@ -7,26 +7,25 @@ import (
 	"github.com/clewtrace/clew/storage/rpc"
 )
 
-// service is the name of the service. A change that the other side cannot pass over takes
-// another one.
+// service is the gRPC service name. An incompatible change needs a new name.
 const service = "clew.querier.v1.Querier"
 
-// limitedService is the same for readers who see only some namespaces whole. It has a name
-// of its own so that a querier that does not know of such readers does not answer them.
+// limitedService is the service name for the queries of namespace-restricted users. It is a separate name
+// so that an older querier, which cannot redact, does not answer them.
 const limitedService = "clew.querier.v1.LimitedQuerier"
 
-// maxMessageBytes is the size of messages that an answer is cut into.
+// maxMessageBytes is the size of the messages that an answer is split into.
 const maxMessageBytes = 1 << 20
 
-// Every message of an answer begins with one of these, in every version.
+// The first byte of every answer message is its kind. The values must not change between versions.
 const (
-	kindPart    byte = 0 // the answer goes on
-	kindInterim byte = 1 // the end of an answer before the last one
-	kindLast    byte = 2 // the end of the answer
-	kindFailed  byte = 3 // the end: a failure
+	kindPart    byte = 0 // the answer continues in the next message
+	kindInterim byte = 1 // the end of an interim answer
+	kindLast    byte = 2 // the end of the final answer
+	kindFailed  byte = 3 // the end of a failure
 )
 
-// message is bytes. What they mean depends on the method, and on the place in the stream.
+// message is raw bytes. Their meaning depends on the method and on the position in the stream.
 type message []byte
 
 var _ rpc.Message = (*message)(nil)
@@ -41,17 +40,17 @@ func (m *message) Parse(b mem.Buffer) error {
 	return nil
 }
 
-// send sends an answer in pieces.
+// send sends an answer in one or more messages.
 func send(s grpc.ServerStream, kind byte, data []byte) error {
 	w := &answerWriter{stream: s}
-	_, _ = w.Write(data) // end tells
+	_, _ = w.Write(data) // end reports write errors
 	return w.end(kind)
 }
 
-// answerWriter cuts an answer into messages. After an error it sends no more.
+// answerWriter splits an answer into messages. It stops sending after an error.
 type answerWriter struct {
 	stream grpc.ServerStream
-	next   message // with a byte for its kind
+	next   message // the pending message; its first byte is reserved for the kind
 	err    error
 }
 
@@ -69,7 +68,7 @@ func (w *answerWriter) Write(data []byte) (int, error) {
 	return len(data), w.err
 }
 
-// end sends the last message of an answer, which has some bytes.
+// end sends the last message of an answer. The answer must not be empty.
 func (w *answerWriter) end(kind byte) error {
 	w.flush(kind)
 	return w.err
