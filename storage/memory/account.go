@@ -10,36 +10,36 @@ import (
 	"github.com/clewtrace/clew/storage/setting"
 )
 
-// Account is what one query holds, or a step of it. It is safe for concurrent use. A nil *Account counts
-// nothing.
+// Account tracks the memory that a query, or one step of a query, holds. It is safe for concurrent use. A
+// nil *Account tracks nothing.
 type Account struct {
-	parent *Account // of a step; nil: the account is that of a query
+	parent *Account // set for a step; nil for a query
 	budget *Budget
-	share  int64 // what it may hold however much the others do; that of a step is charged to its parent
+	share  int64 // guaranteed bytes; a step's share is charged to its parent
 
-	light     bool // it has not waited for a share
-	tentative bool // it is part of an attempt that Turns makes again
+	light     bool // it started without waiting for a share
+	tentative bool // it belongs to an attempt that Turns can retry
 
-	mu     sync.Mutex
-	held   int64
-	closed bool
-	letGo  []func() // see AtEnd
+	mu      sync.Mutex
+	held    int64
+	closed  bool
+	onClose []func() // see AtEnd
 }
 
 type accountKey struct{}
 
-// With returns a context that charges to an account.
+// With returns a context that carries the account.
 func With(ctx context.Context, a *Account) context.Context {
 	return context.WithValue(ctx, accountKey{}, a)
 }
 
-// Of returns the account that ctx has, or nil.
+// Of returns the account in ctx, or nil.
 func Of(ctx context.Context) *Account {
 	a, _ := ctx.Value(accountKey{}).(*Account)
 	return a
 }
 
-// Step returns a context for a step of a query. What is charged to it is given back by done.
+// Step returns a context for one step of a query. done releases everything that was charged to the step.
 func Step(ctx context.Context) (_ context.Context, done func()) {
 	parent := Of(ctx)
 	if parent == nil {
@@ -49,8 +49,8 @@ func Step(ctx context.Context) (_ context.Context, done func()) {
 	return With(ctx, a), a.close
 }
 
-// ReservedStep is Step with room for so many bytes, if they are to Spare: then steps that begin together do not
-// all count on the same memory.
+// ReservedStep is like Step, but first reserves n bytes with Spare. ok is false if they are not available.
+// Reserving keeps concurrent steps from all counting on the same free memory.
 func ReservedStep(ctx context.Context, n int64) (_ context.Context, done func(), ok bool) {
 	parent := Of(ctx)
 	if parent == nil {
@@ -63,7 +63,7 @@ func ReservedStep(ctx context.Context, n int64) (_ context.Context, done func(),
 	return With(ctx, a), sync.OnceFunc(func() { a.close(); parent.Release(n) }), true
 }
 
-// Query returns the account of the whole query, for what outlives the step.
+// Query returns the account of the whole query, for memory that outlives the step.
 func (a *Account) Query() *Account {
 	for a != nil && a.parent != nil {
 		a = a.parent
@@ -71,8 +71,8 @@ func (a *Account) Query() *Account {
 	return a
 }
 
-// Charge counts bytes that are held, or about to be, until the query or the step ends or they are given back
-// by Release. After an error they do not count, and must be let go.
+// Charge accounts for n bytes that are allocated or about to be. They stay charged until Release is called
+// or the query or step ends. If Charge fails, nothing is charged, and the caller must drop the memory.
 func (a *Account) Charge(n int64) error {
 	if a.Try(n) {
 		return nil
@@ -80,8 +80,8 @@ func (a *Account) Charge(n int64) error {
 	return a.budget.full(n, a.tentative)
 }
 
-// Keep is Charge for an answer that is in memory already. Queries that run do not stand in its way: they
-// end soon, and get no more until then. Other answers do.
+// Keep is like Charge, but for an answer that is already in memory. Only other answers can make it fail.
+// Running queries cannot, because they end soon and get no more memory until then.
 func (a *Account) Keep(n int64) error {
 	if a.Try(n) {
 		return nil
@@ -93,8 +93,9 @@ func (a *Account) Keep(n int64) error {
 	return nil
 }
 
-// Grown is Charge for what is in memory already, and cannot be let go before the query or the step ends: it
-// counts after an error too, so that others do not get the same room.
+// Grown is like Charge, but for memory that is already allocated and cannot be freed before the query or
+// step ends. The bytes are charged even if it returns an error, so that others are not granted the same
+// memory.
 func (a *Account) Grown(n int64) error {
 	err := a.Charge(n)
 	if err != nil {
@@ -103,7 +104,7 @@ func (a *Account) Grown(n int64) error {
 	return err
 }
 
-// inherit charges what is in memory anyway, whatever the budget has left.
+// inherit charges memory that is already allocated, even if that exceeds the budget.
 func (a *Account) inherit(n int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -111,31 +112,32 @@ func (a *Account) inherit(n int64) {
 	case a.closed:
 		return
 	case a.parent != nil:
-		a.parent.inherit(a.ofRest(n))
+		a.parent.inherit(a.beyondShare(n))
 	default:
-		a.budget.taken.Add(a.ofRest(n))
+		a.budget.taken.Add(a.beyondShare(n))
 	}
 	a.add(n)
 }
 
-// AtEnd has something that outlives the step or the query let go what was charged for it, when that ends; at
-// once if it has. A nil *Account never ends.
-func (a *Account) AtEnd(letGo func()) {
+// AtEnd registers a function to call when the step or query ends, or calls it immediately if it has ended.
+// An object that outlives the account uses it to drop the memory that was charged here. A nil *Account
+// never ends.
+func (a *Account) AtEnd(onClose func()) {
 	if a == nil {
 		return
 	}
 	a.mu.Lock()
 	closed := a.closed
 	if !closed {
-		a.letGo = append(a.letGo, letGo)
+		a.onClose = append(a.onClose, onClose)
 	}
 	a.mu.Unlock()
 	if closed {
-		letGo()
+		onClose()
 	}
 }
 
-// HasRoom reports whether as much could be charged at the moment.
+// HasRoom reports whether n bytes could be charged now.
 func (a *Account) HasRoom(n int64) bool {
 	if !a.Try(n) {
 		return false
@@ -144,7 +146,7 @@ func (a *Account) HasRoom(n int64) bool {
 	return true
 }
 
-// Room is about how much more the query could charge at the moment.
+// Room estimates how many more bytes the query could charge now.
 func (a *Account) Room() int64 {
 	if a = a.Query(); a == nil {
 		return math.MaxInt64
@@ -152,13 +154,14 @@ func (a *Account) Room() int64 {
 	return max(0, a.share-a.Held()) + max(0, a.budget.capacity()-a.budget.taken.Load())
 }
 
-// AtOnce returns how many things of so many bytes to do at the same time, one at least. They get half of the Room.
+// AtOnce returns how many tasks of each bytes to run concurrently, from 1 to most. Together they get half
+// of Room.
 func (a *Account) AtOnce(most int, each int64) int {
 	return int(max(1, min(a.Room()/2/each, int64(most))))
 }
 
-// Plentiful reports whether a query may keep what it can read again. That gets half as much as Spare allows, so
-// that it does not stand in the way of reading ahead.
+// Plentiful reports whether a query has enough memory to cache data that it could read again. The
+// threshold is half of Spare's, so that caching does not crowd out prefetching.
 func (a *Account) Plentiful() bool {
 	if a = a.Query(); a == nil {
 		return true
@@ -167,7 +170,8 @@ func (a *Account) Plentiful() bool {
 	return (held <= a.share/4 || b.taken.Load()+min(held, a.share) <= b.capacity()/4) && !b.tight()
 }
 
-// Share is what the query may hold however much the others do; 0: there is no bound.
+// Share returns the bytes that are guaranteed to a query regardless of other queries. 0 means that there
+// is no budget.
 func (a *Account) Share() int64 {
 	if a == nil {
 		return 0
@@ -175,11 +179,11 @@ func (a *Account) Share() int64 {
 	return a.budget.share
 }
 
-// Try is Charge for what a query can do without.
+// Try is like Charge, but for optional memory. It reports whether the bytes were charged.
 func (a *Account) Try(n int64) bool { return a.try(n, false) }
 
-// Spare is Try for what only makes a query quicker, such as reading ahead or several things at the same time. It
-// leaves half of the share, and half of what all queries have beyond, to what they cannot do without.
+// Spare is like Try, but for memory that only speeds a query up, such as for prefetching or concurrency.
+// It leaves half of the share and half of the common pool for memory that queries require.
 func (a *Account) Spare(n int64) bool { return a.try(n, true) }
 
 func (a *Account) try(n int64, spare bool) bool {
@@ -189,34 +193,34 @@ func (a *Account) try(n int64, spare bool) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	switch {
-	case a.closed: // what is left of the query ends as well
+	case a.closed: // the rest of the query is ending too
 		return true
 	case a.parent != nil:
-		if !a.parent.try(a.ofRest(n), spare) {
+		if !a.parent.try(a.beyondShare(n), spare) {
 			return false
 		}
-	case spare && !a.canSpare(n), !a.light && a.ofRest(n) > 0 && a.budget.overfull(), !a.budget.take(a.ofRest(n)):
+	case spare && !a.canSpare(n), !a.light && a.beyondShare(n) > 0 && a.budget.overfull(), !a.budget.take(a.beyondShare(n)):
 		return false
 	}
 	a.add(n)
 	return true
 }
 
-// canSpare is the rule of Spare, for the account of a query. The caller holds mu.
+// canSpare applies the rule of Spare to a query's account. The caller holds mu.
 func (a *Account) canSpare(n int64) bool {
 	b := a.budget
 	return (a.held+n <= a.share/2 || b.taken.Load()+n <= b.capacity()/2) && !b.tight()
 }
 
-// Release gives back what was charged to the same account.
+// Release returns n bytes that were charged to this account.
 func (a *Account) Release(n int64) {
 	if a == nil {
 		return
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	n = min(n, a.held) // close has given everything back
-	beyond := -a.ofRest(-n)
+	n = min(n, a.held) // close may already have released everything
+	beyond := -a.beyondShare(-n)
 	if a.parent == nil {
 		a.budget.taken.Add(-beyond)
 	}
@@ -224,7 +228,7 @@ func (a *Account) Release(n int64) {
 	a.parent.Release(beyond)
 }
 
-// Held returns what counts.
+// Held returns the bytes that are currently charged.
 func (a *Account) Held() int64 {
 	if a == nil {
 		return 0
@@ -234,37 +238,40 @@ func (a *Account) Held() int64 {
 	return a.held
 }
 
-// close gives back what is held, and has nothing counted any more.
+// close releases everything that the account holds. Later charges are ignored.
 func (a *Account) close() {
 	if a.parent == nil {
 		a.ReleaseParts(func(any) bool { return true })
 	}
 	a.mu.Lock()
-	held := a.letGo
-	a.closed, a.letGo = true, nil
+	held := a.onClose
+	a.closed, a.onClose = true, nil
 	a.mu.Unlock()
-	for _, letGo := range held {
-		letGo()
+	for _, onClose := range held {
+		onClose()
 	}
 	a.Release(a.Held())
 }
 
-// ofRest is how much of n more bytes, or fewer, lies beyond the share. The caller holds mu.
-func (a *Account) ofRest(n int64) int64 { return max(0, a.held+n-a.share) - max(0, a.held-a.share) }
+// beyondShare returns how much of a change by n bytes falls beyond the share. n may be negative. The caller
+// holds mu.
+func (a *Account) beyondShare(n int64) int64 {
+	return max(0, a.held+n-a.share) - max(0, a.held-a.share)
+}
 
-// add notes n more bytes, or fewer. The caller holds mu.
+// add records a change by n bytes, which may be negative. The caller holds mu.
 func (a *Account) add(n int64) {
 	if a.light {
-		a.budget.light.Add(a.ofRest(n))
+		a.budget.light.Add(a.beyondShare(n))
 	}
 	a.held += n
 }
 
-// FullError says that queries hold as much as they may.
+// FullError reports that the memory budget for queries is exhausted.
 type FullError struct {
 	key       string
 	max       setting.Bytes
-	wanted    int64 // what would have been taken beside the shares
+	wanted    int64 // the pool usage that the failed charge would have caused
 	tentative bool
 }
 
@@ -272,5 +279,5 @@ func (e *FullError) Error() string {
 	return fmt.Sprintf("queries hold all of the %s that they may take together (%s): ask for less time, or for fewer traces or attributes, or try again when others have ended", e.max, e.key)
 }
 
-// HTTPStatus is that of a process which has too much to do.
+// HTTPStatus returns 503, because the process is overloaded.
 func (e *FullError) HTTPStatus() int { return http.StatusServiceUnavailable }

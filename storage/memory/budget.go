@@ -1,13 +1,14 @@
-// Package memory bounds what the queries of a process hold, all of them together.
+// Package memory limits the total memory that the queries of a process hold.
 //
-// A query enters a Budget before it reads anything: it waits until its share is free, in turn with those
-// of other tenants. What it holds later is charged to its Account, which the context carries. Past its
-// share a query takes of what is left to all, and never waits for that: queries that hold memory and wait
-// for more would wait for each other. It does less at once instead, or goes without a source, which its
-// answer names.
+// A query enters a Budget before it reads anything. It waits until a guaranteed share is free, and tenants
+// are served in turn. The query then charges its memory to an Account, which the context carries. Beyond
+// its share, a query draws on a common pool. It never waits for the pool, because queries that hold memory
+// while waiting for more could deadlock. Instead it reduces its concurrency, or skips a source and reports
+// that in its answer.
 //
-// A request has an Account of its own, which outlives its queries: answers count until they are sent. Work that
-// cannot do with less, such as reading a whole trace, lets go what it has and tries again, see Turns.
+// A request has its own Account, which outlives the request's queries, so answers stay charged until they
+// are sent. Work that cannot run with less memory, such as reading a whole trace, releases what it holds
+// and retries: see Turns.
 package memory
 
 import (
@@ -25,24 +26,25 @@ import (
 )
 
 const (
-	// maxQueries is how many queries run at the same time. Their shares are half of the budget, the other half
-	// is for whoever needs more.
+	// maxQueries is the maximum number of concurrent queries. Their shares make up half of the budget, and
+	// the other half is the common pool.
 	maxQueries = 64
-	// minShare is what reading a batch of columns takes. In a small budget fewer queries run at the same time.
+	// minShare is the memory needed to read one batch of columns. A small budget therefore allows fewer
+	// concurrent queries.
 	minShare = 16 << 20
-	// lightShare is what a request may hold without being counted, about what its connection takes. So ordinary
-	// answers go out whatever others hold.
+	// lightShare is how much a request may hold without drawing on the budget, about as much as its
+	// connection uses. Ordinary answers can therefore be sent even when the budget is exhausted.
 	lightShare = 256 << 10
 )
 
-// Budget is what the queries of a process may hold together. It is safe for concurrent use. A nil *Budget
-// has no bound.
+// Budget is the memory budget that the queries of a process share. It is safe for concurrent use. A nil
+// *Budget has no limit.
 type Budget struct {
-	max, share, rest int64
-	key              string       // that changes max
+	max, share, pool int64
+	key              string       // the configuration key that sets max
 	running          atomic.Int64 // queries with a share
-	taken            atomic.Int64 // of the rest
-	light            atomic.Int64 // of that, by accounts that have not waited for a share
+	taken            atomic.Int64 // bytes taken from the common pool
+	light            atomic.Int64 // the part of taken that accounts without a full share hold
 	queue            *fairqueue.Queue
 	parts            parts
 	unused           func() int64
@@ -51,14 +53,15 @@ type Budget struct {
 	refusals         prometheus.Counter
 }
 
-// New returns a budget of so many bytes, none if that is 0. key is named where they do not suffice.
-// unused, if not nil, returns how much of the other budgets of the process is not used at the moment. Queries may
-// take half of that too: they end before much of it can be needed.
+// New returns a budget of the given size, or nil if the size is 0. key is the configuration key that
+// errors name. unused, if not nil, returns how much of the process's other memory budgets is currently
+// unused. Queries may borrow half of that, because they end before much of it can be needed.
 func New(bytes setting.Bytes, key string, unused func() int64, reg prometheus.Registerer) *Budget {
 	return newBudget(bytes, key, unused, reg, maxQueries)
 }
 
-// NewForRequests is New for a process without a querier: its requests have the room that shares would take.
+// NewForRequests is like New, but for a process without a querier. The memory that would be reserved for
+// shares is available to requests instead.
 func NewForRequests(bytes setting.Bytes, key string, unused func() int64, reg prometheus.Registerer) *Budget {
 	return newBudget(bytes, key, unused, reg, 1)
 }
@@ -73,31 +76,31 @@ func newBudget(bytes setting.Bytes, key string, unused func() int64, reg prometh
 	b := &Budget{max: int64(bytes), key: key, unused: unused, heapPercent: heapPercent}
 	b.share = min(max(b.max/2/maxQueries, minShare), b.max)
 	shares := min(max(1, b.max/2/b.share), queries)
-	b.rest = b.max - shares*b.share
+	b.pool = b.max - shares*b.share
 	b.queue = fairqueue.New(func() int { return int(shares) }, func(tenant.ID) int { return 0 })
 	f := promauto.With(reg)
 	f.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "clew_querier_memory_max_bytes",
-		Help: "Bytes that all queries may hold together.",
+		Help: "Memory budget that all queries share, in bytes.",
 	}, func() float64 { return float64(b.max) })
 	f.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "clew_querier_memory_held_bytes",
-		Help: "Bytes that queries hold, or that are reserved for them.",
+		Help: "Bytes of the memory budget that queries are using or have reserved.",
 	}, func() float64 { return float64(b.running.Load()*b.share + b.taken.Load()) })
 	b.waits = f.NewHistogram(prometheus.HistogramOpts{
 		Name:    "clew_querier_memory_wait_seconds",
-		Help:    "How long queries waited for their share of the memory before they began.",
+		Help:    "Time that queries waited for their share of the memory budget before they started.",
 		Buckets: []float64{.001, .01, .1, 1, 10},
 	})
 	b.refusals = f.NewCounter(prometheus.CounterOpts{
 		Name: "clew_querier_memory_refusals_total",
-		Help: "How often a query could not have the memory that it needed; its answer said so, or was an error.",
+		Help: "Times that the memory budget refused a query memory that it needed. The query returned an incomplete result or an error.",
 	})
 	return b
 }
 
-// Enter waits until a query of a tenant may begin, for half of the time that it has at most, and returns the
-// context that has its Account. leave gives everything back that the query still holds.
+// Enter waits until a tenant's query may start, for at most half of the time left in ctx. It returns a
+// context with the query's Account. leave releases everything that the query still holds.
 func (b *Budget) Enter(ctx context.Context, id tenant.ID) (_ context.Context, leave func(), err error) {
 	if b == nil {
 		return ctx, func() {}, nil
@@ -126,7 +129,8 @@ func (b *Budget) Enter(ctx context.Context, id tenant.ID) (_ context.Context, le
 	}, nil
 }
 
-// begin counts a query as running, once the heap has room or no other one runs.
+// begin counts a query as running. While the heap is tight, it first waits until no other query is
+// running.
 func (b *Budget) begin(ctx context.Context) error {
 	for !b.running.CompareAndSwap(0, 1) {
 		if !b.tight() {
@@ -136,22 +140,22 @@ func (b *Budget) begin(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-time.After(lookAgain):
+		case <-time.After(pollInterval):
 		}
 	}
 	return nil
 }
 
-// tight reports whether the process holds more than it should for long, whatever the accounts say.
+// tight reports whether the live heap is above its sustainable size, regardless of what the accounts say.
 func (b *Budget) tight() bool { return b.heapPercent() > HeldPercent }
 
-// overfull reports whether it is about to hold too much. What the heap had says nothing about a query that
-// is alone: others may have ended since.
+// overfull reports whether the live heap is close to the limit. It is always false for a query that runs
+// alone, because the last heap measurement may include queries that have ended since.
 func (b *Budget) overfull() bool { return b.running.Load() > 1 && b.heapPercent() > fullPercent }
 
-// WithHalfTheTime is the context of a step of a query. It ends when half of the time is over
-// that the query still has: whatever hangs, there is time left to answer from what
-// could be read, and to name what could not.
+// WithHalfTheTime returns a context for one step of a query. It expires after half of the query's
+// remaining time. If the step hangs, the query still has time to answer from what it could read and to
+// report what it could not.
 func WithHalfTheTime(ctx context.Context) (context.Context, context.CancelFunc) {
 	deadline, ok := ctx.Deadline()
 	if !ok {
@@ -160,13 +164,14 @@ func WithHalfTheTime(ctx context.Context) (context.Context, context.CancelFunc) 
 	return context.WithTimeout(ctx, time.Until(deadline)/2)
 }
 
-// Account returns the context of a query that begins at once, as it mostly takes little: it has no share.
+// Account returns a context with an account for a query that usually needs little memory. The query starts
+// immediately and has no share.
 func (b *Budget) Account(ctx context.Context) (_ context.Context, leave func()) {
 	return b.atOnce(ctx, 0)
 }
 
-// Request is Account for what a client waits for, from its arrival until it is answered. A little is always there
-// for it.
+// Request is like Account, but for a client's request, from its arrival until its response is sent. A
+// request is always guaranteed lightShare bytes.
 func (b *Budget) Request(ctx context.Context) (_ context.Context, leave func()) {
 	return b.atOnce(ctx, lightShare)
 }
@@ -180,7 +185,7 @@ func (b *Budget) atOnce(ctx context.Context, share int64) (_ context.Context, le
 	return With(ctx, a), a.close
 }
 
-// full returns the error for so many bytes that could not be had, and counts it unless Turns tries again.
+// full returns the error for a failed charge of n bytes. It counts the refusal unless Turns will retry.
 func (b *Budget) full(n int64, tentative bool) error {
 	if !tentative {
 		b.refusals.Inc()
@@ -188,14 +193,14 @@ func (b *Budget) full(n int64, tentative bool) error {
 	return &FullError{key: b.key, max: setting.Bytes(b.max), wanted: b.taken.Load() + n, tentative: tentative}
 }
 
-// capacity is what may be taken beside the shares, at the moment.
-func (b *Budget) capacity() int64 { return b.rest + max(0, b.unused()/2) }
+// capacity returns the current size of the common pool.
+func (b *Budget) capacity() int64 { return b.pool + max(0, b.unused()/2) }
 
-// take takes bytes of the rest, if there are so many.
+// take takes n bytes from the common pool, if they are available.
 func (b *Budget) take(n int64) bool {
 	for {
 		taken := b.taken.Load()
-		if n > b.rest-taken && n > b.capacity()-taken {
+		if n > b.pool-taken && n > b.capacity()-taken {
 			return n <= 0
 		}
 		if b.taken.CompareAndSwap(taken, taken+n) {

@@ -5,17 +5,18 @@ import (
 	"sync/atomic"
 )
 
-// ample is the limit from which on everything has its full size.
+// ample is the memory limit at and above which Fit returns full sizes.
 const ample = 2 << 30
 
-// limit is that of the process; 0: none.
+// limit is the memory limit of the process. 0 means no limit.
 var limit atomic.Int64
 
-// SetLimit says how much memory the process may take, before anything is made that asks Fit.
+// SetLimit sets the memory limit of the process. Call it before creating anything that calls Fit.
 func SetLimit(bytes int64) { limit.Store(bytes) }
 
-// Fit returns the size of a small cache or queue that has no key in the configuration: most in a process with ample
-// memory, and in proportion in a smaller one, which they would fill together.
+// Fit returns the size for a small cache or queue that has no configuration key. With ample memory that is
+// most. With a lower limit the size shrinks in proportion, because these caches together would otherwise
+// fill the process.
 func Fit(most int) int {
 	if l := limit.Load(); l > 0 && l < ample {
 		return max(1, int(int64(most)*l/ample))
@@ -23,17 +24,19 @@ func Fit(most int) int {
 	return most
 }
 
-// Accounts are estimates, and the process holds things that are in none. So budgets look at the heap too.
+// Accounts are estimates, and some memory is in no account. Budgets therefore also check the size of the
+// live heap.
 const (
-	// HeldPercent is the part of the limit that may be held all the time. The rest is what the garbage collector
-	// needs: with less it would run without pause. Beyond it queries do less at once.
+	// HeldPercent is the percentage of the limit that may be live permanently. The garbage collector needs
+	// the remainder, or it would run continuously. Above this level, queries reduce their concurrency.
 	HeldPercent = 70
-	// fullPercent is where the collector can no longer keep up with several queries: they get no more than
-	// their shares.
+	// fullPercent is the level at which the garbage collector cannot keep up with several queries. Above
+	// it, queries get no more than their shares.
 	fullPercent = 85
 )
 
-// heapPercent is the part of the limit that the last garbage collection found in use; 0 without a limit.
+// heapPercent returns the live heap after the last garbage collection as a percentage of the limit, or 0
+// if there is no limit.
 func heapPercent() int64 {
 	l := limit.Load()
 	if l <= 0 {

@@ -24,7 +24,7 @@ func enter(t *testing.T, b *Budget) (*Account, func()) {
 	return Of(ctx), leave
 }
 
-// TestShares has one query take all that is left, and another one live of its share.
+// TestShares lets one query take the whole common pool, while another runs within its share.
 func TestShares(t *testing.T) {
 	b := New(64*mib, "some.key", nil, nil) // two queries at a time, with 16 MiB each
 	greedy, leaveGreedy := enter(t, b)
@@ -52,7 +52,7 @@ func TestShares(t *testing.T) {
 	}
 }
 
-// TestWaits has more queries than have a share: they wait in turn, and no longer than they may.
+// TestWaits starts more queries than there are shares. They must wait in turn, and no longer than allowed.
 func TestWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := New(32*mib, "some.key", nil, nil)
@@ -89,7 +89,7 @@ func TestWaits(t *testing.T) {
 	})
 }
 
-// TestSteps gives back what a step took, but for what was charged to the query.
+// TestSteps checks that a step releases its charges, except those made to the query's account.
 func TestSteps(t *testing.T) {
 	b := New(64*mib, "some.key", nil, nil)
 	ctx, leave, err := b.Enter(t.Context(), "a")
@@ -119,7 +119,7 @@ func TestSteps(t *testing.T) {
 	}
 }
 
-// TestNeverBeyond has many queries take and give back at random: they never hold more than the budget.
+// TestNeverBeyond makes many queries charge and release at random. They must never exceed the budget.
 func TestNeverBeyond(t *testing.T) {
 	seed := testseed.New(t)
 	b := New(80*mib, "some.key", nil, nil)
@@ -139,7 +139,7 @@ func TestNeverBeyond(t *testing.T) {
 				if Of(step).Try(n) && n%2 == 0 {
 					Of(step).Release(n / 2)
 				}
-				if held := b.taken.Load(); held > b.rest {
+				if held := b.taken.Load(); held > b.pool {
 					t.Errorf("%d bytes of %d are held", held, b.max)
 				}
 				done()
@@ -152,7 +152,7 @@ func TestNeverBeyond(t *testing.T) {
 	}
 }
 
-// TestParts has two queries hold the same part: it counts once, until both let it go.
+// TestParts makes two queries hold the same part. It must be charged once, until both release it.
 func TestParts(t *testing.T) {
 	b := New(64*mib, "some.key", nil, nil)
 	first, leaveFirst := enter(t, b)

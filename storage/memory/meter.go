@@ -2,7 +2,7 @@ package memory
 
 import "context"
 
-// Meter charges for something while it grows. It is for one goroutine.
+// Meter charges an account for something that grows. It is not safe for concurrent use.
 type Meter struct {
 	account *Account
 	charged int64
@@ -11,10 +11,10 @@ type Meter struct {
 // NewMeter returns a Meter that charges to the account of ctx.
 func NewMeter(ctx context.Context) Meter { return Meter{account: Of(ctx)} }
 
-// meterStep is the least that a Meter charges at once, so that it can be told of every span.
+// meterStep is the smallest charge that a Meter makes, so that calling Reach for every span is cheap.
 const meterStep = 64 << 10
 
-// Reach notes that so many bytes are held.
+// Reach records that n bytes are now held in total.
 func (m *Meter) Reach(n int) error {
 	more := int64(n) - m.charged
 	if more < meterStep {
@@ -27,7 +27,7 @@ func (m *Meter) Reach(n int) error {
 	return nil
 }
 
-// Release gives back all that was charged.
+// Release releases everything that the Meter has charged.
 func (m *Meter) Release() {
 	if m.charged > 0 {
 		m.account.Release(m.charged)

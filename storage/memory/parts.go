@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// parts are what several queries may hold at the same time, such as the index of a block that the cache has
-// no room for. It is in memory once, and counts once.
+// parts tracks values that several queries can hold at once, such as a block index that does not fit in
+// the cache. Each value is in memory once and is charged once.
 type parts struct {
 	mu   sync.Mutex
 	held map[any]*part
@@ -15,10 +15,10 @@ type parts struct {
 type part struct {
 	value   any
 	bytes   int64
-	holders []*Account // of queries; the first one pays
+	holders []*Account // query accounts; the first is charged
 }
 
-// Part returns a part that some query holds; this one holds it too from then on.
+// Part returns a part that some query holds, and adds this query to its holders.
 func (a *Account) Part(key any) (value any, ok bool) {
 	if a = a.Query(); a == nil {
 		return nil, false
@@ -36,7 +36,8 @@ func (a *Account) Part(key any) (value any, ok bool) {
 	return p.value, true
 }
 
-// HoldPart charges a part to the query, until that ends or calls ReleaseParts, and has Part return it.
+// HoldPart makes a value available through Part. The query is charged for it until the query ends or calls
+// ReleaseParts.
 func (a *Account) HoldPart(key, value any, bytes int64) error {
 	if a = a.Query(); a == nil {
 		return nil
@@ -44,7 +45,7 @@ func (a *Account) HoldPart(key, value any, bytes int64) error {
 	if err := a.Charge(bytes); err != nil {
 		return err
 	}
-	if _, ok := a.Part(key); ok { // another query was quicker, or this one has it already
+	if _, ok := a.Part(key); ok { // another query stored it first, or this query already holds it
 		a.Release(bytes)
 		return nil
 	}
@@ -60,7 +61,7 @@ func (a *Account) HoldPart(key, value any, bytes int64) error {
 	return nil
 }
 
-// ReleaseParts has the query hold some parts no longer.
+// ReleaseParts releases the query's hold on the parts whose keys match.
 func (a *Account) ReleaseParts(of func(key any) bool) {
 	if a = a.Query(); a == nil {
 		return

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// TestSpare leaves room for what queries need, however much they would like to read ahead.
+// TestSpare checks that prefetching leaves memory for what queries require.
 func TestSpare(t *testing.T) {
 	b := New(64*mib, "some.key", nil, nil) // two shares of 16 MiB, and 32 MiB beyond
 	first, leaveFirst := enter(t, b)
@@ -54,7 +54,7 @@ func TestReservedStep(t *testing.T) {
 	}
 }
 
-// TestGrown counts what did not fit, until its query ends.
+// TestGrown checks that memory that did not fit stays charged until its query ends.
 func TestGrown(t *testing.T) {
 	b := New(64*mib, "some.key", nil, nil)
 	grown, leaveGrown := enter(t, b)
@@ -71,7 +71,7 @@ func TestGrown(t *testing.T) {
 	}
 }
 
-// TestFullHeap has the process hold much that is in no account.
+// TestFullHeap simulates a large heap that no account covers.
 func TestFullHeap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var heap atomic.Int64

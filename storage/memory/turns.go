@@ -10,25 +10,27 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Turns is for work that mostly takes little, and cannot do with less than it needs: reading whole traces.
-// It begins at once. If there is no room it lets go what it has, and is done again when there is, one
-// after the other. So nobody waits while holding what others wait for.
+// Turns schedules work that usually needs little memory but cannot run with less than it needs, such as
+// reading whole traces. The work starts immediately. If the budget is exhausted, the work releases its
+// memory and queues to be retried, one at a time, when memory is free. No one therefore waits while
+// holding memory that others are waiting for.
 //
-// Work that calls other work, also in other processes, must have other Turns than that. It is safe for
-// concurrent use.
+// Work that calls other work, even in another process, must use a different Turns than the work it calls.
+// Turns is safe for concurrent use.
 type Turns struct{ queue *fairqueue.Queue }
 
-// NewTurns returns Turns that nobody waits for.
+// NewTurns returns a Turns with an empty queue.
 func NewTurns() *Turns {
 	return &Turns{fairqueue.New(func() int { return 1 }, func(tenant.ID) int { return 0 })}
 }
 
-// Do calls attempt until it ends without an error that IsTentative. What the one that succeeds has charged
-// stays with the account of ctx. The last one has no such errors, and may answer a part: it comes when half of
-// the time is over, or if there will never be room.
+// Do calls attempt until it returns something other than a tentative error (see IsTentative). The charges
+// of the successful attempt stay on the account of ctx. Do makes a final attempt when half of the time has
+// passed, or when the work can never fit. That attempt gets no tentative errors, and may produce a partial
+// answer.
 func (t *Turns) Do(ctx context.Context, id tenant.ID, attempt func(context.Context) error) error {
 	a := Of(ctx)
-	if a == nil || a.tentative { // the caller waits
+	if a == nil || a.tentative { // no budget, or an outer Turns does the waiting
 		return attempt(ctx)
 	}
 	wanted, err := a.attempt(ctx, true, attempt)
@@ -41,12 +43,13 @@ func (t *Turns) Do(ctx context.Context, id tenant.ID, attempt func(context.Conte
 	if next, err := t.queue.Enter(wait, id); err == nil {
 		defer next()
 	}
-	for room := int64(0); wanted > 0; began = time.Now() {
+	for needed := int64(0); wanted > 0; began = time.Now() {
 		most := a.budget.capacity() - a.Query().Held()
-		// The first attempt ran beside others, and what they let go looks like its own.
-		mayFit := room == 0 || wanted <= most
-		room = max(1, min(2*max(room, wanted), most-most/8)) // all of it is hardly ever free
-		again := mayFit && most > 0 && a.awaitRoom(wait, room)
+		// The first attempt's estimate is unreliable: it includes memory that concurrent work has released
+		// since.
+		mayFit := needed == 0 || wanted <= most
+		needed = max(1, min(2*max(needed, wanted), most-most/8)) // the whole pool is hardly ever free
+		again := mayFit && most > 0 && a.awaitFree(wait, needed)
 		a.budget.waits.Observe(time.Since(began).Seconds())
 		if ctx.Err() != nil {
 			return fmt.Errorf("wait for memory: %w", context.Cause(ctx))
@@ -56,14 +59,14 @@ func (t *Turns) Do(ctx context.Context, id tenant.ID, attempt func(context.Conte
 	return err
 }
 
-// IsTentative reports whether an error says that there is no room for an attempt of Turns, which is made
-// again if it ends with that.
+// IsTentative reports whether err is an out-of-memory error in an attempt that Turns retries if the
+// attempt returns it.
 func IsTentative(err error) bool {
 	var full *FullError
 	return errors.As(err, &full) && full.tentative
 }
 
-// attempt does some work in a step. If it is to be done again, wanted is about how much it has asked for.
+// attempt runs do as a step. If it must be retried, wanted estimates the bytes that it asked for.
 func (a *Account) attempt(ctx context.Context, tentative bool, do func(context.Context) error) (wanted int64, err error) {
 	step := &Account{parent: a, budget: a.budget, tentative: tentative}
 	if err = do(With(ctx, step)); err == nil {
@@ -78,16 +81,17 @@ func (a *Account) attempt(ctx context.Context, tentative bool, do func(context.C
 	return max(full.wanted-a.budget.taken.Load(), lightShare), err
 }
 
-// lookAgain is how often awaitRoom looks. Nobody says when other parts of the process need less.
-const lookAgain = 5 * time.Millisecond
+// pollInterval is the polling interval while waiting for memory. Polling is needed because other parts of the
+// process do not signal when they free memory.
+const pollInterval = 5 * time.Millisecond
 
-// awaitRoom reports whether so many bytes became free before ctx ended.
-func (a *Account) awaitRoom(ctx context.Context, n int64) bool {
+// awaitFree waits until n bytes are free. It returns false if ctx is done first.
+func (a *Account) awaitFree(ctx context.Context, n int64) bool {
 	for {
 		select {
 		case <-ctx.Done():
 			return false
-		case <-time.After(lookAgain):
+		case <-time.After(pollInterval):
 		}
 		if ctx.Err() == nil && a.budget.capacity()-a.budget.taken.Load() >= n {
 			return true

@@ -20,7 +20,7 @@ func grow(ctx context.Context, bytes int) error {
 	return nil
 }
 
-// TestTurns has many requests want most of what there is: all get it.
+// TestTurns makes many requests each need most of the budget. All must succeed.
 func TestTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, turns := New(64*mib, "some.key", nil, nil), NewTurns()
@@ -43,7 +43,8 @@ func TestTurns(t *testing.T) {
 	})
 }
 
-// TestTurnsEnd refuses at once what never fits, and after half of the time what others leave no room for.
+// TestTurnsEnd checks that work that can never fit fails immediately, and that work that others crowd out
+// fails after half of its time.
 func TestTurnsEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, turns := New(64*mib, "some.key", nil, nil), NewTurns()
@@ -72,7 +73,8 @@ func TestTurnsEnd(t *testing.T) {
 	})
 }
 
-// TestKeep has answers count beside a query that has taken all, but not beyond what there is for them.
+// TestKeep checks that answers can be charged while a query holds the whole pool, but that answers alone
+// cannot exceed the pool.
 func TestKeep(t *testing.T) {
 	b := New(64*mib, "some.key", nil, nil)
 	greedy, leaveGreedy := enter(t, b)
