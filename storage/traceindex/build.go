@@ -16,30 +16,30 @@ import (
 )
 
 const (
-	// pageKeys is how many keys a page has: some 24 kB.
+	// pageKeys is the number of keys in a page, which takes about 24 kB.
 	pageKeys = 4 << 10
-	// sortedAtOnce is how many keys are in memory while they are sorted, 8 bytes each. For
-	// more, the IDs are read several times.
+	// sortedAtOnce is how many 8-byte keys are sorted in memory at once. With more traces, the IDs are
+	// read in several passes.
 	sortedAtOnce = 4 << 20
-	// MaxTraces is for how many traces it is made: then their IDs are read 16 times.
+	// MaxTraces is the maximum number of traces in an index. Building that many takes 16 passes.
 	MaxTraces = 16 * sortedAtOnce
-	// maxShared bounds the root, which holds the keys of traces in several parts.
+	// maxShared limits the size of the root, which holds the keys of traces that are in several parts.
 	maxShared = 4 << 20
 )
 
-// ErrTooLarge reports blocks that have too many traces, or too many in common.
+// ErrTooLarge reports that the blocks have too many traces, or share too many, to be indexed.
 var ErrTooLarge = errors.New("too many traces")
 
-// Stats says what is in a table.
+// Stats describes the contents of an index.
 type Stats struct {
 	Blocks int
-	Traces int // each counted in every block that has it
-	Shared int // counted like that, those that several blocks have
+	Traces int // a trace counts once for each block that has it
+	Shared int // traces in several blocks, counted in the same way
 }
 
-// Build notes the traces of blocks in place of what was there. They should be opened
-// without a cache. Blocks that are damaged or gone are left out. Only one process at a time
-// should do it for a tenant; of two, the last one counts.
+// Build indexes the traces of the blocks and replaces the tenant's previous index. The blocks should be
+// opened without a cache. Damaged or missing blocks are left out. Only one process at a time should build
+// a tenant's index; otherwise the last writer wins.
 func Build(ctx context.Context, store backend.Store, id tenant.ID, blocks []*block.Block) (Stats, error) {
 	return build(ctx, store, id, blocks, sortedAtOnce)
 }
@@ -101,11 +101,11 @@ func build(ctx context.Context, store backend.Store, id tenant.ID, blocks []*blo
 	if err := store.Put(ctx, Prefix(id)+rootObject, r.encode()); err != nil {
 		return m, err
 	}
-	// Who has read the last root may still read its data. What is older goes.
+	// Readers of the previous root may still need its data object, so delete only the one before that.
 	return m, store.Delete(ctx, last.objects(id, last.before)...)
 }
 
-// readRoot returns the root that is there, an empty one if there is none that can be used.
+// readRoot returns the stored root, or an empty root if it is missing or cannot be decoded.
 func readRoot(ctx context.Context, store backend.Store, id tenant.ID) (*root, error) {
 	b, _, err := store.Read(ctx, Prefix(id)+rootObject, "")
 	if errors.Is(err, backend.ErrNotFound) {
@@ -115,12 +115,12 @@ func readRoot(ctx context.Context, store backend.Store, id tenant.ID) (*root, er
 	}
 	r, err := decodeRoot(b)
 	if err != nil {
-		return new(root), nil // it is replaced; DeleteOrphans finds its data
+		return new(root), nil // the root is replaced, and DeleteOrphans removes its data
 	}
 	return r, nil
 }
 
-// objects are the keys of some data objects; zero stands for none.
+// objects returns the keys of data objects. It skips zero IDs.
 func (*root) objects(id tenant.ID, data ...ulid.ULID) (keys []string) {
 	for _, d := range data {
 		if d != (ulid.ULID{}) {
@@ -130,7 +130,7 @@ func (*root) objects(id tenant.ID, data ...ulid.ULID) (keys []string) {
 	return keys
 }
 
-// Delete deletes what there is of a tenant without blocks.
+// Delete deletes the index of a tenant that has no blocks.
 func Delete(ctx context.Context, store backend.Store, id tenant.ID) error {
 	r, err := readRoot(ctx, store, id)
 	if err != nil || r.data == (ulid.ULID{}) {
@@ -139,7 +139,8 @@ func Delete(ctx context.Context, store backend.Store, id tenant.ID) error {
 	return store.Delete(ctx, append(r.objects(id, r.data, r.before), Prefix(id)+rootObject)...)
 }
 
-// DeleteOrphans deletes what a crash has left: data from before some time that no root names.
+// DeleteOrphans deletes data objects that a crash left behind: those that were written before the given
+// time and that the root does not refer to.
 func DeleteOrphans(ctx context.Context, store backend.Store, id tenant.ID, before time.Time) error {
 	r, err := readRoot(ctx, store, id)
 	if err != nil {
@@ -159,7 +160,7 @@ func DeleteOrphans(ctx context.Context, store backend.Store, id tenant.ID, befor
 	return store.Delete(ctx, left...)
 }
 
-// appendTraces adds the traces of block number n that are wanted.
+// appendTraces appends keys for the wanted traces of block number n.
 func appendTraces(ctx context.Context, keys []key, b *block.Block, n int, wanted func(hash uint64) bool) ([]key, error) {
 	for kind, outOfWindow := range []bool{false, true} {
 		p, some := b.Part(outOfWindow)
@@ -179,8 +180,8 @@ func appendTraces(ctx context.Context, keys []key, b *block.Block, n int, wanted
 	return keys, ctx.Err()
 }
 
-// write adds sorted keys, all greater than those before. A trace has all of its keys in
-// one call.
+// write appends sorted keys, which must be greater than all earlier keys. All keys of a trace must be
+// passed in one call.
 func (r *root) write(w backend.Writer, keys []key) error {
 	for i, k := range keys {
 		if i > 0 && keys[i-1].trace() == k.trace() || i+1 < len(keys) && keys[i+1].trace() == k.trace() {

@@ -11,29 +11,29 @@ import (
 	"github.com/clewtrace/clew/storage/block"
 )
 
-// A query has so many requests under way, each for so many pages that follow each other.
+// A query has at most readers concurrent requests, each for at most pagesAtOnce consecutive pages.
 const readers, pagesAtOnce = 16, 16
 
-// Place is a part of a block that has a trace, or one with the same hash.
+// Place is a part of a block that contains a trace, or another trace with the same hash.
 type Place struct {
 	Hash uint64
 	Part int
 }
 
-// pageJob is hashes that are looked for in a page.
+// pageJob is a set of hashes to look up in one page.
 type pageJob struct {
 	page   int
 	hashes []uint64
 	found  []Place
 }
 
-// Find returns the parts that have traces, which are given by their hashes, sorted. It
-// reads the pages where they would stand.
+// Find returns the parts that contain the traces with the given sorted hashes. It reads only the pages
+// that can hold their keys.
 func (t *Table) Find(ctx context.Context, hashes []uint64) ([]Place, error) {
 	var jobs []pageJob
 	for at := 0; at < len(hashes); {
-		// The page with the last key that is not greater. All keys of a trace may lie in
-		// several pages.
+		// Start at the last page whose first key is not greater. The keys of one trace may span several
+		// pages.
 		n, _ := slices.BinarySearchFunc(t.pages, keyOf(hashes[at], 0), func(p page, k key) int { return compareKeys(p.first, k) })
 		n = max(0, n-1)
 		end := at + 1
@@ -64,7 +64,8 @@ func (t *Table) Find(ctx context.Context, hashes []uint64) ([]Place, error) {
 	return found, err
 }
 
-// together returns how many of the first jobs take one request. The traces of a new block are in all pages.
+// together returns how many of the first jobs can share one request. Batching matters because the traces
+// of a new block are spread over all pages.
 func (t *Table) together(jobs []pageJob) int {
 	unread := func(n int) bool { return t.read[jobs[n].page].Load() == nil }
 	n := 1
@@ -74,7 +75,7 @@ func (t *Table) together(jobs []pageJob) int {
 	return n
 }
 
-// findIn does jobs whose pages follow each other.
+// findIn runs jobs whose pages are consecutive.
 func (t *Table) findIn(ctx context.Context, jobs []pageJob) error {
 	data, err := t.stored(ctx, jobs[0].page, len(jobs))
 	if err != nil {
@@ -100,7 +101,7 @@ func (t *Table) findIn(ctx context.Context, jobs []pageJob) error {
 	return nil
 }
 
-// stored returns the bytes of n pages from one on.
+// stored returns the bytes of n pages, starting at page first.
 func (t *Table) stored(ctx context.Context, first, n int) ([]byte, error) {
 	if b := t.read[first].Load(); b != nil && n == 1 {
 		return *b, nil
@@ -113,7 +114,7 @@ func (t *Table) stored(ctx context.Context, first, n int) ([]byte, error) {
 	return data, err
 }
 
-// keys decodes page n, and keeps its bytes if there is room.
+// keys decodes page n, and caches its bytes if the cache has space.
 func (t *Table) keys(ctx context.Context, n int, b []byte) ([]key, error) {
 	slots := storage.ComputeSlotsOf(ctx)
 	if err := slots.Acquire(ctx); err != nil {
@@ -125,7 +126,7 @@ func (t *Table) keys(ctx context.Context, n int, b []byte) ([]key, error) {
 		return nil, fmt.Errorf("%s, page %d: %w", t.object, n, err)
 	}
 	if t.read[n].Load() == nil && t.reserve(int64(len(b))) && !t.read[n].CompareAndSwap(nil, new(slices.Clone(b))) {
-		t.reserve(-int64(len(b))) // another was first
+		t.reserve(-int64(len(b))) // another goroutine cached the page first
 	}
 	return keys, nil
 }

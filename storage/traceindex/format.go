@@ -1,8 +1,9 @@
-// Package traceindex keeps, beside a tenant's list of blocks, which of these blocks have
-// which traces. So a query finds the spans of a trace that was silent for days without
-// asking all blocks, and knows of most traces that they lie in one. The compactor writes
-// it; whoever cannot read it, or finds blocks that are not in it, asks those blocks.
-// storage/FORMAT.md has the bytes.
+// Package traceindex stores the trace index, which records which of a tenant's blocks contain which
+// traces. With it, a query finds the spans of a trace that paused for days without checking every block,
+// and knows that most traces are in a single block.
+//
+// The compactor writes the index. A query checks a block directly if the index is unreadable or does not
+// cover that block. storage/FORMAT.md describes the format.
 package traceindex
 
 import (
@@ -19,25 +20,26 @@ import (
 	"github.com/clewtrace/clew/storage/versions"
 )
 
-// Prefix is what the keys of the objects of a tenant begin with.
+// Prefix returns the key prefix of a tenant's index objects.
 func Prefix(id tenant.ID) string { return string(id) + "/traces/" }
 
 const rootObject = "root"
 
-// Hash is what stands for a trace, here and wherever traces are compared. It is part of
-// the format. Different traces may have the same: whoever asks the blocks finds out.
+// Hash returns the hash that represents a trace, in the index and wherever traces are compared. It is part
+// of the format. Different traces can collide, which the caller discovers when it reads the blocks.
 func Hash(id *trace.ID) uint64 {
 	h := (binary.LittleEndian.Uint64(id[:]) ^ binary.LittleEndian.Uint64(id[8:])*0x9E3779B97F4A7C15) * 0xD6E8FEB86659FD93
-	return h ^ h>>32 // the last bits tell as much as the first
+	return h ^ h>>32 // makes the low bits as random as the high bits
 }
 
-// key is a trace in a part of a block: 48 bits of the hash, and the number of the part.
-// Keys of the same trace follow each other.
+// key identifies a trace in one part of a block: 48 bits of the hash, followed by the part number. The
+// keys of one trace therefore sort together.
 type key uint64
 
 const partBits = 16
 
-// maxBlocks is how many have numbers: each has two, for its traces in and out of window.
+// maxBlocks is the maximum number of indexed blocks. Each block has two part numbers: for its normal
+// traces and its out-of-window traces.
 const maxBlocks = 1 << (partBits - 1)
 
 func keyOf(hash uint64, part int) key { return key(hash&^(1<<partBits-1) | uint64(part)) }
@@ -45,20 +47,19 @@ func keyOf(hash uint64, part int) key { return key(hash&^(1<<partBits-1) | uint6
 func (k key) trace() uint64 { return uint64(k) >> partBits }
 func (k key) part() int     { return int(k & (1<<partBits - 1)) }
 
-// root is the object that says what there is.
+// root is the index's root object, which describes the data object.
 type root struct {
-	data   ulid.ULID   // the object with all keys
-	before ulid.ULID   // that of the root before this one, which may still be read; zero: none
-	blocks []ulid.ULID // by number
+	data   ulid.ULID   // the data object, which holds all keys
+	before ulid.ULID   // the previous root's data object, which may still be read; zero if none
+	blocks []ulid.ULID // indexed by block number
 	pages  []page
-	shared []key // of traces that lie in several parts
+	shared []key // the keys of traces that are in several parts
 }
 
-// page is a run of keys in the data object: the first one, and how far each of the others
-// is from the one before, as uvarints.
+// page is a run of keys in the data object. The keys after the first are delta-encoded as uvarints.
 type page struct {
 	first  key
-	offset int64 // that of the page before and its length; not stored
+	offset int64 // not stored; the sum of the lengths of the earlier pages
 	length uint32
 	crc    uint32
 }
@@ -98,7 +99,7 @@ func seal(b []byte) {
 	binary.LittleEndian.PutUint32(b[12:], crc32.Checksum(b[headerBytes:], castagnoli))
 }
 
-// appendKeys adds how far each key is from the one before.
+// appendKeys appends delta-encoded keys.
 func appendKeys(b []byte, last key, keys []key) []byte {
 	for _, k := range keys {
 		b = binary.AppendUvarint(b, uint64(k-last))
@@ -177,7 +178,7 @@ type decoder struct {
 	bad bool
 }
 
-// take returns nil if there is less.
+// take consumes n bytes. It returns nil if fewer remain.
 func (d *decoder) take(n int) []byte {
 	if n > len(d.b) {
 		d.b, d.bad = nil, true
@@ -198,7 +199,8 @@ func (d *decoder) uvarint() uint64 {
 	return v
 }
 
-// count reads how many elements follow, which take so many bytes each at least.
+// count reads an element count, and checks that the remaining data can hold that many elements of at least
+// each bytes.
 func (d *decoder) count(each int) int {
 	n := d.uvarint()
 	if n > uint64(len(d.b)/each) {
@@ -208,7 +210,7 @@ func (d *decoder) count(each int) int {
 	return int(n)
 }
 
-// keys fills out, up to its capacity.
+// keys decodes keys into out until its capacity is reached.
 func (d *decoder) keys(out []key, last key) []key {
 	for len(out) < cap(out) && !d.bad {
 		last += key(d.uvarint())

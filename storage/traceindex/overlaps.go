@@ -6,27 +6,29 @@ import (
 	"slices"
 )
 
-// Overlap is the traces that the same parts have, and no other.
+// Overlap is the set of traces that are in exactly the same parts.
 type Overlap struct {
 	Parts  []int    // ascending
-	Hashes []uint64 // as far as they are known, see Mask
-	Digest uint64   // the sum of their digests
+	Hashes []uint64 // only the bits in Mask
+	Digest uint64   // the sum of the traces' digests
 }
 
-// Mask has the bits of a hash that a Table knows.
+// Mask selects the bits of a hash that a Table stores.
 const Mask = ^uint64(1<<partBits - 1)
 
-// Digest is what a trace adds to a sum that stands for a set of traces.
+// Digest returns a trace's contribution to the digest of a set of traces, which is the sum of the
+// contributions.
 func Digest(hash uint64) uint64 {
 	h := (hash & Mask) >> partBits * 0x9E3779B97F4A7C15
 	h = (h ^ h>>29) * 0xD6E8FEB86659FD93
 	return h ^ h>>32
 }
 
-// Overlaps returns the traces that several parts have, by these parts. Do not write.
+// Overlaps returns the traces that are in several parts, grouped by those parts. The caller must not
+// modify the result.
 func (t *Table) Overlaps() []Overlap { return t.overlaps() }
 
-// eachShared is for OverlapsOf.
+// eachShared iterates over the shared keys in the form that OverlapsOf takes.
 func (t *Table) eachShared(yield func(hash uint64, part int) bool) {
 	for _, k := range t.shared {
 		if !yield(uint64(k)&Mask, k.part()) {
@@ -35,7 +37,7 @@ func (t *Table) eachShared(yield func(hash uint64, part int) bool) {
 	}
 }
 
-// OverlapsOf groups traces by the parts that have them. shared is sorted by hash, then part.
+// OverlapsOf groups traces by the parts that contain them. shared must be sorted by hash, then by part.
 func OverlapsOf(shared iter.Seq2[uint64, int]) (out []Overlap) {
 	var last uint64
 	var parts []int

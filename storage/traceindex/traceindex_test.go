@@ -133,7 +133,7 @@ func TestPages(t *testing.T) {
 	}
 }
 
-// TestDamage flips every bit: then nothing is said, or an error.
+// TestDamage flips every bit. The result must be no information or an error.
 func TestDamage(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
 	store := new(backendtest.Memory)
@@ -168,7 +168,7 @@ func TestDamage(t *testing.T) {
 	})
 }
 
-// TestDamagedBlock is left out, and the others are noted.
+// TestDamagedBlock checks that a damaged block is left out and the others are indexed.
 func TestDamagedBlock(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
 	store := new(backendtest.Memory)
