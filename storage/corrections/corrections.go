@@ -1,8 +1,11 @@
-// Package corrections keeps what the edges of a block lack because of other blocks: traces that lie in several, and
-// links. To find that takes most pages of a block, so the compactor has it done once, and not each querier after each
-// start. docs/components/minutes.md says what the numbers are, and storage/FORMAT.md has the bytes.
+// Package corrections stores cross-block edge deltas. A delta, or correction, adjusts a block's service
+// graph edges for calls that depend on other blocks: calls in split traces, and calls known from span
+// links. Computing one reads most of a block, so the compactor does it once, instead of every querier
+// after every restart. docs/components/minutes.md explains the counts, and storage/FORMAT.md describes the
+// format.
 //
-// A name has a digest of all that its correction was made of. So one that is found is right, and none is ever changed.
+// The name of a correction contains a digest of all its inputs. A stored correction therefore never goes
+// stale and is never modified.
 package corrections
 
 import (
@@ -23,45 +26,46 @@ import (
 	"github.com/clewtrace/clew/storage/versions"
 )
 
-// Kind is what a correction is for.
+// Kind is the type of calls that a correction covers.
 type Kind string
 
-// The kinds, as they stand in keys.
+// The kinds, as they appear in object keys.
 const (
-	Split Kind = "split" // traces whose last fragment the block has
-	Links Kind = "links" // calls that its links tell of
+	Split Kind = "split" // traces whose last fragment is in the block
+	Links Kind = "links" // calls known from the block's span links
 )
 
-// Name is that of a correction.
+// Name identifies a correction.
 type Name struct {
 	Block  ulid.ULID
 	Kind   Kind
 	Digest uint64
 }
 
-// Prefix begins the keys of a tenant's corrections.
+// Prefix returns the key prefix of a tenant's corrections.
 func Prefix(id tenant.ID) string { return string(id) + "/corrections/" }
 
-// Key is where a correction lies in a store.
+// Key returns the object key of a correction.
 func (n Name) Key(id tenant.ID) string {
 	return fmt.Sprintf("%s%s.%s.%016x", Prefix(id), n.Block, n.Kind, n.Digest)
 }
 
 const (
-	// minRows is from how many spans on a block takes longer to read than to ask for its corrections.
+	// minRows is the number of spans at which reading a block takes longer than fetching its corrections.
 	minRows = 100_000
-	// minAge is when the hour of a span and the next one have been merged. Each merge changes the digests around it.
+	// minAge is the age by which a span's hour and the following hour have been compacted. Until then,
+	// each merge changes the digests of the nearby blocks.
 	minAge = 3 * time.Hour
 )
 
-// Due reports whether corrections of a block are worth making, and asking for.
+// Due reports whether a block's corrections are worth computing and fetching.
 func Due(e *manifest.Entry, now time.Time) bool {
 	return e.Normal.Rows >= minRows && e.Normal.MinStart < uint64(max(now.Add(-minAge).UnixNano(), 0))
 }
 
-// Notes take corrections from who makes them. One goroutine at a time calls them.
+// Notes receives corrections from the code that computes them. Its methods are not called concurrently.
 type Notes interface {
-	// Wants is told each correction that a block has at the moment, and reports whether it is to be made.
+	// Wants is called for each correction that a block currently has, and reports whether to compute it.
 	Wants(e *manifest.Entry, n Name) bool
 	Put(ctx context.Context, n Name, counts []byte) error
 }
@@ -69,13 +73,13 @@ type Notes interface {
 const (
 	magic       = "CLEWCALL"
 	headerBytes = 16 // magic, version u32, CRC u32 of the name and the counts
-	// MaxBytes bounds the counts of a correction.
+	// MaxBytes is the maximum size of a correction's counts.
 	MaxBytes = 16 << 20
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// checksum has the name too, so that an object is not taken for another.
+// checksum also covers the name, so that one object cannot be mistaken for another.
 func (n Name) checksum(counts []byte) uint32 {
 	return crc32.Update(crc32.Checksum([]byte(strings.TrimPrefix(n.Key(""), Prefix(""))), castagnoli), castagnoli, counts)
 }
@@ -106,7 +110,7 @@ func Read(ctx context.Context, store backend.Store, id tenant.ID, n Name) ([]byt
 
 var errCorrupt = errors.New("corrupt")
 
-// List returns the corrections that a store has of a tenant. Other keys are passed over.
+// List returns the names of a tenant's stored corrections. It ignores other keys.
 func List(ctx context.Context, store backend.Store, id tenant.ID) (map[Name]bool, error) {
 	all := map[Name]bool{}
 	return all, store.List(ctx, Prefix(id), func(o backend.Object) error {
