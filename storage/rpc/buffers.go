@@ -7,31 +7,29 @@ import (
 	"google.golang.org/grpc/mem"
 )
 
-// Buffers come in powers of two from MinBuffer up.
+// Buffer sizes are powers of two, starting at MinBuffer.
 const (
-	minBufferBits = 11 // gRPC does not give back buffers of 1 KiB or less
+	minBufferBits = 11 // gRPC does not return buffers of 1 KiB or less to the pool
 	MinBuffer     = 1 << minBufferBits
 )
 
-// Buffers lends the buffers of messages: those that gRPC reads frames into, whole
-// messages, and what they are made of. A buffer is not cleared; whoever takes one
-// writes it before reading it.
+// Buffers is a pool of buffers for gRPC frames, whole messages and the parts of messages. Buffers are not
+// cleared, so a caller must write a buffer before reading it.
 //
-// What has been given back is kept until two garbage collections have passed
-// without a use for it, so there is at most what was lent at one time shortly
-// before. Buffers above limit are not kept.
+// A returned buffer is dropped after two garbage collections without use, so the pool holds no more than
+// was recently in use at one time. Buffers above the size limit are not pooled.
 type Buffers struct {
 	classes []sync.Pool // of *[]byte with a capacity of MinBuffer<<index
 }
 
 var _ mem.BufferPool = (*Buffers)(nil)
 
-// NewBuffers returns a pool of buffers up to limit bytes or a little more.
+// NewBuffers returns a pool for buffers of up to limit bytes, rounded up to a power of two.
 func NewBuffers(limit int) *Buffers {
 	return &Buffers{classes: make([]sync.Pool, class(limit)+1)}
 }
 
-// class is the smallest class whose buffers have n bytes.
+// class returns the smallest size class that holds n bytes.
 func class(n int) int {
 	if n <= MinBuffer {
 		return 0
@@ -54,7 +52,7 @@ func (p *Buffers) Get(n int) *[]byte {
 	return &b
 }
 
-// Put implements mem.BufferPool. Nobody may use the buffer afterwards.
+// Put implements mem.BufferPool. The buffer must not be used afterwards.
 func (p *Buffers) Put(b *[]byte) {
 	n := cap(*b)
 	if n < MinBuffer || n&(n-1) != 0 {

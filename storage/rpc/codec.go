@@ -6,12 +6,12 @@ import (
 	"google.golang.org/grpc/mem"
 )
 
-// Message is a protobuf message that writes and reads itself, so that large fields are
-// copied seldom. All others are left to protobuf.
+// Message is a protobuf message that encodes and decodes itself, to avoid copying large fields. All other
+// messages use the standard protobuf codec.
 type Message interface {
-	// Wire returns the message. gRPC frees the buffers when they are sent.
+	// Wire returns the encoded message. gRPC frees the buffers after sending them.
 	Wire() (mem.BufferSlice, error)
-	// Parse reads a message. It may keep b, which is to be freed.
+	// Parse decodes a message. It takes ownership of b, which must eventually be freed.
 	Parse(b mem.Buffer) error
 }
 
@@ -20,7 +20,7 @@ type codec struct {
 	buffers *Buffers
 }
 
-// Name implements encoding.CodecV2: on the wire both are the same.
+// Name implements encoding.CodecV2. The wire format is the same as the standard protobuf codec's.
 func (codec) Name() string { return proto.Name }
 
 func (c codec) Marshal(v any) (mem.BufferSlice, error) {

@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// metrics are of calls to other processes, as this one sees them.
+// metrics are the client-side metrics of calls to other processes.
 type metrics struct {
 	calls, sent, received *prometheus.CounterVec
 	seconds               *prometheus.HistogramVec
@@ -26,22 +26,22 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		return f.NewCounterVec(prometheus.CounterOpts{Name: name, Help: help}, labels)
 	}
 	return &metrics{
-		calls:    counter("clew_storage_rpc_calls_total", "Calls to other processes of the cluster that have ended, by method and outcome.", "method", "outcome"),
-		sent:     counter("clew_storage_rpc_sent_bytes_total", "Bytes of messages sent to other processes of the cluster that were called.", "method"),
-		received: counter("clew_storage_rpc_received_bytes_total", "Bytes of messages that other processes of the cluster have answered with.", "method"),
+		calls:    counter("clew_storage_rpc_calls_total", "Completed gRPC calls to other processes of the cluster, by method and outcome.", "method", "outcome"),
+		sent:     counter("clew_storage_rpc_sent_bytes_total", "Request bytes sent in gRPC calls to other processes of the cluster.", "method"),
+		received: counter("clew_storage_rpc_received_bytes_total", "Response bytes received in gRPC calls to other processes of the cluster.", "method"),
 		seconds: f.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "clew_storage_rpc_call_seconds", Help: "Duration of calls to other processes of the cluster. Recent lasts as long as its query.",
+			Name: "clew_storage_rpc_call_seconds", Help: "Duration of gRPC calls to other processes of the cluster. A call of the method Recent lasts as long as its query.",
 			Buckets: prometheus.ExponentialBuckets(0.0005, 4, 9),
 		}, []string{"method"}),
 	}
 }
 
-// method is what is known of a method while it is called.
+// method is the state of one call in progress.
 type method struct {
 	name           string
 	sent, received prometheus.Counter
 	seconds        prometheus.Observer
-	stream         bool // many calls of one kind, which Net.Called counts
+	stream         bool // the stream carries many calls, which Net.Called counts
 	answered       atomic.Bool
 }
 
@@ -73,7 +73,7 @@ func (m *metrics) HandleRPC(ctx context.Context, s stats.RPCStats) {
 		}
 		err := s.Error
 		if c.answered.Load() && status.Code(err) == codes.Canceled {
-			err = nil // this side needs no more of the answer
+			err = nil // the caller cancelled because it had received enough
 		}
 		c.seconds.Observe(s.EndTime.Sub(s.BeginTime).Seconds())
 		m.calls.WithLabelValues(c.name, outcome(err)).Inc()
@@ -86,10 +86,10 @@ func (*metrics) TagConn(ctx context.Context, _ *stats.ConnTagInfo) context.Conte
 // HandleConn implements stats.Handler.
 func (*metrics) HandleConn(context.Context, stats.ConnStats) {}
 
-// outcome is a code of gRPC in lower case, such as ok or unavailable.
+// outcome returns the gRPC status code in lower case, such as ok or unavailable.
 func outcome(err error) string { return strings.ToLower(status.Code(err).String()) }
 
-// Called counts a call that is one of many in a stream.
+// Called records one of the calls that a stream carries.
 func (n *Net) Called(method, outcome string, took time.Duration) {
 	n.metrics.seconds.WithLabelValues(method).Observe(took.Seconds())
 	n.metrics.calls.WithLabelValues(method, outcome).Inc()

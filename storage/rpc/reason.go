@@ -8,8 +8,8 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// Reason returns the error of a call as people and callers of functions know it: a
-// context's error, or what the other side said. nil stays nil.
+// Reason converts a gRPC status error to a plain error: a context error, or the message from the other
+// process. It returns nil for nil.
 func Reason(err error) error {
 	s, ok := status.FromError(err)
 	if err == nil || !ok {

@@ -1,5 +1,5 @@
-// Package rpc is how the processes of a cluster speak gRPC to each other, whatever they
-// have to say: how a dead one is found, how large messages may be, who is let in.
+// Package rpc holds the gRPC settings that all calls between the processes of a cluster share: keepalives
+// that detect dead peers, message size limits, and authentication.
 package rpc
 
 import (
@@ -19,36 +19,36 @@ import (
 )
 
 const (
-	// Bytes on the way, of a stream and of a connection. Messages are larger than they
-	// are for most services.
+	// Flow control windows of a stream and of a connection, in bytes. Clew's messages are larger than
+	// those of most services.
 	streamWindow     = 4 << 20
 	connectionWindow = 16 << 20
-	// socketBuffer holds an ordinary message, so that it takes one system call.
+	// socketBuffer is large enough to transfer a typical message in one system call.
 	socketBuffer = 64 << 10
-	// A connection on which the other side is silent for ping, and then does not answer
-	// within connectTimeout, is broken. So is one that takes no bytes for connectTimeout. gRPC lets
-	// clients ask every 10 s at most.
+	// A connection is broken if the peer is silent for ping and then does not answer within
+	// connectTimeout, or if the peer accepts no data for connectTimeout. gRPC lets clients ping at most
+	// every 10 s.
 	ping, connectTimeout = 10 * time.Second, 4 * time.Second
 	// idle is how long a connection without calls stays open.
 	idle = 5 * time.Minute
 )
 
-// Options of a process's gRPC.
+// Options configure the gRPC transport of a process.
 type Options struct {
-	// MaxMessage is the size of the largest message, in bytes.
+	// MaxMessage is the maximum message size in bytes.
 	MaxMessage int
-	// Credentials tell who may speak, to the server and to clients. nil: everybody who
-	// reaches the port.
+	// Credentials authenticate peers, for both the server and its clients. If it is nil, anyone who can
+	// reach the port is accepted.
 	Credentials credentials.TransportCredentials
-	// Version is that of the messages that this process sends; nil: the newest.
+	// Version returns the message version that this process sends. If it is nil, the newest version is
+	// sent.
 	Version    func() int
 	Registerer prometheus.Registerer // may be nil
 }
 
-// Net makes servers and connections that understand each other. It is safe for
-// concurrent use.
+// Net creates servers and connections with matching settings. It is safe for concurrent use.
 type Net struct {
-	// Buffers are those of messages.
+	// Buffers is the pool for message buffers.
 	Buffers *Buffers
 
 	max     int
@@ -58,7 +58,7 @@ type Net struct {
 	metrics *metrics
 }
 
-// New returns the gRPC of a process.
+// New returns the gRPC transport of a process.
 func New(o Options) *Net {
 	n := &Net{Buffers: NewBuffers(o.MaxMessage), max: o.MaxMessage, creds: o.Credentials, version: o.Version, metrics: newMetrics(o.Registerer)}
 	if n.version == nil {
@@ -71,10 +71,10 @@ func New(o Options) *Net {
 	return n
 }
 
-// MaxMessage is the size of the largest message, in bytes.
+// MaxMessage returns the maximum message size in bytes.
 func (n *Net) MaxMessage() int { return n.max }
 
-// ServerOptions are what servers need that other processes of the cluster call.
+// ServerOptions returns the options for a server that other processes of the cluster call.
 func (n *Net) ServerOptions() []grpc.ServerOption {
 	return []grpc.ServerOption{
 		grpc.Creds(n.creds), grpc.UnaryInterceptor(checkUnary), grpc.StreamInterceptor(checkStream),
@@ -87,8 +87,8 @@ func (n *Net) ServerOptions() []grpc.ServerOption {
 	}
 }
 
-// Dial returns a connection to host:port. It is made with the first call, and again
-// whenever it breaks; while that does not succeed, calls fail at once. Close it.
+// Dial returns a connection to host:port. It connects on the first call, and reconnects whenever the
+// connection breaks. While it cannot connect, calls fail immediately. The caller must close it.
 func (n *Net) Dial(address string) (*grpc.ClientConn, error) {
 	return grpc.NewClient("passthrough:///"+address,
 		grpc.WithTransportCredentials(n.creds), grpc.WithUnaryInterceptor(n.nameUnary), grpc.WithStreamInterceptor(n.nameStream), grpc.WithNoProxy(), grpc.WithDisableRetry(), grpc.WithDisableServiceConfig(),

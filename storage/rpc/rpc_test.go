@@ -21,7 +21,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// TestCalls makes calls that end in several ways, and looks at what is counted and said.
+// TestCalls makes calls with several outcomes, and checks their metrics and errors.
 func TestCalls(t *testing.T) {
 	reg := prometheus.NewRegistry()
 	n := rpc.New(rpc.Options{MaxMessage: 1 << 20, Registerer: reg})

@@ -12,11 +12,10 @@ import (
 	"github.com/clewtrace/clew/storage/versions"
 )
 
-// versionKey names the version of the messages of a call; without it, they are of the
-// first one.
+// versionKey is the metadata key for the message version of a call. A call without it has version 1.
 const versionKey = "clew-version"
 
-// named returns ctx for calls with messages of the version that this process sends.
+// named adds the message version that this process sends to the outgoing metadata of ctx.
 func (n *Net) named(ctx context.Context) context.Context {
 	if v := n.version(); v > 1 {
 		return metadata.AppendToOutgoingContext(ctx, versionKey, strconv.Itoa(v))
@@ -32,7 +31,7 @@ func (n *Net) nameStream(ctx context.Context, desc *grpc.StreamDesc, cc *grpc.Cl
 	return stream(n.named(ctx), desc, cc, method, opts...)
 }
 
-// check refuses a call whose messages this process may not understand.
+// check rejects a call whose message version is invalid or newer than this process can read.
 func check(ctx context.Context) error {
 	named := metadata.ValueFromIncomingContext(ctx, versionKey)
 	if len(named) == 0 {
