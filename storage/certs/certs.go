@@ -1,5 +1,5 @@
-// Package certs keeps the certificates of a process: they are read again when their files
-// change, so that renewing them takes no restart. Files that cannot be used change nothing.
+// Package certs loads the TLS certificates of a process. It reloads them when their files change, so
+// renewal needs no restart. If the new files are invalid, the old certificates stay in use.
 package certs
 
 import (
@@ -13,25 +13,25 @@ import (
 	"time"
 )
 
-// Files are where certificates are, in PEM.
+// Files holds the paths of PEM files.
 type Files struct {
-	Cert, Key string // the process's own, with its chain
-	CA        string // authorities that others' must be of; empty: nobody's is asked for
+	Cert, Key string // the process's own certificate chain and key
+	CA        string // the CAs that must have signed peers' certificates; if empty, none are requested
 }
 
-// Reloader is safe for concurrent use.
+// Reloader holds the current certificates. It is safe for concurrent use.
 type Reloader struct {
 	files Files
 	log   *slog.Logger
 
 	mu      sync.Mutex
 	looked  time.Time
-	changed [3]time.Time // of the files
+	changed [3]time.Time // modification times of the files
 	own     *tls.Certificate
 	pool    *x509.CertPool
 }
 
-// checkInterval is how often the files are looked at.
+// checkInterval is how often the files are checked for changes.
 const checkInterval = 10 * time.Second
 
 // now can be changed by tests.
@@ -72,7 +72,8 @@ func (k *Reloader) read() error {
 	return nil
 }
 
-// current returns what the files say now, or said when they last could be used.
+// current returns the most recent valid certificate and CA pool, after reloading the files if they have
+// changed.
 func (k *Reloader) current() (*tls.Certificate, *x509.CertPool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -85,16 +86,16 @@ func (k *Reloader) current() (*tls.Certificate, *x509.CertPool) {
 		return k.own, k.pool
 	}
 	if err := k.read(); err != nil {
-		k.log.Error("changed certificates cannot be used; the old ones stay in use", "err", err) // and is tried again: one of the files may come later
+		k.log.Error("changed certificates cannot be used; the old ones stay in use", "err", err) // retried at the next check: the other file may be written later
 		return k.own, k.pool
 	}
 	k.changed = at
-	k.log.Info("certificates read again", "cert", k.files.Cert)
+	k.log.Info("certificates reloaded", "cert", k.files.Cert)
 	return k.own, k.pool
 }
 
-// Server returns the TLS of a server. With authorities, auth says what clients must have;
-// their certificates are checked against what the files say at that time.
+// Server returns the TLS configuration of a server. If CAs are configured, auth sets the policy for client
+// certificates, which are verified against the CAs that are current at the handshake.
 func (k *Reloader) Server(least uint16, auth tls.ClientAuthType) *tls.Config {
 	c := &tls.Config{MinVersion: least, NextProtos: []string{"h2", "http/1.1"}, ClientAuth: auth}
 	c.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
@@ -106,9 +107,10 @@ func (k *Reloader) Server(least uint16, auth tls.ClientAuthType) *tls.Config {
 	return c
 }
 
-// Client returns the TLS of clients that present the process's own certificate, and speak to
-// nobody but servers with one of the authorities. Members of a cluster are reached by
-// addresses that no certificate has: with name, servers must have that one in theirs.
+// Client returns the TLS configuration of a client that presents the process's own certificate and accepts
+// only servers that one of the CAs has signed. Cluster members are dialled by addresses that their
+// certificates do not contain, so the address is not verified. If name is not empty, the server's
+// certificate must be valid for that name.
 func (k *Reloader) Client(name string) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS12,
@@ -116,11 +118,11 @@ func (k *Reloader) Client(name string) *tls.Config {
 			own, _ := k.current()
 			return own, nil
 		},
-		InsecureSkipVerify: true, // VerifyConnection does it, with authorities that may change
+		InsecureSkipVerify: true, // VerifyConnection verifies instead, because the CAs may change
 		VerifyConnection: func(s tls.ConnectionState) error {
 			_, pool := k.current()
 			if pool == nil || len(s.PeerCertificates) == 0 {
-				return errors.New("no authority, or no certificate")
+				return errors.New("no CA is configured, or the server sent no certificate")
 			}
 			between := x509.NewCertPool()
 			for _, c := range s.PeerCertificates[1:] {

@@ -21,7 +21,7 @@ func filesOf(t *testing.T, by *certstest.Authority, dir, name string) Files {
 	return Files{cert, key, ca}
 }
 
-// TestKeeper connects members, renews their certificates, and lets in nobody else.
+// TestKeeper checks that members can connect and renew their certificates, and that others are rejected.
 func TestKeeper(t *testing.T) {
 	clock := time.Now()
 	now = func() time.Time { return clock }

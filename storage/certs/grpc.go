@@ -7,14 +7,14 @@ import (
 	"google.golang.org/grpc/credentials"
 )
 
-// member is the TLS of a process that is server and client of others like it.
+// member holds the TLS credentials of a process that is both a server and a client of its peers.
 type member struct {
 	credentials.TransportCredentials // as a client
 	server                           credentials.TransportCredentials
 }
 
-// Member returns the credentials of gRPC between processes that trust the same authorities.
-// Both sides have to show a certificate. name is as for Client.
+// Member returns gRPC credentials for mutual TLS between processes that trust the same CAs. name has the
+// same meaning as for Client.
 func (k *Reloader) Member(name string) credentials.TransportCredentials {
 	return &member{credentials.NewTLS(k.Client(name)), credentials.NewTLS(k.Server(tls.VersionTLS12, tls.RequireAndVerifyClientCert))}
 }
