@@ -8,7 +8,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// Batches returns the spans of batches as the reader sees them.
+// Batches returns the batches with their spans redacted for the reader.
 func (r *Reader) Batches(list []storage.Batch) []storage.Batch {
 	if r == nil {
 		return list
@@ -44,15 +44,15 @@ func (r *Reader) batch(b storage.Batch) storage.Batch {
 	return out
 }
 
-// fits reports whether spans with that namespace are seen whole.
+// fits reports whether spans with the namespace value v are fully visible.
 func (r *Reader) fits(v *storage.Value) bool { return v.Type == storage.Text && r.sees(v.Text) }
 
-// batch implements storage.Batch. It embeds nothing: what a Batch can do besides is not
-// there until somebody has thought about what it tells.
+// batch implements storage.Batch. It deliberately does not embed the underlying batch, so that no optional
+// method is exposed until someone has checked what it could reveal.
 type batch struct {
 	all    storage.Batch
 	reader *Reader
-	blank  bool // no span is seen whole
+	blank  bool // every span is redacted
 	whole  atomic.Pointer[storage.Bitmap]
 }
 
@@ -68,13 +68,14 @@ func (b *batch) Traces(ctx context.Context) (*storage.TraceRows, error) { return
 // Tree implements storage.Batch.
 func (b *batch) Tree(ctx context.Context) (*storage.Tree, error) { return b.all.Tree(ctx) }
 
-// Parentless implements storage.ParentlessLister. Parents are shown.
+// Parentless implements storage.ParentlessLister. Parent IDs are never redacted.
 func (b *batch) Parentless(ctx context.Context) (*storage.Parentless, error) {
 	return storage.ParentlessOf(ctx, b.all)
 }
 
-// Domain implements storage.Batch. Of hidden fields it is not known: if a value that only
-// hidden spans have made a query read more, the time that it takes would tell.
+// Domain implements storage.Batch. It reports the domain of a redacted field as unknown. Otherwise a value
+// that only redacted spans have could make a query read more, and the query's duration would reveal that
+// value.
 func (b *batch) Domain(f storage.Field) (values []storage.Value, null, ok bool) {
 	if shown(f) {
 		return b.all.Domain(f)
@@ -93,7 +94,8 @@ func (b *batch) Bytes(f storage.Field) int64 {
 	return b.all.Bytes(f) + b.all.Bytes(namespace)
 }
 
-// Prefetch implements storage.Prefetcher. It asks for what Column reads, and looks at no value.
+// Prefetch implements storage.Prefetcher. It prefetches what Column will read, without inspecting any
+// value.
 func (b *batch) Prefetch(ctx context.Context, fields []storage.Field, wait bool, claim func() bool) {
 	all, ok := b.all.(storage.Prefetcher)
 	if !ok {
@@ -112,7 +114,7 @@ func (b *batch) Prefetch(ctx context.Context, fields []storage.Field, wait bool,
 // UsePrefetched implements storage.PrefetchUser.
 func (b *batch) UsePrefetched() (done func()) { return storage.UsePrefetched(b.all) }
 
-// rows returns those that are seen whole. Do not write.
+// rows returns the rows that are fully visible. The caller must not modify the result.
 func (b *batch) rows(ctx context.Context) (storage.Bitmap, error) {
 	if rows := b.whole.Load(); rows != nil {
 		return *rows, nil
@@ -136,8 +138,8 @@ func (b *batch) rows(ctx context.Context) (storage.Bitmap, error) {
 	return rows, nil
 }
 
-// Unmasked implements storage.Masked. Counting compares no value with those of a query, so the time that it
-// takes tells none.
+// Unmasked implements storage.Masked. Counting does not compare values with those of a query, so its
+// duration reveals no value.
 func (b *batch) Unmasked(ctx context.Context) (storage.Counted, storage.Bitmap, error) {
 	all, ok := b.all.(storage.Counted)
 	if !ok || b.blank {
@@ -175,7 +177,7 @@ func (b *batch) Column(ctx context.Context, f storage.Field) (storage.Column, er
 	return newColumn(c, rows, b.Rows()), nil
 }
 
-// Keys implements storage.Batch. It says no more than KeysOf.
+// Keys implements storage.Batch. It reveals no more than KeysOf.
 func (b *batch) Keys(ctx context.Context, of storage.FieldOf) ([]string, error) {
 	return b.KeysOf(ctx, of, every(b.Rows()))
 }
@@ -203,7 +205,7 @@ func (b *batch) KeysOf(ctx context.Context, of storage.FieldOf, rows storage.Bit
 	if err != nil {
 		return nil, err
 	}
-	out := slices.Clone(keys) // which are shared
+	out := slices.Clone(keys) // keys is shared and must not be modified
 	for _, key := range more {
 		if shown(storage.Field{Of: of, Key: key}) {
 			out = append(out, key)

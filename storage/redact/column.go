@@ -2,13 +2,13 @@ package redact
 
 import "github.com/clewtrace/clew/storage"
 
-// column is a column of which only some rows have a value. A value that none of these has
-// is not there, though it is numbered: so whatever a query compares values with, it takes
-// no longer if hidden spans have it. For the same reason it is no storage.Finder.
+// column exposes only the values of the visible rows. A value that no visible row has keeps its number but
+// reads as empty. A comparison therefore takes the same time whether or not redacted spans have the value.
+// For the same reason, column does not implement storage.Finder.
 type column struct {
 	all     storage.Column
 	numbers []int32        // by row
-	present storage.Bitmap // values that a row has
+	present storage.Bitmap // the values that a visible row has
 }
 
 func newColumn(all storage.Column, rows storage.Bitmap, n int) *column {
@@ -36,7 +36,7 @@ func (c *column) Value(i int) storage.Value {
 func (c *column) Number(row int) int  { return int(c.numbers[row]) }
 func (c *column) Numbers(dst []int32) { copy(dst, c.numbers) }
 
-// Ints is nil: not all rows have a value.
+// Ints returns nil, because some rows have no value.
 func (c *column) Ints() []int64 { return nil }
 
 func (c *column) Select(set []uint8, in, out storage.Bitmap) {

@@ -2,9 +2,9 @@ package redact
 
 import "github.com/clewtrace/clew/storage"
 
-// Completeness returns what the reader is told of how an answer was made: whether something
-// is missing, not what. Hidden values decide how large blocks are, so how many there are, which
-// spans lie in them, which are read, and what an error says.
+// Completeness redacts the completeness of an answer: the reader learns whether something is missing, but
+// not what. The details could reveal hidden values, which influence the size and number of blocks, which
+// spans they hold, which blocks are read, and the text of errors.
 func (r *Reader) Completeness(c storage.Completeness) storage.Completeness {
 	if r == nil {
 		return c

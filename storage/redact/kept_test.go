@@ -6,8 +6,7 @@ import (
 	"github.com/clewtrace/clew/storage/wiretest"
 )
 
-// TestKept holds what is asked for limited readers to the message of release f494173, which
-// wrote the file.
+// TestKept checks the request for a namespace-restricted user against a file that release f494173 wrote.
 func TestKept(t *testing.T) {
 	wiretest.Check(t, "testdata/f494173.txt", map[string]any{"request": limited{}})
 	if What != "redacted" {

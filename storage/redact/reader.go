@@ -1,10 +1,10 @@
-// Package redact hides from a reader what spans of other Kubernetes namespaces say. Such
-// a span keeps its place in the tree, its times, name, kind and status code, and of its
-// resource the names of service and namespace; all else is gone.
+// Package redact hides the contents of spans in other Kubernetes namespaces from a namespace-restricted
+// user. A redacted span keeps its position in the tree, its times, name, kind and status code, and the
+// service name and namespace of its resource. Everything else is removed.
 //
-// It is taken away where spans are read, below everything that evaluates them: so no
-// filter, value, count or example can tell of it. Equal spans are made one, and fragments
-// of a trace put together, before: no answer depends on where spans lie.
+// Redaction happens where spans are read, below all code that evaluates them, so no filter, value, count
+// or exemplar can reveal hidden data. Duplicates are removed and split traces are joined before redaction,
+// so no answer depends on where spans are stored.
 package redact
 
 import (
@@ -15,20 +15,20 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// Reader is somebody who sees the spans of some namespaces whole. A nil Reader sees all.
-// It never changes.
+// Reader is a namespace-restricted user, who sees only the spans of some namespaces in full. A nil Reader
+// sees everything. A Reader is immutable.
 type Reader struct {
 	namespaces []string // sorted
 }
 
-// Attributes of resources that every reader sees.
+// The resource attributes that are never redacted.
 const (
 	namespaceKey = "k8s.namespace.name"
 	serviceKey   = "service.name"
 )
 
-// Parse reads a list of namespaces with commas between them, as tenant.NamespacesHeader
-// has it. An empty one is a Reader who sees no span whole.
+// Parse parses a comma-separated list of namespaces, the format of tenant.NamespacesHeader. An empty list
+// gives a Reader for whom every span is redacted.
 func Parse(list string) *Reader {
 	r := &Reader{}
 	for name := range strings.SplitSeq(list, ",") {
@@ -40,7 +40,7 @@ func Parse(list string) *Reader {
 	return r
 }
 
-// String is what Parse reads.
+// String returns the namespaces in the format that Parse reads.
 func (r *Reader) String() string { return strings.Join(r.namespaces, ",") }
 
 func (r *Reader) sees(namespace string) bool {
@@ -50,18 +50,18 @@ func (r *Reader) sees(namespace string) bool {
 
 type contextKey struct{}
 
-// NewContext returns the context of what a reader asks.
+// NewContext returns a context that carries r.
 func NewContext(ctx context.Context, r *Reader) context.Context {
 	return context.WithValue(ctx, contextKey{}, r)
 }
 
-// FromContext returns who asks; nil: somebody who sees all.
+// FromContext returns the Reader in ctx, or nil for an unrestricted user.
 func FromContext(ctx context.Context) *Reader {
 	r, _ := ctx.Value(contextKey{}).(*Reader)
 	return r
 }
 
-// shown reports whether a field is seen of every span.
+// shown reports whether a field is visible even in redacted spans.
 func shown(f storage.Field) bool {
 	switch f.Of {
 	case storage.OfStart, storage.OfDuration, storage.OfName, storage.OfService, storage.OfKind, storage.OfStatus, storage.OfSpanID, storage.OfParentID,

@@ -113,8 +113,8 @@ func TestBatchesAreTraces(t *testing.T) {
 	}
 }
 
-// TestTree compares traces as a reader sees them with what was sent: all of their spans are
-// there, in their places, and those of other namespaces say no more than they should.
+// TestTree compares redacted traces with what was sent. Every span must be present in its place, and spans
+// of other namespaces must reveal no more than is allowed.
 func TestTree(t *testing.T) {
 	seed := testseed.New(t)
 	traces, err := trace.AssembleAll(spans(t, rand.New(rand.NewPCG(seed, 0)), 3))
@@ -156,8 +156,8 @@ func TestTree(t *testing.T) {
 	}
 }
 
-// TestTwins has spans that share an ID and look the same once they are redacted. They stay
-// two, also when they are put together again elsewhere.
+// TestTwins uses two spans that share an ID and are identical after redaction. They must remain two spans,
+// even when the trace is reassembled elsewhere.
 func TestTwins(t *testing.T) {
 	td := ptrace.NewTraces()
 	for i := range 3 {
@@ -192,8 +192,7 @@ func TestTwins(t *testing.T) {
 	}
 }
 
-// TestValues looks at a column as a whole: a value that only hidden spans have is in it
-// nowhere.
+// TestValues checks that a value that only redacted spans have appears nowhere in a column.
 func TestValues(t *testing.T) {
 	td := ptrace.NewTraces()
 	for i, ns := range []string{"seen", "hidden", "seen"} {

@@ -9,17 +9,18 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// remoteBatch is a batch in another process, which redacts it there before it evaluates anything.
+// remoteBatch is a batch in another process. That process redacts the batch before it evaluates anything.
 type remoteBatch struct {
 	*batch
 	remote storage.Evaluator
 }
 
-// What a request to another process says that it is, see limited.
+// What is the request type of a redacted evaluation. See limited.
 const What = "redacted"
 
-// limited is a request around one that engine understands. A process that does not
-// know it has an unknown What: it evaluates nothing, and columns come instead.
+// limited wraps a request of package engine with the reader's namespaces. A process that does not support
+// redaction sees an unknown What and declines to evaluate the request. The caller then fetches the columns
+// instead.
 type limited struct {
 	What       string
 	Namespaces string
@@ -39,12 +40,12 @@ func (f *remoteBatch) Evaluate(ctx context.Context, ask []byte, with ...storage.
 	return f.remote.Evaluate(ctx, b, others...)
 }
 
-// Open returns what a request that is What asks about some batches, and these as the one
-// who asks sees them.
+// Open unwraps a request of type What. It returns the batches, redacted for the requesting user, and the
+// inner request.
 func Open(batches []storage.Batch, request []byte) ([]storage.Batch, []byte, error) {
 	var l limited
 	if err := cbor.Unmarshal(request, &l); err != nil {
-		return nil, nil, fmt.Errorf("request of a limited reader: %w", err)
+		return nil, nil, fmt.Errorf("request of a namespace-restricted user: %w", err)
 	}
 	return Parse(l.Namespaces).Batches(batches), l.Ask, nil
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Trace returns a whole trace as the reader sees it.
+// Trace returns a whole trace, redacted for the reader.
 func (r *Reader) Trace(ctx context.Context, t *trace.Trace) (*trace.Trace, error) {
 	if r == nil || t == nil {
 		return t, nil
@@ -41,16 +41,16 @@ func (r *Reader) Trace(ctx context.Context, t *trace.Trace) (*trace.Trace, error
 	return trace.AssembleFor(ctx, seen.Wire(), w.out)
 }
 
-// writer writes spans of which little is left, as OTLP TracesData.
+// writer encodes redacted spans as OTLP TracesData.
 type writer struct {
 	out   []byte
-	seen  map[string]uint64 // how many there are that look like this
+	seen  map[string]uint64 // how many spans had each encoding so far
 	steps storage.CancelCheck
 }
 
-// distinctField is a field that OTLP does not know. Spans that share an ID may look the same once
-// they are redacted. They are still several, and this keeps them from being taken for
-// copies of one, here and in other processes.
+// distinctField is a field number that OTLP does not define. Different spans that share an ID may be
+// identical after redaction. This field keeps them from being removed as duplicates, in this process and
+// in others.
 const distinctField protowire.Number = 100_000
 
 func (w *writer) resource(t *trace.Trace, res *trace.Resource) error {
@@ -76,8 +76,8 @@ func (w *writer) resource(t *trace.Trace, res *trace.Resource) error {
 	return nil
 }
 
-// attributes returns those of a resource that every reader sees, in the same order for
-// all resources. Of several with one key the first counts.
+// attributes encodes the resource attributes that are never redacted, in a fixed order. If a key is
+// repeated, the first value is used.
 func attributes(resource []byte) (out []byte) {
 	for _, want := range []string{namespaceKey, serviceKey} {
 		trace.EachAttribute(resource, 1, 1, func(key, value []byte) bool {
@@ -95,7 +95,7 @@ func attributes(resource []byte) (out []byte) {
 	return out
 }
 
-// spanOf writes what every reader sees of a span.
+// spanOf encodes the fields of a span that are never redacted.
 func spanOf(t *trace.Trace, s *trace.Span) []byte {
 	out := bytesField(nil, 1, t.ID[:])
 	out = bytesField(out, 2, s.ID[:])
