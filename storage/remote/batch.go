@@ -13,12 +13,12 @@ import (
 	"github.com/clewtrace/clew/storage/rpc"
 )
 
-// batch is a storage.Batch of another process.
+// batch is a storage.Batch in another process.
 type batch struct {
 	*fetcher
 	times    storage.Times
-	mark     uint64 // of traces
-	excerpts bool   // the other process makes them
+	mark     uint64 // cache key of the traces; see storage.TraceRows.Mark
+	excerpts bool   // the server supports excerpts
 	traces   atomic.Pointer[storage.TraceRows]
 }
 
@@ -34,7 +34,7 @@ func newBatch(o *remoteSession, m *remotepb.Batch) *batch {
 // Times implements storage.Batch.
 func (b *batch) Times() storage.Times { return b.times }
 
-// Bytes implements storage.Batch: this process reads no files for it.
+// Bytes implements storage.Batch. It returns 0, because this process reads no files for the batch.
 func (b *batch) Bytes(storage.Field) int64 { return 0 }
 
 // Domain implements storage.Batch.
@@ -59,7 +59,7 @@ func (b *batch) Traces(ctx context.Context) (*storage.TraceRows, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := memory.Of(ctx).Query().Charge(tracesBytes(t)); err != nil { // the cache may drop them, the batch does not
+	if err := memory.Of(ctx).Query().Charge(tracesBytes(t)); err != nil { // the batch keeps them even if the cache evicts them
 		return nil, err
 	}
 	t.Mark = b.mark
@@ -68,7 +68,7 @@ func (b *batch) Traces(ctx context.Context) (*storage.TraceRows, error) {
 	return t, nil
 }
 
-// toTraces reads the traces of a batch, and checks that they are in its rows.
+// toTraces decodes the traces of a batch, and checks that they match its rows.
 func toTraces(r *remotepb.TracesResponse, rows int) (t *storage.TraceRows, err error) {
 	t = &storage.TraceRows{Ordinal: r.GetOrdinal(), Source: r.GetSource()}
 	if t.IDs, err = getTraces(r.GetIds()); err != nil {
@@ -118,7 +118,8 @@ func (b *batch) keys(ctx context.Context, m *remotepb.KeysRequest) (keys []strin
 	return keys, rpc.Reason(err)
 }
 
-// decodedBytes is about what a byte of an answer takes once it is read: a small count is one, and becomes eight.
+// decodedBytes estimates the memory per byte of a decoded answer: a small count takes one byte on the wire
+// and eight in memory.
 const decodedBytes = 8
 
 // Evaluate implements storage.Evaluator.

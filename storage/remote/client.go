@@ -24,30 +24,30 @@ type Client struct {
 	cache columnCache
 }
 
-// NewClient returns a client of the process that conn leads to. Names of its sources begin
-// with name.
+// NewClient returns a client for the process at the other end of conn. name is the prefix of its sources'
+// names.
 func NewClient(conn grpc.ClientConnInterface, name string) *Client {
 	return &Client{name: name, rpc: remotepb.NewSourcesClient(conn)}
 }
 
-// remoteSession is the sources that another process has opened for a query.
+// remoteSession is the set of sources that another process has opened for a query.
 type remoteSession struct {
 	*Client
 	id    uint64
-	left  atomic.Int32 // sources that are not released
+	left  atomic.Int32 // sources that are not released yet
 	close func()
 }
 
-// source is one of them.
+// source is one source of a remoteSession.
 type source struct {
 	*remoteSession
 	at       *remotepb.At
 	name     string
 	bounds   storage.Bounds
-	hasSpans bool // it has spans
+	hasSpans bool
 }
 
-// outliner is a source that has outlines.
+// outliner is a source that supports outlines.
 type outliner struct{ *source }
 
 var (
@@ -57,8 +57,8 @@ var (
 	_ storage.Outliner = outliner{}
 )
 
-// Open returns the sources of a session that the Server there opened. close is called when
-// all are released; at once, if there are none.
+// Open returns the sources of a session that the remote Server has opened. close is called when all of
+// them are released, or immediately if there are none.
 func (c *Client) Open(m *remotepb.Session, close func()) []storage.Source {
 	if len(m.GetSources()) == 0 {
 		close()
@@ -83,7 +83,7 @@ func (c *Client) Open(m *remotepb.Session, close func()) []storage.Source {
 // Name implements storage.Source.
 func (s *source) Name() string { return s.name }
 
-// Bounds implements storage.Source. They are those of the time when it was opened.
+// Bounds implements storage.Source. It returns the bounds as of when the session was opened.
 func (s *source) Bounds() (storage.Bounds, bool) { return s.bounds, s.hasSpans }
 
 // Release implements storage.Source.
@@ -115,7 +115,7 @@ func (s *source) Fragments(ctx context.Context, ids []trace.ID) (out [][]byte, e
 	}
 	held, size := memory.NewMeter(ctx), 0
 	defer held.Release()
-	var pieces [][]byte // of the last trace
+	var pieces [][]byte // of the current trace
 	endTrace := func() {
 		if len(pieces) == 1 {
 			out = append(out, pieces[0])
@@ -135,7 +135,7 @@ func (s *source) Fragments(ctx context.Context, ids []trace.ID) (out [][]byte, e
 		}
 		if n := int(r.GetNth()); n != last {
 			if n < last || n >= len(ids) {
-				return nil, badMessage("trace %d of %d behind trace %d", n, len(ids), last)
+				return nil, badMessage("trace %d of %d after trace %d", n, len(ids), last)
 			}
 			endTrace()
 			last = n
@@ -290,7 +290,7 @@ func (s *source) Names(ctx context.Context) ([]storage.Field, error) {
 	if err != nil {
 		return nil, rpc.Reason(err)
 	}
-	// What a newer version knows beside is left out.
+	// Drop the fields that only a newer version knows.
 	known := slices.DeleteFunc(r.GetFields(), func(f *remotepb.Field) bool { return f.GetOf() > uint32(storage.OfLinkSpan) })
 	return toFields(known)
 }

@@ -13,11 +13,11 @@ import (
 
 const idSize = len(trace.SpanID{})
 
-// isID is true of fields that have another value on nearly every row.
+// isID reports whether a field is an ID, which has a different value in nearly every row.
 func isID(f storage.Field) bool { return f.Of == storage.OfSpanID || f.Of == storage.OfParentID }
 
-// fromColumn returns the values that rows have from one on, of so many; all, unless the
-// values are large. only, unless it is nil, says which rows of the column these are.
+// fromColumn encodes the rows [from, rows) of a column. If the values are large, it encodes only the first
+// of those rows. If only is not nil, it maps these row numbers to rows of c.
 func fromColumn(f storage.Field, c storage.Column, only []int32, from, rows int) *remotepb.Column {
 	out := &remotepb.Column{Rows: uint32(rows - from)}
 	if ints := c.Ints(); ints != nil {
@@ -41,7 +41,7 @@ func fromColumn(f storage.Field, c storage.Column, only []int32, from, rows int)
 		out.Form = &remotepb.Column_Ids{Ids: ids}
 		return out
 	}
-	places := make([]int32, c.Values()) // of values among those that are sent, and one more
+	places := make([]int32, c.Values()) // for each value, 1 + its index among the values sent, or 0
 	var values []byte
 	distinct := int32(0)
 	for row, n := range numbers {
@@ -49,7 +49,7 @@ func fromColumn(f storage.Field, c storage.Column, only []int32, from, rows int)
 			continue
 		}
 		if places[n] == 0 {
-			if len(values) >= maxPiece {
+			if len(values) >= maxChunkBytes {
 				numbers = numbers[:row]
 				break
 			}
@@ -65,23 +65,23 @@ func fromColumn(f storage.Field, c storage.Column, only []int32, from, rows int)
 	return out
 }
 
-// columnChunk is rows of a column whose values are large.
+// columnChunk holds the first rows of a column that is too large for one message.
 type columnChunk struct {
 	numbers []int32
 	values  []storage.Value
 }
 
-// toColumn reads a column with so many rows, of which before has the first ones. If the
-// last ones are missing, the column is nil, and rest has what there is.
+// toColumn decodes a message of a column with the given number of rows. before holds the rows from earlier
+// messages. If rows are still missing, c is nil and rest holds all rows so far.
 func toColumn(m *remotepb.Column, before columnChunk, rows int) (c storage.Column, rest columnChunk, err error) {
 	n := int(m.GetRows())
 	if n > rows-len(before.numbers) || n == 0 && rows > len(before.numbers) {
-		return nil, rest, badMessage("%d rows of a column behind %d of %d", n, len(before.numbers), rows)
+		return nil, rest, badMessage("%d rows of a column after %d of %d", n, len(before.numbers), rows)
 	}
 	coded, ok := m.GetForm().(*remotepb.Column_Coded)
 	if !ok {
 		if n < rows {
-			return nil, rest, badMessage("a part of a column in a form that has none")
+			return nil, rest, badMessage("partial column in an encoding that cannot be split")
 		}
 		c, err = toFixed(m, rows)
 		return c, rest, err
@@ -108,7 +108,7 @@ func toColumn(m *remotepb.Column, before columnChunk, rows int) (c storage.Colum
 	return columns.NewColumn(numbers, values), rest, nil
 }
 
-// columnBytes is about what toColumn keeps of a message.
+// columnBytes estimates the memory that toColumn retains for a message.
 func columnBytes(m *remotepb.Column) int64 {
 	if coded := m.GetCoded(); coded != nil {
 		return 4*int64(m.GetRows()) + int64(coded.GetDistinct())*int64(unsafe.Sizeof(storage.Value{})) + int64(len(coded.GetValues()))
@@ -116,7 +116,7 @@ func columnBytes(m *remotepb.Column) int64 {
 	return 8 * int64(m.GetRows())
 }
 
-// toFixed reads a column whose values are all of the same size.
+// toFixed decodes a column of fixed-size values.
 func toFixed(m *remotepb.Column, rows int) (storage.Column, error) {
 	switch f := m.GetForm().(type) {
 	case *remotepb.Column_Ints:

@@ -15,8 +15,8 @@ import (
 	"github.com/clewtrace/clew/storage/wiretest"
 )
 
-// TestKeptColumns reads columns as release f494173 sent them, which wrote the file: each by the
-// number that its field had. They must say what the column of that number says now.
+// TestKeptColumns decodes columns from a file that release f494173 wrote, by their field numbers at the
+// time. Each must equal the column that has that number now.
 func TestKeptColumns(t *testing.T) {
 	const file = "testdata/f494173.txt"
 	b := keptBatch(t)

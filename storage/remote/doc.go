@@ -1,7 +1,7 @@
-// Package remote reads sources of spans that are in another process. A Server keeps the
-// sources of a query for as long as the query lasts, and a client sees them as what they
-// are: storage.Scanner, storage.Namer and, where the source is one, storage.Outliner.
+// Package remote reads span sources that are in another process. A Server keeps a query's sources open for
+// the duration of the query. A Client presents them through the usual interfaces: storage.Scanner,
+// storage.Namer and, if the source supports it, storage.Outliner.
 //
-// Columns travel as numbers and the values that rows have. Those that storage.WithFields
-// names are fetched with one request for each batch.
+// Columns are sent dictionary-encoded, with only the values that their rows use. The columns that
+// storage.WithFields names are fetched in one request per batch.
 package remote

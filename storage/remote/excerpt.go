@@ -9,7 +9,7 @@ import (
 
 var _ storage.Excerpter = (*batch)(nil)
 
-// excerpt is some traces of a batch. Only their rows are sent.
+// excerpt is a subset of the traces of a batch. Only their rows are transferred.
 type excerpt struct {
 	*fetcher
 	whole  *batch

@@ -11,9 +11,9 @@ import (
 	"github.com/clewtrace/clew/storage/rpc"
 )
 
-// fetcher reads the columns and the tree of a batch, or of an excerpt. The step of the query that has fetched
-// something pays for it, and it is kept until that ends: a query holds its batches to its end, and all live
-// spans of a cluster do not fit into one querier.
+// fetcher fetches the columns and the tree of a batch or an excerpt. Fetched data is charged to the query
+// step that fetched it, and is dropped when that step ends. It cannot be kept longer, because a query
+// holds its batches until it ends, and the live spans of a whole cluster do not fit in one querier.
 type fetcher struct {
 	*remoteSession
 	at   *remotepb.BatchAt
@@ -52,7 +52,8 @@ func (b *fetcher) Tree(ctx context.Context) (*storage.Tree, error) {
 	return t, nil
 }
 
-// toTree reads how the spans of a batch hang together, and checks that no link leaves it.
+// toTree decodes the parent-child structure of a batch, and checks that all references stay within the
+// batch.
 func toTree(r *remotepb.TreeResponse, rows int) (t *storage.Tree, err error) {
 	t = &storage.Tree{}
 	if t.Parent, err = get32(r.GetParents()); err != nil {
@@ -72,8 +73,8 @@ func toTree(r *remotepb.TreeResponse, rows int) (t *storage.Tree, err error) {
 	return t, nil
 }
 
-// Column implements storage.Batch. It fetches the other columns that storage.WithFields
-// names with it.
+// Column implements storage.Batch. It fetches the other columns that storage.WithFields names in the same
+// request.
 func (b *fetcher) Column(ctx context.Context, f storage.Field) (storage.Column, error) {
 	if c := b.kept(f); c != nil {
 		return c, nil
@@ -97,9 +98,10 @@ func (b *fetcher) Column(ctx context.Context, f storage.Field) (storage.Column, 
 	return b.fetch(ctx, fields)
 }
 
-// fetch returns the column of the first field. It keeps that, and those of the others that come whole with it.
+// fetch fetches and returns the column of the first field. It caches that column, and any of the others
+// that arrive complete with it.
 func (b *fetcher) fetch(ctx context.Context, fields []storage.Field) (first storage.Column, err error) {
-	var begun columnChunk // of the first field
+	var begun columnChunk // the rows received so far of an incomplete column
 	for first == nil {
 		r, err := b.rpc.Columns(ctx, &remotepb.ColumnsRequest{At: b.at, Fields: fromFields(fields), From: uint32(len(begun.numbers))})
 		if err != nil {
@@ -129,7 +131,7 @@ func (b *fetcher) fetch(ctx context.Context, fields []storage.Field) (first stor
 	return first, nil
 }
 
-// kept returns a column that some step holds, else nil.
+// kept returns a cached column, or nil.
 func (b *fetcher) kept(f storage.Field) storage.Column {
 	v, _ := b.columns.Load(f)
 	c, _ := v.(storage.Column)

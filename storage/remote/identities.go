@@ -20,8 +20,8 @@ var (
 
 const (
 	identityBytes = 32
-	// maxIdentities is how many one message has.
-	maxIdentities = maxPiece / identityBytes
+	// maxIdentities is the maximum number of identities in one message.
+	maxIdentities = maxChunkBytes / identityBytes
 )
 
 // Identities implements storage.Identifier.
@@ -62,7 +62,8 @@ func (e *excerpt) Identities(ctx context.Context, by trace.Likeness, rows []uint
 	return e.whole.Identities(ctx, by, there)
 }
 
-// Identities implements remotepb.SourcesServer. A process that leaves queries to others leaves this to them too.
+// Identities implements remotepb.SourcesServer. A server that does not evaluate queries does not compute
+// identities either.
 func (s *Server) Identities(ctx context.Context, m *remotepb.IdentitiesRequest) (*remotepb.IdentitiesResponse, error) {
 	b, o, err := s.batch(m.GetAt())
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// errMessage reports a message that says what cannot be.
+// errMessage reports an invalid message.
 var errMessage = errors.New("message of another process")
 
 func badMessage(format string, args ...any) error {
@@ -25,7 +25,7 @@ func put32[T ~uint32](list []T) []byte {
 
 func get32(b []byte) ([]uint32, error) {
 	if len(b)%4 != 0 {
-		return nil, badMessage("%d bytes of numbers with 4 each", len(b))
+		return nil, badMessage("%d bytes are not a list of 4-byte numbers", len(b))
 	}
 	out := make([]uint32, len(b)/4)
 	for i := range out {
@@ -44,7 +44,7 @@ func put64[T ~uint64 | ~int64](list []T) []byte {
 
 func get64[T ~uint64 | ~int64](b []byte) ([]T, error) {
 	if len(b)%8 != 0 {
-		return nil, badMessage("%d bytes of numbers with 8 each", len(b))
+		return nil, badMessage("%d bytes are not a list of 8-byte numbers", len(b))
 	}
 	out := make([]T, len(b)/8)
 	for i := range out {

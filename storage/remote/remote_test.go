@@ -52,7 +52,7 @@ func release(sources []storage.Source) {
 	}
 }
 
-// TestRows holds batches to what every source must say by column.
+// TestRows checks remote batches against the column contract of all sources.
 func TestRows(t *testing.T) {
 	seed := testseed.New(t)
 	far := remotetest.New(t, nil)
@@ -69,7 +69,7 @@ func TestRows(t *testing.T) {
 	}
 }
 
-// TestSameAnswers asks a source here and over gRPC.
+// TestSameAnswers compares the answers of a source locally and over gRPC.
 func TestSameAnswers(t *testing.T) {
 	seed := testseed.New(t)
 	ctx := t.Context()
@@ -159,7 +159,7 @@ func TestSameAnswers(t *testing.T) {
 	}
 }
 
-// TestOver: what is asked after the end of a session fails, and says what to do.
+// TestOver checks that a request after the end of a session fails with an error that says what to do.
 func TestOver(t *testing.T) {
 	far := remotetest.New(t, nil)
 	set, _ := anySet(t, rand.New(rand.NewPCG(1, 2)), 1)
@@ -240,8 +240,8 @@ func TestLarge(t *testing.T) {
 	}
 }
 
-// TestLongAnswers asks what a batch says to questions. An answer that does not fit a message is
-// none: who asks reads the columns then.
+// TestLongAnswers checks pushed-down evaluation. An answer that does not fit in one message is declined,
+// so that the client reads the columns instead.
 func TestLongAnswers(t *testing.T) {
 	size := 0
 	far := remotetest.New(t, func(context.Context, []storage.Batch, []byte) ([]byte, error) { return make([]byte, size), nil })
@@ -291,7 +291,8 @@ func noEvaluation(context.Context, []storage.Batch, []byte) ([]byte, error) {
 	return nil, storage.ErrNotEvaluated
 }
 
-// TestIdentities: those of another process are the ones that it finds itself.
+// TestIdentities checks that span identities fetched from another process equal those that it computes
+// locally.
 func TestIdentities(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
 	set, _ := anySet(t, rng, 20)
@@ -316,8 +317,8 @@ func TestIdentities(t *testing.T) {
 	}
 }
 
-// TestFetchedCounts reads a column and the tree of a batch. They count as long as the step that fetched them, and
-// are kept no longer.
+// TestFetchedCounts reads a column and the tree of a batch. They must be charged and cached only until the
+// step that fetched them ends.
 func TestFetchedCounts(t *testing.T) {
 	set, _ := anySet(t, rand.New(rand.NewPCG(1, 1)), 20)
 	parts, far := set.Parts(), remotetest.New(t, nil)

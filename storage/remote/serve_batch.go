@@ -24,7 +24,7 @@ func (s *Server) Traces(ctx context.Context, at *remotepb.BatchAt) (*remotepb.Tr
 		return nil, err
 	}
 	out := &remotepb.TracesResponse{Ids: putTraces(t.IDs), First: put32(t.First), Starts: put64(t.Start), Ends: put64(t.End), Ordinal: t.Ordinal, Ordinals: put32(t.Ordinals), Source: t.Source}
-	if m, ok := b.(marked); ok { // to a querier it is live columns that do not grow
+	if m, ok := b.(marked); ok { // to a querier, a block's batch looks like live columns that do not grow
 		out.Source = m.Mark()
 	}
 	return out, nil
@@ -48,7 +48,7 @@ func (s *Server) Tree(ctx context.Context, at *remotepb.BatchAt) (*remotepb.Tree
 	return &remotepb.TreeResponse{Parents: put32(picked(t.Parent, rows)), Subtrees: put32(picked(t.Subtree, rows))}, nil
 }
 
-// rowsAt returns the rows of a batch that a request is about; nil: all.
+// rowsAt returns the rows of a batch that a request selects. Nil means all rows.
 func rowsAt(at *remotepb.BatchAt, b storage.Batch) ([]int32, error) {
 	if len(at.GetRows()) == 0 {
 		return nil, nil
@@ -61,7 +61,7 @@ func rowsAt(at *remotepb.BatchAt, b storage.Batch) ([]int32, error) {
 	return rows, err
 }
 
-// picked returns what some rows have; of nil, all.
+// picked returns the elements of byRow for the given rows, or all of byRow if rows is nil.
 func picked[T any](byRow []T, rows []int32) []T {
 	if rows == nil {
 		return byRow
@@ -101,14 +101,14 @@ func (s *Server) Keys(ctx context.Context, m *remotepb.KeysRequest) (*remotepb.K
 	return out, err
 }
 
-// toBitmap reads a set of some of n things.
+// toBitmap decodes a bitmap of n bits.
 func toBitmap(b []byte, n int) (storage.Bitmap, error) {
 	words, err := get64[uint64](b)
 	if err != nil {
 		return nil, err
 	}
 	if !storage.Bitmap(words).IsSetOf(n) {
-		return nil, badMessage("%d bytes are no set of %d", len(b), n)
+		return nil, badMessage("%d bytes are not a bitmap of %d bits", len(b), n)
 	}
 	return words, nil
 }
@@ -141,7 +141,7 @@ func (s *Server) Columns(ctx context.Context, m *remotepb.ColumnsRequest) (*remo
 	}
 	defer s.slots.Release()
 	out := &remotepb.ColumnsResponse{}
-	for size, i := 0, 0; i < len(fields) && size < maxPiece; i++ {
+	for size, i := 0, 0; i < len(fields) && size < maxChunkBytes; i++ {
 		c, err := b.Column(ctx, fields[i])
 		if err != nil {
 			return nil, err
@@ -151,7 +151,7 @@ func (s *Server) Columns(ctx context.Context, m *remotepb.ColumnsRequest) (*remo
 		if size += sizeOf(own); from+int(own.Rows) < rows {
 			break
 		}
-		from = 0 // of the columns behind the one that was begun before
+		from = 0 // only the first column is resumed; the others start at row 0
 	}
 	return out, nil
 }
@@ -190,8 +190,8 @@ func (s *Server) Evaluate(ctx context.Context, m *remotepb.EvaluateRequest) (*re
 	return &remotepb.EvaluateResponse{Answer: answer}, err
 }
 
-// maxAnswer is how long the answer to a question may be, which is one message. Who gets none
-// reads the columns, in as many as it takes.
+// maxAnswer is the maximum size of an Evaluate answer, which must fit in one message. For a larger answer
+// the client fetches the columns instead, in as many messages as needed.
 const maxAnswer = 32 << 20
 
 var errNotEvaluated = status.Error(codes.Unimplemented, storage.ErrNotEvaluated.Error())

@@ -35,21 +35,21 @@ func (s *Server) Fragment(m *remotepb.FragmentRequest, stream grpc.ServerStreami
 	return nil
 }
 
-// sendFragment sends what a source has of a trace, when there is room for it.
+// sendFragment sends a source's spans of one trace, once the memory budget allows it.
 func (s *Server) sendFragment(stream grpc.ServerStreamingServer[remotepb.FragmentResponse], src storage.Source, id trace.ID, nth uint32) error {
 	ctx, leave := s.budget.Request(stream.Context())
 	defer leave()
 	var spans []byte
-	err := s.turns.Do(ctx, tenant.Single, func(ctx context.Context) (err error) { // queriers have let tenants take turns
+	err := s.turns.Do(ctx, tenant.Single, func(ctx context.Context) (err error) { // the queriers have already enforced fairness between tenants
 		if spans, _, err = src.Fragment(ctx, nil, id); err == nil {
-			err = memory.Of(ctx).Charge(int64(cap(spans) + min(len(spans), 2*fragmentPiece)))
+			err = memory.Of(ctx).Charge(int64(cap(spans) + min(len(spans), 2*fragmentChunkBytes)))
 		}
 		if err != nil {
 			spans = nil
 		}
 		return err
 	})
-	for piece := range slices.Chunk(spans, fragmentPiece) {
+	for piece := range slices.Chunk(spans, fragmentChunkBytes) {
 		if err := stream.Send(&remotepb.FragmentResponse{Spans: piece, Nth: nth}); err != nil {
 			return err
 		}
@@ -57,11 +57,12 @@ func (s *Server) sendFragment(stream grpc.ServerStreamingServer[remotepb.Fragmen
 	return err
 }
 
-// fragmentPiece is how many bytes of a trace one message has. With its other fields it fits a buffer of 1 MiB.
-const fragmentPiece = 1<<20 - 64
+// fragmentChunkBytes is the number of trace bytes per message. The message, with its other fields, then fits in
+// a 1 MiB buffer.
+const fragmentChunkBytes = 1<<20 - 64
 
-// maxPiece is about how many bytes of columns one message has.
-const maxPiece = 4 << 20
+// maxChunkBytes is the approximate number of column bytes per message.
+const maxChunkBytes = 4 << 20
 
 // Search implements remotepb.SourcesServer.
 func (s *Server) Search(ctx context.Context, m *remotepb.SearchRequest) (*remotepb.Places, error) {

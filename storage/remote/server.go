@@ -14,44 +14,45 @@ import (
 	"github.com/clewtrace/clew/storage/remote/remotepb"
 )
 
-// Server answers for sources that were opened to others. It is safe for concurrent use.
+// Server serves local sources to other processes. It is safe for concurrent use.
 type Server struct {
 	remotepb.UnimplementedSourcesServer
 	evaluate Evaluate
 	budget   *memory.Budget
-	turns    *memory.Turns         // of whole traces
-	slots    *storage.ComputeSlots // of all queries: an ingester has other things to do
-	// longSlots are for requests about many batches, so that no search waits for these.
+	turns    *memory.Turns         // for reading whole traces
+	slots    *storage.ComputeSlots // limits the CPU use of all queries, because an ingester has other work
+	// longSlots limits requests about many batches. They have separate slots so that searches do not wait
+	// for them.
 	longSlots *storage.ComputeSlots
 
 	mu       sync.Mutex
 	sessions map[uint64]*session
 }
 
-// Evaluate answers a request about a batch, or several, see storage.Evaluator.
+// Evaluate evaluates a pushed-down request on one or more batches. See storage.Evaluator.
 type Evaluate func(ctx context.Context, batches []storage.Batch, ask []byte) ([]byte, error)
 
-// NewServer returns a server without sources. If evaluate is nil, queries are evaluated
-// by those who have them; so are those for which the budget, which may be nil, has no room.
+// NewServer returns a server without sources. If evaluate is nil, pushdown is disabled, and clients
+// evaluate queries themselves. They also do so for requests that do not fit in the budget, which may be
+// nil.
 func NewServer(evaluate Evaluate, budget *memory.Budget) *Server {
 	return &Server{evaluate: evaluate, budget: budget, turns: memory.NewTurns(), slots: storage.NewComputeSlots(), longSlots: storage.NewComputeSlots(), sessions: map[uint64]*session{}}
 }
 
-// Register adds the service to s, which must have been made with the options of an
-// rpc.Net.
+// Register adds the service to a gRPC server, which must have been created with the options of an rpc.Net.
 func (s *Server) Register(to *grpc.Server) { remotepb.RegisterSourcesServer(to, s) }
 
-// session is the sources of one query.
+// session holds the sources of one query.
 type session struct {
 	sources []storage.Source
 
 	mu      sync.Mutex
-	users   int // calls under way, and whoever opened it; 0: it is over
+	users   int // reference count: running calls plus the opener; 0 when the session has ended
 	batches []storage.Batch
 }
 
-// Open lets others read sources until close is called, which releases them when the
-// calls under way have ended.
+// Open makes sources available to clients until close is called. The sources are then released as soon as
+// all running calls have ended.
 func (s *Server) Open(sources []storage.Source) (m *remotepb.Session, close func()) {
 	o := &session{sources: sources, users: 1}
 	m = &remotepb.Session{}
@@ -66,7 +67,7 @@ func (s *Server) Open(sources []storage.Source) (m *remotepb.Session, close func
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for m.Id == 0 || s.sessions[m.Id] != nil {
-		m.Id = rand.Uint64() // no client takes the session of an earlier process for its own
+		m.Id = rand.Uint64() // random, so that a session ID from before a restart does not match a new session
 	}
 	s.sessions[m.Id] = o
 	return m, func() {
@@ -77,7 +78,7 @@ func (s *Server) Open(sources []storage.Source) (m *remotepb.Session, close func
 	}
 }
 
-// Sessions is how many queries have sources open.
+// Sessions returns the number of queries that have sources open.
 func (s *Server) Sessions() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -96,7 +97,7 @@ func (o *session) done() {
 	}
 }
 
-// use keeps a session open until its done is called.
+// use returns a session, and keeps it open until the caller calls its done method.
 func (s *Server) use(id uint64) (*session, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -110,7 +111,7 @@ func (s *Server) use(id uint64) (*session, error) {
 	return o, nil
 }
 
-// source returns a source to be read until done is called.
+// source returns a source, which can be read until the caller calls o.done.
 func (s *Server) source(at *remotepb.At) (src storage.Source, o *session, err error) {
 	if o, err = s.use(at.GetSession()); err != nil {
 		return nil, nil, err
@@ -122,7 +123,7 @@ func (s *Server) source(at *remotepb.At) (src storage.Source, o *session, err er
 	return o.sources[at.GetSource()], o, nil
 }
 
-// batch returns a batch to be read until done is called.
+// batch returns a batch, which can be read until the caller calls o.done.
 func (s *Server) batch(at *remotepb.BatchAt) (b storage.Batch, o *session, err error) {
 	if o, err = s.use(at.GetSession()); err != nil {
 		return nil, nil, err
@@ -145,8 +146,8 @@ func (o *session) batch(n uint32) (storage.Batch, error) {
 
 func bad(err error) error { return status.Error(codes.InvalidArgument, err.Error()) }
 
-// marked is a batch of a block. By its mark a querier remembers what it has compared: that takes
-// long, as each trace with copies is fetched.
+// marked is a batch of a block. A querier uses its Mark as the cache key for duplicate detection, which is
+// slow because it fetches every trace that has duplicates.
 type marked interface{ Mark() uint64 }
 
 // Batches implements remotepb.SourcesServer.
@@ -174,7 +175,7 @@ func (s *Server) Batches(ctx context.Context, at *remotepb.At) (*remotepb.Batche
 		out.Batches[i] = &remotepb.Batch{Number: uint32(first + i), Rows: uint32(b.Rows()), Excerpts: true, MinStart: t.MinStart, MaxStart: t.MaxStart, MinDuration: t.MinDuration, MaxDuration: t.MaxDuration}
 		if m, ok := b.(marked); ok {
 			out.Batches[i].Traces = m.Mark()
-			continue // traces of files are not read before they are asked for
+			continue // do not read a block's traces from its file until they are requested
 		}
 		traces, err := b.Traces(ctx)
 		if err != nil {

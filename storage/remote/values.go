@@ -7,7 +7,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// maxDepth is how deep lists lie in each other at most.
+// maxDepth is the maximum nesting depth of lists.
 const maxDepth = 64
 
 // appendValue appends a value: its type, then
@@ -33,7 +33,7 @@ func appendValue(b []byte, v *storage.Value) []byte {
 	return b
 }
 
-// parseValues reads n values, which are all that b has. Their texts share memory.
+// parseValues decodes n values, which must take up all of b. Their strings share one allocation.
 func parseValues(b []byte, n int) ([]storage.Value, error) {
 	p := valueParser{rest: string(b)}
 	out := p.list(uint64(n), 0)
@@ -43,7 +43,7 @@ func parseValues(b []byte, n int) ([]storage.Value, error) {
 	return out, nil
 }
 
-// valueParser takes values apart; after a mistake it yields nothing.
+// valueParser decodes values. After an error it returns only zero values.
 type valueParser struct {
 	rest string
 	bad  bool
@@ -74,7 +74,7 @@ func (p *valueParser) uvarint() (v uint64) {
 	return 0
 }
 
-// list reads n values. Each takes a byte at least.
+// list reads n values. Each takes at least one byte.
 func (p *valueParser) list(n uint64, depth int) []storage.Value {
 	if p.bad || n > uint64(len(p.rest)) || depth > maxDepth {
 		p.bad = p.bad || n > 0
@@ -109,7 +109,7 @@ func (p *valueParser) value(v *storage.Value, depth int) {
 	}
 }
 
-// packNumbers returns numbers, which are below distinct, or -1.
+// packNumbers encodes numbers in the range [-1, distinct), in 1, 2 or 4 bytes each.
 func packNumbers(numbers []int32, distinct int) []byte {
 	switch {
 	case distinct <= math.MaxUint8:
@@ -132,7 +132,7 @@ func packNumbers(numbers []int32, distinct int) []byte {
 	return out
 }
 
-// unpackNumbers is the opposite of packNumbers.
+// unpackNumbers is the inverse of packNumbers.
 func unpackNumbers(b []byte, rows, distinct int) ([]int32, error) {
 	size := 4
 	if distinct <= math.MaxUint8 {

@@ -12,8 +12,8 @@ import (
 	"github.com/clewtrace/clew/storage/remote/remotepb"
 )
 
-// TestNumbersOnTheWire: fields and types of values have these numbers for ever, as
-// processes of other versions use them.
+// TestNumbersOnTheWire pins the numbers of fields and value types, which processes of other versions
+// depend on.
 func TestNumbersOnTheWire(t *testing.T) {
 	fields := []storage.FieldOf{
 		storage.OfStart, storage.OfDuration, storage.OfName, storage.OfService, storage.OfKind, storage.OfStatus, storage.OfStatusMessage,
@@ -33,8 +33,8 @@ func TestNumbersOnTheWire(t *testing.T) {
 	}
 }
 
-// TestAllTravels: a field that is added here must be added to the messages, and to what
-// writes and reads them.
+// TestAllTravels is a reminder that a new struct field must also be added to the messages, and to their
+// encoders and decoders.
 func TestAllTravels(t *testing.T) {
 	for typ, fields := range map[reflect.Type]int{
 		reflect.TypeFor[storage.Query](): 8, reflect.TypeFor[storage.Tag](): 2, reflect.TypeFor[storage.Match](): 4, reflect.TypeFor[storage.Location](): 5,
@@ -90,8 +90,8 @@ func FuzzValues(f *testing.F) {
 	})
 }
 
-// FuzzAnswers reads what a process may answer. What is accepted can be used without a
-// look at its bounds.
+// FuzzAnswers decodes arbitrary responses. Whatever is accepted must be usable without further bounds
+// checks.
 func FuzzAnswers(f *testing.F) {
 	add := func(m proto.Message, rows int) {
 		b, err := proto.Marshal(m)
