@@ -1,6 +1,5 @@
-// Package tenant holds the identity of a tenant. A tenant is part of every
-// key, file name, cache key, log record and ring hash, so a name that is not
-// fit for a folder is refused on arrival.
+// Package tenant defines tenant IDs. A tenant ID is part of every object key, file name, cache key, log
+// record and ring hash, so an ID that is not a safe directory name is rejected on arrival.
 package tenant
 
 import (
@@ -24,12 +23,13 @@ const (
 	MetadataKey = "x-scope-orgid"
 )
 
-// NamespacesHeader has the Kubernetes namespaces whose spans a reader sees whole, with
-// commas between them. Without it that is all of them. The gateway sets it.
+// NamespacesHeader lists, separated by commas, the Kubernetes namespaces whose spans a
+// namespace-restricted user sees in full. Without the header, all namespaces are visible. The gateway sets
+// it.
 const NamespacesHeader = "Clew-Namespaces"
 
-// AccountHeader tells the web app who is logged in, for its menu: JSON that package gateway
-// writes and frontend/ui/src/app/account.tsx reads. Saved queries get it too (frontend/clewapi).
+// AccountHeader tells the UI who is logged in, for its menu. It holds JSON that package gateway writes and
+// frontend/ui/src/app/account.tsx reads. Saved queries use it too (frontend/clewapi).
 const AccountHeader = "Clew-Account"
 
 // MaxLength is the longest permitted tenant name, in bytes.
@@ -60,12 +60,11 @@ func Parse(s string) (ID, error) {
 	return ID(s), nil
 }
 
-// maxMany is how many tenants one query may ask.
+// maxMany is the maximum number of tenants in one query.
 const maxMany = 64
 
-// ParseMany is Parse for queries, which may ask several tenants at once: their names have
-// a | between them. The ID then names them all, each once and in order, and is for queries
-// alone; see Each.
+// ParseMany is like Parse, but accepts several tenants separated by |, for multi-tenant queries. The
+// returned ID lists them sorted and without duplicates, and is valid only for queries. See Each.
 func ParseMany(s string) (ID, error) {
 	names := strings.Split(s, "|")
 	if len(names) > maxMany {
@@ -83,7 +82,7 @@ func ParseMany(s string) (ID, error) {
 // Many reports whether id names several tenants.
 func (id ID) Many() bool { return strings.IndexByte(string(id), '|') >= 0 }
 
-// Each returns the tenants that id names: itself, unless it is of ParseMany.
+// Each returns the tenants that id names. That is just id, unless it came from ParseMany.
 func (id ID) Each() []ID {
 	if !id.Many() {
 		return []ID{id}
