@@ -1,9 +1,9 @@
-// Package linkpattern reads the patterns by which a trace or a span links to other tools: a text, then an
-// address, with placeholders as Jaeger's UI has them.
+// Package linkpattern parses the patterns that link a trace or a span to other tools. A pattern is a link
+// text followed by a URL, both with placeholders in the syntax of the Jaeger UI:
 //
 //	Logs of #{k8s.pod.name} https://logs.example.com/?pod=#{k8s.pod.name}&from=#{startTime | add -1m | iso}
 //
-// The web app puts the values in, and escapes them.
+// The UI substitutes the values and escapes them.
 package linkpattern
 
 import (
@@ -20,24 +20,25 @@ type Pattern struct {
 	Address []Part `json:"address"`
 }
 
-// Part is a text that stands as it is, or a placeholder.
+// Part is literal text or a placeholder.
 type Part struct {
 	Text string `json:"text,omitempty"`
-	// Name is that of an attribute, or one such as traceID.
+	// Name is an attribute name, or a built-in name such as traceID.
 	Name  string `json:"name,omitempty"`
 	Steps []Step `json:"steps,omitempty"`
-	// Place says where a placeholder stands in an address: host, path, or query for all that follows.
+	// Place is the part of the URL that a placeholder is in: "host", "path", or "query" for everything
+	// after the path.
 	Place string `json:"place,omitempty"`
 }
 
-// MaxBytes is the longest pattern.
+// MaxBytes is the maximum length of a pattern.
 const MaxBytes = 4096
 
 const example = "Logs https://logs.example.com/?q=#{traceID}"
 
 var scheme = regexp.MustCompile(`(?:^|\s)(([A-Za-z][A-Za-z0-9+.-]*)://)`)
 
-// Parse reads a pattern. An error says what to write instead.
+// Parse parses a pattern. Its errors say how to fix the pattern.
 func Parse(pattern string) (Pattern, error) {
 	if len(pattern) > MaxBytes {
 		return Pattern{}, fmt.Errorf("it has %d bytes: make it no longer than %d", len(pattern), MaxBytes)
@@ -64,14 +65,14 @@ func Parse(pattern string) (Pattern, error) {
 	return p, place(p.Address)
 }
 
-// foreign are the placeholders of other programs, which would stay as they are.
+// foreign matches the placeholder syntaxes of other tools, which would not be substituted.
 var foreign = regexp.MustCompile(`\$\{[\w.]+\}|\{\{ *[\w.]+ *\}\}`)
 
 func parts(s string) (out []Part, err error) {
 	for s != "" {
 		text, rest, found := strings.Cut(s, "#{")
 		if other := foreign.FindString(text); other != "" {
-			return nil, fmt.Errorf("%.80s is no placeholder: write #{NAME}, such as #{traceID} or #{k8s.pod.name}", other)
+			return nil, fmt.Errorf("%.80s is not a placeholder: write #{NAME}, such as #{traceID} or #{k8s.pod.name}", other)
 		}
 		if text != "" {
 			out = append(out, Part{Text: text})
@@ -92,8 +93,8 @@ func parts(s string) (out []Part, err error) {
 	return out, nil
 }
 
-// place notes where each placeholder of an address stands. Whoever sends spans chooses their
-// values, and must not choose by them where a link leads.
+// place records which part of the URL each placeholder is in. Anyone who sends spans controls the values,
+// so it rejects patterns in which a value could choose where the link leads.
 func place(address []Part) error {
 	const mark = "\x00" // stands for a placeholder
 	var host string
@@ -121,7 +122,7 @@ func place(address []Part) error {
 	u, err := url.Parse("http://" + strings.ReplaceAll(host, mark, "x"))
 	switch {
 	case strings.Contains(host, "@"):
-		return errors.New("take the user and password out of the address: every reader would see them")
+		return errors.New("take the user and password out of the address: every user would see them")
 	case err != nil || u.Hostname() == "":
 		return errors.New("the address has no host that can be read: want one such as logs.example.com")
 	}

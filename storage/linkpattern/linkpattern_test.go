@@ -57,7 +57,7 @@ func TestRefused(t *testing.T) {
 	}
 }
 
-// FuzzParse holds that no value takes a link to another domain.
+// FuzzParse checks that no value can make a link lead to another domain.
 func FuzzParse(f *testing.F) {
 	f.Add(whole)
 	f.Add("a http://localhost:3000?#{a}")

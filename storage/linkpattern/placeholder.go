@@ -9,22 +9,22 @@ import (
 	"unicode/utf8"
 )
 
-// Step changes a value before it is put in.
+// Step transforms a value before it is substituted.
 type Step struct {
 	// Name is add, pad_start, iso, millis, seconds, nanos, json, rison or path.
 	Name string `json:"name"`
-	// Number is what add adds, or the length that pad_start fills up to with Text.
+	// Number is the amount for add, or the length to which pad_start pads with Text.
 	Number int64  `json:"number,omitempty"`
 	Text   string `json:"text,omitempty"`
 }
 
-// own are the names that are no attributes. Times are microseconds, as in Jaeger.
+// own lists the built-in names, which are not attributes. Times are in microseconds, as in Jaeger.
 var own = []string{
 	"traceID", "traceName", "spanID", "spanName", "startTime", "endTime", "duration",
 	"trace.traceID", "trace.traceName", "trace.startTime", "trace.endTime", "trace.duration",
 }
 
-// placeholder reads what stands between #{ and }.
+// placeholder parses the text between #{ and }.
 func placeholder(inside string) (Part, error) {
 	all := strings.Split(inside, "|")
 	p := Part{Name: strings.TrimSpace(all[0])}
