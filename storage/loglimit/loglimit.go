@@ -1,4 +1,4 @@
-// Package loglimit keeps what happens again and again from filling the log.
+// Package loglimit rate-limits repeated log lines.
 package loglimit
 
 import (
@@ -6,17 +6,17 @@ import (
 	"time"
 )
 
-// Limiter allows one line a minute for each key. The zero Limiter is ready, and safe for
+// Limiter allows one line per minute for each key. The zero Limiter is ready to use and safe for
 // concurrent use.
 type Limiter struct {
 	mu   sync.Mutex
 	last map[string]time.Time
 }
 
-// maxKeys bounds the keys that are remembered.
+// maxKeys limits the number of keys that are tracked.
 const maxKeys = 10_000
 
-// Allow reports whether the last line for a key was a minute ago or more, and counts this one.
+// Allow reports whether at least a minute has passed since it last allowed a line for key.
 func (l *Limiter) Allow(key string) bool {
 	now := time.Now()
 	l.mu.Lock()
