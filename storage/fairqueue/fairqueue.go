@@ -1,7 +1,6 @@
-// Package fairqueue limits how many queries run at the same time, and is fair to tenants:
-// where queries wait, the next one is of another tenant each time (round robin). The frontend
-// limits the queries of each tenant with it, and frontend/dispatch the parts of queries that
-// queriers get.
+// Package fairqueue limits the number of concurrent queries, and serves waiting tenants round-robin. The
+// frontend uses it to limit each tenant's queries, and frontend/dispatch uses it to limit the shards that
+// are sent to queriers.
 package fairqueue
 
 import (
@@ -16,23 +15,23 @@ import (
 // served in rotation, so that one with many jobs does not hold up the others. It is safe for concurrent use.
 type Queue struct {
 	capacity       func() int          // how many jobs may run
-	tenantCapacity func(tenant.ID) int // how many of one tenant; 0: any number
+	tenantCapacity func(tenant.ID) int // how many jobs of one tenant may run; 0 means no limit
 
 	mu      sync.Mutex
 	running int
 	tenants map[tenant.ID]*tenantQueue
-	waiting []*tenantQueue // tenants with jobs that wait; the first is next
+	waiting []*tenantQueue // tenants with waiting jobs; the first is next
 }
 
-// tenantQueue are the jobs of one tenant.
+// tenantQueue holds the jobs of one tenant.
 type tenantQueue struct {
 	id      tenant.ID
 	running int
 	waiting []chan struct{} // closed when the job may run
 }
 
-// New returns a Queue. capacity returns how many jobs may run, and tenantCapacity how many of
-// one tenant; 0: any number.
+// New returns a Queue. capacity returns how many jobs may run in total. tenantCapacity returns how many
+// jobs of one tenant may run, or 0 for no limit.
 func New(capacity func() int, tenantCapacity func(tenant.ID) int) *Queue {
 	return &Queue{capacity: capacity, tenantCapacity: tenantCapacity, tenants: map[tenant.ID]*tenantQueue{}}
 }
@@ -64,7 +63,7 @@ func (q *Queue) Enter(ctx context.Context, id tenant.ID) (leave func(), err erro
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if k := slices.Index(t.waiting, start); k < 0 {
-		q.release(id) // it was started at the same time
+		q.release(id) // the job was started just as ctx was cancelled
 	} else if t.waiting = slices.Delete(t.waiting, k, k+1); len(t.waiting) == 0 {
 		q.waiting = slices.DeleteFunc(q.waiting, func(o *tenantQueue) bool { return o == t })
 		q.removeIdle(t)
@@ -72,7 +71,7 @@ func (q *Queue) Enter(ctx context.Context, id tenant.ID) (leave func(), err erro
 	return nil, context.Cause(ctx)
 }
 
-// release notes that a job has ended, and starts others. The caller holds mu.
+// release records that a job has ended, and starts waiting jobs. The caller holds mu.
 func (q *Queue) release(id tenant.ID) {
 	t := q.tenants[id]
 	q.running, t.running = q.running-1, t.running-1
@@ -86,7 +85,7 @@ func (q *Queue) removeIdle(t *tenantQueue) {
 	}
 }
 
-// startWaiting starts jobs that wait. The caller holds mu.
+// startWaiting starts as many waiting jobs as the limits allow. The caller holds mu.
 func (q *Queue) startWaiting() {
 	capacity := max(1, q.capacity())
 	for k := 0; k < len(q.waiting) && q.running < capacity; {

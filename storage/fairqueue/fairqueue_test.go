@@ -10,8 +10,8 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// TestOrder has two tenants wait, of which one has more jobs and came first: they are served
-// in rotation, and one whose client has left is passed over.
+// TestOrder queues two tenants, of which one came first and has more jobs. They must be served
+// round-robin, and a cancelled job must be skipped.
 func TestOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := New(func() int { return 1 }, func(tenant.ID) int { return 0 })
