@@ -1,4 +1,4 @@
-// Package ctxsort sorts long lists for clients that may leave meanwhile.
+// Package ctxsort sorts long slices, and stops early if a context is cancelled.
 package ctxsort
 
 import (
@@ -7,15 +7,16 @@ import (
 )
 
 const (
-	// short is up to how many elements a list is sorted without looking at the context:
-	// that takes some milliseconds at most.
+	// short is the longest slice that is sorted without checking the context. That takes a few
+	// milliseconds at most.
 	short = 1 << 12
-	// comparisons between two looks take about a millisecond.
+	// comparisons is the number of comparisons between two checks of the context. They take about a
+	// millisecond.
 	comparisons = 1 << 13
 )
 
-// Func is slices.SortFunc. If the context ends it returns its error soon, and the
-// elements are there in any order.
+// Func is like slices.SortFunc. If ctx is done, it returns the context's error promptly and leaves the
+// elements in an unspecified order.
 func Func[S ~[]E, E any](ctx context.Context, list S, compare func(a, b E) int) error {
 	if len(list) <= short {
 		slices.SortFunc(list, compare)

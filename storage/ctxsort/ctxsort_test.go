@@ -11,7 +11,7 @@ import (
 	"github.com/clewtrace/clew/storage/testseed"
 )
 
-// ending is a context that ends when it was looked at so many times.
+// ending is a context that is cancelled after it has been checked a given number of times.
 type ending struct {
 	context.Context
 	looks int

@@ -2,16 +2,15 @@ package ctxsort
 
 import "context"
 
-// Key is a number to sort by, and which element it is of.
+// Key is a sort key and the index of the element that it belongs to.
 type Key struct {
 	Key   uint64
 	Index uint32
 }
 
-// Keys returns a long list by rising keys, equal ones as they were, in the memory of the
-// list or in that of a second one. It sorts byte by byte from the last, passing over bytes
-// that are equal in all (LSD radix sort): a tenth of the time that comparing takes. If the
-// context ends it returns its error soon.
+// Keys stably sorts a long list by ascending key. The result is either list itself or a new slice. It uses
+// an LSD radix sort that skips the bytes that are equal in all keys, which takes a tenth of the time of a
+// comparison sort. If ctx is done, it returns the context's error promptly.
 func Keys(ctx context.Context, list []Key) ([]Key, error) {
 	any, all := uint64(0), ^uint64(0)
 	for i := range list {
