@@ -1,10 +1,10 @@
-// Package failpoint names the steps between which a crash must lose nothing. It does nothing
-// but in programs that tests link with -ldflags "-X …/storage/failpoint.armed=yes": there
+// Package failpoint marks the steps at which a crash must not lose data. It is inactive unless a test
+// links the binary with -ldflags "-X …/storage/failpoint.armed=yes". In such a binary,
 //
 //	CLEW_KILL_AT=STEP:N
 //
-// kills the process with SIGKILL when it comes to a step for the N-th time. A build tag would
-// have most of Clew compiled a second time.
+// kills the process with SIGKILL when it reaches the step for the N-th time. A linker flag is used because
+// a build tag would recompile most of Clew.
 package failpoint
 
 import (
@@ -38,13 +38,13 @@ func init() {
 	left.Store(n)
 }
 
-// Armed reports whether this is a program that tests crash.
+// Armed reports whether failpoints are enabled in this binary.
 func Armed() bool { return armed != "" }
 
-// Reach says that the process comes to a step, and kills it if the step is the one.
+// Reach marks a step. It kills the process if CLEW_KILL_AT selects this occurrence of the step.
 func Reach(step string) {
 	if step == fatal && left.Add(-1) == 0 {
-		_ = syscall.Kill(os.Getpid(), syscall.SIGKILL) // a process may kill itself
-		select {}                                      // until it arrives
+		_ = syscall.Kill(os.Getpid(), syscall.SIGKILL) // a process is always allowed to signal itself
+		select {}                                      // wait for the signal
 	}
 }
