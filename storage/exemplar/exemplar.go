@@ -1,4 +1,4 @@
-// Package exemplar ties values of histograms to traces of Clew itself.
+// Package exemplar links histogram observations to Clew's own traces.
 package exemplar
 
 import (
@@ -8,8 +8,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 )
 
-// Observe adds a value to a histogram. If ctx has a span that is recorded, its trace
-// becomes the example for values like this one.
+// Observe adds a value to a histogram. If ctx has a sampled span, its trace ID is attached as an exemplar.
 func Observe(ctx context.Context, h prometheus.Observer, v float64) {
 	if s := trace.SpanContextFromContext(ctx); s.IsSampled() {
 		if e, ok := h.(prometheus.ExemplarObserver); ok {
