@@ -4,7 +4,8 @@ package prefetch
 
 import "unsafe"
 
-// lines asks for the cache lines of n bytes, at least one. No address makes it fail.
+// lines prefetches the cache lines that hold n bytes at p, and at least one line. It never faults,
+// whatever the address.
 //
 //go:noescape
 func lines(p unsafe.Pointer, n uintptr)

@@ -4,5 +4,5 @@ package prefetch
 
 import "unsafe"
 
-// lines leaves it to the processor.
+// lines does nothing on this architecture, and leaves prefetching to the CPU.
 func lines(unsafe.Pointer, uintptr) {}

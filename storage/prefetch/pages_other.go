@@ -2,5 +2,5 @@
 
 package prefetch
 
-// Pages returns s. Its pages come by faults.
+// Pages returns s. On this system its pages are faulted in on first use.
 func Pages[T any](s []T) []T { return s }

@@ -1,17 +1,17 @@
-// Package prefetch asks for memory that will be used soon, without waiting for it. Live columns are
-// far larger than the caches of a processor and are used out of order, so that waiting for memory would take
-// longer than the work. All of it is a hint: nothing is read or changed.
+// Package prefetch issues CPU prefetch hints for memory that will be used soon. Live columns are far
+// larger than the CPU caches and are accessed out of order, so cache misses would otherwise take longer
+// than the work itself. The functions are only hints: they do not read or change anything.
 package prefetch
 
 import "unsafe"
 
-// maxBytes bounds what is asked for at once. Beyond that the processor follows by itself.
+// maxBytes limits the size of one prefetch. Beyond that, the hardware prefetcher takes over.
 const maxBytes = 4096
 
-// Value asks for what p points to.
+// Value prefetches the value that p points to.
 func Value[T any](p *T) { lines(unsafe.Pointer(p), unsafe.Sizeof(*p)) }
 
-// Slice asks for the elements of s, of a long one for the first.
+// Slice prefetches the elements of s, up to maxBytes.
 func Slice[T any](s []T) {
 	p := unsafe.SliceData(s)
 	lines(unsafe.Pointer(p), min(uintptr(len(s))*unsafe.Sizeof(*p), maxBytes))
