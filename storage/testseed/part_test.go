@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestPart: what a part was given to clean up is done when it ends, also if it is given up.
+// TestPart checks that a part's cleanup functions run when it ends, even if it is aborted.
 func TestPart(t *testing.T) {
 	var done []int
 	for i := range 3 {

@@ -1,6 +1,6 @@
-// Package testseed has the seeds of tests with random input, so that a test that failed can
-// run again on the same input: by hand, and in cmd/internal/rerun, which finds the seed in
-// what the test said. With a new one it might pass, and the fault would stay.
+// Package testseed provides the seeds of randomized tests, so that a failed test can be rerun with the
+// same input, either by hand or by cmd/internal/rerun, which finds the seed in the test's output. A rerun
+// with a new seed might pass and hide the bug.
 package testseed
 
 import (
@@ -11,18 +11,18 @@ import (
 	"testing"
 )
 
-// Env is the environment variable that says which seed to use.
+// Env is the environment variable that sets the seed.
 const Env = "CLEW_SEED"
 
 var (
 	process = sync.OnceValue(rand.Uint64)
 	mu      sync.Mutex
-	asked   = map[string]uint64{} // how often, by test
+	asked   = map[string]uint64{} // number of calls, by test name
 )
 
-// New returns the seed of a test, and logs it. All tests of a process have the same, so
-// that one number repeats a whole package. Asked again by the same test, also with -count,
-// it is the next number: the first that a test logs repeats all of it.
+// New returns a seed for a test and logs it. All tests in a process start from the same seed, so one
+// number reproduces a whole package. Each further call by the same test, including under -count, returns
+// the next number, so the first seed that a test logs reproduces all of it.
 func New(t testing.TB) uint64 {
 	t.Helper()
 	s := os.Getenv(Env)
