@@ -1,5 +1,5 @@
-// Package testwait has tests wait for a state in place of a time: they go on as soon as it is
-// there, and on a busy machine they take longer, not fail.
+// Package testwait lets tests wait for a condition instead of sleeping. A test continues as soon as the
+// condition holds, and on a busy machine it takes longer instead of failing.
 package testwait
 
 import (
@@ -8,11 +8,11 @@ import (
 	"time"
 )
 
-// limit only ends tests that would wait forever.
+// limit is a timeout for tests that would otherwise wait forever.
 const limit = 3 * time.Minute
 
-// Until calls ok again and again until it returns true. After three minutes it fails the test
-// with what, such as "the ring has three members".
+// Until polls ok until it returns true. After three minutes it fails the test. what describes the
+// condition, such as "the ring has three members".
 func Until(t testing.TB, what string, ok func() bool) {
 	t.Helper()
 	NoError(t, what, func() error {
@@ -25,7 +25,7 @@ func Until(t testing.TB, what string, ok func() bool) {
 
 var errNot = fmt.Errorf("not so after %s", limit)
 
-// NoError is Until for a check that says in its error what is still missing.
+// NoError is like Until, but for a check whose error says what is still missing.
 func NoError(t testing.TB, what string, check func() error) {
 	t.Helper()
 	pause := time.Millisecond
