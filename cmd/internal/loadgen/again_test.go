@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// TestRetriedRequests has the same traffic with retries and without: each retry is a request
-// that came seconds before, and nothing else differs.
+// TestRetriedRequests generates the same traffic with and without retries. Each retry must repeat a
+// request from seconds earlier, and nothing else may differ.
 func TestRetriedRequests(t *testing.T) {
 	cfg := DefaultConfig()
 	cfg.Spans = 200_000
@@ -43,8 +43,8 @@ func TestRetriedRequests(t *testing.T) {
 	}
 }
 
-// TestPausedTraces looks at a day of traffic: traces go on in it after an hour and more, as
-// one tree, and the largest gap inside of them is where they paused.
+// TestPausedTraces checks a day of traffic. Traces must resume after an hour or more as one tree, and
+// their largest gap must be the pause.
 func TestPausedTraces(t *testing.T) {
 	if testing.Short() {
 		t.Skip("shares need many spans, of which the race detector learns nothing")

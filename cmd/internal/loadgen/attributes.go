@@ -1,18 +1,17 @@
 package loadgen
 
-// An attribute program writes the attributes of an operation's spans, in the
-// same order each time, as instrumentation libraries do. Neighbouring
-// attributes that never change are one block of bytes.
+// A program writes the attributes of an operation's spans, always in the same order, as instrumentation
+// libraries do. Adjacent constant attributes are pre-encoded as one run of bytes.
 type program []instruction
 
-// instruction writes one attribute, or some that never change.
+// instruction writes one attribute, or a run of constant attributes.
 type instruction struct {
 	kind   attributeKind
-	p      chance    // that a rare key is present
+	p      chance    // probability that a rare key is present
 	tag    byte      // of the field that holds the KeyValue
-	key    []byte    // the encoded key; of constant the whole fields
-	values [][]byte  // of choice: whole fields
-	rare   []program // of rareKey
+	key    []byte    // the encoded key; for constant, the complete fields
+	values [][]byte  // for choice: complete fields
+	rare   []program // for rareKey
 	text   template
 	lo, hi uint32
 }
@@ -21,18 +20,18 @@ type attributeKind uint8
 
 const (
 	constant   attributeKind = iota
-	choice                   // one of values, each as likely
-	skewed                   // one of values, the first ones likelier
-	podRegion                // as skewed; with Config.Regions the value of the pod's region
+	choice                   // one of values, uniformly distributed
+	skewed                   // one of values, skewed towards the first
+	podRegion                // like skewed, but the pod's region if Config.Regions is set
 	textual                  // a template
 	number                   // an int in [lo, hi]
-	size                     // an int in [lo, hi], small ones likelier
+	size                     // an int in [lo, hi], skewed towards small values
 	amount                   // a double in [lo, hi] with two decimals
 	userID                   // user.id
 	httpStatus               // the status code of the request, an int
-	grpcStatus               // the same of a remote procedure call
+	grpcStatus               // the status code of a remote procedure call
 	errorType                // present on failed spans only
-	rareKey                  // one of the operation's rare keys, with p
+	rareKey                  // one of the operation's rare keys, with probability p
 )
 
 // spec is an attribute before it is encoded for the field that will hold it.
@@ -42,7 +41,7 @@ type spec struct {
 	encode []func(tag byte, key []byte) []byte
 }
 
-// str is a string, a template.
+// str is a string attribute whose value is a template.
 func str(key, value string) spec {
 	t := parseTemplate(value)
 	if t.hasHole() {
@@ -51,7 +50,7 @@ func str(key, value string) spec {
 	return plain(key, value)
 }
 
-// plain is a string that is no template.
+// plain is a string attribute whose value is not a template.
 func plain(key, value string) spec {
 	return fixed(key, func(tag byte, k []byte) []byte { return appendString(nil, tag, k, value) })
 }
@@ -80,14 +79,14 @@ func oneOf(key string, values ...string) spec {
 	return s
 }
 
-// mostly is oneOf with the first values likelier than the last ones.
+// mostly is like oneOf, but the first values are more likely than the last.
 func mostly(key string, values ...string) spec {
 	s := oneOf(key, values...)
 	s.kind = skewed
 	return s
 }
 
-// flag is a bool that is true in trues of 8 spans.
+// flag is a bool attribute that is true in trues out of 8 spans.
 func flag(key string, trues int) spec {
 	s := spec{name: key, instruction: instruction{kind: choice}}
 	for i := range 8 {
@@ -138,10 +137,10 @@ func compile(tag byte, specs []spec) program {
 	return p
 }
 
-// spanState is what attributes may depend on beside the trace.
+// spanState holds what attributes can depend on besides the trace.
 type spanState struct {
 	op      *operation
-	pod     int32 // that the span comes from
+	pod     int32 // the pod that emits the span
 	peer    int32 // pod at the other end of a call
 	caller  int32 // pod of the parent
 	outcome outcome

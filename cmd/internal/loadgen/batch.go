@@ -2,16 +2,15 @@ package loadgen
 
 import "container/heap"
 
-// A node's agent gathers the spans of its pods and sends them when it has
-// enough, as a collector on each node does: one request holds several
-// resources, and a trace is spread over the requests of several nodes.
+// A node batches the spans of its pods and sends them when it has enough, like a per-node collector. One
+// request therefore holds several resources, and a trace is spread over the requests of several nodes.
 type node struct {
 	pods  []int32
 	spans int
-	since uint64 // when the oldest waiting span came
+	since uint64 // when the oldest pending span arrived
 }
 
-// place puts an encoded span in its pod's batch and flushes a full one.
+// place adds an encoded span to its node's batch, and flushes the batch if it is full.
 func (g *Generator) place(pod, scope int32, span []byte) {
 	p := &g.pods[pod]
 	gr := &p.groups[scope]
@@ -56,8 +55,7 @@ func (g *Generator) flush(n *node) {
 	n.spans = 0
 }
 
-// appendPod appends a pod's waiting spans as a resource_spans field, and
-// forgets them.
+// appendPod appends a pod's pending spans as a resource_spans field, and clears them.
 func (g *Generator) appendPod(b []byte, p *pod) []byte {
 	svc := &g.top.services[p.service]
 	size := 0
@@ -90,7 +88,7 @@ func (g *Generator) appendPod(b []byte, p *pod) []byte {
 // lateEntry is an encoded span that arrives after its trace.
 type lateEntry struct {
 	due        uint64
-	order      int // of spans that are due at once
+	order      int // tie-breaker for spans that are due at the same time
 	pod, scope int32
 	span       []byte
 }

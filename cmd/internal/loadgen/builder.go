@@ -20,20 +20,20 @@ type operation struct {
 	name       string
 	head       []byte // the encoded name and kind
 	attributes program
-	work       uint64 // median of its own time in ns
+	work       uint64 // median self time in ns
 	steps      []step
 	target     *operation   // the server side of a call
-	consumers  []*operation // of a producer: who processes the message
+	consumers  []*operation // for a producer: the operations that process the message
 	links      bool         // has links to earlier producers
 	rpc        [2]string    // service and method
 	route      [2]string    // method and route
-	okStatus   []uint16     // what it answers when all is well, likeliest first
+	okStatus   []uint16     // HTTP statuses of successful calls, most likely first
 	fails      chance
 	faults     []*failure
-	injected   []*injected // of Config.Faults
-	dependency string      // the address of the database, cache or outside service that it calls
+	injected   []*injected // from Config.Faults
+	dependency string      // the address of the database, cache or external service that it calls
 	event      *eventSpec
-	tolerant   bool // goes on when a call has failed
+	tolerant   bool // continues after a failed call
 	// Whether its spans carry http.response.status_code (or http.status_code),
 	// and user.id.
 	hasHTTPStatus, hasUser bool
@@ -54,8 +54,8 @@ type eventSpec struct {
 	attributes program
 }
 
-// once makes one call, maybe one with probability p, times between lo and hi
-// one after the other, fanOut as many at once.
+// once makes one call, and maybe makes one call with probability p. times makes lo to hi calls in
+// sequence, and fanOut makes them in parallel.
 func once(op *operation) step             { return step{op: op, p: chanceOf(1), lo: 1, hi: 1} }
 func maybe(p float64, op *operation) step { return step{op: op, p: chanceOf(p), lo: 1, hi: 1} }
 func times(lo, hi uint32, op *operation) step {
@@ -69,17 +69,17 @@ func fanOut(lo, hi uint32, op *operation) step {
 type root struct {
 	op     *operation
 	weight float64
-	lead   uint64 // traces of it end within this many ns, nearly always
+	lead   uint64 // nearly all of its traces end within this many ns
 }
 
-// topology is the whole system: built once, then only read.
+// topology is the whole simulated system. It is read-only once built.
 type topology struct {
 	services   []service
 	operations []*operation
 	roots      []root
 	rootPick   []uint8 // index into roots, by weight
 	rareKeys   []string
-	consumers  []*operation // all that process a message of a trace
+	consumers  []*operation // all operations that consume a message within a trace
 }
 
 // builder makes a topology; its methods add operations.
@@ -97,8 +97,8 @@ func (b *builder) service(name string) (int32, *service) {
 	panic(fmt.Sprintf("no service %q", name))
 }
 
-// add makes an operation and turns steps that call another service into calls
-// of a client operation of its own.
+// add creates an operation. It replaces each step that calls another service with a call to a client
+// operation in this service.
 func (b *builder) add(svc string, lib library, kind uint8, name string, work uint64, attributes []spec, steps ...step) *operation {
 	si, s := b.service(svc)
 	op := &operation{
@@ -124,7 +124,7 @@ func (b *builder) add(svc string, lib library, kind uint8, name string, work uin
 	return op
 }
 
-// clientOf returns the operation by which a service calls another's.
+// clientOf returns the client operation through which svc calls target.
 func (b *builder) clientOf(svc string, target *operation) *operation {
 	si, s := b.service(svc)
 	key := [2]int32{si, target.index}
@@ -148,8 +148,7 @@ func (b *builder) clientOf(svc string, target *operation) *operation {
 	return op
 }
 
-// http adds an HTTP server operation; own are the attributes of the
-// application itself.
+// http adds an HTTP server operation. own lists the application's own attributes.
 func (b *builder) http(svc, method, route string, work uint64, own []spec, steps ...step) *operation {
 	_, s := b.service(svc)
 	_, pattern := pathOf(route)
@@ -184,7 +183,7 @@ func (b *builder) internal(svc, function string, work uint64, own []spec, steps 
 	return b.add(svc, libApp, kindInternal, function, work, append(internalCode(s, function), own...), steps...)
 }
 
-// external adds a call to somebody else's API, which sends no spans.
+// external adds a call to a third-party API, which sends no spans.
 func (b *builder) external(svc, method, host, path string, work uint64) *operation {
 	_, s := b.service(svc)
 	op := b.add(svc, libHTTP, kindClient, method, work, httpClient(s, method, host, "443", path))

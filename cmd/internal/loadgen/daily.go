@@ -5,9 +5,10 @@ import (
 	"time"
 )
 
-// With Config.Daily the traffic follows a cosine over the day, and work takes longer when there is more of it.
+// With Config.Daily, the traffic follows a cosine curve over the day, and work takes longer under higher
+// load.
 const (
-	dailySwing   = 0.6            // of the mean rate, up and down
+	dailySwing   = 0.6            // amplitude, as a fraction of the mean rate
 	dailyPeak    = 15 * time.Hour // UTC
 	dailySlowing = 0.25           // 60 % more traffic makes work 15 % longer
 	day          = float64(24 * time.Hour)
@@ -27,16 +28,16 @@ func MeanBusy(from, to time.Time) float64 {
 	return 1 + dailySwing*(math.Sin(b)-math.Sin(a))/(b-a)
 }
 
-// dailyClock is the virtual time when the rate changes.
+// dailyClock tracks the virtual time under a varying rate.
 type dailyClock struct {
 	now     uint64
-	spans   int64   // made up to now
-	slowing float64 // by which work takes longer now
+	spans   int64   // generated so far
+	slowing float64 // current slowdown factor
 }
 
-// after returns the time when so many spans are made in all.
+// after returns the time at which the given total number of spans has been generated.
 func (c *dailyClock) after(spans int64, meanRate float64) uint64 {
-	// In steps of a minute at most: at a low rate the curve moves on during one large trace.
+	// Advance by at most a minute at a time: at a low rate, the curve changes during one large trace.
 	for left := float64(spans-c.spans) * 1e9 / meanRate; ; left -= float64(time.Minute) {
 		b := busy(c.now)
 		c.now += uint64(min(left, float64(time.Minute)) / b)

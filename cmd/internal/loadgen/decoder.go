@@ -17,20 +17,19 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// Decoder turns requests of a Generator into spans of the OpenTelemetry SDK:
-// an exporter that is given them sends the spans of the request. It keeps the
-// resources that it has seen. Not for concurrent use.
+// Decoder converts a Generator's requests into OpenTelemetry SDK spans, so that an SDK exporter can send
+// the same spans. It caches the resources that it has seen. It is not safe for concurrent use.
 type Decoder struct {
 	resources map[string]*resource.Resource // by service.instance.id
 }
 
-// NewDecoder returns a Decoder that has seen nothing.
+// NewDecoder returns a Decoder with an empty cache.
 func NewDecoder() *Decoder {
 	return &Decoder{resources: make(map[string]*resource.Resource)}
 }
 
-// Decode returns the spans of a request, in its order. They do not refer to
-// body. It is made for what a Generator writes and is no general decoder.
+// Decode returns the spans of a request in order. They do not alias body. It supports only what a
+// Generator writes, and is not a general OTLP decoder.
 func (d *Decoder) Decode(body []byte) ([]sdktrace.ReadOnlySpan, error) {
 	var req coltracepb.ExportTraceServiceRequest
 	if err := proto.Unmarshal(body, &req); err != nil {

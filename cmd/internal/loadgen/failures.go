@@ -9,19 +9,19 @@ import (
 type outcome struct {
 	http  uint16
 	grpc  uint8
-	fault *failure // nil if it went well
+	fault *failure // nil on success
 }
 
 // failure is one way to fail.
 type failure struct {
 	kind   string  // error.type
 	status []byte  // the encoded status field
-	event  program // attributes of the exception event; nil: none is recorded
+	event  program // attributes of the exception event; nil if none is recorded
 	http   uint16
 	grpc   uint8
 }
 
-// Codes of gRPC that faults carry.
+// The gRPC status codes that faults use.
 const (
 	grpcDeadline    = 4
 	grpcExhausted   = 8
@@ -49,7 +49,7 @@ func thrown(svc *service, kind, message string, http uint16, grpc uint8) *failur
 	return newFault(kind, statusMessage, http, grpc).throws(svc, str("exception.message", message))
 }
 
-// throws gives a failure its exception event.
+// throws adds an exception event to a failure.
 func (f *failure) throws(svc *service, message spec) *failure {
 	f.event = compile(tagEventAttribute, []spec{
 		plain("exception.type", f.kind),
@@ -60,7 +60,7 @@ func (f *failure) throws(svc *service, message spec) *failure {
 	return f
 }
 
-// failedCalls are the faults of client spans, by the status that came back.
+// failedCalls are the faults of HTTP client spans, by response status.
 var failedCalls = func() map[uint16]*failure {
 	m := make(map[uint16]*failure)
 	for _, code := range []uint16{402, 409, 429, 500, 502, 503, 504} {
@@ -69,7 +69,7 @@ var failedCalls = func() map[uint16]*failure {
 	return m
 }()
 
-// failedRPCs are the same for remote procedure calls.
+// failedRPCs are the faults of gRPC client spans, by status code.
 var failedRPCs = map[uint8]*failure{
 	grpcDeadline:    newFault("DEADLINE_EXCEEDED", "context deadline exceeded", 504, grpcDeadline),
 	grpcExhausted:   newFault("RESOURCE_EXHAUSTED", "too many requests", 429, grpcExhausted),
@@ -95,7 +95,7 @@ func upstreamFault(svc *service) *failure {
 	}
 }
 
-// stackTrace makes up a stack as the service's language prints it.
+// stackTrace fabricates a stack trace in the format of the service's language.
 func stackTrace(svc *service, kind string) string {
 	var b strings.Builder
 	title := strings.ToUpper(svc.name[:1]) + svc.name[1:]

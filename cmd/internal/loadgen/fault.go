@@ -18,35 +18,39 @@ type FaultKind string
 const (
 	Slow   FaultKind = "slow"   // calls take Factor times as long
 	Errors FaultKind = "errors" // a Share of the calls fails
-	Deploy FaultKind = "deploy" // a Version arrives, and does no harm
+	Deploy FaultKind = "deploy" // a harmless Version is rolled out
 )
 
-// Fault is something that goes wrong in the shop. Callers wait for what is slow, and mostly fail with what fails.
+// Fault is a problem that is injected into the shop. It propagates: callers wait for slow calls, and
+// usually fail when a call fails.
 type Fault struct {
 	Kind FaultKind
-	// Service alone means the calls that it takes, and its jobs. Operation is the name of some of its spans,
-	// or of a method without its RPC service.
+	// Service alone selects the service's incoming calls and its jobs. Operation narrows that to a span
+	// name, or to a method name without its RPC service.
 	Service, Operation string
-	// Dependency is a database, cache or outside service, by its address; ".data.svc" may be left out.
+	// Dependency is the address of a database, cache or external service. The suffix ".data.svc" may be
+	// omitted.
 	Dependency string
-	// Version, Region and Pod (1 to 10) leave the service's other pods well. A version that the service does
-	// not have arrives at From, on so many new Pods (0 is half of them), and is taken back at Until.
+	// Version, Region and Pod (1 to 10) restrict the fault to some of the service's pods. A version that
+	// the service does not have is rolled out at From, on Pods new pods (0 means half of them), and is
+	// rolled back at Until.
 	Version, Region string
 	Pod, Pods       int
 	Factor, Share   float64
-	// Exception and Message are what failed calls throw; there are defaults.
+	// Exception and Message set the exception of failed calls. Both have defaults.
 	Exception, Message string
-	// From and Until bound when affected spans start. Zero is no bound.
+	// From and Until limit the start times of the affected spans. Zero means no limit.
 	From, Until time.Time
 }
 
-// maxFactor keeps durations far from overflowing when several faults meet in a trace.
+// maxFactor prevents durations from overflowing when several faults affect one trace.
 const maxFactor = 1000
 
 var faultKeys = []string{"service", "operation", "dependency", "version", "pods", "region", "pod", "factor", "share", "exception", "message", "from", "until"}
 
-// ParseFault reads a text such as `slow service=checkout version=5.2.0 factor=4 from=-10m`. Values may have
-// spaces, and may be quoted. Times are RFC 3339, or durations from at. New checks the names.
+// ParseFault parses a text such as `slow service=checkout version=5.2.0 factor=4 from=-10m`. Values may
+// contain spaces, and may be quoted. Times are in RFC 3339, or are durations relative to at. Names are
+// checked later, by New.
 func ParseFault(text string, at time.Time) (Fault, error) {
 	text = strings.TrimSpace(text)
 	kind := text[:wordEnd(text)]
@@ -78,7 +82,7 @@ func ParseFault(text string, at time.Time) (Fault, error) {
 	return f, f.check()
 }
 
-// wordEnd returns where the first word of a text ends.
+// wordEnd returns the index at which the first word of s ends.
 func wordEnd(s string) int {
 	if i := strings.IndexFunc(s, unicode.IsSpace); i >= 0 {
 		return i
@@ -86,7 +90,8 @@ func wordEnd(s string) int {
 	return len(s)
 }
 
-// cutSetting takes key=value off a text. A value without quotes goes on up to the next word with a =.
+// cutSetting removes the first key=value pair from s. An unquoted value extends to the next word that
+// contains =.
 func cutSetting(s string) (key, value, rest string, err error) {
 	key, _, ok := strings.Cut(s[:wordEnd(s)], "=")
 	if !ok {
@@ -168,7 +173,7 @@ func faultTime(s string, at time.Time) (time.Time, error) {
 	return t, nil
 }
 
-// check reports what is wrong with a fault whatever the shop has.
+// check validates a fault, except for the names that depend on the topology.
 func (f *Fault) check() error {
 	switch {
 	case f.Kind != Slow && f.Kind != Errors && f.Kind != Deploy:

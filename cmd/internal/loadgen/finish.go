@@ -2,7 +2,7 @@ package loadgen
 
 import "fmt"
 
-// eventsAndFaults adds what happens inside of spans now and then.
+// eventsAndFaults adds occasional span events and failures to some operations.
 func (b *builder) eventsAndFaults(ops map[string]*operation) {
 	note := func(op string, share float64, name string, attributes ...spec) {
 		ops[op].event = &eventSpec{name: name, p: chanceOf(share), attributes: compile(tagEventAttribute, attributes)}
@@ -24,10 +24,10 @@ func (b *builder) fail(op *operation, share float64, kind, message string, http 
 	b.failing(op, share, thrown(&b.services[op.service], kind, message, http, grpc))
 }
 
-// rareShare is how many of the spans that may have one of the rare keys do.
+// rareShare is the fraction of eligible spans that have a rare key.
 const rareShare = 0.12
 
-// finish gives out the rare keys and lays out the choice of roots.
+// finish assigns the rare keys and builds the table for picking roots by weight.
 func (b *builder) finish() {
 	b.giveRareKeys()
 	for _, op := range b.operations {
@@ -47,8 +47,8 @@ func (b *builder) finish() {
 	}
 }
 
-// giveRareKeys gives each operation of the application (no databases, no
-// client calls) a few keys of its own that only some of its spans have.
+// giveRareKeys gives each application operation (not database or client calls) a few keys of its own,
+// which only some of its spans have.
 func (b *builder) giveRareKeys() {
 	topics := []string{"coupon", "campaign", "gift", "wishlist", "return", "warranty", "bundle", "loyalty", "courier", "locker", "invoice", "vat", "device", "consent", "migration"}
 	facts := []string{"code", "count", "enabled", "ratio", "reason", "owner", "attempt", "legacy", "score", "batch"}

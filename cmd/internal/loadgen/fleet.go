@@ -5,7 +5,8 @@ import (
 	"slices"
 )
 
-// With Config.Regions the nodes stand in four regions, and a trace stays in the one in which it began.
+// With Config.Regions, the nodes are spread over four regions, and a trace stays in the region where it
+// began.
 var (
 	regionNames = []string{"eu-west-1", "eu-central-1", "us-east-1", "ap-south-1"}
 	regionOf    = [nodeCount]uint8{0, 0, 0, 0, 1, 1, 2, 2, 3, 3}
@@ -15,22 +16,22 @@ var (
 // Regions returns the values of cloud.region.
 func Regions() []string { return slices.Clone(regionNames) }
 
-// PodName returns k8s.pod.name of the pod that a service begins with, by its Fault.Pod.
+// PodName returns the k8s.pod.name of one of a service's initial pods. number is as in Fault.Pod.
 func (g *Generator) PodName(name string, number int) string {
 	i := slices.IndexFunc(g.top.services, func(s service) bool { return s.name == name })
 	return g.pods[i*podsPerService+number-1].name
 }
 
-// successor is a pod of a new version, which has the place of another for some time.
+// successor is a pod of a new version that replaces another pod for a period.
 type successor struct {
 	period
 	pod int32
 }
 
-// rolloutOrder is the order in which nodes get a new version: it is in all regions early.
+// rolloutOrder is the order in which nodes get a new version. It reaches all regions early.
 var rolloutOrder = [nodeCount]int32{0, 4, 6, 8, 2, 1, 5, 7, 3, 9}
 
-// rolloutSeed keeps the names of new pods apart from the traffic.
+// rolloutSeed gives new pods their own random stream, independent of the traffic.
 const rolloutSeed = 0x726f6c6c6f757421
 
 // rollOut makes the pods of a fault's version, if the service does not have it yet.
@@ -60,7 +61,7 @@ func (g *Generator) podFor(caller, service int32, at uint64) int32 {
 	return g.podOn(service, nodes[g.rnd.below(uint32(len(nodes)))], at)
 }
 
-// podOn returns the pod that a service has on a node at some time: the one that came last.
+// podOn returns a service's pod on a node at a given time. If several are active, it returns the newest.
 func (g *Generator) podOn(service, node int32, at uint64) int32 {
 	pod, since := service*podsPerService+node, uint64(0)
 	for _, s := range g.pods[pod].successors {

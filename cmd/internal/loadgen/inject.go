@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// period is a time in ns since the Unix epoch, without its end.
+// period is the time range [from, until), in ns since the Unix epoch.
 type period struct{ from, until uint64 }
 
 func periodOf(f *Fault) period {
@@ -23,16 +23,17 @@ func periodOf(f *Fault) period {
 
 func (p period) has(t uint64) bool { return p.from <= t && t < p.until }
 
-// injected is a Fault as an operation meets it.
+// injected is a Fault that is attached to an operation.
 type injected struct {
 	period
-	pods    []int32 // that have it; nil is all
+	pods    []int32 // the affected pods; nil means all
 	factor  float64
 	fails   chance
 	failure *failure
 }
 
-// injectFaults returns how a span ends that the faults of its operation have met. The time that it loses is its own.
+// injectFaults applies an operation's faults to a span, and returns its new end and outcome. Added latency
+// is the span's self time.
 func (g *Generator) injectFaults(op *operation, pod int32, start, end uint64, out outcome) (uint64, outcome) {
 	for _, f := range op.injected {
 		switch {
@@ -46,7 +47,7 @@ func (g *Generator) injectFaults(op *operation, pod int32, start, end uint64, ou
 	return end, out
 }
 
-// FaultError says which of Config.Faults cannot be put in.
+// FaultError reports which of Config.Faults cannot be injected.
 type FaultError struct {
 	Index int
 	Err   error
@@ -55,7 +56,8 @@ type FaultError struct {
 func (e *FaultError) Error() string { return fmt.Sprintf("fault %d: %v", e.Index+1, e.Err) }
 func (e *FaultError) Unwrap() error { return e.Err }
 
-// injectAll puts the faults in. All new versions come first: a fault of a region is one of their pods too.
+// injectAll injects the faults. It rolls out all new versions first, because a fault in a region also
+// affects their pods.
 func (g *Generator) injectAll() error {
 	targets := make([][]*operation, len(g.cfg.Faults))
 	for i := range g.cfg.Faults {
@@ -77,7 +79,7 @@ func (g *Generator) injectAll() error {
 	return nil
 }
 
-// inject gives a fault to some operations of one service.
+// inject attaches a fault to operations of one service.
 func (g *Generator) inject(f *Fault, ops []*operation) error {
 	in := &injected{period: periodOf(f), factor: f.Factor, fails: chanceOf(f.Share)}
 	if f.Region != "" && !slices.Contains(regionNames, strings.ToLower(f.Region)) {
@@ -105,7 +107,7 @@ func (g *Generator) inject(f *Fault, ops []*operation) error {
 	return nil
 }
 
-// allows reports whether the pod on a node is of the fault's region and number.
+// allows reports whether the pod on a node matches the fault's region and pod number.
 func (f *Fault) allows(node int32) bool {
 	return (f.Pod == 0 || f.Pod == int(node)+1) && (f.Region == "" || strings.EqualFold(f.Region, regionNames[regionOf[node]]))
 }
@@ -122,9 +124,10 @@ func injectedFailure(svc *service, f *Fault) *failure {
 	return newFault(kind, f.Message, http, grpc).throws(svc, plain("exception.message", f.Message))
 }
 
-// operationsOf returns the operations that a fault names: at least one, and all of one service.
+// operationsOf returns the operations that a fault selects. There is at least one, and all belong to one
+// service.
 func (t *topology) operationsOf(f *Fault) ([]*operation, error) {
-	// Calls of other services are left out: what goes wrong with them does so at the other end.
+	// Skip calls to other services: their faults are injected on the server side.
 	ops := slices.DeleteFunc(slices.Clone(t.operations), func(op *operation) bool { return op.target != nil })
 	narrow := func(what, want string, nameOf func(*operation) string, short func(string) string) error {
 		var names []string
@@ -168,7 +171,7 @@ func (t *topology) operationsOf(f *Fault) ([]*operation, error) {
 	return ops, nil
 }
 
-// isEntry reports whether a service's work begins with an operation.
+// isEntry reports whether an operation is an entry point of its service.
 func (t *topology) isEntry(op *operation) bool {
 	return op.kind == kindServer || op.kind == kindConsumer || slices.ContainsFunc(t.roots, func(r root) bool { return r.op == op })
 }
@@ -184,10 +187,10 @@ func noSuch(what, name string, names []string) error {
 	return fmt.Errorf("no %s %q; there are: %s", what, name, strings.Join(names, ", "))
 }
 
-// Target is something that a Fault can name: an operation by which a service's work begins, or a dependency.
+// Target is something that a Fault can select: an entry operation of a service, or a dependency.
 type Target struct{ Service, Operation, Dependency string }
 
-// Targets returns all of them, in an order that stays.
+// Targets returns all targets in a stable order.
 func Targets() (all []Target) {
 	t := newTopology()
 	for _, op := range t.operations {

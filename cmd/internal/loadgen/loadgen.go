@@ -1,11 +1,10 @@
-// Package loadgen makes realistic OTLP traffic: the traces of a shop of twenty
-// services, encoded as the export requests that the agents of its nodes would
-// send. The same Config makes the same bytes. It sends nothing; package drive
-// does.
+// Package loadgen generates realistic OTLP traffic: the traces of a shop with twenty services, encoded as
+// the export requests that per-node agents would send. The same Config produces the same bytes. The
+// package does not send anything; package drive does.
 //
-// A Generator hands out encoded requests; a Decoder turns them into the spans
-// that the OpenTelemetry SDK exports, so that both ways carry the same spans.
-// Stats and Config.Watch say what was made, for tests that need the truth.
+// A Generator returns encoded requests. A Decoder converts them into spans for the OpenTelemetry SDK to
+// export, so both ways of sending carry the same spans. Stats and Config.Watch report what was generated,
+// as ground truth for tests.
 package loadgen
 
 import (
@@ -16,50 +15,50 @@ import (
 	"time"
 )
 
-// Config says what a Generator makes.
+// Config configures a Generator.
 type Config struct {
-	// Seed chooses the traffic.
+	// Seed determines the traffic.
 	Seed uint64
-	// Origin is the virtual time at which the first trace is sent. Spans end
-	// before the virtual time at which they are sent, but for a few of the
-	// slowest.
+	// Origin is the virtual time at which the first trace is sent. All but a few of the slowest spans end
+	// before the virtual time at which they are sent.
 	Origin time.Time
-	// SpansPerSecond advances the virtual time: it is Origin plus the number of
-	// spans made so far divided by it.
+	// SpansPerSecond drives the virtual time, which is Origin plus the number of spans generated so far
+	// divided by SpansPerSecond.
 	SpansPerSecond float64
-	// Spans and Traces end the traffic with the first trace that reaches one of
-	// them; 0 is no end.
+	// Spans and Traces end the traffic after the first trace that reaches either count. 0 means no limit.
 	Spans, Traces int64
 	// SpansPerRequest is the size of a full request.
 	SpansPerRequest int
-	// BatchTimeout, in virtual time, sends a request that is not full; 0 never.
+	// BatchTimeout is the virtual time after which a request is sent even if it is not full. 0 disables
+	// it.
 	BatchTimeout time.Duration
-	// LateTraces is the share of traces a quarter of whose spans arrive seconds
-	// to minutes after the rest.
+	// LateTraces is the fraction of traces in which a quarter of the spans arrive seconds to minutes after
+	// the rest.
 	LateTraces float64
-	// PausedTraces is the share of traces that go on hours or days after the rest.
+	// PausedTraces is the fraction of traces that resume hours or days later.
 	PausedTraces float64
-	// Retried is the share of requests that are handed out again some seconds later,
-	// as clients send them whose answer was lost. It changes nothing else.
+	// Retried is the fraction of requests that are repeated some seconds later, as a client does when the
+	// response is lost. It does not affect the rest of the traffic.
 	Retried float64
-	// Users is how many users there are; the k-th is met about 1/k as often as
-	// the first.
+	// Users is the number of users. The k-th user occurs about 1/k as often as the first.
 	Users int
-	// Regions puts the pods into four regions (cloud.region), and keeps each trace in one. Faults turn it on.
+	// Regions spreads the pods over four regions (cloud.region), and keeps each trace in one region.
+	// Faults enable it implicitly.
 	Regions bool
-	// Daily makes SpansPerSecond the mean of a day: there are 60 % more at 15:00 UTC, and 60 % less at 03:00.
+	// Daily makes SpansPerSecond the daily mean. The rate is 60 % higher at 15:00 UTC, and 60 % lower at
+	// 03:00.
 	Daily bool
-	// Faults is what goes wrong beside the failures of every day.
+	// Faults are injected in addition to the normal background failures.
 	Faults []Fault
-	// Sequel, if it is not 0, makes other traces of the same pods.
+	// Sequel, if not 0, generates different traces from the same pods.
 	Sequel uint64
-	// Watch, if set, is called with each span when it is made, those of a trace one
-	// after the other until it pauses. The Span is valid until Watch returns.
+	// Watch, if set, is called for each span as it is generated. The spans of a trace are consecutive,
+	// unless the trace pauses. The Span is valid only until Watch returns.
 	Watch func(*Span)
 }
 
-// DefaultConfig makes 500 spans a request, 20,000 spans per virtual second,
-// without end, from one fixed moment on.
+// DefaultConfig generates endless traffic from a fixed start time, with 500 spans per request and 20,000
+// spans per virtual second.
 func DefaultConfig() Config {
 	return Config{
 		Seed: 1, Origin: time.Unix(1_750_000_000, 0), SpansPerSecond: 20_000,
@@ -67,7 +66,7 @@ func DefaultConfig() Config {
 	}
 }
 
-// Validate reports the first value that cannot work.
+// Validate reports the first invalid value.
 func (c *Config) Validate() error {
 	switch {
 	case c.Origin.Unix() < 600:
@@ -90,14 +89,14 @@ func (c *Config) Validate() error {
 	return nil
 }
 
-// MeanTrace is about how many spans a trace has on average.
+// MeanTrace is the approximate mean number of spans per trace.
 const MeanTrace = 19.5
 
-// How traffic goes wrong, as shares.
+// Probabilities of late spans, retries and propagated failures.
 var (
-	lateSpan = chanceOf(0.25) // of the spans of a late trace
-	retries  = chanceOf(0.25) // failed calls that are tried again
-	givesUp  = chanceOf(0.85) // operations that fail when a call of theirs did
+	lateSpan = chanceOf(0.25) // a span of a late trace is late
+	retries  = chanceOf(0.25) // a failed call is retried
+	givesUp  = chanceOf(0.85) // an operation fails when one of its calls has failed
 )
 
 // Request is an encoded ExportTraceServiceRequest.
@@ -107,11 +106,11 @@ type Request struct {
 	// Clock is the virtual time at which the request is sent, in ns since the
 	// Unix epoch.
 	Clock int64
-	// Retry says that the same request was handed out before.
+	// Retry is set if this request repeats an earlier one.
 	Retry bool
 }
 
-// Generator makes requests. Not for concurrent use.
+// Generator generates requests. It is not safe for concurrent use.
 type Generator struct {
 	cfg   Config
 	top   *topology
@@ -130,14 +129,14 @@ type Generator struct {
 	retried    chance
 	again      retryHeap
 	lost       random            // chooses what is retried
-	producers  [256]producerSpan // the last ones
+	producers  [256]producerSpan // ring buffer of the most recent producer spans
 	producerAt int
 
-	ready    []Request // encoded, not handed out
-	next     int       // first of ready
+	ready    []Request // encoded but not returned yet
+	next     int       // index of the next request in ready
 	free     [][]byte  // buffers for requests
 	finished bool      // no more traces
-	drained  bool      // and all batches flushed
+	drained  bool      // finished, and all batches are flushed
 
 	span, event, text []byte // scratch
 	seen              Span
@@ -146,7 +145,8 @@ type Generator struct {
 	counts, errors []int64 // by operation
 }
 
-// New returns a generator at the start of its traffic. A fault that cannot be put in is a *FaultError.
+// New returns a generator at the start of its traffic. It returns a *FaultError if a fault cannot be
+// injected.
 func New(cfg Config) (*Generator, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("load: %w", err)
@@ -173,9 +173,9 @@ func New(cfg Config) (*Generator, error) {
 	return g, nil
 }
 
-// Next returns the next request, or false after the last one. The generator
-// takes over buf, which may be nil, and the caller owns the request's Body:
-// handing back the Body of a request that is done with saves its allocation.
+// Next returns the next request, or false after the last one. The generator takes ownership of buf, which
+// may be nil, and the caller owns the request's Body. Passing the Body of a finished request as buf saves
+// an allocation.
 func (g *Generator) Next(buf []byte) (Request, bool) {
 	if cap(buf) > 0 {
 		g.free = append(g.free, buf)
@@ -198,11 +198,10 @@ func (g *Generator) Next(buf []byte) (Request, bool) {
 	return r, true
 }
 
-// Finish ends the traffic: Next hands out what has been made, then false.
+// Finish ends the traffic. Next returns the requests that are already generated, and then false.
 func (g *Generator) Finish() { g.finished = true }
 
-// drain flushes what waits, late spans and retries included. Traces that pause now
-// have no more spans.
+// drain flushes everything that is pending, including late spans and retries. Paused traces do not resume.
 func (g *Generator) drain() {
 	g.releaseLate(math.MaxUint64)
 	for i := range g.nodes {
@@ -222,8 +221,8 @@ func (g *Generator) clock() uint64 {
 	return uint64(g.cfg.Origin.UnixNano()) + uint64(float64(g.stats.Spans)*(1e9/g.cfg.SpansPerSecond))
 }
 
-// Stats counts what a generator has made, which is what it has handed out once
-// Next has returned false.
+// Stats counts what a generator has generated. Once Next has returned false, that equals what it has
+// returned.
 type Stats struct {
 	Traces, Spans, Errors, Late, Events, Exceptions, Links int64
 	// WithUser counts spans that carry user.id, RareKeys those with one of the
@@ -231,10 +230,10 @@ type Stats struct {
 	WithUser, RareKeys int64
 	Requests, Bytes    int64
 	LargestTrace       int
-	// Resumed counts traces that went on after a pause.
+	// Resumed counts the traces that resumed after a pause.
 	Resumed int64
-	// Retries counts requests that are handed out a second time, and RetriedSpans their
-	// spans. No other count has them.
+	// Retries counts the repeated requests, and RetriedSpans counts their spans. The other counts exclude
+	// them.
 	Retries, RetriedSpans int64
 }
 

@@ -66,7 +66,7 @@ func TestSameConfigSameBytes(t *testing.T) {
 	}
 }
 
-// TestLikeness holds the traffic to what its documentation says of it.
+// TestLikeness checks the traffic against its documented properties.
 func TestLikeness(t *testing.T) {
 	if testing.Short() {
 		t.Skip("shares need many spans, of which the race detector learns nothing")

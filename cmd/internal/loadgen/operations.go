@@ -1,8 +1,7 @@
 package loadgen
 
-// newTopology builds the shop: who calls whom, how long it takes, what fails.
-// Callees come before their callers, so the graph has no cycles. Times are
-// medians of an operation's own work in microseconds.
+// newTopology builds the shop: its call graph, latencies and failures. Callees are defined before their
+// callers, so the graph has no cycles. Times are the median self time of an operation in microseconds.
 func newTopology() *topology {
 	b := &builder{clients: make(map[[2]int32]*operation)}
 	b.services = append(b.services, serviceTable...)
@@ -17,7 +16,7 @@ func newTopology() *topology {
 	region := mostly("cloud.region", regionNames...)
 	region.kind = podRegion
 
-	// Data that many ask for.
+	// Data that many operations read.
 	flags := b.redis("storefront", "MGET", "MGET ff:{n:40} ff:{n:40}", 260)
 	sessionGet := b.redis("identity", "GET", "GET session:{session}", 240)
 	sessionSet := b.redis("identity", "SETEX", "SETEX session:{session} 3600 ?", 280)
@@ -101,7 +100,7 @@ func newTopology() *topology {
 		once(prepare), times(1, 3, reserve), once(charge), once(createOrder), once(shipOrder), once(emptyCart))
 	preview := b.rpc("checkout", "shop.v1.Checkout", "Preview", 800, []spec{user, tier, currency}, once(prepare))
 
-	// Pages of the storefront, and the edge before them.
+	// The storefront's pages, and the edge proxy in front of them.
 	front := []spec{user, str("session.id", "{session}"), variant, region}
 	page := func(method, route string, work uint64, steps ...step) *operation {
 		inner := b.http("storefront", method, route, work, front, append([]step{maybe(0.5, flags), once(identityCheck)}, steps...)...)
@@ -125,7 +124,7 @@ func newTopology() *topology {
 	settings := page("PUT", "/account/settings", 1100, once(profilePut))
 	images := b.http("edge", "GET", "/img/{hex:16}", 200, nil, once(thumbnail))
 
-	// Work without a user: schedules, and queues read in batches.
+	// Background work: scheduled jobs, and queues that are read in batches.
 	reconcile := b.internal("billing", "Reconcile.run", 4000, []spec{str("app.run.id", "{uuid}"), intIn("app.run.accounts", 50, 400), mostly("app.run.kind", "hourly", "daily"), flag("app.run.dry", 1)},
 		times(30, 600, getOrder), times(0, 60, charge))
 	reindex := b.internal("search", "Reindex.run", 3000, []spec{str("app.run.id", "{uuid}"), intIn("app.run.documents", 100, 4000), amountIn("app.run.progress", 0, 1), flag("app.run.full", 1)},

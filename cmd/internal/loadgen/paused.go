@@ -6,28 +6,28 @@ import (
 	"time"
 )
 
-// Some traces pause: an order waits for its delivery, a message for the consumer that
-// comes back after the weekend. Such a trace is made as any other, and goes on with the
-// processing of a message, a child of its root, hours or days later.
+// Some traces pause, such as an order that waits for delivery, or a message whose consumer returns after
+// the weekend. A paused trace is generated like any other. Hours or days later it resumes with a consumer
+// span that is a child of its root.
 
-// Bounds of a pause. Where the traffic ends before, a pause fits into what is left.
+// Limits on the length of a pause. If the traffic ends sooner, a pause is shortened to fit.
 const (
 	shortestPause = time.Hour
 	longestPause  = 72 * time.Hour
 )
 
-// resumedLead is how long ago the rest of a trace began when it is sent: nearly always it
-// has ended by then.
+// resumedLead is how long before it is sent the resumed part of a trace starts, in ns. It has nearly
+// always ended by then.
 const resumedLead = 4e9
 
-// pausedTrace is one that goes on.
+// pausedTrace is a trace that will resume.
 type pausedTrace struct {
 	due  uint64
 	flow flow
 	pod  int32 // of the root
 }
 
-// endOf is the virtual time at which the traffic ends, about; MaxUint64 if it does not.
+// endOf estimates the virtual time at which the traffic ends. It returns MaxUint64 for endless traffic.
 func endOf(c *Config) uint64 {
 	spans := math.Inf(1)
 	if c.Spans > 0 {
@@ -43,9 +43,9 @@ func endOf(c *Config) uint64 {
 	return uint64(c.Origin.UnixNano()) + uint64(length)
 }
 
-// maybePause decides whether the trace that was made goes on later. A pause is at least
-// an hour, or a 24th of shorter traffic, so that blocks are cut meanwhile. None begins
-// that would outlast the traffic.
+// maybePause decides whether the trace that was just generated resumes later. So that blocks are cut in
+// between, a pause lasts at least an hour, or 1/24 of the traffic's duration if that is less. No pause
+// outlasts the traffic.
 func (g *Generator) maybePause(now uint64, pod int32) {
 	if !g.rnd.happens(g.pause) {
 		return
@@ -61,7 +61,7 @@ func (g *Generator) maybePause(now uint64, pod int32) {
 	heap.Push(&g.paused, pausedTrace{due: now + g.rnd.logUniform(least, most), flow: g.flow, pod: pod})
 }
 
-// resume goes on with the traces whose pause is over.
+// resume continues the traces whose pause is over.
 func (g *Generator) resume(now uint64) {
 	for len(g.paused) > 0 && g.paused[0].due <= now {
 		p := heap.Pop(&g.paused).(pausedTrace)
@@ -75,7 +75,7 @@ func (g *Generator) resume(now uint64) {
 	}
 }
 
-// pausedHeap has the trace first that goes on first.
+// pausedHeap is a min-heap of paused traces by due time.
 type pausedHeap []pausedTrace
 
 func (h pausedHeap) Len() int           { return len(h) }

@@ -9,8 +9,7 @@ import (
 // seed gives the same numbers. Not for concurrent use.
 type random struct{ state uint64 }
 
-// newRandom spreads a seed over the whole state, so that neighbouring seeds
-// give unrelated streams.
+// newRandom mixes the seed, so that adjacent seeds give unrelated streams.
 func newRandom(seed uint64) random {
 	z := seed + 0x9e3779b97f4a7c15
 	z = (z ^ z>>30) * 0xbf58476d1ce4e5b9
@@ -37,8 +36,8 @@ func (r *random) between(lo, hi uint32) uint32 {
 	return lo + r.below(hi-lo+1)
 }
 
-// small returns a number in [0, n) where small numbers are likelier: the
-// smaller half has three quarters of the weight.
+// small returns a number in [0, n), skewed towards small numbers: the lower half has three quarters of the
+// weight.
 func (r *random) small(n uint32) uint32 {
 	v := r.uint64()
 	return uint32((v >> 32) * (v & math.MaxUint32) >> 32 * uint64(n) >> 32)
@@ -72,8 +71,8 @@ func logNormalQuantiles(sigma float64) (q [1024]uint32) {
 	return q
 }
 
-// duration returns nanoseconds around a median: log-normal, with one value in
-// 200 between 4 and 64 times as long, as real services have.
+// duration returns a log-normally distributed duration in nanoseconds with the given median. To mimic the
+// tail latency of real services, one value in 200 is 4 to 64 times as long.
 func (r *random) duration(median uint64) uint64 {
 	v := r.uint64()
 	d := median * uint64(spread[v&1023]) >> 16
@@ -95,8 +94,8 @@ func (r *random) logUniform(lo, hi uint64) uint64 {
 	return min(base+(v>>8)%base, hi)
 }
 
-// zipf draws numbers in [0, n) with weights 1/(k+1)^s, by Vose's alias method:
-// one look-up a draw.
+// zipf draws numbers in [0, n) with weights 1/(k+1)^s. It uses Vose's alias method, which takes one lookup
+// per draw.
 type zipf struct {
 	keep  []uint32 // chance to keep the column's own number
 	alias []uint32

@@ -2,10 +2,9 @@ package loadgen
 
 import "strings"
 
-// Recipes are the attributes that instrumentation libraries set, by language:
-// newer libraries follow the stable semantic conventions (http.request.method,
-// db.query.text), older ones the ones before (http.method, db.statement). Both
-// live side by side in real systems.
+// Recipes are the attributes that instrumentation libraries set, by language. Newer libraries follow the
+// stable semantic conventions (http.request.method, db.query.text), and older libraries follow the earlier
+// conventions (http.method, db.statement). Real systems have both.
 
 var browsers = []string{
 	"Mozilla/5.0 (X11; Linux x86_64) Firefox/137.0",
@@ -16,22 +15,23 @@ var browsers = []string{
 	"Mozilla/5.0 (compatible; Googlebot/2.1)", "curl/8.7.1",
 }
 
-// oldHTTP says whether a language's HTTP libraries keep the older names.
+// oldHTTP reports whether a language's HTTP libraries use the older attribute names.
 func oldHTTP(language string) bool { return language == "python" || language == "ruby" }
 
-// oldSQL says the same of its database libraries.
+// oldSQL reports whether a language's database libraries use the older attribute names.
 func oldSQL(language string) bool {
 	return language != "go" && language != "dotnet" && language != "rust"
 }
 
-// pathOf fills the parameters of a route: /a/{id} needs a hole of its own.
+// pathOf returns the path template of a route, and its http.route pattern, which has parameter names such
+// as {id} in place of the template's holes.
 func pathOf(route string) (path, pattern string) {
 	pattern = strings.NewReplacer("{sku}", "{id}", "{order}", "{orderId}", "{user}", "{userId}",
 		"{n:5000}", "{page}", "{hex:16}", "{key}").Replace(route)
 	return route, pattern
 }
 
-// thread is what the Java agent adds to every span.
+// thread returns the attributes that the Java agent adds to every span.
 func thread(s *service, prefix string) []spec {
 	if s.language != "java" {
 		return nil

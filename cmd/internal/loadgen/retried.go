@@ -2,14 +2,14 @@ package loadgen
 
 import "container/heap"
 
-// Clients send a request again when its answer was lost: the server has taken the same
-// bytes before. A retried request goes out once more two seconds to a minute later.
+// A client retries a request when the response is lost, so the server receives the same bytes twice. The
+// generator repeats such a request two seconds to a minute later.
 
-// retriedSeed keeps the choice of retried requests apart from the traffic: with them
-// or without, the same seed makes the same spans.
+// retriedSeed gives retries their own random stream, so that a seed produces the same spans with or
+// without retries.
 const retriedSeed = 0x7265747269656421
 
-// maybeRetry keeps a copy of a request that was made, if its answer is to be lost.
+// maybeRetry randomly decides that a request's response is lost, and then schedules a copy of the request.
 func (g *Generator) maybeRetry(r Request) {
 	if !g.lost.happens(g.retried) {
 		return
@@ -21,14 +21,14 @@ func (g *Generator) maybeRetry(r Request) {
 	heap.Push(&g.again, r)
 }
 
-// releaseRetries hands out the requests that are due again.
+// releaseRetries queues the retries that are due.
 func (g *Generator) releaseRetries(now uint64) {
 	for len(g.again) > 0 && uint64(g.again[0].Clock) <= now {
 		g.ready = append(g.ready, heap.Pop(&g.again).(Request))
 	}
 }
 
-// retryHeap has the request first that is due first.
+// retryHeap is a min-heap of requests by due time.
 type retryHeap []Request
 
 func (h retryHeap) Len() int           { return len(h) }

@@ -5,8 +5,8 @@ import (
 	"strconv"
 )
 
-// The system that the traffic comes from is a shop: twenty services in eight
-// languages, ten pods each, on ten nodes of one cluster.
+// The simulated system is a shop: twenty services in eight languages, with ten pods each, on the ten nodes
+// of one cluster.
 const (
 	podsPerService = 10
 	nodeCount      = 10
@@ -16,7 +16,7 @@ const (
 type service struct {
 	name, language, version, team string
 	scopes                        []scope
-	upstream                      *failure // what it throws when a call of its own failed
+	upstream                      *failure // the failure that it reports when one of its calls has failed
 }
 
 // scope is an instrumentation library: one ScopeSpans of a pod's batch.
@@ -92,8 +92,8 @@ var libraries = map[string]map[library][2]string{
 	"ruby": {libHTTP: {"OpenTelemetry::Instrumentation::Rack", "0.26.0"}, libKafka: {"OpenTelemetry::Instrumentation::RubyKafka", "0.22.0"}},
 }
 
-// scopeOf returns the index of a library's scope in a service, adding it if
-// it is new there. A service's own code is a scope by the service's name.
+// scopeOf returns the index of a library's scope in a service, and adds the scope if needed. The service's
+// own code has a scope that is named after the service.
 func (s *service) scopeOf(lib library) int32 {
 	nameVersion, ok := libraries[s.language][lib]
 	if !ok {
@@ -109,8 +109,8 @@ func (s *service) scopeOf(lib library) int32 {
 	return int32(len(s.scopes) - 1)
 }
 
-// pod is one process that sends spans: a resource, and the spans that wait for
-// the next request of its node.
+// pod is one process that emits spans. It holds its resource and the spans that are pending for its node's
+// next request.
 type pod struct {
 	service           int32
 	node              int32
@@ -178,7 +178,7 @@ func newPod(services []service, si, node int32, version string, replicaSet []byt
 	return p
 }
 
-// host is a service's name in the cluster.
+// host returns a service's DNS name in the cluster.
 func (s *service) host() string { return s.name + ".shop.svc" }
 
 func text(v int) string { return strconv.Itoa(v) }

@@ -2,25 +2,24 @@ package loadgen
 
 import "encoding/binary"
 
-// Span is what a watcher is told of a span. Its strings are not to be changed.
+// Span describes a generated span to Config.Watch. Its strings must not be modified.
 type Span struct {
 	Trace                [16]byte
 	ID, Parent           uint64 // as big-endian numbers; Parent is 0 for a root
 	Service, Name        string
-	Caller               string // service of the parent, its own for a root
+	Caller               string // the parent's service, or the span's own for a root
 	Pod, Version, Region string // of the resource; Region only with Config.Regions
 	Kind                 uint8
 	Start, End           uint64 // ns since the Unix epoch
 	Error                bool
 	HTTPStatus           int  // of spans that carry one, else 0
 	Late                 bool // arrives after the rest of its trace
-	Resumed              bool // comes after a pause of the trace
+	Resumed              bool // generated after the trace's pause
 	// User is the value of user.id, empty on spans without it.
 	User string
 }
 
-// emit encodes a span and puts it in its pod's batch, or keeps it if it is to
-// be late.
+// emit encodes a span and adds it to its pod's batch, or holds it back if it is a late span.
 func (g *Generator) emit(op *operation, s *spanState, id, parent uint64, flags uint32, start, end uint64) {
 	b := append(g.span[:0], tagTraceID, 16)
 	b = append(b, g.flow.id[:]...)

@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// A template is a text with holes that are filled anew for each span:
+// A template is a text with placeholders (holes) that are filled for each span:
 //
 //	{user} {order} {session}  the trace's own user, order and session
-//	{sku}                     one of 4,000 products, some much liked
+//	{sku}                     one of 4,000 products, some of them popular
 //	{n:100}                   a number below 100
 //	{log:100}                 a number up to 100, small ones likelier
 //	{hex:16}                  hexadecimal digits, at most 16
@@ -119,11 +119,11 @@ func (g *Generator) fill(dst []byte, t template, s *spanState) []byte {
 	return dst
 }
 
-// UserID is the value of user.id for the user whose place among the most seen is rank, from 0.
+// UserID returns the user.id of a user. rank is 0 for the most frequent user.
 func UserID(rank int) string { return string(appendUser(nil, uint32(rank))) }
 
-// appendUser appends the ID of the user with a rank: "u" and eight hexadecimal
-// digits that do not show the rank.
+// appendUser appends the ID of the user with the given rank: "u" and eight hexadecimal digits that do not
+// reveal the rank.
 func appendUser(dst []byte, rank uint32) []byte {
 	return appendHex(append(dst, 'u'), uint64(rank*2654435761+0x5bd1e995), 8)
 }

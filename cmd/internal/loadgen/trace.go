@@ -2,7 +2,7 @@ package loadgen
 
 import "encoding/binary"
 
-// flow is the trace being made: what all of its spans share.
+// flow holds the state that all spans of the current trace share.
 type flow struct {
 	id      [16]byte
 	user    uint32 // rank of the user
@@ -14,7 +14,7 @@ type flow struct {
 	spans   int
 }
 
-// producerSpan is where a message came from, for links.
+// producerSpan identifies the span that produced a message, for links.
 type producerSpan struct {
 	trace [16]byte
 	span  uint64
@@ -39,7 +39,7 @@ func (g *Generator) makeTrace() {
 	f.resumed, f.spans = false, 0
 
 	node := int32(g.rnd.below(podsPerService))
-	// A trace that began a little earlier is complete by now.
+	// Start the trace far enough in the past that it is complete by now.
 	start := now - r.lead - uint64(g.rnd.below(1<<30))
 	pod := g.podOn(r.op.service, node, start)
 	g.visit(r.op, pod, pod, 0, flagsLocal, start)
@@ -48,9 +48,9 @@ func (g *Generator) makeTrace() {
 	g.maybePause(now, pod)
 }
 
-// visit makes the span of an operation, after the spans of all that it calls,
-// and returns when it ended and how. Children lie inside of their parents, but
-// for those that process a message: they start after the producer ended.
+// visit generates the span of an operation, after the spans of its callees, and returns its end time and
+// outcome. Children lie within their parents, except for consumers, which start after the producer has
+// ended.
 func (g *Generator) visit(op *operation, pod, peer int32, parent uint64, flags uint32, start uint64) (end uint64, out outcome) {
 	id, caller := g.rnd.uint64()|1<<63, peer
 	switch {
@@ -81,8 +81,8 @@ func (g *Generator) visit(op *operation, pod, peer int32, parent uint64, flags u
 	return end, out
 }
 
-// work spends an operation's own time and makes its calls. When a call fails
-// for good, most operations give up and fail as well.
+// work simulates an operation's self time and its calls. When a call fails even after a retry, most
+// operations give up and fail too.
 func (g *Generator) work(op *operation, pod int32, id, start uint64) (end uint64, out outcome) {
 	own := g.rnd.duration(op.work)
 	if g.cfg.Daily {
@@ -125,7 +125,7 @@ func (g *Generator) work(op *operation, pod int32, id, start uint64) (end uint64
 	return end, out
 }
 
-// clientFault is how a failed call looks to the caller.
+// clientFault returns the failure that the caller of a failed call records.
 func clientFault(op *operation, out outcome) *failure {
 	if op.target.rpc[0] != "" {
 		if f := failedRPCs[out.grpc]; f != nil {
