@@ -4,6 +4,6 @@ package drive
 
 import "time"
 
-// CPU times are told on Linux only.
+// CPU times are measured only on Linux.
 func threadCPU() time.Duration  { return 0 }
 func processCPU() time.Duration { return 0 }

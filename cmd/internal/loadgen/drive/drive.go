@@ -1,8 +1,7 @@
-// Package drive sends what a loadgen.Generator makes and measures what comes
-// back: through the exporters of the OpenTelemetry SDK, as applications do, or
-// as encoded requests over bare gRPC or HTTP connections, so that little is
-// spent beside the server. A Meter counts while a run goes on; Run returns its
-// Report.
+// Package drive sends the traffic of a loadgen.Generator and measures the responses. It sends either
+// through the exporters of the OpenTelemetry SDK, as applications do, or as pre-encoded requests over
+// plain gRPC or HTTP connections, which uses little CPU besides the server's. A Meter counts during a run,
+// and Run returns its Report.
 package drive
 
 import (
@@ -18,34 +17,34 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/loadgen"
 )
 
-// Sender delivers requests over one connection, one after the other. It tries
-// again what the server refuses for now, and counts each attempt in its Meter.
+// Sender sends requests over one connection, one at a time. It retries after retryable errors, and counts
+// each attempt in its Meter.
 type Sender interface {
-	// Send returns nil when the request is acknowledged, even if some of its
-	// spans were rejected. It does not use the request after it returned nil.
+	// Send returns nil when the request is acknowledged, even if some of its spans were rejected. It does
+	// not use the request after it has returned nil.
 	Send(ctx context.Context, r loadgen.Request) error
 	io.Closer
 }
 
-// Config of a run.
+// Config configures a run.
 type Config struct {
-	// Paced sends each request when its virtual time, counted from Origin, has
-	// come; else the senders go flat out.
+	// Paced sends each request at its virtual time, relative to Origin. Otherwise requests are sent as
+	// fast as possible.
 	Paced bool
-	// Origin is the generator's.
+	// Origin is the generator's Origin.
 	Origin time.Time
-	// Duration ends the run; 0 leaves it to the generator.
+	// Duration limits the run. If it is 0, the run ends when the generator does.
 	Duration time.Duration
-	// AheadBytes bounds the requests that are made before they are sent. The
-	// run starts when so much is ready.
+	// AheadBytes limits the size of the requests that are generated in advance. The run starts when that
+	// much is ready.
 	AheadBytes int64
-	// Grace is how long requests under way may take when the run is cut off.
+	// Grace is how long requests in flight may take after the run is stopped.
 	Grace time.Duration
 	// Progress, if set, is called each second.
 	Progress func(Progress)
 }
 
-// queueLength bounds the requests made ahead by number, for very small ones.
+// queueLength limits the number of requests that are generated in advance, in case they are very small.
 const queueLength = 1 << 14
 
 // run is what the goroutines of one Run share.
@@ -55,15 +54,15 @@ type run struct {
 	meter *Meter
 	queue chan loadgen.Request
 	ahead *semaphore.Weighted
-	done  chan []byte   // bodies to be used again
-	ready chan struct{} // closed when enough is made
-	began time.Time     // set before ready is seen
+	done  chan []byte   // bodies to reuse
+	ready chan struct{} // closed when enough requests are generated
+	began time.Time     // set before the senders start
 	cpu   time.Duration // of the generator; read after queue is closed
 }
 
-// Run sends everything that gen makes, until gen ends, Duration has passed or
-// ctx is done. The latter two are no error: the report says what was sent. It
-// is an error if spans were given up. Run closes no sender.
+// Run sends the traffic of gen until gen ends, Duration has passed or ctx is done. The last two are not
+// errors, and the report says what was sent. Run returns an error if it gave up on any spans. It does not
+// close the senders.
 func Run(ctx context.Context, gen *loadgen.Generator, senders []Sender, meter *Meter, cfg Config) (*Report, error) {
 	if len(senders) == 0 {
 		return nil, fmt.Errorf("no connection to send on")
@@ -88,7 +87,7 @@ func Run(ctx context.Context, gen *loadgen.Generator, senders []Sender, meter *M
 		timer := time.AfterFunc(cfg.Duration, cancel)
 		defer timer.Stop()
 	}
-	// Requests under way outlive ctx by the grace.
+	// Requests in flight may outlive ctx by the grace period.
 	sendCtx, cutOff := context.WithCancel(context.WithoutCancel(ctx))
 	defer cutOff()
 	stopGrace := context.AfterFunc(ctx, func() { time.AfterFunc(cfg.Grace, cutOff) })
@@ -113,8 +112,7 @@ func Run(ctx context.Context, gen *loadgen.Generator, senders []Sender, meter *M
 	return rep, nil
 }
 
-// make fills the queue until the generator ends or ctx is done, and keeps the
-// count of its own CPU time apart.
+// make fills the queue until the generator ends or ctx is done. It measures its own CPU time separately.
 func (r *run) make(ctx context.Context) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
@@ -156,7 +154,7 @@ func (r *run) make(ctx context.Context) {
 	}
 }
 
-// send takes requests until there are no more or ctx is done.
+// send sends requests from the queue until there are no more or ctx is done.
 func (r *run) send(ctx, sendCtx context.Context, s Sender) {
 	for {
 		select {
@@ -203,7 +201,7 @@ func (r *run) report(finished <-chan struct{}) {
 	}
 }
 
-// sleep waits for d and reports whether ctx was still alive then.
+// sleep waits for d. It returns false if ctx is done first.
 func sleep(ctx context.Context, d time.Duration) bool {
 	if d <= 0 {
 		return true

@@ -284,8 +284,8 @@ func TestNobodyListens(t *testing.T) {
 	}
 }
 
-// once has something that takes its time go right at least once. A busy machine may spoil some
-// tries; a mistake spoils all.
+// once requires a timing-dependent check to pass at least once. A busy machine may fail some tries, but a
+// bug fails all of them.
 func once(t *testing.T, try func() error) {
 	t.Helper()
 	var err error
@@ -297,8 +297,7 @@ func once(t *testing.T, try func() error) {
 	t.Error(err)
 }
 
-// TestStops cuts off runs that would have no end, by time and by ctx, also
-// while the server refuses everything.
+// TestStops stops endless runs by duration and by ctx, also while the server refuses everything.
 func TestStops(t *testing.T) {
 	refuse := &backend{answer: func(int) (*coltracepb.ExportTracePartialSuccess, error) {
 		return nil, status.Error(codes.Unavailable, "down")

@@ -12,8 +12,8 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/loadgen"
 )
 
-// NewFileSender writes requests to w instead of sending them, each behind its
-// length as a varint. Closing it closes w.
+// NewFileSender returns a Sender that writes requests to w, each prefixed with its length as a varint.
+// Closing the Sender closes w.
 func NewFileSender(w io.WriteCloser, m *Meter) Sender {
 	return &fileSender{w: bufio.NewWriterSize(w, 1<<20), file: w, meter: m}
 }

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// histogram counts durations in buckets 1/16 wide: a quantile is at most 6 %
-// above the truth. The zero value is empty.
+// histogram counts durations in buckets with a relative width of 1/16, so a quantile is overestimated by
+// at most 6 %. The zero value is empty.
 type histogram struct {
 	buckets [64 * 16]uint32
 	n       uint64
@@ -19,7 +19,7 @@ func (h *histogram) add(d time.Duration) {
 	h.max = max(h.max, d)
 }
 
-// bucketOf numbers durations by their highest five bits.
+// bucketOf returns the bucket of a duration, which its five most significant bits determine.
 func bucketOf(d time.Duration) int {
 	v := uint64(max(d, 1))
 	e := bits.Len64(v)
@@ -38,8 +38,7 @@ func upper(bucket int) time.Duration {
 	return time.Duration(((16+uint64(bucket%16)+1)<<(e-5) - 1))
 }
 
-// quantile returns a duration that a share q of those added do not exceed, 0
-// if there are none.
+// quantile returns an upper bound on the q-quantile, or 0 if the histogram is empty.
 func (h *histogram) quantile(q float64) time.Duration {
 	rank := uint64(q * float64(h.n))
 	for i, c := range h.buckets {

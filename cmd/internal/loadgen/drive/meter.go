@@ -7,7 +7,7 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/loadgen"
 )
 
-// Meter counts what becomes of requests. Safe for concurrent use.
+// Meter counts the outcomes of requests. It is safe for concurrent use.
 type Meter struct {
 	mu       sync.Mutex // guards all below
 	began    time.Time
@@ -21,7 +21,7 @@ type Meter struct {
 
 type counts struct {
 	requests, sent, acked, rejected, gaveUp int64
-	refused                                 int64 // attempts that were put off or failed
+	refused                                 int64 // attempts that were refused or failed
 	bytes                                   int64
 	twice                                   SentTwice
 }
@@ -60,8 +60,8 @@ func (m *Meter) gaveUp(r loadgen.Request, err error) {
 	m.lastErr = err.Error()
 }
 
-// attempt counts one answer of the server: how long it took, how many spans it
-// rejected for good, and the error if it did not take the request.
+// attempt records one attempt: its duration, the number of spans that the server rejected permanently, and
+// the error if the server did not accept the request.
 func (m *Meter) attempt(took time.Duration, rejected int64, message string, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -79,8 +79,8 @@ func (m *Meter) attempt(took time.Duration, rejected int64, message string, err 
 	}
 }
 
-// Progress is one second of a run. Spans are counted since its start; refused
-// attempts, too. P50 and P99 are of the acknowledgements of this second alone.
+// Progress is the per-second report of a run. Spans and refused attempts are cumulative. P50 and P99 are
+// the acknowledgement latencies of the last second only.
 type Progress struct {
 	Elapsed                        time.Duration
 	Sent, Acked, Rejected, GivenUp int64
@@ -111,10 +111,10 @@ func (m *Meter) progress(now time.Time) Progress {
 type Report struct {
 	Requests int64      `json:"requests"`
 	Spans    SpanCounts `json:"spans"`
-	// SentTwice is the part of Requests and Spans.Sent that was sent before.
+	// SentTwice is the part of Requests and Spans.Sent that repeated earlier requests.
 	SentTwice SentTwice `json:"sent_twice,omitzero"`
-	// Refused counts attempts that the server put off or that failed; each was
-	// tried again unless its spans were given up.
+	// Refused counts the attempts that the server refused or that failed. Each was retried, unless the
+	// sender gave up on its spans.
 	Refused        int64      `json:"refused_attempts"`
 	Bytes          int64      `json:"bytes"`
 	Seconds        float64    `json:"seconds"`
@@ -125,8 +125,7 @@ type Report struct {
 	LastError      string     `json:"last_error,omitempty"`
 }
 
-// SpanCounts says what became of the spans: Sent is the sum of the others,
-// unless the run was cut off.
+// SpanCounts counts spans by outcome. Sent is the sum of the others, unless the run was stopped early.
 type SpanCounts struct {
 	Sent     int64 `json:"sent"`
 	Acked    int64 `json:"acked"`
@@ -134,15 +133,15 @@ type SpanCounts struct {
 	GivenUp  int64 `json:"given_up"`
 }
 
-// SentTwice counts requests that were acknowledged and sent again all the same, as if the
-// acknowledgement was lost.
+// SentTwice counts the requests that were sent again although they were acknowledged, to simulate a lost
+// acknowledgement.
 type SentTwice struct {
 	Requests int64 `json:"requests"`
 	Spans    int64 `json:"spans"`
 }
 
-// AckMS holds quantiles of the time from sending a request to its
-// acknowledgement, in milliseconds, refused attempts left out.
+// AckMS holds quantiles of the time from sending a request to its acknowledgement, in milliseconds. It
+// excludes refused attempts.
 type AckMS struct {
 	P50 float64 `json:"p50"`
 	P90 float64 `json:"p90"`
@@ -150,9 +149,8 @@ type AckMS struct {
 	Max float64 `json:"max"`
 }
 
-// CPUSeconds is what the load itself cost: Process is all of this process
-// during the run, Generator the part of it that made the requests. Both are 0
-// where that cannot be told.
+// CPUSeconds is the CPU cost of producing the load. Process is the total of this process during the run,
+// and Generator is the part that generated the requests. Both are 0 where they cannot be measured.
 type CPUSeconds struct {
 	Generator float64 `json:"generator"`
 	Process   float64 `json:"process"`

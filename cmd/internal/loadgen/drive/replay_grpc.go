@@ -52,7 +52,7 @@ func credentialsOf(t *Target) credentials.TransportCredentials {
 	return insecure.NewCredentials()
 }
 
-// callOptions compress what a connection sends.
+// callOptions returns the options that compress requests.
 func callOptions(t *Target) []grpc.CallOption {
 	if t.Compression == "none" {
 		return nil

@@ -14,7 +14,7 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/loadgen"
 )
 
-// maxAnswer bounds what is read of an answer.
+// maxAnswer limits how much of a response is read.
 const maxAnswer = 64 << 10
 
 type httpReplay struct {
@@ -36,7 +36,7 @@ func newHTTPReplay(t *Target, m *Meter) (Sender, error) {
 	return &httpReplay{target: t, meter: m, client: &http.Client{Transport: transport(t)}, url: t.url(), compressor: c}, nil
 }
 
-// transport keeps one connection.
+// transport returns a transport that uses a single connection.
 func transport(t *Target) *http.Transport {
 	tr := &http.Transport{MaxConnsPerHost: 1, MaxIdleConnsPerHost: 1, WriteBufferSize: 256 << 10, ForceAttemptHTTP2: t.TLS != nil}
 	if t.TLS != nil {
@@ -88,8 +88,8 @@ func readable(b []byte) string {
 	return string(bytes.ToValidUTF8(bytes.TrimSpace(b), []byte("?")))
 }
 
-// compressor encodes bodies one after the other, each in the buffer of the
-// one before. Not for concurrent use.
+// compressor compresses request bodies. Each call reuses the buffer of the previous call. It is not safe
+// for concurrent use.
 type compressor struct {
 	name string
 	buf  []byte
@@ -117,7 +117,7 @@ func (c *compressor) encode(body []byte) []byte {
 	case "gzip":
 		w := bytes.NewBuffer(c.buf[:0])
 		c.gzip.Reset(w)
-		// A bytes.Buffer takes every write.
+		// Writes to a bytes.Buffer cannot fail.
 		_, _ = c.gzip.Write(body)
 		_ = c.gzip.Close()
 		c.buf = w.Bytes()

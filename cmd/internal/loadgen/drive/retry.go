@@ -14,24 +14,24 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// Back-off between attempts, where the server names no time of its own.
+// The backoff between attempts, unless the server requests a delay.
 const (
 	firstBackoff = 100 * time.Millisecond
 	maxBackoff   = 5 * time.Second
 )
 
-// refusal is the answer of a server that did not take a request.
+// refusal is the error for a request that the server did not accept.
 type refusal struct {
 	err       error
 	retryable bool
-	after     time.Duration // that the server asks to wait; 0 if it does not say
+	after     time.Duration // the delay that the server requests, or 0
 }
 
 func (r *refusal) Error() string { return r.err.Error() }
 func (r *refusal) Unwrap() error { return r.err }
 
-// retrying makes attempts until one succeeds, the server's answer is final,
-// the time is up or ctx is done.
+// retrying calls attempt until it succeeds, its error is not retryable, RetryFor has passed, or ctx is
+// done.
 func retrying(ctx context.Context, t *Target, m *Meter, attempt func(context.Context) (rejected int64, message string, err error)) error {
 	deadline := time.Now().Add(t.RetryFor)
 	backoff := firstBackoff
@@ -62,7 +62,7 @@ func retrying(ctx context.Context, t *Target, m *Meter, attempt func(context.Con
 	}
 }
 
-// refusedGRPC reads an error of a call as the OTLP specification says.
+// refusedGRPC classifies a gRPC error according to the OTLP specification.
 func refusedGRPC(err error) *refusal {
 	s := status.Convert(err)
 	no := &refusal{err: err}
@@ -81,7 +81,7 @@ func refusedGRPC(err error) *refusal {
 	return no
 }
 
-// refusedHTTP reads an answer that is not 2xx; body is its text.
+// refusedHTTP classifies a non-2xx response. body is its text.
 func refusedHTTP(code int, h http.Header, body string) *refusal {
 	no := &refusal{err: fmt.Errorf("HTTP %d %s: %s", code, http.StatusText(code), body)}
 	switch code {

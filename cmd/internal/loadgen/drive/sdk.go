@@ -19,14 +19,14 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/loadgen"
 )
 
-// sdkSender exports with the OpenTelemetry SDK, which tries again by its own
-// rules. Each attempt is seen on its way through the connection.
+// sdkSender exports through the OpenTelemetry SDK, which has its own retry logic. The sender observes each
+// attempt by intercepting the connection.
 type sdkSender struct {
 	exporter *otlptrace.Exporter
 	decoder  *loadgen.Decoder
 	meter    *Meter
-	// taken tells whether the last attempt succeeded: the exporter returns an
-	// error for a partial success, too. One request is under way at a time.
+	// taken records whether the last attempt succeeded, because the exporter also returns an error for a
+	// partial success. Only one request is in flight at a time.
 	taken bool
 }
 
@@ -62,7 +62,7 @@ func (s *sdkSender) newHTTP(ctx context.Context, t *Target) (*otlptrace.Exporter
 	return otlptrace.New(ctx, otlptracehttp.NewClient(
 		otlptracehttp.WithEndpointURL(t.url()),
 		otlptracehttp.WithEncoding(encoding),
-		otlptracehttp.WithCompression(otlptracehttp.NoCompression), // whatever the environment says
+		otlptracehttp.WithCompression(otlptracehttp.NoCompression), // overrides the environment
 		otlptracehttp.WithHeaders(t.Headers),
 		otlptracehttp.WithTimeout(t.RetryFor+t.Timeout),
 		otlptracehttp.WithRetry(otlptracehttp.RetryConfig{Enabled: t.RetryFor > 0, InitialInterval: firstBackoff, MaxInterval: maxBackoff, MaxElapsedTime: t.RetryFor}),
@@ -105,8 +105,7 @@ func (s *sdkSender) attempt(took time.Duration, rejected int64, message string, 
 	s.meter.attempt(took, rejected, message, err)
 }
 
-// watchedTransport counts the attempts over HTTP, and compresses them: the
-// exporter itself knows gzip only.
+// watchedTransport counts HTTP attempts. It also compresses them, because the exporter supports only gzip.
 type watchedTransport struct {
 	sender     *sdkSender
 	base       *http.Transport

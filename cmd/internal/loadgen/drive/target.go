@@ -21,9 +21,8 @@ const (
 
 // Target is where and how to send.
 type Target struct {
-	// Endpoint is host:port or a URL; https:// turns TLS on, and a URL with a
-	// path is used as it is over HTTP. Empty is the protocol's port on this
-	// machine.
+	// Endpoint is host:port or a URL. https:// enables TLS. Over HTTP, a URL with a path is used
+	// unchanged. If Endpoint is empty, the protocol's default port on localhost is used.
 	Endpoint string
 	// Protocol is one of the constants above.
 	Protocol string
@@ -35,12 +34,11 @@ type Target struct {
 	TLS *tls.Config
 	// Timeout bounds one attempt.
 	Timeout time.Duration
-	// RetryFor is how long a request that is refused is tried again before its
-	// spans are given up.
+	// RetryFor is how long a refused request is retried before the sender gives up on its spans.
 	RetryFor time.Duration
 }
 
-// Validate completes the endpoint and reports what cannot work.
+// Validate fills in the endpoint's defaults and reports invalid settings.
 func (t *Target) Validate() error {
 	switch t.Protocol {
 	case GRPC, HTTPProtobuf, HTTPJSON:
@@ -78,8 +76,8 @@ func (t *Target) Validate() error {
 	return nil
 }
 
-// Open returns n senders to a target: through the SDK, or as they are if
-// replay is set. The caller closes them.
+// Open returns n senders to a target. They send through the SDK, or send the encoded requests directly if
+// replay is set. The caller must close them.
 func Open(ctx context.Context, t *Target, m *Meter, n int, replay bool) ([]Sender, error) {
 	var senders []Sender
 	for range n {
@@ -104,7 +102,7 @@ func Open(ctx context.Context, t *Target, m *Meter, n int, replay bool) ([]Sende
 	return senders, nil
 }
 
-// url is the address of the traces resource over HTTP.
+// url returns the URL that OTLP/HTTP requests are sent to.
 func (t *Target) url() string {
 	if u, err := url.Parse(t.Endpoint); err == nil && u.Host != "" {
 		if strings.Trim(u.Path, "/") == "" {
@@ -119,8 +117,8 @@ func (t *Target) url() string {
 	return scheme + "://" + t.Endpoint + "/v1/traces"
 }
 
-// TLSFiles reads a client's TLS configuration: the CA's certificate instead of
-// the system's, and a certificate with its key to show. Each may be empty.
+// TLSFiles builds a client TLS configuration from files: a CA certificate to use instead of the system's,
+// and a client certificate with its key. Each path may be empty.
 func TLSFiles(ca, cert, key string, insecureSkipVerify bool) (*tls.Config, error) {
 	c := &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: insecureSkipVerify}
 	if ca != "" {
