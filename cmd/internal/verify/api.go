@@ -13,18 +13,18 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// api asks a server that speaks Tempo's API.
+// api is a client for Tempo's HTTP API.
 type api struct {
-	base    string // URL without a slash at the end
+	base    string // URL without a trailing slash
 	headers map[string]string
 	client  *http.Client
 }
 
-// maxAnswer bounds what is read of one.
+// maxAnswer limits how much of a response is read.
 const maxAnswer = 64 << 20
 
-// get asks once. whole is false if the answer says that something may be missing from
-// it, as Clew's do.
+// get sends one request. whole is false if the response says that it may be incomplete, as Clew's
+// responses can.
 func (a *api) get(ctx context.Context, path string, q url.Values, accept string) (status int, body []byte, whole bool, err error) {
 	u := a.base + path
 	if len(q) > 0 {
@@ -48,7 +48,7 @@ func (a *api) get(ctx context.Context, path string, q url.Values, accept string)
 	}
 	whole = res.Header.Get("Clew-Completeness") == "" && !strings.Contains(res.Header.Get("Clew-Coverage"), `"complete":false`)
 	if res.StatusCode == http.StatusServiceUnavailable && !whole {
-		return http.StatusNotFound, nil, false, nil // a trace that may be in what could not be read
+		return http.StatusNotFound, nil, false, nil // the trace may be in data that could not be read
 	}
 	if res.StatusCode != http.StatusOK && res.StatusCode != http.StatusNotFound {
 		return 0, nil, false, fmt.Errorf("GET %s: %s: %.300s", u, res.Status, strings.TrimSpace(string(body)))
@@ -56,7 +56,7 @@ func (a *api) get(ctx context.Context, path string, q url.Values, accept string)
 	return res.StatusCode, body, whole, nil
 }
 
-// trace returns the trace with an ID; it has no spans if there is none.
+// trace fetches a trace by ID. The result has no spans if the trace is not found.
 func (a *api) trace(ctx context.Context, id []byte) (*tracepb.TracesData, bool, error) {
 	status, body, whole, err := a.get(ctx, fmt.Sprintf("/api/traces/%x", id), nil, "application/protobuf")
 	out := &tracepb.TracesData{}
@@ -69,7 +69,7 @@ func (a *api) trace(ctx context.Context, id []byte) (*tracepb.TracesData, bool, 
 	return out, whole, nil
 }
 
-// ask reads an answer in JSON into out.
+// ask sends a request and decodes the JSON response into out.
 func (a *api) ask(ctx context.Context, path string, q url.Values, out any) (bool, error) {
 	status, body, whole, err := a.get(ctx, path, q, "application/json")
 	if err == nil && status != http.StatusOK {

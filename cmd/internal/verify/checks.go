@@ -14,15 +14,15 @@ import (
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 )
 
-// question asks a server once, and says how its answer differs from the truth. whole is
-// false if the answer itself says that something may be missing.
+// question is one query. Its ask function sends the query once and returns how the response differs from
+// the expected result. whole is false if the response says that it may be incomplete.
 type question struct {
 	check string // what it checks: trace, search, traceql, metrics or tag_values
 	about string
 	ask   func(context.Context) (d differences, whole bool, err error)
 }
 
-// questions are those about a round: one for each trace, and five others.
+// questions returns the queries that check a round: one for each trace, and five others.
 func (a *api) questions(r Round, traces []*madeTrace) (out []question) {
 	for _, t := range traces {
 		out = append(out, question{"trace", fmt.Sprintf("trace %x", t.id), func(ctx context.Context) (differences, bool, error) {
@@ -45,7 +45,7 @@ func (a *api) questions(r Round, traces []*madeTrace) (out []question) {
 	}})
 	for _, q := range []struct {
 		text string
-		of   func(*madeSpan) bool // the spans that it selects
+		of   func(*madeSpan) bool // matches the spans that the query should select
 	}{
 		{"{ " + mine + " && status = error }", failed},
 		{"{ " + mine + ` && resource.service.name = "` + services[1] + `" } >> { status = error }`, func(s *madeSpan) bool {
@@ -90,7 +90,7 @@ func perService(traces []*madeTrace) map[string]int {
 	return out
 }
 
-// found is a trace as a search answers it.
+// found is a trace in a search response.
 type found struct {
 	TraceID           string
 	RootServiceName   string
@@ -100,7 +100,7 @@ type found struct {
 	SpanSets          []struct{ Spans []struct{ SpanID string } }
 }
 
-// search returns the traces found by their IDs.
+// search runs a search and returns the results, keyed by trace ID.
 func (a *api) search(ctx context.Context, q url.Values) (map[string]*found, bool, error) {
 	var answer struct{ Traces []*found }
 	whole, err := a.ask(ctx, "/api/search", q, &answer)
@@ -111,7 +111,8 @@ func (a *api) search(ctx context.Context, q url.Values) (map[string]*found, bool
 	return out, whole, err
 }
 
-// compareFound has each compared that was written and found, and tells of the others.
+// compareFound calls each for every wanted trace that was found, and reports the traces that are missing
+// or unexpected.
 func compareFound(traces []*madeTrace, got map[string]*found, wanted func(*madeTrace) bool, each func(*differences, *madeTrace, *found)) (d differences) {
 	got = maps.Clone(got)
 	for _, t := range traces {
@@ -153,7 +154,7 @@ func compareSummaries(traces []*madeTrace, got map[string]*found) differences {
 	})
 }
 
-// compareSpans compares the spans that a query has selected with those that it should.
+// compareSpans compares the spans that a query selected with the spans that it should select.
 func compareSpans(traces []*madeTrace, got map[string]*found, selects func(*madeSpan) bool) differences {
 	any := func(t *madeTrace) bool { return slices.ContainsFunc(t.spans, selects) }
 	return compareFound(traces, got, any, func(d *differences, t *madeTrace, f *found) {
@@ -207,7 +208,7 @@ func (a *api) counts(ctx context.Context, q url.Values) (map[string]int, bool, e
 	return out, whole, err
 }
 
-// values returns the values of an attribute, each with how often it is named.
+// values returns the values of an attribute, with the number of times that the response lists each.
 func (a *api) values(ctx context.Context, tag string, q url.Values) (map[string]int, bool, error) {
 	var answer struct{ TagValues []struct{ Value string } }
 	whole, err := a.ask(ctx, "/api/v2/search/tag/"+tag+"/values", q, &answer)

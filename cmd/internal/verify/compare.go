@@ -10,10 +10,10 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
-// maxDifferences is how many are told of one answer.
+// maxDifferences is the maximum number of differences that are reported per response.
 const maxDifferences = 10
 
-// differences gathers what is wrong with an answer.
+// differences collects the mismatches in a response.
 type differences []string
 
 func (d *differences) add(format string, args ...any) {
@@ -39,8 +39,8 @@ func eachSpan(t *tracepb.TracesData, fn func(placed)) {
 	}
 }
 
-// compareTraces says where what was read differs from what was written, span by span.
-// How spans are grouped is left to the server.
+// compareTraces compares the spans that were read with the spans that were written. It ignores how the
+// server groups them.
 func compareTraces(wrote, read *tracepb.TracesData) (d differences) {
 	got := map[string]placed{}
 	eachSpan(read, func(p placed) {
@@ -68,7 +68,7 @@ func compareTraces(wrote, read *tracepb.TracesData) (d differences) {
 	return d
 }
 
-// compare says which fields of two messages of one type differ.
+// compare reports the fields that differ between two messages of the same type.
 func compare(d *differences, at string, wrote, read protoreflect.Message) {
 	if proto.Equal(wrote.Interface(), read.Interface()) {
 		return
@@ -88,7 +88,7 @@ func compare(d *differences, at string, wrote, read protoreflect.Message) {
 				compareValue(d, fmt.Sprintf("%s[%d]", at, k), f, w.List().Get(k), r.List().Get(k))
 			}
 		case f.Message() != nil && proto.Size(w.Message().Interface()) == 0 && proto.Size(r.Message().Interface()) == 0:
-			// Tempo's API has a status for each span, also for those that came without one.
+			// Tempo's API returns a status for every span, even if it was sent without one.
 		case wrote.Has(f) != read.Has(f):
 			d.add("%s: wrote %s, read %s", at, show(f, wrote), show(f, read))
 		default:

@@ -1,4 +1,4 @@
-// Package verify writes traces over OTLP, reads them back in every way that Tempo's
-// API has, and compares. A Round is what is written together. It follows from a seed
-// and a time, so that it can be read again much later without being kept.
+// Package verify writes traces over OTLP, reads them back through each kind of query in Tempo's API, and
+// compares the results. A Round is a set of traces that are written together. It is derived from a seed
+// and a time, so it can be checked again much later without storing its traces.
 package verify

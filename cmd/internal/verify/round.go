@@ -15,7 +15,7 @@ import (
 // roundKey is the attribute that all spans of a round have.
 const roundKey = "verify.round"
 
-// Round is some traces that are written together.
+// Round is a set of traces that are written together.
 type Round struct {
 	Seed uint64
 	At   time.Time // when its last span ends
@@ -24,20 +24,20 @@ type Round struct {
 // Name is the value of roundKey.
 func (r Round) Name() string { return fmt.Sprintf("%016x", r.Seed) }
 
-// madeSpan is a span with what belongs to it.
+// madeSpan is a generated span with its service and parent.
 type madeSpan struct {
 	*tracepb.Span
 	service int
-	parent  *madeSpan // nil: the root
+	parent  *madeSpan // nil for the root
 }
 
-// madeTrace has the root first, and each span behind its parent.
+// madeTrace is a generated trace. The root comes first, and each span comes after its parent.
 type madeTrace struct {
 	id    []byte
 	spans []*madeSpan
 }
 
-// services are those of the spans.
+// services are the names of the services that the spans belong to.
 var services = []string{"clew-verify-edge", "clew-verify-orders", "clew-verify-payment"}
 
 // made returns the traces of the round.
@@ -71,7 +71,7 @@ func randomID(rng *rand.Rand, n int) []byte {
 	return b[:n]
 }
 
-// add makes a span with a little of everything that OTLP has.
+// add adds a span. Together the spans exercise most OTLP features.
 func (t *madeTrace) add(rng *rand.Rand, parent *madeSpan, service int, name string, begin, end time.Time) {
 	s := &madeSpan{service: service, parent: parent, Span: &tracepb.Span{
 		TraceId: t.id, SpanId: randomID(rng, 8), Name: name, Kind: tracepb.Span_SPAN_KIND_INTERNAL, Flags: 1,
@@ -94,7 +94,7 @@ func (t *madeTrace) add(rng *rand.Rand, parent *madeSpan, service int, name stri
 	t.spans = append(t.spans, s)
 }
 
-// values are of all kinds, with their limits.
+// values covers all attribute value types, including extreme values.
 var values = []*commonpb.AnyValue{
 	text("plain"), text(""), number(math.MinInt64), number(math.MaxInt64),
 	{Value: &commonpb.AnyValue_DoubleValue{DoubleValue: 1e-300}}, {Value: &commonpb.AnyValue_BoolValue{BoolValue: true}},
@@ -115,7 +115,7 @@ func attribute(key string, v *commonpb.AnyValue) *commonpb.KeyValue {
 	return &commonpb.KeyValue{Key: key, Value: v}
 }
 
-// export puts spans under the resources and scopes of their services.
+// export groups spans under the resources and scopes of their services.
 func export(spans []*madeSpan) *tracepb.TracesData {
 	out := &tracepb.TracesData{}
 	for i, name := range services {
@@ -134,8 +134,8 @@ func export(spans []*madeSpan) *tracepb.TracesData {
 	return out
 }
 
-// exports are the requests that write traces. Each trace comes in two of them, so that
-// it has to be put together.
+// exports returns the requests that write the traces. Each trace is split over two requests, so that the
+// server has to join it.
 func exports(traces []*madeTrace) []*tracepb.TracesData {
 	var first, second []*madeSpan
 	for _, t := range traces {

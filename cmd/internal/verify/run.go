@@ -11,7 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 )
 
-// Metrics of a Verifier that goes on.
+// Metrics are the metrics of a continuously running Verifier.
 type Metrics struct {
 	checks  *prometheus.CounterVec
 	seconds *prometheus.HistogramVec
@@ -23,10 +23,10 @@ type Metrics struct {
 func NewMetrics(reg prometheus.Registerer) *Metrics {
 	f := promauto.With(reg)
 	return &Metrics{
-		checks:  f.NewCounterVec(prometheus.CounterOpts{Name: "clew_verify_checks_total", Help: "Checks by what was asked, and what came of it: right, late, incomplete (and the answer says so), failed (there is no answer) or wrong."}, []string{"check", "result"}),
-		seconds: f.NewHistogramVec(prometheus.HistogramOpts{Name: "clew_verify_check_seconds", Help: "Time until the last answer of a check.", Buckets: prometheus.ExponentialBuckets(0.002, 2, 14)}, []string{"check"}),
-		good:    f.NewGauge(prometheus.GaugeOpts{Name: "clew_verify_last_good_timestamp_seconds", Help: "When all checks last went well."}),
-		rounds:  f.NewGauge(prometheus.GaugeOpts{Name: "clew_verify_remembered_rounds", Help: "Rounds that may be read again."}),
+		checks:  f.NewCounterVec(prometheus.CounterOpts{Name: "clew_verify_checks_total", Help: "Checks by type and result: right, late (right after a retry), incomplete (and the response says so), failed (the request failed) or wrong."}, []string{"check", "result"}),
+		seconds: f.NewHistogramVec(prometheus.HistogramOpts{Name: "clew_verify_check_seconds", Help: "Duration of a check, including its retries.", Buckets: prometheus.ExponentialBuckets(0.002, 2, 14)}, []string{"check"}),
+		good:    f.NewGauge(prometheus.GaugeOpts{Name: "clew_verify_last_good_timestamp_seconds", Help: "When all checks last passed."}),
+		rounds:  f.NewGauge(prometheus.GaugeOpts{Name: "clew_verify_remembered_rounds", Help: "Earlier rounds that are kept to be checked again."}),
 	}
 }
 
@@ -35,12 +35,12 @@ func (m *Metrics) observe(c *Check) {
 	m.seconds.WithLabelValues(c.Check).Observe(c.Seconds)
 }
 
-// Run writes and reads a round every so often until ctx ends. Each time it also reads
-// one of those of before, back to keep ago: spans move from memory to blocks, and from
-// block to block.
+// Run writes and checks a new round at the interval every, until ctx is done. Each time it also checks a
+// random earlier round that is at most keep old, because spans move from memory to blocks and from block
+// to block.
 func (v *Verifier) Run(ctx context.Context, every, keep time.Duration, m *Metrics, log *slog.Logger) {
 	var before []Round
-	bad := map[string]bool{} // kinds of checks that did not go well last time
+	bad := map[string]bool{} // the kinds of checks that failed last time
 	ticks := time.NewTicker(every)
 	defer ticks.Stop()
 	for first := true; ; first = false {

@@ -14,25 +14,24 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/loadgen/drive"
 )
 
-// Config of a Verifier.
+// Config configures a Verifier.
 type Config struct {
 	// Query is the URL of Tempo's API.
 	Query string
-	// Headers are sent with each question.
+	// Headers are sent with each query.
 	Headers map[string]string
-	// Client asks them.
+	// Client sends the queries.
 	Client *http.Client
-	// Traces is the number of traces of a round.
+	// Traces is the number of traces per round.
 	Traces int
-	// Wait is how long an answer may be wrong. 0: not at all, for what was written is
-	// there.
+	// Wait is how long a wrong response is retried. 0 requires written data to be visible immediately.
 	Wait time.Duration
-	// Retried has each request sent twice, as clients do whose answer was lost. Its spans
+	// Retried sends each request twice, as a client does when the response is lost. The spans must still
 	// count once.
 	Retried bool
 }
 
-// Verifier writes and reads.
+// Verifier writes traces and checks that they are read back correctly.
 type Verifier struct {
 	cfg Config
 	to  drive.Sender
@@ -44,32 +43,32 @@ func New(cfg Config, to drive.Sender) *Verifier {
 	return &Verifier{cfg: cfg, to: to, api: &api{base: strings.TrimSuffix(cfg.Query, "/"), headers: cfg.Headers, client: cfg.Client}}
 }
 
-// Result is what came of a check.
+// Result is the outcome of a check.
 type Result string
 
-// Results from good to bad.
+// Results, from best to worst.
 const (
 	Right      Result = "right"
-	Late       Result = "late"       // right, but not at once
-	Incomplete Result = "incomplete" // something is missing, and the answer says so
-	Failed     Result = "failed"     // there is no answer
-	Wrong      Result = "wrong"      // and the answer does not say so
+	Late       Result = "late"       // right, but only after a retry
+	Incomplete Result = "incomplete" // data is missing, and the response says so
+	Failed     Result = "failed"     // the request failed
+	Wrong      Result = "wrong"      // wrong, and the response claims to be complete
 )
 
 // Good reports whether the right answer came in time.
 func (r Result) Good() bool { return r == Right || r == Late }
 
-// Check is one question about a round.
+// Check is the result of one write or query of a round.
 type Check struct {
 	Check   string   `json:"check"` // write, trace, search, traceql, metrics or tag_values
 	About   string   `json:"about"`
 	Result  Result   `json:"result"`
-	Seconds float64  `json:"seconds"` // until the last answer
+	Seconds float64  `json:"seconds"` // until the last response
 	Tries   int      `json:"tries"`
-	Differs []string `json:"differs,omitempty"` // of the last answer that was not right
+	Differs []string `json:"differs,omitempty"` // the mismatches in the last response that was not right
 }
 
-// Report is what came of a round.
+// Report holds the results of a round.
 type Report struct {
 	Round  string    `json:"round"`
 	At     time.Time `json:"at"`
@@ -78,7 +77,7 @@ type Report struct {
 	Checks []Check   `json:"checks"`
 }
 
-// Good reports whether all went well.
+// Good reports whether all checks passed.
 func (r *Report) Good() bool {
 	for _, c := range r.Checks {
 		if !c.Result.Good() {
@@ -88,10 +87,10 @@ func (r *Report) Good() bool {
 	return true
 }
 
-// NewRound returns a round that ends now, unlike any other.
+// NewRound returns a round with a random seed that ends now.
 func NewRound() Round { return Round{Seed: rand.Uint64(), At: time.Now()} }
 
-// Write writes a round. It returns what came of it, and what to read.
+// Write writes a round and returns the result.
 func (v *Verifier) Write(ctx context.Context, r Round) Check {
 	began, c := time.Now(), Check{Check: "write", About: "traces over OTLP", Result: Right, Tries: 1}
 	sent := exports(r.made(v.cfg.Traces))
@@ -112,7 +111,7 @@ func (v *Verifier) Write(ctx context.Context, r Round) Check {
 	return c
 }
 
-// Read asks for all of a round that was written.
+// Read runs all checks for a round that was written.
 func (v *Verifier) Read(ctx context.Context, r Round) *Report {
 	traces := r.made(v.cfg.Traces)
 	out := &Report{Round: r.Name(), At: r.At, Traces: len(traces)}
@@ -128,7 +127,7 @@ func (v *Verifier) Read(ctx context.Context, r Round) *Report {
 	return out
 }
 
-// check asks until the answer is right, or Wait has passed.
+// check repeats a query until the response is right or Wait has passed.
 func (v *Verifier) check(ctx context.Context, q question) Check {
 	c, began := Check{Check: q.check, About: q.about}, time.Now()
 	for pause := 50 * time.Millisecond; ; pause = min(2*pause, time.Second) {
@@ -160,7 +159,7 @@ func (v *Verifier) check(ctx context.Context, q question) Check {
 	}
 }
 
-// Text is the report for people: a line for each kind of check, and what differs.
+// Text formats the report for people, with a line for each kind of check, followed by any mismatches.
 func (r *Report) Text() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "round %s: %d traces, %d spans\n", r.Round, r.Traces, r.Spans)
