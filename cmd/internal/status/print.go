@@ -22,7 +22,7 @@ func (v *View) Print(w io.Writer) error {
 	return err
 }
 
-// PrintJSON writes what the view has for programs.
+// PrintJSON writes the view's Data as JSON.
 func (v *View) PrintJSON(w io.Writer) error {
 	enc := json.NewEncoder(w)
 	enc.SetIndent("", "  ")
@@ -57,7 +57,7 @@ func (s *Section) print(out *bytes.Buffer) {
 	out.WriteString(s.Text)
 }
 
-// printRows writes cells with two spaces between columns, numbers to the right.
+// printRows writes cells with two spaces between columns. Numbers are right-aligned.
 func printRows(out *bytes.Buffer, rows [][]Cell) {
 	var widths []int
 	for _, row := range rows {
@@ -86,8 +86,8 @@ func printRows(out *bytes.Buffer, rows [][]Cell) {
 	}
 }
 
-// printable is s without what would move the cursor: keys are as their senders
-// made them.
+// printable replaces the characters in s that could control the terminal. Attribute keys come from clients
+// and can contain anything.
 func printable(s string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsPrint(r) {

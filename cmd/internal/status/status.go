@@ -1,7 +1,6 @@
-// Package status serves pages that show what a process is doing: to people as
-// plain HTML without scripts, to programs as JSON. A page is asked for its View
-// anew on each request; this package only shows it, and knows nothing of what it
-// shows.
+// Package status serves the pages that show what a process is doing, as plain HTML without scripts for
+// people and as JSON for programs. A page loads a new View for each request. This package only renders
+// views, and knows nothing about their contents.
 package status
 
 import (
@@ -20,22 +19,22 @@ import (
 
 // Page is one page, at /status/NAME.
 type Page struct {
-	Name  string // empty: the index, at /status
+	Name  string // empty for the index, at /status
 	Title string
 	About string // one sentence, for the index
-	// Load returns what the page shows now. An error with a method HTTPStatus()
-	// int chooses the status of the answer.
+	// Load returns the current contents of the page. If its error has a method HTTPStatus() int, that sets
+	// the status of the response.
 	Load func(*http.Request) (*View, error)
 }
 
 // View is what a page shows.
 type View struct {
-	// Data is for programs: what encoding/json makes of it, or JSON as it is if
-	// it is a json.RawMessage.
+	// Data is the machine-readable form. It is encoded with encoding/json, or sent unchanged if it is a
+	// json.RawMessage.
 	Data any
-	// YAML is another form of Data, for ?format=yaml; there is none if it is nil.
+	// YAML is the form of Data for ?format=yaml. If it is nil, the page has no such form.
 	YAML []byte
-	// Sections are for people.
+	// Sections are the human-readable form.
 	Sections []Section
 }
 
@@ -45,7 +44,7 @@ type Site struct {
 	pages   []Page
 }
 
-// New returns a site with pages, of which one is the index.
+// New returns a site with the given pages, one of which is the index.
 func New(version string, pages []Page) *Site { return &Site{version, pages} }
 
 //go:embed page.html style.css
@@ -72,8 +71,8 @@ const (
 	typeHTML = "text/html"
 )
 
-// form chooses between html, json and yaml: by the parameter format, or by the
-// header Accept. Who takes anything gets JSON: browsers ask for HTML.
+// form chooses html, json or yaml from the format parameter, or else from the Accept header. A client that
+// accepts anything gets JSON, because browsers ask for HTML explicitly.
 func form(r *http.Request) (string, error) {
 	switch f := r.URL.Query().Get("format"); f {
 	case "":
@@ -136,7 +135,7 @@ func (s *Site) render(r *http.Request, p *Page, as string) (body []byte, content
 		}
 		return v.YAML, "application/yaml; charset=utf-8", nil
 	}
-	base := "" // of links to other pages; relative, so that the site works below any path
+	base := "" // prefix of links to other pages; relative, so that the site works under any path
 	if p.Name == "" {
 		base = "status/"
 	}
@@ -160,14 +159,14 @@ func home(p *Page) string {
 	return "../status"
 }
 
-// query is that of the request as JSON.
+// query returns the request's query string with format=json.
 func query(r *http.Request) template.URL {
 	q := r.URL.Query()
 	q.Set("format", "json")
 	return template.URL("?" + q.Encode())
 }
 
-// Error is an error with a status for HTTP.
+// Error is an error with an HTTP status.
 type Error struct {
 	Code int
 	Msg  string
@@ -175,5 +174,5 @@ type Error struct {
 
 func (e *Error) Error() string { return e.Msg }
 
-// HTTPStatus is the status of the answer.
+// HTTPStatus returns the status of the response.
 func (e *Error) HTTPStatus() int { return e.Code }

@@ -9,11 +9,11 @@ import (
 
 // Section is a part of a page: facts, a table, text, or several of them.
 type Section struct {
-	Title string // empty for the only one
+	Title string // empty if the page has only one section
 	Note  string // a sentence below the title
 	Facts []Fact
 	Table *Table
-	Text  string // shown as it is
+	Text  string // shown verbatim
 }
 
 // Fact is a name with a value.
@@ -22,23 +22,23 @@ type Fact struct {
 	Value Cell
 }
 
-// Table is rows below columns.
+// Table is a table with column headings.
 type Table struct {
 	Columns []string
 	Rows    [][]Cell
-	Empty   string // what to say if there are no rows
+	Empty   string // the text to show if there are no rows
 }
 
-// Number reports whether a column holds numbers: whether its first cell does.
+// Number reports whether a column holds numbers, judging by its first cell.
 func (t *Table) Number(column int) bool { return len(t.Rows) > 0 && t.Rows[0][column].Number }
 
-// Cell is one value for a person.
+// Cell is one human-readable value.
 type Cell struct {
 	Text   string
-	Title  string // the exact value, where Text is rounded
+	Title  string // the exact value, if Text is rounded
 	Link   string // relative to the page
-	Number bool   // set against the right edge
-	Bad    bool   // asks for attention
+	Number bool   // right-aligned
+	Bad    bool   // highlighted as a problem
 	Code   bool   // a key, a path, an ID
 }
 
@@ -51,7 +51,7 @@ func Code(s string) Cell { return Cell{Text: s, Code: true} }
 // Link is a cell with a link.
 func Link(s, to string) Cell { return Cell{Text: s, Link: to} }
 
-// Count is a cell with a number of things.
+// Count is a cell with a count.
 func Count[T ~int | ~int64 | ~uint64](n T) Cell {
 	return Cell{Text: humanize.Comma(int64(n)), Number: true}
 }
@@ -64,7 +64,7 @@ func Bytes[T ~int64 | ~uint64](n T) Cell {
 	return Cell{Text: humanize.IBytes(uint64(n)), Title: humanize.Comma(int64(n)) + " bytes", Number: true}
 }
 
-// Duration is a cell with a time span, to three digits.
+// Duration is a cell with a duration, rounded to three significant digits.
 func Duration(d time.Duration) Cell {
 	round := time.Duration(1)
 	for d/round >= 1000 {
@@ -73,7 +73,7 @@ func Duration(d time.Duration) Cell {
 	return Cell{Text: d.Round(round).String(), Title: fmt.Sprintf("%g s", d.Seconds()), Number: true}
 }
 
-// Time is a cell with a point in time, or none for the zero one.
+// Time is a cell with a timestamp, or a dash for the zero time.
 func Time(t time.Time) Cell {
 	if t.IsZero() {
 		return Text("–")
@@ -81,7 +81,7 @@ func Time(t time.Time) Cell {
 	return Cell{Text: t.UTC().Format("2006-01-02 15:04:05 UTC"), Title: t.UTC().Format(time.RFC3339Nano)}
 }
 
-// BadIf marks a cell if bad.
+// BadIf highlights the cell as a problem if bad is true.
 func (c Cell) BadIf(bad bool) Cell {
 	c.Bad = bad
 	return c
