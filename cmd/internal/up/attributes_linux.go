@@ -2,8 +2,8 @@ package main
 
 import "syscall"
 
-// attributes keep an interrupt of the terminal from the members, which are stopped in
-// order, and end them if this process is killed.
+// attributes shields a member from the terminal's interrupt, so that members can be stopped in order. It
+// also terminates the member if this process is killed.
 func attributes() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGTERM}
 }

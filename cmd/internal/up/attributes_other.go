@@ -4,6 +4,5 @@ package main
 
 import "syscall"
 
-// attributes keep an interrupt of the terminal from the members, which are stopped in
-// order.
+// attributes shields a member from the terminal's interrupt, so that members can be stopped in order.
 func attributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }

@@ -1,6 +1,6 @@
-// Command up runs a whole cluster on this machine, for trying it out and for tests: an
-// S3 server, three ingesters in three zones, and two each of distributor, frontend,
-// querier and compactor, each a process of build/clew. make up calls it.
+// Command up runs a whole cluster on this machine, for experiments and tests. It starts an S3 server,
+// three ingesters in three zones, and two each of distributor, frontend, querier and compactor. Each is a
+// separate process of build/clew. make up runs this command.
 package main
 
 import (
@@ -25,7 +25,7 @@ func main() {
 	binary := flag.String("clew", "build/clew", "the program that is run")
 	host := flag.String("host", "127.0.0.1", "address that all of them listen on")
 	data := flag.String("data", "clew-data/up", "folder for data and configurations")
-	restart := flag.Duration("restart-after", 10*time.Second, "when a process is started again that has ended by itself")
+	restart := flag.Duration("restart-after", 10*time.Second, "delay before a process that exited unexpectedly is restarted")
 	var args []string
 	flag.Func("set", "key=value of the configuration, for all of them; repeatable", func(s string) error {
 		args = append(args, "--set", s)
@@ -64,7 +64,7 @@ func run(ctx context.Context, binary string, args []string, host, data string, r
 		out.print("up", fmt.Sprintf("all are ready. UI http://%[1]s:16686, status http://%[1]s:3200/status/ring, OTLP %[1]s:4317; ctrl-C stops them", host))
 		<-ctx.Done()
 	}
-	// Who sends first, who keeps last.
+	// Stop the senders first and the ingesters, which hold the data, last.
 	for _, target := range []string{"distributor", "frontend", "querier", "compactor", "ingester"} {
 		for _, p := range running {
 			if p.target == target {
@@ -81,7 +81,7 @@ func run(ctx context.Context, binary string, args []string, host, data string, r
 	return nil
 }
 
-// free names every port that another program has.
+// free checks that all ports are free, and reports every port that is in use.
 func free(host string, all []*member) error {
 	var errs []error
 	try := func(port int, of string) {

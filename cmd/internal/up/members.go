@@ -13,18 +13,18 @@ import (
 type member struct {
 	name, target string
 	zone         string // of an ingester
-	admin        int    // port of /status; those for the others and for gossip follow from it
+	admin        int    // port of /status; the internal and gossip ports are derived from it
 	ports        map[string]int
 }
 
-// The ports for other processes, and for gossip, are so far above that of /status.
+// The offsets of the internal port and the gossip port from the port of /status.
 const toInternal, toGossip = 6000, 4000
 
-// s3Port is that of the S3 server.
+// s3Port is the port of the S3 server.
 const s3Port = 3250
 
-// members are all processes. The first frontend and the first distributor have Clew's
-// usual ports.
+// members returns all processes of the cluster. The first frontend and the first distributor use Clew's
+// default ports.
 func members() (out []*member) {
 	for i := range 3 {
 		out = append(out, &member{name: fmt.Sprintf("ingester-%d", i+1), target: "ingester", zone: fmt.Sprintf("zone-%d", i+1), admin: 3210 + i})
@@ -43,7 +43,7 @@ func members() (out []*member) {
 	return out
 }
 
-// allPorts are those that the member opens, by the key that chooses them.
+// allPorts returns the ports that the member opens, by configuration key.
 func (m *member) allPorts() map[string]int {
 	out := map[string]int{"ports.tempo": m.admin, "ports.internal": m.admin + toInternal, "ring.port": m.admin + toGossip}
 	for name, port := range m.ports {

@@ -7,12 +7,12 @@ import (
 	"sync"
 )
 
-// output puts the name of its process before each line, in a colour if a person reads it.
+// output prefixes each line with the name of its process, in colour on a terminal.
 type output struct {
 	mu      sync.Mutex
 	to      io.Writer
 	width   int
-	colours map[string]int // of names; nil: none
+	colours map[string]int // by name; nil disables colours
 }
 
 func newOutput(to *os.File, all []*member) *output {

@@ -15,21 +15,21 @@ import (
 	"time"
 )
 
-// process is a member that runs, and is started again if it ends by itself.
+// process is a running member. It is restarted if it exits unexpectedly.
 type process struct {
 	*member
-	over chan struct{} // closed when it has ended for good
+	over chan struct{} // closed when it has exited and will not be restarted
 
 	mu      sync.Mutex
-	stopped chan struct{} // closed when it is told to end
-	running *os.Process   // nil: it is not
+	stopped chan struct{} // closed when it is told to stop
+	running *os.Process   // nil while it is not running
 }
 
 // start runs a member with a command until end is called.
 func start(m *member, command []string, restart time.Duration, out *output) *process {
 	p := &process{member: m, over: make(chan struct{}), stopped: make(chan struct{})}
 	go func() {
-		runtime.LockOSThread() // it ends with the thread that started it: see attributes
+		runtime.LockOSThread() // the child is terminated when the thread that started it exits; see attributes
 		defer close(p.over)
 		for {
 			err := p.run(command, out)
@@ -96,8 +96,8 @@ func (p *process) end() {
 	}
 }
 
-// ready waits until all members say that they are, and tells what they wait for. It
-// returns false if ctx ended before.
+// ready waits until all members report that they are ready, and prints what they are waiting for. It
+// returns false if ctx is done first.
 func ready(ctx context.Context, host string, all []*member, out *output) bool {
 	client := &http.Client{Timeout: time.Second}
 	told := time.Now()
