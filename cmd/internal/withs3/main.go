@@ -1,5 +1,5 @@
-// Command withs3 runs Clew on an S3 server of its own, for trying it out: the one
-// that the tests use. Arguments go to clew run. make run S3=1 builds Clew, and calls it.
+// Command withs3 runs Clew against a local S3 server, for experiments. The server is the one that the
+// tests use. Arguments are passed to clew run. make run S3=1 builds Clew and runs this command.
 package main
 
 import (
@@ -20,14 +20,14 @@ import (
 func main() {
 	if err := run(os.Args[1:]); err != nil {
 		var exit *exec.ExitError
-		if !errors.As(err, &exit) { // else clew has said why
+		if !errors.As(err, &exit) { // otherwise clew has already printed the error
 			fmt.Fprintln(os.Stderr, err)
 		}
 		os.Exit(1)
 	}
 }
 
-// restart is when the S3 server is started again if it ends by itself.
+// restart is the delay before the S3 server is restarted after an unexpected exit.
 const restart = 10 * time.Second
 
 // program is what make build builds.
@@ -46,18 +46,18 @@ func run(args []string) error {
 		"--set", "storage.backend=s3", "--set", "storage.s3.endpoint=" + s.Endpoint, "--set", "storage.s3.bucket=" + s.Bucket, "--set", "storage.s3.region=" + s.Region,
 		"--set", "storage.s3.access_key_id=" + s.AccessKey, "--set", "storage.s3.secret_access_key=" + s.SecretKey}, args...)...)
 	clew.Stdin, clew.Stdout, clew.Stderr = os.Stdin, os.Stdout, os.Stderr
-	// An interrupt of the terminal reaches clew too, which then uploads what it has.
+	// Ignore the terminal's interrupt here. It also reaches clew, which then uploads its data.
 	signal.Notify(make(chan os.Signal, 1), os.Interrupt, syscall.SIGTERM)
 	return clew.Run()
 }
 
-// dataDir returns the folder that arguments of clew run name, where the server keeps
-// its buckets too.
+// dataDir returns the data directory that the arguments of clew run select. The S3 server keeps its
+// buckets there too.
 func dataDir(args []string) string {
 	f := pflag.NewFlagSet("", pflag.ContinueOnError)
 	f.ParseErrorsAllowlist.UnknownFlags = true
-	f.Usage = func() {} // clew has its own
+	f.Usage = func() {} // clew prints its own usage
 	dir := f.String("data-dir", "clew-data", "")
-	_ = f.Parse(args) // what is wrong with them clew says
+	_ = f.Parse(args) // clew reports invalid arguments
 	return *dir
 }
