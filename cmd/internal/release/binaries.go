@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// writeBinaries makes a program for each platform and a bill of what is in it, packages for
-// those with Linux, the licences of all, and SHA256SUMS, which sha256sum -c reads.
+// writeBinaries writes a binary and an SBOM for each platform, packages for the Linux platforms, the
+// licences, and a SHA256SUMS file for sha256sum -c.
 func writeBinaries(ctx context.Context, s *source, platforms []platform, dir string) error {
 	notices, err := s.notices(ctx, platforms)
 	if err != nil {
@@ -31,10 +31,10 @@ func writeBinaries(ctx context.Context, s *source, platforms []platform, dir str
 		if err != nil {
 			return err
 		}
-		if texts[name+billSuffix], err = billOf(info, s.version); err != nil {
+		if texts[name+sbomSuffix], err = sbomOf(info, s.version); err != nil {
 			return err
 		}
-		if at, err = madeAt(info); err != nil {
+		if at, err = buildTime(info); err != nil {
 			return err
 		}
 		names = append(names, name)
@@ -62,5 +62,5 @@ func writeBinaries(ctx context.Context, s *source, platforms []platform, dir str
 	return os.WriteFile(filepath.Join(dir, "SHA256SUMS"), []byte(sums.String()), 0o644)
 }
 
-// billSuffix is the end of the name of a bill of materials.
-const billSuffix = ".cdx.json"
+// sbomSuffix is the file name suffix of an SBOM (software bill of materials).
+const sbomSuffix = ".cdx.json"

@@ -17,12 +17,12 @@ import (
 
 const program = "github.com/clewtrace/clew/cmd/clew"
 
-// platform is what a program runs on, in Go's words, which are the image format's too.
+// platform is a GOOS and GOARCH pair. The OCI image format uses the same names.
 type platform struct{ OS, Arch string }
 
 func (p platform) String() string { return p.OS + "/" + p.Arch }
 
-// file is the name of something for this platform.
+// file returns the name of an artifact for this platform.
 func (p platform) file(prefix, suffix string) string {
 	return prefix + "-" + p.OS + "-" + p.Arch + suffix
 }
@@ -40,7 +40,7 @@ func parsePlatforms(list string) (all []platform, err error) {
 
 // source is the module that is built.
 type source struct {
-	root    string // its folder
+	root    string // its directory
 	version string
 }
 
@@ -67,8 +67,8 @@ func findSource(ctx context.Context, version string) (*source, error) {
 	return s, nil
 }
 
-// goCommand runs the go command for a platform and returns what it prints. Flags of the
-// environment are left aside: what is built must not depend on whose machine it is.
+// goCommand runs the go command for a platform and returns its output. It clears the Go settings of the
+// environment, so that the build does not depend on the machine.
 func goCommand(ctx context.Context, p platform, args ...string) ([]byte, error) {
 	cmd := exec.CommandContext(ctx, "go", args...)
 	cmd.Env = append(os.Environ(), "GOFLAGS=", "GOWORK=off", "CGO_ENABLED=0", "GOOS="+p.OS, "GOARCH="+p.Arch, "GOAMD64=", "GOARM64=", "GOEXPERIMENT=", "GOFIPS140=")
@@ -81,7 +81,7 @@ func goCommand(ctx context.Context, p platform, args ...string) ([]byte, error) 
 	return out, nil
 }
 
-// build compiles the program into a file, static and without paths of this machine.
+// build compiles a static binary that contains no paths of this machine.
 func (s *source) build(ctx context.Context, p platform, file string) (*debug.BuildInfo, error) {
 	file, err := filepath.Abs(file)
 	if err != nil {
@@ -94,7 +94,7 @@ func (s *source) build(ctx context.Context, p platform, file string) (*debug.Bui
 	return buildinfo.ReadFile(file)
 }
 
-// settingOf returns what a build says of itself under a key, or nothing.
+// settingOf returns the value of a build setting, or "".
 func settingOf(b *debug.BuildInfo, key string) string {
 	for _, s := range b.Settings {
 		if s.Key == key {
@@ -104,9 +104,9 @@ func settingOf(b *debug.BuildInfo, key string) string {
 	return ""
 }
 
-// madeAt is the time that goes into what is made from a build: that of the commit, not of
-// now, so that the same source gives the same bytes. SOURCE_DATE_EPOCH says another.
-func madeAt(b *debug.BuildInfo) (time.Time, error) {
+// buildTime returns the timestamp for the artifacts of a build. It is the commit time rather than the current
+// time, so that builds are reproducible. SOURCE_DATE_EPOCH overrides it.
+func buildTime(b *debug.BuildInfo) (time.Time, error) {
 	if v := os.Getenv("SOURCE_DATE_EPOCH"); v != "" {
 		seconds, err := strconv.ParseInt(v, 10, 64)
 		if err != nil {
@@ -117,5 +117,5 @@ func madeAt(b *debug.BuildInfo) (time.Time, error) {
 	if t, err := time.Parse(time.RFC3339, settingOf(b, "vcs.time")); err == nil {
 		return t.UTC(), nil
 	}
-	return time.Unix(0, 0).UTC(), nil // the source is in no repository
+	return time.Unix(0, 0).UTC(), nil // the source is not in a repository
 }

@@ -13,8 +13,8 @@ import (
 	"testing"
 )
 
-// TestDarwin checks the types of the whole module as it is built for macOS, where constants
-// and fields of the system are of other types than on Linux. To build it would take minutes.
+// TestDarwin type-checks the whole module for macOS, where system constants and fields have different
+// types than on Linux. Building it would take minutes.
 func TestDarwin(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs no code of Clew")

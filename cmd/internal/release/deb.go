@@ -11,17 +11,17 @@ import (
 	"github.com/klauspost/compress/gzip"
 )
 
-// compressed is gzip's, without a name and a time.
+// compressed returns b compressed with gzip, without a file name or timestamp.
 func compressed(b []byte) []byte {
 	var z bytes.Buffer
 	w := gzip.NewWriter(&z)
-	_, _ = w.Write(b) // to memory
+	_, _ = w.Write(b) // writes to memory cannot fail
 	_ = w.Close()
 	return z.Bytes()
 }
 
-// deb is the package for dpkg, by deb(5) and deb-control(5): an archive of ar with the two of
-// tar that have what is said of the package, and its files.
+// deb builds the Debian package according to deb(5) and deb-control(5): an ar archive with one tar archive
+// of metadata and one of files.
 func (p *linuxPackage) deb() ([]byte, error) {
 	var sums, changed strings.Builder
 	size := 0

@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-// The names of the image format: https://github.com/opencontainers/image-spec.
+// Media types and the label prefix of the OCI image format: https://github.com/opencontainers/image-spec.
 const (
 	indexType    = "application/vnd.oci.image.index.v1+json"
 	manifestType = "application/vnd.oci.image.manifest.v1+json"
@@ -66,7 +66,7 @@ type (
 		Created   time.Time `json:"created"`
 		CreatedBy string    `json:"created_by"`
 	}
-	// dockerImage is an entry of manifest.json, which older engines of Docker read.
+	// dockerImage is an entry of manifest.json, which older Docker engines read.
 	dockerImage struct {
 		Config   string
 		RepoTags []string
@@ -74,7 +74,7 @@ type (
 	}
 )
 
-// configOf says how a container of the image runs; the Dockerfile says the same.
+// configOf returns the runtime configuration of the image. It matches the Dockerfile.
 func configOf(p platform, version, revision string, at time.Time) imageConfig {
 	c := imageConfig{Created: at, imagePlatform: imagePlatform{OS: p.OS, Architecture: p.Arch}}
 	c.Config.User = fmt.Sprintf("%d:%d", userID, userID)
@@ -101,8 +101,8 @@ func configOf(p platform, version, revision string, at time.Time) imageConfig {
 	return c
 }
 
-// writeImage makes clew.tar, an OCI layout with an image for each platform, and beside it
-// the bill of materials of each.
+// writeImage writes clew.tar, an OCI layout with an image for each platform, and an SBOM for each image
+// next to it.
 func writeImage(ctx context.Context, s *source, platforms []platform, dir string) error {
 	notices, err := s.notices(ctx, platforms)
 	if err != nil {
@@ -116,7 +116,7 @@ func writeImage(ctx context.Context, s *source, platforms []platform, dir string
 		if err != nil {
 			return err
 		}
-		if err := os.WriteFile(filepath.Join(dir, p.file("clew", billSuffix)), c.sbom, 0o644); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, p.file("clew", sbomSuffix)), c.sbom, 0o644); err != nil {
 			return err
 		}
 		d, image, err := a.addImage(c)
@@ -180,8 +180,8 @@ func (a *archive) addImage(c *contents) (descriptor, dockerImage, error) {
 	return d, image, err
 }
 
-// layer packs files, and returns the digest of the layer before it is compressed too.
-// Times are left out: only a change of the files makes another layer.
+// layer packs files into a compressed layer, and also returns the digest of the uncompressed layer.
+// Timestamps are zero, so the layer changes only if the files do.
 func layer(files []file) (plain string, packed []byte, err error) {
 	var b bytes.Buffer
 	if err := writeTar(&b, files, time.Unix(0, 0)); err != nil {
@@ -190,7 +190,7 @@ func layer(files []file) (plain string, packed []byte, err error) {
 	return digest(b.Bytes()), compressed(b.Bytes()), nil
 }
 
-// writeTar writes files with the folders that they are in, in the order of their names.
+// writeTar writes files and their parent directories, sorted by name.
 func writeTar(to *bytes.Buffer, files []file, at time.Time) error {
 	files = slices.Clone(files)
 	there := map[string]bool{".": true}

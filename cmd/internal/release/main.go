@@ -1,7 +1,7 @@
-// Command release makes what is given to those who do not build Clew themselves, from
-// the source that it stands in: programs for several systems, and a container image,
-// each with what it is made of and the licences of it. It needs Go and no container
-// engine, and the same commit gives the same bytes. make release and make image call it.
+// Command release builds Clew's release artifacts from the current source tree: binaries for several
+// platforms and a container image, each with an SBOM and third-party licences. It needs only Go, not a
+// container engine, and the same commit gives the same bytes. make release and make image run this
+// command.
 package main
 
 import (
@@ -49,10 +49,10 @@ func run(ctx context.Context, args []string) error {
 		return fmt.Errorf("cannot make %q\n%s", args[0], usage)
 	}
 	f := flag.NewFlagSet("release "+args[0], flag.ExitOnError)
-	out := f.String("o", "", "folder to write to; what has the same name there is replaced")
-	version := f.String("version", "", "version that clew says it is; empty: the one in the source")
-	list := f.String("platforms", verb.platforms, "for what, with commas between them")
-	_ = f.Parse(args[1:]) // exits
+	out := f.String("o", "", "output directory; existing files with the same names are replaced")
+	version := f.String("version", "", "version that clew reports; by default the one in the source")
+	list := f.String("platforms", verb.platforms, "comma-separated target platforms, such as linux/amd64")
+	_ = f.Parse(args[1:]) // exits on error
 	if *out == "" || f.NArg() > 0 {
 		return errors.New("want -o FOLDER, and no arguments but flags")
 	}

@@ -14,7 +14,7 @@ import (
 	"strings"
 )
 
-// noticesFile is the name of the licences beside a program and in the image.
+// noticesFile is the name of the third-party licence file, next to a binary and in the image.
 const noticesFile = "THIRD_PARTY_NOTICES"
 
 // linked is a package of a program, as go list describes it.
@@ -44,10 +44,10 @@ func packages(ctx context.Context, p platform, program string) (all []linked, er
 	}
 }
 
-// notices are the licences of everything in the programs for these platforms that others
-// have written. A module without one is an error: it must not be given on.
+// notices returns the licences of all third-party code in the binaries for the platforms. A module without
+// a licence is an error, because it must not be redistributed.
 func (s *source) notices(ctx context.Context, platforms []platform) ([]byte, error) {
-	files := map[string][]string{} // of each module, by its name and version
+	files := map[string][]string{} // licence files, by module name and version
 	for _, p := range platforms {
 		all, err := packages(ctx, p, program)
 		if err != nil {
@@ -76,8 +76,8 @@ func (s *source) notices(ctx context.Context, platforms []platform) ([]byte, err
 
 var licenceName = regexp.MustCompile(`(?i)^(un)?(licen[cs]es?|copying|copyright|notice|patents)([-._].*)?$`)
 
-// licencesAbove returns the licences that hold for a package: those in its folder and in
-// each above it, up to that of its module.
+// licencesAbove returns the licence files that apply to a package: those in its directory and in each
+// parent directory up to the module root.
 func licencesAbove(dir, module string) (found []string, err error) {
 	for {
 		entries, err := os.ReadDir(dir)
@@ -96,7 +96,7 @@ func licencesAbove(dir, module string) (found []string, err error) {
 	}
 }
 
-// notices puts licences together, by who they are of.
+// notices concatenates licence files, grouped by module.
 func notices(files map[string][]string) ([]byte, error) {
 	var names []string
 	var errs []error

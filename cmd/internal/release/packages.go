@@ -14,10 +14,10 @@ import (
 	"time"
 )
 
-// packaging is the folder of what only packages have.
+// packaging is the directory of the files that only the Linux packages contain.
 const packaging = "deploy/package"
 
-// What packages say of themselves.
+// Package metadata.
 const (
 	summary     = "Distributed tracing backend"
 	description = `Clew takes the spans of OpenTelemetry, Jaeger and Zipkin, has them on disk before
@@ -27,16 +27,17 @@ Jaeger and Zipkin. It needs no database.`
 	maintainer = "Clew <https://github.com/clewtrace/clew/issues>"
 )
 
-// linuxPackage is what both kinds of packages consist of.
+// linuxPackage holds the contents of a .deb or .rpm package.
 type linuxPackage struct {
-	version string // as both order them: what comes before a release has a ~
-	arch    string // in Go's words
+	version string // in the syntax of dpkg and rpm, where ~ marks a prerelease
+	arch    string // a GOARCH value
 	at      time.Time
-	files   []file // below etc is what its users change
+	files   []file // files under etc are configuration that users edit
 	scripts map[string][]byte
 }
 
-// formats are the kinds of packages: where each has the functions of zsh, and how it is written.
+// formats lists the package formats, each with its path for zsh completions and the function that writes
+// it.
 var formats = []struct {
 	name, zsh string
 	pack      func(*linuxPackage) ([]byte, error)
@@ -45,8 +46,8 @@ var formats = []struct {
 	{"rpm", "usr/share/zsh/site-functions/_clew", (*linuxPackage).rpm},
 }
 
-// writePackages makes a .deb and an .rpm for each platform with Linux, of the program and the
-// texts that are in dir already, and returns their names.
+// writePackages builds a .deb and an .rpm for each Linux platform from the binary and text files that are
+// already in dir. It returns their names.
 func (s *source) writePackages(ctx context.Context, platforms []platform, at time.Time, dir string) (names []string, err error) {
 	if !slices.ContainsFunc(platforms, func(p platform) bool { return p.OS == "linux" }) {
 		return nil, nil
@@ -63,13 +64,13 @@ func (s *source) writePackages(ctx context.Context, platforms []platform, at tim
 		if err != nil {
 			return nil, err
 		}
-		bill, err := os.ReadFile(filepath.Join(dir, p.file("clew", billSuffix)))
+		bill, err := os.ReadFile(filepath.Join(dir, p.file("clew", sbomSuffix)))
 		if err != nil {
 			return nil, err
 		}
 		for _, f := range formats {
 			all := &linuxPackage{version: packageVersion(s.version), arch: p.Arch, at: at}
-			all.files = append(slices.Clone(common), file{name: "usr/bin/clew", mode: 0o755, content: program}, file{name: docDir + "/clew" + billSuffix, mode: 0o644, content: bill})
+			all.files = append(slices.Clone(common), file{name: "usr/bin/clew", mode: 0o755, content: program}, file{name: docDir + "/clew" + sbomSuffix, mode: 0o644, content: bill})
 			for i := range all.files {
 				if all.files[i].name == "zsh" {
 					all.files[i].name = f.zsh
@@ -92,8 +93,8 @@ func (s *source) writePackages(ctx context.Context, platforms []platform, at tim
 	return names, nil
 }
 
-// packaged are the files that all packages have. The program writes its manual page and what
-// shells want to know of it.
+// packaged returns the files that all packages contain. It runs the binary to generate the manual page and
+// the shell completions.
 func (s *source) packaged(ctx context.Context, platforms []platform, dir string) (files []file, err error) {
 	here := platform{runtime.GOOS, runtime.GOARCH}
 	clew := filepath.Join(dir, here.file("clew", ""))
@@ -148,7 +149,7 @@ func (s *source) packaged(ctx context.Context, platforms []platform, dir string)
 	return files, nil
 }
 
-// scripts are what a kind of package runs when it is installed and removed.
+// scripts returns the scripts that a package format runs on installation and removal.
 func (s *source) scripts(format string) (map[string][]byte, error) {
 	dir := filepath.Join(s.root, packaging, format)
 	entries, err := os.ReadDir(dir)
@@ -166,7 +167,8 @@ func (s *source) scripts(format string) (map[string][]byte, error) {
 
 var notInVersions = regexp.MustCompile(`[^0-9A-Za-z.+~]`)
 
-// packageVersion is a version as dpkg and rpm take it. 1.2.3-rc1 comes before 1.2.3 to them too.
+// packageVersion converts a version to the syntax of dpkg and rpm, so that they too sort 1.2.3-rc1 before
+// 1.2.3.
 func packageVersion(v string) string {
 	v = notInVersions.ReplaceAllString(strings.ReplaceAll(strings.TrimPrefix(v, "v"), "-", "~"), ".")
 	if v == "" || v[0] < '0' || v[0] > '9' {

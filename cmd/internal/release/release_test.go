@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// TestDockerfile holds the Dockerfile, which takes an engine to build, to the image that
-// is made without one: the same files by the same command, and the same configuration.
+// TestDockerfile checks that the Dockerfile, which needs a container engine, matches the image that is
+// built without one: the same files from the same command, and the same configuration.
 func TestDockerfile(t *testing.T) {
 	text, err := os.ReadFile("../../../deploy/Dockerfile")
 	if err != nil {
@@ -61,7 +61,7 @@ func TestDockerfile(t *testing.T) {
 	}
 }
 
-// TestNotices finds the licences that hold for a package, and refuses what has none.
+// TestNotices checks that a package's licences are found, and that a module without one is rejected.
 func TestNotices(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{"LICENSE": "whole", "a/b/COPYING.txt": "part\r\nof it", "a/license.go": "no", "a/licensed.txt": "no", "other/LICENSE": "no"} {

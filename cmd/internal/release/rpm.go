@@ -7,10 +7,10 @@ import (
 	"github.com/google/rpmpack"
 )
 
-// rpmArch are the architectures in the words of rpm, where those are others.
+// rpmArch maps GOARCH values to rpm's architecture names, where they differ.
 var rpmArch = map[string]string{"amd64": "x86_64", "arm64": "aarch64", "386": "i686"}
 
-// rpm is the package for rpm.
+// rpm builds the RPM package.
 func (p *linuxPackage) rpm() ([]byte, error) {
 	arch := p.arch
 	if a := rpmArch[arch]; a != "" {
@@ -27,7 +27,7 @@ func (p *linuxPackage) rpm() ([]byte, error) {
 	r.AddPostin(string(p.scripts["post"]))
 	r.AddPreun(string(p.scripts["preun"]))
 	r.AddPostun(string(p.scripts["postun"]))
-	for _, dir := range []string{"/etc/clew", "/" + docDir} { // which go with the package
+	for _, dir := range []string{"/etc/clew", "/" + docDir} { // listed so that they are removed with the package
 		r.AddFile(rpmpack.RPMFile{Name: dir, Mode: 0o40755, Owner: "root", Group: "root", MTime: uint32(p.at.Unix())})
 	}
 	for _, f := range p.files {

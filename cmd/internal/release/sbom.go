@@ -46,9 +46,9 @@ type (
 	}
 )
 
-// billOf says what a program was made from: what the linker wrote into it.
-func billOf(b *debug.BuildInfo, version string) ([]byte, error) {
-	at, err := madeAt(b)
+// sbomOf returns the SBOM of a binary, from the build information that the linker embedded.
+func sbomOf(b *debug.BuildInfo, version string) ([]byte, error) {
+	at, err := buildTime(b)
 	if err != nil {
 		return nil, err
 	}

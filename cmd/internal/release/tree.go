@@ -12,7 +12,7 @@ import (
 	"golang.org/x/crypto/x509roots/fallback/bundle"
 )
 
-// What the image runs as, and where its data are.
+// The user ID and the directories of the image.
 const (
 	userID  = 65532
 	dataDir = "data"
@@ -20,20 +20,20 @@ const (
 	docDir  = "usr/share/doc/clew"
 )
 
-// file is a file of the image, or with fs.ModeDir a folder.
+// file is a file of the image, or a directory if its mode has fs.ModeDir.
 type file struct {
-	name    string // path from the root, without a slash before it
+	name    string // path from the root, without a leading slash
 	mode    fs.FileMode
 	uid     int
 	content []byte
 }
 
-// baseFiles are the same in every release: there is nothing below clew but what the
-// Go library looks for.
+// baseFiles returns the files that are the same in every release. The image has no base distribution, only
+// the files that Go's standard library looks for.
 func baseFiles() []file {
 	var roots bytes.Buffer
 	for r := range bundle.Roots() {
-		_ = pem.Encode(&roots, &pem.Block{Type: "CERTIFICATE", Bytes: r.Certificate}) // to memory
+		_ = pem.Encode(&roots, &pem.Block{Type: "CERTIFICATE", Bytes: r.Certificate}) // writes to memory cannot fail
 	}
 	return []file{
 		// Group 0 may write too: OpenShift runs containers as any user of that group.
@@ -72,11 +72,11 @@ func (s *source) contents(ctx context.Context, p platform, notices []byte) (*con
 	if err != nil {
 		return nil, err
 	}
-	bill, err := billOf(info, s.version)
+	bill, err := sbomOf(info, s.version)
 	if err != nil {
 		return nil, err
 	}
-	at, err := madeAt(info)
+	at, err := buildTime(info)
 	if err != nil {
 		return nil, err
 	}
@@ -84,12 +84,12 @@ func (s *source) contents(ctx context.Context, p platform, notices []byte) (*con
 		{name: binDir + "/clew", mode: 0o755, content: binary},
 		{name: docDir + "/LICENSE", mode: 0o644, content: licence},
 		{name: docDir + "/" + noticesFile, mode: 0o644, content: notices},
-		{name: docDir + "/clew" + billSuffix, mode: 0o644, content: bill},
+		{name: docDir + "/clew" + sbomSuffix, mode: 0o644, content: bill},
 	}}, nil
 }
 
-// writeTree writes the files of an image into a folder: for builds that have an engine.
-// Only root can give them their owners.
+// writeTree writes the files of an image to a directory, for builds that use a container engine. It sets
+// the files' owners only when it runs as root.
 func writeTree(ctx context.Context, s *source, platforms []platform, dir string) error {
 	if len(platforms) != 1 {
 		return errors.New("a tree is for one platform")
