@@ -1,6 +1,5 @@
-// Command protogen writes the Go code of all .proto files in the folders below the one
-// that it is run in. It needs Go alone: the compiler is a library, and its plugins are
-// built from their modules.
+// Command protogen generates the Go code for all .proto files under the current directory. It needs only
+// Go: the compiler is a library, and the plugins are built from their modules.
 package main
 
 import (
@@ -21,8 +20,8 @@ import (
 	"google.golang.org/protobuf/types/pluginpb"
 )
 
-// plugins turn descriptors into Go code. The first one is that of the module which the
-// code is built with.
+// plugins turn descriptors into Go code. The first uses the same protobuf module version that Clew is
+// built with.
 var plugins = [][]string{
 	{"run", "google.golang.org/protobuf/cmd/protoc-gen-go"},
 	{"run", "google.golang.org/grpc/cmd/protoc-gen-go-grpc@v1.6.2"},
@@ -58,7 +57,7 @@ func run(ctx context.Context) error {
 	return nil
 }
 
-// find returns the .proto files below a folder.
+// find returns the .proto files under a directory.
 func find(root string) (names []string, err error) {
 	err = filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 		if d != nil && d.IsDir() && (d.Name() == "node_modules" || path != root && strings.HasPrefix(d.Name(), ".")) {
@@ -73,7 +72,7 @@ func find(root string) (names []string, err error) {
 	return names, err
 }
 
-// compile reads a .proto file below root, and those that it imports, which come first.
+// compile parses a .proto file under root and the files that it imports. Imports come first in the result.
 func compile(ctx context.Context, root, name string) ([]*descriptorpb.FileDescriptorProto, error) {
 	c := protocompile.Compiler{Resolver: &protocompile.SourceResolver{ImportPaths: []string{root}}, SourceInfoMode: protocompile.SourceInfoStandard}
 	files, err := c.Compile(ctx, name)
