@@ -6,6 +6,7 @@ import (
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/compactor"
 	"github.com/clewtrace/clew/querier"
+	"github.com/clewtrace/clew/storage/backend/breaker"
 	"github.com/clewtrace/clew/storage/blocklist"
 	"github.com/clewtrace/clew/storage/corrections"
 	"github.com/clewtrace/clew/storage/memory"
@@ -43,7 +44,7 @@ func (p *process) buildCompactor(context.Context) error {
 	p.background(func(ctx context.Context) error {
 		select {
 		case <-p.bucketIsOwn:
-			p.compactor.Run(ctx)
+			p.compactor.Run(breaker.Patient(ctx)) // a short outage must not end a long merge
 		case <-ctx.Done():
 		}
 		return nil

@@ -4,7 +4,7 @@
 //
 // Keys are slash-separated paths without "." and "..":
 //
-//	clew.json                          whose store this is
+//	clew.json                          which store this is, and whose
 //	TENANT/manifest/root               the tenant's list of blocks, replaced by Swap
 //	TENANT/manifest/…                  its immutable parts
 //	TENANT/blocks/ULID/OBJECT          the objects of a block
@@ -34,6 +34,9 @@ var (
 	ErrConflict = errors.New("the object is another one than was read")
 	// ErrNoConditions reports a store that ignores the condition of Swap.
 	ErrNoConditions = errors.New("the store does not support conditional writes")
+	// ErrUnavailable reports that a circuit breaker is open: the request was not sent, or was
+	// cancelled. The outcome of a write is unknown.
+	ErrUnavailable = errors.New("the circuit breaker is open")
 )
 
 // Tag is the state of an object, as the store tells it: equal tags mean equal

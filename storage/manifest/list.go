@@ -97,7 +97,8 @@ func (l *list) read(ctx context.Context, at time.Time) (snapshot, error) {
 	}
 	if err != nil {
 		err = fmt.Errorf("manifest of tenant %s: %w", l.id, err)
-		if ctx.Err() == nil {
+		// An open circuit breaker answers at once, and knows better when to try again.
+		if ctx.Err() == nil && !errors.Is(err, backend.ErrUnavailable) {
 			l.failed, l.failedAt = err, time.Now()
 		}
 		return old, err

@@ -76,6 +76,8 @@ func (t *Tables) Of(ctx context.Context, id tenant.ID) *Table {
 	case errors.Is(err, backend.ErrNotModified):
 		e.asked = time.Now()
 		return e.table
+	case errors.Is(err, backend.ErrUnavailable): // an old table still saves reads
+		return e.table
 	case err == nil:
 		block.Count(ctx, len(b))
 	}

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/clewtrace/clew/storage/backend"
 )
 
 // observer counts and times every request that is sent, whoever sends it, and ends
@@ -154,6 +156,9 @@ func (b *responseBody) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
 	b.watch.Stop()
 	b.bytes.Add(float64(n))
+	if n > 0 {
+		backend.ReportProgress(b.ctx)
+	}
 	if err != nil && !errors.Is(err, io.EOF) {
 		if errors.Is(context.Cause(b.ctx), errStalled) {
 			err = errStalled
