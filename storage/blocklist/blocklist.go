@@ -71,9 +71,12 @@ const maxAge = 5 * time.Second
 // atLeast. Where the store cannot be read the last known version comes with the
 // error; nil if there is none.
 func (l *List) View(ctx context.Context, id tenant.ID, atLeast uint64) (*manifest.State, error) {
-	s, err := l.lists.Read(ctx, id, maxAge)
+	s, err := l.lists.Read(ctx, id, max(maxAge, MaxAge(ctx)))
 	if err == nil && s.Version < atLeast {
 		s, err = l.lists.Read(ctx, id, 0)
+	}
+	if err == nil && s.Version < atLeast {
+		err = fmt.Errorf("manifest of tenant %s: %s has version %d, and an ingester has seen version %d: check that all processes have the same bucket and storage.prefix; after a restore, restart the ingesters", id, l.store, s.Version, atLeast)
 	}
 	return s, err
 }
