@@ -2,8 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
-	"os"
 	"path/filepath"
 
 	"github.com/clewtrace/clew/cluster/ring"
@@ -17,9 +15,6 @@ import (
 
 // openBlocks opens the store, the lists of blocks, and the cache of what is read.
 func (p *process) openBlocks(ctx context.Context) error {
-	if err := os.MkdirAll(p.c.DataDir, 0o755); err != nil {
-		return fmt.Errorf("data directory: %w (choose another with --data-dir)", err)
-	}
 	var err error
 	if p.cache, err = block.NewCache(int64(p.c.Storage.CacheBytes), p.reg); err != nil {
 		return err
@@ -29,6 +24,7 @@ func (p *process) openBlocks(ctx context.Context) error {
 		return err
 	}
 	p.atEnd(p.stores.Close)
+	p.background(p.stores.Run)
 	p.lists, err = manifest.Open(p.stores.Store, manifest.Options{Cluster: p.stores.Cluster, ListMode: p.stores.NoConditions, Shared: p.c.Ring.Enabled, Changed: p.notifier(ring.BlocksChanged), Logger: p.component("manifest"), Registerer: p.reg})
 	if err != nil {
 		return err
@@ -40,6 +36,10 @@ func (p *process) openBlocks(ctx context.Context) error {
 	}
 	return p.refuseClusterBucket(ctx)
 }
+
+// claimStores is the last step of a start. If an earlier one fails, the store and the data
+// directory stay as they were.
+func (p *process) claimStores(ctx context.Context) error { return p.stores.Claim(ctx) }
 
 // mergeDiskSpace returns what tells how many bytes merges may add to the disk of a local
 // store: the log keeps what it needs, and as much again three times. A bucket has no

@@ -45,11 +45,11 @@ func eachCommand(c *cobra.Command, fn func(*cobra.Command)) {
 // completionOf is what completes the values of a flag; nil: nothing does.
 func completionOf(f *pflag.Flag) cobra.CompletionFunc {
 	switch f.Name {
-	case "config", "ca", "cert", "key", "out", "rebuild-index":
+	case "config", "from-config", "ca", "cert", "key", "out", "rebuild-index":
 		return completeFile
-	case "data-dir":
+	case "data-dir", "from-data-dir":
 		return cobra.FixedCompletions(nil, cobra.ShellCompDirectiveFilterDirs)
-	case "set":
+	case "set", "from-set":
 		return completeKey
 	case "target":
 		return completeTarget

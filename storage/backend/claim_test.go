@@ -15,6 +15,11 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
+func claim(t *testing.T, s backend.Store, cluster string) error {
+	_, err := backend.Claim(t.Context(), s, backend.NewIdentity(cluster))
+	return err
+}
+
 func TestClaim(t *testing.T) {
 	s, err := local.Open(vfs.NewMemory(), "store")
 	if err != nil {
@@ -24,7 +29,7 @@ func TestClaim(t *testing.T) {
 	var wg sync.WaitGroup
 	for i := range 16 {
 		wg.Go(func() {
-			switch err := backend.Claim(t.Context(), s, fmt.Sprintf("c%d", i%4)); {
+			switch err := claim(t, s, fmt.Sprintf("c%d", i%4)); {
 			case err == nil:
 				won.Add(1)
 			case !errors.Is(err, backend.ErrClaimed):
@@ -36,20 +41,20 @@ func TestClaim(t *testing.T) {
 	if won.Load() != 4 {
 		t.Errorf("%d claims of 4 clusters that came 4 times each succeeded, want 4", won.Load())
 	}
-	err = backend.Claim(t.Context(), s, "other")
+	err = claim(t, s, "other")
 	if !errors.Is(err, backend.ErrClaimed) {
 		t.Fatalf("claimed by two: %v", err)
 	}
-	for _, say := range []string{"folder store", `"other"`, `"c`, "storage.prefix", "storage.cluster_id"} {
+	for _, say := range []string{"folder store", `"other"`, `"c`, "data directory", "storage.cluster_id"} {
 		if !strings.Contains(err.Error(), say) {
 			t.Errorf("the error does not name %s: %v", say, err)
 		}
 	}
-	for _, bad := range []string{"", "{", `{"cluster":"other","format":2}`} {
+	for _, bad := range []string{"", "{", `{"cluster":"other","format":2}`, `{"cluster":"other","format":3}`} {
 		if err := s.Put(t.Context(), backend.ClaimKey, []byte(bad)); err != nil {
 			t.Fatal(err)
 		}
-		if err := backend.Claim(t.Context(), s, "other"); err == nil || !strings.Contains(err.Error(), backend.ClaimKey) {
+		if err := claim(t, s, "other"); err == nil || !strings.Contains(err.Error(), backend.ClaimKey) {
 			t.Errorf("%q: %v", bad, err)
 		}
 	}
@@ -59,7 +64,7 @@ func TestClaim(t *testing.T) {
 // cluster's, or for nobody's, and the error names what is damaged.
 func TestDamagedClaim(t *testing.T) {
 	s := &backendtest.Memory{}
-	if err := backend.Claim(t.Context(), s, "production"); err != nil {
+	if err := claim(t, s, "production"); err != nil {
 		t.Fatal(err)
 	}
 	sound, _, err := s.Read(t.Context(), backend.ClaimKey, "")
@@ -77,7 +82,7 @@ func TestDamagedClaim(t *testing.T) {
 			t.Errorf("bit %d: %q is cluster %q's, %v", bit, bad, cluster, err)
 		}
 		for _, who := range []string{"production", "qroduction", ""} {
-			if err := backend.Claim(t.Context(), s, who); err == nil || errors.Is(err, backend.ErrClaimed) || !strings.Contains(err.Error(), backend.ClaimKey) {
+			if err := claim(t, s, who); err == nil || errors.Is(err, backend.ErrClaimed) || !strings.Contains(err.Error(), backend.ClaimKey) {
 				t.Errorf("bit %d: %q as cluster %q: %v", bit, bad, who, err)
 			}
 		}

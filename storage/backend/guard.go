@@ -3,38 +3,37 @@ package backend
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 )
 
-// Guard returns s, to which nothing is written before check has succeeded once: a
-// write runs it if need be, and fails with its error. So a process can start while
-// its store is away.
-func Guard(s Store, check func(context.Context) error) Store {
-	return &guarded{Store: s, check: check}
-}
-
-type guarded struct {
-	Store
-	check func(context.Context) error
+// Gate runs a check until it has succeeded once. Callers that arrive while it runs wait for its
+// result. It is safe for concurrent use.
+type Gate struct {
+	check  func(context.Context) error
+	passed atomic.Bool
 
 	mu      sync.Mutex
-	passed  bool
 	running *attempt // nil if none is
 }
 
-// attempt is a run of the check, for which all writers wait.
+// NewGate returns a gate whose check has not run yet.
+func NewGate(check func(context.Context) error) *Gate { return &Gate{check: check} }
+
+// attempt is one run of the check.
 type attempt struct {
 	ended     chan struct{}
 	err       error
-	abandoned bool // by the writer that ran it, which has left
+	abandoned bool // the context of the caller that ran it has ended
 }
 
-func (g *guarded) ensureChecked(ctx context.Context) error {
-	for {
+// Pass runs the check unless it has succeeded before, and returns its error.
+func (g *Gate) Pass(ctx context.Context) error {
+	for !g.passed.Load() {
 		g.mu.Lock()
 		a, first := g.running, g.running == nil
-		if g.passed {
+		if g.passed.Load() {
 			g.mu.Unlock()
-			return nil
+			break
 		}
 		if first {
 			a = &attempt{ended: make(chan struct{})}
@@ -45,7 +44,8 @@ func (g *guarded) ensureChecked(ctx context.Context) error {
 			a.err = g.check(ctx)
 			a.abandoned = ctx.Err() != nil
 			g.mu.Lock()
-			g.passed, g.running = a.err == nil, nil
+			g.passed.Store(a.err == nil)
+			g.running = nil
 			g.mu.Unlock()
 			close(a.ended)
 			return a.err
@@ -59,11 +59,22 @@ func (g *guarded) ensureChecked(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
+	return nil
+}
+
+// Guard returns s with a Gate before its writes: a write fails until check has succeeded once.
+func Guard(s Store, check func(context.Context) error) Store {
+	return &guarded{Store: s, gate: NewGate(check)}
+}
+
+type guarded struct {
+	Store
+	gate *Gate
 }
 
 // Create implements Store.
 func (g *guarded) Create(ctx context.Context, key string) (Writer, error) {
-	if err := g.ensureChecked(ctx); err != nil {
+	if err := g.gate.Pass(ctx); err != nil {
 		return nil, err
 	}
 	return g.Store.Create(ctx, key)
@@ -71,7 +82,7 @@ func (g *guarded) Create(ctx context.Context, key string) (Writer, error) {
 
 // Put implements Store.
 func (g *guarded) Put(ctx context.Context, key string, data []byte) error {
-	if err := g.ensureChecked(ctx); err != nil {
+	if err := g.gate.Pass(ctx); err != nil {
 		return err
 	}
 	return g.Store.Put(ctx, key, data)
@@ -79,7 +90,7 @@ func (g *guarded) Put(ctx context.Context, key string, data []byte) error {
 
 // Swap implements Store.
 func (g *guarded) Swap(ctx context.Context, key string, data []byte, old Tag) (Tag, error) {
-	if err := g.ensureChecked(ctx); err != nil {
+	if err := g.gate.Pass(ctx); err != nil {
 		return "", err
 	}
 	return g.Store.Swap(ctx, key, data, old)
@@ -87,7 +98,7 @@ func (g *guarded) Swap(ctx context.Context, key string, data []byte, old Tag) (T
 
 // Delete implements Store.
 func (g *guarded) Delete(ctx context.Context, keys ...string) error {
-	if err := g.ensureChecked(ctx); err != nil {
+	if err := g.gate.Pass(ctx); err != nil {
 		return err
 	}
 	return g.Store.Delete(ctx, keys...)

@@ -12,11 +12,3 @@ type Uploads interface {
 	// of the store, and returns how many.
 	DropUploads(ctx context.Context, before time.Time) (int, error)
 }
-
-// DropUploads implements Uploads. It does nothing for a store that does not.
-func (g *guarded) DropUploads(ctx context.Context, before time.Time) (int, error) {
-	if u, ok := g.Store.(Uploads); ok {
-		return u.DropUploads(ctx, before)
-	}
-	return 0, nil
-}

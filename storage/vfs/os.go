@@ -158,6 +158,21 @@ func (OS) Lock(name string) (io.Closer, error) {
 	return f, nil
 }
 
+// LockDir locks a folder against other callers of LockDir without creating a file. If the lock is
+// taken, the error is ErrLocked. On a file system that cannot lock folders, such as NFS, it locks
+// nothing.
+func LockDir(name string) (io.Closer, error) {
+	d, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	if err := syscall.Flock(int(d.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); errors.Is(err, syscall.EWOULDBLOCK) {
+		d.Close()
+		return nil, fmt.Errorf("lock %s: %w", name, ErrLocked)
+	}
+	return d, nil
+}
+
 // Free implements FS.
 func (OS) Free(name string) (int64, error) {
 	var st syscall.Statfs_t

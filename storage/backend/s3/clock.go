@@ -21,6 +21,7 @@ type clock struct {
 	credentials *credentials.Credentials
 	m           *metrics
 	ahead       atomic.Int64 // how far the server is, in nanoseconds; 0: requests stay as they are
+	lastDate    atomic.Int64 // the server's time in its last answer, in Unix seconds; 0: unknown
 }
 
 const (
@@ -59,6 +60,7 @@ func (c *clock) send(r *http.Request) (res *http.Response, learned bool, err err
 	if err != nil {
 		return res, false, nil // it does not say
 	}
+	c.lastDate.Store(there.Unix())
 	c.m.clock.Set(ahead(there, sent, time.Now()).Seconds())
 	signed, err := time.Parse(signTime, r.Header.Get("X-Amz-Date"))
 	refused := res.StatusCode == http.StatusForbidden || res.StatusCode == http.StatusBadRequest // as Garage does

@@ -1,10 +1,13 @@
 package s3
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -36,7 +39,7 @@ func (s *Store) Probe(ctx context.Context) error {
 }
 
 func (s *Store) probe(ctx context.Context) error {
-	key := "clew-probe-" + uuid.NewString()
+	key := backend.ProbePrefix + uuid.NewString()
 	tag, err := s.race(ctx, key, "")
 	if err == nil {
 		tag, err = s.race(ctx, key, tag)
@@ -47,7 +50,48 @@ func (s *Store) probe(ctx context.Context) error {
 			err = fmt.Errorf("read %s in %s: it is not what was written last: Clew needs a store that is consistent", key, s)
 		}
 	}
+	if ctx.Err() != nil { // the process may be stopping: one short attempt, else SweepProbes deletes it
+		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+		defer cancel()
+		_ = s.Delete(last, key)
+		return cmp.Or(err, ctx.Err())
+	}
 	return errors.Join(err, s.Delete(ctx, key))
+}
+
+// SweepProbes deletes the objects that interrupted probes have left, of any process. It keeps and
+// counts those that are younger than minAge by the clock of the server: they may be in use.
+func (s *Store) SweepProbes(ctx context.Context, minAge time.Duration) (deleted, young int, err error) {
+	var old []string
+	flush := func() error {
+		err := s.Delete(ctx, old...)
+		if err == nil {
+			deleted, old = deleted+len(old), nil
+		}
+		return err
+	}
+	err = s.List(ctx, backend.ProbePrefix, func(o backend.Object) error {
+		id := strings.TrimPrefix(o.Key, backend.ProbePrefix)
+		if uuid.Validate(id) != nil {
+			return nil // such as the objects of a tenant whose name starts the same way
+		}
+		now := time.Now()
+		if date := s.clock.lastDate.Load(); date != 0 {
+			now = time.Unix(date, 0)
+		}
+		if minAge > 0 && now.Sub(o.Modified) < minAge {
+			young++
+			return nil
+		}
+		if old = append(old, o.Key); len(old) == 1000 {
+			return flush()
+		}
+		return nil
+	})
+	if err == nil {
+		err = flush()
+	}
+	return deleted, young, err
 }
 
 // errNoWinner reports a race that no writer has won.

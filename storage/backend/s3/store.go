@@ -108,9 +108,12 @@ func (s *Store) Local() bool { return false }
 
 // Close implements backend.Store.
 func (s *Store) Close() error {
-	s.transport.CloseIdleConnections()
+	s.CloseIdleConnections()
 	return nil
 }
+
+// CloseIdleConnections makes the next requests open new connections.
+func (s *Store) CloseIdleConnections() { s.transport.CloseIdleConnections() }
 
 var (
 	errKey   = errors.New("it is no key")

@@ -4,13 +4,18 @@
 //	storage.backend ─► kinds ─► local: blocks are built and kept in data_dir/store
 //	                        └─► s3:    blocks are built in data_dir/stage, and kept in a bucket
 //
-// cmd/clew calls it for the processes and for clew inspect.
+// cmd/clew calls it for the processes, for clew inspect and for clew store copy.
+//
+// The package also keeps a data directory and its store together. store.json in the directory names
+// the ID in the store's clew.json (record.go), and a start with any other store is refused unless
+// that is a current copy (check.go).
 package stores
 
 import (
 	"fmt"
 
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/backend/breaker"
 	"github.com/clewtrace/clew/storage/backend/diskcache"
 	"github.com/clewtrace/clew/storage/backend/s3"
 	"github.com/clewtrace/clew/storage/block"
@@ -27,8 +32,14 @@ type Config struct {
 	// write there. Empty: a random one, kept in data_dir. Set it where data_dir may be
 	// lost.
 	ClusterID string `yaml:"cluster_id"`
+	// AbandonStore is the ID of a store whose data you give up. A process refuses to start with a
+	// store that lacks the data of its previous one, and its error names this ID. The setting
+	// applies to that one store only, and deletes nothing.
+	AbandonStore string `yaml:"abandon_store"`
 	// S3 says where the bucket is, if backend is s3.
 	S3 s3.Config `yaml:"s3"`
+	// Breaker keeps queries from waiting for a bucket that hangs.
+	Breaker breaker.Config `yaml:"breaker"`
 	// CacheBytes bounds the decoded parts of blocks that are kept in memory.
 	CacheBytes setting.Bytes `yaml:"cache_bytes" min:"1MiB"`
 	// DiskCacheBytes bounds the parts of blocks of a bucket that stay in data_dir/cache once
@@ -39,7 +50,7 @@ type Config struct {
 
 // DefaultConfig keeps blocks in a folder.
 func DefaultConfig() Config {
-	return Config{Backend: kinds[0].name, S3: s3.DefaultConfig(), CacheBytes: block.DefaultCacheBytes, DiskCacheBytes: diskcache.DefaultBytes}
+	return Config{Backend: kinds[0].name, S3: s3.DefaultConfig(), Breaker: breaker.DefaultConfig(), CacheBytes: block.DefaultCacheBytes, DiskCacheBytes: diskcache.DefaultBytes}
 }
 
 // Shared reports whether several processes can use the store: it is a bucket.

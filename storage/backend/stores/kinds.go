@@ -3,6 +3,7 @@ package stores
 import (
 	"context"
 	"strings"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -17,6 +18,11 @@ type Bucket interface {
 	// Probe finds out whether the bucket can be used. The error is backend.ErrNoConditions
 	// if it can, and ignores the conditions of writes.
 	Probe(context.Context) error
+	// SweepProbes deletes the objects that interrupted probes have left, and counts those that it
+	// keeps because they are younger than minAge.
+	SweepProbes(ctx context.Context, minAge time.Duration) (deleted, young int, err error)
+	// CloseIdleConnections makes the next requests open new connections.
+	CloseIdleConnections()
 }
 
 // kind is a kind of store, by its name in storage.backend.
@@ -30,6 +36,8 @@ type kind struct {
 	checkFiles func(*Config) error
 	// temporary reports whether an error may pass by itself.
 	temporary func(error) bool
+	// forHealthChecks returns the settings of a client that sends each request once.
+	forHealthChecks func(Config) *Config
 }
 
 // kinds are all stores that there are. A new one has a package beside backend/s3, passes
@@ -42,6 +50,10 @@ var kinds = []kind{
 		check:      func(c *Config) []*setting.Violation { return below("s3.", c.S3.Check()) },
 		checkFiles: func(c *Config) error { return c.S3.CheckFiles() },
 		temporary:  s3.IsTemporary,
+		forHealthChecks: func(c Config) *Config {
+			c.S3.MaxAttempts, c.S3.HedgeAfter, c.S3.MaxConnections = 1, 0, s3.DefaultConfig().MaxConnections
+			return &c
+		},
 	},
 }
 

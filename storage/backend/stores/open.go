@@ -5,11 +5,9 @@ import (
 	"errors"
 	"log/slog"
 	"os"
-	"path"
 	"path/filepath"
 	"time"
 
-	"github.com/google/uuid"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/clewtrace/clew/storage/backend"
@@ -18,7 +16,7 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// StartTimeout bounds how long the start of a process waits for a bucket.
+// StartTimeout bounds how long a step of the start waits for a bucket.
 const StartTimeout = 5 * time.Second
 
 // Stores are where a process builds blocks and where it keeps them; the same folder, if
@@ -29,118 +27,204 @@ type Stores struct {
 	MergeDir       string // folder for merges, if blocks are kept elsewhere
 	// DiskCache has parts of blocks of a bucket; nil if none are kept.
 	DiskCache *diskcache.Cache
-	// NoConditions is set once the store is found to ignore the conditions of writes.
+	// NoConditions is set if the store was found to ignore the conditions of writes.
 	NoConditions bool
+
+	dir     *dataDir
+	binding *binding
+	bucket  *checkedBucket // nil: the store is a folder
+	down    bool           // the bucket did not answer in Open
+	claimed bool
+	log     *slog.Logger
 }
 
-// Folders of data_dir.
-const (
-	storeFolder   = "store"
-	stagingFolder = "stage"
-	mergeFolder   = "merge"
-	cacheFolder   = "cache"
-)
-
-func folderIn(dataDir, name string) string { return path.Join(filepath.ToSlash(dataDir), name) }
-
-// Open opens the configured stores and makes them this cluster's. A bucket
-// that cannot be reached now is no error: nothing is written to it before it is
-// known to be this cluster's. reg may be nil.
+// Open locks the data directory, opens the configured stores, and checks that they belong together.
+// It claims nothing: call Claim when nothing else can fail the start, and then Run. A bucket that
+// cannot be reached is no error, and is checked before its first use. reg may be nil.
 func Open(ctx context.Context, c *Config, dataDir string, reg prometheus.Registerer, log *slog.Logger) (*Stores, error) {
-	folder := storeFolder
-	if c.Shared() {
-		folder = stagingFolder
-	}
-	disk, err := local.Open(vfs.OS{}, folderIn(dataDir, folder))
+	dir, err := lockDataDir(dataDir)
 	if err != nil {
 		return nil, err
 	}
-	s := &Stores{Staging: disk, Store: disk}
-	if s.Cluster, err = claimFolder(ctx, disk, c.ClusterID); err != nil {
+	s := &Stores{dir: dir, log: log, binding: &binding{check: check{c: c, dataDir: dataDir}, cluster: c.ClusterID, log: log}}
+	if s.binding.previous, err = previousStore(ctx, dataDir, c.Shared()); err == nil && c.Shared() {
+		err = s.openBucket(ctx, c, reg)
+	} else if err == nil {
+		err = s.openFolder(ctx)
+	}
+	if err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
-	if !c.Shared() {
-		dropDiskCache(dataDir, log)
-		return s, nil
-	}
-	s.MergeDir = filepath.Join(dataDir, mergeFolder)
-	if err := errors.Join(os.RemoveAll(s.MergeDir), os.Mkdir(s.MergeDir, 0o755)); err != nil {
-		return nil, errors.Join(err, s.Close())
-	}
-	if err := s.openBucket(c, reg); err != nil {
-		return nil, errors.Join(err, s.Close())
-	}
-	s.openDiskCache(c, dataDir, reg, log)
-	ctx, cancel := context.WithTimeout(ctx, StartTimeout)
-	defer cancel()
-	err = s.Store.Delete(ctx) // nothing: the first write checks the bucket
-	switch {
-	case err == nil:
-		log.Info("store opened", "store", s.Store, "cluster", s.Cluster)
-	case c.kind().temporary(err) || ctx.Err() != nil:
-		log.Warn("the store cannot be reached: blocks stay on the local disk until it can", "store", s.Store, "err", err)
-	default:
-		return nil, errors.Join(err, s.Close())
-	}
+	s.Cluster = s.binding.cluster
 	return s, nil
 }
 
-// OpenBucket opens the bucket for a process that builds no blocks. c is Shared.
-func OpenBucket(c *Config, reg prometheus.Registerer) (backend.Store, error) {
-	s := &Stores{Cluster: c.ClusterID}
-	err := s.openBucket(c, reg)
-	return s.Store, err
-}
-
-// openBucket makes the configured bucket the store. Before anything is written to it, it is
-// made the cluster's.
-func (s *Stores) openBucket(c *Config, reg prometheus.Registerer) error {
-	bucket, err := c.kind().open(c, reg)
+func (s *Stores) openFolder(ctx context.Context) error {
+	found, err := peek(s.dir.path, storeFolder)
 	if err != nil {
 		return err
 	}
-	s.Store = backend.Guard(bucket, func(ctx context.Context) error {
-		var err error
-		if s.NoConditions, err = probe(ctx, bucket); err != nil {
-			return err
-		}
-		return backend.Claim(ctx, bucket, s.Cluster)
-	})
+	if err := s.binding.verify(ctx, found); err != nil {
+		return err
+	}
+	disk, err := local.Open(vfs.OS{}, folderIn(s.dir.path, storeFolder))
+	if err != nil {
+		return err
+	}
+	if p, v := &s.binding.previous, s.binding.verdict; p.Store != "" && !p.isBucket() && v.found == nil && !v.holdsData {
+		s.log.Warn("the local store was deleted or is not mounted: starting with an empty one", "store", disk)
+	}
+	s.Staging, s.Store = disk, disk
 	return nil
 }
 
-// probe tries what the cluster needs of a bucket, and tells whether it ignores the conditions
-// of writes, which it can do without.
-func probe(ctx context.Context, bucket Bucket) (noConditions bool, err error) {
-	err = bucket.Probe(ctx)
-	if errors.Is(err, backend.ErrNoConditions) {
-		return true, nil
+func (s *Stores) openBucket(ctx context.Context, c *Config, reg prometheus.Registerer) (err error) {
+	if s.bucket, err = openChecked(c, s.binding, reg, s.log); err != nil {
+		return err
 	}
-	return false, err
+	s.Store = s.bucket
+	if err := s.passUnlessDown(ctx, s.bucket.probed); err != nil {
+		return err
+	}
+	s.NoConditions = s.bucket.noConditions.Load()
+	stage, err := local.Open(vfs.OS{}, folderIn(s.dir.path, stagingFolder))
+	if err != nil {
+		return err
+	}
+	s.Staging, s.MergeDir = stage, filepath.Join(s.dir.path, mergeFolder)
+	if err := errors.Join(os.RemoveAll(s.MergeDir), os.Mkdir(s.MergeDir, 0o755)); err != nil {
+		return err
+	}
+	s.openDiskCache(c, s.dir.path, reg, s.log)
+	return nil
 }
 
-// claimFolder makes a folder a cluster's. Without a name it is whose it was, or a
-// new one's.
-func claimFolder(ctx context.Context, disk backend.Store, cluster string) (string, error) {
-	if cluster == "" {
+// passUnlessDown passes a gate of the bucket, or notes that the bucket is down.
+func (s *Stores) passUnlessDown(ctx context.Context, g *backend.Gate) error {
+	b := s.binding
+	limited, cancel := context.WithTimeout(ctx, StartTimeout)
+	defer cancel()
+	cause := g.Pass(limited)
+	switch {
+	case cause == nil || isRefusal(cause):
+		return cause
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case !b.c.kind().temporary(cause) && !errors.Is(cause, backend.ErrUnavailable) && limited.Err() == nil:
+		return cause
+	case b.verdict == nil:
 		var err error
-		if cluster, err = backend.Cluster(ctx, disk); err != nil {
-			return "", err
+		if b.cluster, err = b.withoutAnswer(cause); err != nil {
+			return err
 		}
 	}
-	if cluster == "" {
-		cluster = uuid.NewString()
-	}
-	return cluster, backend.Claim(ctx, disk, cluster)
+	s.down = true
+	s.log.Warn("the store cannot be reached: blocks stay on the local disk until it can", "store", s.Store, "err", cause)
+	return nil
 }
 
-// Close gives the stores back.
-func (s *Stores) Close() error {
-	err := s.Staging.Close()
-	if s.Store != s.Staging {
-		err = errors.Join(err, s.Store.Close())
+// Claim makes the data directory and the store this cluster's. Without it, and after an error, Close
+// removes everything that the start has created in the data directory.
+func (s *Stores) Claim(ctx context.Context) error {
+	b := s.binding
+	before, err := readRecord(s.dir.path)
+	if err != nil {
+		return err
 	}
+	b.mu.Lock()
+	if b.started = true; before != nil {
+		b.saved = *before
+	}
+	b.mu.Unlock()
+	if s.bucket == nil {
+		err = s.claimFolder(ctx)
+	} else {
+		err = s.claimBucket(ctx)
+	}
+	if err != nil && before != nil {
+		err = errors.Join(err, b.update(func(r *record) { *r = *before }))
+	}
+	s.claimed = err == nil
 	return err
+}
+
+func (s *Stores) claimFolder(ctx context.Context) error {
+	if err := s.binding.claim(ctx, s.Store); err != nil {
+		return err
+	}
+	dropDiskCache(s.dir.path, s.log)
+	if s.binding.previous.isBucket() {
+		// The WAL has the spans of staged blocks, which are built again in the folder.
+		if err := os.RemoveAll(filepath.Join(s.dir.path, stagingFolder)); err != nil {
+			s.log.Warn("the blocks that were staged for the previous store cannot be deleted: delete the folder", "err", err)
+		}
+	}
+	return nil
+}
+
+func (s *Stores) claimBucket(ctx context.Context) error {
+	b := s.binding
+	if !s.down {
+		if err := s.passUnlessDown(ctx, s.bucket.claimed); err != nil {
+			return err
+		}
+	}
+	if !s.down {
+		s.log.Info("store opened", "store", s.Store, "cluster", s.Cluster)
+	} else if err := b.update(func(r *record) {
+		// A restart must come back with the same cluster ID, and know as much as this start.
+		if *r == (record{}) {
+			*r = b.previous
+		}
+		if !r.Used {
+			r.Cluster, r.location = s.Cluster, b.c.location()
+		}
+	}); err != nil {
+		return err
+	}
+	// Earlier releases take the cluster ID from stage/, so going back needs it. This version does
+	// not, and the bucket may be claimed by now: an error must not fail the start.
+	id, tag, err := backend.ReadIdentity(ctx, s.Staging)
+	if err == nil && (id == nil || id.Cluster != s.Cluster) {
+		err = backend.WriteIdentity(ctx, s.Staging, backend.NewIdentity(s.Cluster), tag)
+	}
+	if err != nil {
+		s.log.Warn("the cluster ID cannot be kept for earlier releases: set storage.cluster_id before you go back to one", "cluster", s.Cluster, "err", err)
+	}
+	return nil
+}
+
+// Run verifies and claims a bucket that was down at the start, and cleans up probe objects, until
+// ctx ends. It returns an error if the bucket turns out to be one that this process must not use.
+func (s *Stores) Run(ctx context.Context) error {
+	if s.bucket == nil {
+		return nil
+	}
+	if err := await(ctx, s.bucket.claimed); err != nil {
+		return err
+	}
+	if s.down && ctx.Err() == nil {
+		s.log.Info("store opened", "store", s.Store, "cluster", s.Cluster)
+	}
+	s.bucket.sweepProbes(ctx, s.log)
+	return nil
+}
+
+// Close closes the stores and unlocks the data directory. Everything else that has files there
+// must be closed before.
+func (s *Stores) Close() error {
+	var errs []error
+	if s.Staging != nil && s.Staging != s.Store {
+		errs = append(errs, s.Staging.Close())
+	}
+	if s.Store != nil {
+		errs = append(errs, s.Store.Close())
+	}
+	if s.dir != nil {
+		errs = append(errs, s.dir.release(!s.claimed))
+		s.dir = nil
+	}
+	return errors.Join(errs...)
 }
 
 // errReading keeps what only looks from changing a bucket, as reading a manifest

@@ -10,6 +10,7 @@ import (
 
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/s3test"
+	"github.com/clewtrace/clew/storage/testwait"
 )
 
 // place is a configuration, and the data_dir of the process that has it.
@@ -33,6 +34,7 @@ func TestOpen(t *testing.T) {
 		s, err := Open(t.Context(), &p.Config, p.dir, nil, log)
 		if err == nil {
 			t.Cleanup(func() { s.Close() })
+			err = s.Claim(t.Context())
 		}
 		return s, err
 	}
@@ -105,9 +107,7 @@ func TestOpen(t *testing.T) {
 			t.Error("written to a bucket that is away")
 		}
 		p.Up()
-		if err := s.Store.Put(t.Context(), "x", nil); err != nil {
-			t.Error(err)
-		}
+		testwait.Until(t, "the bucket is written to", func() bool { return s.Store.Put(t.Context(), "x", nil) == nil })
 		if cluster, err := backend.Cluster(t.Context(), s.Store); err != nil || cluster != s.Cluster {
 			t.Errorf("the first write did not claim the bucket: cluster %q, %v", cluster, err)
 		}

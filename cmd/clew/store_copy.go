@@ -1,0 +1,211 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/clewtrace/clew/cmd/internal/conf"
+	"github.com/clewtrace/clew/cmd/internal/status"
+	"github.com/clewtrace/clew/storage/backend/stores"
+	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/storage/storecopy"
+)
+
+func newStoreCommand() *cobra.Command {
+	cmd := &cobra.Command{Use: "store", Short: "Move data between stores", Args: cobra.NoArgs}
+	cmd.AddCommand(newStoreCopyCommand())
+	return cmd
+}
+
+// copyFlags are the flags of clew store copy.
+type copyFlags struct {
+	to, from    configFlags
+	merge       bool
+	concurrency int
+	progress    time.Duration
+}
+
+const maxCopyConcurrency = 64
+
+func newStoreCopyCommand() *cobra.Command {
+	var o copyFlags
+	cmd := &cobra.Command{
+		Use: "copy", Short: "Copy all data to another folder, bucket or prefix, and verify it", Args: cobra.NoArgs,
+		Long: `Copy all data from one store to another: blocks, manifests, indexes, pins,
+limits, saved queries, and the state of rules and remote write. Stop Clew first.
+
+The destination is the store that --config, --set and --data-dir name, so give
+the flags with which Clew will run afterwards. The source is the store that the
+data directory last used, with the destination's credentials. The --from flags
+name another source, or other credentials.
+
+Every object is read back and compared with the source. If the copy is
+interrupted, run the same command again: it writes only what is missing or
+differs. Clew does not start with an unfinished copy. No data is deleted from the
+source. Spans that are only in the WAL reach the destination after the next start.
+
+` + configHelp,
+		Example: `  clew store copy --config s3.yaml
+  clew store copy --config s3.yaml --set storage.prefix=new
+  clew store copy --from-config old.yaml --config new.yaml
+  clew store copy --from-data-dir /var/lib/clew --data-dir /mnt/large/clew`,
+		RunE: func(cmd *cobra.Command, _ []string) error { return o.run(cmd) },
+	}
+	f := cmd.Flags()
+	o.to.register(f)
+	f.StringVar(&o.from.file, "from-config", "", "YAML file with the configuration of the source")
+	f.StringArrayVar(&o.from.sets, "from-set", nil, "set one key for the source: path.to.key=value; repeatable")
+	f.StringVar(&o.from.dataDir, "from-data-dir", "", "data directory of the source, if it is not that of the destination")
+	f.BoolVar(&o.merge, "merge", false, "allow a destination that holds other data, and keep the data of both")
+	f.IntVar(&o.concurrency, "concurrency", 4, fmt.Sprintf("objects to copy at a time, 1 to %d; each takes about 16 MiB of memory", maxCopyConcurrency))
+	f.DurationVar(&o.progress, "progress", 5*time.Second, "time between progress lines on standard error; 0 prints none")
+	return cmd
+}
+
+func (o *copyFlags) run(cmd *cobra.Command) error {
+	ctx := cmd.Context()
+	if o.concurrency < 1 || o.concurrency > maxCopyConcurrency {
+		return fmt.Errorf("--concurrency %d: want 1 to %d", o.concurrency, maxCopyConcurrency)
+	}
+	dst, err := o.to.load(cmd.Flags())
+	if err != nil {
+		return err
+	}
+	src, err := o.source(ctx, dst)
+	if err != nil {
+		return err
+	}
+	if err := refuseRunningCluster(ctx, src); err != nil {
+		return err
+	}
+	from, to := &stores.Place{Config: src.Storage, DataDir: src.DataDir}, &stores.Place{Config: dst.Storage, DataDir: dst.DataDir}
+	fmt.Fprintf(cmd.OutOrStdout(), "source:      %s\ndestination: %s\n", from, to)
+	progress := new(storecopy.Progress)
+	stop := printCopyProgress(cmd.ErrOrStderr(), progress, o.progress)
+	res, err := stores.Copy(ctx, from, to, storecopy.Options{Merge: o.merge, Concurrency: o.concurrency, Progress: progress, Logger: slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))})
+	stop()
+	if errors.Is(err, storecopy.ErrRefused) {
+		return err
+	} else if err != nil {
+		return fmt.Errorf("the copy is not finished: %w. Run the same command again to resume it", err)
+	}
+	printCopied(cmd.OutOrStdout(), res, progress, from, to)
+	return nil
+}
+
+// source returns the configuration of the source. Only its store, data directory and ring count.
+func (o *copyFlags) source(ctx context.Context, dst *config) (*config, error) {
+	c := new(config)
+	*c = *dst
+	if o.from.file != "" {
+		var err error
+		if c, err = (&configFlags{file: o.from.file, sets: o.from.sets}).load(pflag.NewFlagSet("", pflag.ContinueOnError)); err != nil {
+			return nil, fmt.Errorf("--from-config: %w", err)
+		}
+		if c.origins["data_dir"] == "" || c.origins["data_dir"] == "CLEW_DATA_DIR" {
+			c.DataDir = dst.DataDir
+		}
+	}
+	if o.from.dataDir != "" {
+		c.DataDir = o.from.dataDir
+		if err := setting.LocateAll("", &c.DataDir); err != nil {
+			return nil, fmt.Errorf("--from-data-dir: %w", err)
+		}
+	}
+	if o.from.file != "" {
+		return c, nil
+	}
+	previous := stores.Place{Config: c.Storage, DataDir: c.DataDir}
+	known, err := previous.UsePrevious(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if !known && len(o.from.sets) == 0 {
+		return nil, fmt.Errorf("the data directory %s does not record which store it used: name the source with --from-config, --from-set or --from-data-dir", c.DataDir)
+	}
+	c.Storage = previous.Config
+	for _, s := range o.from.sets {
+		if _, err := conf.Set(c, s); err != nil {
+			return nil, fmt.Errorf("--from-set: %w", err)
+		}
+	}
+	if !c.Storage.Shared() {
+		c.Storage.Prefix = "" // that of the destination
+	}
+	var errs []error
+	for _, v := range append(setting.CheckAll(&c.Storage), c.Storage.Check()...) {
+		errs = append(errs, fmt.Errorf("source: storage.%w", v))
+	}
+	return c, errors.Join(errs...)
+}
+
+// refuseRunningCluster fails if a member of the source's ring answers. The lock of a data
+// directory shows only the processes on this machine.
+func refuseRunningCluster(ctx context.Context, c *config) error {
+	if !c.Ring.Enabled || !c.Storage.Shared() {
+		return nil
+	}
+	for _, addr := range c.Ring.Join {
+		if conn, err := (&net.Dialer{Timeout: 2 * time.Second}).DialContext(ctx, "tcp", addr); err == nil {
+			conn.Close()
+			return fmt.Errorf("%w: a process answers at %s (ring.join), so the source is in use: stop the whole cluster first", storecopy.ErrRefused, addr)
+		}
+	}
+	return nil
+}
+
+// printCopyProgress prints a line at every interval until stop is called.
+func printCopyProgress(w io.Writer, p *storecopy.Progress, interval time.Duration) (stop func()) {
+	if interval <= 0 {
+		return func() {}
+	}
+	done, began := make(chan struct{}), time.Now()
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		for {
+			select {
+			case <-done:
+				return
+			case <-time.After(interval):
+			}
+			total, bytes := p.TotalBytes.Load(), p.Bytes.Load()
+			if total == 0 {
+				fmt.Fprintln(w, "listing the stores")
+				continue
+			}
+			fmt.Fprintf(w, "%3d%%  %d of %d objects, %s of %s, %s/s\n", 100*bytes/total, p.Objects.Load(), p.TotalObjects.Load(),
+				status.Bytes(bytes).Text, status.Bytes(total).Text, status.Bytes(int64(float64(bytes)/time.Since(began).Seconds())).Text)
+		}
+	})
+	return func() { close(done); wg.Wait() }
+}
+
+func printCopied(w io.Writer, res *stores.CopyResult, p *storecopy.Progress, from, to *stores.Place) {
+	objects, written := p.Objects.Load(), p.Written.Load()
+	fmt.Fprintf(w, "verified %s, %s: %d written, %d already there\n", plural(int(objects), "object"), status.Bytes(p.Bytes.Load()).Text, written, objects-written)
+	if res.Merged {
+		fmt.Fprintln(w, "The destination has kept its own data. Spans that both stores had are counted once.")
+	}
+	if s := res.Source; s.Foreign > 0 {
+		fmt.Fprintf(w, "Not copied: %s outside this store's layout, such as %q.\n", plural(s.Foreign, "object"), s.FirstForeign)
+	}
+	switch {
+	case res.WALCopied:
+		fmt.Fprintf(w, "The WAL was copied to %s. Do not start Clew on %s again.\n", to.DataDir, from.DataDir)
+	case res.WALLeft:
+		fmt.Fprintf(w, "The WAL in %s was not copied: spans that were never flushed there are not in the destination.\n", from.DataDir)
+	}
+	if res.HadRoster && (!to.Shared() || res.Merged) {
+		fmt.Fprintln(w, "The source belongs to a cluster: spans that its other ingesters never flushed are not in the destination.")
+	}
+	fmt.Fprintf(w, "The copy is complete, and belongs to cluster %q. Start Clew with the destination's settings; you can delete the source afterwards.\n", res.Identity.Cluster)
+}

@@ -1,0 +1,95 @@
+package storecopy
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/oklog/ulid/v2"
+
+	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// merge adds the source's data to a destination that keeps its own. Spans that both have are
+// duplicates, which queries count once. Indexes are left out: the compactor builds them again.
+func (j *job) merge(ctx context.Context) error {
+	tenants, err := tenantsOf(ctx, j.src)
+	if err != nil {
+		return err
+	}
+	for _, id := range tenants {
+		if err := j.mergeBlocks(ctx, id); err != nil {
+			return err
+		}
+		if err := j.each(ctx, j.src, string(id)+"/", j.mergeState); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// mergeBlocks copies a tenant's live blocks, and adds them to its manifest in one step.
+func (j *job) mergeBlocks(ctx context.Context, id tenant.ID) error {
+	from, err := readManifest(ctx, j.src, id)
+	if err != nil || from.Version == 0 {
+		return err
+	}
+	lists, err := j.destinationManifests()
+	if err != nil {
+		return err
+	}
+	to, err := lists.Commit(ctx, id) // a manifest must exist before the first block
+	if err != nil {
+		return err
+	}
+	prefix := string(id) + "/blocks/"
+	err = j.each(ctx, j.src, prefix, func(ctx context.Context, o backend.Object) error {
+		folder, _, _ := strings.Cut(o.Key[len(prefix):], "/")
+		if b, err := ulid.ParseStrict(folder); err != nil || from.Block(b) == nil || to.WasRemoved(b) {
+			return nil
+		}
+		return j.ensure(ctx, o)
+	})
+	if err != nil {
+		return err
+	}
+	var ops []manifest.Op
+	for _, e := range from.Blocks {
+		added := *e
+		added.AppliedTombstones = 0 // tombstones have other numbers in the destination
+		ops = append(ops, manifest.Add{Block: &added, BegunAt: to.Version})
+	}
+	var coverage []block.Coverage // keeps the WAL from adding these spans again
+	for _, s := range from.Coverage {
+		coverage = append(coverage, s.Coverage)
+	}
+	ops = append(ops, manifest.Cover{Coverage: coverage})
+	for _, t := range from.Tombstones {
+		ops = append(ops, manifest.AddTombstone{ID: t.ID, Traces: t.Traces})
+	}
+	for _, p := range from.Pins {
+		ops = append(ops, manifest.AddPin{Name: p.Name})
+	}
+	_, err = lists.Commit(ctx, id, ops...)
+	return err
+}
+
+// mergeState copies limits and state that the destination does not have.
+func (j *job) mergeState(ctx context.Context, o backend.Object) error {
+	if class, _ := backend.Classify(o.Key); class != backend.State {
+		return nil
+	}
+	if _, err := j.dst.Stat(ctx, o.Key); errors.Is(err, backend.ErrNotFound) {
+		return j.ensure(ctx, o)
+	} else if err != nil {
+		return err
+	}
+	same, err := j.equal(ctx, o)
+	if err == nil && !same {
+		j.Logger.Warn("both stores have this object: the destination keeps its own", "key", o.Key)
+	}
+	return err
+}

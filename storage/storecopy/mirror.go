@@ -1,0 +1,126 @@
+package storecopy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// copied reports whether an object belongs in the destination. A folder gets no roster: no cluster
+// runs on one, and a stale roster would later make a bucket pass for a cluster's.
+func (j *job) copied(key string) bool {
+	class, _ := backend.Classify(key)
+	return class.IsTenantData() || class == backend.TenantNames || class == backend.Roster && !j.dst.Local()
+}
+
+// mirror makes the destination's data equal to the source's.
+func (j *job) mirror(ctx context.Context) error {
+	// What an earlier copy has left and the source no longer has goes first: it takes space.
+	err := j.each(ctx, j.dst, "", func(ctx context.Context, o backend.Object) error {
+		if !j.copied(o.Key) {
+			return nil
+		}
+		_, err := j.src.Stat(ctx, o.Key)
+		if errors.Is(err, backend.ErrNotFound) {
+			return j.dst.Delete(ctx, o.Key)
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return j.each(ctx, j.src, "", func(ctx context.Context, o backend.Object) error {
+		if !j.copied(o.Key) {
+			return nil
+		}
+		return j.ensure(ctx, o)
+	})
+}
+
+// checkMirror compares the destination as a whole with the source, and reads its manifests.
+func (j *job) checkMirror(ctx context.Context) error {
+	now, err := backend.ReadContents(ctx, j.dst)
+	if err != nil {
+		return err
+	}
+	if now.Digest != j.source.Digest {
+		return fmt.Errorf("the destination changed during the copy: stop every Clew process that uses %s", j.dst)
+	}
+	tenants, err := tenantsOf(ctx, j.dst)
+	if err != nil {
+		return err
+	}
+	for _, id := range tenants {
+		if err := j.checkManifest(ctx, id); ctx.Err() != nil {
+			return context.Cause(ctx)
+		} else if err != nil {
+			j.Logger.Warn("a manifest was copied exactly, and cannot be read: check it with clew inspect manifest --verify", "tenant", id, "err", err)
+		}
+	}
+	return nil
+}
+
+// checkManifest reads a tenant's manifest in the destination. A restored backup has none: a process
+// would build it in a folder, but not in a bucket, so it is built here.
+func (j *job) checkManifest(ctx context.Context, id tenant.ID) error {
+	hasManifest, err := hasKeys(ctx, j.dst, string(id)+"/manifest/")
+	if err != nil {
+		return err
+	}
+	if hasManifest {
+		_, err := readManifest(ctx, j.dst, id)
+		return err
+	}
+	if hasBlocks, err := hasKeys(ctx, j.dst, string(id)+"/blocks/"); !hasBlocks {
+		return err
+	}
+	lists, err := j.destinationManifests()
+	if err == nil {
+		_, err = lists.Rebuild(ctx, id, false)
+	}
+	return err
+}
+
+func (j *job) destinationManifests() (*manifest.Manifests, error) {
+	cluster, err := j.cluster()
+	if err != nil {
+		return nil, err
+	}
+	return manifest.Open(j.dst, manifest.Options{Cluster: cluster, ListMode: j.ListMode, Shared: !j.dst.Local()})
+}
+
+var errReadOnly = errors.New("the manifest must be rebuilt first: start Clew with this store once")
+
+// readManifest reads a manifest without changing the store. LIST mode finds it in either form.
+func readManifest(ctx context.Context, s backend.Store, id tenant.ID) (*manifest.State, error) {
+	lists, err := manifest.Open(backend.Guard(s, func(context.Context) error { return errReadOnly }), manifest.Options{ListMode: true})
+	if err != nil {
+		return nil, err
+	}
+	return lists.Read(ctx, id, 0)
+}
+
+// tenantsOf returns the folders of a store that can be tenants'.
+func tenantsOf(ctx context.Context, s backend.Store) (ids []tenant.ID, err error) {
+	names, err := s.Folders(ctx, "")
+	for _, name := range names {
+		if id, err := tenant.Parse(name); err == nil {
+			ids = append(ids, id)
+		}
+	}
+	return ids, err
+}
+
+var errFound = errors.New("found")
+
+func hasKeys(ctx context.Context, s backend.Store, prefix string) (bool, error) {
+	err := s.List(ctx, prefix, func(backend.Object) error { return errFound })
+	if errors.Is(err, errFound) {
+		return true, nil
+	}
+	return false, err
+}
