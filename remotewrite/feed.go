@@ -281,8 +281,10 @@ func (f *feed) save(ctx context.Context) error {
 	if err := f.retryStore(ctx, func() error { return f.state.Save(ctx, stateVersion, data) }); err != nil {
 		return err
 	}
+	// An idle state is not sent again when it is loaded, so the receiver cannot show that it is outdated.
+	endsIdle := f.savedIdle && !f.idle()
 	f.savedAt, f.savedIdle = f.at, f.idle()
-	return f.writeWatermark(ctx, false)
+	return f.writeWatermark(ctx, endsIdle)
 }
 
 // retryStore retries a write until it succeeds or cannot succeed.

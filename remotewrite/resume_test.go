@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -210,4 +211,30 @@ func TestRestartWhileIdle(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestRestoredIdleState restores a state that is only minutes old. A virtual node has kept a call since, which a
+// recount would not find: the counter would fall.
+func TestRestoredIdleState(t *testing.T) {
+	inBubble(t, "", func(w *world) {
+		virtual := func() *call {
+			c := &call{subject: minutes.Edges, start: time.Now(), key: minutes.Key{Client: minutes.Node{Name: "web"}, Server: minutes.Node{Name: "shop"}, Connection: minutes.VirtualNode}}
+			w.add(c, span("client", c.start))
+			return c
+		}
+		p := w.start(nil)
+		virtual()
+		virtual()
+		time.Sleep(3 * time.Minute)
+		backup, c := w.backup(stateKey), virtual()
+		time.Sleep(2 * time.Minute)
+		p.kill()
+		w.change(func() { c.gone = true })
+		w.restore(stateKey, backup)
+		w.start(nil)
+		time.Sleep(5 * time.Minute)
+		if got := w.to.counted(minutes.MetricRequests); got != 3 {
+			t.Errorf("%v calls, want 3", got)
+		}
+	})
 }

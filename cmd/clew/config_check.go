@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"net"
 	"net/http"
 	"net/netip"
@@ -37,6 +38,7 @@ func (c *config) validateFiles() error {
 		run func() error
 	}{
 		{everything, c.checkHosts},
+		{everything, c.checkClusterID},
 		{everything, c.checkRing},
 		{everything, c.checkSelfTracing},
 		{everything, func() error { return c.checkCerts(discard) }},
@@ -95,12 +97,23 @@ func (c *config) checkHosts() error {
 // onlyDigits matches a mistyped IPv4 address. Some resolvers accept short forms, such as 0 and 127.1.
 var onlyDigits = regexp.MustCompile(`^\d+(\.\d+){3,}$`)
 
+// checkClusterID refuses an ID that does not fit into gossip packets, or into the header of a WAL segment.
+func (c *config) checkClusterID() error {
+	most := math.MaxInt
+	if c.Ring.Enabled {
+		most = memberlist.LabelMaxSize
+	} else if c.roles()&ring.Ingester != 0 {
+		most = math.MaxUint16
+	}
+	if n := len(c.Storage.ClusterID); n > most {
+		return c.keyError("storage.cluster_id", "has %d bytes: want at most %d", n, most)
+	}
+	return nil
+}
+
 func (c *config) checkRing() error {
 	if !c.Ring.Enabled {
 		return nil
-	}
-	if n := len(c.Storage.ClusterID); n > memberlist.LabelMaxSize {
-		return c.keyError("storage.cluster_id", "has %d bytes, and a ring allows %d", n, memberlist.LabelMaxSize)
 	}
 	if ip := net.ParseIP(c.ListenHost); c.Ring.AdvertiseHost == "" && ip.IsUnspecified() && ip.To4() == nil {
 		return c.keyError("ring.advertise_host", "set the address at which the others reach this member: listen_host %s does not tell it", c.ListenHost)
