@@ -21,17 +21,17 @@ import (
 const (
 	versionHeader = "X-Prometheus-Remote-Write-Version"
 	writtenHeader = "X-Prometheus-Remote-Write-Samples-Written"
-	// maxSamples is how many a request has, as Prometheus's have by default.
+	// maxSamples is the number of samples in a request. It is Prometheus's default.
 	maxSamples = 2000
 )
 
-// client speaks to a target as it is configured now. It is safe for concurrent use.
+// client sends to one configuration of a target. It is safe for concurrent use.
 type client struct {
 	Target
 	http         *http.Client
 	userAgent    string
 	multitenancy bool
-	onlyV1       atomic.Bool // the receiver was found not to know version 2
+	onlyV1       atomic.Bool // the receiver does not support version 2
 }
 
 func newClient(t Target, o *Options) (*client, error) {
@@ -44,7 +44,7 @@ func newClient(t Target, o *Options) (*client, error) {
 		transport = &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: secure, ForceAttemptHTTP2: true, MaxIdleConnsPerHost: 8, IdleConnTimeout: 5 * time.Minute}
 	}
 	return &client{Target: t, userAgent: "Clew/" + o.Version, multitenancy: o.Multitenancy, http: &http.Client{Transport: transport, Timeout: t.Timeout,
-		// Credentials stay with the endpoint, and the 200 of a page for logins is not taken for a receipt.
+		// Following a redirect could leak credentials, and a login page would answer 200.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}, nil
 }
@@ -90,7 +90,7 @@ func (e *responseError) aboutTime() bool {
 	return e.outOfOrder() || e.aboutSamples() && wrongTimeText.MatchString(e.text)
 }
 
-// write makes one attempt to have samples of a tenant written.
+// write makes one attempt to send samples of a tenant.
 func (c *client) write(ctx context.Context, id tenant.ID, samples []sample) error {
 	if c.Version == 1 || c.onlyV1.Load() {
 		return c.post(ctx, 1, id, samples)
@@ -100,7 +100,7 @@ func (c *client) write(ctx context.Context, id tenant.ID, samples []sample) erro
 	if c.Version == 2 || !errors.As(err, &answer) {
 		return err
 	}
-	// Receivers of version 1 say 400 at times.
+	// Some version 1 receivers answer 400 instead of 415.
 	if unknown := answer.status == http.StatusUnsupportedMediaType; unknown || answer.status == http.StatusBadRequest && answer.written < 0 {
 		if err = c.post(ctx, 1, id, samples); unknown || err == nil {
 			c.onlyV1.Store(true)
@@ -134,7 +134,7 @@ func (c *client) post(ctx context.Context, version int, id tenant.ID, samples []
 		return err
 	}
 	defer resp.Body.Close()
-	text, _ := io.ReadAll(io.LimitReader(resp.Body, 512)) // the status is what counts
+	text, _ := io.ReadAll(io.LimitReader(resp.Body, 512)) // the status is enough without a body
 	answer := &responseError{status: resp.StatusCode, text: string(text), written: -1, retryAfter: retryAfter(resp.Header.Get("Retry-After"))}
 	if n, err := strconv.Atoi(resp.Header.Get(writtenHeader)); err == nil && version == 2 {
 		answer.written = min(max(n, 0), len(samples))
@@ -157,7 +157,7 @@ func (c *client) post(ctx context.Context, version int, id tenant.ID, samples []
 	return answer
 }
 
-// retryAfter reads the header: seconds, or a date. 0 stands for none.
+// retryAfter parses the header, which has seconds or a date. It returns 0 if there is none.
 func retryAfter(value string) time.Duration {
 	const longest = 10 * time.Minute
 	if n, err := strconv.ParseUint(value, 10, 31); err == nil {

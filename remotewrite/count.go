@@ -18,17 +18,17 @@ import (
 
 const (
 	queryTimeout = 2 * time.Minute
-	// agingStep is by how many minutes a tier grows before its oldest are passed on.
+	// agingStep is how many minutes a tier grows before its oldest minutes move to the next tier.
 	agingStep = 60
 )
 
-// lookEvery is after how many rounds a tier is asked for late spans again.
-var lookEvery = [tiers]int{hours: 5, days: 15}
+// reviewEvery is the number of rounds between two checks of a tier for late spans.
+var reviewEvery = [tiers]int{hours: 5, days: 15}
 
 var errIncomplete = errors.New("not all spans can be read")
 
-// counter keeps a ledger up with the spans of a tenant. After an error the ledger is sound, and what
-// was not counted is counted the next time.
+// counter keeps a ledger up to date with the spans of a tenant. After an error the ledger is consistent, and
+// the next call counts what was missed.
 type counter struct {
 	*ledger
 	source minutes.Source
@@ -37,8 +37,8 @@ type counter struct {
 	names  []string        // of their labels
 }
 
-// ask returns the points of some minutes, and why there may be more.
-func (c *counter) ask(ctx context.Context, r *minutes.Request) (a *minutes.Answer, gap, err error) {
+// query runs one rollup request. gap is the reason why the answer is incomplete, if it is.
+func (c *counter) query(ctx context.Context, r *minutes.Request) (a *minutes.Answer, gap, err error) {
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	if a, err = c.source.Minutes(ctx, c.tenant, r); err != nil {
@@ -47,12 +47,12 @@ func (c *counter) ask(ctx context.Context, r *minutes.Request) (a *minutes.Answe
 	if failed := a.Completeness.Failed; len(failed) > 0 {
 		gap = fmt.Errorf("%w: %s: %s", errIncomplete, failed[0].Name, failed[0].Reason)
 	} else if !a.Completeness.Complete() {
-		gap = fmt.Errorf("%w: an ingester still reads its log", errIncomplete)
+		gap = fmt.Errorf("%w: an ingester is still replaying its WAL", errIncomplete)
 	}
 	return a, gap, nil
 }
 
-// request returns that for all labels of a subject.
+// request returns a request that groups by all labels of a subject.
 func (c *counter) request(s minutes.Subject, from, to, step minutes.Minute) *minutes.Request {
 	r := &minutes.Request{Subject: s, From: from, To: to, Step: uint32(step), Durations: true}
 	for _, l := range s.Labels() {
@@ -64,9 +64,10 @@ func (c *counter) request(s minutes.Subject, from, to, step minutes.Minute) *min
 	return r
 }
 
-// read returns a table for each step of some minutes. Unless they are complete, gap says why.
+// read returns one table for each step of a time range. gap is the reason why they are incomplete, if they
+// are.
 func (c *counter) read(ctx context.Context, s minutes.Subject, from, to, step minutes.Minute) (out []table, gap, err error) {
-	a, gap, err := c.ask(ctx, c.request(s, from, to, step))
+	a, gap, err := c.query(ctx, c.request(s, from, to, step))
 	if isRefusal(err) && to-from > 1 {
 		return c.readHalves(ctx, s, from, to, step)
 	}
@@ -96,7 +97,8 @@ func isRefusal(err error) bool {
 	return errors.As(err, &refused)
 }
 
-// readHalves is read for more time or series than a querier counts at once. There are one or two steps.
+// readHalves is read for more minutes or series than a querier accepts at once. The range has one or two
+// steps.
 func (c *counter) readHalves(ctx context.Context, s minutes.Subject, from, to, step minutes.Minute) (out []table, gap, err error) {
 	middle := from + (to-from)/2
 	for _, half := range [][2]minutes.Minute{{from, middle}, {middle, to}} {
@@ -126,18 +128,18 @@ func (c *counter) labelsOf(s minutes.Subject, k *minutes.Key) (out []label) {
 	return sortLabels(out)
 }
 
-// subjects has the edges first: they are few, and get their room before operations take all.
+// subjects lists edges first. They are few, and must get their series before operations use up max_series.
 var subjects = [...]minutes.Subject{minutes.Edges, minutes.Operations}
 
-// advance counts the last minute again, and those up to to for the first time. With a gap in what can
-// be read it does so only if impatient.
-func (c *counter) advance(ctx context.Context, to minutes.Minute, impatient bool) (gap, err error) {
+// advance recounts the last minute, and counts the new minutes before to. If some spans cannot be read, it
+// fails unless acceptGap is set.
+func (c *counter) advance(ctx context.Context, to minutes.Minute, acceptGap bool) (gap, err error) {
 	from, last := c.edges[1], c.edges[0]
 	to = max(to, last)
 	var again, fresh []table
 	for _, s := range subjects {
 		parts := [][2]minutes.Minute{{from, last}, {last, to}}
-		if last-from == to-last { // as nearly always: one query has both
+		if last-from == to-last { // the usual case: one query covers both
 			parts = [][2]minutes.Minute{{from, to}}
 		}
 		for _, p := range parts {
@@ -150,7 +152,7 @@ func (c *counter) advance(ctx context.Context, to minutes.Minute, impatient bool
 				return nil, err
 			}
 			if missing != nil {
-				if gap = missing; !impatient {
+				if gap = missing; !acceptGap {
 					return gap, gap
 				}
 			}
@@ -190,15 +192,15 @@ func (c *counter) skipIfUnchanged(ctx context.Context, to minutes.Minute) bool {
 
 // countSpans returns the number of spans in some minutes.
 func (c *counter) countSpans(ctx context.Context, from, to minutes.Minute) (spans float64, gap, err error) {
-	a, gap, err := c.ask(ctx, &minutes.Request{Subject: minutes.Operations, From: from, To: to, Step: uint32(to - from)})
+	a, gap, err := c.query(ctx, &minutes.Request{Subject: minutes.Operations, From: from, To: to, Step: uint32(to - from)})
 	for i := 0; err == nil && i < len(a.Series); i++ {
 		spans += float64(a.Series[i].Total().Calls)
 	}
 	return spans, gap, err
 }
 
-// review counts what has changed in an older tier. The number of its spans, which is cheap to have,
-// tells whether anything has. Edges also change by spans of other minutes: thorough reads them anyway.
+// review counts what has changed in an older tier. The total number of spans is cheap to query, and shows
+// whether anything has. Edges also change through spans of other minutes, so thorough reads them in any case.
 func (c *counter) review(ctx context.Context, tier int, thorough bool) error {
 	from, to := c.edges[tier+1], c.edges[tier]
 	if from == to {
@@ -222,15 +224,15 @@ func (c *counter) review(ctx context.Context, tier int, thorough bool) error {
 		if err != nil {
 			return err
 		}
-		// Spans do not go away but with their blocks.
+		// Spans disappear only when retention deletes their blocks.
 		expired, gap = c.refresh(tier, operations[0], true), errors.Join(gap, missing)
 	}
 	c.refresh(tier, edges[0], expired)
 	return gap
 }
 
-// passOn has a tier begin at to.
-func (c *counter) passOn(ctx context.Context, tier int, to minutes.Minute) error {
+// moveOldest moves the minutes before to out of a tier.
+func (c *counter) moveOldest(ctx context.Context, tier int, to minutes.Minute) error {
 	from := c.edges[tier+1]
 	if to <= from {
 		return nil
@@ -239,7 +241,7 @@ func (c *counter) passOn(ctx context.Context, tier int, to minutes.Minute) error
 	for _, s := range subjects {
 		t, gap, err := c.read(ctx, s, from, to, to-from)
 		if err := errors.Join(gap, err); err != nil {
-			return err // what stayed behind would count in both tiers
+			return err // unread spans would count in both tiers
 		}
 		all = append(all, t...)
 	}
@@ -247,26 +249,26 @@ func (c *counter) passOn(ctx context.Context, tier int, to minutes.Minute) error
 	return nil
 }
 
-// lookBack finds late spans in the tiers whose turn it is in a round, and lets minutes grow old. Those
-// before lateness are not looked at again.
+// lookBack checks the tiers that are due in a round for late spans, and moves old minutes to the next tier.
+// Minutes older than lateness are not checked again.
 func (c *counter) lookBack(ctx context.Context, round int, lateness time.Duration) error {
 	keep := [tiers]minutes.Minute{hours: min(60, minutes.Minute(lateness/time.Minute)), days: minutes.Minute(lateness / time.Minute)}
 	var errs []error
 	for tier := hours; tier < tiers; tier++ {
-		if round%lookEvery[tier] != 0 {
+		if round%reviewEvery[tier] != 0 {
 			continue
 		}
 		due := c.edges[0]-c.edges[tier+1] >= keep[tier]+agingStep
 		err := c.review(ctx, tier, due || round%agingStep == 0)
 		if err == nil && due {
-			err = c.passOn(ctx, tier, min(c.edges[0]-keep[tier], c.edges[tier]))
+			err = c.moveOldest(ctx, tier, min(c.edges[0]-keep[tier], c.edges[tier]))
 		}
 		errs = append(errs, err)
 	}
 	return errors.Join(errs...)
 }
 
-// useAttributes has operations told apart by the attributes that the tenant names now.
+// useAttributes groups operations by the tenant's current attributes.
 func (c *counter) useAttributes(attributes []string, fields []storage.Field, names []string) (changed bool) {
 	c.fields, c.names = fields, names
 	if slices.Equal(attributes, c.attributes) {

@@ -9,14 +9,14 @@ import (
 	"github.com/clewtrace/clew/engine/minutes"
 )
 
-// maxExemplars is of how many operations a round has one.
+// maxExemplars is the number of operations that get an exemplar in one round.
 const maxExemplars = 1000
 
-// exemplars returns the longest span of a minute for each operation, as far as spans can be read.
+// exemplars returns the longest readable span of a minute for each operation.
 func (c *counter) exemplars(ctx context.Context, m minutes.Minute) (map[*entry]*exemplar, error) {
 	r := c.request(minutes.Operations, m, m+1, 1)
 	r.Exemplars = maxExemplars
-	a, _, err := c.ask(ctx, r)
+	a, _, err := c.query(ctx, r)
 	if err != nil {
 		return nil, fmt.Errorf("look for exemplars: %w", err)
 	}

@@ -6,8 +6,8 @@ import (
 	"github.com/clewtrace/clew/engine/minutes"
 )
 
-// The minutes that may still change are in tiers, the newest first. Of each tier an entry keeps the
-// sum, so that reading the tier again shows what has changed: no number is kept by the minute.
+// Minutes that can still change are grouped into tiers, newest first. An entry keeps one sum per tier, so
+// recounting a tier shows what has changed without storing anything per minute.
 //
 //	edges[3]          edges[2]              edges[1]          edges[0]
 //	   │ days: read hourly │ hours: read every few minutes │ the last minute │
@@ -19,13 +19,14 @@ const (
 )
 
 const (
-	// maxValueBytes is the longest value of a label that Mimir takes by default.
+	// maxValueBytes is the longest label value that Mimir accepts by default.
 	maxValueBytes = 2048
-	// maxIDBytes bounds the labels of all entries, so that they fit into a state.
+	// maxIDBytes bounds the labels of all entries, so that they fit into the state object.
 	maxIDBytes = 2 << 20
 )
 
-// overflowLabel is all that the series have which count what has none of its own. It is Tempo's.
+// overflowLabel is the only label of the series that count calls without a series of their own. Tempo uses the
+// same one.
 var overflowLabel = label{"metric_overflow", "true"}
 
 // entry is an operation or an edge.
@@ -33,26 +34,26 @@ type entry struct {
 	subject minutes.Subject
 	labels  []label
 	tier    [tiers]counters
-	// total is all that was counted. It can fall; sent, the highest that it has been, cannot.
+	// total is everything that was counted, and can decrease. sent is its maximum so far.
 	total, sent counters
-	// inherits has a bit for each tier in which the overflow may have counted calls of this entry,
-	// before there was room for it.
+	// inherits has a bit for each tier in which the overflow entry may have counted calls of this entry before
+	// it existed.
 	inherits uint8
 
 	active      bool   // it gets samples
-	created     int64  // the time of its sample 0; 0: it had none yet
-	idleSamples uint32 // samples that the receiver has taken since the last change
+	created     int64  // the time of its initial 0 sample; 0 before that
+	idleSamples uint32 // accepted samples since the last change
 }
 
-// ledger is the counters of a tenant for one target.
+// ledger holds the counters of one tenant for one target.
 type ledger struct {
 	at         int64 // the time of the last samples, in milliseconds since the Unix epoch
 	edges      [tiers + 1]minutes.Minute
-	attributes []string // of the operations in the tiers, as the tenant's limits name them
+	attributes []string // that the operations in the tiers are grouped by
 	entries    []*entry
 
 	byID            map[string]*entry
-	series, idBytes int // of the entries, but for the overflow
+	series, idBytes int // of all entries except the overflow
 	maxSeries       int
 }
 
@@ -67,7 +68,7 @@ func newLedger(begin minutes.Minute) *ledger {
 func idOf(s minutes.Subject, labels []label) string {
 	b := []byte{byte(s)}
 	for _, l := range labels {
-		b = append(append(append(append(b, l.name...), 0xff), l.value...), 0xff) // which UTF-8 lacks
+		b = append(append(append(append(b, l.name...), 0xff), l.value...), 0xff) // 0xff does not occur in UTF-8
 	}
 	return string(b)
 }
@@ -87,10 +88,10 @@ func (l *ledger) add(s minutes.Subject, labels []label) *entry {
 	return e
 }
 
-// overflow returns that of a subject; nil if there is none.
+// overflow returns the overflow entry of a subject, or nil.
 func (l *ledger) overflow(s minutes.Subject) *entry { return l.byID[idOf(s, []label{overflowLabel})] }
 
-// entryOf returns the entry that counts for some labels: theirs if there is one or room for one.
+// entryOf returns the entry that counts a label set: its own if that exists or fits, otherwise the overflow.
 func (l *ledger) entryOf(s minutes.Subject, labels []label) *entry {
 	id := idOf(s, labels)
 	if e := l.byID[id]; e != nil {
@@ -112,17 +113,18 @@ func (l *ledger) entryOf(s minutes.Subject, labels []label) *entry {
 	return e
 }
 
-// table is what was read of some minutes.
+// table holds the counts of a time range.
 type table struct {
 	subject  minutes.Subject
 	of       map[*entry]counters
 	complete bool
 }
 
-// refresh adds to the totals what has changed in a tier, and reports whether there are fewer calls.
+// refresh adds the changes in a tier to the totals, and reports whether the number of calls has decreased.
 //
-// Calls that are gone have expired, or turned out to be another edge's. If expired is set they stay in
-// the totals. If not, the total falls below what was sent, and the next calls make up for it.
+// Calls that have disappeared have either expired or turned out to belong to another edge. If expired is set,
+// they stay in the totals. Otherwise the total falls below the sent value, and the next calls fill the
+// difference.
 func (l *ledger) refresh(tier int, t table, expired bool) (fewer bool) {
 	over, zeros := l.overflow(t.subject), newCounters(t.subject)
 	of := func(e *entry) counters {
@@ -135,7 +137,7 @@ func (l *ledger) refresh(tier int, t table, expired bool) (fewer bool) {
 		if e.subject != t.subject || e.inherits&(1<<tier) == 0 || over == nil {
 			continue
 		}
-		for i, v := range of(e) { // they change hands, and stay in the total that has them
+		for i, v := range of(e) { // the calls move to this entry, and stay in the overflow's total
 			more := max(v-e.tier[tier][i], 0)
 			e.tier[tier][i] += more
 			over.tier[tier][i] -= more
@@ -163,7 +165,7 @@ func (l *ledger) refresh(tier int, t table, expired bool) (fewer bool) {
 	return fewer
 }
 
-// extend counts the minutes from the newest edge up to another.
+// extend adds the new minutes up to to.
 func (l *ledger) extend(to minutes.Minute, tables ...table) {
 	for _, e := range l.entries {
 		e.tier[hours].add(e.tier[lastMinute], 1)
@@ -181,9 +183,9 @@ func (l *ledger) extend(to minutes.Minute, tables ...table) {
 	l.edges[1], l.edges[0] = l.edges[0], to
 }
 
-// age passes the oldest minutes of a tier, those before to, on to the next; from the last they go
-// nowhere. No total changes: if the tables have spans that the tier lacked, it lacks as many now, and
-// the next refresh finds that.
+// age moves the minutes before to from a tier to the next, or drops them from the last. No total changes. If
+// the tables have spans that the tier lacked, the tier is now short by as many, and the next refresh finds
+// them.
 func (l *ledger) age(tier int, to minutes.Minute, tables ...table) {
 	for _, t := range tables {
 		for e, c := range t.of {
@@ -195,7 +197,7 @@ func (l *ledger) age(tier int, to minutes.Minute, tables ...table) {
 	l.edges[tier+1] = to
 }
 
-// spans returns how many were counted in a tier.
+// spans returns the number of spans that were counted in a tier.
 func (l *ledger) spans(tier int) (n float64) {
 	for _, e := range l.entries {
 		if e.subject == minutes.Operations {
@@ -205,7 +207,7 @@ func (l *ledger) spans(tier int) (n float64) {
 	return n
 }
 
-// settle takes all minutes as final: with other attributes they cannot be compared with what they were.
+// settle makes all minutes final. With other attributes, they cannot be compared with their earlier counts.
 func (l *ledger) settle(attributes []string) {
 	for _, e := range l.entries {
 		for _, c := range e.tier {
@@ -219,7 +221,7 @@ func (l *ledger) settle(attributes []string) {
 	l.attributes = attributes
 }
 
-// forget makes room: it takes out the entries that get no samples, and that no tier has.
+// forget removes the entries that get no samples and have no calls in any tier.
 func (l *ledger) forget() {
 	l.entries = slices.DeleteFunc(l.entries, func(e *entry) bool {
 		if e.active || e.total.exceeds(e.sent) || slices.ContainsFunc(e.tier[:], func(c counters) bool { return c[atCalls] != 0 }) {

@@ -8,7 +8,8 @@ import (
 	"github.com/clewtrace/clew/engine/minutes"
 )
 
-// stateVersion is that of a ledger in the store: storage/FORMAT.md. Other buckets need another.
+// stateVersion is the version of the stored ledger; see storage/FORMAT.md. Other histogram buckets need a new
+// one.
 const stateVersion = 1
 
 func appendText(b []byte, s string) []byte {
@@ -52,15 +53,15 @@ func (l *ledger) encode() []byte {
 	return b
 }
 
-var errState = errors.New("the state of remote write is none")
+var errState = errors.New("the remote write state cannot be decoded")
 
-// decoder reads from rest. After an error it is empty, and gives zeros.
+// decoder reads from rest. After an error it is empty and returns zeros.
 type decoder struct {
 	rest []byte
 	err  error
 }
 
-// take returns the next n bytes; nil if there are none.
+// take returns the next n bytes, or nil if there are too few.
 func (d *decoder) take(n int) (b []byte) {
 	if n < 0 || n > len(d.rest) {
 		d.rest, d.err = nil, errState

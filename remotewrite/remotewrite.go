@@ -1,13 +1,13 @@
-// Package remotewrite sends the metrics out of spans to Prometheus and its kin, as counters.
+// Package remotewrite sends span metrics to Prometheus-compatible receivers, as counters.
 //
 //	minutes.Source ─► counter ─► ledger ─► state in the store ─► sender ─► receiver
 //
-// A feed does that for one tenant and one target, in the process that has the tenant's duties, a round
-// at a time. It saves the counters with their time and then sends them, so whoever takes over sends the
-// same again, and goes on from there. Nothing queues: while a receiver is away its feed stands still, and
-// afterwards counts the minutes that it has missed.
+// A feed does this for one tenant and one target, one round at a time, in the process that owns the tenant. It
+// saves changed counters with their sample time before it sends them, so the next owner can resend them and
+// continue. Counters are not queued: while a receiver is down its feed waits, and afterwards it counts the
+// minutes that it missed. resume.go handles a state that is lost or outdated.
 //
-// Series that others work out, those of recording rules, go to the same targets: see Writer.Record.
+// The series of recording rules go to the same targets; see Writer.Record.
 package remotewrite
 
 import (
@@ -32,35 +32,35 @@ import (
 )
 
 const (
-	// rereadInterval is how often the file of targets is read.
+	// rereadInterval is how often the targets file is reloaded.
 	rereadInterval = 10 * time.Second
-	// countingAtOnce bounds the feeds that ask at the same time: the minutes of all end together.
-	countingAtOnce = 4
+	// maxConcurrentCounts bounds the feeds that query at the same time. All feeds are due at the same moment.
+	maxConcurrentCounts = 4
 )
 
-// Options are what a Writer is made with beside its configuration.
+// Options are the dependencies of a Writer.
 type Options struct {
 	Source minutes.Source
 	Duties *duty.Runner
 	Limits func(tenant.ID) *limits.Limits
-	// Retention is how long the spans of a tenant are kept; 0, or nil: for ever.
+	// Retention returns how long the spans of a tenant are kept. 0, or a nil function, means forever.
 	Retention    func(tenant.ID) time.Duration
 	Multitenancy bool
 	Version      string                // of the program
 	Logger       *slog.Logger          // may be nil
 	Registerer   prometheus.Registerer // may be nil
 
-	// Of tests.
+	// For tests.
 	transport http.RoundTripper
 	reread    time.Duration
 }
 
-// Writer sends for the tenants whose duties fall to this process. It is safe for concurrent use.
+// Writer sends the metrics of the tenants that this process owns. It is safe for concurrent use.
 type Writer struct {
 	cfg      Config
 	o        Options
 	m        *metrics
-	first    []Target // what the file said at the start
+	first    []Target // as read by New
 	counting chan struct{}
 	running  sync.WaitGroup
 
@@ -72,7 +72,7 @@ type Writer struct {
 	stopped      bool // Run has ended
 }
 
-// destination is a target for as long as the file has its name.
+// destination is the runtime state of a target. It lives as long as the targets file lists its name.
 type destination struct {
 	w      *Writer
 	name   string
@@ -86,12 +86,12 @@ type destination struct {
 	progress      map[tenant.ID]progress
 }
 
-// New reads the file of targets, if there is one. Nothing is sent before Run.
+// New reads the targets file, if one is configured. Nothing is sent before Run.
 func New(cfg Config, o Options) (*Writer, error) {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	w := &Writer{cfg: cfg, o: o, m: newMetrics(o.Registerer), counting: make(chan struct{}, countingAtOnce), started: make(chan struct{}), destinations: map[string]*destination{}}
+	w := &Writer{cfg: cfg, o: o, m: newMetrics(o.Registerer), counting: make(chan struct{}, maxConcurrentCounts), started: make(chan struct{}), destinations: map[string]*destination{}}
 	if err := cfg.Check(); err != nil || cfg.File == "" {
 		return w, err
 	}
@@ -102,11 +102,11 @@ func New(cfg Config, o Options) (*Writer, error) {
 	return w, nil
 }
 
-// Run sends until ctx ends, and returns when all has stopped. It follows the file of targets and the
-// files that it names; while they cannot be used, the old targets stay.
+// Run sends until ctx ends, and returns when all feeds have stopped. It reloads the targets file and the files
+// that it names. While they are invalid, the previous targets stay in use.
 func (w *Writer) Run(ctx context.Context) {
 	defer w.running.Wait()
-	defer func() { _ = w.update(ctx, nil) }() // which makes no client
+	defer func() { _ = w.update(ctx, nil) }() // it creates no client, so it cannot fail
 	targets, err := w.first, error(nil)
 	markStarted := sync.OnceFunc(func() { close(w.started) })
 	for last := ""; ; targets, err = Read(w.cfg.File, w.o.Multitenancy) {
@@ -121,7 +121,7 @@ func (w *Writer) Run(ctx context.Context) {
 		case err.Error() != last:
 			w.m.stale.Set(1)
 			last = err.Error()
-			w.o.Logger.Error("targets of remote write cannot be used; the old ones stay", "err", err)
+			w.o.Logger.Error("the remote write targets are invalid; keeping the previous ones", "err", err)
 		}
 		if sleep(ctx, cmp.Or(w.o.reread, rereadInterval)) != nil {
 			return
@@ -129,7 +129,7 @@ func (w *Writer) Run(ctx context.Context) {
 	}
 }
 
-// update has other targets from now on. One that keeps its name keeps its counters.
+// update replaces the targets. A target that keeps its name keeps its counters.
 func (w *Writer) update(ctx context.Context, targets []Target) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -140,7 +140,7 @@ func (w *Writer) update(ctx context.Context, targets []Target) error {
 			d.client.Load().http.CloseIdleConnections()
 			delete(w.destinations, name)
 			if ctx.Err() == nil {
-				w.o.Logger.Info("target of remote write is gone", "target", name)
+				w.o.Logger.Info("remote write target removed", "target", name)
 			}
 		}
 	}
@@ -153,7 +153,7 @@ func (w *Writer) update(ctx context.Context, targets []Target) error {
 		if err != nil {
 			return fmt.Errorf("target %q: %w", t.Name, err)
 		}
-		w.o.Logger.Info("target of remote write read", "target", t.Name)
+		w.o.Logger.Info("remote write target loaded", "target", t.Name)
 		if d != nil {
 			d.client.Swap(c).http.CloseIdleConnections()
 			continue
@@ -178,8 +178,8 @@ func (d *destination) tenants(ctx context.Context) ([]tenant.ID, error) {
 	return slices.DeleteFunc(slices.Concat(named, all), func(id tenant.ID) bool { return id == allTenants }), err
 }
 
-// latenessOf is how far back late spans are looked for. It ends well before they expire: a span that
-// comes and one that goes at the same time would leave no mark.
+// latenessOf returns how far back late spans are searched. It ends well before retention does, because a span
+// that arrives and one that expires at the same time would cancel out.
 func (w *Writer) latenessOf(id tenant.ID) time.Duration {
 	if w.o.Retention == nil || w.o.Retention(id) == 0 {
 		return w.cfg.MaxLateness

@@ -171,7 +171,7 @@ func TestFileIsFollowed(t *testing.T) {
 		step("{name: main}", 1, 3)
 		step("", 0, 3)
 		step("{name: main, endpoint: 'http://receiver.example/mended'}", 0, 5)
-		w.wantLogged(1, "the old ones stay")
+		w.wantLogged(1, "keeping the previous ones")
 	})
 }
 
@@ -226,13 +226,13 @@ func TestMistakesInTheFile(t *testing.T) {
 		"name: a, endpoint: 'http://h/'":                              `or ["*"] for all`,
 		"name: a, endpoint: 'http://h/', tenants: [a|b]":              "not permitted",
 		"name: a, url: 'http://h/'":                                   "field url not found",
-		ok + "}, {name: A, endpoint: 'http://h/', tenants: [t]":       "is there twice",
+		ok + "}, {name: A, endpoint: 'http://h/', tenants: [t]":       "is listed twice",
 		ok + "version: 3":                                             "want 2 or 1",
 		ok + "max_series: 250001":                                     "want 1 to 250000",
 		ok + "timeout: 1ms":                                           "want 1s to 10m",
 		ok + "labels: {k8s.cluster: x}":                               "want letters",
 		ok + "labels: {__name__: x}":                                  "want letters",
-		ok + "labels: {service: x}":                                   "have anyway",
+		ok + "labels: {service: x}":                                   "already a label",
 		ok + "labels: {tenant: x}":                                    "set tenant_label",
 		ok + "headers: {content-type: x}":                             "belongs to the protocol",
 		ok + `headers: {a: "hidden\nb: c"}`:                           "HTTP does not allow",

@@ -4,9 +4,8 @@ import (
 	"github.com/clewtrace/clew/engine/minutes"
 )
 
-// counters are the numbers of an operation or an edge: calls, errors, then each histogram with its
-// buckets, which are not cumulative, and its sum in seconds. Counts are exact up to 2^53, as a
-// receiver's are.
+// counters are the values of an operation or an edge: calls, errors, and then each histogram with its
+// non-cumulative buckets and its sum in seconds. Counts are exact up to 2^53, as they are in a receiver.
 type counters []float64
 
 const (
@@ -16,9 +15,9 @@ const (
 	histogramWidth = buckets + 1
 )
 
-// shape is the metrics of a subject.
+// shape lists the metrics of a subject.
 type shape struct {
-	calls, errors *family // errors is nil where a label has them
+	calls, errors *family // errors is nil if a label marks them
 	histograms    []*family
 }
 
@@ -50,10 +49,10 @@ func newCounters(s minutes.Subject) counters {
 	return make(counters, atHistograms+len(shapes[s].histograms)*histogramWidth)
 }
 
-// isSum reports whether a place of counters has seconds.
+// isSum reports whether an index of counters holds seconds.
 func isSum(i int) bool { return i >= atHistograms && (i-atHistograms)%histogramWidth == buckets }
 
-// bucketOf returns the place among the buckets of one of a minutes.Histogram.
+// bucketOf returns the index of the bucket for an exponent of minutes.Histogram.
 func bucketOf(e int) int { return min(max(e-int(minutes.FirstBound), 0), buckets-1) }
 
 func (c counters) addPoint(p *minutes.Point) {
@@ -69,14 +68,14 @@ func (c counters) addPoint(p *minutes.Point) {
 	}
 }
 
-// add adds o, times a sign. nil stands for zeros.
+// add adds o multiplied by sign. nil counts as zeros.
 func (c counters) add(o counters, sign float64) {
 	for i, v := range o {
 		c[i] += sign * v
 	}
 }
 
-// exceeds reports whether a count is above that of o. Sums are left out: they have errors of rounding.
+// exceeds reports whether any count is above that of o. Sums are ignored because of rounding errors.
 func (c counters) exceeds(o counters) bool {
 	for i, v := range c {
 		if v > o[i] && !isSum(i) {
@@ -94,7 +93,7 @@ var bounds = func() (out []string) {
 	return append(out, "+Inf")
 }()
 
-// batch is the samples of one request. Its memory is used again for the next.
+// batch holds the samples of one request. Its memory is reused for the next.
 type batch struct {
 	samples []sample
 	labels  []label
@@ -102,8 +101,8 @@ type batch struct {
 
 func (b *batch) reset() { b.samples, b.labels = b.samples[:0], b.labels[:0] }
 
-// add adds a sample of each series of an entry, with what the entry has sent.
-func (b *batch) add(e *entry, at int64, shown *exemplar) {
+// add adds one sample for each series of an entry, with its sent value.
+func (b *batch) add(e *entry, at int64, example *exemplar) {
 	add := func(f *family, name, le string, value float64) *sample {
 		own, n := [2]label{{"__name__", name}, {"le", le}}, 2
 		if le == "" {
@@ -123,8 +122,8 @@ func (b *batch) add(e *entry, at int64, shown *exemplar) {
 		h, name, count := e.sent[atHistograms+i*histogramWidth:], f.name+"_bucket", 0.0
 		for j, le := range bounds {
 			count += h[j]
-			if bucket := add(f, name, le, count); shown != nil && j == bucketOf(int(minutes.BucketOf(int64(shown.value*1e9+0.5)))) {
-				bucket.exemplar = shown
+			if bucket := add(f, name, le, count); example != nil && j == bucketOf(int(minutes.BucketOf(int64(example.value*1e9+0.5)))) {
+				bucket.exemplar = example
 			}
 		}
 		add(f, f.name+"_sum", "", h[buckets])

@@ -25,20 +25,20 @@ import (
 )
 
 const (
-	// allTenants stands for every one in Target.Tenants.
+	// allTenants is the wildcard in Target.Tenants.
 	allTenants tenant.ID = "*"
 
 	defaultMaxSeries = 100_000
-	// mostSeries is what a state in the store has room for.
+	// mostSeries is the number of series that fit into a state object.
 	mostSeries = 250_000
 )
 
-// Target is a receiver of remote write. docs/remote-write.md has the keys.
+// Target is a remote write receiver. docs/remote-write.md describes the keys.
 type Target struct {
 	Name     string      `yaml:"name"` // in metrics, logs and the key of the state
 	Endpoint string      `yaml:"endpoint"`
 	Tenants  []tenant.ID `yaml:"tenants"`
-	// Version is that of the protocol; 0: 2, or 1 if the receiver does not know that.
+	// Version is the protocol version. 0 means 2, with a fallback to 1.
 	Version     int                       `yaml:"version"`
 	Labels      map[string]string         `yaml:"labels"`
 	TenantLabel *string                   `yaml:"tenant_label"` // nil: "tenant" with multitenancy
@@ -53,31 +53,31 @@ type Target struct {
 	header http.Header // with the credentials
 }
 
-// BasicAuth is a login by HTTP's basic scheme.
+// BasicAuth holds credentials for HTTP basic authentication.
 type BasicAuth struct {
 	Username     string         `yaml:"username"`
 	Password     setting.Secret `yaml:"password"`
 	PasswordFile string         `yaml:"password_file"`
 }
 
-// TLS is that of a target whose endpoint is https.
+// TLS configures a target with an https endpoint.
 type TLS struct {
-	CAFile     string `yaml:"ca_file"`   // who signs its certificate; empty: who the system trusts
-	CertFile   string `yaml:"cert_file"` // of this client, with its key
+	CAFile     string `yaml:"ca_file"`   // empty: the system's trusted CAs
+	CertFile   string `yaml:"cert_file"` // the client certificate
 	KeyFile    string `yaml:"key_file"`
-	ServerName string `yaml:"server_name"` // what the certificate has to name; empty: the host
+	ServerName string `yaml:"server_name"` // expected in the server certificate; empty: the host
 
-	ca, cert, key []byte // what the files say
+	ca, cert, key []byte // the contents of the files
 }
 
 var (
 	targetName = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_-]{0,62}$`)
 	labelName  = regexp.MustCompile(`^[a-zA-Z_][a-zA-Z0-9_]*$`)
-	// reservedHeaders are those that the protocol does not let users set.
+	// reservedHeaders are the headers that the protocol does not let users set.
 	reservedHeaders = []string{"Content-Encoding", "Content-Length", "Content-Type", "User-Agent", versionHeader}
 )
 
-// Read reads a file of targets, and the files that it names. The error names all that cannot be used.
+// Read reads a targets file and the files that it names. The error lists every invalid target.
 func Read(file string, multitenancy bool) ([]Target, error) {
 	doc, err := os.ReadFile(file)
 	if err != nil {
@@ -98,7 +98,7 @@ func Read(file string, multitenancy bool) ([]Target, error) {
 		t := &list.Targets[i]
 		err := cmp.Or(t.check(), t.checkTenants(multitenancy), t.checkLabels(), t.readCredentials(file), t.TLS.read(file))
 		if name := strings.ToLower(t.Name); err == nil && seen[name] {
-			err = errors.New("is there twice")
+			err = errors.New("is listed twice")
 		} else {
 			seen[name] = true
 		}
@@ -116,11 +116,11 @@ func (t *Target) check() error {
 	case !targetName.MatchString(t.Name):
 		return errors.New("name: want up to 63 letters, digits, - and _")
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "":
-		return errors.New("endpoint: want the whole URL, such as http://prometheus:9090/api/v1/write") // it may have a password
+		return errors.New("endpoint: want the whole URL, such as http://prometheus:9090/api/v1/write") // not quoted, because it may contain a password
 	case u.Scheme == "http" && t.TLS.CAFile+t.TLS.CertFile+t.TLS.KeyFile+t.TLS.ServerName != "":
 		return errors.New("has tls, and its endpoint begins with http://: write https://")
 	case t.Version < 0 || t.Version > 2:
-		return fmt.Errorf("version %d: want 2 or 1, or none to have it found out", t.Version)
+		return fmt.Errorf("version %d: want 2 or 1, or leave it out to detect it", t.Version)
 	case t.MaxSeries < 0 || t.MaxSeries > mostSeries:
 		return fmt.Errorf("max_series %d: want 1 to %d", t.MaxSeries, mostSeries)
 	case t.Timeout < time.Second || t.Timeout > 10*time.Minute:
@@ -132,11 +132,11 @@ func (t *Target) check() error {
 func (t *Target) checkTenants(multitenancy bool) error {
 	switch {
 	case !multitenancy && len(t.Tenants) > 0:
-		return errors.New("has tenants, and there is no multitenancy: leave them out, or set multitenancy=true")
+		return errors.New("has tenants, but multitenancy is off: leave them out, or set multitenancy=true")
 	case !multitenancy:
 		t.Tenants = []tenant.ID{tenant.Single}
 	case len(t.Tenants) == 0:
-		return errors.New(`has no tenants: name those whose metrics it gets, or ["*"] for all`)
+		return errors.New(`has no tenants: list the tenants whose metrics it gets, or ["*"] for all`)
 	case t.TenantLabel == nil:
 		name := "tenant"
 		t.TenantLabel = &name
@@ -163,13 +163,13 @@ func (t *Target) checkLabels() error {
 			return fmt.Errorf("label %.80q: want letters, digits and _, and neither a digit nor __ first", name)
 		}
 		if slices.ContainsFunc(own, func(l minutes.Label) bool { return l.Name == name }) {
-			return fmt.Errorf("label %s is one that the series have anyway: take another name", name)
+			return fmt.Errorf("label %s is already a label of the series: use another name", name)
 		}
 	}
 	return nil
 }
 
-// labelsOf returns those that all series of a tenant get.
+// labelsOf returns the labels that are added to all series of a tenant.
 func (t *Target) labelsOf(id tenant.ID) (out []label) {
 	for name, value := range t.Labels {
 		out = appendLabel(out, name, value)
@@ -218,10 +218,10 @@ func (t *Target) readCredentials(from string) error {
 	return nil
 }
 
-// trimSecret takes away what editors put around a line.
+// trimSecret removes the byte order mark and white space that editors add.
 func trimSecret(b []byte) string { return strings.TrimSpace(strings.TrimPrefix(string(b), "\ufeff")) }
 
-// readNamed reads the file that a key of the file from names, if it names one.
+// readNamed reads the file that a key in the file from refers to. It returns nil if name is empty.
 func readNamed(from, key, name string) (b []byte, err error) {
 	if name == "" {
 		return nil, nil

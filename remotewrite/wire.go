@@ -9,12 +9,12 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// The two messages are written by hand: they are small, and the packages that have them bring
-// hundreds of others. Tests read them with Prometheus's own code.
+// The two protobuf messages are encoded by hand. They are small, and the packages that define them import
+// hundreds of others. Tests decode them with Prometheus's own code.
 
 type label struct{ name, value string }
 
-// appendLabel adds one as the protocol wants it: not empty, and in UTF-8.
+// appendLabel adds a label as the protocol requires: not empty, and valid UTF-8.
 func appendLabel(to []label, name, value string) []label {
 	if value == "" {
 		return to
@@ -22,25 +22,25 @@ func appendLabel(to []label, name, value string) []label {
 	return append(to, label{name, strings.ToValidUTF8(value, "\ufffd")})
 }
 
-// sortLabels orders by name. Of several with one name the first stays.
+// sortLabels sorts by name, and keeps the first of several labels with the same name.
 func sortLabels(l []label) []label {
 	slices.SortStableFunc(l, func(a, b label) int { return cmp.Compare(a.name, b.name) })
 	return slices.CompactFunc(l, func(a, b label) bool { return a.name == b.name })
 }
 
-// sample is one of a series. Times are milliseconds since the Unix epoch.
+// sample is one sample of a series. Times are milliseconds since the Unix epoch.
 type sample struct {
 	labels    []label // sorted
 	value     float64
 	at, start int64   // start is when a counter was 0; 0 for others
-	family    *family // nil: nothing is known of it
+	family    *family // nil: no metadata
 	exemplar  *exemplar
 }
 
-// family is what the series of a metric have in common.
+// family is the metadata of a metric.
 type family struct {
 	name       string
-	kind       uint64 // as both versions number it
+	kind       uint64 // the same number in both protocol versions
 	help, unit string
 }
 
@@ -74,7 +74,7 @@ func appendDouble(b []byte, field protowire.Number, v float64) []byte {
 	return protowire.AppendFixed64(protowire.AppendTag(b, field, protowire.Fixed64Type), math.Float64bits(v))
 }
 
-// encodeV1 returns a prometheus.WriteRequest. A series' own labels win over extra ones.
+// encodeV1 returns a prometheus.WriteRequest. The labels of a series take precedence over extra ones.
 func encodeV1(samples []sample, extra []label) (out []byte) {
 	var series, part, pair []byte
 	var all []label
@@ -118,7 +118,7 @@ func encodeV2(samples []sample, extra []label) []byte {
 		}
 		return n
 	}
-	// A series mostly has the texts of the one before, at the same places.
+	// A series usually has the same strings as the previous one, at the same positions.
 	type known struct {
 		text   string
 		symbol uint64
@@ -159,7 +159,7 @@ func encodeV2(samples []sample, extra []label) []byte {
 	return append(symbols, out...)
 }
 
-// mergeLabels appends two sorted lists as one. Of two labels with one name that of own counts.
+// mergeLabels appends the merge of two sorted lists. If both have a name, own takes precedence.
 func mergeLabels(to, own, extra []label) []label {
 	for _, l := range own {
 		for ; len(extra) > 0 && extra[0].name <= l.name; extra = extra[1:] {

@@ -9,25 +9,25 @@ import (
 )
 
 const (
-	// countedGap is how much of the time between two evaluations counts towards for and
-	// keep_firing_for, if the interval is not longer: enough for a takeover or a restart. Nobody knows
-	// what held during a longer one.
+	// countedGap is how much of the time between two evaluations counts towards for and keep_firing_for,
+	// unless the interval is longer. It covers a handover or a restart. What held during a longer gap is
+	// unknown.
 	countedGap = 2 * time.Minute
-	// outageTolerance is after how long without an evaluation pending alerts begin anew.
+	// outageTolerance is the gap between evaluations after which pending alerts start over.
 	outageTolerance = time.Hour
 )
 
-// alert is one of a rule, for one set of labels. Its maps never change.
+// alert is an alert of a rule for one label set. Its maps are immutable.
 type alert struct {
 	Labels, Annotations map[string]string
 	Value               float64
 	Link                string // to the traces behind it
 	ActiveAt            time.Time
-	// FiredAt is zero while it is pending, ResolvedAt while it is active, KeepFiringSince while the
-	// query has its series.
+	// FiredAt is zero while the alert is pending, ResolvedAt while it is active, and KeepFiringSince while the
+	// query returns its series.
 	FiredAt, ResolvedAt, KeepFiringSince time.Time
-	// Held is for how long it is known to be active, Absent for how long to be kept firing. They are
-	// added up, so that clocks which differ between processes do not matter.
+	// Held is how long the alert is known to have been active, and Absent how long it has been kept firing.
+	// Both are sums of gaps, so clock skew between processes does not matter.
 	Held, Absent time.Duration
 }
 
@@ -40,10 +40,10 @@ func (a *alert) state() string {
 	return "pending"
 }
 
-// id is the same for alerts that Alertmanager takes for one.
+// id is equal for alerts that Alertmanager treats as the same.
 func (a *alert) id() string { return labels.FromMap(a.Labels).String() }
 
-// bytes is about what the alert takes of memory.
+// bytes estimates the memory that the alert uses.
 func (a *alert) bytes() int64 {
 	n := 256 + len(a.Link)
 	for _, m := range []map[string]string{a.Labels, a.Annotations} {
@@ -61,11 +61,11 @@ func bytesOf(alerts []alert) (n int64) {
 	return n
 }
 
-// timing is what decides when the alerts of a rule fire and resolve.
+// timing holds the durations that decide when the alerts of a rule fire and resolve.
 type timing struct{ interval, hold, keep time.Duration }
 
-// advance returns the alerts after an evaluation that has found some, a gap after the one before, and
-// those that it resolves. The states are Prometheus's:
+// advance applies an evaluation that has found some alerts, gap after the previous one. It returns the active
+// and the newly resolved alerts. The states are those of Prometheus:
 //
 //	found ─► pending ─ for ─► firing ─ not found, keep_firing_for ─► resolved
 func (t timing) advance(old, found []alert, now time.Time, gap time.Duration) (active, resolved []alert) {

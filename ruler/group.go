@@ -15,11 +15,11 @@ import (
 	"github.com/clewtrace/clew/ruler/rulefile"
 )
 
-// tracesAnnotation has the link of an alert once more: Prometheus's API has no generatorURL, and
-// many receivers show annotations alone.
+// tracesAnnotation repeats the link of an alert. Prometheus's API has no generatorURL, and many receivers show
+// only annotations.
 const tracesAnnotation = "traces"
 
-// runGroup evaluates the rules of a group, one after the other, until ctx ends.
+// runGroup evaluates the rules of a group in order, until ctx ends.
 func (w *worker) runGroup(ctx context.Context, rules *tenantRules, g *rulefile.Group) {
 	done := make([]bool, len(g.Rules))
 	w.every(ctx, g.Interval, g.Offset, func(at time.Time, again bool) bool {
@@ -34,7 +34,7 @@ func (w *worker) runGroup(ctx context.Context, rules *tenantRules, g *rulefile.G
 	})
 }
 
-// evaluate evaluates a rule for a time, and reports whether that went well.
+// evaluate evaluates a rule for a time, and reports whether it succeeded.
 func (w *worker) evaluate(ctx context.Context, rules *tenantRules, rule *rulefile.Rule, at time.Time) bool {
 	g := rule.Group
 	out := outcome{key: rule.Key, group: g.Name, name: rule.Name, timing: timing{g.Interval, rule.For, rule.KeepFiringFor}, at: at, offset: g.Offset}
@@ -101,7 +101,7 @@ func sourceNames(rules *tenantRules) map[string]string {
 
 var errSameLabels = errors.New("two of its series are the same once they have the rule's labels")
 
-// rename gives n series the name and the labels of a recording rule.
+// rename applies the name and the labels of a recording rule to n series.
 func rename(rule *rulefile.Rule, n int, of func(int) *labels.Labels) error {
 	seen := make(map[string]bool, n)
 	b := labels.NewBuilder(labels.EmptyLabels())
@@ -118,8 +118,8 @@ func rename(rule *rulefile.Rule, n int, of func(int) *labels.Labels) error {
 	return nil
 }
 
-// alertsOf returns an alert for each sample of a rule's query. A template that fails says so in the
-// place of its text, as in Prometheus: the alert matters more than its wording.
+// alertsOf returns an alert for each sample of a rule's result. As in Prometheus, a template that fails is
+// replaced by its error, so that the alert is still sent.
 func (w *worker) alertsOf(ctx context.Context, rules *tenantRules, rule *rulefile.Rule, v promql.Vector, at time.Time) ([]alert, error) {
 	if len(v) == 0 {
 		return nil, nil

@@ -19,12 +19,12 @@ func newMetrics(reg prometheus.Registerer) metrics {
 	}
 	return metrics{
 		evaluations: counter("clew_ruler_evaluations_total", "Evaluations of rules and of objectives' alerts, by result: ok, incomplete or failed.", "tenant", "result"),
-		missed:      counter("clew_ruler_missed_evaluations_total", "Times that a group was not evaluated, because the evaluation before took too long.", "tenant"),
+		missed:      counter("clew_ruler_missed_evaluations_total", "Evaluations of a group that were skipped because the previous one took too long.", "tenant"),
 		posts:       counter("clew_ruler_notifications_total", "Times that the alerts of a tenant were sent to an Alertmanager, by result: ok or failed.", "alertmanager", "result"),
 		unsaved:     counter("clew_ruler_save_failures_total", "Times that the state of a tenant's alerts and objectives could not be saved.", "tenant"),
 		alerts:      f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_ruler_alerts", Help: "Alerts of the tenants whose rules this process evaluates, by state: pending or firing."}, []string{"tenant", "state"}),
 		failing:     f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_ruler_failing_rules", Help: "Rules whose last evaluation failed or had an incomplete answer. Their alerts stay as they were."}, []string{"tenant"}),
-		seconds:     f.NewHistogram(prometheus.HistogramOpts{Name: "clew_ruler_evaluation_seconds", Help: "How long a rule or an objective took.", Buckets: prometheus.ExponentialBuckets(0.001, 4, 9)}),
-		stale:       f.NewGauge(prometheus.GaugeOpts{Name: "clew_ruler_files_stale", Help: "1 while files of rules cannot be used, and those of before are in force."}),
+		seconds:     f.NewHistogram(prometheus.HistogramOpts{Name: "clew_ruler_evaluation_seconds", Help: "Duration of one evaluation of a rule or an objective.", Buckets: prometheus.ExponentialBuckets(0.001, 4, 9)}),
+		stale:       f.NewGauge(prometheus.GaugeOpts{Name: "clew_ruler_files_stale", Help: "1 while rule files are invalid and the previous rules are in use."}),
 	}
 }

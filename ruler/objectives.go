@@ -16,10 +16,10 @@ import (
 	"github.com/clewtrace/clew/ruler/rulefile"
 )
 
-// backlogTime is how long all objectives of a tenant read older spans at a time.
+// backlogTime is how long the objectives of a tenant together may spend on older spans in one evaluation.
 const backlogTime = 10 * time.Second
 
-// byIndicator returns the objectives that share a ledger, by its key.
+// byIndicator groups objectives by the key of the ledger that they share.
 func byIndicator(list []*rulefile.Objective) map[string][]*rulefile.Objective {
 	out := map[string][]*rulefile.Objective{}
 	for _, o := range list {
@@ -28,7 +28,7 @@ func byIndicator(list []*rulefile.Objective) map[string][]*rulefile.Objective {
 	return out
 }
 
-// runObjectives keeps the ledger of objectives that share one, and their alerts, until ctx ends.
+// runObjectives updates a ledger and the alerts of the objectives that share it, until ctx ends.
 func (w *worker) runObjectives(ctx context.Context, list []*rulefile.Objective, backlog time.Duration) {
 	indicator, window := &list[0].Indicator, time.Duration(0)
 	for _, o := range list {
@@ -51,7 +51,7 @@ func (w *worker) runObjectives(ctx context.Context, list []*rulefile.Objective, 
 			return true
 		}
 		if unread != nil && w.logLimit.Allow(string(w.id)+indicator.Key()) {
-			w.log.Warn("calls near the threshold of an objective stay undecided", "objective", list[0].Name, "err", unread)
+			w.log.Warn("cannot read the spans near the latency threshold of an objective; these calls stay undecided", "objective", list[0].Name, "err", unread)
 		}
 		w.stateMu.Lock()
 		ledger, w.state.Ledgers[indicator.Key()] = next, next
@@ -59,7 +59,7 @@ func (w *worker) runObjectives(ctx context.Context, list []*rulefile.Objective, 
 		signal(w.changed)
 		good = ledger.Lacks(window) == ""
 		if good && len(ledger.Slots) == 0 && !loggedNoCalls {
-			w.log.Warn("objective has no calls so far: are its service, operation and kind those of spans?", "objective", list[0].Name, "at", list[0].Place)
+			w.log.Warn("objective has no calls so far: check its service, operation and kind", "objective", list[0].Name, "at", list[0].Place)
 			loggedNoCalls = true
 		}
 		for _, o := range list {
@@ -94,7 +94,7 @@ func objectiveSource(o *rulefile.Objective, l *objective.Ledger) source {
 	}}
 }
 
-// burnRule is an alerting rule that follows from an objective.
+// burnRule is an alerting rule that is derived from an objective.
 type burnRule struct {
 	*rulefile.Objective
 	fast bool
@@ -119,14 +119,14 @@ func (b burnRule) name() string {
 	return "ErrorBudgetBurningSlowly"
 }
 
-// labelsOf returns those of an objective's series.
+// labelsOf returns the labels of an objective's series.
 func labelsOf(o *rulefile.Objective) *labels.Builder {
 	b := labels.NewBuilder(labels.FromStrings("service", o.Service, "span_name", o.Operation))
 	o.Labels.Range(func(l labels.Label) { b.Set(l.Name, l.Value) })
 	return b.Set("objective", o.Name)
 }
 
-// labels returns those of the rule's alert, but for its name.
+// labels returns the labels of the rule's alert, without its name.
 func (b burnRule) labels() labels.Labels {
 	severity, out := "warning", labelsOf(b.Objective)
 	if b.fast {
@@ -138,7 +138,7 @@ func (b burnRule) labels() labels.Labels {
 	return out.Labels()
 }
 
-// query returns the rule in PromQL, for people.
+// query returns the rule as PromQL, for display.
 func (b burnRule) query() string {
 	var reasons []string
 	for _, burn := range b.Burns(b.fast) {
@@ -150,8 +150,8 @@ func (b burnRule) query() string {
 	return strings.Join(reasons, " or on () ")
 }
 
-// evaluate returns the alert if there is a reason for one. Calls that are undecided are an error only
-// where they could be the reason.
+// evaluate returns the alert if a burn rate is exceeded. Undecided calls are an error only if they could
+// change the result.
 func (b burnRule) evaluate(l *objective.Ledger, ui string) (found []alert, unsure error) {
 	for _, burn := range b.Burns(b.fast) {
 		if lacks := l.Lacks(burn.Long); lacks != "" {
@@ -189,8 +189,8 @@ func (b burnRule) alert(l *objective.Ledger, burn objective.Burn, long, short ob
 	return a
 }
 
-// badCalls returns links to the calls of a count that have failed, and to those that were slow. The
-// search page cannot ask for both at once.
+// badCalls returns links to the failed and to the slow calls of a count. The search page cannot show both at
+// once.
 func badCalls(o *rulefile.Objective, l *objective.Ledger, c objective.Count, ui string) (failed, slow string) {
 	s := search{service: o.Service, operation: o.Operation, tags: map[string]string{}, window: l.To.Time().Sub(c.From)}
 	if kinds := l.Kinds.Names(); len(kinds) == 1 && kinds[0] != "unspecified" {

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// notEvaluated is the alert about a rule that has failed for failingFor.
+	// notEvaluated is the name of the alert about a rule that has been failing for failingFor.
 	notEvaluated = "ClewRuleNotEvaluated"
 	failingFor   = 5 * time.Minute
 	maxErrorText = 1024
@@ -22,19 +22,19 @@ var (
 	errIncomplete = errors.New("the answer is incomplete")
 )
 
-// outcome is that of one evaluation of a rule.
+// outcome is the result of one evaluation of a rule.
 type outcome struct {
 	key, group, name string
 	timing
-	at     time.Time // for which it was evaluated
+	at     time.Time // the evaluation time
 	offset time.Duration
 	took   time.Duration
 	found  []alert
 	err    error
 }
 
-// enter changes the state by an outcome, and reports whether that is good. One with an error, an
-// incomplete answer too, neither fires nor resolves an alert; if that lasts, it is an alert itself.
+// enter applies an outcome to the state, and reports whether it is a success. An error or an incomplete answer
+// neither fires nor resolves an alert. If it persists, it becomes an alert itself.
 func (w *worker) enter(o outcome) (good bool) {
 	w.stateMu.Lock()
 	defer w.stateMu.Unlock()
@@ -74,9 +74,9 @@ func (r *Ruler) tooManyAlerts() error {
 	return fmt.Errorf("the alerts of the tenant would have more than %s (ruler.max_alert_bytes): add series up, or shorten annotations", r.cfg.MaxAlertBytes)
 }
 
-// logChanges logs what has changed of a rule, and has it saved.
+// logChanges logs what has changed in the state of a rule, and requests a save.
 func (w *worker) logChanges(o *outcome, old, rs *ruleState) {
-	switch { // after a start all rules fail, for one reason
+	switch { // rate limited, because after a start all rules fail for the same reason
 	case rs.Error != "" && rs.Error != old.Error && w.logLimit.Allow(string(w.id)+rs.Error):
 		w.log.Warn("rule cannot be evaluated; its alerts stay as they are", "group", o.group, "rule", o.name, "err", rs.Error)
 	case rs.Error == "" && old.Error != "" && w.logLimit.Allow(string(w.id)+" after "+old.Error):
@@ -98,12 +98,12 @@ func (w *worker) logChanges(o *outcome, old, rs *ruleState) {
 	}
 }
 
-// resolve notes alerts for the senders. Those that are old, or too many, end in Alertmanager by
-// themselves. stateMu is held.
+// resolve adds alerts to the list for the senders. Entries that are too old or exceed the size limit are
+// dropped, and expire in Alertmanager. stateMu is held.
 func (w *worker) resolve(alerts []alert) {
 	list := w.state.Resolved
 	for _, a := range alerts {
-		a.ResolvedAt = time.Now() // the time for which a rule is evaluated may be long ago
+		a.ResolvedAt = time.Now() // the evaluation time may be long ago
 		list = append(list, a)
 	}
 	var size int64

@@ -3,9 +3,9 @@
 //
 //	files ─► rulefile.Set ─► worker of the tenant's frontend ─► state ─► store ─► API of any frontend
 //	              │                     │                          └───► sender ─► Alertmanager
-//	              └► recorded series, worked out when PromQL reads them
+//	              └► recorded series, computed when PromQL reads them
 //
-// docs/rules.md says what users see, docs/components/ruler.md why it is so.
+// docs/rules.md describes the behaviour, and docs/components/ruler.md the design.
 package ruler
 
 import (
@@ -31,19 +31,19 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Querier answers from the spans of a tenant.
+// Querier runs queries over the spans of a tenant.
 type Querier interface {
 	minutes.Source
 	QueryMetrics(context.Context, tenant.ID, *traceql.MetricsRequest) (*traceql.MetricsAnswer, error)
 }
 
-// Options are what a Ruler gets from the process.
+// Options are the dependencies of a Ruler.
 type Options struct {
 	Querier Querier
 	PromQL  promeval.Config
-	Memory  *memory.Budget // that PromQL charges; may be nil
+	Memory  *memory.Budget // for PromQL; may be nil
 	Limits  *limits.Source // may be nil
-	// Store is that of the duty.Runner which Run gets.
+	// Store must be the store of the duty.Runner that is passed to Run.
 	Store        backend.Store
 	Multitenancy bool
 	// MaxMetricsRange is querier.max_metrics_range, for tenants without their own limit; 0: none.
@@ -68,7 +68,7 @@ type Ruler struct {
 	cfg      Config
 	o        Options
 	m        metrics
-	own      *evaluator // for rules; those of clients' queries have their own
+	own      *evaluator // for rules; client queries use another one
 	client   notifier
 	turns    *fairqueue.Queue
 	logLimit loglimit.Limiter
@@ -80,7 +80,7 @@ type Ruler struct {
 	orphans map[tenant.ID]time.Time // when findOrphans found them
 }
 
-// New reads the files, and returns all that is wrong with them. cfg must be valid.
+// New reads the rule files, and returns all errors in them. cfg must be valid.
 func New(cfg Config, o Options) (*Ruler, error) {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
@@ -105,11 +105,11 @@ func New(cfg Config, o Options) (*Ruler, error) {
 	return r, nil
 }
 
-// Run follows the files and evaluates the rules of this process's tenants, until ctx ends.
+// Run reloads the files and evaluates the rules of the tenants that this process owns, until ctx ends.
 func (r *Ruler) Run(ctx context.Context, duties *duty.Runner) {
 	defer r.client.Close()
 	if r.cfg.Path != "" && len(r.cfg.Alertmanager.URLs) == 0 {
-		r.o.Logger.Info("alerts are shown and not sent: ruler.alertmanager.urls is empty")
+		r.o.Logger.Info("alerts are not sent to any Alertmanager: ruler.alertmanager.urls is empty")
 	}
 	var wg sync.WaitGroup
 	defer wg.Wait()

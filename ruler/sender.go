@@ -15,17 +15,17 @@ import (
 )
 
 const (
-	// resendDelay is how often Alertmanager is told again: it keeps no alerts over a restart.
+	// resendDelay is how often alerts are resent. Alertmanager loses its alerts when it restarts.
 	resendDelay = time.Minute
-	// validity is how long it believes an alert to fire without hearing of it. That outlasts a restart
-	// of Clew, which must not look like good news.
+	// validity is how long Alertmanager keeps an alert firing without an update. It outlasts a restart of
+	// Clew, which must not resolve alerts.
 	validity = 15 * time.Minute
-	// tenantLabel keeps the alerts of tenants apart in an Alertmanager that knows none.
+	// tenantLabel separates the alerts of tenants in an Alertmanager without multitenancy.
 	tenantLabel = "tenant"
 )
 
-// sender tells one Alertmanager of a tenant's alerts. It has no queue: each time it sends all that fire
-// or were resolved lately, so nothing piles up or gets lost while Alertmanager is away.
+// sender sends a tenant's alerts to one Alertmanager. It has no queue: each attempt sends all firing and
+// recently resolved alerts, so nothing piles up or is lost while Alertmanager is down.
 type sender struct {
 	worker *worker
 	url    string
@@ -71,7 +71,7 @@ func (s *sender) run(ctx context.Context) {
 	}
 }
 
-// toSend returns the alerts of a state, which may be nil. Of those with the same labels, one that fires
+// toSend returns the alerts of a state, which may be nil. Among alerts with the same labels, a firing one
 // wins.
 func (w *worker) toSend(s *state, now time.Time) (out []alertmanager.Alert) {
 	if s == nil {
@@ -87,7 +87,7 @@ func (w *worker) toSend(s *state, now time.Time) (out []alertmanager.Alert) {
 			a.Labels[tenantLabel] = string(w.id)
 		}
 		sent := alertmanager.Alert{Labels: a.Labels, Annotations: a.Annotations, StartsAt: a.FiredAt, EndsAt: ends, GeneratorURL: a.Link}
-		if sent.StartsAt.After(ends) { // by the clock of the process before; Alertmanager would refuse it
+		if sent.StartsAt.After(ends) { // the previous owner's clock was ahead; Alertmanager would reject this
 			sent.StartsAt = ends
 		}
 		if stale != "" {

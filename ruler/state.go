@@ -19,31 +19,31 @@ import (
 const (
 	dutyName     = "rules"
 	stateVersion = 1
-	// stateAge is how old what a frontend knows of another one's evaluations may be.
+	// stateAge is how long a frontend caches the state of a tenant that another one evaluates.
 	stateAge = 2 * time.Second
 )
 
-// state is what is known of a tenant's rules and objectives. It is stored in CBOR: fields keep their
-// names and types. What it points to is replaced, never changed.
+// state holds the evaluation state of a tenant's rules and objectives. It is stored as CBOR, so fields must
+// keep their names and types. The values that it points to are immutable.
 type state struct {
 	Rules   map[string]*ruleState        // by rulefile.Rule.Key, or burnRule.key
 	Ledgers map[string]*objective.Ledger // by Indicator.Key
-	// Resolved are alerts that Alertmanager may still believe to fire, the oldest first.
+	// Resolved lists recently resolved alerts that Alertmanager may still consider firing, oldest first.
 	Resolved []alert
 	// Recorded is the progress of remote write, by source.key. It is set only for loading and saving.
 	Recorded map[string]recordedState `cbor:",omitempty"`
 }
 
-// ruleState is what the evaluations of a rule have found.
+// ruleState is the result of the evaluations of one rule.
 type ruleState struct {
-	Evaluated time.Time // when it was tried last
+	Evaluated time.Time // the last attempt
 	Took      time.Duration
-	Error     string // of that time
-	// Good is the time for which it was last evaluated with a complete answer.
+	Error     string // of the last attempt
+	// Good is the last evaluation time that had a complete answer.
 	Good   time.Time
-	Alerts []alert // pending and firing, by their labels
-	// Lapsed: nobody evaluated it for so long that Alertmanager has ended its Alerts. They are not sent
-	// before they are found again, or somebody would be woken for what was over long ago.
+	Alerts []alert // pending and firing, sorted by labels
+	// Lapsed is set if the rule was not evaluated for so long that Alertmanager has expired its Alerts. They
+	// are not sent until an evaluation confirms them, so that nobody is paged for something that is long over.
 	Lapsed bool
 	// Failing is the alert about the rule itself, while it has an Error.
 	Failing []alert
@@ -57,7 +57,7 @@ func (s *state) clone() *state {
 	return &state{Rules: maps.Clone(s.Rules), Ledgers: maps.Clone(s.Ledgers), Resolved: slices.Clone(s.Resolved)}
 }
 
-// rule returns the state of one, which is empty if it was never evaluated.
+// rule returns the state of a rule, which is empty if it was never evaluated.
 func (s *state) rule(key string) ruleState {
 	if rs := s.Rules[key]; rs != nil {
 		return *rs
@@ -103,14 +103,14 @@ func (s state) save(ctx context.Context, to *duty.State, recorded map[string]rec
 	return write()
 }
 
-// loaded is the state of a tenant that another process evaluates.
+// loaded is the cached state of a tenant that another process evaluates.
 type loaded struct {
 	mu    sync.Mutex // held while it is read
 	state *state
 	at    time.Time
 }
 
-// stateOf returns the state of a tenant, whichever process evaluates its rules. Do not write.
+// stateOf returns the state of a tenant, whichever process evaluates its rules. The caller must not modify it.
 func (r *Ruler) stateOf(ctx context.Context, id tenant.ID) (*state, error) {
 	if r.rulesOf(id) == noRules {
 		return newState(), nil
@@ -137,7 +137,7 @@ func (r *Ruler) stateOf(ctx context.Context, id tenant.ID) (*state, error) {
 	return l.state, nil
 }
 
-// forgetStates frees those that were loaded.
+// forgetStates clears the cached states.
 func (r *Ruler) forgetStates() {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -18,22 +18,22 @@ import (
 )
 
 const (
-	// gather is how long a save waits for what other rules find at the same time, savePause how long
-	// one waits after the last if no alert has changed.
-	gather, savePause = 250 * time.Millisecond, 10 * time.Second
-	// firstRetry is when what has failed is tried again. It doubles up to the interval.
+	// saveDelay lets other rules finish before a save. savePause is the minimum time between saves while no
+	// alert changes.
+	saveDelay, savePause = 250 * time.Millisecond, 10 * time.Second
+	// firstRetry is the first backoff after a failure. It doubles up to the interval.
 	firstRetry = 2 * time.Second
-	// ledgerGrace is how long a ledger stays that no objective needs: it may be all that is left of
-	// some weeks, and the objective may be missing by mistake.
+	// ledgerGrace is how long a ledger is kept that no objective uses. The objective may have been removed by
+	// mistake, and the ledger may be the only record of several weeks.
 	ledgerGrace = 24 * time.Hour
 )
 
-// worker evaluates the rules of one tenant, for as long as that falls to this process.
+// worker evaluates the rules of one tenant, as long as this process owns the tenant.
 type worker struct {
 	*Ruler
 	id  tenant.ID
 	log *slog.Logger
-	// changed tells that there is something to save, urgent that Alertmanager waits for it.
+	// changed signals that there is something to save, and urgent that the save must not wait.
 	changed, urgent chan struct{}
 	recorder        recorder
 	idle            atomic.Bool // see watchIdle
@@ -43,12 +43,12 @@ type worker struct {
 	alertBytes int64 // of state.Rules
 }
 
-// work is that of the duty.
+// work is duty.Duty.Work.
 func (r *Ruler) work(ctx context.Context, id tenant.ID, stored *duty.State) error {
 	w := &worker{Ruler: r, id: id, log: r.o.Logger.With("tenant", id), changed: make(chan struct{}, 1), urgent: make(chan struct{}, 1)}
 	var err error
 	if w.state, err = loadState(ctx, stored); errors.Is(err, duty.ErrDamaged) {
-		w.log.Error("alerts and objectives begin anew", "err", err)
+		w.log.Error("the state of the rules is damaged; alerts and objectives are reset", "err", err)
 	} else if err != nil {
 		return err
 	}
@@ -117,8 +117,8 @@ func (w *worker) evaluateAll(ctx context.Context, rules *tenantRules) {
 	wg.Wait()
 }
 
-// every has something evaluated for each multiple of an interval, an offset later, beginning with the
-// last that is due. If that reports a failure, it may be called again for the same time.
+// every calls evaluate for each multiple of interval, offset later, beginning with the latest one that is due.
+// After a failure it may call evaluate again for the same time.
 func (w *worker) every(ctx context.Context, interval, offset time.Duration, evaluate func(at time.Time, again bool) (ok bool)) {
 	var last time.Time
 	for retry := firstRetry; ; {
@@ -171,14 +171,14 @@ func (w *worker) withLimits(ctx context.Context, query func(context.Context)) {
 	query(ctx)
 }
 
-// snapshot returns the state as it is now.
+// snapshot returns a copy of the current state.
 func (w *worker) snapshot() *state {
 	w.stateMu.Lock()
 	defer w.stateMu.Unlock()
 	return w.state.clone()
 }
 
-// keepOnly resolves the alerts of rules that are no longer there, and forgets these.
+// keepOnly removes the state of rules that no longer exist, and resolves their alerts.
 func (w *worker) keepOnly(rules *tenantRules) {
 	keys := map[string]bool{}
 	for _, g := range rules.Groups {
@@ -219,8 +219,8 @@ func signal(c chan struct{}) {
 	}
 }
 
-// keepSaved saves the state when it has changed, and then hands it to the senders. They get it also if
-// the store is away: an alert is worth more than the certainty that no other process sends it too.
+// keepSaved saves the state after changes, and then hands it to the senders. They also get it if the store is
+// down: a duplicate alert is better than a missing one.
 func (w *worker) keepSaved(ctx context.Context, stored *duty.State, senders []*sender) error {
 	failures := loglimit.Streak{Log: w.log, Level: slog.LevelError, Failed: "cannot save the state of the rules; evaluation continues", Recovered: "the state of the rules is saved again"}
 	var savedAt time.Time
@@ -239,7 +239,7 @@ func (w *worker) keepSaved(ctx context.Context, stored *duty.State, senders []*s
 				urgent, due = true, true
 			}
 		}
-		if !sleep(ctx, gather) {
+		if !sleep(ctx, saveDelay) {
 			return nil
 		}
 		urgent = drain(w.urgent) || urgent

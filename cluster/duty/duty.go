@@ -1,9 +1,8 @@
-// Package duty runs work of a tenant that goes on for ever, such as remote write and rules: one
-// process does it, and another takes over when the ring says so.
+// Package duty runs continuous per-tenant work, such as remote write and rules. One process owns each tenant,
+// and another takes over when the ring changes.
 //
-// For some seconds two processes may both believe that a tenant is theirs. So work keeps what it
-// must not forget in a State, which only one of them can replace, and lets others see a result
-// after it has saved it, never before.
+// For a few seconds, two processes may both believe that they own a tenant. So the work keeps its progress in
+// a State, which only one of them can replace, and publishes a result only after saving it.
 package duty
 
 import (
@@ -24,20 +23,20 @@ import (
 )
 
 const (
-	// lookInterval is how often a process looks which tenants are its own. It costs no request.
-	lookInterval = time.Second
-	// restartDelay is the pause before work that has ended by itself begins again. It lets the ring
-	// settle, if two processes took the work for theirs.
+	// checkInterval is how often a process checks which tenants it owns. The check sends no request.
+	checkInterval = time.Second
+	// restartDelay is the pause before work that has returned is restarted. It lets the ring settle if two
+	// processes both believed that they owned the tenant.
 	restartDelay = 5 * time.Second
-	// tenantsAge is how old the list of all tenants may be: it costs a LIST.
+	// tenantsAge is how long the list of all tenants is cached. Each refresh costs a LIST request.
 	tenantsAge = time.Minute
 )
 
-// Options are what a Runner is made with.
+// Options are the dependencies of a Runner.
 type Options struct {
 	Store backend.Store
-	// Owns reports whether the duties of a tenant fall to this process, all of them alike; nil: those
-	// of every tenant do. The answer may change at any time.
+	// Owns reports whether this process owns all duties of a tenant. The answer may change at any time. nil
+	// means that it owns every tenant.
 	Owns       func(tenant.ID) bool
 	Logger     *slog.Logger          // may be nil
 	Registerer prometheus.Registerer // may be nil
@@ -45,14 +44,14 @@ type Options struct {
 
 // Duty is a kind of work.
 type Duty struct {
-	// Name is that in logs, metrics and the key of the state: small letters and underscores.
+	// Name appears in logs, metrics and the key of the state object.
 	Name string
-	// Tenants returns those that have such work now, whoever owns them. It is called every second.
-	// After an error work goes on for those of before.
+	// Tenants returns the tenants that have this work, whoever owns them. It is called every second. After an
+	// error, the previous list stays in use.
 	Tenants func(context.Context) ([]tenant.ID, error)
-	// Work works for one tenant, beginning with State.Load. Its context ends when the tenant is no
-	// longer this process's, or has no such work. If it returns before, as it must after ErrTakenOver,
-	// it is called again some seconds later, with a new State. Calls for one tenant never overlap.
+	// Work runs for one tenant, and begins with State.Load. Its context ends when this process loses the
+	// tenant, or the tenant no longer has this work. If Work returns earlier, as it must after ErrTakenOver,
+	// it is called again after a few seconds with a new State. Calls for one tenant never overlap.
 	Work func(context.Context, tenant.ID, *State) error
 }
 
@@ -78,19 +77,19 @@ func New(o Options) *Runner {
 	}
 	f := promauto.With(o.Registerer)
 	return &Runner{o: o,
-		owned:    f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_duty_tenants", Help: "Tenants whose remote write or rules this process does."}, []string{"duty"}),
-		restarts: f.NewCounterVec(prometheus.CounterOpts{Name: "clew_duty_restarts_total", Help: "Times that remote write or the rules of a tenant began again from their saved state, after an error or because another process had saved."}, []string{"duty"}),
+		owned:    f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_duty_tenants", Help: "Tenants for which this process runs remote write or rules."}, []string{"duty"}),
+		restarts: f.NewCounterVec(prometheus.CounterOpts{Name: "clew_duty_restarts_total", Help: "Times that remote write or the rules of a tenant restarted from their saved state, after an error or because the state had changed in the store."}, []string{"duty"}),
 	}
 }
 
 // Store returns the store that holds the states.
 func (r *Runner) Store() backend.Store { return r.o.Store }
 
-// Owns reports whether the duties of a tenant fall to this process now.
+// Owns reports whether this process currently owns a tenant.
 func (r *Runner) Owns(id tenant.ID) bool { return r.o.Owns(id) }
 
-// AllTenants returns those that have anything in the store, sorted, as of at most a minute ago. A
-// new tenant is among them when its first block is. Do not write.
+// AllTenants returns the sorted tenants that have objects in the store, as of at most a minute ago. A new
+// tenant appears with its first block. The caller must not modify the slice.
 func (r *Runner) AllTenants(ctx context.Context) ([]tenant.ID, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -113,18 +112,19 @@ func (r *Runner) AllTenants(ctx context.Context) ([]tenant.ID, error) {
 	return r.tenants, nil
 }
 
-// tenure is the time for which a process does a duty for a tenant.
-type tenure struct {
+// job is the running work of one duty for one tenant.
+type job struct {
 	end   context.CancelFunc
 	ended chan struct{}
 }
 
-// Run does a duty for the tenants of this process until ctx ends, and returns when all work has.
+// Run runs a duty for the tenants that this process owns. It returns when ctx has ended and all work has
+// stopped.
 func (r *Runner) Run(ctx context.Context, d Duty) {
 	log := r.o.Logger.With("duty", d.Name)
-	turns := map[tenant.ID]tenure{}
+	jobs := map[tenant.ID]job{}
 	var wanted []tenant.ID
-	tick := time.NewTicker(lookInterval)
+	tick := time.NewTicker(checkInterval)
 	defer tick.Stop()
 	failures := loglimit.Streak{Log: log, Level: slog.LevelWarn, Failed: "cannot discover new tenants; retrying", Recovered: "new tenants are discovered again"}
 	for ctx.Err() == nil {
@@ -135,19 +135,19 @@ func (r *Runner) Run(ctx context.Context, d Duty) {
 		if ctx.Err() == nil {
 			failures.Note(err)
 		}
-		for id, t := range turns {
+		for id, t := range jobs {
 			if _, ok := slices.BinarySearch(wanted, id); !ok || !r.Owns(id) {
 				t.end()
 			}
 			select {
 			case <-t.ended:
-				delete(turns, id)
+				delete(jobs, id)
 			default:
 			}
 		}
 		for _, id := range wanted {
-			if _, running := turns[id]; !running && r.Owns(id) {
-				turns[id] = r.begin(ctx, d, id, log.With("tenant", id))
+			if _, running := jobs[id]; !running && r.Owns(id) {
+				jobs[id] = r.begin(ctx, d, id, log.With("tenant", id))
 			}
 		}
 		select {
@@ -155,19 +155,19 @@ func (r *Runner) Run(ctx context.Context, d Duty) {
 		case <-tick.C:
 		}
 	}
-	for _, t := range turns {
+	for _, t := range jobs {
 		<-t.ended
 	}
 }
 
-func (r *Runner) begin(ctx context.Context, d Duty, id tenant.ID, log *slog.Logger) tenure {
+func (r *Runner) begin(ctx context.Context, d Duty, id tenant.ID, log *slog.Logger) job {
 	ctx, end := context.WithCancel(ctx)
-	t := tenure{end, make(chan struct{})}
-	log.Info("duty taken")
+	t := job{end, make(chan struct{})}
+	log.Info("duty started")
 	r.owned.WithLabelValues(d.Name).Inc()
 	go func() {
 		defer close(t.ended)
-		defer log.Info("duty given up")
+		defer log.Info("duty stopped")
 		defer r.owned.WithLabelValues(d.Name).Dec()
 		for last := ""; ; {
 			began := time.Now()
@@ -178,10 +178,10 @@ func (r *Runner) begin(ctx context.Context, d Duty, id tenant.ID, log *slog.Logg
 			r.restarts.WithLabelValues(d.Name).Inc()
 			switch {
 			case errors.Is(err, ErrTakenOver):
-				log.Info("another process has done the duty meanwhile; it goes on from there")
+				log.Info("the state of the duty was changed in the store; reloading it")
 			case err != nil && (err.Error() != last || time.Since(began) > time.Minute):
 				last = err.Error()
-				log.Error("duty cannot go on; it is tried again", "err", err)
+				log.Error("duty failed; retrying", "err", err)
 			}
 			select {
 			case <-ctx.Done():

@@ -16,18 +16,18 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Folder is that of a tenant in which states are, each by the name of its duty.
+// Folder is the folder of a tenant that holds the state objects, each named after its duty.
 const Folder = "state"
 
 const (
-	// MaxBytes bounds the data of a state, and MaxStoredBytes what is left of them when they are
-	// compressed: that is what a conditional write takes.
+	// MaxBytes bounds the data of a state. MaxStoredBytes bounds its compressed size, and is the limit of a
+	// conditional write.
 	MaxBytes, MaxStoredBytes = 64 << 20, 5 << 20
 
 	storeTimeout = 30 * time.Second
 
-	// An object is: magic, format (1 byte), writer (8), how often that has saved (8), version of the
-	// data (4), the data as an s2 block, CRC-32C of all before (4).
+	// An object consists of: magic, format (1 byte), writer ID (8), the writer's save count (8), data version
+	// (4), the data as an s2 block, and a CRC-32C of everything before (4).
 	magic      = "CLEWDUTY"
 	format     = 1
 	writerAt   = len(magic) + 1
@@ -36,25 +36,25 @@ const (
 )
 
 var (
-	// ErrTakenOver reports that another process has saved the state since this one loaded it.
+	// ErrTakenOver reports that the object was replaced or deleted since this State loaded or saved it.
 	ErrTakenOver = errors.New("another process has saved the state")
-	// ErrDamaged reports a state that will never be read. Save replaces it.
+	// ErrDamaged reports a corrupt state. Save replaces it.
 	ErrDamaged = errors.New("it is damaged")
-	// ErrTooLarge reports data that cannot be saved. The state stays as it was.
+	// ErrTooLarge reports data that is too large to save. The stored state is unchanged.
 	ErrTooLarge = errors.New("it is too large")
 
 	castagnoli = crc32.MakeTable(crc32.Castagnoli)
 )
 
-// State is what a duty keeps of a tenant in the store. Not for concurrent use.
+// State is the object in which a duty keeps its progress for one tenant. It is not safe for concurrent use.
 //
-// A store that ignores the conditions of writes is written without. No cluster runs on one, so there
-// is no other writer.
+// On a store without conditional writes it is written unconditionally. No cluster runs on such a store, so
+// there is no other writer.
 type State struct {
 	store  backend.Store
 	key    string
 	tag    backend.Tag
-	writer [8]byte // tells the writes of this State from others', when an answer was lost
+	writer [8]byte // identifies this State's own write after a lost response
 	saves  uint64
 }
 
@@ -65,8 +65,8 @@ func NewState(store backend.Store, id tenant.ID, duty string) *State {
 	return s
 }
 
-// Load returns what was saved last, with its version; version 0 if nothing was. A version above
-// newest is an error: a later release wrote it, and nothing must be saved in its place.
+// Load returns the last saved data and its version, which is 0 if there is no object. A version above newest
+// is an error: a later release wrote it, and it must not be overwritten.
 func (s *State) Load(ctx context.Context, newest uint32) (data []byte, version uint32, err error) {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
@@ -90,14 +90,14 @@ func (s *State) Load(ctx context.Context, newest uint32) (data []byte, version u
 func decode(raw []byte, newest uint32) ([]byte, uint32, error) {
 	end := len(raw) - 4
 	if end < headerSize || !bytes.HasPrefix(raw, []byte(magic)) || crc32.Checksum(raw[:end], castagnoli) != binary.LittleEndian.Uint32(raw[end:]) {
-		return nil, 0, fmt.Errorf("%w: its checksum does not fit", ErrDamaged)
+		return nil, 0, fmt.Errorf("%w: its checksum does not match", ErrDamaged)
 	}
 	version := binary.LittleEndian.Uint32(raw[versionAt:])
 	if raw[len(magic)] > format || version > newest {
-		return nil, 0, fmt.Errorf("a later release wrote it (format %d, version %d): update this process, or delete the object to begin anew", raw[len(magic)], version)
+		return nil, 0, fmt.Errorf("a later release wrote it (format %d, version %d): upgrade this process, or delete the object to reset it", raw[len(magic)], version)
 	}
 	if n, err := s2.DecodedLen(raw[headerSize:end]); err != nil || n > MaxBytes {
-		return nil, 0, fmt.Errorf("%w: it has no length up to %d bytes", ErrDamaged, MaxBytes)
+		return nil, 0, fmt.Errorf("%w: its length is invalid or above %d bytes", ErrDamaged, MaxBytes)
 	}
 	data, err := s2.Decode(nil, raw[headerSize:end])
 	if err != nil {
@@ -106,9 +106,9 @@ func decode(raw []byte, newest uint32) ([]byte, uint32, error) {
 	return data, version, nil
 }
 
-// Save replaces what this State has loaded or saved last; version is that of the data's form, from 1.
-// After ErrTakenOver the work has to return. After another error the store has the old data or the
-// new, and Save may be called again.
+// Save replaces the object that this State last loaded or saved. version is the format version of data, from
+// 1. After ErrTakenOver the work must return. After any other error the store has either the old or the new
+// data, and Save may be retried.
 func (s *State) Save(ctx context.Context, version uint32, data []byte) error {
 	if err := s.save(ctx, version, data); err != nil {
 		return fmt.Errorf("save %s: %w", s.key, err)
@@ -141,15 +141,15 @@ func (s *State) save(ctx context.Context, version uint32, data []byte) error {
 		case !errors.Is(err, backend.ErrConflict):
 			return err
 		}
-		// What is in the way may be a write of our own, whose answer was lost.
+		// The conflict may be with our own earlier write, whose response was lost.
 		there, tag, err := s.store.Read(ctx, s.key, "")
 		switch {
 		case errors.Is(err, backend.ErrNotFound):
-			return ErrTakenOver // deleted, to begin anew
+			return ErrTakenOver // it was deleted
 		case err != nil:
 			return err
 		case tag == s.tag:
-			return backend.ErrConflict // with a write that did not succeed either
+			return backend.ErrConflict // with a write that failed too
 		case len(there) < headerSize || [8]byte(there[writerAt:]) != s.writer:
 			return ErrTakenOver
 		}

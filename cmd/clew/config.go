@@ -24,133 +24,125 @@ import (
 
 //go:generate go test -count=1 -run "^(TestReference|TestReasons|TestMetrics)$" . -update
 
-// config is everything that can be configured. The comments of the fields are
-// the reference: they go to docs/configuration.md and into what clew config
-// prints.
+// config is the whole configuration. The field comments are the reference documentation: they go into
+// docs/configuration.md and the output of clew config.
 type config struct {
-	// Target is what this process does: all, which needs no other process, or parts of a
-	// cluster with commas between them: distributor, ingester, frontend, querier,
-	// compactor, gateway.
+	// Target selects the components of this process: all, which needs no other process, or a comma-separated
+	// list of distributor, ingester, frontend, querier, compactor and gateway.
 	Target string `yaml:"target" notempty:"true"`
-	// DataDir is the folder of all data of the process; it is made if it does
-	// not exist.
+	// DataDir is the folder for all data of the process. It is created if it does not exist.
 	DataDir string `yaml:"data_dir" notempty:"true" path:"made"`
-	// ListenHost is the address that every port is opened on; 0.0.0.0 is all of
-	// them. Only the ports of the gateway have a login.
+	// ListenHost is the address that all ports listen on; 0.0.0.0 means all interfaces. Only the gateway's
+	// ports authenticate clients.
 	ListenHost string `yaml:"listen_host" notempty:"true"`
-	// Multitenancy makes every request name its tenant, in the header
-	// X-Scope-OrgID. Without it there is one tenant, and the header is ignored.
+	// Multitenancy requires every request to name its tenant in the header X-Scope-OrgID. Without it there is
+	// one tenant, and the header is ignored.
 	Multitenancy bool `yaml:"multitenancy"`
-	// LogLevel is the least severe level that is logged. It can be changed while
-	// Clew runs: PUT /log_level.
+	// LogLevel is the lowest level that is logged. PUT /log_level changes it at runtime.
 	LogLevel string `yaml:"log_level" oneof:"debug info warn error"`
-	// MemoryLimitBytes is the soft limit of the Go heap, as in GOMEMLIMIT. 0
-	// stands for GOMEMLIMIT if that is set, else for 90 % of the memory limit of
-	// the process's cgroup, else for half of the machine's memory. Budgets that have no
-	// value of their own follow it.
+	// MemoryLimitBytes is the soft limit of the Go heap, like GOMEMLIMIT. 0 means GOMEMLIMIT if that is set,
+	// otherwise 90 % of the cgroup's memory limit, otherwise half of the machine's memory. Memory budgets that
+	// are not set are derived from it.
 	MemoryLimitBytes setting.Bytes `yaml:"memory_limit_bytes" min:"0"`
-	// ShutdownDelay is how long a process that clients send to goes on working after it was
-	// told to stop, if another one can take its place. /ready is 503 meanwhile: give load
-	// balancers the time to see that.
+	// ShutdownDelay is how long a process that serves clients keeps working after a stop signal, if another
+	// process can replace it. /ready answers 503 during that time, so that load balancers can remove it.
 	ShutdownDelay time.Duration `yaml:"shutdown_delay" min:"0s" max:"10m"`
-	// Ports are the ports, TCP but for two. 0 takes any free one; -1, where it is allowed,
-	// leaves the port closed.
+	// Ports are the ports to listen on. All but two are TCP. 0 picks a free port; -1, where it is allowed,
+	// disables the port.
 	Ports portsConfig `yaml:"ports"`
-	// SelfTracing is about the spans that Clew makes of its own work.
+	// SelfTracing configures the spans that Clew produces about its own work.
 	SelfTracing selfTracingConfig `yaml:"self_tracing"`
-	// Limits says what each tenant may do.
+	// Limits are the per-tenant limits.
 	Limits limits.Config `yaml:"limits"`
-	// Distributor is what receives spans.
+	// Distributor receives spans.
 	Distributor distributor.Config `yaml:"distributor"`
-	// Ingester is what makes spans durable and cuts them into blocks.
+	// Ingester writes spans to the WAL and builds blocks.
 	Ingester ingester.Config `yaml:"ingester"`
-	// Gateway lets in clients that have to log in. It is there if it has a
-	// tenants_file.
+	// Gateway authenticates and authorizes clients. It is enabled if tenants_file is set.
 	Gateway gateway.Config `yaml:"gateway"`
-	// TLS is that between the components of a cluster.
+	// TLS secures the connections between the components of a cluster.
 	TLS tlsConfig `yaml:"tls"`
-	// Ring joins the processes of a cluster.
+	// Ring connects the processes of a cluster.
 	Ring ring.Config `yaml:"ring"`
-	// Storage is about blocks, where they are kept and how they are read.
+	// Storage says where blocks are stored and how they are cached.
 	Storage stores.Config `yaml:"storage"`
-	// Compactor is what merges blocks and deletes old ones.
+	// Compactor merges blocks and enforces retention.
 	Compactor compactor.Config `yaml:"compactor"`
-	// Querier is what finds spans for queries.
+	// Querier runs queries over blocks and live spans.
 	Querier querier.Config `yaml:"querier"`
-	// Frontend is what answers queries.
+	// Frontend serves the query APIs.
 	Frontend frontend.Config `yaml:"frontend"`
-	// RemoteWrite sends metrics out of spans to Prometheus and its kin.
+	// RemoteWrite sends span metrics to Prometheus-compatible receivers.
 	RemoteWrite remotewrite.Config `yaml:"remote_write"`
-	// Ruler evaluates rules and objectives, and sends their alerts. Frontends do that.
+	// Ruler evaluates rules and objectives, and sends their alerts. It runs in frontends.
 	Ruler ruler.Config `yaml:"ruler"`
 	// UI is the web app on the Jaeger port.
 	UI uiConfig `yaml:"ui"`
 
-	origins conf.Origins // where values come from that are not the default
+	origins conf.Origins // the sources of the values that are not defaults
 }
 
 // portsConfig are the ports that a process opens.
 type portsConfig struct {
-	// OTLPGRPC takes spans over OTLP, by gRPC.
+	// OTLPGRPC receives spans over OTLP/gRPC.
 	OTLPGRPC int `yaml:"otlp_grpc" min:"0" max:"65535"`
-	// OTLPHTTP takes spans over OTLP, by HTTP.
+	// OTLPHTTP receives spans over OTLP/HTTP.
 	OTLPHTTP int `yaml:"otlp_http" min:"0" max:"65535"`
-	// JaegerHTTP takes spans of Jaeger's clients, in thrift by HTTP.
+	// JaegerHTTP receives spans from Jaeger clients, as Thrift over HTTP.
 	JaegerHTTP int `yaml:"jaeger_http" min:"-1" max:"65535"`
-	// JaegerGRPC takes spans of Jaeger's clients, by gRPC.
+	// JaegerGRPC receives spans from Jaeger clients over gRPC.
 	JaegerGRPC int `yaml:"jaeger_grpc" min:"-1" max:"65535"`
-	// JaegerCompact takes spans of Jaeger's clients, in UDP packets in the compact protocol.
+	// JaegerCompact receives spans from Jaeger clients, as Thrift compact over UDP.
 	JaegerCompact int `yaml:"jaeger_compact" min:"-1" max:"65535"`
-	// JaegerBinary is the same in the binary protocol, by UDP too.
+	// JaegerBinary receives spans from Jaeger clients, as Thrift binary over UDP.
 	JaegerBinary int `yaml:"jaeger_binary" min:"-1" max:"65535"`
-	// Zipkin takes spans of Zipkin's clients, and answers their queries.
+	// Zipkin receives spans from Zipkin clients, and serves Zipkin's query API.
 	Zipkin int `yaml:"zipkin" min:"-1" max:"65535"`
-	// SamplingHTTP tells clients of Jaeger what to sample, by HTTP.
+	// SamplingHTTP serves Jaeger's remote sampling strategies over HTTP.
 	SamplingHTTP int `yaml:"sampling_http" min:"-1" max:"65535"`
-	// SamplingGRPC tells them by gRPC.
+	// SamplingGRPC serves Jaeger's remote sampling strategies over gRPC.
 	SamplingGRPC int `yaml:"sampling_grpc" min:"-1" max:"65535"`
 	// Jaeger serves Jaeger's query API.
 	Jaeger int `yaml:"jaeger" min:"0" max:"65535"`
-	// JaegerQueryGRPC serves Jaeger's query API by gRPC.
+	// JaegerQueryGRPC serves Jaeger's query API over gRPC.
 	JaegerQueryGRPC int `yaml:"jaeger_query_grpc" min:"-1" max:"65535"`
-	// Tempo serves Tempo's API, /status, /metrics and what else operators need.
+	// Tempo serves Tempo's API, /status, /metrics and the other operational endpoints.
 	Tempo int `yaml:"tempo" min:"0" max:"65535"`
-	// TempoGRPC serves the streaming part of Tempo's API, by gRPC. The port of Tempo's
-	// API has it too.
+	// TempoGRPC serves Tempo's streaming API over gRPC. The port of Tempo's HTTP API serves it too.
 	TempoGRPC int `yaml:"tempo_grpc" min:"0" max:"65535"`
-	// Internal is for the other processes of the cluster, by gRPC. It is opened in a
-	// ring only, and is not for clients: who reaches it may say whose spans it asks for.
+	// Internal serves the other processes of the cluster over gRPC. It is open only in a ring. Do not expose
+	// it to clients: a caller can read the spans of any tenant.
 	Internal int `yaml:"internal" min:"0" max:"65535"`
-	// Gateway is for clients that log in: spans over OTLP, the UI and all query APIs,
-	// below /api/traces/v1/{tenant}.
+	// Gateway serves authenticated clients under /api/traces/v1/{tenant}: OTLP/HTTP, the UI and all query
+	// APIs.
 	Gateway int `yaml:"gateway" min:"0" max:"65535"`
-	// GatewayGRPC takes the spans of clients that log in, over OTLP by gRPC.
+	// GatewayGRPC receives spans from authenticated clients over OTLP/gRPC.
 	GatewayGRPC int `yaml:"gateway_grpc" min:"0" max:"65535"`
-	// GatewayInternal serves /metrics, /ready and /status of a gateway, without a login.
+	// GatewayInternal serves /metrics, /ready and /status of a gateway, without authentication.
 	GatewayInternal int `yaml:"gateway_internal" min:"0" max:"65535"`
 }
 
-// uiConfig is about the web app on the Jaeger port.
+// uiConfig configures the web app on the Jaeger port.
 type uiConfig struct {
-	// BasePath is the prefix under which clients see the Jaeger port, such as
-	// /clew, if a proxy passes it on. Proxies that take it away need no setting.
+	// BasePath is the URL prefix of the Jaeger port, such as /clew, if a proxy forwards that prefix. Proxies
+	// that strip the prefix need no setting.
 	BasePath string `yaml:"base_path" notempty:"true"`
-	// Path is the folder of a stock build of the Jaeger UI (index.html and
-	// static/) to serve in place of Clew's own. Empty: Clew's own.
+	// Path is the folder of a stock Jaeger UI build (index.html and static/) to serve instead of Clew's own
+	// UI. Empty: Clew's own UI.
 	Path string `yaml:"path" path:"file"`
-	// ConfigFile is the configuration of that Jaeger UI: .json, or .js with a
-	// function UIConfig. It is read again when it changes.
+	// ConfigFile is the configuration of that Jaeger UI: a .json file, or a .js file with a function UIConfig.
+	// It is reloaded when it changes.
 	ConfigFile string `yaml:"config_file" path:"file"`
 }
 
-// selfTracingConfig is about the spans that Clew makes of its own work.
+// selfTracingConfig configures the spans that Clew produces about its own work.
 type selfTracingConfig struct {
 	// Enabled makes Clew trace itself.
 	Enabled bool `yaml:"enabled"`
 	// Tenant gets the spans when multitenancy is on.
 	Tenant string `yaml:"tenant"`
-	// Endpoint is the host:port of OTLP gRPC that gets the spans of a process without a
-	// distributor. Empty: such a process makes none.
+	// Endpoint is the OTLP/gRPC host:port that receives the spans of a process without a distributor. Empty:
+	// such a process is not traced.
 	Endpoint string `yaml:"endpoint"`
 	// PushRatio is the share of pushes that are traced. Queries always are.
 	PushRatio float64 `yaml:"push_ratio" min:"0" max:"1"`
@@ -177,7 +169,7 @@ func defaultConfig() config {
 	}
 }
 
-// validate reports every value that cannot work, by its key, with the limit.
+// validate reports every invalid value, with its key and its limit.
 func (c *config) validate() error {
 	var errs []error
 	for _, v := range setting.CheckAll(c) {
@@ -225,14 +217,14 @@ func (c *config) validate() error {
 	if c.UI.ConfigFile != "" && c.UI.Path == "" {
 		errs = append(errs, c.named("ui.config_file", errors.New("ui.config_file: is for a stock Jaeger UI: set ui.path too")))
 	}
-	// A request becomes a portion of the log, and must be read back.
+	// A request becomes one WAL record, which must be readable again.
 	if most := c.Ingester.MaxPortionBytes; c.Distributor.MaxRequestBytes > most {
 		errs = append(errs, c.named("distributor.max_request_bytes", fmt.Errorf("distributor.max_request_bytes: %s is above ingester.max_portion_bytes (%s)", c.Distributor.MaxRequestBytes, most)))
 	}
 	return errors.Join(errs...)
 }
 
-// named adds to an error where the value of its key comes from.
+// named adds the source of a key's value to an error.
 func (c *config) named(key string, err error) error {
 	if from := c.origins[key]; from != "" {
 		return fmt.Errorf("%w (%s)", err, from)

@@ -24,26 +24,26 @@ import (
 
 // Config says where alerts go.
 type Config struct {
-	// URLs are those of Alertmanagers, such as http://alertmanager:9093. Each gets every
-	// alert: name all members of a cluster, not a load balancer. Empty: alerts are only shown.
+	// URLs lists the Alertmanagers, such as http://alertmanager:9093. Each gets every alert, so list all
+	// members of a cluster and not a load balancer. Empty: alerts are only shown in the API and the UI.
 	URLs []string `yaml:"urls"`
-	// Timeout is how long one may take to answer.
+	// Timeout limits one request to an Alertmanager.
 	Timeout time.Duration `yaml:"timeout" min:"100ms" max:"1m"`
-	// Username logs in with Password, by HTTP's basic authentication.
+	// Username is the user for HTTP basic authentication.
 	Username string `yaml:"username"`
-	// Password is that of Username.
+	// Password is the password for HTTP basic authentication.
 	Password setting.Secret `yaml:"password"`
-	// BearerTokenFile has a token to log in with. It is read for each request.
+	// BearerTokenFile holds a bearer token. It is read for each request.
 	BearerTokenFile string `yaml:"bearer_token_file" path:"file"`
-	// CAFile has who signs their certificates. Empty: who the system trusts.
+	// CAFile holds the CAs that sign the Alertmanagers' certificates. Empty: the system's trusted CAs.
 	CAFile string `yaml:"ca_file" path:"file"`
-	// CertFile is the certificate that Clew shows them. It is read for each connection.
+	// CertFile is Clew's client certificate. It is read for each connection.
 	CertFile string `yaml:"cert_file" path:"file"`
-	// KeyFile is the key of CertFile.
+	// KeyFile is the private key of the client certificate.
 	KeyFile string `yaml:"key_file" path:"file"`
 }
 
-// Check reports what struct tags cannot say: by key, what cannot work.
+// Check reports invalid values that struct tags cannot express, by key.
 func (c *Config) Check() (out []*setting.Violation) {
 	refuse := func(key, problem string) { out = append(out, &setting.Violation{Key: key, Problem: problem}) }
 	for i, text := range c.URLs {
@@ -51,16 +51,16 @@ func (c *Config) Check() (out []*setting.Violation) {
 		case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "":
 			refuse("urls", fmt.Sprintf("number %d: want a URL such as http://alertmanager:9093", i+1))
 		case u.User != nil:
-			refuse("urls", fmt.Sprintf("that of %s has a login, which logs would show: set username and password", u.Host))
+			refuse("urls", fmt.Sprintf("the URL of %s has a login, which logs would show: set username and password", u.Host))
 		case slices.Contains(c.URLs[:i], text):
-			refuse("urls", text+" is there twice")
+			refuse("urls", text+" is listed twice")
 		}
 	}
 	if c.Username != "" && c.BearerTokenFile != "" {
-		refuse("bearer_token_file", "there is a username too: log in in one way")
+		refuse("bearer_token_file", "username is set too: use only one of them")
 	}
 	if c.Username == "" && c.Password != "" {
-		refuse("password", "there is no username")
+		refuse("password", "needs a username")
 	}
 	if (c.CertFile == "") != (c.KeyFile == "") {
 		refuse("cert_file", "it goes with key_file: set both, or none")
@@ -68,7 +68,7 @@ func (c *Config) Check() (out []*setting.Violation) {
 	return out
 }
 
-// Alert is one as Alertmanager takes it. It is resolved once EndsAt has passed.
+// Alert is an alert in Alertmanager's format. It is resolved once EndsAt has passed.
 type Alert struct {
 	Labels       map[string]string `json:"labels"`
 	Annotations  map[string]string `json:"annotations,omitempty"`
@@ -96,7 +96,7 @@ type Client struct {
 	http *http.Client
 }
 
-// New returns a client, or what is wrong with the files of cfg, which must pass Check.
+// New returns a client, or an error about the files that cfg names. cfg must pass Check.
 func New(cfg Config) (*Client, error) {
 	c := &Client{cfg: cfg}
 	secure := &tls.Config{MinVersion: tls.VersionTLS12}
@@ -128,7 +128,7 @@ func New(cfg Config) (*Client, error) {
 	return c, nil
 }
 
-// Close ends the connections that are kept.
+// Close closes the idle connections.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 
 func (c *Client) token() (string, error) {

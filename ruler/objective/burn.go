@@ -5,15 +5,15 @@ import (
 	"time"
 )
 
-// Burn is a reason for an alert: the burn rate is above Rate in both windows. The long one makes sure
-// that it matters, the short one that it still goes on.
+// Burn is an alert condition: the burn rate is above Rate in both windows. The long window ensures that the
+// problem matters, and the short one that it is still going on.
 type Burn struct {
 	Long, Short time.Duration
 	Rate        float64
-	Fast        bool // somebody should be woken
+	Fast        bool // it should page somebody
 }
 
-// burns spend 2, 5, 10 and 10 % of the budget of 30 days.
+// burns correspond to 2, 5, 10 and 10 % of a 30-day budget.
 var burns = []Burn{
 	{time.Hour, 5 * time.Minute, 14.4, true},
 	{6 * time.Hour, 30 * time.Minute, 6, true},
@@ -21,12 +21,12 @@ var burns = []Burn{
 	{72 * time.Hour, 6 * time.Hour, 1, false},
 }
 
-// Burns returns the fast or the slow ones that fit into the window, the fastest first.
+// Burns returns the fast or the slow conditions that fit into the window, fastest first.
 func (o *Objective) Burns(fast bool) []Burn {
 	return slices.DeleteFunc(slices.Clone(burns), func(b Burn) bool { return b.Fast != fast || b.Long > o.Window })
 }
 
-// Windows returns those of all Burns, ascending.
+// Windows returns the windows of all Burns, in ascending order.
 func (o *Objective) Windows() (windows []time.Duration) {
 	for _, b := range append(o.Burns(true), o.Burns(false)...) {
 		windows = append(windows, b.Short, b.Long)
@@ -35,8 +35,8 @@ func (o *Objective) Windows() (windows []time.Duration) {
 	return slices.Compact(windows)
 }
 
-// Burning reports whether the calls of a Burn's windows are a reason for an alert. It is not sure if
-// undecided calls could make them one.
+// Burning reports whether the calls in a Burn's windows meet the condition. sure is false if undecided calls
+// could make them meet it.
 func (o *Objective) Burning(b Burn, long, short Count) (burning, sure bool) {
 	if long.Calls < o.MinCalls {
 		return false, true

@@ -8,40 +8,41 @@ import (
 )
 
 const (
-	// FineWindow is the longest that begins on the minute. Longer ones begin on the whole hour before.
+	// FineWindow is the longest window that starts on a minute. Longer ones start on the preceding full hour.
 	FineWindow = 6 * time.Hour
-	// History is how long before its end a Ledger can still count whole windows.
+	// History is how far before its end a Ledger can still count full windows.
 	History = time.Hour
 
 	hour = 60 // minutes
 )
 
-// Ledger is the calls of an Indicator: by minute for the last hours, by hour before. It is stored:
-// fields keep their names and types, those of Slot their order.
+// Ledger holds the calls of an Indicator: by minute for the last hours, and by hour before that. It is stored,
+// so fields must keep their names and types, and those of Slot their order.
 type Ledger struct {
-	// Slots are those with calls, ascending. Each is an hour before Fine, and a minute from then on.
+	// Slots lists the slots with calls, in ascending order. They are hours before Fine, and minutes from then
+	// on.
 	Slots []Slot
 	Fine  minutes.Minute
-	// From and To are the time that was counted.
+	// From and To bound the time that was counted.
 	From, To minutes.Minute
-	// Reviewed is what To was when all of that time was counted again, for late spans.
+	// Reviewed is the value of To at the last full recount for late spans.
 	Reviewed minutes.Minute
-	// Kinds are those that calls were seen to have.
+	// Kinds are the span kinds that calls have had.
 	Kinds Kinds
-	// MinutesLack and HoursLack say what is missing from the slots of each size; empty: nothing.
+	// MinutesLack and HoursLack describe what is missing from the slots of each size. Empty means nothing.
 	MinutesLack, HoursLack string
 }
 
-// Slot is the calls of a minute or an hour. Errors, Slow and Near have none in common.
+// Slot holds the calls of a minute or an hour. Errors, Slow and Near are disjoint.
 type Slot struct {
 	_             struct{} `cbor:",toarray"`
 	Start         minutes.Minute
 	Calls, Errors uint64
-	// Slow are in the buckets of durations above that with the threshold, Near in that one.
+	// Slow counts the calls in duration buckets above the threshold's bucket, and Near those in that bucket.
 	Slow, Near uint64
-	// Read is what Near was when its spans were read, and NearSlow how many of those were slow.
+	// Read is the value of Near when its spans were read, and NearSlow the number of those that were slow.
 	Read, NearSlow uint64
-	// Expired: some of its spans are no longer there. Its numbers stay.
+	// Expired is set if some of the spans were deleted. The counts stay.
 	Expired bool
 }
 
@@ -57,7 +58,7 @@ func (l *Ledger) Clone() *Ledger {
 	return &c
 }
 
-// start returns where a window begins that ends before a minute.
+// start returns the beginning of the window that ends before a minute.
 func start(to minutes.Minute, window time.Duration) minutes.Minute {
 	from := to - min(to, minutes.Minute(window/time.Minute))
 	if window > FineWindow {
@@ -82,7 +83,7 @@ func (l *Ledger) Count(to minutes.Minute, window time.Duration) Count {
 	return Count{From: from.Time(), Calls: sum.Calls, Errors: sum.Errors, Slow: sum.Slow + sum.NearSlow, Undecided: sum.Near - sum.Read}
 }
 
-// Lacks says what is missing from the Count of a window; it is empty if nothing is.
+// Lacks describes what is missing from the Count of a window. It is empty if the count is complete.
 func (l *Ledger) Lacks(window time.Duration) string {
 	switch {
 	case l.MinutesLack != "" || window <= FineWindow:
@@ -93,7 +94,7 @@ func (l *Ledger) Lacks(window time.Duration) string {
 	return l.HoursLack
 }
 
-// age forgets what is before from, and makes hours of the minutes before fine.
+// age drops the slots before from, and merges the minutes before fine into hours.
 func (l *Ledger) age(from, fine minutes.Minute) {
 	kept := l.Slots[:0]
 	for _, s := range l.Slots[l.find(from):] {
@@ -109,8 +110,8 @@ func (l *Ledger) age(from, fine minutes.Minute) {
 	l.Slots, l.Fine = kept, fine
 }
 
-// enter takes what was counted from one minute to another. No slot gets smaller: spans only go when
-// they expire, or cannot be read, and they were calls all the same.
+// enter stores the counts of a time range. No slot shrinks: spans disappear only when they expire or cannot be
+// read, and they still were calls.
 func (l *Ledger) enter(counted map[minutes.Minute]*Slot, from, to minutes.Minute, complete bool) {
 	for i, end := l.find(from), l.find(to); i < end; i++ {
 		old := &l.Slots[i]

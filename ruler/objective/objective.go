@@ -1,10 +1,10 @@
-// Package objective works out how a service does against an objective (SLO): which share of its calls
-// is good, how much of the budget for bad ones is left, and how fast that burns.
+// Package objective measures a service against an objective (SLO): the share of good calls, the remaining
+// error budget, and the burn rate.
 //
 //	minutes ─► calls, errors, calls that are slow for sure ─┐
 //	spans   ─► which of those near the threshold are slow  ─┴► Ledger ─► Count of a window ─► Burn
 //
-// The Ledger is kept, so spans are read once, and a window may be longer than spans are.
+// The Ledger is stored, so spans are read once, and a window may be longer than the retention.
 package objective
 
 import (
@@ -20,18 +20,18 @@ const (
 	MaxTarget     = 0.99999999
 )
 
-// Kinds is a set of kinds of spans, with a bit for each number that OTLP gives them. None is all.
+// Kinds is a set of span kinds, with one bit per OTLP number. The empty set matches all kinds.
 type Kinds uint8
 
 // Incoming are the calls that a service answers: SERVER and CONSUMER.
 const Incoming Kinds = 1<<2 | 1<<5
 
-// KindNames are those of TraceQL, by number. Do not write.
+// KindNames are the TraceQL names of the kinds, by number. Do not modify.
 var KindNames = []string{"unspecified", "internal", "server", "client", "producer", "consumer"}
 
 func (k Kinds) has(kind int32) bool { return k == 0 || kind >= 0 && kind < 8 && k&(1<<kind) != 0 }
 
-// Names returns those of the kinds in the set.
+// Names returns the names of the kinds in the set.
 func (k Kinds) Names() (names []string) {
 	for kind, name := range KindNames {
 		if k&(1<<kind) != 0 {
@@ -46,51 +46,51 @@ type Indicator struct {
 	Service   string
 	Operation string // empty: all
 	Kinds     Kinds
-	// FasterThan is the shortest duration of a call that is bad; 0: none is too slow.
+	// FasterThan is the latency threshold: a call that takes this long or longer is bad. 0 means no threshold.
 	FasterThan time.Duration
-	// IgnoreErrors lets calls with status error be good.
+	// IgnoreErrors makes the error status irrelevant.
 	IgnoreErrors bool
 }
 
-// Key is the same for indicators that count the same. It is stored.
+// Key is equal for indicators that count the same calls. It is stored.
 func (i *Indicator) Key() string {
 	return fmt.Sprintf("%q %q %d %d %t", i.Service, i.Operation, i.Kinds, int64(i.FasterThan), i.IgnoreErrors)
 }
 
-// Objective is that the share Target of the calls of a Window be good.
+// Objective requires that the share Target of the calls in a Window is good.
 type Objective struct {
 	Indicator
 	Target float64
 	Window time.Duration // whole hours
-	// MinCalls is how many the long window of a Burn has to have for an alert.
+	// MinCalls is the number of calls that the long window of a Burn needs for an alert.
 	MinCalls uint64
 }
 
-// Count is the calls of some time. Errors, Slow and Undecided have none in common.
+// Count holds the calls of a time range. Errors, Slow and Undecided are disjoint.
 type Count struct {
 	From                time.Time
 	Calls, Errors, Slow uint64
-	// Undecided have a duration near the threshold, and their spans were not read. They count as good.
+	// Undecided calls have a duration near the threshold, and their spans were not read. They count as good.
 	Undecided uint64
 }
 
-// Bad returns how many calls are known to be.
+// Bad returns the number of calls that are known to be bad.
 func (c *Count) Bad() uint64 { return c.Errors + c.Slow }
 
-// burnRate returns how many times the allowed share of calls is bad.
+// burnRate returns the share of bad calls divided by the allowed share.
 func (o *Objective) burnRate(bad, calls uint64) float64 {
 	if calls == 0 {
 		return 0
 	}
-	// In whole numbers as far as it goes: 1 - 0.999 is not 0.001, and one bad call of 1,000 must
-	// not be more than is allowed.
+	// Integers avoid rounding: in floating point, 1 - 0.999 is not 0.001, and one bad call in 1,000 must not
+	// exceed the allowed share.
 	const parts = 1e8
 	return float64(bad) * parts / (float64(calls) * math.Round((1-o.Target)*parts))
 }
 
-// BurnRate returns how fast calls spend the budget: at 1 it lasts for just the window.
+// BurnRate returns how fast calls spend the budget. At 1 the budget lasts exactly the window.
 func (o *Objective) BurnRate(c Count) float64 { return o.burnRate(c.Bad(), c.Calls) }
 
-// BudgetLeft returns the share of the budget that the calls of the whole window have left: 1 without
-// bad calls, below 0 if the objective is missed.
+// BudgetLeft returns the remaining share of the budget, given the calls of the whole window. It is 1 without
+// bad calls, and negative if the objective is missed.
 func (o *Objective) BudgetLeft(c Count) float64 { return 1 - o.BurnRate(c) }

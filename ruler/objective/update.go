@@ -11,28 +11,29 @@ import (
 )
 
 const (
-	// recent is how many minutes are counted again each time, review how often all are.
+	// recent is the number of minutes that each update recounts, and review the minutes between full recounts.
 	recent, review = 60, 10
-	// alwaysRead is how many of the last minutes have their spans read, however long that takes.
+	// alwaysRead is the number of latest minutes whose spans are read regardless of the time that it takes.
 	alwaysRead = 5
 
 	statusError = 2 // of OTLP
 )
 
-// Source answers for one tenant. lacks says what is missing from an answer, and is empty if nothing is.
+// Source runs queries for one tenant. lacks describes what is missing from an answer, and is empty if it is
+// complete.
 type Source interface {
 	Minutes(context.Context, *minutes.Request) (series []minutes.Series, lacks string, err error)
 	TraceQL(context.Context, *traceql.MetricsRequest) (series []traceql.Series, lacks string, err error)
 }
 
-// Update counts the calls up to a minute, which is excluded, for windows up to a length. What cannot
-// be counted is noted, see Lacks.
+// Update counts the calls before a minute, for windows up to a given length. Lacks reports what could not be
+// counted.
 func (l *Ledger) Update(ctx context.Context, src Source, i *Indicator, window time.Duration, to minutes.Minute) {
 	oldest := to - minutes.Minute(History/time.Minute)
 	fine := start(oldest, FineWindow)
 	fine -= fine % hour
 	from := min(start(oldest, window), fine)
-	if fine < l.Fine { // the clock of the process before was ahead, and hours cannot be taken apart
+	if fine < l.Fine { // the previous owner's clock was ahead, and hourly slots cannot be split
 		l.Slots = l.Slots[:l.find(fine)]
 	}
 	l.age(from, fine)
@@ -50,7 +51,7 @@ func (l *Ledger) Update(ctx context.Context, src Source, i *Indicator, window ti
 	}
 }
 
-// count enters what minutes know, and returns what is missing.
+// count adds the counts from the rollups, and returns what is missing.
 func (l *Ledger) count(ctx context.Context, src Source, i *Indicator, from, to minutes.Minute, step uint32) string {
 	if from == to {
 		return ""
@@ -84,7 +85,7 @@ func (l *Ledger) count(ctx context.Context, src Source, i *Indicator, from, to m
 	return lacks
 }
 
-// nearBucket is that of the longest duration that is good.
+// nearBucket is the bucket of the longest good duration.
 func (i *Indicator) nearBucket() uint8 { return minutes.BucketOf(int64(i.FasterThan) - 1) }
 
 func (i *Indicator) slotOf(p *minutes.Point, status int32) *Slot {
@@ -122,8 +123,8 @@ func (i *Indicator) nearAndSlow() (*traceql.Query, error) {
 	return traceql.Parse("{ " + strings.Join(conditions, " && ") + " } | count_over_time()")
 }
 
-// Decide reads the spans of undecided calls, the newest first. Behind the last minutes it goes on while
-// more says so. A slot that cannot be read stays undecided; the error is that of the first.
+// Decide reads the spans of undecided calls, newest first. Beyond the latest minutes it continues only while
+// more returns true. A slot that cannot be read stays undecided, and the first such error is returned.
 func (l *Ledger) Decide(ctx context.Context, src Source, i *Indicator, more func() bool) (first error) {
 	query, err := i.nearAndSlow()
 	if err != nil {
@@ -155,7 +156,7 @@ func (l *Ledger) Decide(ctx context.Context, src Source, i *Indicator, more func
 		}
 		s.Read, s.NearSlow = s.Near, 0
 		if len(series) > 0 && len(series[0].Points) > 0 {
-			s.NearSlow = min(uint64(series[0].Points[0].Value), s.Near) // more have come since: Near will grow
+			s.NearSlow = min(uint64(series[0].Points[0].Value), s.Near) // more calls may have arrived; Near will grow
 		}
 	}
 	return first
