@@ -7,8 +7,7 @@ import (
 	"os"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
-
+	"github.com/clewtrace/clew/storage/configfile"
 	"github.com/clewtrace/clew/storage/setting"
 )
 
@@ -62,7 +61,7 @@ func readKubeconfig(file string) (*Server, error) {
 		return nil, err
 	}
 	var c kubeconfig
-	if err := yaml.Unmarshal(doc, &c); err != nil {
+	if err := configfile.DecodeForeign(doc, &c); err != nil {
 		return nil, err
 	}
 	if err := c.resolvePaths(file); err != nil {

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/clewtrace/clew/storage/configfile"
 )
 
 // RBAC is rbac.yaml.
@@ -41,7 +43,7 @@ type Subject struct {
 // ParseRBAC reads rbac.yaml. The error names every role and binding that cannot be used.
 func ParseRBAC(doc []byte) (*RBAC, error) {
 	var f RBAC
-	if err := decode(doc, &f); err != nil {
+	if err := configfile.Decode(doc, &f); err != nil {
 		return nil, err
 	}
 	var errs []error

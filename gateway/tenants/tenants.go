@@ -11,6 +11,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/clewtrace/clew/storage/configfile"
 	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -136,7 +137,7 @@ type RateLimit struct {
 // Parse reads tenants.yaml. The error names every tenant and key that cannot be used.
 func Parse(doc []byte) (*File, error) {
 	var f File
-	if err := decode(doc, &f); err != nil {
+	if err := configfile.Decode(doc, &f); err != nil {
 		return nil, err
 	}
 	if len(f.Tenants) == 0 {
@@ -176,13 +177,13 @@ func (t *Tenant) resolve() error {
 	switch t.Authenticator.Type {
 	case "oidc":
 		t.OIDC = &OIDC{}
-		err = decode(doc, t.OIDC)
+		err = configfile.Decode(doc, t.OIDC)
 	case "mtls":
 		t.MTLS = &MTLS{}
-		err = decode(doc, t.MTLS)
+		err = configfile.Decode(doc, t.MTLS)
 	case "openshift":
 		t.OpenShift = &OpenShift{}
-		err = decode(doc, t.OpenShift)
+		err = configfile.Decode(doc, t.OpenShift)
 	default:
 		err = fmt.Errorf("type %q is not oidc, mtls or openshift", t.Authenticator.Type)
 	}
