@@ -59,16 +59,23 @@ type Instant struct {
 	Extra Extra
 }
 
+// isErrorSeries reports whether a series is a note of compare(), which has labels and no value.
+func isErrorSeries(s *traceql.Series) bool {
+	return len(s.Labels) > 0 && s.Labels[0].Name == traceql.LabelError
+}
+
 func (r Instant) write(w *writer) {
 	w.list("series")
 	for i := range r.Series {
 		s := &r.Series[i]
-		if len(s.Points) == 0 {
+		if len(s.Points) == 0 && !isErrorSeries(s) {
 			continue
 		}
 		m := w.open(1, "")
 		w.keyValues(1, "labels", s.Labels)
-		w.double(2, "value", s.Points[len(s.Points)-1].Value)
+		if len(s.Points) > 0 {
+			w.double(2, "value", s.Points[len(s.Points)-1].Value)
+		}
 		w.close(m)
 		w.endElement()
 	}
