@@ -27,6 +27,11 @@ type Config struct {
 	MaxURLBytes setting.Bytes `yaml:"max_url_bytes" min:"1KiB"`
 	// MaxUploadBytes bounds the body of a request, such as an uploaded trace.
 	MaxUploadBytes setting.Bytes `yaml:"max_upload_bytes" min:"1KiB"`
+	// MaxListBytes bounds the estimated size of responses that have no limit of their own: the
+	// series of Jaeger's Monitor API, dependencies, and lists of services, operations, tag names
+	// and tag values. A longer list is truncated, and the header Clew-Truncated says what is left
+	// out.
+	MaxListBytes setting.Bytes `yaml:"max_list_bytes" min:"1KiB"`
 	// MultiTenantQueries lets X-Scope-OrgID name several tenants. A query is then answered as
 	// if all of their spans were one tenant's. A gateway passes on only those that its user
 	// may read.
@@ -45,6 +50,10 @@ type Config struct {
 	// MCP answers language models at /api/mcp of Tempo's API, by the Model Context Protocol.
 	// They see what that API shows to whoever asks.
 	MCP bool `yaml:"mcp"`
+	// MCPAllowedOrigins are the web origins that may use /api/mcp besides Clew's own, such as
+	// https://app.example.com; one * matches any run of characters. A request with another Origin
+	// header gets 403. Clients other than browsers send no such header.
+	MCPAllowedOrigins []string `yaml:"mcp_allowed_origins"`
 	// PromQL bounds the queries of Prometheus's API.
 	PromQL promeval.Config `yaml:"promql"`
 	// Queriers says how queries are divided among queriers in other processes.
@@ -62,6 +71,7 @@ func DefaultConfig() Config {
 		MaxTraceIDs:       500,
 		MaxURLBytes:       64 << 10,
 		MaxUploadBytes:    64 << 20,
+		MaxListBytes:      8 << 20,
 		ZipkinQueries:     true,
 
 		ZipkinCORSAllowedOrigins: []string{"*"},
@@ -72,4 +82,17 @@ func DefaultConfig() Config {
 }
 
 // Validate reports the first value that cannot work, by its key.
-func (c *Config) Validate() error { return setting.Check(c) }
+func (c *Config) Validate() error {
+	if problems := c.Check(); len(problems) > 0 {
+		return problems[0]
+	}
+	return setting.Check(c)
+}
+
+// Check reports the invalid values that the struct tags cannot describe.
+func (c *Config) Check() []*setting.Violation {
+	if err := Origins(c.MCPAllowedOrigins).Check(); err != nil {
+		return []*setting.Violation{{Key: "mcp_allowed_origins", Problem: err.Error()}}
+	}
+	return nil
+}

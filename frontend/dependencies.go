@@ -3,6 +3,7 @@ package frontend
 import (
 	"cmp"
 	"math"
+	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
@@ -51,9 +52,18 @@ func (f *Frontend) MaxMinutesRange(id tenant.ID) time.Duration {
 	return f.opts.Limits.Of(id).Query.MaxMetricsRange
 }
 
-// LookbackHeader has Graph.Lookback. A shorter one is not reported as an error in the answer, since
-// Grafana would show only that.
-const LookbackHeader = "Clew-Lookback"
+// These headers have Graph.Lookback and Graph.DirectLookback. A range that is shorter than requested is
+// not reported as an error in the body, because Grafana would then show only the error.
+const (
+	LookbackHeader       = "Clew-Lookback"
+	DirectLookbackHeader = "Clew-Direct-Lookback"
+)
+
+// SetLookback sets the headers that say which time range the graph covers.
+func (g *Graph) SetLookback(h http.Header) {
+	h.Set(LookbackHeader, g.Lookback.String())
+	h.Set(DirectLookbackHeader, g.DirectLookback.String())
+}
 
 // defaultLookback is the time range without the parameter lookback.
 const defaultLookback = 24 * time.Hour

@@ -146,6 +146,7 @@ func (f *Frontend) Wrap(api string, h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ctx, q, end := f.beginRequest(r.Context(), api)
 		q.text = queryText(r.URL.Path, r.URL.RawQuery)
+		q.setHeader = w.Header().Set
 		rec := &recorder{ResponseWriter: w, patience: f.cfg.sendTimeout()}
 		defer func() {
 			p := recover()
@@ -259,6 +260,7 @@ func (f *Frontend) PublicRoute(name string, h http.HandlerFunc) http.HandlerFunc
 func (f *Frontend) Call(ctx context.Context, api, route string, c Caller, parameters string, h func(context.Context) error) (code int, msg string) {
 	ctx, q, end := f.beginRequest(ctx, api)
 	q.route, q.text = route, queryText(route, parameters)
+	q.setHeader = grpcHeaderSetter(ctx)
 	defer func() {
 		if p := recover(); p != nil {
 			f.recordPanic(q, p)

@@ -20,6 +20,8 @@ type Graph struct {
 	Edges []Edge // by client, then server
 	// Lookback is the length of the time range that was asked for, or less if a limit of the tenant is.
 	Lookback time.Duration
+	// DirectLookback is the newest part of Lookback in which direct links were counted; 0 if they were not.
+	DirectLookback time.Duration
 	// Counted is that of the whole minutes which it touches, up to now: calls over it are a rate.
 	Counted time.Duration
 	storage.Completeness
@@ -36,11 +38,14 @@ type Edge struct {
 type GraphRequest struct {
 	End       uint64
 	Back      time.Duration
+	Links     Links
 	Durations bool // are wanted
 	// Service, unless it is empty, leaves the edges that lead to it or from it in Depth steps at most.
 	Service string
 	Depth   int
 }
+
+func (r *GraphRequest) start() uint64 { return r.End - min(r.End, uint64(r.Back)) }
 
 // maxDepth is more than any chain of calls has.
 const maxDepth = 100
@@ -62,6 +67,12 @@ func GraphParams(v url.Values, now time.Time) (r GraphRequest, err error) {
 	return r, nil
 }
 
+// Estimated sizes of an edge in JSON, without the names of its nodes.
+const (
+	edgeBytes         = 64
+	detailedEdgeBytes = 480
+)
+
 // Graph counts who calls whom. Clients such as Jaeger's UI ask for a week whatever the tenant's
 // limits.query.max_metrics_range is, and get the newest part instead of an error.
 func (f *Frontend) Graph(ctx context.Context, q Counter, id tenant.ID, r GraphRequest) (g *Graph, err error) {
@@ -69,8 +80,14 @@ func (f *Frontend) Graph(ctx context.Context, q Counter, id tenant.ID, r GraphRe
 		r.Back = min(r.Back, most)
 	}
 	r.End = min(r.End, 1<<63-1)
-	if g, err = graphOfMinutes(ctx, q, id, r); errors.Is(err, minutes.ErrOldQuerier) {
-		g, err = f.graphOfTraceQL(ctx, q, id, r)
+	if r.Links != DirectLinks {
+		g, err = graphOfMinutes(ctx, q, id, r)
+	}
+	switch {
+	case r.Links == DirectLinks, errors.Is(err, minutes.ErrOldQuerier): // during an upgrade, queriers may have no rollups
+		g, err = f.directLinks(ctx, q, id, r)
+	case r.Links == AllLinks && err == nil:
+		err = f.addDirectLinks(ctx, q, id, r, g)
 	}
 	if refused := new(traceql.RequestError); errors.As(err, &refused) {
 		return nil, &Error{http.StatusBadRequest, "dependencies: " + refused.Error()}
@@ -82,12 +99,21 @@ func (f *Frontend) Graph(ctx context.Context, q Counter, id tenant.ID, r GraphRe
 	if r.Service != "" {
 		g.Edges = neighbourhood(g.Edges, r.Service, r.Depth)
 	}
+	bytes := edgeBytes
+	if r.Durations {
+		bytes = detailedEdgeBytes
+	}
+	g.Edges, _ = LimitList(ctx, f, g.Edges, ListLimit[Edge]{
+		What:  "links",
+		Bytes: func(e *Edge) int { return bytes + len(e.Client.Name) + len(e.Server.Name) },
+		Calls: func(e *Edge) float64 { return float64(e.Calls) },
+	})
 	return g, nil
 }
 
 func graphOfMinutes(ctx context.Context, q minutes.Source, id tenant.ID, r GraphRequest) (*Graph, error) {
 	now := time.Now()
-	from, last := minutes.OfNanos(r.End-min(r.End, uint64(r.Back))), minutes.OfNanos(OpenEnd(r.End, now))
+	from, last := minutes.OfNanos(r.start()), minutes.OfNanos(OpenEnd(r.End, now))
 	a, err := q.Minutes(ctx, id, &minutes.Request{Subject: minutes.Edges, From: from, To: last + 1, Step: uint32(last + 1 - from), By: minutes.ByAll, Durations: r.Durations})
 	if err != nil {
 		return nil, err
@@ -109,7 +135,7 @@ func nameApart(edges []Edge) {
 	for _, pass := range []func(*minutes.Node){
 		func(n *minutes.Node) { services[n.Name] = services[n.Name] || n.Kind == minutes.Service },
 		func(n *minutes.Node) {
-			if services[n.Name] && n.Kind != minutes.Service && n.Kind != minutes.External {
+			if services[n.Name] && !isService(*n) {
 				n.Name += " (" + n.Kind.String() + ")"
 			}
 		},

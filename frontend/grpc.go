@@ -29,7 +29,7 @@ const (
 func NewGRPCServer(c Config, o ...grpc.ServerOption) *grpc.Server {
 	return grpc.NewServer(append([]grpc.ServerOption{
 		grpc.ForceServerCodecV2(Codec{encoding.GetCodecV2(proto.Name)}),
-		grpc.MaxRecvMsgSize(max(MaxMessage, int(c.MaxURLBytes))), grpc.MaxHeaderListSize(64 << 10), grpc.MaxConcurrentStreams(maxStreams),
+		grpc.MaxRecvMsgSize(c.maxGRPCRequest()), grpc.MaxHeaderListSize(64 << 10), grpc.MaxConcurrentStreams(maxStreams),
 		grpc.ChainStreamInterceptor(endStalled(c.sendTimeout())),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: time.Minute, Timeout: 20 * time.Second}),
 	}, o...)...)
@@ -47,6 +47,13 @@ func (f *Frontend) CallGRPC(ctx context.Context, api, route, parameters string, 
 		return nil
 	}
 	return status.Error(grpcCode(code), msg)
+}
+
+// grpcHeaderSetter returns a function that adds response metadata to the gRPC call of ctx.
+func grpcHeaderSetter(ctx context.Context) func(name, value string) {
+	return func(name, value string) {
+		_ = grpc.SetHeader(ctx, metadata.Pairs(name, value)) // fails once a stream has begun, after which the response has no place for it
+	}
 }
 
 // grpcCode is the gRPC status for one of HTTP.

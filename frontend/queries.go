@@ -44,6 +44,9 @@ type query struct {
 	// The cost of its answers: spans that were scanned, and bytes that were read of blocks.
 	spans, bytes atomic.Int64
 	incomplete   atomic.Pointer[string] // the reason why the answer is; nil: it is complete
+
+	setHeader func(name, value string) // of the response
+	truncated string                   // see LimitList
 }
 
 type queryKey struct{}

@@ -8,12 +8,20 @@ import (
 	"github.com/clewtrace/clew/frontend"
 )
 
-// dependencies answers with the service graph as Jaeger has it or, with details=true, with all of it.
+// dependencies returns links in Jaeger's format. details=true adds errors and latencies. Only the service
+// graph has latencies, so it is the default then.
 func (a *api) dependencies(w http.ResponseWriter, r *http.Request) {
 	v := r.URL.Query()
 	req, err := frontend.GraphParams(v, a.now())
 	if err == nil {
 		req.Durations, err = frontend.BoolParam(v, "details")
+	}
+	links := frontend.AllLinks
+	if req.Durations {
+		links = frontend.GraphLinks
+	}
+	if err == nil {
+		req.Links, err = frontend.ParseLinks(v.Get("links"), links)
 	}
 	if err != nil {
 		a.fail(w, r, err)
@@ -24,7 +32,7 @@ func (a *api) dependencies(w http.ResponseWriter, r *http.Request) {
 		a.fail(w, r, err)
 		return
 	}
-	w.Header().Set(frontend.LookbackHeader, got.Lookback.String())
+	got.SetLookback(w.Header())
 	e, n := beginEnvelope(w, &got.Completeness), 0
 	e.Array()
 	if req.Durations {
@@ -39,7 +47,7 @@ func (a *api) dependencies(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	e.EndArray()
-	e.endEnvelope(n, incompleteErrors(&got.Completeness))
+	e.endEnvelope(n, listErrors(r, &got.Completeness))
 }
 
 func (e encoder) beginDependency(parent, child string, calls uint64) {

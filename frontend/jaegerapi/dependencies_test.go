@@ -79,7 +79,7 @@ func TestDependencies(t *testing.T) {
 		{"?service=backend", frontend.Options{}, false, zipkin, now, 24 * time.Hour},
 		{"?service=nobody", frontend.Options{}, false, "", now, 24 * time.Hour},
 		// What Jaeger's UI asks for.
-		{"?lookback=604800000", frontend.Options{MaxMetricsRange: 24 * time.Hour}, false, shop + "," + zipkin, now, 7 * 24 * time.Hour},
+		{"?lookback=604800000&links=graph", frontend.Options{MaxMetricsRange: 24 * time.Hour}, false, shop + "," + zipkin, now, 7 * 24 * time.Hour},
 		{"?lookback=604800000", frontend.Options{MaxMetricsRange: 24 * time.Hour, Limits: own}, false, shop + "," + zipkin, now, time.Hour},
 		{"?lookback=604800000", frontend.Options{MaxMetricsRange: 24 * time.Hour}, true, shop + "," + zipkin, now, 24 * time.Hour},
 		{"?service=backend", frontend.Options{}, true, zipkin, now, 24 * time.Hour},
@@ -101,7 +101,7 @@ func TestDependencies(t *testing.T) {
 		}
 	}
 	for query, want := range map[string]string{
-		"?depth=2": "depth", "?service=a&depth=0": "depth", "?service=a&depth=101": "depth", "?details=some": "details",
+		"?depth=2": "depth", "?service=a&depth=0": "depth", "?service=a&depth=101": "depth", "?details=some": "details", "?links=queues": "links",
 		"?endTs=x": "endTs", "?endTs=0": "endTs", "?endTs=9223372036854775807": "endTs",
 		"?lookback=1h": "lookback", "?lookback=-1": "lookback", "?lookback=9223372036854775807": "lookback",
 	} {

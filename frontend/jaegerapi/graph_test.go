@@ -121,7 +121,7 @@ func TestGraph(t *testing.T) {
 		"service=report&depth=9":    "report>orders (database)",
 	} {
 		got = nil
-		for _, e := range ask(query) {
+		for _, e := range ask("links=graph&" + query) {
 			got = append(got, e.Parent+">"+e.Child)
 		}
 		if strings.Join(got, " ") != want {

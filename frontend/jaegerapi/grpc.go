@@ -67,8 +67,14 @@ func (c *call) sendBytes(b []byte) error {
 
 // sendCompleteness sends the headers of frontend.SetCompleteness as metadata.
 func (c *call) sendCompleteness(on *storage.Completeness) error {
-	h, md := http.Header{}, metadata.MD{}
+	h := http.Header{}
 	frontend.SetCompleteness(h, on)
+	return c.setHeader(h)
+}
+
+// setHeader adds HTTP headers to the response metadata.
+func (c *call) setHeader(h http.Header) error {
+	md := metadata.MD{}
 	for name, v := range h {
 		md.Append(strings.ToLower(name), v...)
 	}
@@ -110,8 +116,8 @@ func (a *API) NewGRPCServer(o ...grpc.ServerOption) *grpc.Server {
 
 func (a *api) method(name string, do func(*call) error) grpc.StreamHandler {
 	return func(_ any, s grpc.ServerStream) error {
-		var req []byte
-		if err := s.RecvMsg(&req); err != nil {
+		req, err := a.fe.ReceiveRequest(s)
+		if err != nil {
 			return err
 		}
 		return a.fe.CallGRPC(s.Context(), "jaeger_grpc", name, "", func(ctx context.Context) error {
@@ -222,6 +228,9 @@ func (c *call) operations() ([]operation, storage.Completeness, error) {
 	return listOperations(list, strings.ToLower(m.SpanKind), ""), on, err
 }
 
+// linksKey is the request metadata for the parameter links, for which Jaeger's message has no field.
+const linksKey = "clew-links"
+
 func (c *call) dependencies() error {
 	var m api_v2.GetDependenciesRequest
 	if err := c.unmarshal(&m); err != nil {
@@ -234,7 +243,11 @@ func (c *call) dependencies() error {
 	case end <= start:
 		return frontend.BadParam("end_time", "must be after start_time")
 	}
-	got, err := c.fe.Graph(c.ctx, c.ql, c.tenant, frontend.GraphRequest{End: end, Back: time.Duration(end - start)})
+	links, err := frontend.ParseLinks(strings.Join(metadata.ValueFromIncomingContext(c.ctx, linksKey), ","), frontend.AllLinks)
+	if err != nil {
+		return err
+	}
+	got, err := c.fe.Graph(c.ctx, c.ql, c.tenant, frontend.GraphRequest{End: end, Back: time.Duration(end - start), Links: links})
 	if err != nil {
 		return err
 	}
@@ -242,7 +255,9 @@ func (c *call) dependencies() error {
 	for _, d := range got.Dependencies() {
 		out.Dependencies = append(out.Dependencies, model.DependencyLink{Parent: valid(d.Parent), Child: valid(d.Child), CallCount: d.Calls})
 	}
-	if err := c.stream.SetHeader(metadata.Pairs(strings.ToLower(frontend.LookbackHeader), got.Lookback.String())); err != nil {
+	h := http.Header{}
+	got.SetLookback(h)
+	if err := c.setHeader(h); err != nil {
 		return err
 	}
 	return c.reply(out, &got.Completeness)

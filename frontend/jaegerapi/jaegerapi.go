@@ -35,7 +35,8 @@ type API struct {
 
 // New returns the API over q.
 func New(cfg frontend.Config, q frontend.FullQuerier, o frontend.Options) *API {
-	a := &API{api: api{frontend.New(cfg, o), cfg, frontend.Instrument(q), frontend.InstrumentCounter(q), time.Now}}
+	fe := frontend.New(cfg, o)
+	a := &API{api: api{fe, cfg, fe.LimitNames(frontend.Instrument(q)), frontend.InstrumentCounter(q), time.Now}}
 	a.handler = a.fe.Wrap("jaeger", a.routes())
 	return a
 }
@@ -87,7 +88,7 @@ func (a *api) services(w http.ResponseWriter, r *http.Request) {
 	}
 	e := beginEnvelope(w, &c)
 	e.strings(list)
-	e.endEnvelope(len(list), incompleteErrors(&c))
+	e.endEnvelope(len(list), listErrors(r, &c))
 }
 
 // slashedOperations is serviceOperations for clients that do not escape a slash in the name, such as Grafana.
@@ -122,7 +123,7 @@ func (a *api) serviceOperations(w http.ResponseWriter, r *http.Request) {
 	}
 	e := beginEnvelope(w, &c)
 	e.strings(names)
-	e.endEnvelope(len(names), incompleteErrors(&c))
+	e.endEnvelope(len(names), listErrors(r, &c))
 }
 
 // possibleNames returns what a name in a path may stand for, itself first: some clients escape names twice, or
@@ -170,7 +171,7 @@ func (a *api) operations(w http.ResponseWriter, r *http.Request) {
 	list := listOperations(ops, strings.ToLower(v.Get("spanKind")), "")
 	e := beginEnvelope(w, &c)
 	e.operations(list)
-	e.endEnvelope(len(list), incompleteErrors(&c))
+	e.endEnvelope(len(list), listErrors(r, &c))
 }
 
 func (a *api) trace(w http.ResponseWriter, r *http.Request) {
@@ -233,6 +234,15 @@ func incompleteErrors(c *storage.Completeness) []apiError {
 		return []apiError{{msg: msg}}
 	}
 	return nil
+}
+
+// listErrors returns the error entries of a list that may be incomplete or truncated.
+func listErrors(r *http.Request, c *storage.Completeness) []apiError {
+	errs := incompleteErrors(c)
+	if msg := frontend.Truncated(r.Context()); msg != "" {
+		errs = append(errs, apiError{msg: msg})
+	}
+	return errs
 }
 
 // fail answers with an error in the envelope of version 2.

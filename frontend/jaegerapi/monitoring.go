@@ -65,18 +65,34 @@ func (a *api) monitor(what *monitored) http.HandlerFunc {
 			a.fail(w, r, err)
 			return
 		}
+		list, truncated := frontend.LimitList(r.Context(), a.fe, groupMonitored(got.Series), frontend.ListLimit[monitoredSeries]{
+			What:  map[bool]string{false: "services", true: "operations"}[q.byOperation],
+			Bytes: func(o *monitoredSeries) int { return labelBytes + len(o.service) + len(o.name) + pointBytes*q.points() },
+			Calls: func(o *monitoredSeries) float64 { return o.calls },
+		})
 		setHeaders(w, &got.Completeness.Completeness)
 		e := encoder{jsonenc.New(w)}
-		e.monitored(what, q, countMonitored(got.Series, q))
+		e.monitored(what, q, list, truncated)
 		e.Close()
 	}
 }
 
-// monitored writes the answer as Jaeger does: that of OpenMetrics, in protobuf's JSON.
-func (e encoder) monitored(what *monitored, q *monitorRequest, list []*monitoredOperation) {
+// Upper estimates of the JSON of a series, without its names. They are the same for all three routes, so
+// that a truncated response of each has the same operations.
+const (
+	labelBytes = 104
+	pointBytes = 100
+)
+
+// monitored writes the answer as Jaeger does: that of OpenMetrics, in protobuf's JSON. That format has no
+// field for warnings, so the help text says what was truncated.
+func (e encoder) monitored(what *monitored, q *monitorRequest, list []monitoredSeries, truncated string) {
 	name, help := what.name, what.help+", by service"
 	if q.byOperation {
 		name, help = what.operationName, help+" and operation"
+	}
+	if truncated != "" {
+		help += "; " + truncated
 	}
 	e.Object()
 	e.Key("name")
@@ -88,6 +104,7 @@ func (e encoder) monitored(what *monitored, q *monitorRequest, list []*monitored
 	e.Key("metrics")
 	e.Array()
 	for _, o := range list {
+		counts := o.count(q)
 		e.Object()
 		e.Key("labels")
 		e.Array()
@@ -100,7 +117,7 @@ func (e encoder) monitored(what *monitored, q *monitorRequest, list []*monitored
 		e.Array()
 		for at, n := q.first, 0; !at.After(q.last); at, n = at.Add(q.step), n+1 {
 			ahead := max(0, at.Sub(q.now))
-			e.gauge(at.Add(-ahead), what.value(q, o.spansAt(n, q), max(q.ratePer-ahead, time.Second)))
+			e.gauge(at.Add(-ahead), what.value(q, counts.spansAt(n, q), max(q.ratePer-ahead, time.Second)))
 		}
 		e.EndArray()
 		e.EndObject()

@@ -11,7 +11,6 @@ import (
 // monitoredOperation is how many spans of a service, or of one of its operations, there were up to the
 // end of each step, behind a 0.
 type monitoredOperation struct {
-	service, name string
 	calls, failed []float64
 	upTo          []float64   // bounds of durations in seconds, ascending
 	within        [][]float64 // for each of them
@@ -23,30 +22,56 @@ type monitoredSpans struct {
 	upTo, within  []float64 // as those of monitoredOperation
 }
 
-// countMonitored adds up series of spans, in the order in which operations come.
-func countMonitored(series []traceql.Series, q *monitorRequest) (out []*monitoredOperation) {
-	steps := int(q.last.Sub(q.first)/q.step) + int(q.ratePer/q.step)
-	from := q.first.Add(-q.ratePer).UnixMilli()
-	places := map[[2]string]*monitoredOperation{}
-	for _, s := range series {
-		id, failed, upTo := [2]string{}, false, -1.0
+// monitoredSeries has the TraceQL series of one service or operation: one for each status or duration bucket.
+type monitoredSeries struct {
+	service, name string
+	series        []*traceql.Series
+	calls         float64 // in all steps
+}
+
+// groupMonitored groups series by service and operation, sorted by these names.
+func groupMonitored(series []traceql.Series) (out []monitoredSeries) {
+	places := map[[2]string]int{}
+	for i := range series {
+		s, id := &series[i], [2]string{}
 		for _, l := range s.Labels {
 			switch l.Name {
 			case "resource.service.name":
 				id[0] = l.Value.S
 			case "name":
 				id[1] = l.Value.S
+			}
+		}
+		id[0] = cmp.Or(id[0], trace.UnknownService)
+		if _, ok := places[id]; !ok {
+			places[id], out = len(out), append(out, monitoredSeries{service: id[0], name: id[1]})
+		}
+		o := &out[places[id]]
+		o.series = append(o.series, s)
+		for _, p := range s.Points {
+			o.calls += p.Value
+		}
+	}
+	slices.SortFunc(out, func(a, b monitoredSeries) int {
+		return cmp.Or(cmp.Compare(a.service, b.service), cmp.Compare(a.name, b.name))
+	})
+	return out
+}
+
+// count adds up the series. The result has a number for every step, so callers hold one at a time.
+func (m *monitoredSeries) count(q *monitorRequest) *monitoredOperation {
+	steps := q.points() - 1 + int(q.ratePer/q.step)
+	from := q.first.Add(-q.ratePer).UnixMilli()
+	o := &monitoredOperation{calls: make([]float64, steps+1), failed: make([]float64, steps+1)}
+	for _, s := range m.series {
+		failed, upTo := false, -1.0
+		for _, l := range s.Labels {
+			switch l.Name {
 			case "status":
 				failed = l.Value.String() == "error"
 			case traceql.LabelBucket:
 				upTo = l.Value.F
 			}
-		}
-		id[0] = cmp.Or(id[0], trace.UnknownService)
-		o := places[id]
-		if o == nil {
-			o = &monitoredOperation{service: id[0], name: id[1], calls: make([]float64, steps+1), failed: make([]float64, steps+1)}
-			places[id], out = o, append(out, o)
 		}
 		counts := make([]float64, steps+1)
 		for _, p := range s.Points {
@@ -66,7 +91,7 @@ func countMonitored(series []traceql.Series, q *monitorRequest) (out []*monitore
 			o.upTo, o.within = slices.Insert(o.upTo, at, upTo), slices.Insert(o.within, at, counts)
 		}
 	}
-	return out
+	return o
 }
 
 // spansAt returns the spans that point n stands for.

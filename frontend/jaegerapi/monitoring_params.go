@@ -70,6 +70,9 @@ func newMonitorRequest(v url.Values, now time.Time, most, mostMinutes time.Durat
 	return q, nil
 }
 
+// points returns the number of points of each series.
+func (q *monitorRequest) points() int { return int(q.last.Sub(q.first)/q.step) + 1 }
+
 // ofKinds returns the condition of TraceQL for spans of some kinds, servers if there are none.
 func ofKinds(kinds []string) (string, error) {
 	if len(kinds) == 0 {

@@ -4,12 +4,19 @@
 package mcpapi
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
+	"net/url"
 
+	"github.com/modelcontextprotocol/go-sdk/jsonrpc"
 	"github.com/modelcontextprotocol/go-sdk/mcp"
+
+	"github.com/clewtrace/clew/frontend"
 )
 
 // maxAnswer bounds what one call keeps in memory. No model reads more.
@@ -19,8 +26,8 @@ const maxAnswer = 4 << 20
 const maxRequest = 1 << 20
 
 // New returns the handler. tempo answers Tempo's API, and finds out by the headers of a
-// request who asks. version is that of the program. A query may have so many bytes.
-func New(tempo http.Handler, version string, maxQuery int) http.Handler {
+// request who asks. version is that of the program.
+func New(tempo http.Handler, version string, cfg frontend.Config) http.Handler {
 	described := make([]*mcp.Tool, len(tools))
 	for i := range tools {
 		described[i] = tools[i].definition()
@@ -43,12 +50,39 @@ func New(tempo http.Handler, version string, maxQuery int) http.Handler {
 		}
 		return s
 	}
-	return mcp.NewStreamableHTTPHandler(server, &mcp.StreamableHTTPOptions{
-		Stateless: true, JSONResponse: true, MaxRequestBodyBytes: maxRequest + 6*int64(maxQuery), // JSON may write a character as \u003c
-		// The gateway and other proxies pass on the Host that their clients ask for, and who
-		// reaches this path reaches the API that it asks.
+	maxBody := maxRequest + 6*int64(cfg.MaxURLBytes) // JSON may write a character as \u003c
+	h := mcp.NewStreamableHTTPHandler(server, &mcp.StreamableHTTPOptions{
+		Stateless: true, JSONResponse: true, MaxRequestBodyBytes: maxBody,
+		// The library's check would refuse the Host that a proxy on the same machine passes on.
+		// checkOrigin protects against DNS rebinding instead.
 		DisableLocalhostProtection: true,
 	})
+	return checkOrigin(cfg.MCPAllowedOrigins, limitBody(maxBody, cfg, h))
+}
+
+// limitBody refuses a message of more than most bytes with an error that names the limit for queries.
+func limitBody(most int64, cfg frontend.Config, h http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, err := io.ReadAll(io.LimitReader(r.Body, most+1))
+		switch {
+		case int64(len(body)) > most:
+			writeError(w, http.StatusRequestEntityTooLarge, fmt.Sprintf("the message is too long: a query may have at most %d bytes (frontend.max_url_bytes)", cfg.MaxURLBytes))
+		case err != nil:
+			writeError(w, http.StatusBadRequest, "read the message: "+err.Error())
+		default:
+			r = r.Clone(r.Context())
+			r.Body = io.NopCloser(bytes.NewReader(body))
+			h.ServeHTTP(w, r)
+		}
+	})
+}
+
+// writeError refuses a message with a JSON-RPC error that has no ID, as the specification allows.
+func writeError(w http.ResponseWriter, code int, msg string) {
+	w.Header().Set("Content-Type", "application/json")
+	w.Header().Set("X-Content-Type-Options", "nosniff")
+	w.WriteHeader(code)
+	_ = json.NewEncoder(w).Encode(map[string]any{"jsonrpc": "2.0", "error": jsonrpc.Error{Code: jsonrpc.CodeInvalidRequest, Message: msg}}) // the client may be gone
 }
 
 // call answers a call that came with r.
@@ -57,7 +91,15 @@ func (t *tool) call(r *http.Request, tempo http.Handler, call *mcp.CallToolReque
 	if err != nil || t.request == nil {
 		return t.text, err
 	}
-	path, v := t.request(given)
+	get := func(path string, v url.Values) (string, error) { return ask(r, tempo, path, v) }
+	if text := given["trace_id"]; text != "" {
+		given["trace_id"] = resolveTrace(text, get)
+	}
+	return get(t.request(given))
+}
+
+// ask returns the answer of a route of the API to the client of r.
+func ask(r *http.Request, tempo http.Handler, path string, v url.Values) (string, error) {
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, path+"?"+v.Encode(), http.NoBody)

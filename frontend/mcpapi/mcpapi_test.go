@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
+
+	"github.com/clewtrace/clew/frontend"
 )
 
 // TestBroken has answers that are too long, and that break off: neither ends the process, or
@@ -28,7 +30,7 @@ func TestBroken(t *testing.T) {
 		"fails": {func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "why", http.StatusServiceUnavailable) }, "status 503: why\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := httptest.NewServer(New(tt.answer, "1", 64<<10))
+			s := httptest.NewServer(New(tt.answer, "1", frontend.DefaultConfig()))
 			defer s.Close()
 			client, err := mcp.NewClient(&mcp.Implementation{Name: "test", Version: "1"}, nil).
 				Connect(t.Context(), &mcp.StreamableClientTransport{Endpoint: s.URL, DisableStandaloneSSE: true}, nil)

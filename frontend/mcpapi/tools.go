@@ -58,7 +58,7 @@ var tempoTools = []tool{{
 }, {
 	name:        "get-trace",
 	description: "Gets a trace with all its spans, or some of them.",
-	arguments:   []argument{{"trace_id", "The ID, in hexadecimal digits", true}, {name: "query", description: "Only the spans that this TraceQL query selects, and those above them: for large traces."}},
+	arguments:   []argument{{"trace_id", "The ID in hexadecimal digits, or a header, URL or log line that has it", true}, {name: "query", description: "Only the spans that this TraceQL query selects, and those above them: for large traces."}},
 	request: func(a map[string]string) (string, url.Values) {
 		v := url.Values{}
 		if a["query"] != "" {

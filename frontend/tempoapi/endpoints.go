@@ -137,11 +137,14 @@ func (a *api) tagNames(ctx context.Context, who tenant.ID, v url.Values, progres
 	render := func(n *traceql.TagNamesAnswer) tempopb.Answer {
 		return as(withScopeNames(n.Scopes, intrinsic), &n.Completeness)
 	}
-	req.Progress = progressFunc(progress, render)
+	req.Progress = progressFunc(progress, func(n *traceql.TagNamesAnswer) tempopb.Answer {
+		return render(a.limitTagNames(context.Background(), n)) // only the final answer sets a header
+	})
 	got, err := a.ql.TagNames(ctx, who, req)
 	if err != nil {
 		return answer{}, err
 	}
+	got = a.limitTagNames(ctx, got)
 	return answer{render(got), &got.Completeness, "", got.MemoryUsed()}, nil
 }
 
@@ -165,7 +168,10 @@ func (a *api) tagValues(ctx context.Context, who tenant.ID, v url.Values, field 
 	if err != nil {
 		return answer{}, frontend.BadParam("tagName", "%s", err)
 	}
-	req := &traceql.TagValuesRequest{Field: f, Everywhere: everywhere, Filter: traceql.Matchers(v.Get("q")), Progress: progressFunc(progress, as)}
+	req := &traceql.TagValuesRequest{Field: f, Everywhere: everywhere, Filter: traceql.Matchers(v.Get("q"))}
+	req.Progress = progressFunc(progress, func(t *traceql.TagValuesAnswer) tempopb.Answer {
+		return as(a.limitTagValues(context.Background(), t)) // only the final answer sets a header
+	})
 	if req.Start, req.End, err = rangeParams(v); err != nil {
 		return answer{}, err
 	}
@@ -186,6 +192,7 @@ func (a *api) tagValues(ctx context.Context, who tenant.ID, v url.Values, field 
 			}
 		}
 	}
+	got = a.limitTagValues(ctx, got)
 	return answer{as(got), &got.Completeness, "", got.MemoryUsed()}, nil
 }
 

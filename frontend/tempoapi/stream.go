@@ -54,8 +54,8 @@ func (a *API) NewGRPCServer(o ...grpc.ServerOption) *grpc.Server {
 // stream returns the gRPC handler of an endpoint. Answers longer than most are split into several messages.
 func (a *api) stream(name string, fields *tempopb.Request, ask endpoint, most int) grpc.StreamHandler {
 	return func(_ any, s grpc.ServerStream) error {
-		var req []byte
-		if err := s.RecvMsg(&req); err != nil {
+		req, err := a.fe.ReceiveRequest(s)
+		if err != nil {
 			return err
 		}
 		v, err := fields.Parameters(req)

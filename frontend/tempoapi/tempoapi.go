@@ -37,7 +37,8 @@ type API struct {
 
 // New returns the API over q and ql.
 func New(cfg frontend.Config, q frontend.Querier, ql frontend.TraceQL, o frontend.Options) *API {
-	a := &API{api: api{cfg, frontend.New(cfg, o), frontend.Instrument(q), frontend.InstrumentTraceQL(ql), time.Now}}
+	fe := frontend.New(cfg, o)
+	a := &API{api: api{cfg, fe, fe.LimitNames(frontend.Instrument(q)), frontend.InstrumentTraceQL(ql), time.Now}}
 	mux := http.NewServeMux()
 	for pattern, h := range map[string]http.HandlerFunc{
 		"GET /api/traces/{id}":            a.traceV1,
@@ -63,7 +64,7 @@ func New(cfg frontend.Config, q frontend.Querier, ql frontend.TraceQL, o fronten
 		h = both
 	}
 	if cfg.MCP {
-		h = withMCP(h, o.Version, int(cfg.MaxURLBytes))
+		h = withMCP(h, o.Version, cfg)
 	}
 	a.handler = frontend.StripBasePath(cfg.TempoPrefix, h)
 	return a
@@ -71,9 +72,9 @@ func New(cfg frontend.Config, q frontend.Querier, ql frontend.TraceQL, o fronten
 
 // withMCP adds the endpoint for language models, whose tools send requests to h. The endpoint itself is not
 // behind frontend.Wrap: it would take a slot of the tenant beside the queries that it sends.
-func withMCP(h http.Handler, version string, maxQuery int) http.Handler {
+func withMCP(h http.Handler, version string, cfg frontend.Config) http.Handler {
 	mux := http.NewServeMux()
-	mux.Handle("/api/mcp", mcpapi.New(h, version, maxQuery))
+	mux.Handle("/api/mcp", mcpapi.New(h, version, cfg))
 	mux.Handle("/", h)
 	return mux
 }

@@ -29,7 +29,8 @@ type api struct {
 
 // New returns the handler of the API.
 func New(cfg frontend.Config, q frontend.FullQuerier, o frontend.Options) http.Handler {
-	a := &api{frontend.New(cfg, o), cfg, frontend.Instrument(q), frontend.InstrumentCounter(q), time.Now}
+	fe := frontend.New(cfg, o)
+	a := &api{fe, cfg, fe.LimitNames(frontend.Instrument(q)), frontend.InstrumentCounter(q), time.Now}
 	return a.handler()
 }
 
@@ -231,6 +232,9 @@ func (a *api) dependencies(w http.ResponseWriter, r *http.Request) error {
 		return frontend.BadParam("endTs", "is required")
 	}
 	req, err := frontend.GraphParams(v, a.now())
+	if err == nil {
+		req.Links, err = frontend.ParseLinks(v.Get("links"), frontend.AllLinks)
+	}
 	if err != nil {
 		return err
 	}
@@ -238,7 +242,7 @@ func (a *api) dependencies(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	w.Header().Set(frontend.LookbackHeader, got.Lookback.String())
+	got.SetLookback(w.Header())
 	e := begin(w, &got.Completeness)
 	e.Array()
 	for _, d := range got.Dependencies() {

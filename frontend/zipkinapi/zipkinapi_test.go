@@ -240,7 +240,10 @@ func TestLists(t *testing.T) {
 		"/api/v2/remoteServices?serviceName=shop":   `["mysql"]`,
 		"/api/v2/remoteServices?serviceName=nobody": `[]`,
 		"/api/v2/autocompleteValues?key=rows":       `["7"]`,
-		"/api/v2/dependencies?endTs=1700000060000":  `[{"parent":"shop","child":"mysql","callCount":1},{"parent":"web","child":"shop","callCount":1,"errorCount":1}]`,
+		// Only the client of web has failed. The graph counts that as an error, and a direct link does not.
+		"/api/v2/dependencies?endTs=1700000060000":              `[{"parent":"shop","child":"mysql","callCount":1},{"parent":"web","child":"shop","callCount":1}]`,
+		"/api/v2/dependencies?endTs=1700000060000&links=graph":  `[{"parent":"shop","child":"mysql","callCount":1},{"parent":"web","child":"shop","callCount":1,"errorCount":1}]`,
+		"/api/v2/dependencies?endTs=1700000060000&links=direct": `[{"parent":"web","child":"shop","callCount":1}]`,
 	} {
 		if w := ft.Get(h, target); w.Code != 200 || w.Body.String() != want {
 			t.Errorf("%s: %d %s, want %s", target, w.Code, w.Body, want)
