@@ -56,7 +56,7 @@ func (p *process) openHTTP(name, key string, port int, h http.Handler) error {
 		if secure != nil {
 			h = forMembers(h)
 		}
-		p.listeners = append(p.listeners, newHTTPListener(l, name, key, h, secure, p.c.headerBytes()))
+		p.listeners = append(p.listeners, newHTTPListener(l, name, key, h, secure, p.c.headLimit()))
 	}
 	return err
 }
@@ -80,35 +80,28 @@ func (p *process) openGRPCBeside(name, key string, port int, s *grpc.Server, toH
 	return err
 }
 
-// headerBytes is how much may come before the body of a request: the longest URL that
-// frontends take, here or behind this process, with room for what clients and proxies say
-// besides.
-func (c *config) headerBytes() int { return int(min(c.Frontend.MaxURLBytes, 1<<30)) + 64<<10 }
+const readHeaderTimeout = 10 * time.Second
 
 // newHTTPServer returns a server that waits for nobody for long: neither for headers, nor for
 // bodies, nor for the next request.
-func newHTTPServer(h http.Handler, secure *tls.Config, headerBytes int) *http.Server {
+func newHTTPServer(h http.Handler, secure *tls.Config, limit headLimit) *http.Server {
 	protocols := new(http.Protocols)
 	protocols.SetHTTP1(true)
 	protocols.SetUnencryptedHTTP2(true)
 	protocols.SetHTTP2(true)
 	return &http.Server{
-		Handler: h, Protocols: protocols, TLSConfig: secure,
-		ReadHeaderTimeout: 10 * time.Second, ReadTimeout: 2 * time.Minute, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: headerBytes,
+		Handler: limit.handler(h), Protocols: protocols, TLSConfig: secure.Clone(), ConnState: trackHead,
+		ReadHeaderTimeout: readHeaderTimeout, ReadTimeout: 2 * time.Minute, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: limit.bytes() + http2Allowance,
 	}
 }
 
 // newHTTPListener serves a handler, with TLS unless secure is nil.
-func newHTTPListener(l net.Listener, name, key string, h http.Handler, secure *tls.Config, headerBytes int) *listener {
-	s := newHTTPServer(h, secure, headerBytes)
+func newHTTPListener(l net.Listener, name, key string, h http.Handler, secure *tls.Config, limit headLimit) *listener {
+	s := newHTTPServer(h, secure, limit)
 	return &listener{
 		name: name, key: key, socket: l,
 		serve: func() error {
-			serve := s.Serve
-			if secure != nil {
-				serve = func(l net.Listener) error { return s.ServeTLS(l, "", "") }
-			}
-			if err := serve(l); !errors.Is(err, http.ErrServerClosed) {
+			if err := s.Serve(limit.listener(l, secure)); !errors.Is(err, http.ErrServerClosed) {
 				return fmt.Errorf("%s: %w", name, err)
 			}
 			return nil

@@ -74,7 +74,7 @@ func (p *process) buildGateway(context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.listeners = append(p.listeners, newHTTPListener(l, "Gateway", "ports.gateway", p.closeConnectionsAtEnd(g), secure, p.c.headerBytes()))
+	p.listeners = append(p.listeners, newHTTPListener(l, "Gateway", "ports.gateway", p.closeConnectionsAtEnd(g), secure, p.c.headLimit()))
 	inside := http.NewServeMux()
 	inside.Handle("/", newOpsHandler(&ops{process: p}))
 	inside.Handle(authn.RenewalPath, g.RenewalHandler())
