@@ -1,0 +1,146 @@
+package main
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// intendedDifference allows some differences between the answers of releases and those of this program.
+// Keep the patterns narrow: whatever they match is no longer checked.
+type intendedDifference struct {
+	releases string // separated by spaces
+	request  string // a regular expression for a part of the request's name
+	what     string // a regular expression for all of difference.what
+	values   string // a regular expression for a part of "OLD to NEW", both in JSON
+	reason   string
+}
+
+// unreleasedRoutes are the read routes that no recorded release has.
+var unreleasedRoutes []string
+
+const (
+	dependencyRoutes = `/dependencies |/GetDependencies`
+	linkPath         = `\.body(?:\.data|\.1)?` // the list of links of Jaeger, Zipkin and gRPC
+	// callCount and errorCount, or call_count in protobuf.
+	linkCounts = `\.(?:callCount|errorCount|3\[0\])`
+)
+
+// intendedDifferences lists how answers have changed. docs/compatibility.md has the same for users.
+var intendedDifferences = []intendedDifference{
+	// New routes.
+	{
+		releases: "f494173", request: `^GET (/api/clew/|/prometheus/|/api/metrics/(calls|errors|latencies|minstep)|/api/services/\{rest|/config\.json|/health)`,
+		what: `changed \.status from 404 to (200|400)`, reason: "The route is new.",
+	},
+	{
+		releases: "f494173", request: `^GET /api/clew/compare a=\$MISSING`, what: `changed \.body|changed \.header\.Content-Type`,
+		reason: "The route is new, and its 404 is now about the trace.",
+	},
+	{
+		releases: "f494173", request: `^POST /api/mcp|^MCP (get-findings|get-differences|get-service-graph|compare-traces|get-errors|find-traces-by-value)`,
+		what: `added \.body\.result(\.tools\[[a-z-]+\])?|removed \.body\.error`, reason: "The MCP tool is new.",
+	},
+
+	// Dependencies. checkLinksOfRelease checks that the parameter links gives each release's answer exactly.
+	{
+		releases: "f494173 bf2859b0", request: dependencyRoutes, what: `added \.header\.Clew-Direct-Lookback|changed \.body\.total`,
+		reason: "The answer has both kinds of links, and a header says how far back direct links were counted.",
+	},
+	{
+		releases: "f494173", request: dependencyRoutes,
+		what:   `added ` + linkPath + `\[(orders>(orders \(database\)|redis|paid)|paid>(billing|audit)|payment>bank\.example\.com)\]`,
+		reason: "Databases, caches, queues and external services are nodes too.",
+	},
+	{
+		releases: "f494173", request: `/dependencies \$WEEK`, what: `changed ` + linkPath + `\[.*\]` + linkCounts + `|changed \.header\.Clew-Lookback`,
+		reason: "The whole range is counted. The release counted only its last querier.max_metrics_range.",
+	},
+	{
+		releases: "f494173", request: `/dependencies .*details=true`, what: `(added|changed) \.body\.data\[.*`,
+		reason: "The parameter details is new. The release ignored it.",
+	},
+	{
+		releases: "f494173", request: `/dependencies .*depth=2`, what: `added \.body\.data\[web>orders\]`,
+		reason: "The parameter depth is new. The release ignored it.",
+	},
+	{
+		releases: "bf2859b0", request: dependencyRoutes, what: `added ` + linkPath + `\[orders>billing\]`,
+		reason: "The direct link from a producer to its consumer is back beside the two edges of the queue.",
+	},
+	{
+		releases: "bf2859b0", request: `/dependencies .*depth=2`, what: `added \.body\.data\[web>orders\]`,
+		reason: "With the direct link, orders is one step from billing, so its caller is within two.",
+	},
+	{
+		releases: "bf2859b0", request: dependencyRoutes, what: `changed ` + linkPath + `\[orders>payment\]` + linkCounts,
+		reason: "A link between two services has the counts of f494173: child spans and their errors, without span links and clients that have no server span.",
+	},
+	{
+		releases: "bf2859b0", request: `/dependencies \$PARTIAL`, what: `changed ` + linkPath + `\[(web>(orders|search)|orders>mail)\]\.callCount`,
+		reason: "A link between two services is counted in the exact range, as in f494173, not in whole minutes.",
+	},
+
+	// Jaeger's and Tempo's APIs.
+	{
+		releases: "f494173", request: `^GET /api/operations service=unknown-service`, what: `(changed|removed) \.body\.data\[sidecar\](\.spanKind)?|changed \.body\.total`,
+		reason: "A span without a kind is listed without one, as Jaeger does on this route. The release called it internal, which /api/v3/operations still does.",
+	},
+	{
+		releases: "f494173", request: `^GET /api/search .*by\(resource\.service\.name\)`, what: `added \.body\.traces\[\d\]\.spanSet(s\[\d\])?\.spans\[.*\]\.attributes\[service\.name\]`,
+		reason: "The spans of a result also have the attributes that by() reads.",
+	},
+	{
+		releases: "f494173", request: `^GET /api/(v2/)?traces/\{id\} .*protobuf|^gRPC jaeger\.api_v3\.QueryService/(GetTrace|FindTraces)$`, what: `added \.body\..*\.15`, values: `to \[""\]`,
+		reason: "In OTLP protobuf every span has a status, if only an empty one: Grafana reads it without checking.",
+	},
+	{
+		releases: "f494173 bf2859b0", request: `^GET /api/metrics/query .*compare|/MetricsQueryInstant .*compare`, what: `added \.body\.(series|1)\[.*__too_many_values__.*\]`,
+		reason: "An instant compare() reports attributes with too many values, as a range query does.",
+	},
+
+	// Prometheus's API.
+	{
+		releases: "bf2859b0", request: `/api/v1/query_range `, what: `removed \.body\.data\.result\[.*\]\.values\[\d+\]`, values: `^\[\d+,"(0|NaN)"\] to`,
+		reason: "A series has no samples before its first span. The release filled in zeros, depending on the range of the query.",
+	},
+	{
+		releases: "bf2859b0", request: `/api/v1/query `, what: `added \.body\.data\.result\[service:legacy/cron\]`, values: `"0"\]\}$`,
+		reason: "A rate stays at 0 for an hour after the last span of its series.",
+	},
+	{
+		releases: "bf2859b0", request: `/api/v1/query_range .*query=absent`, what: `added \.body\.data\.result\[0\]`,
+		reason: "absent() is true at the same times as in instant queries. In the release, the zeros that it filled in hid that.",
+	},
+	{
+		releases: "bf2859b0", request: `/api/v1/query_range .*service="search"`, what: `added \.body\.data\.result\[0\]\.values\[1709548200\]`, values: `"0"\]$`,
+		reason: "A counter starts with 0 in the minute of its first span, as the remote-written counter does.",
+	},
+	{
+		releases: "bf2859b0", request: `/api/v1/query(_range)? .*query=up$`, what: `added \.body\.warnings`,
+		reason: "A query that can never match says why.",
+	},
+
+	// Clew's API.
+	{
+		releases: "bf2859b0", request: `^GET /api/clew/errors `, what: `(added|removed) \.body\.groups\[\w+\]`, values: `upstream returned HTTP|cannot save order`,
+		reason: "Errors with different status codes, or different causes under one wrapper exception, are separate groups with new IDs.",
+	},
+	{
+		releases: "bf2859b0", request: `^GET /api/clew/(compare|find) .*\$DASHED`,
+		what:   `changed \.status from 400 to 200|changed \.body\.(query|value)|added \.body\.(traceId|traces\[0\])`,
+		reason: "A trace ID may be given in any form that logs and headers have.",
+	},
+}
+
+func findIntended(release, request string, d difference) *intendedDifference {
+	for i := range intendedDifferences {
+		intended := &intendedDifferences[i]
+		if slices.Contains(strings.Fields(intended.releases), release) && regexp.MustCompile(intended.request).MatchString(request) &&
+			regexp.MustCompile("^(?:"+intended.what+")$").MatchString(d.what) &&
+			regexp.MustCompile(intended.values).MatchString(compactJSON(d.was)+" to "+compactJSON(d.is)) {
+			return intended
+		}
+	}
+	return nil
+}

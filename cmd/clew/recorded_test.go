@@ -1,0 +1,424 @@
+package main
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/klauspost/compress/zstd"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/emptypb"
+
+	"github.com/clewtrace/clew/frontend"
+	"github.com/clewtrace/clew/frontend/jaegerapi"
+	"github.com/clewtrace/clew/frontend/tempoapi"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/testwait"
+)
+
+var recordAnswers = flag.String("record-answers", "", "COMMIT=BINARY: record the answers of a release's binary in "+recordingsDir)
+
+const recordingsDir, recordingExt = "testdata/answers/", ".json.zst"
+
+// recording has the answers of a release by the names of their requests. An answer has the members status,
+// header and body.
+type recording map[string]map[string]any
+
+// TestRecordedAnswers compares the answers of this program with those that each release gave to the same
+// requests on the same spans. Every difference must be listed in intendedDifferences.
+func TestRecordedAnswers(t *testing.T) {
+	c := testConfig(t)
+	c.Multitenancy, c.Frontend.MCP, c.SelfTracing.Enabled, c.Compactor.Retention = true, true, false, 0
+	c.Ruler.Path, c.Ruler.EvaluationInterval = writeRecordedRules(t), time.Second
+	recordings := readRecordings(t)
+	runFor(t, c, func(addr map[string]string) {
+		loadRecordedData(t, addr)
+		used := map[*intendedDifference]bool{}
+		for _, r := range recordedRequests() {
+			is := r.answer(t, addr)
+			for release, recorded := range recordings {
+				was := recorded[r.name()]
+				if was == nil {
+					t.Errorf("%s has no answer to %s: record the release again (docs/compatibility.md)", release, r.name())
+					continue
+				}
+				for _, d := range r.differences(was, is) {
+					if intended := findIntended(release, r.name(), d); intended != nil {
+						used[intended] = true
+					} else {
+						t.Errorf("%s, %s: %s", release, r.name(), d)
+					}
+				}
+				checkLinksOfRelease(t, addr, release, r, was)
+			}
+		}
+		if t.Failed() {
+			t.Log("Programs rely on the answers of releases. Restore them, or add the difference and its reason to intendedDifferences.")
+		}
+		for i := range intendedDifferences {
+			if d := &intendedDifferences[i]; !used[d] {
+				t.Errorf("no answer differs as listed: remove %+v", *d)
+			}
+		}
+	})
+}
+
+// checkLinksOfRelease checks that the parameter links still gives the dependencies of a release exactly.
+func checkLinksOfRelease(t *testing.T, addr map[string]string, release string, r recordedRequest, was map[string]any) {
+	t.Helper()
+	links := map[string]string{"f494173": "direct", "bf2859b0": "graph"}[release]
+	newParameter := release == "f494173" && regexp.MustCompile("depth=|details=").MatchString(r.path)
+	if links == "" || newParameter || !strings.HasSuffix(strings.ToLower(r.route), "dependencies") {
+		return
+	}
+	if strings.HasPrefix(r.route, "gRPC ") {
+		r.header = []string{"clew-links", links}
+	} else {
+		r.path += "&links=" + links
+	}
+	for _, d := range r.differences(was, r.answer(t, addr)) {
+		if !strings.HasPrefix(d.what, "added .header.") {
+			t.Errorf("%s, %s with links=%s: %s", release, r.name(), links, d)
+		}
+	}
+}
+
+// TestEveryReadRouteIsRecorded looks for a successful recorded answer of each read route, gRPC method and
+// MCP tool. TestHTTPReference checks that the manual lists all routes.
+func TestEveryReadRouteIsRecorded(t *testing.T) {
+	routes := []string{"POST /api/mcp", "POST /api/transform"}
+	for _, m := range routeRow.FindAllStringSubmatch(read(t, "docs/http-api.md"), -1) {
+		if strings.HasPrefix(m[1], "GET ") {
+			routes = append(routes, m[1])
+		}
+	}
+	c := frontend.DefaultConfig()
+	c.MCP = true
+	tempo := tempoapi.New(c, nil, nil, frontend.Options{})
+	for _, s := range []*grpc.Server{jaegerapi.New(c, nil, frontend.Options{}).NewGRPCServer(), tempo.NewGRPCServer()} {
+		for service, info := range s.GetServiceInfo() {
+			for _, m := range info.Methods {
+				if service != "grpc.health.v1.Health" {
+					routes = append(routes, "gRPC "+service+"/"+m.Name)
+				}
+			}
+		}
+	}
+	for _, tool := range listTools(t, tempo) {
+		routes = append(routes, "MCP "+tool)
+	}
+	asked, recorded := map[string]bool{}, map[string]bool{}
+	for _, answers := range readRecordings(t) {
+		for _, r := range recordedRequests() {
+			code := answers[r.name()]["status"]
+			asked[r.route], recorded[r.route] = true, recorded[r.route] || code == "200" || code == "OK"
+		}
+	}
+	for _, route := range routes {
+		switch unreleased := slices.Contains(unreleasedRoutes, route); {
+		case !asked[route]:
+			t.Errorf("add a request for %s to recordedRequests, and record the releases again (docs/compatibility.md)", route)
+		case !recorded[route] && !unreleased:
+			t.Errorf("no release has answered %s: if the route is new, add it to unreleasedRoutes", route)
+		case recorded[route] && unreleased:
+			t.Errorf("%s is released: remove it from unreleasedRoutes", route)
+		}
+	}
+}
+
+func listTools(t *testing.T, api http.Handler) []string {
+	t.Helper()
+	r, w := httptest.NewRequest(http.MethodPost, "/api/mcp", strings.NewReader(`{"jsonrpc":"2.0","id":1,"method":"tools/list"}`)), httptest.NewRecorder()
+	r.Header = http.Header{"Content-Type": {"application/json"}, "Accept": {"application/json, text/event-stream"}}
+	api.ServeHTTP(w, r)
+	tools := toolNames(w.Body.String())
+	if len(tools) == 0 {
+		t.Fatalf("no tools: %s", w.Body)
+	}
+	return tools
+}
+
+// TestRecordRelease writes a recording, if -record-answers asks for one.
+func TestRecordRelease(t *testing.T) {
+	release, binary, ok := strings.Cut(*recordAnswers, "=")
+	if !ok {
+		t.Skip("needs -record-answers COMMIT=BINARY")
+	}
+	addr := startRelease(t, binary)
+	loadRecordedData(t, addr)
+	lines := map[string]string{} // one for each answer, so that zstdcat and grep find it
+	for _, r := range recordedRequests() {
+		if lines[r.name()] != "" {
+			t.Fatalf("two requests are named %s", r.name())
+		}
+		lines[r.name()] = compactJSON(r.name()) + ":" + compactJSON(r.answer(t, addr))
+	}
+	z, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedBestCompression))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer z.Close()
+	doc := "{\n" + strings.Join(slices.Sorted(maps.Values(lines)), ",\n") + "\n}\n"
+	if err := os.WriteFile(recordingsDir+release+recordingExt, z.EncodeAll([]byte(doc), nil), 0o644); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// startRelease runs a binary with the settings of TestRecordedAnswers, and returns its addresses by key.
+func startRelease(t *testing.T, binary string) map[string]string {
+	t.Helper()
+	keys, err := exec.Command(binary, "config").Output()
+	if err != nil {
+		t.Fatalf("%s config: %v", binary, err)
+	}
+	settings := []string{"multitenancy=true", "frontend.mcp=true", "self_tracing.enabled=false", "compactor.retention=0s", "ingester.log.min_free_bytes=0"}
+	if strings.Contains(string(keys), "\nruler:") {
+		settings = append(settings, "ruler.path="+writeRecordedRules(t), "ruler.evaluation_interval=1s")
+	}
+	for _, unused := range []string{"otlp_grpc", "jaeger_http", "jaeger_grpc", "jaeger_compact", "jaeger_binary"} {
+		settings = append(settings, "ports."+unused+"=0")
+	}
+	addr, reserved := map[string]string{}, []net.Listener{}
+	for _, port := range []string{"otlp_http", "tempo", "tempo_grpc", "jaeger", "jaeger_query_grpc", "zipkin", "sampling_http", "sampling_grpc"} {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		addr["ports."+port], reserved = l.Addr().String(), append(reserved, l)
+		settings = append(settings, fmt.Sprintf("ports.%s=%d", port, l.Addr().(*net.TCPAddr).Port))
+	}
+	for _, l := range reserved {
+		l.Close()
+	}
+	cmd := exec.CommandContext(t.Context(), binary, "run", "--data-dir", t.TempDir())
+	for _, s := range settings {
+		cmd.Args = append(cmd.Args, "--set", s)
+	}
+	cmd.Stderr = t.Output()
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = cmd.Wait() }) // the end of the test's context has killed it
+	testwait.Until(t, "the release listens", func() bool {
+		c, err := net.Dial("tcp", addr["ports.tempo"])
+		return err == nil && c.Close() == nil
+	})
+	awaitReady(t, "http://"+addr["ports.tempo"])
+	return addr
+}
+
+func writeRecordedRules(t *testing.T) (dir string) {
+	t.Helper()
+	dir = t.TempDir()
+	if err := errors.Join(os.Mkdir(filepath.Join(dir, "shop"), 0o700), os.WriteFile(filepath.Join(dir, "shop", "rules.yaml"), []byte(recordedRules), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
+
+// loadRecordedData gives a process the spans, a saved query and an override, and waits for its rules.
+func loadRecordedData(t *testing.T, addr map[string]string) {
+	t.Helper()
+	newShopTraffic(recordedStart, 60).pushTo(t, addr, "shop", true)
+	newShopTraffic(time.Now().Add(-10*time.Minute), 2).pushTo(t, addr, "recent", false)
+	tempo := "http://" + addr["ports.tempo"]
+	if code, answer := send(t, "POST", tempo+"/api/overrides", `{"query":{"max_results":900}}`, tenant.Header, "shop", "If-Match", "0"); code != 200 {
+		t.Fatalf("override: %d %s", code, answer)
+	}
+	send(t, "PUT", tempo+"/api/clew/queries", `{"name":"errors","query":"{ status = error }"}`, tenant.Header, "shop") // not every release has the route
+	testwait.Until(t, "the rules are evaluated", func() bool { // their first evaluation fails if it comes during WAL replay
+		code, rules := send(t, "GET", tempo+"/prometheus/api/v1/rules", "", tenant.Header, "shop")
+		_, objectives := send(t, "GET", tempo+"/prometheus/api/v1/objectives", "", tenant.Header, "shop")
+		return code == http.StatusNotFound || strings.Contains(rules, `"firing"`) && !regexp.MustCompile(`"(unknown|err|incomplete)"`).MatchString(rules+objectives)
+	})
+}
+
+func readRecordings(t *testing.T) map[string]recording {
+	t.Helper()
+	files, err := filepath.Glob(recordingsDir + "*" + recordingExt)
+	if err != nil || len(files) < 2 {
+		t.Fatalf("recordings: %v, %v", files, err)
+	}
+	z, err := zstd.NewReader(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer z.Close()
+	all := map[string]recording{}
+	for _, file := range files {
+		doc, err := z.DecodeAll([]byte(read(t, "cmd/clew/"+filepath.ToSlash(file))), nil)
+		tree, ok := jsonTree(doc)
+		if err != nil || !ok {
+			t.Fatalf("%s is not compressed JSON: %v", file, err)
+		}
+		answers := recording{}
+		for name, answer := range tree.(map[string]any) {
+			answers[name] = answer.(map[string]any)
+		}
+		all[strings.TrimSuffix(filepath.Base(file), recordingExt)] = answers
+	}
+	return all
+}
+
+// differences compares two answers to r.
+func (r *recordedRequest) differences(was, is map[string]any) []difference {
+	if was["status"] != is["status"] {
+		return []difference{{fmt.Sprintf("changed .status from %s to %s", was["status"], is["status"]), was["body"], is["body"]}}
+	}
+	return slices.DeleteFunc(differences("", was, is), func(d difference) bool { return r.outline && strings.HasPrefix(d.what, "added .body.") })
+}
+
+// answer sends the request, and returns the parts of the answer that are the same in every run.
+func (r *recordedRequest) answer(t *testing.T, addr map[string]string) map[string]any {
+	t.Helper()
+	header := http.Header{}
+	header.Set(tenant.Header, "shop")
+	for i := 0; i < len(r.header); i += 2 {
+		header.Set(r.header[i], r.header[i+1])
+	}
+	roundTrip := r.overHTTP
+	if strings.HasPrefix(r.route, "gRPC ") {
+		roundTrip = r.overGRPC
+	}
+	code, header, body := roundTrip(t, addr[r.port], header)
+	kept := map[string]any{}
+	for name := range header {
+		switch name = http.CanonicalHeaderKey(name); {
+		case name == frontend.ReadsHeader, name == "Clew-Coverage", name == "Clew-Next": // costs, and a cursor
+			kept[name] = typeName("")
+		case name == "Content-Type" && r.route == "GET /metrics": // the library adds parameters
+			kept[name], _, _ = strings.Cut(header.Get(name), ";")
+		case name == "Content-Type", strings.HasPrefix(name, "Clew-"):
+			kept[name] = header.Get(name)
+		}
+	}
+	return map[string]any{"status": code, "header": kept, "body": r.stableBody(body, code == "200" || code == "OK")}
+}
+
+// stableBody masks what differs from run to run, and the texts for people, which may change.
+func (r *recordedRequest) stableBody(body any, succeeded bool) any {
+	members, isObject := body.(map[string]any)
+	if r.outline || !succeeded {
+		if !isObject {
+			return typeName(body)
+		}
+		if r.outline {
+			maskMembers(body, slices.Collect(maps.Keys(members))...)
+		}
+		maskMembers(body, "msg", "message", "error")
+		return body
+	}
+	if strings.HasPrefix(r.route, "MCP ") && members["result"] != nil {
+		result := members["result"].(map[string]any)
+		content := result["content"].([]any)[0].(map[string]any)
+		if result["isError"] == true {
+			content["text"] = typeName("")
+		} else if tree, ok := jsonTree([]byte(content["text"].(string))); ok {
+			content["text"] = tree
+		}
+	}
+	maskMembers(body, "help", "description", "next")
+	replaceMembers(body, shapeOf, "exemplars") // which spans are chosen is not promised
+	switch {
+	case strings.Contains(r.route, "/prometheus/"):
+		maskMembers(body, "lastEvaluation", "evaluationTime", "activeAt", "file", "traces", "failedTraces", "from", "until")
+	case r.route == "GET /api/clew/queries":
+		maskMembers(body, "at")
+	case r.port == "ports.tempo" || r.port == "ports.tempo_grpc": // the cost of the query
+		maskMembers(body, "metrics", "completeness")
+		if members["2"] != nil {
+			members["2"] = typeName(members["2"])
+		}
+	}
+	return body
+}
+
+func (r *recordedRequest) overHTTP(t *testing.T, addr string, header http.Header) (code string, _ http.Header, body any) {
+	t.Helper()
+	method := http.MethodGet
+	if r.body != "" {
+		method = http.MethodPost
+	}
+	req, err := http.NewRequestWithContext(t.Context(), method, "http://"+addr+r.path, strings.NewReader(r.body))
+	if err != nil {
+		t.Fatal(err)
+	}
+	req.Header = header
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	b, err := io.ReadAll(resp.Body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	body, ok := jsonTree(b)
+	if strings.Contains(resp.Header.Get("Content-Type"), "protobuf") {
+		body, ok = protoTree(b)
+	}
+	if !ok {
+		body = string(b)
+	}
+	return fmt.Sprint(resp.StatusCode), resp.Header, body
+}
+
+// overGRPC merges the messages of an answer. Of Tempo's streams it takes the last, which has the whole
+// answer: how many come before it depends on timing.
+func (r *recordedRequest) overGRPC(t *testing.T, addr string, header http.Header) (code string, _ http.Header, body any) {
+	t.Helper()
+	conn, err := grpc.NewClient(addr, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	ctx := t.Context()
+	for name := range header {
+		ctx = metadata.AppendToOutgoingContext(ctx, name, header.Get(name))
+	}
+	s, err := conn.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true}, r.path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var m emptypb.Empty
+	m.ProtoReflect().SetUnknown([]byte(r.body))
+	if err := errors.Join(s.SendMsg(&m), s.CloseSend()); err != nil {
+		t.Fatal(err)
+	}
+	var merged []byte
+	for err = s.RecvMsg(&m); err == nil; err = s.RecvMsg(&m) {
+		if strings.Contains(r.path, tempoapi.StreamingService) {
+			merged = nil
+		}
+		merged = append(merged, m.ProtoReflect().GetUnknown()...)
+	}
+	if errors.Is(err, io.EOF) {
+		err = nil
+	}
+	md, _ := s.Header() // an error is that of the call
+	header = http.Header{}
+	for name, values := range md {
+		header.Set(name, values[0])
+	}
+	body, ok := protoTree(merged)
+	if !ok {
+		t.Fatalf("%s: not protobuf: %x", r.name(), merged)
+	}
+	return status.Code(err).String(), header, body
+}
