@@ -2,15 +2,16 @@ package storage
 
 import "time"
 
-// Ahead is how far a range without an end goes beyond now, for there are senders whose
-// clocks run ahead. What lies further is of broken clocks: it would stand before all else.
+// Ahead is how far an open-ended range extends into the future, to include spans from senders whose clocks
+// run fast. Later timestamps come from broken clocks, and would sort before all other results.
 const Ahead = 24 * time.Hour
 
-// maxQueryAge is how long ago a query may have been asked that is judged now.
+// maxQueryAge is the longest time that may pass between issuing a query and checking its length.
 const maxQueryAge = 10 * time.Minute
 
-// Length is how long a range is for those that limit it, in nanoseconds: up to when it was
-// asked for, at the earliest, if it ends no more than Ahead later. End == 0 stands for no end.
+// Length returns the length of the range in nanoseconds, for comparison with a limit. If the range ends in
+// the future, up to Ahead is deducted from its end, but the end never moves before now minus maxQueryAge.
+// If End is 0, the range is measured up to now.
 func (r TimeRange) Length(now time.Time) uint64 {
 	at, end := uint64(max(now.UnixNano(), 0)), r.End
 	if end == 0 {

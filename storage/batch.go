@@ -7,63 +7,59 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Scanner is a Source that can be read by column, a run of whole traces at a time.
-// Every source is one.
+// Scanner is a Source that can be read by column, in batches of whole traces. Every source implements it.
 type Scanner interface {
 	Source
-	// Batches returns the spans of the source in batches of some ten thousand rows,
-	// without reading columns. Each trace is in one batch, whole as far as the source
-	// has it, and equal spans are there once.
+	// Batches divides the source into batches of some tens of thousands of rows, without reading columns.
+	// All spans that the source has of a trace are in one batch, and duplicates appear once.
 	Batches(ctx context.Context) ([]Batch, error)
 }
 
-// Namer is a Source that knows which attributes its spans have without being read by
-// column.
+// Namer is a Source that can list the attributes of its spans without a scan by column.
 type Namer interface {
 	Source
-	// Names returns the attributes, each once.
+	// Names returns each attribute once.
 	Names(ctx context.Context) ([]Field, error)
 }
 
-// Batch is spans of whole traces: rows numbered from 0, a trace's next to each
-// other in depth-first preorder, as a block has them. Methods are safe for
-// concurrent use. What they return is shared and never changes: do not write. It
-// stays valid after the source is released.
+// Batch holds the spans of whole traces. Rows are numbered from 0. The rows of a trace are contiguous and
+// in depth-first preorder, as in a block.
+//
+// Methods are safe for concurrent use. Their results are shared and must not be modified, and they stay
+// valid after the source is released.
 type Batch interface {
 	// Rows is the number of spans.
 	Rows() int
-	// Times are bounds: of starts, and of durations.
+	// Times returns bounds on the start times and durations of the spans.
 	Times() Times
-	// Traces tells where the traces are.
+	// Traces returns the traces of the batch and their row ranges.
 	Traces(ctx context.Context) (*TraceRows, error)
-	// Domain returns the values that a field has in the batch, in no order, if that is
-	// known without reading columns; some may be there that no row has. null says
-	// that rows may lack the field. ok is false if it is not known. An empty domain
-	// means that no row has the field.
+	// Domain returns the values of a field in the batch, unordered, if they are known without reading
+	// columns. It may include values that no row has. null reports that rows may lack the field, and ok is
+	// false if the domain is unknown. An empty domain means that no row has the field.
 	Domain(f Field) (values []Value, null, ok bool)
-	// Keys returns the keys of the attributes that stand in one place, OfSpan,
-	// OfResource, OfScope, OfEvent or OfLink, sorted, without reading columns. Some may
-	// be there that no row has.
+	// Keys returns the sorted attribute keys of OfSpan, OfResource, OfScope, OfEvent or OfLink, without
+	// reading columns. It may include keys that no row has.
 	Keys(ctx context.Context, of FieldOf) ([]string, error)
-	// KeysOf returns the keys that attributes of some rows have, as Keys does.
+	// KeysOf is like Keys, but returns only the keys of the given rows.
 	KeysOf(ctx context.Context, of FieldOf, rows Bitmap) ([]string, error)
-	// Column returns the values of a field. Its cost is that of reading the column, or
-	// nothing if the batch has no such field or the column is in memory.
+	// Column returns the values of a field. It reads the column, unless the batch lacks the field or the
+	// column is already in memory.
 	Column(ctx context.Context, f Field) (Column, error)
-	// Tree tells how the spans of each trace hang together.
+	// Tree returns the parent-child structure of the traces.
 	Tree(ctx context.Context) (*Tree, error)
-	// Bytes estimates what reading a field reads of files, at most.
+	// Bytes estimates the most bytes that reading the field would fetch from files.
 	Bytes(f Field) int64
 }
 
-// TraceLister is a Batch that tells what traces it has, and where, for less than when they were.
+// TraceLister is a Batch that can list its traces more cheaply without their times.
 type TraceLister interface {
 	Batch
 	// TraceIDs is Traces without Start and End.
 	TraceIDs(ctx context.Context) (*TraceRows, error)
 }
 
-// TraceIDsOf returns what traces a batch has, and where. Start and End may be missing.
+// TraceIDsOf returns the traces of a batch and their row ranges. Start and End may be missing.
 func TraceIDsOf(ctx context.Context, b Batch) (*TraceRows, error) {
 	if l, ok := b.(TraceLister); ok {
 		return l.TraceIDs(ctx)
@@ -73,13 +69,13 @@ func TraceIDsOf(ctx context.Context, b Batch) (*TraceRows, error) {
 
 type fieldsKey struct{}
 
-// WithFields tells the batches of a query which fields it may read, so that columns near
-// each other are read with one request. They do not change what Column returns.
+// WithFields tells batches which fields the query may read, so that they can fetch nearby columns in one
+// request. The hint does not change what Column returns.
 func WithFields(ctx context.Context, fields []Field) context.Context {
 	return context.WithValue(ctx, fieldsKey{}, fields)
 }
 
-// FieldsOf returns what WithFields was told. Do not write.
+// FieldsOf returns the fields that were passed to WithFields. The caller must not modify them.
 func FieldsOf(ctx context.Context) []Field {
 	fields, _ := ctx.Value(fieldsKey{}).([]Field)
 	return fields
@@ -87,17 +83,17 @@ func FieldsOf(ctx context.Context) []Field {
 
 type rowByRowKey struct{}
 
-// WithRowByRow tells batches that their columns are asked for one row after the other, and maybe for few.
-// Then values may have the numbers of their rows, and some may be of no row.
+// WithRowByRow tells batches that their columns will be read one row at a time, and perhaps for only a few
+// rows. A column may then number its values by row, and some values may belong to no row.
 func WithRowByRow(ctx context.Context) context.Context {
 	return context.WithValue(ctx, rowByRowKey{}, true)
 }
 
-// RowByRow reports whether WithRowByRow was told.
+// RowByRow reports whether ctx comes from WithRowByRow.
 func RowByRow(ctx context.Context) bool { return ctx.Value(rowByRowKey{}) != nil }
 
-// Times bound the spans of a batch. Starts are nanoseconds since the Unix epoch,
-// durations nanoseconds. All included.
+// Times holds inclusive bounds on the spans of a batch. Starts are nanoseconds since the Unix epoch, and
+// durations are nanoseconds.
 type Times struct {
 	MinStart, MaxStart       uint64
 	MinDuration, MaxDuration int64
@@ -106,24 +102,23 @@ type Times struct {
 // TraceRows are the traces of a batch, in the order of their rows.
 type TraceRows struct {
 	IDs []trace.ID
-	// First has the first row of each trace and, behind them, the number of rows.
+	// First holds the first row of each trace, followed by the total number of rows.
 	First []uint32
-	// Start is the smallest start of each trace, End when its last span was over, see
-	// trace.EndOf.
+	// Start is the earliest span start of each trace, and End is its latest span end. See trace.EndOf.
 	Start, End []uint64
-	// Ordinal is what Source.Summaries wants of the first trace; the others follow one
-	// by one, unless Ordinals is not nil and has them.
+	// Ordinal identifies the first trace to Source.Summaries. The other traces have consecutive ordinals,
+	// unless Ordinals is not nil and lists them.
 	Ordinal  uint32
 	Ordinals []uint32
-	// Mark, if it is not 0, is a random number that no other TraceRows have, so that
-	// another process need not fetch them twice.
+	// Mark, if not 0, is a random number that identifies these TraceRows, so that another process need not
+	// fetch them twice.
 	Mark uint64
-	// Source, if it is not 0, is a random number of live columns, which only grow: a trace with
-	// the same ordinal and as many rows in another batch of theirs has the same spans.
+	// Source, if not 0, is a random number that identifies a set of live columns. Live columns are
+	// append-only, so two traces with the same Source, ordinal and row count have the same spans.
 	Source uint64
 }
 
-// OrdinalOf returns the ordinal of the trace at a place.
+// OrdinalOf returns the ordinal of the trace with the given index.
 func (t *TraceRows) OrdinalOf(at uint32) uint32 {
 	if t.Ordinals != nil {
 		return t.Ordinals[at]
@@ -131,42 +126,41 @@ func (t *TraceRows) OrdinalOf(at uint32) uint32 {
 	return t.Ordinal + at
 }
 
-// Tree is how spans hang together, by row.
+// Tree is the parent-child structure of spans, indexed by row.
 type Tree struct {
-	// Parent is how many rows before a span its parent stands; 0 if the source has none.
+	// Parent is the distance in rows back to the span's parent, or 0 if the parent is not in the source.
 	Parent []uint32
 	// Subtree counts the spans of the subtree that begins at a row, itself included:
 	// the next Subtree-1 rows are its descendants.
 	Subtree []uint32
 }
 
-// Column is the values of a field in the rows of a batch. Values are numbered from
-// 0; two of them may be equal.
+// Column holds the values of one field for the rows of a batch. Values are numbered from 0, and two
+// numbers may have equal values.
 type Column interface {
-	// Values is how many there are.
+	// Values returns the number of values.
 	Values() int
-	// Value returns value i, of one of the types that Field tells.
+	// Value returns value i. The constants of FieldOf document the type of each field.
 	Value(i int) Value
 	// Number returns the number of a row's value, -1 if it has none.
 	Number(row int) int
-	// Numbers fills dst, which has a place for each row, as Number does.
+	// Numbers stores the Number of each row in dst, which has one element per row.
 	Numbers(dst []int32)
-	// Ints returns the values by row if all rows have one and all are integers, and
-	// that is how the column lies in memory; else nil. Start and Duration have them.
+	// Ints returns the values by row if every row has an integer and the column is stored that way in
+	// memory. Otherwise it returns nil. It is never nil for OfStart and OfDuration.
 	Ints() []int64
-	// Select adds to out the rows of in whose value is in set, which has a byte other
-	// than 0 for those values that are.
+	// Select adds to out the rows of in whose value is selected. Value i is selected if set[i] is not 0.
 	Select(set []uint8, in, out Bitmap)
 }
 
-// Picker is a Column that tells the numbers of many rows for less than one by one. Columns may be one.
+// Picker is an optional interface for a Column that looks up many rows faster than Number does.
 type Picker interface {
 	Column
-	// Pick fills dst, which is as long as rows, as Number does.
+	// Pick stores the Number of each of the rows in dst, which is as long as rows.
 	Pick(rows, dst []int32)
 }
 
-// Pick returns the numbers of the values of some rows, in the memory of dst if that is large enough.
+// Pick returns the value numbers of the given rows. It reuses dst if dst is large enough.
 func Pick(c Column, rows, dst []int32) []int32 {
 	dst = slices.Grow(dst[:0], len(rows))[:len(rows)]
 	if p, ok := c.(Picker); ok {
@@ -179,29 +173,28 @@ func Pick(c Column, rows, dst []int32) []int32 {
 	return dst
 }
 
-// Finder is a Column of texts that finds one without looking at each value in turn.
-// Columns may be one.
+// Finder is an optional interface for a text Column that can find a string without testing each value.
 type Finder interface {
 	Column
 	// Find adds to out the rows of in that have the text.
 	Find(text string, in, out Bitmap)
 }
 
-// Field says which values of a span are meant.
+// Field identifies a built-in field or an attribute of a span.
 type Field struct {
 	Of  FieldOf
-	Key string // of an attribute
+	Key string // set for attributes
 }
 
-// FieldOf is a field that spans have, or where an attribute stands.
+// FieldOf names a built-in field of a span, or the owner of an attribute.
 type FieldOf uint8
 
-// What a Field can be of. Attributes have the types that they came with; of several
-// with the same key on one span, resource, event or link the first counts. The numbers
-// travel between processes of neighbouring versions, and stay.
+// The kinds of Field. Attributes keep the types that they were sent with. If a span, resource, event or
+// link repeats a key, the first value is used. Processes of adjacent releases exchange these numbers, so
+// they must not change.
 //
-// A List of events has a place for each event of the span, in their order, up to the last
-// one that has the field; those that lack it have None. So it is with links.
+// The List of an event field has one element per event, in order, up to the last event that has the field.
+// Events that lack the field have None. Link fields work the same way.
 const (
 	OfStart         FieldOf = 0  // Int, nanoseconds since the Unix epoch
 	OfDuration      FieldOf = 1  // Int, nanoseconds, see trace.Duration
@@ -230,7 +223,7 @@ type Value struct {
 	Type ValueType
 	// Num is an Int, a Double as math.Float64bits gives it, or a Bool as 0 or 1.
 	Num uint64
-	// Text is a Text or Bytes. It may lie in memory that others read.
+	// Text holds a Text or Bytes value. It may point into shared memory.
 	Text string
 	// List is the elements of a List.
 	List []Value
@@ -239,7 +232,7 @@ type Value struct {
 // ValueType is the type of a Value.
 type ValueType uint8
 
-// Types of values, with numbers that travel as those of FieldOf do, and stay.
+// The types of values. As with FieldOf, processes exchange these numbers, so they must not change.
 const (
 	None   ValueType = 0 // an attribute without a value
 	Text   ValueType = 1
@@ -247,6 +240,6 @@ const (
 	Int    ValueType = 3
 	Double ValueType = 4
 	Bytes  ValueType = 5
-	List   ValueType = 6 // of an OTLP array, or of the events or links of a span
-	Map    ValueType = 7 // of an OTLP key-value list, without its contents
+	List   ValueType = 6 // an OTLP array, or one element per event or link of a span
+	Map    ValueType = 7 // an OTLP key-value list, without its contents
 )

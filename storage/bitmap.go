@@ -5,11 +5,10 @@ import (
 	"slices"
 )
 
-// Bitmap is a set of rows: row r is bit r%64 of word r/64. Bits behind the last row
-// are 0.
+// Bitmap is a set of rows: row r is bit r%64 of word r/64. Bits after the last row are 0.
 type Bitmap []uint64
 
-// NewBitmap returns an empty set with room for rows.
+// NewBitmap returns an empty set for the given number of rows.
 func NewBitmap(rows int) Bitmap { return make(Bitmap, (rows+63)>>6) }
 
 // Has reports whether a row is in the set.
@@ -18,7 +17,7 @@ func (b Bitmap) Has(row int) bool { return b[row>>6]>>(row&63)&1 != 0 }
 // Set adds a row.
 func (b Bitmap) Set(row int) { b[row>>6] |= 1 << (row & 63) }
 
-// Any reports whether the set has a row.
+// Any reports whether the set is not empty.
 func (b Bitmap) Any() bool {
 	for _, w := range b {
 		if w != 0 {
@@ -51,7 +50,7 @@ func (b Bitmap) SetRange(from, to int) {
 	}
 }
 
-// WordMask has the bits of word w that stand for rows in [from, to).
+// WordMask returns the bits of word w that correspond to rows in [from, to).
 func WordMask(w, from, to int) uint64 {
 	m := ^uint64(0)
 	if from > w<<6 {
@@ -63,10 +62,10 @@ func WordMask(w, from, to int) uint64 {
 	return m
 }
 
-// WordWithin has the bits of word w that stand for rows whose value is in [lo, hi], which is not empty. All may be
-// signed or unsigned.
+// WordWithin returns the bits of word w for the rows whose value is in [lo, hi]. The interval must not be
+// empty. The numbers may be all signed or all unsigned.
 func WordWithin(w int, values []int64, lo, hi int64) uint64 {
-	// A carry shifts in the bit of a row, which takes half the time of a comparison and a shift.
+	// Shifting in each row's bit as a carry takes half the time of a comparison and a shift.
 	with := func(word uint64, value int64) uint64 {
 		_, above := bits.Sub64(uint64(hi-lo), uint64(value-lo), 0)
 		word, _ = bits.Add64(word, word, above)
@@ -93,7 +92,8 @@ func (b Bitmap) Each(yield func(row int) bool) {
 	}
 }
 
-// IsSetOf reports whether it is what NewBitmap(n) returns, with any of the n in it. One of another process may not be.
+// IsSetOf reports whether b is a valid bitmap for n rows. Use it to check a bitmap that came from another
+// process.
 func (b Bitmap) IsSetOf(n int) bool {
 	return len(b) == (n+63)/64 && (n%64 == 0 || b[len(b)-1]>>(n%64) == 0)
 }

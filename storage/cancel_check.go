@@ -2,20 +2,20 @@ package storage
 
 import "context"
 
-// CancelCheck lets the long loops of a query end soon after its context: they count their steps
-// by it, and it looks at the context after every StepsPerCheck of them. Not for concurrent use.
+// CancelCheck makes a long loop stop soon after its query is canceled. The loop counts its steps, and
+// CancelCheck polls the context every StepsPerCheck steps. It is not safe for concurrent use.
 type CancelCheck struct {
 	ctx        context.Context
-	sinceCheck int // steps since the context was looked at
+	sinceCheck int // steps since the context was last polled
 }
 
-// StepsPerCheck is few enough for less than 10 ms between two looks at the context.
+// StepsPerCheck is small enough that less than 10 ms pass between two polls of the context.
 const StepsPerCheck = 1 << 13
 
-// NewCancelCheck returns the check for work that ends with ctx.
+// NewCancelCheck returns a CancelCheck that polls ctx.
 func NewCancelCheck(ctx context.Context) CancelCheck { return CancelCheck{ctx: ctx} }
 
-// Step counts n steps that take a microsecond at most. An error is that of the context.
+// Step counts n steps, each of which takes at most a microsecond. It returns only context errors.
 func (s *CancelCheck) Step(n int) error {
 	if s.sinceCheck += n; s.sinceCheck < StepsPerCheck {
 		return nil
@@ -23,11 +23,10 @@ func (s *CancelCheck) Step(n int) error {
 	return s.check()
 }
 
-// Add counts steps that have been done, so that the next Step looks at the context if they
-// were many.
+// Add counts n completed steps without polling. If they reach the threshold, the next Step polls.
 func (s *CancelCheck) Add(n int) { s.sinceCheck += n }
 
-// check is apart so that Step can be inlined.
+// check is a separate function so that Step can be inlined.
 //
 //go:noinline
 func (s *CancelCheck) check() error {

@@ -8,48 +8,48 @@ import (
 	"time"
 )
 
-// ComputeSlots is a semaphore of one query: no more of its goroutines compute at the same time
-// than there are processors, while any number may wait for a store. So the query ends soon after
-// its client has left, and takes the processors from nobody else meanwhile.
+// ComputeSlots is a per-query semaphore. It limits the goroutines that compute at the same time to the
+// number of processors, while any number may wait for the store. The query therefore stops soon after its
+// client disconnects, and does not starve other work in the meantime.
 //
-// Who gives a slot back between two steps gets it again, unless another one has taken it by then: if
-// all took turns at each step, none would find its batch in the caches of the processor. Every
-// slotTurn, the one that has waited longest gets a slot in any case.
+// The semaphore is deliberately unfair. A goroutine that releases its slot between two steps gets it back,
+// unless another has taken it by then. Strict turns would evict each goroutine's batch from the CPU caches
+// at every step. Once per slotTurn, a slot is handed directly to the longest waiter.
 //
-// Never block while holding a slot: not on a read, on a lock that others hold while they read,
-// or on a second slot.
+// Never block while holding a slot: not on a read, on a lock that others hold while they read, or on a
+// second slot.
 type ComputeSlots struct {
 	mu       sync.Mutex
 	free     int
-	waiting  []slotWaiter // the longest first
-	woken    int          // were told that a slot is free, and have not tried yet
+	waiting  []slotWaiter // longest waiter first
+	woken    int          // waiters that were woken for a free slot and have not retried yet
 	lastTurn time.Time
 }
 
-// slotWaiter gets true with a slot, and false if one is free.
+// slotWaiter receives true when it is handed a slot, and false when it should compete for a free slot.
 type slotWaiter chan bool
 
-// slotTurn is about what a batch takes.
+// slotTurn is roughly the time to process one batch.
 const slotTurn = 5 * time.Millisecond
 
-// NewComputeSlots returns one for each processor.
+// NewComputeSlots returns a semaphore with one slot per processor.
 func NewComputeSlots() *ComputeSlots { return &ComputeSlots{free: runtime.GOMAXPROCS(0)} }
 
 type computeSlotsKey struct{}
 
-// WithComputeSlots returns the context of a query with slots of its own.
+// WithComputeSlots returns a context that carries new slots for one query.
 func WithComputeSlots(ctx context.Context) context.Context {
 	return context.WithValue(ctx, computeSlotsKey{}, NewComputeSlots())
 }
 
-// ComputeSlotsOf returns the slots of the query, nil if it has none: then nobody waits.
+// ComputeSlotsOf returns the slots of the query, or nil if it has none. A nil *ComputeSlots never blocks.
 func ComputeSlotsOf(ctx context.Context) *ComputeSlots {
 	s, _ := ctx.Value(computeSlotsKey{}).(*ComputeSlots)
 	return s
 }
 
-// Acquire waits for a slot, which must be given back by Release. After an error, which is that
-// of the context, there is none to give back.
+// Acquire waits for a slot, which the caller must Release. If the context ends first, Acquire returns its
+// error and the caller holds no slot.
 func (s *ComputeSlots) Acquire(ctx context.Context) error {
 	if err := ctx.Err(); err != nil || s == nil {
 		return err
@@ -65,9 +65,10 @@ func (s *ComputeSlots) Acquire(ctx context.Context) error {
 		select {
 		case handed := <-w:
 			if handed {
-				// Who gave this slot back is about to wait for one. Where goroutines wake each other like
-				// that, Go's scheduler runs them alone: one that the network woke, to say that the
-				// client has left, was seen to wait for 170 ms. To yield is to queue behind it.
+				// The goroutine that released this slot is about to wait for another. When goroutines wake
+				// each other like that, Go's scheduler keeps running only them: a goroutine that the
+				// network woke to report a client disconnect was seen to wait 170 ms. Yielding lets it run
+				// first.
 				runtime.Gosched()
 				return nil
 			}
@@ -83,7 +84,7 @@ func (s *ComputeSlots) Acquire(ctx context.Context) error {
 	return nil
 }
 
-// leave ends a wait, and passes on what the waiter was given meanwhile.
+// leave cancels a wait, and passes on any slot or wake-up that the waiter received in the meantime.
 func (s *ComputeSlots) leave(w slotWaiter) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -106,21 +107,21 @@ func (s *ComputeSlots) Release() {
 	defer s.mu.Unlock()
 	if len(s.waiting) > 0 && time.Since(s.lastTurn) >= slotTurn {
 		s.lastTurn = time.Now()
-		s.tellFirst(true)
+		s.notifyFirst(true)
 		return
 	}
 	s.free++
 	s.wake()
 }
 
-// wake sees to it that somebody is on the way to each free slot.
+// wake wakes one waiter for each free slot.
 func (s *ComputeSlots) wake() {
 	for ; s.woken < s.free && len(s.waiting) > 0; s.woken++ {
-		s.tellFirst(false)
+		s.notifyFirst(false)
 	}
 }
 
-func (s *ComputeSlots) tellFirst(handed bool) {
+func (s *ComputeSlots) notifyFirst(handed bool) {
 	s.waiting[0] <- handed
 	s.waiting = slices.Delete(s.waiting, 0, 1)
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/clewtrace/clew/storage/testseed"
 )
 
-// However waiters come and give up, no more compute than there are slots, and no slot is lost.
+// However waiters arrive and cancel, no more goroutines compute than there are slots, and no slot is lost.
 func TestComputeSlots(t *testing.T) {
 	const most = 2
 	s, seed := &ComputeSlots{free: most}, testseed.New(t)
@@ -45,8 +45,8 @@ func TestComputeSlots(t *testing.T) {
 	}
 }
 
-// A slot that is given back is free for the same goroutine until its turn is over. Then it goes to the one
-// that has waited longest.
+// A goroutine can reacquire the slot that it released until its turn is over. The slot then goes to the
+// longest waiter.
 func TestComputeSlotsTakeTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &ComputeSlots{lastTurn: time.Now()}

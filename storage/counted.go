@@ -2,88 +2,89 @@ package storage
 
 import "context"
 
-// Counted is a Batch that divides its rows into groups with the same attributes, and counts
-// values without a number for each row: blocks and live columns are. Answers do not depend on it. Where a method
-// returns nil, the batch is to be read by column.
+// Counted is a Batch that groups rows with the same attributes, and counts values without building a value
+// number for each row. Blocks and live columns implement it. It is only an optimization: if a method
+// returns nil, the caller reads the batch by column.
 type Counted interface {
 	Batch
-	// Groups divides the rows by their attributes of OfSpan, OfResource or OfScope. room is memory
-	// for ByRow, if it is large enough. Where no resource or scope has an attribute, ByRow is empty.
-	Groups(ctx context.Context, of FieldOf, room []uint32) (*Groups, error)
-	// Roots tells what the roots of the traces are.
+	// Groups groups the rows by their OfSpan, OfResource or OfScope attributes. It reuses buf for ByRow if
+	// buf is large enough. ByRow is empty if no resource or scope has an attribute.
+	Groups(ctx context.Context, of FieldOf, buf []uint32) (*Groups, error)
+	// Roots returns the service and name of each trace's root.
 	Roots(ctx context.Context) (*Roots, error)
-	// CountValues counts the values that rows have in some fields: in OfName, OfKind, OfStatus,
-	// OfStatusMessage, and in attributes of OfSpan.
+	// CountValues counts the values of the given fields, which may be OfName, OfKind, OfStatus,
+	// OfStatusMessage or OfSpan attributes.
 	CountValues(ctx context.Context, c *ValueCount) error
-	// EachValue calls yield with the values that rows have in a field, each once or more. ok is false
-	// if that takes a look at each row: then yield was not called.
+	// EachValue calls yield at least once for each value that a row has in the field. If that would
+	// require visiting every row, it returns ok == false without calling yield.
 	EachValue(ctx context.Context, f Field, yield func(v *Value) error) (ok bool, err error)
-	// EachEventAttribute calls yield for the attributes of the events of rows, in their order. Of
-	// several with the same key on one event it has the first.
+	// EachEventAttribute calls yield for the event attributes of the given rows, in order. If an event
+	// repeats a key, only the first value is yielded.
 	EachEventAttribute(ctx context.Context, rows Bitmap, yield func(row int, key string, v *Value) error) error
 }
 
-// Masked is a Batch that hides most of what some spans of another one have.
+// Masked is a Batch that redacts some spans of an underlying batch.
 type Masked interface {
 	Batch
-	// Unmasked returns the other batch, if that is Counted, and the rows of which nothing is hidden. It is for
-	// counting these rows alone: what its tables have beside, and what it tells of other rows, must reach
-	// no answer.
+	// Unmasked returns the underlying batch, if it is Counted, and the rows that are not redacted. Use it
+	// only to count those rows. Nothing else from its tables, and nothing about other rows, may reach a
+	// response.
 	Unmasked(ctx context.Context) (all Counted, rows Bitmap, err error)
 }
 
-// Groups are the rows of a batch by their attributes. Do not write.
+// Groups assigns the rows of a batch to groups by their attributes. It must not be modified.
 type Groups struct {
-	ByRow []uint32 // the number of the group of each row, in Table.Groups
+	ByRow []uint32 // each row's index in Table.Groups
 	Table *AttributeTable
 }
 
-// AttributeTable has the attributes of groups. The batches of a source may have the same.
+// AttributeTable holds the attributes of each group. The batches of a source may share one table.
 type AttributeTable struct {
 	Keys   []string
-	Groups [][]GroupAttribute // each key of a group once
+	Groups [][]GroupAttribute // each key appears once per group
 }
 
-// GroupAttribute is what a group has.
+// GroupAttribute is one attribute of a group.
 type GroupAttribute struct {
-	Key int32 // place in AttributeTable.Keys
-	// Value is the one that all rows have. Of OfSpan it has the type alone.
+	Key int32 // index in AttributeTable.Keys
+	// Value is shared by all rows of the group. For OfSpan, only its type is set.
 	Value Value
 }
 
-// Roots are the service and the name of the root of each trace of a batch, see Summary, as
-// places in Texts; -1: every span names a parent.
+// Roots holds the service and name of the root of each trace in a batch (see Summary), as indexes into
+// Texts. The index is -1 if every span of the trace has a parent ID.
 type Roots struct {
 	Service, Name []int32
 	Texts         []string
 }
 
-// ValueCount says what is to be counted, and where.
+// ValueCount tells CountValues what to count and where to put the counts.
 type ValueCount struct {
-	Rows   Bitmap  // rows that count
-	Cells  []int32 // by row, which cell of its value counts it
-	Others Bitmap  // rows that count, in another cell than the first one
-	Width  int     // cells of a value
-	Spans  *Groups // of OfSpan, as the batch gave them
+	Rows   Bitmap  // the rows to count
+	Cells  []int32 // for each row, the cell of its value to increment
+	Others Bitmap  // the counted rows whose cell is not the first
+	Width  int     // cells per value
+	Spans  *Groups // the OfSpan groups, as returned by the batch
 	Fields []ValueCounter
 }
 
-// PlacedAtOnce is how many values are best given to ValueCounter.Places.
+// PlacedAtOnce is the best number of values to pass to ValueCounter.Places in one call.
 const PlacedAtOnce = 256
 
-// ValueCounter counts the values of a field. Those of a value stand in Counts from Width times
-// its place on.
+// ValueCounter counts the values of one field. Each value has an index, called its place, and its cells
+// start at Counts[Width*place].
 type ValueCounter struct {
 	Field
-	Key    int32    // of an attribute: its place in Spans.Table.Keys
-	Rows   []uint32 // by cell, those that count and have a text, number or bool
+	Key    int32    // for an attribute, its index in Spans.Table.Keys
+	Rows   []uint32 // per cell, the counted rows that have a text, number or bool
 	Counts *[]uint64
-	Column Column // of a field that is no attribute, if the batch has returned it before; may be nil
-	// Places sets the places of texts, numbers or bools, which it may have to make. Many at once take a
-	// fraction of the time, for the processor waits for all together. False, or nil: these are no longer
-	// counted. It and ByRow may take the Counts of any field away.
+	Column Column // for a built-in field, its column if the batch returned it earlier; may be nil
+	// Places looks up the place of each text, number or bool, and allocates places for new values. Passing
+	// many values at once is much faster, because the CPU overlaps the waits for memory. If Places is nil
+	// or returns false, such values are no longer counted. Places and ByRow may discard the Counts of any
+	// field.
 	Places func(values []Value, places []int32) bool
-	// ByRow, if not nil, returns what counts a row that has a value: a status message, or an attribute
-	// that is a List to its group.
+	// ByRow, if not nil, returns a function that counts one row with the value v. It is used for status
+	// messages, and for attributes that are a List in the row's group.
 	ByRow func(v *Value) (func(row int), error)
 }

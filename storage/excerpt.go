@@ -2,17 +2,18 @@ package storage
 
 import "context"
 
-// Excerpter is a Batch in a file or in another process, of which a few traces take less time and memory than
-// all. Answers do not depend on it.
+// Excerpter is a Batch, in a file or in another process, that can read a few traces with less time and
+// memory than the whole batch. It is only an optimization.
 type Excerpter interface {
 	Batch
-	// Excerpt returns the traces at some places, which ascend, as a batch that is an Identifier if this one
-	// is. It reads fields at once, and others when they are asked for. nil: the whole batch is the better one to read.
+	// Excerpt returns a batch of the traces with the given ascending indexes. The result is an Identifier
+	// if the receiver is. It reads fields immediately, and other fields on demand. It returns nil if
+	// reading the whole batch is the better choice.
 	Excerpt(ctx context.Context, places []uint32, fields []Field) (Batch, error)
 }
 
-// ExcerptOf returns a batch that has the traces at some places of b, which ascend, and their places in it.
-// It may be b itself.
+// ExcerptOf returns a batch that contains the traces of b with the given ascending indexes, and their
+// indexes in that batch. The result may be b itself.
 func ExcerptOf(ctx context.Context, b Batch, places []uint32, fields []Field) (Batch, []uint32, error) {
 	e, ok := b.(Excerpter)
 	if !ok {

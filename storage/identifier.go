@@ -6,10 +6,11 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Identifier is a Batch that tells which of its spans are equal to those of other batches.
-// One of another process returns ErrNotEvaluated if that is of a release which cannot tell.
+// Identifier is a Batch that hashes its spans, so that duplicates can be detected across batches. A remote
+// batch returns ErrNotEvaluated if its process runs a release without this feature.
 type Identifier interface {
 	Batch
-	// Identities returns hashes of some rows, which ascend: trace.Identity, if by is trace.SameMeaning.
+	// Identities returns a hash for each of the rows, which must be ascending. If by is trace.SameMeaning,
+	// the hash is trace.Identity.
 	Identities(ctx context.Context, by trace.Likeness, rows []uint32) ([][32]byte, error)
 }

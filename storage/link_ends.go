@@ -6,37 +6,38 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// LinkEndLister is a Batch that lists the spans between which most links run. They are few, and lie
-// in nearly every page. Answers do not depend on it.
+// LinkEndLister is a Batch that lists the spans at the ends of most links. Such spans are few, but are
+// spread over nearly every page. It is only an optimization.
 type LinkEndLister interface {
 	Batch
-	// LinkEnds returns them by row: all spans that have links, and all PRODUCER spans. ok is false if
-	// there is no list. Texts may lie in memory that others read.
+	// LinkEnds returns all spans that have links and all PRODUCER spans, in row order. ok is false if the
+	// batch has no such list. The strings may point into shared memory.
 	LinkEnds(ctx context.Context) (list []LinkEnd, ok bool, err error)
 }
 
-// LinkEnd is a span that has links, or that links are likely to lead to.
+// LinkEnd is a span that has links, or that is a likely target of links.
 type LinkEnd struct {
 	Row      uint32
 	Kind     int32
 	Failed   bool
 	Start    uint64
-	Duration int64 // not below 0
+	Duration int64 // never negative
 	Service  string
-	// Queue is, of a PRODUCER or CONSUMER, the first of its QueueNames.
+	// Queue is the first of the QueueNames that a PRODUCER or CONSUMER span has.
 	Queue  string
-	ID     trace.SpanID // of a PRODUCER, unless another span may share it; else zeros
-	Parent trace.SpanID // of a span that has links; else zeros
+	ID     trace.SpanID // set for a PRODUCER, unless another span may have the same ID
+	Parent trace.SpanID // set for a span that has links
 }
 
-// QueueNames are the places in PeerNames of which the first that a span has names its queue.
+// QueueNames lists the indexes in PeerNames that can name a span's queue, in order of preference.
 var QueueNames = []int{PeerDestination, PeerService, PeerSystem, PeerAddress}
 
-// MaxLinkEnds is up to how many among some rows there is a list. More would take more than a byte a span in
-// an index, and columns are read for many at once anyway.
+// MaxLinkEnds returns the longest list of link ends that a batch with this many rows keeps. A longer list
+// would cost more than a byte per span in the index, and reading columns is efficient for so many spans
+// anyway.
 func MaxLinkEnds(rows int) int { return max(256, rows/16) }
 
-// LinkEndsOf returns the LinkEnds of a batch, if it lists them.
+// LinkEndsOf returns the link ends of a batch, if the batch lists them.
 func LinkEndsOf(ctx context.Context, b Batch) (list []LinkEnd, ok bool, err error) {
 	if l, ok := b.(LinkEndLister); ok {
 		return l.LinkEnds(ctx)

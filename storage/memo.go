@@ -5,15 +5,16 @@ import (
 	"weak"
 )
 
-// Memo keeps what was found out about fields until garbage is collected and nobody uses it. That may be
-// as long as a source has shapes or resources, and where keys hold IDs there are as many fields: to keep
-// all would take the square. The zero value is ready, and safe for concurrent use.
+// Memo is a weak cache for per-field results: the garbage collector drops an entry that nobody uses. An
+// entry can be as long as the source's list of shapes or resources. If attribute keys contain IDs, there
+// are just as many fields, so keeping every entry would take quadratic memory. The zero value is ready to
+// use, and is safe for concurrent use.
 type Memo[K comparable, V any] struct {
 	mu    sync.Mutex
 	known map[K]weak.Pointer[V]
 }
 
-// Of returns what is known of a key, or else what find returns, while others wait.
+// Of returns the cached value of key, or calls find to compute it. Other callers wait while find runs.
 func (m *Memo[K, V]) Of(key K, find func(K) V) *V {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -2,48 +2,51 @@ package storage
 
 import "context"
 
-// MinuteCounter is a Source that may know how many spans it has of each kind and minute, without
-// reading them.
+// MinuteCounter is a Source that may have rollups: per-minute counts that are available without reading
+// spans.
 type MinuteCounter interface {
 	Source
-	// Minutes returns the spans of the source, counted; ok is false if it does not know. Do not
-	// write.
+	// Minutes returns the span rollups of the source, which the caller must not modify. ok is false if the
+	// source has none.
 	Minutes(ctx context.Context) (list []SpanMinutes, ok bool, err error)
-	// Calls is the same for who calls whom, as far as the spans of the source alone tell.
+	// Calls is like Minutes, but returns the rollups of the service graph, computed from this source's
+	// spans alone.
 	Calls(ctx context.Context) (calls *Calls, ok bool, err error)
-	// EachResource calls yield with the service of each resource, and its values of some attributes: of type
-	// None where it has none. Some resources may be of no span. values is used again.
+	// EachResource calls yield with the service of each resource and its values for the given attributes.
+	// A missing attribute has type None. Some resources may have no spans. The values slice is reused
+	// between calls.
 	EachResource(ctx context.Context, attributes []Field, yield func(service string, values []Value)) error
 }
 
-// SpanMinutes counts spans that are alike, by the minute in which they start.
+// SpanMinutes is the rollup of the spans that agree in the fields below, by the minute in which they
+// start.
 type SpanMinutes struct {
 	Service, Name string
-	HasService    bool // their resource has service.name, a text that is not empty
+	HasService    bool // the resource's service.name is a non-empty string
 	Kind, Status  int32
-	OnMinute      bool // they start on the minute, to the nanosecond
-	NoDuration    bool // they took 0 ns
+	OnMinute      bool // the spans start exactly on a minute boundary
+	NoDuration    bool // the spans last 0 ns
 	Minutes       []MinuteCount
 }
 
-// MinuteCount is how many spans start in a minute since the Unix epoch.
+// MinuteCount counts the spans that start in one minute. Minutes are numbered from the Unix epoch.
 type MinuteCount struct {
 	Minute    uint32
 	Spans     uint32
 	Errors    uint32
-	Sum       uint64          // of the durations in nanoseconds; those below 0 count as 0
-	Durations []DurationCount // by Exp
+	Sum       uint64          // total duration in nanoseconds; negative durations count as 0
+	Durations []DurationCount // ordered by Exp
 }
 
-// DurationCount is how many durations d there are with 2^(Exp-1) < d <= 2^Exp nanoseconds, for
-// Exp 0 with d <= 1.
+// DurationCount is a histogram bucket. It counts the durations d with 2^(Exp-1) < d <= 2^Exp nanoseconds,
+// or with d <= 1 if Exp is 0.
 type DurationCount struct {
 	Exp   uint8
 	Spans uint32
 }
 
-// Calls are the edges, callers and peers of FORMAT.md. Where the queues of all calls of CONSUMER spans are
-// known, these calls are no Edges: both their ends are among the Peers.
+// Calls holds the edges, callers and peers that FORMAT.md describes. If the queue of every call to a
+// CONSUMER span is known, those calls are not in Edges. Both of their ends are in Peers instead.
 type Calls struct {
 	Edges []EdgeMinutes
 	Peers []PeerMinutes
@@ -55,12 +58,12 @@ type EdgeMinutes struct {
 	Client, Server string
 	Kind           int32 // of the child
 	Minutes        []MinuteCount
-	// Callers has those of the calls whose parent is CLIENT or PRODUCER: in the minutes of the children,
-	// with the durations of the parents. Errors are calls that failed for the parent alone.
+	// Callers counts the calls whose parent is CLIENT or PRODUCER. It uses the start minute of the child
+	// and the duration of the parent. Its Errors are the calls in which only the parent failed.
 	Callers []MinuteCount
 }
 
-// PeerMinutes counts spans that speak with somebody who has no span in their trace.
+// PeerMinutes counts spans that talk to a peer that has no span in their trace.
 type PeerMinutes struct {
 	Service string
 	Kind    int32
@@ -68,10 +71,10 @@ type PeerMinutes struct {
 	Minutes []MinuteCount
 }
 
-// PeerNames are those by which a span calls whom it speaks with; "": none.
+// PeerNames are the names that a span gives its peer. A missing name is empty.
 type PeerNames [len(PeerAttributes)]string
 
-// Places in PeerNames.
+// Indexes in PeerNames.
 const (
 	PeerService = iota
 	PeerDatabase
@@ -80,12 +83,12 @@ const (
 	PeerAddress
 )
 
-// NewerPeerService is the newer name of peer.service, which Zipkin's remote endpoints get. Early indexes do
-// not know it, so they do not tell the calls of blocks that have it.
+// NewerPeerService is the newer name of peer.service. Zipkin's remote endpoints are stored under it. Early
+// block indexes ignore it, so their call rollups are not used for blocks that have this attribute.
 const NewerPeerService = "service.peer.name"
 
-// PeerAttributes has, for each of PeerNames, the attributes that say it. The first counts that is a
-// text and not empty. They are part of the format of blocks.
+// PeerAttributes lists the attributes that can supply each of the PeerNames. The first non-empty string is
+// used. The lists are part of the block format.
 var PeerAttributes = [...][]string{
 	PeerService:     {"peer.service", NewerPeerService},
 	PeerDatabase:    {"db.namespace", "db.name", "db.instance"},

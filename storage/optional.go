@@ -10,43 +10,42 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// What follows is optional: a Source that has it is searched at less cost, and
-// answers do not depend on it.
+// The interfaces in this file are optional. They make searches cheaper, and never change results.
 
-// Outliner is a Source that can say what a trace that lies in several sources is
-// summed up from, without making its spans.
+// Outliner is a Source that can supply what is needed to summarize a split trace, without decoding its
+// spans.
 type Outliner interface {
 	Source
-	// Outlines returns the outlines of the fragments named by ordinals, in that
-	// order. Their RootStart may be missing unless starts is set. The caller may
-	// keep them.
+	// Outlines returns the outlines of the fragments with the given ordinals, in the same order. RootStart
+	// may be missing unless starts is set. The caller may retain the result.
 	Outlines(ctx context.Context, ordinals []uint32, starts bool) ([]Outline, error)
 }
 
-// Estimator is a Source that lies in files, and can say before what it will read of them.
-// What is in memory counts nothing. What cannot be known counts nothing either.
+// Estimator is a file-backed Source that can predict how many bytes an operation will read. Data that is
+// already in memory counts as 0, and so do sizes that cannot be known in advance.
 type Estimator interface {
 	Source
-	// TableBytes is for Scanner.Batches, and for the Traces of all batches behind that.
+	// TableBytes estimates Scanner.Batches, and the additional cost of calling Traces on every batch.
 	TableBytes(ctx context.Context) (batches, traces int64)
-	// OutlineBytes is for Outlines of the fragments named by ordinals.
+	// OutlineBytes estimates Outlines for the given ordinals.
 	OutlineBytes(ctx context.Context, ordinals []uint32) int64
-	// FragmentBytes is for one Fragment that is found.
+	// FragmentBytes estimates one call of Fragment that finds its trace.
 	FragmentBytes(ctx context.Context) int64
 }
 
-// Outline is a fragment of a trace as SummarizeOutlines needs it.
+// Outline holds what SummarizeOutlines needs to know about one fragment of a trace.
 type Outline struct {
 	Summary                  // of the fragment alone
 	IDs       []trace.SpanID // of its distinct spans
-	Parents   []trace.SpanID // what its orphans name as their parents, and maybe other spans
+	Parents   []trace.SpanID // the parent IDs of its orphans, and possibly of other spans
 	RootStart uint64         // if it has a root
 }
 
-// SummarizeOutlines sums up a trace that lies in several fragments. ok is false if
-// outlines do not tell: two fragments have a span with the same ID, which may be the
-// same span, or two spans could as well be the root. Then Summarize must judge the
-// assembled trace. Where several fragments have a root, RootStart must be there.
+// SummarizeOutlines summarizes a split trace from the outlines of its fragments. If several fragments have
+// a root, their RootStart must be set.
+//
+// ok is false if the outlines are not enough: two fragments share a span ID, which may be a duplicate, or
+// two spans tie for the root. The caller must then assemble the trace and call Summarize.
 func SummarizeOutlines(id trace.ID, fragments []Outline) (s Summary, ok bool) {
 	type place struct {
 		id       trace.SpanID
@@ -92,7 +91,7 @@ func SummarizeOutlines(id trace.ID, fragments []Outline) (s Summary, ok bool) {
 	return s, !tie && len(ids) > 0
 }
 
-// joinServices sorts counts by name and adds those of the same service.
+// joinServices sorts counts by service name and merges those of the same service.
 func joinServices(list []ServiceCount) []ServiceCount {
 	slices.SortFunc(list, func(a, b ServiceCount) int { return strings.Compare(a.Name, b.Name) })
 	out := list[:0]
@@ -106,28 +105,28 @@ func joinServices(list []ServiceCount) []ServiceCount {
 	return out
 }
 
-// Gatherer is a Source in another process, of which many traces are had with one request.
+// Gatherer is a remote Source that can return many traces in one request.
 type Gatherer interface {
 	Source
-	// Fragments returns what Fragment does for each trace that the source has, in the
-	// order of ids.
+	// Fragments returns the result of Fragment for each of the traces that the source has, in the order of
+	// ids.
 	Fragments(ctx context.Context, ids []trace.ID) ([][]byte, error)
 }
 
-// Evaluator is a Batch in another process, where a query can be evaluated: that moves less
-// than the columns that it reads.
+// Evaluator is a remote Batch that supports pushdown. Evaluating a query where the data is transfers less
+// than fetching its columns.
 type Evaluator interface {
 	Batch
-	// Evaluate returns the answer to a request, both of which engine alone
-	// understands. with are more batches of the same source that it is about.
-	// ErrNotEvaluated: the other process does not know such requests.
-	Evaluate(ctx context.Context, ask []byte, with ...Batch) ([]byte, error)
+	// Evaluate runs a request in the remote process. The request and the response are opaque outside
+	// package engine. with lists further batches of the same source that the request covers. Evaluate
+	// returns ErrNotEvaluated if the remote process does not support the request.
+	Evaluate(ctx context.Context, request []byte, with ...Batch) ([]byte, error)
 }
 
-// ErrNotEvaluated reports a request that must be evaluated by the one who has it.
+// ErrNotEvaluated means that the caller must evaluate the request itself.
 var ErrNotEvaluated = errors.New("the other process cannot evaluate this request")
 
-// NamesOf returns the attributes that the spans of a source have, each once or more.
+// NamesOf returns the attributes of a source's spans. The result may repeat attributes.
 func NamesOf(ctx context.Context, s Source) (out []Field, err error) {
 	if n, ok := s.(Namer); ok {
 		return n.Names(ctx)
@@ -151,5 +150,5 @@ func NamesOf(ctx context.Context, s Source) (out []Field, err error) {
 	return out, err
 }
 
-// ErrNoColumns reports a source that is no Scanner.
+// ErrNoColumns means that a source does not implement Scanner.
 var ErrNoColumns = errors.New("cannot be read by column")

@@ -2,14 +2,15 @@ package storage
 
 import "context"
 
-// Parentless are the spans of a batch that name no parent.
+// Parentless holds the rows of a batch whose spans have no parent ID.
 type Parentless struct {
 	All Bitmap
-	// Roots are those that have none in the tree either. The others share their ID with a client.
+	// Roots are the rows of All that have no parent in the tree either. The other rows share their span ID
+	// with a client span.
 	Roots Bitmap
 }
 
-// NewParentless returns empty sets for a batch of so many rows.
+// NewParentless returns empty sets for a batch with the given number of rows.
 func NewParentless(rows int) *Parentless { return &Parentless{NewBitmap(rows), NewBitmap(rows)} }
 
 // Add adds a row.
@@ -19,13 +20,14 @@ func (p *Parentless) Add(row int, root bool) {
 	}
 }
 
-// ParentlessLister is a Batch that tells them for less than its tree and the IDs of parents take.
+// ParentlessLister is a Batch that can find its parentless spans more cheaply than by reading its tree and
+// its parent IDs.
 type ParentlessLister interface {
 	Batch
 	Parentless(ctx context.Context) (*Parentless, error)
 }
 
-// ParentlessOf returns those of a batch.
+// ParentlessOf returns the parentless spans of a batch.
 func ParentlessOf(ctx context.Context, b Batch) (*Parentless, error) {
 	if l, ok := b.(ParentlessLister); ok {
 		return l.Parentless(ctx)

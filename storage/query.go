@@ -1,12 +1,12 @@
-// Package storage has the words in which queries ask for spans, whether these lie in memory or
-// in blocks: Query and Source for searches, Batch and Column for reading by column. It knows
-// nothing of query languages: querier and engine translate them.
+// Package storage defines the interfaces through which queries read spans, whether they are in memory or
+// in blocks: Query and Source for searches, and Batch and Column for columnar reads. It is independent of
+// query languages, which querier and engine translate.
 //
 //	storage/columns (live spans) ──┐
 //	storage/block   (blocks)     ──┼─► Source ◄── querier, engine
 //	storage/remote  (other process)┘
 //
-// FORMAT.md says every byte on disk.
+// FORMAT.md specifies the on-disk formats.
 package storage
 
 import (
@@ -22,27 +22,27 @@ type Query struct {
 	// Start and End bound the start of the matching span in nanoseconds since
 	// the Unix epoch, End excluded. End == 0 means no upper bound.
 	Start, End uint64
-	// Service and Operation are equality on service.name and the span's name.
-	// The empty string matches any.
+	// Service and Operation must equal service.name and the span's name. The empty string matches
+	// anything.
 	Service, Operation string
-	// MinDuration and MaxDuration bound the span's duration, see trace.Duration, both
-	// included.
+	// MinDuration and MaxDuration are inclusive bounds on the span's duration (see trace.Duration).
 	// MaxDuration == 0 means no upper bound.
 	MinDuration, MaxDuration time.Duration
 	// Tags must all hold on the same span.
 	Tags []Tag
-	// Newest, if it is not 0, is how many matches are enough for now. A source that
-	// has more may return just so many, those with the largest starts.
+	// Newest, if not 0, is the number of matches that the caller needs for now. A source with more matches
+	// may return only that many, choosing those that start latest.
 	Newest int
 }
 
-// Tag is one condition of Jaeger's search. It holds when the span's own
-// attributes, its resource's, its scope's or one of its events' attributes
-// contain Key with a value whose text is Value: a bool as true/false, an int in
-// decimal, a double as strconv 'g' -1 or JSON writes it, a string as it is. An array
-// fits if one of its elements does, or with its own text, which is JSON; an array with
-// a map in it has none. Bytes and maps never fit. A few keys speak of fields instead,
-// as Jaeger's do; the field is tried beside the attributes:
+// Tag is one condition of a Jaeger search. It holds if the span, its resource, its scope or one of its
+// events has an attribute Key whose value, formatted as text, equals Value.
+//
+// A bool is formatted as true or false, an int in decimal, and a double as strconv ('g', -1) or JSON
+// writes it. An array matches if one of its elements does, or if its JSON text does. An array that
+// contains a map has no JSON text. Bytes and maps never match.
+//
+// As in Jaeger, a few keys also match built-in fields:
 //
 //	error=true               status code is error ("error=false": it is not)
 //	span.kind                internal, server, client, producer, consumer
@@ -51,19 +51,18 @@ type Query struct {
 //	otel.scope.name, otel.scope.version; otel.library.name, otel.library.version
 type Tag struct{ Key, Value string }
 
-// Summary is one trace in one line, over all of its distinct spans.
+// Summary describes one trace in a search result. It covers all distinct spans of the trace.
 type Summary struct {
 	ID trace.ID
-	// Start is the smallest start, End when the last span was over, see trace.EndOf, in
-	// nanoseconds.
+	// Start is the earliest span start and End the latest span end (see trace.EndOf), in nanoseconds.
 	Start, End uint64
-	// RootService and RootName are those of the root: among the spans without
-	// a parent ID the one with the smallest (start, span ID, service, name). HasRoot is false,
-	// and both are empty, if every span names a parent.
+	// RootService and RootName describe the root, which is the span without a parent ID that has the
+	// smallest (start, span ID, service, name). If every span has a parent ID, HasRoot is false and both
+	// are empty.
 	RootService, RootName string
 	HasRoot               bool
-	// Spans counts distinct spans, Errors those with error status, Orphans
-	// those that name a parent which is not in the trace.
+	// Spans counts the distinct spans, Errors the spans with error status, and Orphans the spans whose
+	// parent is not in the trace.
 	Spans, Errors, Orphans int
 	// Services is sorted by name.
 	Services []ServiceCount
@@ -87,8 +86,8 @@ type Bounds struct {
 	// MinStart is the smallest start, MaxStart the largest start and MaxEnd
 	// the largest end of a span.
 	MinStart, MaxStart, MaxEnd uint64
-	// MaxTraceStart is the largest trace start: over the traces of the source,
-	// the maximum of their smallest start. Newest-first search stops on it.
+	// MaxTraceStart is the latest start of a trace in the source, where a trace starts with its earliest
+	// span. Newest-first search uses it to stop early.
 	MaxTraceStart uint64
 	Spans, Traces int
 }
@@ -96,7 +95,7 @@ type Bounds struct {
 // Match is a trace fragment of a source that satisfies a query.
 type Match struct {
 	ID trace.ID
-	// Ordinal is the fragment's place in its source; pass it to Summaries.
+	// Ordinal identifies the fragment within its source. Pass it to Summaries.
 	Ordinal uint32
 	// Start is the smallest start, End the largest end of the fragment's spans.
 	Start, End uint64
@@ -113,15 +112,15 @@ type Source interface {
 	Name() string
 	// Bounds never needs I/O. ok is false for a source without spans.
 	Bounds() (b Bounds, ok bool)
-	// Fragment appends the spans of one trace to dst as OTLP TracesData wire
-	// bytes (a sequence of resource_spans fields, so that appended fragments
-	// are one message). found is false, and dst unchanged, if it has none.
-	// What it holds meanwhile is charged to the account of ctx; what it returns is not.
+	// Fragment appends the spans of one trace to dst as OTLP TracesData wire bytes. The bytes are a
+	// sequence of resource_spans fields, so concatenated fragments form one message. If the source lacks
+	// the trace, found is false and dst is unchanged. Working memory is charged to the memory account of
+	// ctx, but the result is not.
 	Fragment(ctx context.Context, dst []byte, id trace.ID) (out []byte, found bool, err error)
 	// Search returns the fragments that match q, in no particular order.
 	Search(ctx context.Context, q *Query) ([]Match, error)
-	// Locate returns, for each ID, where the fragment is and its times; Found is
-	// false where the source does not hold the trace. nil means that it holds none.
+	// Locate returns the ordinal and times of each trace's fragment. Found is false for a trace that the
+	// source lacks. A nil result means that it lacks all of them.
 	Locate(ctx context.Context, ids []trace.ID) ([]Location, error)
 	// Summaries returns the summaries of the fragments named by ordinals, in
 	// that order, each over the distinct spans of this source alone.
@@ -132,12 +131,12 @@ type Source interface {
 	Release()
 }
 
-// Recent is what an ingester holds of one tenant that is in no block yet.
+// Recent holds an ingester's live spans of one tenant: the spans that are not in a block yet.
 type Recent struct {
 	Sources []Source
-	// Replaying means that the log is still being read: spans may be missing.
+	// Replaying means that the WAL is still being replayed, so spans may be missing.
 	Replaying bool
-	// Failed names what cannot be searched. Do not write.
+	// Failed lists the sources that cannot be searched. It must not be modified.
 	Failed []FailedSource
 }
 
@@ -146,35 +145,33 @@ type Location struct {
 	Ordinal    uint32
 	Start, End uint64 // smallest start, largest end
 	Found      bool
-	Spans      int // 0: not known, as of what is live
+	Spans      int // 0 if unknown, as for live spans
 }
 
-// TimeRange is a span of time in nanoseconds since the Unix epoch, End excluded.
-// End == 0 means no upper bound, so that the zero value is all of time.
+// TimeRange is an interval in nanoseconds since the Unix epoch, excluding End. End == 0 means no upper
+// bound, so the zero value covers all time.
 type TimeRange struct{ Start, End uint64 }
 
-// Completeness says what an answer rests on. An answer is complete when
-// nothing failed and nothing was truncated.
+// Completeness describes the data that a result is based on. See Complete.
 type Completeness struct {
-	// SourcesPlanned counts the sources that may hold an answer, SourcesRead those
-	// that were read, SourcesPruned those that bounds or early stop made
-	// unnecessary.
+	// SourcesPlanned counts the sources that may contribute to the result, and SourcesRead the sources
+	// that were read. SourcesPruned counts the sources that were skipped because of their bounds or an
+	// early stop.
 	SourcesPlanned, SourcesRead, SourcesPruned int
-	// BlockBytes is the size of the blocks among those planned.
+	// BlockBytes is the total size of the planned blocks.
 	BlockBytes int64
-	// Horizon is how far apart in time fragments of a trace may lie at least and be
-	// found; 0 if the answer knows no such limit. Only processes of earlier releases have
-	// one.
+	// Horizon is the distance in time within which the fragments of a trace are guaranteed to be found, or
+	// 0 if there is no such limit. Only earlier releases set it.
 	Horizon time.Duration
-	// Gets and Bytes are what the query read of blocks.
+	// Gets and Bytes count the query's reads from blocks.
 	Gets, Bytes int64
-	// Ahead bounds how far spans that the querier knows of lie ahead of now, as senders'
-	// clocks do; 0 if none does. Ranges without an end have them, see the constant.
+	// Ahead is an upper bound on how far in the future the spans known to the querier are, because of
+	// clock skew. It is 0 if no span is in the future. Open-ended ranges include such spans: see the
+	// constant Ahead.
 	Ahead time.Duration
 	// Failed names what could not be read and why.
 	Failed []FailedSource
-	// Replaying is true while the log is still being read after a start, so
-	// that recent spans may be missing.
+	// Replaying is true while the WAL is being replayed after a start, so recent spans may be missing.
 	Replaying bool
 }
 

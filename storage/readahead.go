@@ -2,18 +2,18 @@ package storage
 
 import "context"
 
-// Prefetcher is a Batch in files that may be far away. What a query will read of it can be asked
-// for before that, so that one answer does not wait for the other.
+// Prefetcher is a Batch whose files may be in remote storage. A query can request its columns in advance,
+// so that the reads overlap.
 type Prefetcher interface {
 	Batch
-	// Prefetch asks for the columns of fields that are not in memory, and does not wait for
-	// them. If wait is set it waits for room, of which a query has so many bytes; else nothing
-	// is asked for without. claim is called when there is room: false means that they are not
-	// needed any more.
+	// Prefetch starts fetching the columns of fields that are not in memory, and does not wait for the
+	// data. Each query has a budget of bytes for prefetching. When the budget is used up, Prefetch blocks
+	// if wait is set, and otherwise fetches nothing. Once budget is available it calls claim, which
+	// returns false if the columns are no longer needed.
 	Prefetch(ctx context.Context, fields []Field, wait bool, claim func() bool)
 }
 
-// These stand for what other methods than Column read. Only Prefetch knows them.
+// These pseudo-fields stand for the data that methods other than Column read. Only Prefetch accepts them.
 const (
 	OfTree       FieldOf = 128 + iota // Batch.Tree
 	OfParentless                      // ParentlessOf
@@ -21,7 +21,7 @@ const (
 	OfAttributes                      // all attributes of spans, whatever their keys
 )
 
-// KeysField stands for what Batch.KeysOf reads.
+// KeysField returns the field to prefetch for Batch.KeysOf.
 func KeysField(of FieldOf) Field {
 	if of == OfSpan {
 		of = OfSpanKeys
@@ -29,14 +29,15 @@ func KeysField(of FieldOf) Field {
 	return Field{Of: of}
 }
 
-// PrefetchUser is a Prefetcher that can be told when it is looked at.
+// PrefetchUser is a Prefetcher that can be told when a query is using it.
 type PrefetchUser interface {
-	// UsePrefetched keeps what Prefetch brings until done is called, and no longer. Else a column is kept
-	// until it is read: one that a query can do without would take its room to the end.
+	// UsePrefetched keeps prefetched columns until done is called, and then drops them. Without it a
+	// column is kept until it is read, so a column that the query skips would hold budget until the query
+	// ends.
 	UsePrefetched() (done func())
 }
 
-// UsePrefetched is that of a PrefetchUser, and does nothing with other batches.
+// UsePrefetched calls b.UsePrefetched if b is a PrefetchUser, and otherwise does nothing.
 func UsePrefetched(b Batch) (done func()) {
 	if u, ok := b.(PrefetchUser); ok {
 		return u.UsePrefetched()

@@ -5,9 +5,8 @@ import (
 	"sync"
 )
 
-// Scratch is memory that columns are read into while a batch is looked at, and that the next
-// batch gets. Whoever puts one into a context uses no column that was read with it after
-// Release.
+// Scratch tracks the buffers that the columns of one batch are read into, so that the next batch can reuse
+// them. Columns that were read with a Scratch in the context must not be used after Release.
 type Scratch struct {
 	mu       sync.Mutex
 	releases []func()
@@ -20,26 +19,27 @@ func WithScratch(ctx context.Context, s *Scratch) context.Context {
 	return context.WithValue(ctx, scratchKey{}, s)
 }
 
-// ScratchOf returns what WithScratch was told, or nil: then columns stay valid.
+// ScratchOf returns the Scratch that was passed to WithScratch. If it returns nil, columns must stay valid
+// indefinitely.
 func ScratchOf(ctx context.Context) *Scratch {
 	s, _ := ctx.Value(scratchKey{}).(*Scratch)
 	return s
 }
 
-// OnRelease has giveBack called once the columns are used no more.
-func (s *Scratch) OnRelease(giveBack func()) {
+// OnRelease registers a function for Release to call.
+func (s *Scratch) OnRelease(release func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.releases = append(s.releases, giveBack)
+	s.releases = append(s.releases, release)
 }
 
-// Release gives back what columns were read into.
+// Release returns the buffers of the columns for reuse.
 func (s *Scratch) Release() {
 	s.mu.Lock()
-	lent := s.releases
+	releases := s.releases
 	s.releases = nil
 	s.mu.Unlock()
-	for _, giveBack := range lent {
-		giveBack()
+	for _, release := range releases {
+		release()
 	}
 }

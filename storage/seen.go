@@ -2,15 +2,15 @@ package storage
 
 import "slices"
 
-// Seen is a set that is mostly tiny, as the keys of one event are, and then allocates nothing. The zero
+// Seen is a set that does not allocate while it is small, as the keys of one event usually are. The zero
 // value is empty.
 type Seen[T comparable] struct {
 	few  [16]T
-	n    int // of few
+	n    int // elements used in few
 	more map[T]bool
 }
 
-// Again adds v, and reports whether it was there.
+// Again adds v, and reports whether it was already present.
 func (s *Seen[T]) Again(v T) bool {
 	switch {
 	case slices.Contains(s.few[:s.n], v):

@@ -7,11 +7,11 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Shard is one of several equal parts of all traces, which answer a query together:
-// part N of Of, from 0. The zero value is all of them.
+// Shard is one of several equal parts into which a query divides all traces: part N of Of, counted from 0.
+// The zero value contains every trace.
 //
-// Parts are ranges of IDs, so that each has row groups of its own in large blocks. IDs
-// with 64 bits, which begin with zeros, are divided for themselves.
+// Shards are ranges of trace IDs, so each shard reads its own row groups of a large block. 64-bit IDs
+// begin with zeros, so they are divided by their low half.
 type Shard struct{ N, Of uint32 }
 
 // All reports whether the shard has every trace.

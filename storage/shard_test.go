@@ -7,8 +7,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// TestShard has each trace in one shard, about as many in each, and those of a shard
-// next to each other.
+// TestShard checks that each trace is in one shard, that shards are about equally large, and that each is
+// a contiguous range.
 func TestShard(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	for _, of := range []uint32{0, 1, 2, 7, 64} {

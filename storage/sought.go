@@ -8,18 +8,18 @@ import (
 	"strings"
 )
 
-// Sought is a value that is looked for without its key, as somebody has written it down. A text fits
-// in any case, a number if it is written so, bytes by their hexadecimal digits, and a list if one of
-// its elements does.
+// Sought is a value that a user typed, to be searched for under any key. Strings match case-insensitively.
+// A number matches if it formats to the same text, bytes match their hexadecimal digits, and a list
+// matches if one of its elements does.
 type Sought struct {
 	text            string
-	bytes           string // empty: the text is not hexadecimal
+	bytes           string // empty if the text is not hexadecimal
 	integer         int64
 	double          float64
 	isInt, isDouble bool
 }
 
-// NewSought reads a text as everything that it can stand for.
+// NewSought parses text as every type that it can represent.
 func NewSought(text string) *Sought {
 	s := &Sought{text: text}
 	if b, err := hex.DecodeString(text); err == nil {
@@ -34,7 +34,7 @@ func NewSought(text string) *Sought {
 	return s
 }
 
-// In returns v, or its first element that fits; nil if nothing does.
+// In returns v if it matches, or its first matching element, or nil.
 func (s *Sought) In(v *Value) *Value {
 	fits := false
 	switch v.Type {
@@ -59,30 +59,30 @@ func (s *Sought) In(v *Value) *Value {
 	return v
 }
 
-// IsText reports whether a text fits. Of the few letters whose cases differ in length it takes the
-// same case, so that most texts are told apart by their length.
+// IsText reports whether a string matches. It compares lengths first, which rejects most strings quickly.
+// The few letters whose cases differ in byte length therefore match only in the same case.
 func (s *Sought) IsText(text string) bool {
 	return len(text) == len(s.text) && strings.EqualFold(text, s.text)
 }
 
-// MayBe reports whether some value of a type fits.
+// MayBe reports whether a value of type t can match.
 func (s *Sought) MayBe(t ValueType) bool {
 	return t == Text || t == List || t == Int && s.isInt || t == Double && s.isDouble || t == Bytes && s.bytes != ""
 }
 
-// MayBeSpanID reports whether some span ID fits.
+// MayBeSpanID reports whether a span ID can match.
 func (s *Sought) MayBeSpanID() bool { return len(s.bytes) == 8 }
 
-// Integer returns the one that fits, if there is one.
+// Integer returns the integer that matches, if there is one.
 func (s *Sought) Integer() (n int64, ok bool) { return s.integer, s.isInt }
 
-// Seeker is a Batch that finds out where a value stands for less than a Column of each attribute
-// costs. Answers do not depend on it.
+// Seeker is a Batch that can find the attributes that hold a value more cheaply than by reading the Column
+// of each attribute. It is only an optimization.
 type Seeker interface {
 	Batch
-	// AttributesWith returns the attributes of spans, resources, scopes, events and links in which a
-	// row may have the value, each once or more. All that have it are among them.
+	// AttributesWith returns every attribute of spans, resources, scopes, events and links that has the
+	// value in some row. The result may contain false positives and repeats.
 	AttributesWith(ctx context.Context, s *Sought) ([]Field, error)
-	// SeekBytes estimates what AttributesWith reads of files, at most.
+	// SeekBytes estimates the most bytes that AttributesWith would read from files.
 	SeekBytes(s *Sought) int64
 }

@@ -8,8 +8,7 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Summarize sums up a whole trace in one line; Summary says what its fields
-// mean. A span without a service counts for trace.UnknownService.
+// Summarize returns the Summary of a whole trace. A span without a service counts as trace.UnknownService.
 func Summarize(t *trace.Trace) Summary {
 	s := Summary{ID: t.ID, Spans: len(t.Spans)}
 	s.Start, s.End = t.Bounds()
