@@ -2,10 +2,10 @@ package columns
 
 import "github.com/clewtrace/clew/storage/prefetch"
 
-// Ref names bytes in an arena. The zero Ref is the empty string.
+// Ref refers to a byte string in an arena. The zero Ref is the empty string.
 type Ref struct{ chunk, off, len uint32 }
 
-// Len is the number of bytes that r names.
+// Len returns the length of the string in bytes.
 func (r Ref) Len() int { return int(r.len) }
 
 const arenaChunk = 256 << 10
@@ -48,8 +48,8 @@ const (
 	slotChunk     = 1 << slotChunkBits
 )
 
-// slotArena keeps the attribute values of rows. The slots of one row are
-// contiguous; an address is chunk<<16 | offset of the first.
+// slotArena stores the attribute values of rows. The slots of one row are contiguous, and their address is
+// chunk<<16 | offset of the first slot.
 type slotArena struct {
 	chunks [][]uint32
 	bytes  int64
@@ -78,7 +78,8 @@ func (a *slotArena) get(addr uint32, n int) []uint32 {
 	return a.chunks[addr>>slotChunkBits][off : off+n]
 }
 
-// peek returns slot i behind an address; 0 if there is none, as a value of some types has no slot.
+// peek returns slot i at an address, or 0 if it is out of range. That can happen because values of some
+// types have no slot.
 func (a *slotArena) peek(addr, i uint32) uint32 {
 	if chunk, off := int(addr>>slotChunkBits), int(addr&(slotChunk-1)+i); chunk < len(a.chunks) && off < len(a.chunks[chunk]) {
 		return a.chunks[chunk][off]

@@ -6,10 +6,9 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// Assemble puts fragments of any number of traces together, each the wire bytes of
-// OTLP TracesData that storage.Source.Fragment gives. Equal spans are one, and all
-// traces are in the result, however odd their times. It keeps no reference to the
-// fragments.
+// Assemble builds a source from fragments of any number of traces. Each fragment is OTLP TracesData wire
+// bytes, as storage.Source.Fragment returns them. Duplicate spans appear once, and out-of-window traces
+// are included. Assemble does not retain the fragments.
 func Assemble(fragments ...[]byte) (storage.Scanner, error) {
 	s := New("assembled traces", Options{})
 	for i, f := range fragments {

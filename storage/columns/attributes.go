@@ -5,8 +5,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// ResourceAttributes calls yield with the attributes of a resource, of several with the same key
-// with the first. raw is that of ResourceValue, which says the same of one key.
+// ResourceAttributes calls yield for each attribute of a resource. If a key repeats, only its first value
+// is yielded. raw is as for ResourceValue, which looks up a single key.
 func ResourceAttributes(raw []byte, yield func(key string, v storage.Value)) {
 	attributesWithin(raw, 1, yield)
 }
@@ -30,8 +30,8 @@ func attributesWithin(raw []byte, num uint32, yield func(key string, v storage.V
 	}
 }
 
-// EventAttributes calls yield with the attributes of each event of a span. raw is the wire form of
-// the events. Of several with the same key on one event it has the first, as Lists has.
+// EventAttributes calls yield for the attributes of each event of a span. raw is the wire form of the
+// events. If an event repeats a key, only the first value is yielded, as in Lists.
 func EventAttributes(raw []byte, yield func(key string, v storage.Value)) {
 	var seen storage.Seen[string]
 	for i := 0; i < len(raw); {
@@ -45,8 +45,8 @@ func EventAttributes(raw []byte, yield func(key string, v storage.Value)) {
 	}
 }
 
-// attributes calls yield with the KeyValues in field num of a message whose keys are not in seen, to which it
-// adds them. num is at most 15.
+// attributes calls yield for each KeyValue in field num of a message, unless its key is in seen. It adds
+// the yielded keys to seen. num must be at most 15.
 func attributes(b []byte, num uint32, seen *storage.Seen[string], yield func(key string, v storage.Value)) {
 	for i := 0; i < len(b); {
 		var (

@@ -29,7 +29,7 @@ func (p *Part) Batches(ctx context.Context) ([]storage.Batch, error) {
 	return out, nil
 }
 
-// batches returns those of runs that have rows.
+// batches returns a batch for each non-empty run.
 func (s *snapshot) batches(runs []*run) (out []storage.Batch) {
 	for _, r := range runs {
 		if len(r.rows) > 0 {
@@ -39,8 +39,8 @@ func (s *snapshot) batches(runs []*run) (out []storage.Batch) {
 	return out
 }
 
-// tracesOutOfWindow returns which of the first n traces are out of window as the part sees it, nil if
-// none is.
+// tracesOutOfWindow returns which of the first n traces were out of window when the Part was created, or
+// nil if none was.
 func (p *Part) tracesOutOfWindow(n int) (odd traceBits) {
 	p.s.mu.RLock()
 	defer p.s.mu.RUnlock()
@@ -58,15 +58,16 @@ func (p *Part) tracesOutOfWindow(n int) (odd traceBits) {
 	return odd
 }
 
-// runsOfPart returns runs of the traces out of window, which odd has, or of the others.
+// runsOfPart returns runs of either the out-of-window traces or the other traces. odd marks the
+// out-of-window traces.
 func (s *snapshot) runsOfPart(odd traceBits, outOfWindow bool) []*run {
 	if odd == nil {
 		return s.runs
 	}
 	m := runBuilder{s: s.Set}
 	var out []*run
-	some := m.start(0, 0) // of runs that have both kinds
-	mark := uint64(0)     // the same as long as these runs are
+	some := m.start(0, 0) // collects traces from runs that have both kinds
+	mark := uint64(0)     // stays the same as long as those runs do
 	for _, r := range s.runs {
 		n := 0
 		for i := range r.traces.IDs {
@@ -78,7 +79,7 @@ func (s *snapshot) runsOfPart(odd traceBits, outOfWindow bool) []*run {
 			out = append(out, r)
 			continue
 		}
-		if n > 0 { // a trace that turns has grown, and its run has another mark
+		if n > 0 { // a trace leaves the window only by growing, which changes its run's mark
 			some := uint64(n) << 1
 			if outOfWindow {
 				some++
@@ -102,7 +103,7 @@ func (s *snapshot) runsOfPart(odd traceBits, outOfWindow bool) []*run {
 	return out
 }
 
-// take appends trace i of another run, with its number.
+// take appends trace i of another run, and records its ordinal.
 func (r *run) take(from *run, i int) {
 	r.keep(from, i, i+1)
 	r.traces.Ordinals = append(r.traces.Ordinals, from.traces.Ordinal+uint32(i))

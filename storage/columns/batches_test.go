@@ -16,7 +16,7 @@ import (
 
 const now = 1_700_000_000_000_000_000
 
-// TestBatches asks open columns again and again while they grow, then sealed ones.
+// TestBatches queries an open Set repeatedly while it grows, and again after it is sealed.
 func TestBatches(t *testing.T) {
 	seed := testseed.New(t)
 	for i := range 4 {
@@ -48,7 +48,7 @@ func check(t *testing.T, s *columns.Set, sent [][]byte) {
 	rowstest.Check(t, parts[:], traces)
 }
 
-// TestAssemble puts traces together of which each source has a part.
+// TestAssemble joins traces that are split across sources.
 func TestAssemble(t *testing.T) {
 	seed := testseed.New(t)
 	rng := rand.New(rand.NewPCG(seed, 0))
@@ -72,7 +72,8 @@ func TestAssemble(t *testing.T) {
 	}
 }
 
-// TestBatchesWhileAppending lets the race detector look: batches stay as they were.
+// TestBatchesWhileAppending checks that batches do not change during appends. It is meant for the race
+// detector.
 func TestBatchesWhileAppending(t *testing.T) {
 	ctx := context.Background()
 	rng := rand.New(rand.NewPCG(1, 2))

@@ -2,12 +2,11 @@ package columns
 
 import "github.com/clewtrace/clew/storage/trace"
 
-// What a Set accepts must be readable again by every OTLP client: one broken
-// event would make the whole answer that carries it undecodable. The checks
-// below walk what is stored verbatim. They allocate nothing.
+// Every OTLP client must be able to decode what a Set accepts, because one broken event would make a whole
+// response undecodable. The functions in this file validate the bytes that are stored verbatim. They do
+// not allocate.
 
-// maxDepth is how deeply values may be nested: a little below what decoders of
-// clients are known to take.
+// maxDepth limits the nesting of values. It is slightly below what client decoders are known to accept.
 const maxDepth = 40
 
 const maxSpanField = 16
@@ -25,12 +24,12 @@ var (
 	entityWire   = [5]uint8{0, 2, 2, 2, 2}
 )
 
-// oldScopeSpans is the field of a ResourceSpans message in which scope_spans once stood. Some
-// clients still read it.
+// oldScopeSpans is the field number that scope_spans had in older ResourceSpans messages. Some clients
+// still read it.
 const oldScopeSpans = 1000
 
-// walk calls check for each field of b; it is false if b is not a message, a
-// known field has another wire type, or check says so.
+// walk calls check for each field of b. It returns false if b is not a valid message, if a known field has
+// the wrong wire type, or if check returns false.
 func walk(b []byte, wires []uint8, check func(f trace.Field) bool) bool {
 	for i := 0; i < len(b); {
 		f, n := trace.NextField(b, i)
@@ -45,7 +44,7 @@ func walk(b []byte, wires []uint8, check func(f trace.Field) bool) bool {
 	return true
 }
 
-// validAny reports whether b is a sound AnyValue at the given depth.
+// validAny reports whether b is a valid AnyValue at the given depth.
 func validAny(b []byte, depth int) bool {
 	if depth > maxDepth {
 		return false

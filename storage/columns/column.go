@@ -8,8 +8,7 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Column implements storage.Batch. It goes through the rows of the batch, some
-// nanoseconds each.
+// Column implements storage.Batch. It scans the rows of the batch, at a few nanoseconds per row.
 func (b *batch) Column(ctx context.Context, f storage.Field) (storage.Column, error) {
 	switch f.Of {
 	case storage.OfStart:
@@ -37,28 +36,29 @@ func (b *batch) Column(ctx context.Context, f storage.Field) (storage.Column, er
 	return b.listed(f), nil
 }
 
-// tableColumn reads a field that the operation or the resource of a span tells. in has those of the rows.
+// tableColumn reads a field of the spans' operations or resources. rows holds each row's operation or
+// resource, and in holds the distinct elements of rows.
 func (b *batch) tableColumn(f storage.Field, rows, in []uint32) storage.Column {
 	t := b.s.table(f)
-	if len(t.values) <= 4*len(rows) { // else a number for each would cost more than the rows do
+	if len(t.values) <= 4*len(rows) { // otherwise numbering the table would cost more than scanning the rows
 		return newTabled(rows, in, t)
 	}
 	c := &coded{byRow: make([]int32, len(rows)), values: make([]storage.Value, 0, len(in))}
 	var m memo
-	for i, thing := range rows {
-		if c.byRow[i] = -1; !t.has[thing] {
+	for i, entry := range rows {
+		if c.byRow[i] = -1; !t.has[entry] {
 			continue
 		}
-		n, known := m.number(uint64(thing), len(c.values))
+		n, known := m.number(uint64(entry), len(c.values))
 		if !known {
-			c.values = append(c.values, t.values[thing])
+			c.values = append(c.values, t.values[entry])
 		}
 		c.byRow[i] = n
 	}
 	return c
 }
 
-// ids reads IDs of spans, which the rows have that have some flags.
+// ids reads span IDs or parent IDs. A row has a value if all the given flags are set.
 func (b *batch) ids(flags uint8, of func(r *Row) *trace.SpanID) storage.Column {
 	return NewSpanIDs(len(b.r.rows), func(row int) []byte {
 		if b.r.flags[row]&flags != flags {
@@ -76,14 +76,14 @@ func (b *batch) ids(flags uint8, of func(r *Row) *trace.SpanID) storage.Column {
 	})
 }
 
-// interned reads a field of things that rows refer to by number.
+// interned reads a field of an interned entry that rows refer to by number.
 func (b *batch) interned(f storage.Field, number func(r *Row) uint32) storage.Column {
 	t := b.s.table(f)
 	return b.numbered(func(r *Row) (uint64, bool) { i := number(r); return uint64(i), t.has[i] },
 		func(n uint64) storage.Value { return t.values[n] })
 }
 
-// numbered reads a field whose values have keys. value returns that of a key.
+// numbered reads a field whose values are identified by integer keys. value returns the value of a key.
 func (b *batch) numbered(key func(r *Row) (k uint64, ok bool), value func(k uint64) storage.Value) storage.Column {
 	c := &coded{byRow: make([]int32, len(b.r.rows))}
 	var m memo
@@ -102,7 +102,7 @@ func (b *batch) numbered(key func(r *Row) (k uint64, ok bool), value func(k uint
 	return c
 }
 
-// placesIn is snapshot.places, but nil if no row of the batch has the key.
+// placesIn is like snapshot.places, but returns nil if no row of the batch has the key.
 func (b *batch) placesIn(key string) []place {
 	places := b.s.places(key)
 	if places != nil && !slices.ContainsFunc(b.r.shapesIn, func(shape uint32) bool { return places[shape].slot != 0 }) {
@@ -111,7 +111,7 @@ func (b *batch) placesIn(key string) []place {
 	return places
 }
 
-// attribute reads an attribute of the spans themselves.
+// attribute reads a span attribute.
 func (b *batch) attribute(key string) storage.Column {
 	places := b.placesIn(key)
 	if places == nil {
@@ -128,10 +128,10 @@ func (b *batch) attribute(key string) storage.Column {
 	memos := map[uint32]*memo{} // by attribute column
 	var m *memo
 	last := none
-	var ahead slotsAhead
+	var prefetcher slotPrefetcher
 	for i, shape := range b.r.shapes {
 		if i%rowsAhead == 0 {
-			ahead.touch(b, places, i)
+			prefetcher.touch(b, places, i)
 		}
 		p := places[shape]
 		if p.slot == 0 {
@@ -161,8 +161,8 @@ func (b *batch) attribute(key string) storage.Column {
 	return c
 }
 
-// rareAttribute is on one of how many rows at most an attribute stands that gets a sparse column. Keys that
-// hold IDs are as many as the spans: with a number for each row they would take the square.
+// An attribute gets a sparse column if at most one in rareAttribute rows has it. If keys contain IDs,
+// there are as many keys as spans, and dense columns would take quadratic memory.
 const rareAttribute = 32
 
 func (b *batch) sparseAttribute(places []place) storage.Column {
@@ -178,24 +178,24 @@ func (b *batch) sparseAttribute(places []place) storage.Column {
 // slotsOf is Set.SlotsOf for a row of the batch.
 func (b *batch) slotsOf(row int) []uint32 { return b.s.slotsAt(b.r.shapes[row], b.r.slots[row]) }
 
-// valueAt returns what a row has in a place.
+// valueAt returns the value that a row has at place p.
 func (b *batch) valueAt(row int, p place) storage.Value {
 	a := b.s.attrs[p.attr]
 	bits, val := a.value(b.slotsOf(row), int(p.slot-1))
 	return ValueOf(a.Type, bits, val)
 }
 
-// rowsAhead is for how many rows the processor is told at once what they will need.
+// rowsAhead is the number of rows whose slots are loaded into the CPU cache together.
 const rowsAhead = 256
 
-// slotsAhead fetches the slots of an attribute for many rows at once: one by one, each would be waited for.
-type slotsAhead struct {
+// slotPrefetcher loads an attribute's slots for many rows together, so that their cache misses overlap.
+type slotPrefetcher struct {
 	addresses, slots [rowsAhead]uint32
 	sum              uint32
 }
 
-// touch fetches those of the rows from one on.
-func (a *slotsAhead) touch(b *batch, places []place, from int) {
+// touch loads the slots of up to rowsAhead rows, starting at from.
+func (a *slotPrefetcher) touch(b *batch, places []place, from int) {
 	n := 0
 	for i := from; i < min(from+rowsAhead, len(b.r.rows)); i++ {
 		slot := places[b.r.shapes[i]].slot
@@ -207,7 +207,7 @@ func (a *slotsAhead) touch(b *batch, places []place, from int) {
 	}
 }
 
-// listed reads what stands in the rest of a span.
+// listed reads a field from the spans' extra bytes: the status message, or a field of events or links.
 func (b *batch) listed(f storage.Field) storage.Column {
 	needs := hasExtra
 	if f.Of == storage.OfLink || f.Of == storage.OfLinkTrace || f.Of == storage.OfLinkSpan {
@@ -238,14 +238,14 @@ func (b *batch) listed(f storage.Field) storage.Column {
 	return c
 }
 
-// memo numbers values by keys, and knows those of the last ones: mostly equal keys
-// have equal numbers, and it costs next to nothing where they do not repeat.
+// memo assigns value numbers to keys, with a direct-mapped cache of recent keys. Equal keys usually get
+// equal numbers, and the cache costs almost nothing if keys do not repeat.
 type memo [1024]struct {
 	key    uint64
-	number int32 // 1 + it
+	number int32 // 1 + the value number; 0 if unused
 }
 
-// number returns the number of a key. known is false if it is next, a new one.
+// number returns the value number of a key. On a cache miss it assigns next, and known is false.
 func (m *memo) number(key uint64, next int) (n int32, known bool) {
 	e := &m[(key^key>>10^key>>20^key>>42^key>>52)%uint64(len(m))]
 	if e.key == key && e.number != 0 {

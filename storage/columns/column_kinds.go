@@ -7,7 +7,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// integers is a storage.Column of integers that every row has.
+// integers is a storage.Column in which every row has an integer.
 type integers []int64
 
 // NewIntegers returns a column of integers, one for each row.
@@ -37,18 +37,18 @@ func (c integers) Select(set []uint8, in, out storage.Bitmap) {
 	}
 }
 
-// NewColumn returns a column of values. rows has, by row, the number of its value,
-// -1: none. Both are kept.
+// NewColumn returns a dictionary-encoded column. rows holds each row's index in values, or -1 if the row
+// has no value. The column retains both slices.
 func NewColumn(rows []int32, values []storage.Value) storage.Column {
 	return &coded{rows, values}
 }
 
-// NewColumnOf is NewColumn for n values that are made when they are asked for.
+// NewColumnOf is like NewColumn, but builds each of its n values on demand.
 func NewColumnOf(rows []int32, n int, value func(i int) storage.Value) storage.Column {
 	return &made{rows, n, value}
 }
 
-// coded is a storage.Column of numbered values.
+// coded is a dictionary-encoded storage.Column.
 type coded struct {
 	byRow
 	values []storage.Value
@@ -57,7 +57,7 @@ type coded struct {
 func (c *coded) Values() int               { return len(c.values) }
 func (c *coded) Value(i int) storage.Value { return c.values[i] }
 
-// made is coded without values.
+// made is like coded, but builds its values on demand.
 type made struct {
 	byRow
 	n     int
@@ -67,7 +67,7 @@ type made struct {
 func (c *made) Values() int               { return c.n }
 func (c *made) Value(i int) storage.Value { return c.value(i) }
 
-// byRow has the numbers of values, -1: none.
+// byRow holds each row's value number, or -1 if the row has no value.
 type byRow []int32
 
 func (r byRow) Number(row int) int  { return int(r[row]) }
@@ -88,15 +88,15 @@ func (r byRow) Select(set []uint8, in, out storage.Bitmap) {
 	}
 }
 
-// spanIDs is a storage.Column of IDs of spans, numbered as the rows.
+// spanIDs is a storage.Column of span IDs. Its values are numbered by row.
 type spanIDs struct {
 	rows int
 	id   func(row int) []byte
 	has  func() storage.Bitmap
 }
 
-// NewSpanIDs returns a column of span IDs. id returns that of a row, nil if it has none.
-// has returns the rows that have one; it is called once, if many rows are asked for.
+// NewSpanIDs returns a column of span IDs. id returns the ID of a row, or nil if it has none. has returns
+// the rows that have an ID. It is called at most once, and only for bulk reads.
 func NewSpanIDs(rows int, id func(row int) []byte, has func() storage.Bitmap) storage.Column {
 	return &spanIDs{rows, id, sync.OnceValue(has)}
 }

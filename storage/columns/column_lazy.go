@@ -2,8 +2,8 @@ package columns
 
 import "github.com/clewtrace/clew/storage"
 
-// lazyAttribute returns a column that looks at a row when it is asked for, see storage.WithRowByRow. Rows
-// lie in the order of their arrival, so each that is looked at is waited for.
+// lazyAttribute returns a column that reads each row on demand (see storage.WithRowByRow). Rows are stored
+// in arrival order, so every row that is read costs a CPU cache miss.
 func (b *batch) lazyAttribute(key string) storage.Column {
 	c := &lazy{batch: b, places: b.placesIn(key)}
 	if c.places == nil {
@@ -21,11 +21,11 @@ func (b *batch) lazyAttribute(key string) storage.Column {
 	return c
 }
 
-// lazy is a storage.Column of an attribute. Values have the numbers of their rows, or their codes if
-// all are in one dictionary.
+// lazy is a storage.Column of an attribute. If all values are in one dictionary, their numbers are the
+// dictionary codes. Otherwise they are numbered by row.
 type lazy struct {
 	*batch
-	places []place // nil: no row has it
+	places []place // nil if no row has the attribute
 	coded  *Attr
 }
 
@@ -65,7 +65,8 @@ func (c *lazy) Number(row int) int {
 	return row
 }
 
-// Pick implements storage.Picker. Each loop does so little that the processor waits for many rows at once.
+// Pick implements storage.Picker. The loop bodies are kept small, so that the CPU overlaps the cache
+// misses of many rows.
 func (c *lazy) Pick(rows, dst []int32) {
 	if c.coded == nil {
 		for i, row := range rows {
@@ -74,7 +75,7 @@ func (c *lazy) Pick(rows, dst []int32) {
 		return
 	}
 	const atOnce = 256
-	var has, slot [atOnce]uint32 // places in rows; 1 + the place among the slots of the row
+	var has, slot [atOnce]uint32 // index in rows; 1 + index in the row's slots
 	for ; len(rows) > 0; rows, dst = rows[min(atOnce, len(rows)):], dst[min(atOnce, len(rows)):] {
 		n := 0
 		for i, row := range rows[:min(atOnce, len(rows))] {

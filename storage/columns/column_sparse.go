@@ -6,10 +6,10 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// sparse is a storage.Column in which few rows have a value, each its own.
+// sparse is a storage.Column in which few rows have a value. Values are not deduplicated.
 type sparse struct {
 	has    storage.Bitmap
-	before []int32 // by word of has that is not 0: the values of the rows before it
+	before []int32 // for each non-zero word of has, the number of values in earlier words
 	values []storage.Value
 }
 
@@ -18,7 +18,7 @@ func newSparse(rows int) *sparse {
 	return &sparse{has: has, before: make([]int32, len(has))}
 }
 
-// add gives a row its value. Rows come in ascending order.
+// add sets the value of a row. Rows must be added in ascending order.
 func (c *sparse) add(row int, v storage.Value) {
 	if c.has[row>>6] == 0 {
 		c.before[row>>6] = int32(len(c.values))

@@ -6,21 +6,21 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// tabled is a storage.Column of things that a run has the numbers of, such as operations. It is made
-// without going through the rows.
+// tabled is a storage.Column for a field of table entries, such as operations, whose numbers the run
+// already stores. Creating it does not scan the rows.
 type tabled[T uint8 | uint32] struct {
-	rows    []T      // the thing of each
-	numbers []int32  // by thing: that of its value, -1: none
-	entries []uint32 // by number of a value
+	rows    []T      // each row's table entry
+	numbers []int32  // each entry's value number, or -1 if it has no value
+	entries []uint32 // the table entry of each value number
 	values  []storage.Value
 }
 
-// newTabled returns the column of rows that have the things of a list.
+// newTabled returns a column for rows. in lists the distinct table entries that occur in rows.
 func newTabled[T uint8 | uint32](rows []T, in []uint32, t *table) *tabled[T] {
 	c := &tabled[T]{rows, make([]int32, len(t.values)), make([]uint32, 0, len(in)), t.values}
-	for _, thing := range in {
-		if c.numbers[thing] = -1; t.has[thing] {
-			c.numbers[thing], c.entries = int32(len(c.entries)), append(c.entries, thing)
+	for _, entry := range in {
+		if c.numbers[entry] = -1; t.has[entry] {
+			c.numbers[entry], c.entries = int32(len(c.entries)), append(c.entries, entry)
 		}
 	}
 	return c
@@ -33,15 +33,15 @@ func (c *tabled[T]) Ints() []int64             { return nil }
 
 func (c *tabled[T]) Numbers(dst []int32) {
 	numbers := c.numbers
-	for i, thing := range c.rows[:len(dst)] {
-		dst[i] = numbers[thing]
+	for i, entry := range c.rows[:len(dst)] {
+		dst[i] = numbers[entry]
 	}
 }
 
 func (c *tabled[T]) Pick(rows, dst []int32) {
-	numbers, things := c.numbers, c.rows
+	numbers, entries := c.numbers, c.rows
 	for i, row := range rows {
-		dst[i] = numbers[things[row]]
+		dst[i] = numbers[entries[row]]
 	}
 }
 
@@ -56,9 +56,10 @@ func (c *tabled[T]) Select(set []uint8, in, out storage.Bitmap) {
 	}
 }
 
-// Flags of the rows of a run: the status code in the lowest bits, and what else would have to be looked up.
+// The flags of a run's rows. The lowest bits hold the status code, and the others save a lookup in the
+// Row.
 const (
-	otherStatus uint8 = storage.StatusBits // none that OTLP knows; also the mask of the code
+	otherStatus uint8 = storage.StatusBits // a code that OTLP does not define; also the mask of the code
 	hasExtra    uint8 = 1 << 2
 	hasLinks    uint8 = 1 << 3
 	hasParentID uint8 = 1 << 4

@@ -1,15 +1,14 @@
-// Package columns keeps the spans of one tenant in memory, by column. A Set is
-// what an ingester searches before there is a block, and what a block is built
-// from: nothing stands between the two.
+// Package columns keeps the spans of one tenant in memory, by column. An ingester searches a Set while its
+// spans are live, and builds the block directly from the same Set.
 //
-// A span is one fixed Row, a list of attribute values (slots), and whatever
-// else it carries verbatim (extra). Everything that repeats is interned once
-// per Set: resources, scopes, operations (service, name, kind), keys, values,
-// and the shape of a span, which is its ordered list of keys and value types.
-// Shapes make the columns lossless (order and duplicate keys are part of the
-// shape) and make both decoding and searching a matter of comparing small
-// integers. Memory is chunked and free of pointers, so that growing never moves
-// data and the garbage collector has nothing to walk.
+// A span consists of a fixed-size Row, a list of attribute values (slots), and its remaining fields as
+// verbatim wire bytes (extra). Everything that repeats is interned once per Set: resources, scopes,
+// operations (service, name, kind), keys, values and shapes. The shape of a span is its ordered list of
+// keys and value types.
+//
+// Shapes make the columns lossless, because they preserve attribute order and repeated keys. They also
+// reduce decoding and searching to comparisons of small integers. Memory is allocated in pointer-free
+// chunks, so growing never moves data and the garbage collector has nothing to scan.
 package columns
 
 import (
@@ -28,7 +27,7 @@ import (
 // their arrival.
 type Row struct {
 	SpanID, Parent trace.SpanID
-	Start, End     uint64 // nanoseconds since the Unix epoch, as they came
+	Start, End     uint64 // nanoseconds since the Unix epoch, as received
 	Extra          Ref    // other fields of the span, see SplitExtra
 	Trace          uint32 // index into the traces of the Set
 	Prev           uint32 // 1 + the previous row of the same trace; 0 = none
@@ -41,7 +40,7 @@ type Row struct {
 	Status         int32 // status code
 }
 
-// Duration is how long the span took, see trace.Duration.
+// Duration returns the duration of the span. See trace.Duration.
 func (r *Row) Duration() int64 { return trace.Duration(r.Start, r.End) }
 
 // EffectiveEnd is when the span ended, see trace.EndOf.
@@ -54,20 +53,20 @@ type Op struct {
 	Kind    int32
 }
 
-// Trace is what a Set knows of one trace.
+// Trace is a Set's entry for one trace.
 type Trace struct {
 	ID               trace.ID
-	Start, End       uint64 // smallest start; when the last span was over
+	Start, End       uint64 // earliest span start, latest span end
 	Last             uint32 // 1 + the newest row
 	Rows             uint32 // rows, duplicates included
-	OutOfWindow      bool   // some span's times are far from its arrival
-	outOfWindowSince uint32 // the first row that moved it there
+	OutOfWindow      bool   // a span started too long before or after its arrival
+	outOfWindowSince uint32 // the first such row
 }
 
-// Options bound what counts as a normal time.
+// Options define the time window of normal traces.
 type Options struct {
-	// MaxAge and MaxAhead: a span that starts longer than MaxAge before its
-	// arrival, or more than MaxAhead after it, moves its trace out of window.
+	// A trace is out of window if one of its spans starts more than MaxAge before its arrival, or more
+	// than MaxAhead after it.
 	MaxAge, MaxAhead time.Duration
 }
 
@@ -79,8 +78,8 @@ const (
 	rowChunk     = 1 << rowChunkBits
 )
 
-// Set holds spans in columns. Append and Seal need a single writer at a time;
-// all other methods may run beside it and see whole appends only.
+// Set holds spans in columns. Only one goroutine at a time may call Append or Seal. All other methods may
+// run concurrently with it, and never see a partial append.
 type Set struct {
 	opts Options
 	name string
@@ -98,7 +97,7 @@ type Set struct {
 	scopes       internTable // wire bytes of ScopeSpans without spans
 	services     []string    // by resource index
 	serviceNums  []uint32    // by resource index: its number in serviceIndex
-	badResource  []bool      // by resource index: would not decode again
+	badResource  []bool      // by resource index: the resource is malformed
 	badScope     []bool      // by scope index
 	names        internTable // span names
 	ops          []Op
@@ -108,7 +107,7 @@ type Set struct {
 	attrs        []*Attr
 	attrIndex    map[attrKey]uint32
 	shapes       []*Shape
-	shapeIDs     internTable // by the numbers of their attributes, see shapeKey
+	shapeIDs     internTable // keyed by attribute numbers; see shapeKey
 
 	bounds   [2]timeBounds // normal, out of window; over rows
 	bytes    int64
@@ -116,8 +115,8 @@ type Set struct {
 	orderMu  sync.Mutex
 	ordering *Order // guarded by orderMu; set once the Set is sealed
 
-	snapshotting  chan struct{}            // holds one for who makes lastSnapshot
-	lastSnapshot  atomic.Pointer[snapshot] // the last one; its runs make the next cheap
+	snapshotting  chan struct{}            // a lock, held while lastSnapshot is being built
+	lastSnapshot  atomic.Pointer[snapshot] // the next snapshot reuses its runs
 	snapshotBytes atomic.Int64
 }
 
@@ -167,8 +166,8 @@ func (s *Set) Len() int {
 	return int(s.nrows)
 }
 
-// Bytes is the memory that the columns hold, in bytes. It counts what is
-// reserved, not only what is used, because that is what the process pays.
+// Bytes returns the memory of the columns in bytes. It counts reserved capacity too, because the process
+// pays for that.
 func (s *Set) Bytes() int64 {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -197,7 +196,7 @@ func (s *Set) Seal() {
 // Row returns row r. The pointer is valid as long as the Set; do not write.
 func (s *Set) Row(r uint32) *Row { return &s.rows[r>>rowChunkBits][r&(rowChunk-1)] }
 
-// Prefetch asks for rows that lie all over memory and will be read soon.
+// Prefetch loads the given scattered rows into the CPU cache.
 func (s *Set) Prefetch(rows []uint32) {
 	for _, r := range rows {
 		prefetch.Value(s.Row(r))
@@ -210,8 +209,7 @@ func (s *Set) TraceAt(t uint32) *Trace { return s.traces.at(t) }
 // NumTraces is the number of distinct trace IDs.
 func (s *Set) NumTraces() int { return s.traces.n }
 
-// SlotsOf returns the attribute slots of a row: Shape.Slots values, at the
-// positions that the shape gives.
+// SlotsOf returns the attribute slots of a row. The row's Shape gives their number and positions.
 func (s *Set) SlotsOf(r *Row) []uint32 { return s.slotsAt(r.Shape, r.Slots) }
 
 func (s *Set) slotsAt(shape, address uint32) []uint32 {
@@ -226,8 +224,8 @@ func (s *Set) slotsAt(shape, address uint32) []uint32 {
 // as OTLP wire bytes. Do not write.
 func (s *Set) ExtraOf(r *Row) []byte { return s.blobs.get(r.Extra) }
 
-// NumResources, NumScopes, NumOps, NumShapes and NumAttrs count interned
-// things; indexes run from 0.
+// NumResources, NumScopes, NumOps, NumShapes and NumAttrs return the sizes of the interned tables, which
+// are indexed from 0.
 func (s *Set) NumResources() int { return s.resources.len() }
 func (s *Set) NumScopes() int    { return s.scopes.len() }
 func (s *Set) NumOps() int       { return len(s.ops) }
@@ -253,10 +251,10 @@ func (s *Set) Shape(i uint32) *Shape { return s.shapes[i] }
 // Attr returns attribute column i. Do not write.
 func (s *Set) Attr(i uint32) *Attr { return s.attrs[i] }
 
-// nextRow returns the place of the next row; its contents are undefined.
+// nextRow returns the memory for the next row. Its contents are undefined.
 func (s *Set) nextRow() *Row {
 	if s.nrows == math.MaxUint32-1 {
-		panic("columns: too many rows in one Set") // 2^32 rows are 300 GiB; the byte budget cuts long before
+		panic("columns: too many rows in one Set") // 2^32 rows are 300 GiB; the head is cut long before that
 	}
 	if int(s.nrows>>rowChunkBits) == len(s.rows) {
 		chunk := new([rowChunk]Row)
@@ -269,7 +267,7 @@ func (s *Set) nextRow() *Row {
 	return &s.rows[s.nrows>>rowChunkBits][s.nrows&(rowChunk-1)]
 }
 
-// link makes a row the newest of a trace.
+// link adds a row to a trace as its newest row.
 func (s *Set) link(row, of uint32) {
 	r, t := s.Row(row), s.traces.at(of)
 	over := r.EffectiveEnd()

@@ -185,7 +185,7 @@ func TestOrder(t *testing.T) {
 	}
 }
 
-// TestUnreadable has messages that decoders of OTLP refuse for a field that few clients send.
+// TestUnreadable uses messages that OTLP decoders reject because of a rarely sent field.
 func TestUnreadable(t *testing.T) {
 	for name, sound := range map[string]bool{
 		"key by number":           validKeyValue([]byte{3 << 3, 1}, 0),

@@ -9,25 +9,26 @@ import (
 
 var _ storage.Counted = (*batch)(nil)
 
-// Groups implements storage.Counted. A table has the shapes, resources or scopes of this batch alone:
-// it takes no longer than its rows, however many the Set has, and nothing has to be kept.
-func (b *batch) Groups(ctx context.Context, of storage.FieldOf, room []uint32) (*storage.Groups, error) {
-	byRow := slices.Grow(room[:0], len(b.r.rows))[:len(b.r.rows)]
+// Groups implements storage.Counted. The table holds only the shapes, resources or scopes of this batch.
+// Building it therefore takes time in proportion to the rows, however large the Set is, and nothing needs
+// to be cached.
+func (b *batch) Groups(ctx context.Context, of storage.FieldOf, buf []uint32) (*storage.Groups, error) {
+	byRow := slices.Grow(buf[:0], len(b.r.rows))[:len(b.r.rows)]
 	t := tableBuilder{numbers: map[string]int32{}}
-	var things int
-	var attributes func(thing uint32)
+	var entries int
+	var attributes func(entry uint32)
 	switch of {
 	case storage.OfResource:
 		copy(byRow, b.r.resources)
-		things, attributes = b.s.NumResources(), func(i uint32) { ResourceAttributes(b.s.Resource(i), t.add) }
+		entries, attributes = b.s.NumResources(), func(i uint32) { ResourceAttributes(b.s.Resource(i), t.add) }
 	case storage.OfScope:
 		for i, r := range b.r.rows {
 			byRow[i] = b.s.Row(r).Scope
 		}
-		things, attributes = b.s.NumScopes(), func(i uint32) { ScopeAttributes(b.s.Scope(i), t.add) }
+		entries, attributes = b.s.NumScopes(), func(i uint32) { ScopeAttributes(b.s.Scope(i), t.add) }
 	default:
 		copy(byRow, b.r.shapes)
-		things, attributes = b.s.NumShapes(), func(i uint32) {
+		entries, attributes = b.s.NumShapes(), func(i uint32) {
 			for _, e := range b.s.Shape(i).Attrs {
 				a := b.s.Attr(e.Attr)
 				t.add(a.Key, storage.Value{Type: a.Type.Counted()})
@@ -35,22 +36,22 @@ func (b *batch) Groups(ctx context.Context, of storage.FieldOf, room []uint32) (
 		}
 	}
 	check := storage.NewCancelCheck(ctx)
-	groups := make([]uint32, things) // from 1
-	for i, thing := range byRow {
-		if groups[thing] == 0 {
-			attributes(thing)
+	groups := make([]uint32, entries) // 1 + the group's index; 0 if not seen yet
+	for i, entry := range byRow {
+		if groups[entry] == 0 {
+			attributes(entry)
 			if err := check.Step(1 + len(t.group)); err != nil {
 				return nil, err
 			}
-			groups[thing] = t.endGroup()
+			groups[entry] = t.endGroup()
 		}
-		byRow[i] = groups[thing] - 1
+		byRow[i] = groups[entry] - 1
 	}
 	return &storage.Groups{ByRow: byRow, Table: &t.table}, nil
 }
 
-// Counted is the type that a storage.GroupAttribute has for a column of this type. A value of Any is a
-// List, or something that has to be looked at.
+// Counted returns the type of the storage.GroupAttribute for a column of this type. Any maps to List,
+// although the value may turn out to be something else when it is decoded.
 func (t ValueType) Counted() storage.ValueType {
 	return [...]storage.ValueType{Empty: storage.None, String: storage.Text, Bool: storage.Bool, Int: storage.Int,
 		Double: storage.Double, Bytes: storage.Bytes, Any: storage.List}[t]
@@ -59,12 +60,12 @@ func (t ValueType) Counted() storage.ValueType {
 // tableBuilder makes a storage.AttributeTable, group by group.
 type tableBuilder struct {
 	table   storage.AttributeTable
-	numbers map[string]int32 // of keys
-	lastIn  []int            // by key: the last group that has it, from 1
+	numbers map[string]int32 // index of each key
+	lastIn  []int            // per key, 1 + the last group that has it
 	group   []storage.GroupAttribute
 }
 
-// add adds an attribute to the group at hand, unless that has the key.
+// add adds an attribute to the current group, unless the group already has the key.
 func (t *tableBuilder) add(key string, v storage.Value) {
 	n, ok := t.numbers[key]
 	if !ok {
@@ -76,24 +77,24 @@ func (t *tableBuilder) add(key string, v storage.Value) {
 	}
 }
 
-// endGroup returns how many groups there are now.
+// endGroup completes the current group, and returns the number of groups.
 func (t *tableBuilder) endGroup() uint32 {
 	t.table.Groups, t.group = append(t.table.Groups, slices.Clone(t.group)), t.group[:0]
 	return uint32(len(t.table.Groups))
 }
 
-// Roots implements storage.Counted. They are read by column.
+// Roots implements storage.Counted. It returns nil, so that the caller reads the roots by column.
 func (b *batch) Roots(context.Context) (*storage.Roots, error) { return nil, nil }
 
-// EachValue implements storage.Counted. Dictionaries are those of the whole Set, so it takes a look at
-// each row.
+// EachValue implements storage.Counted. It always declines: the dictionaries cover the whole Set, so
+// finding the batch's values would require visiting every row.
 func (b *batch) EachValue(context.Context, storage.Field, func(*storage.Value) error) (ok bool, err error) {
 	return false, nil
 }
 
 // EachEventAttribute implements storage.Counted.
 func (b *batch) EachEventAttribute(ctx context.Context, rows storage.Bitmap, yield func(row int, key string, v *storage.Value) error) (err error) {
-	var v storage.Value // here, so that there is one for all
+	var v storage.Value // declared here, so that it is allocated only once
 	check := storage.NewCancelCheck(ctx)
 	for i := range rows.Each {
 		row := b.s.Row(b.r.rows[i])

@@ -8,21 +8,21 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// valueCounter is CountValues at work. Rows lie all over memory, and each is waited for: so all fields
-// are counted in one pass.
+// valueCounter is the state of one CountValues call. Rows are scattered in memory and each costs a cache
+// miss, so all fields are counted in one pass.
 type valueCounter struct {
 	*storage.ValueCount
 	set                         *Set
-	name, kind, status, message *storage.ValueCounter   // nil: not wanted
-	byKey                       []*storage.ValueCounter // likewise
-	wanted                      [][]wantedSlot          // by group; nil: it was not met
+	name, kind, status, message *storage.ValueCounter   // nil if not requested
+	byKey                       []*storage.ValueCounter // nil for keys that are not requested
+	wanted                      [][]wantedSlot          // by group; nil until the group is seen
 	lists                       map[[2]uint32]func(int) // by column and code
-	places                      *rememberedPlaces
-	value                       [1]storage.Value // here, so that there is one for all
+	places                      *placeCache
+	value                       [1]storage.Value // kept here, so that they are allocated only once
 	place                       [1]int32
 }
 
-// wantedSlot is where the rows of a shape have a value that is counted.
+// wantedSlot locates a value to be counted in the rows of one shape.
 type wantedSlot struct {
 	to     *storage.ValueCounter
 	column uint32
@@ -30,18 +30,19 @@ type wantedSlot struct {
 	typ    ValueType
 }
 
-// rememberedPlaces know where the last values are counted, by their columns and their codes or bits.
-type rememberedPlaces [1 << rememberedBits]struct {
+// placeCache caches the places (see storage.ValueCounter) of recent values, keyed by column and by code or
+// bits.
+type placeCache [1 << placeCacheBits]struct {
 	bits   uint64
 	column uint32
-	place  int32 // 1 + it; 0: nothing is remembered
+	place  int32 // 1 + the place; 0 if the entry is unused
 }
 
-const rememberedBits = 13
+const placeCacheBits = 13
 
-var placesPool = sync.Pool{New: func() any { return new(rememberedPlaces) }}
+var placesPool = sync.Pool{New: func() any { return new(placeCache) }}
 
-// Numbers in place of those of attribute columns.
+// Pseudo-column numbers for built-in fields. They do not collide with attribute columns.
 const (
 	nameColumn = none - 1 - iota
 	kindColumn
@@ -68,7 +69,7 @@ func (b *batch) CountValues(ctx context.Context, count *storage.ValueCount) erro
 			return fmt.Errorf("%s: values of field %d cannot be counted", b.s.name, f.Of)
 		}
 	}
-	c.places = placesPool.Get().(*rememberedPlaces)
+	c.places = placesPool.Get().(*placeCache)
 	defer placesPool.Put(c.places)
 	clear(c.places[:])
 	check := storage.NewCancelCheck(ctx)
@@ -88,13 +89,13 @@ func (b *batch) CountValues(ctx context.Context, count *storage.ValueCount) erro
 	return nil
 }
 
-// wantedOf returns what is counted of a group, which is that of a shape.
+// wantedOf returns the slots to count for a group, which corresponds to the given shape.
 func (c *valueCounter) wantedOf(group, shape uint32) []wantedSlot {
 	if known := c.wanted[group]; known != nil {
 		return known
 	}
 	table := c.Spans.Table
-	first := table.Groups[group] // of each key, in the order of the shape
+	first := table.Groups[group] // the first attribute of each key, in shape order
 	out := make([]wantedSlot, 0, len(first))
 	for _, e := range c.set.Shape(shape).Attrs {
 		a := c.set.Attr(e.Attr)
@@ -147,7 +148,7 @@ func (c *valueCounter) countAttributes(i int, slots []uint32, wanted []wantedSlo
 	return nil
 }
 
-// countList counts a row that has a code in a column of Any.
+// countList counts a row whose value is the given code in a column of type Any.
 func (c *valueCounter) countList(f *storage.ValueCounter, row int, column, code uint32) (err error) {
 	count := c.lists[[2]uint32{column, code}]
 	if count == nil {
@@ -161,19 +162,19 @@ func (c *valueCounter) countList(f *storage.ValueCounter, row int, column, code 
 	return nil
 }
 
-// count counts a row that has a code, or the bits of a number, in a column.
+// count counts a row. bits is the row's dictionary code in the column, or the bits of its number.
 func (c *valueCounter) count(f *storage.ValueCounter, row int, column uint32, bits uint64) {
 	if f == nil || f.Places == nil {
 		return
 	}
-	e := &c.places[(bits^bits>>32+uint64(column)<<24)*0x9e3779b97f4a7c15>>(64-rememberedBits)]
+	e := &c.places[(bits^bits>>32+uint64(column)<<24)*0x9e3779b97f4a7c15>>(64-placeCacheBits)]
 	if e.place == 0 || e.bits != bits || e.column != column {
 		e.bits, e.column, e.place = bits, column, 0
 		if c.value[0] = c.valueOf(column, bits); f.Places(c.value[:], c.place[:]) {
 			e.place = c.place[0] + 1
 		}
 	}
-	if e.place <= 0 || len(*f.Counts) == 0 { // another field may have taken its memory since the place was made
+	if e.place <= 0 || len(*f.Counts) == 0 { // another field may have taken this field's memory since the place was cached
 		f.Places = nil
 		return
 	}

@@ -9,23 +9,22 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// ErrMalformed reports bytes that are not OTLP TracesData down to the spans.
+// ErrMalformed means that the OTLP TracesData around the spans cannot be decoded.
 var ErrMalformed = errors.New("malformed OTLP")
 
-// AppendResult says what became of the spans of one Append.
+// AppendResult counts the spans of one Append by outcome.
 type AppendResult struct {
 	Spans    int            // appended
-	Rejected map[string]int // left out, by reason; nil if none
+	Rejected map[string]int // dropped, by reason; nil if none
 }
 
-// Append decodes OTLP TracesData and appends its spans. It keeps no reference
-// to otlp. A span that cannot be decoded is left out alone and counted; an
-// error (ErrMalformed) means that the envelope above the spans is broken: spans
-// before the damage may have been appended. receivedUnixNano is the clock at
-// arrival, against which times out of the window are told.
+// Append decodes OTLP TracesData and appends its spans. It does not retain otlp. receivedUnixNano is the
+// arrival time, which determines whether a span is out of window.
 //
-// One goroutine at a time may append; readers may run beside it and wait for
-// the whole of it.
+// A span that cannot be decoded is dropped and counted, without affecting the others. ErrMalformed means
+// that the messages enclosing the spans are broken. Spans before the damage may have been appended.
+//
+// Only one goroutine at a time may append. Concurrent readers wait until the whole append is done.
 func (s *Set) Append(otlp []byte, receivedUnixNano uint64) (AppendResult, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -33,7 +32,7 @@ func (s *Set) Append(otlp []byte, receivedUnixNano uint64) (AppendResult, error)
 		panic("columns: Append to a sealed Set")
 	}
 	d := &s.dec
-	defer s.finishLookups() // also after an error or a panic: the rows before it stay
+	defer s.finishLookups() // also after an error or a panic, because earlier rows are kept
 	d.result = AppendResult{}
 	d.earliest, d.latest = 0, ^uint64(0)
 	if age := uint64(s.opts.MaxAge); age > 0 && receivedUnixNano > age {
@@ -43,7 +42,7 @@ func (s *Set) Append(otlp []byte, receivedUnixNano uint64) (AppendResult, error)
 		d.latest = receivedUnixNano + ahead
 	}
 	for i := 0; i < len(otlp); {
-		d.coming = otlp[min(len(otlp), i+requestAhead):]
+		d.coming = otlp[min(len(otlp), i+requestPrefetchDistance):]
 		f, n := trace.NextField(otlp, i)
 		if n < 0 {
 			return d.result, fmt.Errorf("%w: TracesData at byte %d", ErrMalformed, i)
@@ -58,11 +57,11 @@ func (s *Set) Append(otlp []byte, receivedUnixNano uint64) (AppendResult, error)
 	return d.result, nil
 }
 
-// decoder is the scratch space of Append, and what the last spans looked like.
+// decoder holds the scratch space of Append, and the templates of recent spans.
 type decoder struct {
 	result           AppendResult
 	earliest, latest uint64
-	coming           []byte // of the request, not asked for yet
+	coming           []byte // the part of the request that has not been prefetched yet
 	envelope         []byte
 	scopes, spans    [][]byte // of the open ResourceSpans, ScopeSpans
 	attrs            []uint32 // scratch of storeAttrs
@@ -71,7 +70,7 @@ type decoder struct {
 	lastName         []byte
 	lastNameIdx      uint32
 	lookups          lookups
-	badEnvelope      string // why the spans of the open ResourceSpans are left out
+	badEnvelope      string // why the spans of the current ResourceSpans are rejected
 	templates        templates
 }
 
@@ -81,11 +80,12 @@ type value struct {
 	data []byte
 }
 
-// requestAhead is how far before decoding the bytes of a request are asked for. Often another processor
-// has read it, and envelopes are walked in jumps that no processor foresees.
-const requestAhead = 8 << 10
+// requestPrefetchDistance is how many bytes ahead of the decoder the request is prefetched. The request
+// was often read on another CPU, and the decoder jumps through envelopes in a way that hardware
+// prefetchers cannot predict.
+const requestPrefetchDistance = 8 << 10
 
-// prefetchRequest asks for the next bytes of the request.
+// prefetchRequest loads the next n bytes of the request into the CPU cache.
 func (d *decoder) prefetchRequest(n int) {
 	n = min(n, len(d.coming))
 	prefetch.Slice(d.coming[:n])
@@ -99,9 +99,8 @@ func (d *decoder) reject(reason string) {
 	d.result.Rejected[reason]++
 }
 
-// splitEnvelope separates the fields numbered child, which it appends to
-// children, from the others. The others are verbatim, in order; where they are
-// contiguous no byte is copied. child is at most 15.
+// splitEnvelope appends the fields numbered child to children, and returns the other fields verbatim and
+// in order as own. It copies nothing if the other fields are contiguous. child must be at most 15.
 func splitEnvelope(b []byte, child uint32, scratch []byte, children [][]byte) (own, buf []byte, kids [][]byte, err error) {
 	start, end, contiguous := 0, 0, true
 	buf = scratch[:0]

@@ -18,19 +18,17 @@ const (
 	tagEnd       = 8<<3 | 1
 	tagAttribute = 9<<3 | 2
 	tagStatus    = 15<<3 | 2
-	tagFlags     = 16<<3 | 5 // of two bytes
+	tagFlags     = 16<<3 | 5 // encoded as two bytes
 )
 
-// appendSpan decodes one span and appends it. Nothing is appended before the
-// whole span has been read. Its IDs have been checked by the distributor, which tells the
-// client what is wrong with them.
+// appendSpan decodes one span and appends it, but only after the whole span has been read. The distributor
+// has already validated the IDs and reported any problem to the client.
 //
-// Fields are read in any order and any legal encoding. What encoders really
-// write is recognised by its bytes; all else takes the way through
-// trace.NextField at the end of the loop.
+// Fields may be in any order and any legal encoding. The encodings that real encoders produce take fast
+// paths that match their bytes. Everything else falls through to trace.NextField at the end of the loop.
 func (s *Set) appendSpan(b []byte, res, scope uint32) (reason string) {
 	d := &s.dec
-	r := s.nextRow() // not part of the Set before it is counted
+	r := s.nextRow() // not part of the Set until nrows is incremented
 	*r = Row{Resource: res, Scope: scope}
 	var (
 		id       trace.ID
@@ -204,8 +202,8 @@ func (s *Set) appendSpan(b []byte, res, scope uint32) (reason string) {
 	return ""
 }
 
-// usualHead reads the IDs and the name of a span if it begins with them, in the order of their
-// numbers, and returns the place behind what it has read. name is nil if that is not among it.
+// usualHead is the fast path for a span that begins with its IDs and name in field order. It returns the
+// offset after the fields that it read. name is nil if it did not read the name.
 func usualHead(b []byte, id *trace.ID, r *Row) (i int, name []byte) {
 	if len(b) < 40 || b[0] != tagTraceID || b[1] != 16 || b[18] != tagSpanID || b[19] != 8 {
 		return 0, nil
@@ -220,7 +218,7 @@ func usualHead(b []byte, id *trace.ID, r *Row) (i int, name []byte) {
 	return i, nil
 }
 
-// usualTimes does the same for kind, start and end at b[i].
+// usualTimes is the fast path for kind, start and end at b[i].
 func usualTimes(b []byte, i int, r *Row) (next int, kind int32) {
 	if b = b[i:]; len(b) < 20 || b[0] != tagKind || b[1] >= 0x80 || b[2] != tagStart || b[11] != tagEnd {
 		return i, 0
@@ -229,7 +227,7 @@ func usualTimes(b []byte, i int, r *Row) (next int, kind int32) {
 	return i + 20, int32(b[1])
 }
 
-// spanName interns the name of a span, which mostly is that of the span before.
+// spanName interns a span name. It first tries the previous span's name, which usually matches.
 func (s *Set) spanName(b []byte) uint32 {
 	d := &s.dec
 	if len(b) == 0 || string(b) != string(d.lastName) {

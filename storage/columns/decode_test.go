@@ -52,8 +52,8 @@ func envelope(service string, spans ...[]byte) []byte {
 	return appendBytesField(nil, 1, rs)
 }
 
-// unusual writes a Span message the way no encoder does but protobuf allows:
-// with tags that are longer than they must be. ok is false if b is no message.
+// unusual re-encodes a Span message with overlong tags, which protobuf allows but no encoder writes. ok is
+// false if b is not a valid message.
 func unusual(b []byte) (out []byte, ok bool) {
 	for i := 0; i < len(b); {
 		f, n := trace.NextField(b, i)
@@ -71,7 +71,7 @@ func unusual(b []byte) (out []byte, ok bool) {
 	return out, true
 }
 
-// longTag appends a field with a tag of one byte more. field has it as it was.
+// longTag appends a field with a tag that is one byte longer. field holds the original encoding.
 func longTag(out []byte, f trace.Field, field []byte) []byte {
 	_, old := binary.Uvarint(field)
 	tag := binary.AppendUvarint(nil, uint64(f.Num)<<3|uint64(f.Wire))
@@ -285,8 +285,8 @@ func TestTemplatesAreBounded(t *testing.T) {
 	}
 }
 
-// TestUniqueValuesStopHashing has one column whose values never repeat and one
-// whose values do, both with more codes than a column must have to be judged.
+// TestUniqueValuesStopHashing uses one column whose values never repeat and one whose values do. Both have
+// enough codes for the Dict to consider stopping.
 func TestUniqueValuesStopHashing(t *testing.T) {
 	s := New("test", DefaultOptions())
 	n := 0
@@ -358,8 +358,8 @@ func traffic(n, seed int) []byte {
 	return b
 }
 
-// BenchmarkAppend decodes what the Collector sends, which is written backwards,
-// and what nearly all else does.
+// BenchmarkAppend decodes the Collector's reversed field order, and the usual order of nearly all other
+// senders.
 func BenchmarkAppend(b *testing.B) {
 	const spans, requests = 500, 400
 	var reqs [2][][]byte

@@ -17,8 +17,9 @@ const (
 	tagDouble = 4<<3 | 1
 )
 
-// shortField finds the contents [from, to) of a length-delimited field at b[i] whose tag has one
-// byte. to is beyond b if they are, or if they have 16 KiB or more. i+2 must be in b.
+// shortField returns the payload range [from, to) of the length-delimited field at b[i], which has a
+// one-byte tag. to exceeds len(b) if the payload is truncated or has 16 KiB or more. i+2 must be an index
+// in b.
 func shortField(b []byte, i int) (from, to int) {
 	if n := int(b[i+1]); n < 0x80 {
 		return i + 2, i + 2 + n
@@ -28,9 +29,9 @@ func shortField(b []byte, i int) (from, to int) {
 	return 0, len(b) + 1
 }
 
-// usualAttr reads the field at the head of b, a KeyValue, if it has one key and one text, bool or
-// number: in this order, as most write them, or the value first, as the Collector does. size is
-// that of the field, and 0 for all others, which parseKeyValue reads.
+// usualAttr is the fast path for a KeyValue field at the start of b that has one key and one string, bool
+// or number. The key may come first, as most encoders write it, or last, as the Collector does. size is
+// the length of the field. It is 0 for any other field, which needs parseKeyValue.
 func usualAttr(b []byte) (key []byte, typ ValueType, v value, size int) {
 	if len(b) < 3 {
 		return nil, 0, v, 0

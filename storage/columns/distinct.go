@@ -16,14 +16,14 @@ func (s *Set) identity(r uint32) [32]byte {
 	row := s.Row(r)
 	id, err := trace.Identity(s.Resource(row.Resource), s.Scope(row.Scope), s.appendSpanBytes(nil, row))
 	if err != nil {
-		// Append checked all of it; a row that cannot be read is a bug, and
-		// two such rows must not be taken for equal.
+		// Append validated these bytes, so an unreadable row is a bug. Continuing could treat two such
+		// rows as duplicates.
 		panic(fmt.Sprintf("columns: identity of row %d: %v", r, err))
 	}
 	return id
 }
 
-// alike reports whether two rows came with the same contents in the same order.
+// alike reports whether two rows arrived with the same contents in the same order.
 func (s *Set) alike(a, b *Row) bool {
 	moved := *a
 	moved.Extra, moved.Prev, moved.Slots = b.Extra, b.Prev, b.Slots
@@ -41,9 +41,8 @@ func (s *Set) alike(a, b *Row) bool {
 	return true
 }
 
-// distinctRows appends the rows of trace t in arrival order, equal spans once
-// (the first that arrived). The caller holds the lock or the Set is sealed. If the
-// context ends meanwhile, some may be there twice.
+// distinctRows appends the rows of trace t in arrival order, keeping only the first of any duplicates. The
+// caller must hold the lock, unless the Set is sealed. If the context is canceled, duplicates may remain.
 func (s *Set) distinctRows(ctx context.Context, t uint32, dst []uint32) []uint32 {
 	base := len(dst)
 	for r := s.traces.at(t).Last; r != 0; r = s.Row(r - 1).Prev {

@@ -17,8 +17,8 @@ func (s *askedSpans) Identity(i uint32) [32]byte {
 	return s.orderer.Identity(i)
 }
 
-// TestDistinct has two spans with one ID. Identities take ten times as long as all else about a span: those
-// of retries and of Zipkin's calls are told apart without.
+// TestDistinct uses two spans with the same ID. Computing an identity takes ten times as long as all other
+// work on a span, so retries and Zipkin's shared IDs must be resolved without it.
 func TestDistinct(t *testing.T) {
 	for name, c := range map[string]struct {
 		change          func(ptrace.ResourceSpans, ptrace.Span)

@@ -2,11 +2,11 @@ package columns
 
 import "github.com/clewtrace/clew/storage"
 
-// maxDomain is how many values Domain tells at most.
+// maxDomain limits the number of values that Domain returns.
 const maxDomain = 1024
 
-// Domain implements storage.Batch. Of resources and scopes, and of attributes that rows have, it
-// tells the values of the whole Set.
+// Domain implements storage.Batch. For fields of resources and scopes, and for span attributes that occur
+// in the batch, it returns the values of the whole Set.
 func (b *batch) Domain(f storage.Field) (values []storage.Value, null, ok bool) {
 	switch f.Of {
 	case storage.OfService, storage.OfName, storage.OfKind:

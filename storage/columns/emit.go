@@ -9,11 +9,12 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Emitter writes spans as OTLP TracesData wire bytes. Spans that follow each
-// other with the same resource and scope share one ResourceSpans and one
-// ScopeSpans, as long as that is short. Use: Reset, then for each span Begin, Attr…, Raw, End; Finish.
+// Emitter writes spans as OTLP TracesData wire bytes. Consecutive spans with the same resource and scope
+// share one ResourceSpans and one ScopeSpans, up to a size limit.
+//
+// Call Reset, then Begin, Attr, Raw and End for each span, and then Finish.
 type Emitter struct {
-	full               [][]byte // what comes before dst, so that no long message is copied while it grows
+	full               [][]byte // filled buffers that precede dst, so that a growing message is not copied
 	fullBytes          int
 	dst                []byte
 	resBuf, scopeBuf   []byte // body of the open ResourceSpans, ScopeSpans
@@ -23,7 +24,7 @@ type Emitter struct {
 	nested, name       []byte
 }
 
-// pieceBytes is about how long the buffers of an Emitter grow.
+// pieceBytes is the approximate size limit of an Emitter's buffers.
 const pieceBytes = 256 << 10
 
 // Reset starts a new message that is appended to dst.
@@ -45,8 +46,8 @@ type Fixed struct {
 	StatusMessage  []byte
 }
 
-// Begin starts a span. res and scope are any numbers that tell resources and
-// scopes apart; resRaw and scopeRaw are their wire bytes (see Set.Resource).
+// Begin starts a span. res and scope are arbitrary numbers that identify its resource and scope, and
+// resRaw and scopeRaw are their wire bytes (see Set.Resource).
 func (e *Emitter) Begin(res, scope uint32, resRaw, scopeRaw []byte, f *Fixed) {
 	if !e.resOpen || res != e.res || len(e.resBuf)+len(e.scopeBuf) > pieceBytes+8*(len(resRaw)+len(scopeRaw)) {
 		e.closeResource()
@@ -74,7 +75,7 @@ func (e *Emitter) Begin(res, scope uint32, resRaw, scopeRaw []byte, f *Fixed) {
 	if f.End != 0 {
 		b = binary.LittleEndian.AppendUint64(append(b, 8<<3|1), f.End)
 	}
-	// Every span has a status, as in a trace.Trace: an empty one means the same as none.
+	// Always write a status, as trace.Trace does. An empty status means the same as a missing one.
 	n := appendBytesField(e.nested[:0], 2, f.StatusMessage)
 	if f.Status != 0 {
 		n = binary.AppendUvarint(append(n, 3<<3), uint64(int64(f.Status)))
@@ -172,7 +173,7 @@ func (e *Emitter) Finish() []byte {
 	return d
 }
 
-// Bytes is about how much memory the message takes so far, and Finish at most.
+// Bytes estimates the memory of the message so far, including the copy that Finish may make.
 func (e *Emitter) Bytes() int {
 	return 2 * (e.fullBytes + len(e.dst) + len(e.resBuf) + len(e.scopeBuf))
 }
@@ -198,7 +199,7 @@ func uvarintLen(v uint64) int {
 // far. It is valid until the next Begin.
 func (e *Emitter) Span() []byte { return e.span }
 
-// emit writes row r, as it came, into e, up to but without End.
+// emit writes a row to e as it was received. It does not call End.
 func (s *Set) emit(e *Emitter, row *Row) {
 	op := &s.ops[row.Op]
 	events, links, rest, msg := SplitExtra(s.ExtraOf(row))
@@ -240,8 +241,8 @@ func (s *Set) appendSpanBytes(dst []byte, row *Row) []byte {
 	return append(dst, e.Span()...)
 }
 
-// appendTrace appends the spans of trace t, in arrival order. An error is that of the
-// context or of its account; then there is nothing new in dst.
+// appendTrace appends the spans of trace t in arrival order. It fails only if the context ends or its
+// memory budget is exhausted, and then returns dst unchanged.
 func (s *Set) appendTrace(ctx context.Context, e *Emitter, dst []byte, t uint32) ([]byte, error) {
 	e.Reset(dst)
 	held := memory.NewMeter(ctx)

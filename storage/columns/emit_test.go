@@ -7,7 +7,8 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// A span that came without a status has an empty one, and what was sent of one is there.
+// A span that arrived without a status is emitted with an empty status, and a status that was sent is
+// preserved.
 func TestEmitterWritesEveryStatus(t *testing.T) {
 	want := []*tracepb.Status{{}, {Code: 2}, {Message: "slow"}, {Code: 1, Message: "fine"}}
 	var e Emitter

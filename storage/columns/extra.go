@@ -4,12 +4,11 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// SplitExtra separates the fields of Set.ExtraOf: the wire bytes of all
-// events fields, of all links fields, and of all others (trace state, dropped
-// counts, unknown fields), each in order; and the status message. The results
-// may alias extra.
+// SplitExtra splits the result of Set.ExtraOf into the wire bytes of the events, of the links and of all
+// other fields (trace state, dropped counts and unknown fields), each in the original order. It also
+// returns the status message. The results may alias extra.
 func SplitExtra(extra []byte) (events, links, rest, statusMessage []byte) {
-	// What lies together is not copied.
+	// Contiguous fields are not copied.
 	var runs [3]struct {
 		from, to int
 		copied   []byte

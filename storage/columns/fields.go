@@ -6,8 +6,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// fields keeps what a snapshot knows of fields, so that it is found out once and not
-// for each batch.
+// fields caches per-field lookups of a snapshot, so that they are not repeated for each batch.
 type fields struct {
 	tables storage.Memo[storage.Field, table]
 	attrs  storage.Memo[string, []place]
@@ -16,15 +15,14 @@ type fields struct {
 	keys map[storage.FieldOf][]string
 }
 
-// table has the values that the things of an interned table have of a field: of
-// resources, scopes or operations.
+// table holds the value of one field for each interned resource, scope or operation.
 type table struct {
-	values []storage.Value // by number of the thing
+	values []storage.Value // by entry number
 	has    []bool
-	all    bool // every thing has one
+	all    bool // every entry has a value
 }
 
-// table returns the table of a field that does not stand on spans themselves.
+// table returns the table for a field of resources, scopes or operations.
 func (s *snapshot) table(f storage.Field) *table { return s.fields.tables.Of(f, s.makeTable) }
 
 func (s *snapshot) makeTable(f storage.Field) table {
@@ -58,12 +56,12 @@ func (s *snapshot) tableOf(f storage.Field) (n int, value func(i uint32) (storag
 	}
 }
 
-// place is where spans of a shape have an attribute: in slot-1 of column attr. Slot 0
-// means that they have none.
+// place locates an attribute in the spans of one shape: attr is its column, and slot is 1 + its slot. A
+// slot of 0 means that the shape lacks the attribute.
 type place struct{ attr, slot uint32 }
 
-// places returns, by shape, where the first attribute with the key stands; nil if no
-// shape has it.
+// places returns, for each shape, the place of the first attribute with the key. It returns nil if no
+// shape has the key.
 func (s *snapshot) places(key string) []place { return *s.fields.attrs.Of(key, s.findPlaces) }
 
 func (s *snapshot) findPlaces(key string) (out []place) {

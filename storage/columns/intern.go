@@ -26,10 +26,10 @@ func (t *internTable) value(i uint32) []byte { return t.blobs.get(t.values[i]) }
 
 func (t *internTable) bytes() int64 { return int64(len(t.slots))*8 + int64(cap(t.values))*12 }
 
-// hash is the same for all tables of a Set.
+// hash returns the same hash in all tables of a Set.
 func (t *internTable) hash(b []byte) uint32 { return uint32(maphash.Bytes(t.seed, b)) }
 
-// place returns the slot that has b, or the empty one that would.
+// place returns the slot that holds b, or the empty slot where b belongs.
 func (t *internTable) place(b []byte, hash uint32) *uint64 {
 	mask := uint32(len(t.slots) - 1)
 	for i := hash & mask; ; i = (i + 1) & mask {
@@ -65,17 +65,17 @@ func (t *internTable) internHashed(b []byte, hash uint32) uint32 {
 
 // put gives b the next number.
 func (t *internTable) put(b []byte) uint32 {
-	if n := len(t.values); n == cap(t.values) { // append would copy a long list five times over
+	if n := len(t.values); n == cap(t.values) { // double the capacity: append's slower growth would copy a long list five times over
 		t.values = append(make([]Ref, 0, max(1, 2*n)), t.values...)
 	}
 	t.values = append(t.values, t.blobs.put(b))
 	return uint32(len(t.values) - 1)
 }
 
-// home returns the slot at which the search for a hash begins.
+// home returns the slot at which probing for a hash begins.
 func home(slots []uint64, hash uint32) *uint64 { return &slots[hash&uint32(len(slots)-1)] }
 
-// guess returns the number in the first slot with a hash, or none.
+// guess returns the number in the first slot that has the hash, or none. It does not compare values.
 func guess(slots []uint64, hash uint32) uint32 {
 	if len(slots) == 0 {
 		return none
@@ -88,8 +88,8 @@ func guess(slots []uint64, hash uint32) uint32 {
 	}
 }
 
-// doubled returns twice as many slots with the same entries. The high half of an entry, a hash, says
-// where it belongs; 0 is none.
+// doubled rehashes the entries into a table of twice the size. The high half of an entry is its hash, and
+// 0 marks an empty slot.
 func doubled(old []uint64) []uint64 {
 	slots := prefetch.Pages(make([]uint64, 2*len(old)))
 	mask := uint64(len(slots) - 1)
@@ -106,18 +106,17 @@ func doubled(old []uint64) []uint64 {
 	return slots
 }
 
-// Dict numbers the values of one attribute. While values repeat, equal values
-// have equal codes. A column whose values hardly repeat stops looking for
-// equals (hashing them costs more than it saves); from then on each value gets
-// a code of its own.
+// Dict is the dictionary of one attribute's values. Equal values have equal codes as long as values tend
+// to repeat. If they rarely repeat, hashing costs more than it saves, so the Dict stops deduplicating and
+// gives each further value a new code.
 type Dict struct {
 	tab      internTable
 	unhashed bool
 }
 
 const (
-	unhashedAfter = 4096 // codes after which a column may stop hashing
-	unhashedEvery = 256  // codes after which that is thought over again
+	unhashedAfter = 4096 // number of codes from which a Dict may stop hashing
+	unhashedEvery = 256  // number of new codes between two such checks
 )
 
 func (d *Dict) init(seed maphash.Seed, blobs *arena) { d.tab.init(seed, blobs) }
@@ -133,8 +132,8 @@ func (d *Dict) Value(code uint32) []byte { return d.tab.value(code) }
 // Distinct reports whether equal values have equal codes.
 func (d *Dict) Distinct() bool { return !d.unhashed }
 
-// add returns the code of b. check says that it is time to compare the number
-// of codes with that of values, and perhaps to call stopHashing.
+// add returns the code of b. If check is true, the caller should compare the number of codes with the
+// number of values, and decide whether to call stopHashing.
 func (d *Dict) add(b []byte, hash uint32) (code uint32, check bool) {
 	if d.unhashed {
 		return d.tab.put(b), false

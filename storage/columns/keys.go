@@ -9,8 +9,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Keys implements storage.Batch. For events and links it goes through the batch, for
-// all else it knows the keys of the whole Set.
+// Keys implements storage.Batch. For events and links it scans the batch. Otherwise it returns the keys of
+// the whole Set.
 func (b *batch) Keys(ctx context.Context, of storage.FieldOf) ([]string, error) {
 	if of == storage.OfEvent || of == storage.OfLink {
 		return b.listedKeys(ctx, of)

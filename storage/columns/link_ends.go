@@ -11,13 +11,13 @@ var _ storage.LinkEndLister = (*batch)(nil)
 // Kinds of spans, as OTLP numbers them.
 const kindProducer, kindConsumer = 4, 5
 
-// LinkEnds implements storage.LinkEndLister. They are looked for once in each query.
+// LinkEnds implements storage.LinkEndLister. The list is computed once per query.
 func (b *batch) LinkEnds(context.Context) ([]storage.LinkEnd, bool, error) {
 	b.findEnds.Do(func() { b.ends = b.linkEnds() })
 	return b.ends, b.ends != nil, nil
 }
 
-// linkEnds returns nil if they are too many for a list.
+// linkEnds returns nil if there are more than storage.MaxLinkEnds.
 func (b *batch) linkEnds() []storage.LinkEnd {
 	var places, rows []uint32
 	for i, op := range b.r.ops {
@@ -47,7 +47,7 @@ func (b *batch) linkEnds() []storage.LinkEnd {
 	return list
 }
 
-// queuePlaces returns those of the attributes that may name a queue, the one that counts most first.
+// queuePlaces returns the places of the attributes that can name a queue, in order of preference.
 func (b *batch) queuePlaces() (out [][]place) {
 	for _, name := range storage.QueueNames {
 		for _, key := range storage.PeerAttributes[name] {
@@ -59,7 +59,7 @@ func (b *batch) queuePlaces() (out [][]place) {
 	return out
 }
 
-// firstText returns the first value of a row in some attributes that is a text, and not empty.
+// firstText returns the first non-empty string that a row has in the given attributes.
 func (b *batch) firstText(row *Row, attributes [][]place) string {
 	for _, places := range attributes {
 		p := places[row.Shape]

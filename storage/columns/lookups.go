@@ -5,38 +5,39 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// lookups is what the last rows still lack: the codes of their values, and their traces. Each of these is
-// found through two or three places in memory that no cache has. So they are looked up for many rows
-// together, step by step, and each step asks for the memory of the next. Append leaves none open.
+// lookups holds the pending hash table lookups of recent rows: the codes of their values, and their
+// traces. Each lookup follows two or three pointers that miss the CPU cache. Lookups are therefore batched
+// and run in steps, and each step prefetches the memory of the next. Append completes all of them before
+// it returns.
 type lookups struct {
 	values    []valueLookup
-	slots     []*uint32   // of rows; each has a place in values where its code belongs
-	templates []*template // with open entries
+	slots     []*uint32   // row slots that hold an index in values until the code is known
+	templates []*template // templates that have open entries
 	traces    []traceLookup
 }
 
-// valueLookup is a value of an attribute. data lies in the request.
+// valueLookup is an attribute value whose code is pending. data points into the request.
 type valueLookup struct {
 	data []byte
 	dict *Dict
 	attr uint32
 	hash uint32
-	code uint32 // a guess, until it is found
+	code uint32 // only a guess until findValues runs
 }
 
-// traceLookup is the trace of the rows from one on, up to the first of the next traceLookup.
+// traceLookup is the pending trace of the rows from first up to the first row of the next traceLookup.
 type traceLookup struct {
 	id    trace.ID
 	hash  uint32
 	first uint32
 }
 
-// maxLookups is how many slots and traces wait together: so few that their memory stays in the nearest cache.
+// maxLookups limits the pending slots and traces, so that their memory stays in the L1 cache.
 const maxLookups = 96
 
 func (l *lookups) full() bool { return len(l.slots)+len(l.traces) >= maxLookups }
 
-// lookUpValue returns the place of a new value in lookups.values.
+// lookUpValue queues a value for lookup, and returns its index in lookups.values.
 func (s *Set) lookUpValue(attr uint32, data []byte) uint32 {
 	l, dict := &s.dec.lookups, &s.attrs[attr].Dict
 	prefetch.Value(dict)
@@ -44,7 +45,7 @@ func (s *Set) lookUpValue(attr uint32, data []byte) uint32 {
 	return uint32(len(l.values) - 1)
 }
 
-// lookUpTrace notes the trace of the next row.
+// lookUpTrace queues the lookup of the next row's trace.
 func (s *Set) lookUpTrace(id *trace.ID) {
 	l := &s.dec.lookups
 	if n := len(l.traces); n > 0 && l.traces[n-1].id == *id {
@@ -55,7 +56,7 @@ func (s *Set) lookUpTrace(id *trace.ID) {
 	l.traces = append(l.traces, traceLookup{*id, hash, s.nrows})
 }
 
-// finishLookups completes all rows and templates.
+// finishLookups runs the pending lookups, which completes all rows and templates.
 func (s *Set) finishLookups() {
 	l := &s.dec.lookups
 	for i := range l.values {
@@ -83,7 +84,7 @@ func (s *Set) finishLookups() {
 	s.findValues()
 }
 
-// findTraces links the rows that wait to their traces.
+// findTraces links the pending rows to their traces.
 func (s *Set) findTraces() {
 	d := &s.dec
 	waiting := d.lookups.traces
@@ -100,7 +101,7 @@ func (s *Set) findTraces() {
 	}
 }
 
-// findValues gives the values that wait their codes, in the order in which they came.
+// findValues assigns codes to the pending values in arrival order.
 func (s *Set) findValues() {
 	l := &s.dec.lookups
 	for i := range l.values {

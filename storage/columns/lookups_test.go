@@ -66,8 +66,9 @@ func longLengths(span []byte) (out []byte) {
 	return out
 }
 
-// TestRowsAreCompleteAfterAppend has spans share look-ups, while others are refused between them, templates
-// are dropped, requests end in damage, and their memory is used again. Protobuf says what the spans are.
+// TestRowsAreCompleteAfterAppend batches the lookups of many spans while other spans are rejected,
+// templates are dropped, requests end in malformed bytes and request buffers are reused. The protobuf
+// library supplies the expected spans.
 func TestRowsAreCompleteAfterAppend(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
 	for _, operations := range []int{1, 4, 2 * maxTemplates} {
@@ -123,7 +124,7 @@ func checkChains(t *testing.T, s *Set) {
 	}
 }
 
-// TestValuesWithOneHash has the first guess of a code be wrong.
+// TestValuesWithOneHash covers a hash collision, which makes the first guess of a code wrong.
 func TestValuesWithOneHash(t *testing.T) {
 	s := New("test", DefaultOptions())
 	var a, b []byte

@@ -11,17 +11,16 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// TagMatcher is a storage.Tag made ready for comparing: the text is parsed
-// once as each type that it could be the text of.
+// TagMatcher is a compiled storage.Tag. Its text is parsed once as every type that it can represent.
 type TagMatcher struct {
 	Key, Text string
-	// Canonical readings of Text; the flags say whether there is one.
+	// The parsed forms of Text. Each flag says whether Text is the canonical form of such a value.
 	boolVal, isBool     bool
 	intVal              int64
 	isInt               bool
 	doubleVal           float64
 	isDouble            bool
-	verbatim            bool  // a list that fits has the bytes of Text
+	verbatim            bool  // any matching list contains the bytes of Text
 	Kind                int32 // span.kind=…: the kind that matches; -1 = none
 	Status              int32 // error=…, otel.status_code=…: the code; -1 = none
 	StatusNot           bool  // the status code must differ (error=false)
@@ -71,7 +70,7 @@ func CompileTag(t storage.Tag) *TagMatcher {
 	return m
 }
 
-// inJSON is a number as clients are shown it.
+// inJSON formats a number as clients see it.
 func inJSON(v float64) string {
 	switch b, err := json.Marshal(v); {
 	case err == nil:
@@ -84,8 +83,8 @@ func inJSON(v float64) string {
 	return "NaN"
 }
 
-// Value reports whether a value of the given type fits the tag, see storage.Tag. bits
-// holds Bool, Int and Double, val holds String, Bytes and Any.
+// Value reports whether a value of the given type matches the tag (see storage.Tag). bits holds Bool, Int
+// and Double, and val holds String, Bytes and Any.
 func (m *TagMatcher) Value(typ ValueType, bits uint64, val []byte) bool {
 	switch typ {
 	case String:
@@ -106,7 +105,7 @@ func (m *TagMatcher) Value(typ ValueType, bits uint64, val []byte) bool {
 	return false
 }
 
-// Fits is Value for what queries see of an attribute.
+// Fits is like Value, but takes a storage.Value.
 func (m *TagMatcher) Fits(v *storage.Value) bool {
 	switch v.Type {
 	case storage.Text:
@@ -146,8 +145,7 @@ func (m *TagMatcher) Possible(typ ValueType) bool {
 	return false
 }
 
-// Field reports whether one of the fields that the key speaks of matches.
-// status is the span's status code, kind its kind.
+// Field reports whether the tag names a built-in field that matches the given span kind or status code.
 func (m *TagMatcher) Field(kind, status int32) bool {
 	if m.Kind >= 0 && kind == m.Kind {
 		return true

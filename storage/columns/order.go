@@ -10,21 +10,21 @@ import (
 	"github.com/clewtrace/clew/storage/prefetch"
 )
 
-// Order is the order of a sealed Set in a block: traces of normal times by ID,
-// then those out of window by ID; within a trace the spans in depth-first preorder with
-// siblings by (start, span ID); equal spans once.
+// Order is the order in which a block stores the spans of a sealed Set. Normal traces come first and
+// out-of-window traces last, each sorted by ID. The spans of a trace are in depth-first preorder, with
+// siblings sorted by (start, span ID). Duplicates are removed.
 type Order struct {
-	// Rows are row numbers of the Set. Positions below index it.
+	// Rows holds row numbers of the Set. A position is an index in Rows.
 	Rows []uint32
-	// Parent is, by position, 1 + the position of the parent; 0 if the span has
-	// none in the Set. A parent stands before its children.
+	// Parent holds, for each position, 1 + the position of the parent, or 0 if the parent is not in the
+	// Set. A parent precedes its children.
 	Parent []uint32
 	// Subtree is, by position, the number of spans of the subtree, itself included.
 	Subtree []uint32
 	Traces  []OrderedTrace
-	// Normal counts the traces of normal times; the others follow.
+	// Normal is the number of normal traces. The out-of-window traces follow them.
 	Normal int
-	// Duplicates counts the rows left out because an equal span is there.
+	// Duplicates counts the rows that were removed as duplicates.
 	Duplicates int
 }
 
@@ -42,14 +42,14 @@ type orderer struct {
 	arrivals chains // may be empty
 }
 
-// chains has Row.Prev of the rows from one on, close together: in the rows each would be waited for
-// before the next is known.
+// chains is a dense copy of Row.Prev for the rows starting at from. Following the links in the rows
+// themselves would cause one cache miss after another.
 type chains struct {
 	from uint32
 	prev []uint32
 }
 
-// chainsFrom returns those of a sealed Set.
+// chainsFrom returns the chains of a sealed Set, starting at the given row.
 func (s *Set) chainsFrom(from uint32) chains {
 	c := chains{from, make([]uint32, s.nrows-from)}
 	for i := range c.prev {
@@ -58,12 +58,12 @@ func (s *Set) chainsFrom(from uint32) chains {
 	return c
 }
 
-// orderAhead is how far before they are put in order rows are asked for.
-const orderAhead = 32
+// orderPrefetchDistance is how many rows ahead Order prefetches.
+const orderPrefetchDistance = 32
 
-// Order computes the block order of a sealed Set. It takes about 0.2 µs a
-// span, less for traces that queries have put in order, and keeps the result: later calls return the same. Queries go on
-// meanwhile: what is sealed does not change.
+// Order computes the block order of a sealed Set and caches it for later calls. It takes about 0.2 µs per
+// span, and less for traces that a query has already ordered. Queries can run concurrently, because a
+// sealed Set is immutable.
 func (s *Set) Order() *Order {
 	s.mu.RLock()
 	sealed := s.sealed
@@ -90,7 +90,7 @@ func (s *Set) Order() *Order {
 	} else {
 		s.rowsByTrace(traces, o.Rows)
 	}
-	from, at := uint32(0), uint32(0) // rows of the next trace, where they go: never behind from
+	from, at := uint32(0), uint32(0) // read and write positions of the next trace; at <= from
 	for _, t := range traces {
 		tr := s.traces.at(t)
 		if !tr.OutOfWindow {
@@ -99,7 +99,7 @@ func (s *Set) Order() *Order {
 		n := o.addKnown(runs, t, tr.Last, at)
 		if n == 0 {
 			if runs == nil {
-				s.Prefetch(o.Rows[min(from+orderAhead, s.nrows):min(from+orderAhead+tr.Rows, s.nrows)])
+				s.Prefetch(o.Rows[min(from+orderPrefetchDistance, s.nrows):min(from+orderPrefetchDistance+tr.Rows, s.nrows)])
 				w.rows = append(w.rows[:0], o.Rows[from:from+tr.Rows]...)
 			} else {
 				w.follow(tr.Last)
@@ -115,8 +115,8 @@ func (s *Set) Order() *Order {
 	return o
 }
 
-// addKnown puts trace t to position first if one of the runs has all of it, up to row last-1. It returns
-// how many rows that are; 0: none has.
+// addKnown copies trace t to position first, if one of the runs has the whole trace up to row last-1. It
+// returns the number of rows copied, or 0 if no run has it.
 func (o *Order) addKnown(runs []*run, t, last, first uint32) uint32 {
 	k := sort.Search(len(runs), func(k int) bool { return runs[k].end() > t })
 	if k == len(runs) || runs[k].last[t-runs[k].traces.Ordinal] != last {
@@ -134,7 +134,7 @@ func (o *Order) addKnown(runs []*run, t, last, first uint32) uint32 {
 	return to - from
 }
 
-// follow sets rows to those of the trace whose newest row is last-1.
+// follow sets w.rows to the rows of the trace whose newest row is last-1.
 func (w *orderer) follow(last uint32) {
 	rows := w.rows[:0]
 	for ; last > w.arrivals.from && w.arrivals.prev != nil; last = w.arrivals.prev[last-1-w.arrivals.from] {
@@ -179,9 +179,8 @@ func (s *Set) tracesByID() []uint32 {
 	return out
 }
 
-// rowsByTrace sorts all rows by trace, each trace's in the order of arrival. It
-// reads the rows once as they lie: following the chain of each trace would wait
-// for memory at every row.
+// rowsByTrace groups all rows by trace, in arrival order within each trace. It reads the rows once,
+// sequentially, because following each trace's chain would miss the CPU cache at every row.
 func (s *Set) rowsByTrace(traces, dst []uint32) {
 	next := make([]uint32, s.traces.n)
 	n := uint32(0)
@@ -202,7 +201,7 @@ func (w *orderer) build(ctx context.Context) error {
 	return w.tree.Build(ctx, w)
 }
 
-// fill tells the tree of the rows.
+// fill passes the rows to the tree.
 func (w *orderer) fill() {
 	w.tree.Reset(len(w.rows))
 	for i, r := range w.rows {
@@ -211,9 +210,9 @@ func (w *orderer) fill() {
 	}
 }
 
-// add puts the rows of one trace to position first of o, and returns how many.
+// add writes the ordered rows of one trace at position first of o, and returns their number.
 func (w *orderer) add(o *Order, first uint32) uint32 {
-	_ = w.build(context.Background()) // which does not end
+	_ = w.build(context.Background()) // cannot fail, because the context never ends
 	for k, i := range w.tree.Order {
 		o.Rows[first+uint32(k)] = w.rows[i]
 		p := w.tree.Parent[k]

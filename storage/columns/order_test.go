@@ -14,9 +14,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// TestOrderAgainstLinker compares the order of random traces, among them out of window
-// ones, ones with copies, shared IDs, cycles and lost parents, with what
-// trace.Linker makes of their distinct spans.
+// TestOrderAgainstLinker compares Order with trace.Linker on random traces. They include out-of-window
+// traces, duplicates, shared IDs, cycles and missing parents.
 func TestOrderAgainstLinker(t *testing.T) {
 	seed := testseed.New(t)
 	r := rand.New(rand.NewPCG(seed, 1))

@@ -11,18 +11,17 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// spanTree puts the spans of one trace into depth-first preorder, as
-// trace.Linker does, for traces in which no two spans share an ID and no span is
-// its own ancestor: nearly all of them, and then it takes a fraction of the time.
+// spanTree is a fast path for trace.Linker's depth-first preorder. It handles traces in which span IDs are
+// unique and no span is its own ancestor, which is nearly all traces.
 type spanTree struct {
 	spans   []treeSpan
 	byID    []uint32     // 1 + span; open addressing
-	factor  uint64       // odd, random: nobody can choose IDs that collide
-	sorted  []sortedSpan // only where siblings came in no order
+	factor  uint64       // odd and random, so that clients cannot craft colliding IDs
+	sorted  []sortedSpan // used only if siblings arrived far out of order
 	root    uint32       // the first span without a parent
 	order   []uint32     // spans in preorder
-	place   []uint32     // by span: its place in order
-	subtree []uint32     // by place in order
+	place   []uint32     // each span's index in order
+	subtree []uint32     // subtree sizes, indexed like order
 }
 
 type treeSpan struct {
@@ -45,7 +44,7 @@ func spanIDOf(key uint64) (id trace.SpanID) {
 	return id
 }
 
-// reset makes room for the id, parent and start of n spans.
+// reset sizes the tree for n spans, whose id, parent and start the caller then sets.
 func (t *spanTree) reset(n int) {
 	if cap(t.spans) < n || cap(t.spans) >= largeTree {
 		c := n + min(n/2, 1<<16)
@@ -56,23 +55,21 @@ func (t *spanTree) reset(n int) {
 	t.order, t.place, t.subtree = t.order[:n], t.place[:n], t.subtree[:n]
 }
 
-// cancelCheckEvery is after how many spans of a large trace the context is looked at, a power
-// of two.
+// cancelCheckEvery is the number of spans between two polls of the context. It must be a power of two.
 const cancelCheckEvery = 1 << 14
 
-// cancelled reports whether the context has ended. While i counts up, it looks at every
-// cancelCheckEvery-th.
+// cancelled reports whether the context has ended. It polls only once per cancelCheckEvery values of i.
 func cancelled(ctx context.Context, i int) bool {
 	return i&(cancelCheckEvery-1) == cancelCheckEvery-1 && ctx.Err() != nil
 }
 
-// build fills order, place, subtree and the links of spans. It reports false if
-// the spans are not of the kind that it is for, or if the context has ended.
+// build fills order, place, subtree and the links between spans. It returns false if the fast path cannot
+// handle the trace, or if the context has ended.
 func (t *spanTree) build(ctx context.Context) bool {
 	return t.index(ctx) && t.link(ctx) && t.walk(ctx)
 }
 
-// index makes byID; false if two spans share an ID.
+// index builds byID. It returns false if two spans share an ID.
 func (t *spanTree) index(ctx context.Context) bool {
 	size := 1 << bits.Len(uint(2*len(t.spans))) // at most half full
 	if cap(t.byID) < size {
@@ -111,8 +108,8 @@ func (t *spanTree) find(id uint64) uint32 {
 	return none
 }
 
-// link finds parents, and makes lists of siblings by (start, ID). These mostly arrive nearly in that order, so
-// from the back each finds its place after a step or two.
+// link finds each span's parent, and builds sibling lists sorted by (start, ID). Siblings usually arrive
+// almost in that order, so inserting them in reverse takes a step or two each.
 func (t *spanTree) link(ctx context.Context) bool {
 	spans, steps := t.spans, 256+8*len(t.spans)
 	t.root = none
@@ -137,7 +134,7 @@ func (t *spanTree) link(ctx context.Context) bool {
 	return steps > 0 || t.linkSorted(ctx)
 }
 
-// firstBeside returns where the list of a span's siblings begins.
+// firstBeside returns the head of the sibling list that a span belongs to.
 func (t *spanTree) firstBeside(s *treeSpan) *uint32 {
 	if s.up == none {
 		return &t.root
@@ -145,7 +142,7 @@ func (t *spanTree) firstBeside(s *treeSpan) *uint32 {
 	return &t.spans[s.up].first
 }
 
-// linkSorted makes the lists of siblings anew, in whatever order they came.
+// linkSorted rebuilds the sibling lists by sorting, which is efficient for any arrival order.
 func (t *spanTree) linkSorted(ctx context.Context) bool {
 	t.root, t.sorted = none, slices.Grow(t.sorted[:0], len(t.spans))
 	for i := range t.spans {
@@ -171,7 +168,7 @@ func (t *spanTree) linkSorted(ctx context.Context) bool {
 	return true
 }
 
-// walk goes through the tree; false if some spans hang on no root: they go around in circles.
+// walk traverses the tree. It returns false if a parent cycle makes some spans unreachable from the roots.
 func (t *spanTree) walk(ctx context.Context) bool {
 	n := uint32(0)
 	for at := t.root; at != none; {

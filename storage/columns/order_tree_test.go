@@ -9,8 +9,8 @@ import (
 	"github.com/clewtrace/clew/storage/testseed"
 )
 
-// TestSiblingsInAnyOrder has the children of two roots come as they started, backwards, and shuffled. If each looked
-// for its place, so many would take minutes.
+// TestSiblingsInAnyOrder sends the children of two roots in start order, reversed and shuffled. Insertion
+// sort alone would take minutes for so many.
 func TestSiblingsInAnyOrder(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
 	tree := spanTree{factor: rng.Uint64() | 1}

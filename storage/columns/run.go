@@ -9,51 +9,51 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// runRows is how many rows a run has at least, unless there are no more, and about
-// half of what it has at most.
+// runRows is the minimum number of rows in a run, unless the Set has no more. The maximum is about twice
+// as many.
 const runRows = 16 << 10
 
-// run is some traces of a Set in the order of a block, with consecutive numbers: as
-// spans arrive, mostly those of the last runs grow. It never changes.
+// run holds consecutively numbered traces of a Set, each with its spans in block order. New spans mostly
+// belong to the traces of the last runs. A run is immutable.
 type run struct {
 	rows []uint32 // of the Set
-	// What most queries ask of rows stands here in their order: in the Set they lie in that of
-	// their arrival, and each would be waited for.
+	// The fields that most queries read, copied in run order. The Set stores rows in arrival order, where
+	// each access would miss the CPU cache.
 	starts, durations      []int64
 	ops, shapes, resources []uint32
 	slots                  []uint32 // Row.Slots
 	flags                  []uint8
-	// What rows have of these, each once; a bit for each status code.
+	// The distinct operations, shapes and resources of the rows, and a bit for each status code that
+	// occurs.
 	opsIn, shapesIn, resourcesIn []uint32
 	statusesIn                   uint8
 
 	last   []uint32 // by trace: 1 + its newest row
-	newest uint32   // the largest of them
+	newest uint32   // the maximum of last
 
 	traces storage.TraceRows
 	tree   storage.Tree
 	times  storage.Times
 }
 
-// end is the number of the trace behind the last one.
+// end returns 1 + the number of the run's last trace.
 func (r *run) end() uint32 { return r.traces.Ordinal + uint32(len(r.traces.IDs)) }
 
 func (r *run) bytes() int64 {
 	return int64(45*cap(r.rows) + 40*cap(r.traces.IDs) + 4*(cap(r.opsIn)+cap(r.shapesIn)+cap(r.resourcesIn)))
 }
 
-// trace returns the rows [from, to) of the run that trace i of it has.
+// trace returns the row range [from, to) of the run's trace i.
 func (r *run) trace(i int) (from, to uint32) { return r.traces.First[i], r.traces.First[i+1] }
 
-// runBuilder makes runs. Not for concurrent use. When its context ends, they are worth
-// nothing.
+// runBuilder builds runs. If its context ends, the runs are invalid. It is not safe for concurrent use.
 type runBuilder struct {
 	ctx     context.Context
 	s       *Set // sealed
 	grown   []traceGrowth
 	w       orderer
-	ordered []rowRange // of the run at hand: those that were not taken from another
-	// Scratch of distinct.
+	ordered []rowRange // the rows of the current run that were not copied from an older run
+	// Scratch space for distinct.
 	seen  []bool
 	found []uint32
 }
@@ -61,21 +61,22 @@ type runBuilder struct {
 // rowRange is the rows [from, to) of a run.
 type rowRange struct{ from, to int }
 
-// runs orders the traces of a segment that have grown. The others stay as they are.
+// runs builds the runs of a segment. It orders the traces that have grown, and reuses the order of the
+// others.
 func (m *runBuilder) runs(g segment) (out []*run) {
 	if g.old != nil && g.end == g.old.end() && g.rows == len(g.old.rows) {
 		return []*run{g.old}
 	}
 	pieces := max(1, g.rows/runRows)
 	size := (g.rows + pieces - 1) / pieces
-	room := min(g.rows, size+size/32)
-	r := m.start(g.first, room)
+	capacity := min(g.rows, size+size/32)
+	r := m.start(g.first, capacity)
 	r.reserve(int(g.end-g.first)/pieces + 16*(pieces-1))
 	m.ordered = m.ordered[:0]
 	for t := g.first; t < g.end; t++ {
 		if len(r.rows) >= size {
 			out = append(out, m.finish(r))
-			r = m.start(t, room)
+			r = m.start(t, capacity)
 		}
 		if m.grown[t].last != 0 {
 			from := len(r.rows)
@@ -96,20 +97,20 @@ func (m *runBuilder) runs(g segment) (out []*run) {
 	return append(out, m.finish(r))
 }
 
-// start returns a run that begins with trace t, with room for rows.
+// start returns an empty run that begins with trace t and has capacity for rows.
 func (m *runBuilder) start(t uint32, rows int) *run {
 	numbers := func() []uint32 { return make([]uint32, 0, rows) }
 	return &run{rows: numbers(), starts: make([]int64, 0, rows), durations: make([]int64, 0, rows), ops: numbers(), shapes: numbers(), resources: numbers(), slots: numbers(),
 		flags: make([]uint8, 0, rows), traces: storage.TraceRows{Ordinal: t, Source: m.s.mark}, tree: storage.Tree{Parent: numbers(), Subtree: numbers()}}
 }
 
-// reserve makes room for traces.
+// reserve adds capacity for n traces.
 func (r *run) reserve(n int) {
 	t := &r.traces
 	t.IDs, t.First, t.Start, t.End, r.last = slices.Grow(t.IDs, n), slices.Grow(t.First, n+1), slices.Grow(t.Start, n), slices.Grow(t.End, n), slices.Grow(r.last, n)
 }
 
-// keep appends the traces [i, j) of another run as they are there.
+// keep appends the traces [i, j) of another run unchanged.
 func (r *run) keep(from *run, i, j int) {
 	t, a, b := &r.traces, from.traces.First[i], from.traces.First[j]
 	for _, first := range from.traces.First[i:j] {
@@ -156,7 +157,7 @@ func (m *runBuilder) order(r *run, t, last uint32) {
 	all.Start, all.End = append(all.Start, start), append(all.End, end)
 }
 
-// extend makes a list longer by n elements, and returns these.
+// extend lengthens a slice by n elements, and returns the new elements.
 func extend[T any](list *[]T, n int) []T {
 	had := len(*list)
 	if had+n > cap(*list) {
@@ -169,12 +170,13 @@ func extend[T any](list *[]T, n int) []T {
 // noRun has no rows.
 var noRun = &run{times: storage.Times{MinStart: math.MaxUint64, MinDuration: math.MaxInt64, MaxDuration: math.MinInt64}}
 
-// finish ends the run behind its last trace.
+// finish completes a run after its last trace has been added.
 func (m *runBuilder) finish(r *run) *run {
 	return m.finishGrown(r, noRun, []rowRange{{0, len(r.rows)}})
 }
 
-// finishGrown is finish for a run that has all spans of an old one. The others are among some rows.
+// finishGrown is like finish for a run that contains all spans of old. It scans only the ranges in more,
+// which must contain all the new spans.
 func (m *runBuilder) finishGrown(r, old *run, more []rowRange) *run {
 	r.traces.First = append(r.traces.First, uint32(len(r.rows)))
 	r.traces.Mark = rand.Uint64()
@@ -197,7 +199,8 @@ func (m *runBuilder) finishGrown(r, old *run, more []rowRange) *run {
 	return r
 }
 
-// distinct returns some numbers and those of some rows of a list, each once. All are below n.
+// distinct returns the union of known and the elements of list in the given row ranges. All numbers must
+// be below n.
 func (m *runBuilder) distinct(known, list []uint32, rows []rowRange, n int) []uint32 {
 	if len(m.seen) < n {
 		m.seen = make([]bool, n)

@@ -15,8 +15,7 @@ import (
 	"github.com/clewtrace/clew/storage/testseed"
 )
 
-// TestRunsGrow compares runs that have grown step by step with those that are made at
-// once: whatever was copied, the traces and their rows are the same.
+// TestRunsGrow checks that runs built incrementally have the same traces and rows as runs built at once.
 func TestRunsGrow(t *testing.T) {
 	seed := testseed.New(t)
 	rng := rand.New(rand.NewPCG(seed, 1))
@@ -71,7 +70,8 @@ func TestRunsGrow(t *testing.T) {
 	}
 }
 
-// TestOrderFromRuns has a block get the same order whether or not queries have made most of it.
+// TestOrderFromRuns checks that the block order is the same whether or not it reuses the runs of earlier
+// queries.
 func TestOrderFromRuns(t *testing.T) {
 	seed := testseed.New(t)
 	var orders [2]*Order

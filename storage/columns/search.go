@@ -11,18 +11,18 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// searchSlice is how many rows are looked at before the lock is given back: it
-// bounds how long an append waits for a search, to about a millisecond.
+// searchSlice is the number of rows that a search scans before it releases the lock. It limits an append's
+// wait for a search to about a millisecond.
 const searchSlice = 16 * rowChunk
 
-// Search implements storage.Source: one pass over the rows that are there when it
-// begins, comparing numbers, by as many goroutines as may run. Beside the
-// matches it needs a bit for each trace and goroutine.
+// Search implements storage.Source. It makes one pass over the rows that exist when it starts, comparing
+// integers, on up to GOMAXPROCS goroutines. Apart from the matches, it needs one bit per trace and
+// goroutine.
 func (p *Part) Search(ctx context.Context, q *storage.Query) ([]storage.Match, error) {
 	s := p.s
 	s.mu.RLock()
 	c, possible := s.compile(q)
-	// Rows before c.rows refer to nothing that was not there for compile.
+	// Rows below c.rows refer only to dictionary entries that compile has seen.
 	c.rows, c.traces = s.nrows, s.traces.n
 	s.mu.RUnlock()
 	if !possible || c.rows == 0 {
@@ -60,7 +60,7 @@ func (p *Part) Search(ctx context.Context, q *storage.Query) ([]storage.Match, e
 	return p.matches(hits[0]), nil
 }
 
-// matches names the traces of the part that are in the set.
+// matches returns the traces in set that belong to this part.
 func (p *Part) matches(set traceBits) []storage.Match {
 	n := 0
 	for _, w := range set {
@@ -86,8 +86,7 @@ func (p *Part) matches(set traceBits) []storage.Match {
 	return out
 }
 
-// traceSlice is how many words of bits matches looks at before it gives back
-// the lock.
+// traceSlice is the number of bitmap words that matches scans before it releases the lock.
 const traceSlice = 512
 
 // traceBits has a bit for each trace of a Set.
@@ -96,7 +95,7 @@ type traceBits []uint64
 func (b traceBits) has(t uint32) bool { return b[t>>6]>>(t&63)&1 != 0 }
 func (b traceBits) set(t uint32)      { b[t>>6] |= 1 << (t & 63) }
 
-// compiled is a query against the dictionaries of one Set.
+// compiled is a query that has been resolved against the dictionaries of one Set.
 type compiled struct {
 	rows             uint32
 	traces           int
@@ -106,8 +105,7 @@ type compiled struct {
 	conds            []tagCond
 }
 
-// scan sets the traces of the rows [from, to) that match. The caller holds the
-// lock.
+// scan adds to hits the traces of the matching rows in [from, to). The caller must hold the lock.
 func (c *compiled) scan(s *Set, from, to uint32, hits traceBits) {
 	for from < to {
 		chunk := s.rows[from>>rowChunkBits]
@@ -128,14 +126,14 @@ func (c *compiled) scan(s *Set, from, to uint32, hits traceBits) {
 	}
 }
 
-// tagCond is one tag against the dictionaries of one Set.
+// tagCond is a tag that has been resolved against the dictionaries of one Set.
 type tagCond struct {
 	m         *TagMatcher
 	resources []bool                     // nil: none
 	scopes    []bool                     // nil: none
-	field     bool                       // the key speaks of a field
+	field     bool                       // the key names a built-in field
 	codes     map[uint32]map[uint32]bool // by String attribute: the codes that match
-	shapes    [][]ShapeAttr              // by shape: where the key stands with a type that can match; nil: nowhere
+	shapes    [][]ShapeAttr              // per shape, the attributes with the key and a type that can match; nil if none
 	key       []byte
 }
 

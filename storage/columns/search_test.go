@@ -13,8 +13,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// TestSearchBesideAppend searches more rows than one slice has while others
-// arrive: what was there when a search began is found, each trace once.
+// TestSearchBesideAppend searches more than searchSlice rows during appends. Every trace that existed when
+// a search began must be found exactly once.
 func TestSearchBesideAppend(t *testing.T) {
 	s := New("growing", DefaultOptions())
 	push := func(n int) {
@@ -89,15 +89,15 @@ func TestSearchBesideAppend(t *testing.T) {
 	}
 }
 
-// numTracesNow is NumTraces beside an append.
+// numTracesNow is like NumTraces, but is safe during an append.
 func (s *Set) numTracesNow() int {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return s.traces.n
 }
 
-// TestTurningWild lets a trace turn out of window after a query has taken the parts of an
-// open Set: whichever part is asked first, it is in exactly one of them.
+// TestTurningWild moves a trace out of window after a query has taken the parts of an open Set. The trace
+// must be in exactly one part, whichever is read first.
 func TestTurningWild(t *testing.T) {
 	arrival := uint64(time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC).UnixNano())
 	span := func(id byte, start uint64) []byte {

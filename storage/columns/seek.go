@@ -9,29 +9,29 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Seek gathers the attributes that have a value. Not for concurrent use.
+// Seek collects the attributes that hold a sought value. It is not safe for concurrent use.
 type Seek struct {
 	*storage.Sought
 	found map[storage.Field]struct{}
 }
 
-// NewSeek has found nothing yet.
+// NewSeek returns an empty Seek for s.
 func NewSeek(s *storage.Sought) *Seek { return &Seek{s, map[storage.Field]struct{}{}} }
 
 // Found returns the attributes, each once.
 func (s *Seek) Found() []storage.Field { return slices.Collect(maps.Keys(s.found)) }
 
-// Add notes an attribute.
+// Add records an attribute.
 func (s *Seek) Add(of storage.FieldOf, key string) {
 	s.found[storage.Field{Of: of, Key: key}] = struct{}{}
 }
 
-// Possible reports whether some value of a type fits.
+// Possible reports whether a value of the type can match.
 func (s *Seek) Possible(typ ValueType) bool {
 	return typ == Any || s.MayBe(ValueOf(typ, 0, nil).Type)
 }
 
-// Fits reports whether a value does. bits and val are as for ValueOf.
+// Fits reports whether a value matches. bits and val are as for ValueOf.
 func (s *Seek) Fits(typ ValueType, bits uint64, val []byte) bool {
 	if typ == String {
 		return s.IsText(aliasOf(val))
@@ -40,10 +40,11 @@ func (s *Seek) Fits(typ ValueType, bits uint64, val []byte) bool {
 	return s.In(&v) != nil
 }
 
-// attributesOnWire has the numbers of the fields that trace.EachAttribute goes through.
+// attributesOnWire holds the protobuf field numbers to pass to trace.EachAttribute.
 var attributesOnWire = map[storage.FieldOf][2]uint32{storage.OfResource: {1, 1}, storage.OfScope: {1, 3}, storage.OfEvent: {11, 3}, storage.OfLink: {13, 4}}
 
-// OnWire returns what looks through the wire form of a resource, a scope, or a span's events or links.
+// OnWire returns a function that searches the wire form of a resource, a scope, or a span's events or
+// links.
 func (s *Seek) OnWire(of storage.FieldOf) func(raw []byte) {
 	at := attributesOnWire[of]
 	one := func(key, value []byte) bool {
@@ -63,7 +64,7 @@ func (b *batch) SeekBytes(*storage.Sought) int64 { return 0 }
 // AttributesWith implements storage.Seeker. It goes through the rows once.
 func (b *batch) AttributesWith(ctx context.Context, sought *storage.Sought) ([]storage.Field, error) {
 	s := NewSeek(sought)
-	open := make([]bool, len(b.s.attrs)) // those that may have it, and are not known to
+	open := make([]bool, len(b.s.attrs)) // columns that can match and have not matched yet
 	for i, a := range b.s.attrs {
 		open[i] = s.Possible(a.Type)
 	}

@@ -8,8 +8,8 @@ const rowSize = int64(unsafe.Sizeof(Row{}))
 // block format.
 type ValueType uint8
 
-// The types of OTLP's AnyValue. Any holds arrays, maps and whatever else: the
-// wire bytes of the AnyValue message itself, verbatim.
+// The types of OTLP's AnyValue. Any covers arrays, maps and everything else, and stores the wire bytes of
+// the AnyValue message verbatim.
 const (
 	Empty  ValueType = 0
 	String ValueType = 1
@@ -45,9 +45,9 @@ func (t ValueType) HasDict() bool { return t == String || t == Bytes || t == Any
 type Attr struct {
 	Key  string
 	Type ValueType
-	Dict Dict // of HasDict types
+	Dict Dict // used if Type.HasDict()
 
-	shapes []uint32 // those that hold it, once for each time
+	shapes []uint32 // the shapes that contain this column, once per occurrence
 }
 
 // Shape is an ordered list of attributes, as spans carry them. The same key
@@ -90,8 +90,7 @@ func (s *Set) AttrCount(id uint32) (n uint64) {
 	return n
 }
 
-// shapeKey is what an ordered list of attribute columns is interned by. It
-// aliases attrs.
+// shapeKey returns the key under which an ordered list of attribute columns is interned. It aliases attrs.
 func shapeKey(attrs []uint32) []byte {
 	return unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(attrs))), len(attrs)*4)
 }

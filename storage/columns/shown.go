@@ -8,9 +8,8 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// ListText returns a list as clients are shown it: as JSON. ok is false if it has no such
-// text, because of a map in it, whose contents storage.Value lacks, or a number that JSON
-// does not have.
+// ListText formats a list as JSON, as clients see it. ok is false if the list contains a map, whose
+// contents storage.Value lacks, or a number that JSON cannot represent.
 func ListText(v *storage.Value) (text string, ok bool) {
 	plain, ok := plainOf(v)
 	if !ok {
@@ -23,7 +22,7 @@ func ListText(v *storage.Value) (text string, ok bool) {
 	return strings.TrimSuffix(b.String(), "\n"), err == nil
 }
 
-// plainOf is a value as encoding/json takes it.
+// plainOf converts a value for encoding/json.
 func plainOf(v *storage.Value) (plain any, ok bool) {
 	switch v.Type {
 	case storage.Text:

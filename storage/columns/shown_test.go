@@ -10,7 +10,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// TestListsFitTheirText holds what fits a list to the text that clients are shown.
+// TestListsFitTheirText checks that a list matches the text that clients see for it.
 func TestListsFitTheirText(t *testing.T) {
 	for name, c := range map[string]struct {
 		list []any

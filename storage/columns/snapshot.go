@@ -8,16 +8,16 @@ import (
 	"sync/atomic"
 )
 
-// snapshot is a Set as it was at some time, with its traces in order.
+// snapshot is a point-in-time view of a Set, with the spans of each trace in block order.
 type snapshot struct {
 	*Set   // sealed
 	runs   []*run
 	fields fields
 }
 
-// freeze returns a sealed Set with the rows that s has now. It shares the memory of s,
-// which only grows, and is read without a lock while spans are appended. What it
-// copies describes that memory: some 100 bytes for each attribute column and chunk.
+// freeze returns a sealed Set with the rows that s has now. The result shares the append-only memory of s,
+// and can be read without a lock while spans are appended. Only metadata is copied: about 100 bytes per
+// attribute column and chunk.
 func (s *Set) freeze() *Set {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -39,9 +39,9 @@ func (s *Set) freeze() *Set {
 	return f
 }
 
-// snapshot returns the Set as it is now. It puts the traces in order that have grown
-// since the last time, about 0.2 µs a span, and keeps the result: 45 bytes a span and
-// 40 a trace. Appends go on meanwhile.
+// snapshot returns a view of the Set as it is now. It orders the traces that have grown since the last
+// snapshot, at about 0.2 µs per span. The result is cached, and takes 45 bytes per span and 40 per trace.
+// Appends can run concurrently.
 func (s *Set) snapshot(ctx context.Context) (*snapshot, error) {
 	select {
 	case s.snapshotting <- struct{}{}:
@@ -90,10 +90,10 @@ func (s *Set) snapshot(ctx context.Context) (*snapshot, error) {
 	return now, nil
 }
 
-// traceGrowth is what has come to a trace since it was put in order.
-type traceGrowth struct{ last, rows uint32 } // 1 + the newest row, or 0; rows that came
+// traceGrowth describes the rows that a trace has gained since it was last ordered.
+type traceGrowth struct{ last, rows uint32 } // 1 + the newest row, or 0; number of new rows
 
-// grown returns what the rows from the given one on have added, by trace, and their chains.
+// grown returns the growth of each trace from the rows starting at from, and the chains of those rows.
 func (s *snapshot) grown(from uint32) ([]traceGrowth, chains) {
 	out, came := make([]traceGrowth, s.traces.n), chains{from, make([]uint32, s.nrows-from)}
 	for r := from; r < s.nrows; r++ {
@@ -105,14 +105,14 @@ func (s *snapshot) grown(from uint32) ([]traceGrowth, chains) {
 	return out, came
 }
 
-// segment is consecutive traces: those of an old run, new ones, or both.
+// segment is a range of consecutive traces: the traces of an old run, new traces, or both.
 type segment struct {
 	old        *run // may be nil
 	first, end uint32
 	rows       int // duplicates included
 }
 
-// segmentsOf divides all traces. New ones are put to the last run until that is full.
+// segmentsOf divides all traces into segments. New traces are added to the last segment until it is full.
 func segmentsOf(runs []*run, grown []traceGrowth) (out []segment) {
 	t := uint32(0)
 	for _, r := range runs {

@@ -10,12 +10,11 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Part is a Set as a storage.Source: either its traces of normal times, or its
-// those out of window.
+// Part is a storage.Source for either the normal traces or the out-of-window traces of a Set.
 //
-// A trace leaves the window when a span out of window of it arrives. The two parts of an open
-// Set divide its traces as they were when Parts was called: a trace that turns
-// while a query asks one part after the other is missed by neither.
+// A trace becomes out of window when one of its spans arrives with an out-of-window time. The two parts of
+// an open Set divide the traces as they were when Parts was called. A query that reads one part after the
+// other therefore cannot miss a trace that leaves the window in between.
 type Part struct {
 	s           *Set
 	outOfWindow bool
@@ -29,7 +28,7 @@ func (s *Set) Parts() [2]storage.Source {
 	return [2]storage.Source{&Part{s, false, s.nrows}, &Part{s, true, s.nrows}}
 }
 
-// has reports whether the trace is of this part.
+// has reports whether the trace belongs to this part.
 func (p *Part) has(t *Trace) bool {
 	return (t.OutOfWindow && t.outOfWindowSince < p.rows) == p.outOfWindow
 }
@@ -47,8 +46,8 @@ func (p *Part) Name() string {
 // Release implements storage.Source. A Set lives as long as it is referenced.
 func (p *Part) Release() {}
 
-// Bounds implements storage.Source. The bounds of an open Set hold for what
-// was appended before the call. They are enclosing, not tight.
+// Bounds implements storage.Source. The bounds of an open Set cover the spans that were appended before
+// the call. They may be wider than necessary.
 func (p *Part) Bounds() (b storage.Bounds, ok bool) {
 	s := p.s
 	s.mu.RLock()
@@ -105,8 +104,8 @@ func (p *Part) Locate(_ context.Context, ids []trace.ID) ([]storage.Location, er
 	return out, nil
 }
 
-// Operations implements storage.Source. Each part reports all of the Set: the
-// other one may have no spans, and then it is not asked.
+// Operations implements storage.Source. Each part reports the operations of the whole Set, because the
+// other part is not queried if it has no spans.
 func (p *Part) Operations(_ context.Context, add func(service, name string, kind uint8)) error {
 	s := p.s
 	s.mu.RLock()
@@ -159,13 +158,13 @@ func (p *Part) Outlines(ctx context.Context, ordinals []uint32, _ bool) ([]stora
 type summarizer struct {
 	rows []uint32
 	ids  []trace.SpanID // sorted
-	lost []trace.SpanID // parents that are not among them
+	lost []trace.SpanID // parent IDs that are not in ids
 	root *Row           // or nil
-	// services has by the number of a service 1 + its place in the summary at hand.
+	// services maps a service number to 1 + its index in the current summary.
 	services []int32
 }
 
-// earlier orders rows as roots of a trace are chosen, see storage.Summary.
+// earlier orders rows for choosing the root of a trace. See storage.Summary.
 func (s *Set) earlier(a, b *Row) bool {
 	x, y := &s.ops[a.Op], &s.ops[b.Op]
 	return cmp.Or(cmp.Compare(a.Start, b.Start), bytes.Compare(a.SpanID[:], b.SpanID[:]), cmp.Compare(x.Service, y.Service), cmp.Compare(x.Name, y.Name)) < 0
@@ -206,13 +205,13 @@ func (w *summarizer) sum(s *Set, t uint32) storage.Summary {
 	return sum
 }
 
-// service returns the count of the service of a row, which it may have to add.
+// service returns the summary's entry for a row's service, and adds the entry if necessary.
 func (w *summarizer) service(s *Set, sum *storage.Summary, row *Row) *storage.ServiceCount {
 	if w.services == nil {
 		w.services = make([]int32, len(s.serviceIndex))
 	}
 	at, name := &w.services[s.serviceNums[row.Resource]], s.services[row.Resource]
-	if *at == 0 || int(*at) > len(sum.Services) || sum.Services[*at-1].Name != name { // it is of an earlier summary
+	if *at == 0 || int(*at) > len(sum.Services) || sum.Services[*at-1].Name != name { // unset, or left over from an earlier summary
 		sum.Services = append(sum.Services, storage.ServiceCount{Name: name})
 		*at = int32(len(sum.Services))
 	}

@@ -10,48 +10,50 @@ import (
 	"github.com/clewtrace/clew/storage/prefetch"
 )
 
-// template is the attributes of the last span of one operation, as they were written and as they
-// were understood. The next span is compared with it byte by byte. What is the same is not read at
-// all, and where it differs the template is changed, until it is that span.
+// template holds the attributes of an operation's previous span, both as wire bytes and decoded. The
+// decoder compares the next span with it byte by byte. It skips decoding the bytes that are equal, and
+// edits the template where they differ, until the template describes the new span.
 //
-// A template is a guess: what it does not know costs time and nothing else.
+// A template is only a prediction. A wrong prediction costs time, but never changes the result.
 type template struct {
 	service, name uint32 // numbers
 	kind          int32
-	bound         bool // the four fields around are set; else it stands for any operation
+	bound         bool // service, name, kind and op are set; otherwise the template serves any operation
 	op            uint32
 
-	open    bool // it is among lookups.templates
-	shaped  bool // shape is that of entries
+	open    bool // the template is in lookups.templates
+	shaped  bool // shape matches entries
 	shape   uint32
 	entries []templateEntry
-	// raw is the fields of entries, one after the other. While it is empty their values and sizes
-	// mean nothing.
+	// raw holds the concatenated wire bytes of the entries. While it is empty, the entries' values and
+	// sizes are invalid.
 	raw   []byte
-	bytes int64 // of entries and raw, as templates has counted them
+	bytes int64 // memory of entries and raw, as last counted in templates.bytes
 }
 
 // templateEntry is one attribute of a template.
 type templateEntry struct {
-	first, last uint32 // its slots, which are the same one unless it takes two
+	first, last uint32 // the value's slots; equal unless the value takes two
 	attr        uint32
 	size        uint16 // in raw
 	typ         ValueType
 	slots       uint8
-	open        bool // first is a place in lookups.values, and no code yet
-	// A text lies behind head bytes of its field and before tail bytes. head is 0 if that is not known.
+	open        bool // first is an index in lookups.values, not yet a code
+	// head and tail are the numbers of bytes in the field before and after a string value. head is 0 if
+	// they are unknown.
 	head, tail uint8
 }
 
 const (
 	templateSize      = int64(unsafe.Sizeof(template{}))
 	templateEntrySize = int64(unsafe.Sizeof(templateEntry{}))
-	// maxTemplates bounds the templates of a Set; all are dropped when there
-	// are more. Operations that are seen once get none.
+	// maxTemplates limits the templates of a Set. When the limit is exceeded, all are dropped. An
+	// operation gets no template until its second span.
 	maxTemplates = 1024
-	// maxEntries and maxRaw bound what a template keeps of a span.
+	// maxEntries and maxRaw limit the attributes and the wire bytes that a template keeps.
 	maxEntries, maxRaw = 128, 4 << 10
-	// lookAhead is how many attributes of a template may be missing in a row.
+	// lookAhead is how many consecutive entries reshape searches when a span lacks attributes of the
+	// template.
 	lookAhead = 8
 )
 
@@ -60,14 +62,14 @@ func (t *template) is(service, name uint32, kind int32) bool {
 	return t.bound && t.name == name && t.service == service && t.kind == kind
 }
 
-// edit is a template on its way from one span to the next: the entries before at are those of the
-// new one, the others of the old.
+// edit is the state of a template while it is updated from one span to the next. The entries before at
+// describe the new span, and the rest still describe the old span.
 type edit struct {
 	t   *template // nil until the first attribute
 	at  int
-	old []byte // what raw was
-	off int    // of entry at in old
-	// The attributes so far lie in [from, to) of the span, and take size bytes of these.
+	old []byte // the previous contents of raw
+	off int    // offset of entry at in old
+	// The attributes read so far are in the range [from, to) of the span, and occupy size bytes of it.
 	from, to, size int
 	pending        []pending
 }
@@ -79,8 +81,8 @@ type pending struct {
 	entry int
 }
 
-// begin starts with an attribute at a place of the span. If the span is given up, the template
-// stays without raw.
+// begin starts an edit at the attribute at offset from of the span. If the span is then rejected, the
+// template's raw stays empty.
 func (e *edit) begin(t *template, from int) {
 	e.t, e.at, e.old, e.off, e.from, e.size, e.pending = t, 0, t.raw, 0, from, 0, e.pending[:0]
 	prefetch.Slice(t.raw)
@@ -88,8 +90,8 @@ func (e *edit) begin(t *template, from int) {
 	t.raw = t.raw[:0]
 }
 
-// usualAttrs reads the attributes from span[i] on, as long as they are as in the template or
-// written as encoders do, and returns the place behind them.
+// usualAttrs reads attributes starting at span[i], as long as they match the template or have the usual
+// encoding. It returns the offset after them.
 func (s *Set) usualAttrs(span []byte, i int) int {
 	e, from := &s.dec.edit, i
 	for i < len(span) && span[i] == tagAttribute {
@@ -101,7 +103,7 @@ func (s *Set) usualAttrs(span []byte, i int) int {
 			break
 		}
 		n := s.setAttr(key, typ, v, size)
-		// The text is a part of span, so their capacities tell where it begins.
+		// v.data is a subslice of span, so the difference of their capacities is its offset.
 		if head := cap(span) - i - cap(v.data); len(v.data) > 0 && size-len(v.data) <= math.MaxUint8 {
 			n.head, n.tail = uint8(head), uint8(size-head-len(v.data))
 		}
@@ -111,8 +113,8 @@ func (s *Set) usualAttrs(span []byte, i int) int {
 	return i
 }
 
-// otherAttr reads any KeyValue, of a field that takes [from, to) of its span. It is false if that
-// is malformed.
+// otherAttr is the slow path for a KeyValue whose field occupies [from, to) of the span. It returns false
+// if the KeyValue is malformed.
 func (s *Set) otherAttr(kv []byte, from, to int) bool {
 	key, typ, v, ok := parseKeyValue(kv)
 	if ok {
@@ -123,8 +125,8 @@ func (s *Set) otherAttr(kv []byte, from, to int) bool {
 	return ok
 }
 
-// skipSame passes the entries that b begins with, and returns their bytes. A text may be another one of
-// the same length, as IDs are.
+// skipSame skips the template entries that match the start of b, and returns their length in bytes. An
+// entry also matches if only its string differs and has the same length, as IDs do.
 func (e *edit) skipSame(b []byte) (n int) {
 	if e.off >= len(e.old) {
 		return 0
@@ -149,7 +151,7 @@ func (e *edit) skipSame(b []byte) (n int) {
 	return n
 }
 
-// commonPrefix is the number of bytes with which both a and b begin.
+// commonPrefix returns the length of the common prefix of a and b.
 func commonPrefix(a, b []byte) (i int) {
 	n := min(len(a), len(b))
 	a, b = a[:n:n], b[:n:n]
@@ -162,7 +164,7 @@ func commonPrefix(a, b []byte) (i int) {
 			return i + 8 + bits.TrailingZeros64(d)>>3
 		}
 	}
-	if n >= 16 { // the last 16, of which the first are known to be the same
+	if n >= 16 { // compare the last 16 bytes; those that overlap are known to be equal
 		x, y := a[n-16:], b[n-16:]
 		if d := binary.LittleEndian.Uint64(x) ^ binary.LittleEndian.Uint64(y); d != 0 {
 			return n - 16 + bits.TrailingZeros64(d)>>3
@@ -175,7 +177,8 @@ func commonPrefix(a, b []byte) (i int) {
 	return i
 }
 
-// setAttr makes the next entry an attribute whose field has size bytes, and returns it.
+// setAttr stores an attribute in the next entry, and returns the entry. size is the length of the
+// attribute's field.
 func (s *Set) setAttr(key []byte, typ ValueType, v value, size int) *templateEntry {
 	e := &s.dec.edit
 	t := e.t
@@ -200,8 +203,8 @@ func (s *Set) isAttr(e *templateEntry, key []byte, typ ValueType) bool {
 	return e.typ == typ && s.attrs[e.attr].Key == string(key)
 }
 
-// reshape makes the next entry one for a key and type: it takes out those that this span lacks, or
-// puts one in.
+// reshape makes the next entry match a key and type, either by removing the entries that this span lacks
+// or by inserting a new entry.
 func (s *Set) reshape(key []byte, typ ValueType) {
 	e := &s.dec.edit
 	t, off := e.t, e.off
@@ -215,7 +218,7 @@ func (s *Set) reshape(key []byte, typ ValueType) {
 	t.entries = slices.Insert(t.entries, e.at, templateEntry{attr: s.attr(key, typ), typ: typ, slots: uint8(typ.slots())})
 }
 
-// storeAttrs gives the row of a span that has been read its shape and its slots, and ends the edit.
+// storeAttrs sets the shape and slots of a fully decoded span's row, and ends the edit.
 func (s *Set) storeAttrs(r *Row, span []byte) {
 	d := &s.dec
 	e := &d.edit
@@ -244,18 +247,18 @@ func (s *Set) storeAttrs(r *Row, span []byte) {
 		r.Slots, slots = s.slots.reserve(shape.Slots)
 		d.lookups.slots = fillSlots(slots, entries, d.lookups.slots)
 	}
-	if e.size == e.to-e.from && e.size <= maxRaw { // no other field stands between them
+	if e.size == e.to-e.from && e.size <= maxRaw { // the attributes are contiguous
 		t.raw = append(t.raw, span[e.from:e.to]...)
 	}
 }
 
-// fillSlots sets the slots of a row, and appends those of open entries to a list.
+// fillSlots sets the slots of a row, and appends the slots of open entries to open.
 func fillSlots(slots []uint32, entries []templateEntry, open []*uint32) []*uint32 {
 	at, k := 0, len(open)
 	open = slices.Grow(open, len(entries))[:k+len(entries)]
 	for i := range entries {
 		if n := &entries[i]; n.slots > 0 {
-			slots[at], open[k] = n.first, &slots[at] // it stays if it is open: no branch, which could not be predicted
+			slots[at], open[k] = n.first, &slots[at] // kept only if n.open; a branch here would be unpredictable
 			at += int(n.slots)
 			slots[at-1] = n.last
 			k += count(n.open)
@@ -271,7 +274,7 @@ func count(b bool) int {
 	return 0
 }
 
-// settle bounds a template that a span has changed, and counts its memory.
+// settle trims a template to its limits after an edit, and updates the memory count.
 func (ts *templates) settle(t *template) {
 	if cap(t.entries) > 2*maxEntries || len(t.entries) > maxEntries {
 		t.entries, t.shaped = slices.Clone(t.entries[:min(len(t.entries), maxEntries)]), false

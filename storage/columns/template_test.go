@@ -45,8 +45,8 @@ func randomAttr(rng *rand.Rand) []byte {
 	return appendBytesField(nil, 9, appendAnyValue(appendBytesField(nil, 1, []byte("k"+strconv.Itoa(rng.IntN(3)))), typ, bits, val))
 }
 
-// TestSpansLikeTheLast appends spans of one operation of which each is the one before with a small
-// change, and now and then one that is refused half-way. Protobuf says what they are.
+// TestSpansLikeTheLast appends spans of one operation, each slightly different from the previous one. Some
+// are rejected halfway through decoding. The protobuf library supplies the expected spans.
 func TestSpansLikeTheLast(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
 	s := New("test", DefaultOptions())

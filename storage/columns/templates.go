@@ -7,7 +7,7 @@ type templates struct {
 	slots []*template // power of two, at most half full
 	n     int
 	bytes int64
-	other template // of operations without a template
+	other template // shared by operations that have no template
 }
 
 func hashOp(service, name uint32, kind int32) uint32 {
@@ -43,16 +43,16 @@ func (ts *templates) place(t *template) {
 	ts.slots[i] = t
 }
 
-// expect returns the template for a span whose first attribute is at the head of
-// rest. If the name of the span is not known yet, it is looked for in rest:
-// the Collector writes the fields of a message from the last to the first.
+// expect returns the template for a span whose first attribute is at the start of rest. If the span's name
+// has not been read yet, expect searches rest for it, because the Collector writes fields in reverse
+// order.
 func (s *Set) expect(res, name uint32, kind int32, haveName bool, rest []byte) *template {
 	if haveName {
 		return s.template(res, name, kind)
 	}
 	for i := 0; i < len(rest); {
 		if rest[i] == tagAttribute && i+2 < len(rest) {
-			_, i = shortField(rest, i) // behind a long one the name is not looked for
+			_, i = shortField(rest, i) // the search gives up at a very long attribute
 			continue
 		}
 		f, n := trace.NextField(rest, i)

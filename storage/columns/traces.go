@@ -27,9 +27,9 @@ func (t *traceTable) bytes() int64 {
 	return int64(len(t.chunks))*traceChunk*int64(unsafe.Sizeof(Trace{})) + int64(len(t.slots))*8
 }
 
-// hashID mixes both halves, because some clients fill only one of them, or
-// count: in big endian, so that only the highest bits of a half differ.
-// Multiplying carries upwards alone, hence the shifts between.
+// hashID mixes both halves of the ID, because some clients fill only one half. Others use a big-endian
+// counter, so only the highest bits of a half differ when it is read as little-endian. Multiplication only
+// propagates bits upwards, which is why shifts come in between.
 func hashID(id *trace.ID) uint64 {
 	h := binary.LittleEndian.Uint64(id[:8])*0x9E3779B97F4A7C15 ^ binary.LittleEndian.Uint64(id[8:])
 	h = (h ^ h>>33) * 0xFF51AFD7ED558CCD
@@ -37,7 +37,7 @@ func hashID(id *trace.ID) uint64 {
 	return h ^ h>>33
 }
 
-// place returns the slot that has an ID, or the empty one that would.
+// place returns the slot that holds the ID, or the empty slot where it belongs.
 func (t *traceTable) place(id *trace.ID) (slot *uint64, hash uint64) {
 	hash, mask := hashID(id)&(1<<32-1), uint64(len(t.slots)-1)
 	for i := hash & mask; ; i = (i + 1) & mask {

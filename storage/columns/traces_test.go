@@ -7,8 +7,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// TestHashID: IDs of clients that count fill the table evenly, wherever in the
-// ID and in whatever byte order they count.
+// TestHashID checks that counter-based IDs fill the table evenly, whatever the counter's position and byte
+// order.
 func TestHashID(t *testing.T) {
 	const n, slots = 1 << 14, 1 << 12
 	for at := 0; at <= 8; at += 4 {

@@ -10,32 +10,32 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Tree puts the spans of one trace into the order of a block: depth-first
-// preorder, siblings by (start, span ID), equal spans once. Spans are numbered
-// from 0. Use: Reset, Span for each, Build. The zero Tree is ready and keeps its
-// memory between traces. Not for concurrent use.
+// Tree puts the spans of one trace into block order: depth-first preorder, with siblings sorted by (start,
+// span ID) and duplicates removed. Spans are numbered from 0.
+//
+// Call Reset, then Span for each span, and then Build. The zero Tree is ready to use, and reuses its
+// memory between traces. It is not safe for concurrent use.
 type Tree struct {
-	// Order has the number of the span at each place, Parent 1 + the place of its
-	// parent or 0, Subtree the spans of the subtree that begins there. They are
-	// valid until the next Reset.
+	// For each position, Order holds the span's number, Parent holds 1 + the position of its parent or 0,
+	// and Subtree holds the size of its subtree. They are valid until the next Reset.
 	Order, Parent, Subtree []uint32
 
 	plain         bool // no two spans have the same ID
 	simple        spanTree
 	link          trace.Linker
-	distinctSpans []uint32 // spans of a trace that fast is not for, equal ones once
+	distinctSpans []uint32 // on the slow path, the spans without duplicates
 	nodes         []trace.Node
 	ids           map[uint32][32]byte // identities, by span
 }
 
-// TreeSpans answers what Build asks of few traces only: those in which spans share
-// an ID, or are each other's parents.
+// TreeSpans supplies the details that Build needs only for the rare traces in which spans share an ID or
+// form a parent cycle.
 type TreeSpans interface {
 	Kind(i uint32) int32
 	// Identity is trace.Identity of a span.
 	Identity(i uint32) [32]byte
-	// Alike reports whether two spans are written alike, as those of a retry are. It spares their
-	// identities, which take far longer, and may say no where it cannot tell.
+	// Alike reports whether two spans have the same encoding, as after a retry. It is a shortcut that
+	// avoids computing identities, which is much slower. It may return false if it cannot tell.
 	Alike(i, j uint32) bool
 }
 
@@ -47,17 +47,17 @@ func (t *Tree) Reset(n int) {
 	t.simple.reset(n)
 }
 
-// Span says what span i is.
+// Span sets the fields of span i.
 func (t *Tree) Span(i int, id, parent trace.SpanID, start uint64) {
 	t.simple.spans[i] = treeSpan{id: idKey(id), parent: idKey(parent), start: start}
 }
 
-// largeTree is from how many spans on a Tree gives its memory back: at once what
-// only Build needs, the rest with the next Reset.
+// largeTree is the number of spans from which a Tree frees its memory instead of reusing it. It frees
+// Build's working memory immediately, and the rest at the next Reset.
 const largeTree = 1 << 17
 
-// Build fills Order, Parent and Subtree. Of equal spans the first one is kept. An error
-// is that of the context; then there is no order.
+// Build fills Order, Parent and Subtree, keeping the first of any duplicates. It returns only context
+// errors, after which the results are invalid.
 func (t *Tree) Build(ctx context.Context, spans TreeSpans) error {
 	t.plain = t.simple.build(ctx)
 	if len(t.simple.spans) >= largeTree {
@@ -81,7 +81,7 @@ func (t *Tree) Build(ctx context.Context, spans TreeSpans) error {
 	return nil
 }
 
-// buildSharedIDs is Build for traces whose spans share IDs or are each other's parents.
+// buildSharedIDs is the slow path of Build, for traces in which spans share IDs or form a parent cycle.
 func (t *Tree) buildSharedIDs(spans TreeSpans) {
 	t.distinct(spans)
 	t.nodes = t.nodes[:0]
@@ -117,7 +117,7 @@ func (t *Tree) distinct(spans TreeSpans) {
 	for i := range all {
 		list = append(list, uint32(i))
 	}
-	// Clients and servers of Zipkin share IDs, but seldom starts.
+	// Zipkin client and server spans share IDs, but rarely start times.
 	compare := func(a, b uint32) int {
 		return cmp.Or(cmp.Compare(all[a].id, all[b].id), cmp.Compare(all[a].start, all[b].start))
 	}
@@ -138,7 +138,7 @@ func (t *Tree) distinct(spans TreeSpans) {
 	t.distinctSpans = kept
 }
 
-// firstOfEach leaves in a list the first span of each identity.
+// firstOfEach filters list in place, keeping the first span of each identity.
 func (t *Tree) firstOfEach(spans TreeSpans, list []uint32) []uint32 {
 	seen, out := map[[32]byte]bool{}, list[:0]
 	for _, i := range list {
@@ -161,6 +161,6 @@ func (t *Tree) identity(spans TreeSpans, i uint32) [32]byte {
 	return id
 }
 
-// ID and ParentID return what Span was told.
+// ID and ParentID return the values that were passed to Span.
 func (t *Tree) ID(i uint32) trace.SpanID       { return spanIDOf(t.simple.spans[i].id) }
 func (t *Tree) ParentID(i uint32) trace.SpanID { return spanIDOf(t.simple.spans[i].parent) }

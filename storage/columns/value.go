@@ -30,8 +30,8 @@ func ValueOf(typ ValueType, bits uint64, val []byte) storage.Value {
 // aliasOf is b as a string, without a copy: b must never change.
 func aliasOf(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
-// AnyValue returns the value of an OTLP AnyValue message, which it aliases. What
-// is damaged, or nested deeper than a Set takes, is no value.
+// AnyValue decodes an OTLP AnyValue message. The result aliases b. It returns the zero Value if the
+// message is malformed or is nested more deeply than a Set accepts.
 func AnyValue(b []byte) storage.Value {
 	typ, v, ok := parseAnyValue(b)
 	if !ok {
@@ -40,7 +40,7 @@ func AnyValue(b []byte) storage.Value {
 	return ValueOf(typ, v.bits, v.data)
 }
 
-// anyValue reads any AnyValue: of several members of the oneof the last one counts.
+// anyValue decodes an AnyValue in any encoding. If several members of the oneof are set, the last wins.
 func anyValue(b []byte, depth int) (v storage.Value) {
 	if depth > maxDepth {
 		return v
@@ -120,7 +120,7 @@ func ScopeValue(raw []byte, f storage.Field) (v storage.Value, ok bool) {
 	return storage.Value{Type: storage.Text, Text: aliasOf(text)}, len(text) > 0
 }
 
-// within is first for the message in field 1 of raw.
+// within calls first on the message in field 1 of raw.
 func within(raw []byte, num uint32, key string) (v storage.Value, ok bool) {
 	for i := 0; i < len(raw) && !ok; {
 		f, n := trace.NextField(raw, i)

@@ -7,43 +7,44 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Lists reads fields of events and links. The zero value is ready; it allocates
-// room for the elements of many lists at once. Not for concurrent use.
-type Lists struct{ room []storage.Value }
+// Lists reads fields of events and links. It allocates the elements of many lists together. The zero value
+// is ready to use. It is not safe for concurrent use.
+type Lists struct{ buf []storage.Value }
 
-// Of returns a field of the events or links of a span, in their places up to the last one
-// that has it; ok is false if none has it. raw is the wire form of the span's events, or links, start the start of the span.
-// The result aliases raw.
+// Of returns a list with one element per event or link of a span, up to the last that has the field. ok is
+// false if none has it. raw is the wire form of the span's events or links, and start is the span's start
+// time. The result aliases raw.
 func (l *Lists) Of(f storage.Field, raw []byte, start uint64) (v storage.Value, ok bool) {
 	if f.Key != "" && !bytes.Contains(raw, []byte(f.Key)) { // far cheaper than walking messages
 		return v, false
 	}
-	from, there := len(l.room), 0 // up to the last element that has a value
+	from, there := len(l.buf), 0 // there counts the elements up to the last that has a value
 	for i := 0; i < len(raw); {
 		m, n := trace.NextField(raw, i)
 		if n < 0 {
 			break
 		}
-		if len(l.room) == cap(l.room) { // the list at hand moves, those before stay
+		if len(l.buf) == cap(l.buf) { // only the current list moves; earlier lists stay in the old buffer
 			from = l.grow(from)
 		}
 		e, has := element(f, m.Data, start)
-		if l.room = append(l.room, e); has {
-			there = len(l.room) - from
+		if l.buf = append(l.buf, e); has {
+			there = len(l.buf) - from
 		}
 		i = n
 	}
-	l.room = l.room[:from+there]
+	l.buf = l.buf[:from+there]
 	if there == 0 {
 		return v, false
 	}
-	return storage.Value{Type: storage.List, List: l.room[from:len(l.room):len(l.room)]}, true
+	return storage.Value{Type: storage.List, List: l.buf[from:len(l.buf):len(l.buf)]}, true
 }
 
-// grow makes new room, which begins with what stands behind from.
+// grow allocates a new buffer and copies the current list, which starts at from, into it. It returns the
+// list's new start.
 func (l *Lists) grow(from int) int {
-	open := l.room[from:]
-	l.room = append(make([]storage.Value, 0, max(64, 2*len(open))), open...)
+	open := l.buf[from:]
+	l.buf = append(make([]storage.Value, 0, max(64, 2*len(open))), open...)
 	return 0
 }
 
@@ -66,7 +67,7 @@ func element(f storage.Field, b []byte, start uint64) (v storage.Value, ok bool)
 	return v, false
 }
 
-// last returns the last field num of b, as protobuf wants it.
+// last returns the last occurrence of field num in b, which is the one that protobuf uses.
 func last(b []byte, num uint32) (out trace.Field) {
 	for i := 0; i < len(b); {
 		f, n := trace.NextField(b, i)
@@ -81,7 +82,7 @@ func last(b []byte, num uint32) (out trace.Field) {
 	return out
 }
 
-// idOf is an ID of a link; one that is not there is zeros.
+// idOf returns an ID of a link, or zeros if it is missing.
 func idOf(b []byte, size int) string {
 	if len(b) != size {
 		return string(make([]byte, size))
