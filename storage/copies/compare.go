@@ -11,34 +11,34 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Spans are those of one source, ready to be compared. They must not change. Not for
-// concurrent use.
+// Spans holds the spans of one source, opened for comparison. The spans must not change. It is not safe
+// for concurrent use.
 type Spans struct {
 	key     Key
 	batches []storage.Batch
 	traces  []*storage.TraceRows
-	first   []uint32   // by batch, place of its first trace; and behind the last one
-	wanted  [][]uint32 // by batch, ascending: places there of the traces whose columns are read
+	first   []uint32   // index of each batch's first trace, followed by the total
+	wanted  [][]uint32 // per batch, the ascending indexes of the traces whose columns are read
 	columns spanColumns
-	opened  int    // the batch that columns are of
-	release func() // gives back what columns take; nil: there are none
+	opened  int    // the batch that columns belongs to
+	release func() // frees the memory of columns; nil if no columns are loaded
 }
 
-// spanColumns tell spans apart. They may be those of the wanted traces alone.
+// spanColumns are the columns that distinguish spans. They may cover only the wanted traces.
 type spanColumns struct {
 	excerpt
 	starts []int64
 	ids    storage.Column // nil unless they are needed
 }
 
-// Fields by which spans are told apart. Starts come first: queries read them anyway, and IDs take
-// more of a block than any other column.
+// The fields that are compared in the first and second pass. Start times come first, because queries read
+// them anyway and span IDs are the largest column of a block.
 var (
 	comparedFirst = []storage.Field{{Of: storage.OfStart}}
 	comparedThen  = []storage.Field{{Of: storage.OfStart}, {Of: storage.OfSpanID}}
 )
 
-// Open makes the batches of a source ready, whose key may be zero.
+// Open prepares the batches of a source for comparison. The key may be zero.
 func Open(ctx context.Context, k Key, batches []storage.Batch) (*Spans, error) {
 	s := &Spans{key: k, batches: batches, first: []uint32{0}}
 	for _, b := range batches {
@@ -52,13 +52,13 @@ func Open(ctx context.Context, k Key, batches []storage.Batch) (*Spans, error) {
 	return s, nil
 }
 
-// fragment is what a source has of a trace.
+// fragment is the part of a trace that is in one source.
 type fragment struct {
 	batch    int
-	at       uint32 // its place there
+	at       uint32 // index of the trace in the batch
 	trace    *trace.ID
 	from, to uint32 // rows
-	start    uint64 // the smallest one
+	start    uint64 // the earliest span start
 	end      uint64 // no span starts later
 }
 
@@ -69,7 +69,7 @@ func (s *Spans) fragment(place uint32) fragment {
 	return fragment{n, at, &t.IDs[at], t.First[at], t.First[at+1], t.Start[at], max(t.Start[at], t.End[at])}
 }
 
-// span is a row of a batch, and what it is told apart by.
+// span is a row of a batch, with the fields that distinguish it.
 type span struct {
 	id    trace.SpanID
 	start int64
@@ -81,12 +81,12 @@ func compareSpans(a, b span) int {
 	return cmp.Or(bytes.Compare(a.id[:], b.id[:]), cmp.Compare(a.start, b.start))
 }
 
-// openBatch reads the columns of a batch, unless they are there.
+// openBatch reads the columns of batch n, unless they are already loaded.
 func (s *Spans) openBatch(ctx context.Context, n int, ids bool) error {
 	if s.release != nil && s.opened == n && (s.columns.ids != nil || !ids) {
 		return nil
 	}
-	s.Close() // traces come in the order of their IDs, as batches do
+	s.Close() // traces and batches are both ordered by trace ID
 	step, release := memory.Step(ctx)
 	s.release, s.opened = release, n
 	fields := comparedFirst
@@ -110,7 +110,7 @@ func (s *Spans) openBatch(ctx context.Context, n int, ids bool) error {
 	return err
 }
 
-// appendStarts adds when the spans of a fragment start, sorted.
+// appendStarts appends the sorted start times of a fragment's spans.
 func (s *Spans) appendStarts(ctx context.Context, out []int64, f *fragment) ([]int64, error) {
 	if err := s.openBatch(ctx, f.batch, false); err != nil {
 		return nil, err
@@ -121,7 +121,7 @@ func (s *Spans) appendStarts(ctx context.Context, out []int64, f *fragment) ([]i
 	return out, nil
 }
 
-// appendSpans adds the spans of a fragment, sorted.
+// appendSpans appends the sorted spans of a fragment.
 func (s *Spans) appendSpans(ctx context.Context, out []span, f *fragment) ([]span, error) {
 	if err := s.openBatch(ctx, f.batch, true); err != nil {
 		return nil, err
@@ -137,7 +137,7 @@ func (s *Spans) appendSpans(ctx context.Context, out []span, f *fragment) ([]spa
 	return out, nil
 }
 
-// Close lets the columns of the source go.
+// Close releases the loaded columns.
 func (s *Spans) Close() {
 	if s.release != nil {
 		s.release()

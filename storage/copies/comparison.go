@@ -10,7 +10,7 @@ import (
 	"github.com/clewtrace/clew/storage/traceindex"
 )
 
-// SideError says of which source something could not be read.
+// SideError is a read error that records which of the two sources failed.
 type SideError struct {
 	Later bool
 	Err   error
@@ -19,18 +19,19 @@ type SideError struct {
 func (e *SideError) Error() string { return e.Err.Error() }
 func (e *SideError) Unwrap() error { return e.Err }
 
-// chunkSpans is about how many spans of both sides are compared at once, each of which takes up to 150 bytes.
+// chunkSpans is roughly how many spans, from both sides together, are compared at once. Each takes up to
+// 150 bytes.
 const chunkSpans = 128 << 10
 
 // Comparison compares traces that two sources share.
 type Comparison struct {
 	Earlier, Later *Spans
-	Index          *Index // remembers traces of live columns; may be nil
-	// MaxSpans is how many spans a trace may have in both together to be compared.
+	Index          *Index // caches results for traces in live columns; may be nil
+	// MaxSpans limits the spans of a trace in both sources together. Larger traces are not compared.
 	MaxSpans int
 
 	out Copies
-	// Spans of Earlier and of Later that have the ID and the start of one on the other side.
+	// The spans of Earlier and of Later, respectively, whose ID and start match a span on the other side.
 	originals  []span
 	candidates []candidate
 
@@ -39,14 +40,14 @@ type Comparison struct {
 	startsA, startsB []int64
 }
 
-// candidate is a span that may be a copy, and where its trace is.
+// candidate is a possible duplicate, with the indexes of its trace.
 type candidate struct {
 	Shared
 	span
 	equal bool
 }
 
-// Run returns which spans of the traces are copies. An error of a source is a *SideError.
+// Run returns the duplicate spans in the given traces. A source's error is returned as a *SideError.
 func (c *Comparison) Run(ctx context.Context, list []Shared) (*Copies, error) {
 	defer c.Earlier.Close()
 	defer c.Later.Close()
@@ -77,7 +78,7 @@ func (c *Comparison) Run(ctx context.Context, list []Shared) (*Copies, error) {
 	return new(c.out), nil // &c.out would keep both sources in memory
 }
 
-// add notes which spans of a trace may be equal.
+// add collects the possible duplicates of one trace.
 func (c *Comparison) add(ctx context.Context, s Shared) (err error) {
 	a, b := c.Earlier.fragment(s.Earlier), c.Later.fragment(s.Later)
 	if c.a, err = c.Earlier.appendSpans(ctx, c.a[:0], &a); err != nil {
@@ -97,7 +98,7 @@ func (c *Comparison) add(ctx context.Context, s Shared) (err error) {
 	return nil
 }
 
-// alsoIn yields the spans of a list that have the ID and the start of one of others. Both are sorted.
+// alsoIn yields the spans of list whose ID and start also occur in others. Both lists must be sorted.
 func alsoIn(list, others []span) iter.Seq[span] {
 	return func(yield func(span) bool) {
 		for _, p := range list {
@@ -111,8 +112,8 @@ func alsoIn(list, others []span) iter.Seq[span] {
 	}
 }
 
-// note adds a trace with copies at some places among its spans.
-func (c *Comparison) note(s Shared, id *trace.ID, spans []uint32) {
+// record adds a trace to the result. spans holds the indexes of its duplicates within the trace.
+func (c *Comparison) record(s Shared, id *trace.ID, spans []uint32) {
 	if len(spans) == 0 {
 		return
 	}
@@ -125,7 +126,7 @@ func (c *Comparison) note(s Shared, id *trace.ID, spans []uint32) {
 	c.out.traces = append(c.out.traces, t)
 }
 
-// confirm takes those candidates for copies that are equal.
+// confirm records the candidates that really are duplicates.
 func (c *Comparison) confirm(ctx context.Context) error {
 	list := c.candidates
 	if len(list) == 0 {
@@ -148,7 +149,7 @@ func (c *Comparison) confirm(ctx context.Context) error {
 			spans = allSpans
 		}
 		c.Index.noteCopies(c.pairOf(&first, &f), spans)
-		c.note(s, f.trace, spans)
+		c.record(s, f.trace, spans)
 	}
 	return nil
 }

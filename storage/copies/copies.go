@@ -1,12 +1,12 @@
-// Package copies finds the spans that two sources both have, because a push was repeated or
-// taken up by another ingester. Most traces that two sources share have none in common: their
-// later spans came later.
+// Package copies finds duplicate spans across two sources. Duplicates arise when a push is retried or is
+// taken over by another ingester. Most traces that are in two sources have no duplicates: some of their
+// spans just arrived later. The search narrows in stages:
 //
 //	hashes of trace IDs ─► traces in both ─► spans with the same start ─► and ID ─► trace.Identity
 //
-// What was found holds for ever, as the spans that are compared never change. So it is
-// remembered for each pair (Index), of blocks in the store too (Table). A query that counts single
-// spans passes over the copies in the later one, without putting traces together.
+// The compared spans are immutable, so a result never goes stale. Results are cached for each pair of
+// sources, and those for blocks are also stored in the duplicate index (Table). A query that counts
+// individual spans can then skip the duplicates in the later source without joining traces.
 package copies
 
 import (
@@ -18,30 +18,30 @@ import (
 	"github.com/clewtrace/clew/storage/traceindex"
 )
 
-// Copies are spans of one source, the later one, that another one has too.
+// Copies lists the spans of the later source that are also in the earlier source.
 type Copies struct {
 	traces   []copied
 	tooLarge []trace.ID
-	spans    []uint32 // places of spans in their trace, of traces that are copied in part
+	spans    []uint32 // for partly duplicated traces, the indexes of the duplicates within the trace
 }
 
-// copied is a trace with copies.
+// copied is the compact form of a Trace.
 type copied struct {
-	hash         uint64 // of its ID
-	trace, first uint32 // its places in the later and in the earlier source
-	from, to     uint32 // in spans; all spans of the trace are copies if these are equal
+	hash         uint64 // hash of the trace ID
+	trace, first uint32 // indexes of the trace in the later and the earlier source
+	from, to     uint32 // range in Copies.spans; empty if all spans of the trace are duplicates
 }
 
-// Trace is a trace with copies.
+// Trace is a trace that has duplicate spans.
 type Trace struct {
 	Hash  uint64   // traceindex.Hash of its ID
-	Place uint32   // in the later source
-	First uint32   // in the earlier one
-	Spans []uint32 // which of its spans are copies, by their places; nil: all
+	Place uint32   // index in the later source
+	First uint32   // index in the earlier source
+	Spans []uint32 // indexes of the duplicates within the trace; nil means all spans
 }
 
-// Each calls yield for every trace with copies, in the order of the later source. A nil *Copies
-// has none.
+// Each calls yield for every trace with duplicates, in the order of the later source. A nil *Copies is
+// empty.
 func (c *Copies) Each(yield func(Trace) bool) {
 	if c == nil {
 		return
@@ -61,7 +61,7 @@ func (c *Copies) traceOf(t copied) Trace {
 	return out
 }
 
-// At returns the trace at a place of the later source; ok is false if it has no copies.
+// At returns the trace with the given index in the later source. ok is false if it has no duplicates.
 func (c *Copies) At(place uint32) (t Trace, ok bool) {
 	if c == nil {
 		return t, false
@@ -73,7 +73,7 @@ func (c *Copies) At(place uint32) (t Trace, ok bool) {
 	return c.traceOf(c.traces[i]), true
 }
 
-// TooLarge returns the traces that were not compared, as they have too many spans.
+// TooLarge returns the traces that had too many spans to be compared.
 func (c *Copies) TooLarge() []trace.ID {
 	if c == nil {
 		return nil
@@ -88,7 +88,7 @@ func (c *Copies) bytes() int {
 	return 24*len(c.traces) + 4*len(c.spans) + 16*len(c.tooLarge)
 }
 
-// Len returns how many traces have copies.
+// Len returns the number of traces with duplicates.
 func (c *Copies) Len() int {
 	if c == nil {
 		return 0

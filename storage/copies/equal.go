@@ -11,8 +11,9 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// markEqual marks the candidates that are equal to one of the originals. Nearly all have the same bytes: only
-// the others are read once more, for what they mean. No source has equal spans, so an original has one copy at most.
+// markEqual marks the candidates that equal one of the originals. Nearly all duplicates are
+// byte-identical, so only the remaining candidates are read again and compared by meaning. A source has no
+// duplicates within itself, so each original matches at most one candidate.
 func (c *Comparison) markEqual(ctx context.Context) error {
 	originals := c.originals
 	for _, by := range []trace.Likeness{trace.SameBytes, trace.SameMeaning} {
@@ -46,7 +47,7 @@ func (c *Comparison) markEqual(ctx context.Context) error {
 	return nil
 }
 
-// identified are some spans of one side, and their identities.
+// identified holds selected spans of one side and their identities.
 type identified struct {
 	from  *Spans
 	later bool
@@ -60,13 +61,13 @@ func newIdentified(from *Spans, later bool) *identified {
 
 func (s *identified) add(p span) { s.rows[p.batch] = append(s.rows[p.batch], p.row) }
 
-// of returns what identify has found of a span that was added.
+// of returns the identity of a span. The span must have been added before identify ran.
 func (s *identified) of(p span) [32]byte {
 	at, _ := slices.BinarySearch(s.rows[p.batch], p.row)
 	return s.ids[p.batch][at]
 }
 
-// identifiedAtOnce is how many batches tell identities at the same time, each of which may take identifyingBytes.
+// identifiedAtOnce is how many batches compute identities concurrently. Each may use identifyingBytes.
 const (
 	identifiedAtOnce = 4
 	identifyingBytes = 16 << 20

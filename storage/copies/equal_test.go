@@ -36,7 +36,7 @@ func (m inMemory) ReadRange(_ context.Context, name string, off, length int64) (
 	return m[name].Bytes()[off : off+length], nil
 }
 
-// watched counts the spans of a source that are asked what they mean.
+// watched counts the spans of a source that are compared by meaning.
 type watched struct {
 	storage.Scanner
 	asked *atomic.Int64
@@ -83,8 +83,8 @@ func between(ctx context.Context, earlier, later storage.Scanner) (*Copies, erro
 	return c.Run(ctx, NewHashes(hashes[0]).In(NewHashes(hashes[1])))
 }
 
-// TestEqualSpans compares a block with live spans of the same IDs and times. Those of a retry are not
-// asked what they mean, which takes most of the time; all others are.
+// TestEqualSpans compares a block with live spans that have the same IDs and times. Retried spans must
+// skip the slow comparison by meaning, and all other spans must go through it.
 func TestEqualSpans(t *testing.T) {
 	const resource, scope, span = 0, 1, 2
 	reordered := func(m pcommon.Map) { m.Clear(); m.PutInt("b", 2); m.PutStr("a", "1") }

@@ -9,23 +9,23 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Traces that two blocks share are few, and lie in nearly every batch. So excerpts are read: whole columns
-// would push all else out of the cache.
+// Two blocks share few traces, but those traces are spread over nearly every batch. Comparisons read
+// excerpts, because whole columns would evict everything else from the cache.
 
-// excerpt is some traces of a batch, or all.
+// excerpt holds some or all traces of a batch.
 type excerpt struct {
 	batch  storage.Batch
-	places []uint32 // of the traces in the whole batch
-	shifts []uint32 // by how many rows each stands nearer to the beginning here
+	places []uint32 // indexes of the traces in the whole batch
+	shifts []uint32 // for each trace, its first row in the whole batch minus its first row here
 }
 
-// rowOf returns where a row of the whole batch is, of the trace at a place.
+// rowOf converts a row of the whole batch to a row of the excerpt. at is the index of the row's trace.
 func (e *excerpt) rowOf(at, row uint32) uint32 {
 	k, _ := slices.BinarySearch(e.places, at)
 	return row - e.shifts[k]
 }
 
-// excerptOf returns the traces at some places of batch n, which ascend.
+// excerptOf returns the traces of batch n with the given ascending indexes.
 func (s *Spans) excerptOf(ctx context.Context, n int, places []uint32, fields []storage.Field) (excerpt, error) {
 	b, in, err := storage.ExcerptOf(ctx, s.batches[n], places, fields)
 	if err != nil {
@@ -42,7 +42,8 @@ func (s *Spans) excerptOf(ctx context.Context, n int, places []uint32, fields []
 	return e, nil
 }
 
-// want says of which traces, by their places in the source, columns are read from now on.
+// want selects the traces whose columns are read from now on. place returns a trace's index in this
+// source.
 func (s *Spans) want(list []Shared, place func(Shared) uint32) {
 	s.Close()
 	s.wanted = make([][]uint32, len(s.batches))
@@ -56,7 +57,7 @@ func (s *Spans) want(list []Shared, place func(Shared) uint32) {
 	}
 }
 
-// identitiesIn returns those of some rows of batch n, which ascend.
+// identitiesIn returns the identities of the given ascending rows of batch n.
 func (s *Spans) identitiesIn(ctx context.Context, by trace.Likeness, n int, rows []uint32) ([][32]byte, error) {
 	traces := make([]uint32, len(rows))
 	for i, row := range rows {
@@ -69,7 +70,7 @@ func (s *Spans) identitiesIn(ctx context.Context, by trace.Likeness, n int, rows
 	}
 	b, ok := e.batch.(storage.Identifier)
 	if !ok {
-		return nil, fmt.Errorf("a batch of type %T does not tell which spans are equal", e.batch)
+		return nil, fmt.Errorf("a batch of type %T cannot identify duplicate spans", e.batch)
 	}
 	there := make([]uint32, len(rows))
 	for i, row := range rows {

@@ -7,8 +7,8 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// prefilter returns the traces in which spans of both sources start at the same time. All others have
-// no copies, are known, or too large: that is noted here, without reading IDs.
+// prefilter returns the traces in which a span of each source has the same start time. It settles all
+// other traces without reading span IDs: they have no duplicates, have a cached result, or are too large.
 func (c *Comparison) prefilter(ctx context.Context, list []Shared) (out []Shared, err error) {
 	c.prepare(ctx, list, comparedFirst)
 	check := storage.NewCancelCheck(ctx)
@@ -27,7 +27,7 @@ func (c *Comparison) prefilter(ctx context.Context, list []Shared) (out []Shared
 		}
 		both := c.pairOf(&a, &b)
 		if spans, ok := c.Index.copiesIn(both); ok {
-			c.note(s, a.trace, spans)
+			c.record(s, a.trace, spans)
 			continue
 		}
 		if c.startsA, err = c.Earlier.appendStarts(ctx, c.startsA[:0], &a); err != nil {
@@ -45,7 +45,7 @@ func (c *Comparison) prefilter(ctx context.Context, list []Shared) (out []Shared
 	return out, nil
 }
 
-// overlaps reports whether two fragments are of one trace, and of times that overlap.
+// overlaps reports whether two fragments belong to the same trace and overlap in time.
 func (f *fragment) overlaps(o *fragment) bool {
 	return *f.trace == *o.trace && f.end >= o.start && o.end >= f.start
 }

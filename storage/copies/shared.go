@@ -8,19 +8,19 @@ import (
 	"sync"
 )
 
-// Shared is a trace that two sources have, given by its places there. Traces whose hashes are
-// equal are taken for one: their spans show that they differ.
+// Shared is a trace that is in two sources, given by its index in each. Traces are matched by hash. A
+// collision is harmless, because the comparison then finds that the traces differ.
 type Shared struct{ Earlier, Later uint32 }
 
-// Hashes are those of the traces of a source, in their order, with a filter that rules most
-// others out.
+// Hashes holds the trace ID hashes of a source in source order, with a filter that rejects most other
+// hashes.
 type Hashes struct {
 	List   []uint64
 	filter filter
 	sorted func() *buckets
 }
 
-// NewHashes returns Hashes of a list, which it keeps.
+// NewHashes indexes list, and retains it.
 func NewHashes(list []uint64) *Hashes {
 	h := &Hashes{List: list, filter: newFilter(len(list)), sorted: sync.OnceValue(func() *buckets { return newBuckets(list) })}
 	for _, hash := range list {
@@ -29,11 +29,11 @@ func NewHashes(list []uint64) *Hashes {
 	return h
 }
 
-// bytes is the memory that they take once they were asked.
+// bytes returns the memory in use after the first lookup has built the buckets.
 func (h *Hashes) bytes() int { return 14*len(h.List) + 8*len(h.filter.bits) + 200 }
 
-// In returns the traces that later has too, in its order. It costs by the shorter of the two: a live
-// batch is compared anew with a block whenever it has grown.
+// In returns the traces that are also in later, in later's order. Its cost depends on the shorter list,
+// which matters because a live batch is compared with a block again whenever it grows.
 func (h *Hashes) In(later *Hashes) (out []Shared) {
 	if len(later.List) <= len(h.List) {
 		h.find(later.List, func(own, other uint32) { out = append(out, Shared{own, other}) })
@@ -44,7 +44,7 @@ func (h *Hashes) In(later *Hashes) (out []Shared) {
 	return out
 }
 
-// find yields the places of equal hashes, ascending by that in others, then by its own.
+// find yields the index pairs of equal hashes, ordered by the index in others and then by the index in h.
 func (h *Hashes) find(others []uint64, yield func(own, other uint32)) {
 	for _, other := range h.filter.in(others) {
 		for _, own := range h.sorted().of(others[other]) {
@@ -55,14 +55,14 @@ func (h *Hashes) find(others []uint64, yield func(own, other uint32)) {
 	}
 }
 
-// buckets has the places of hashes, a few in each.
+// buckets is a hash table of indexes into a list of hashes, with a few indexes per bucket.
 type buckets struct {
 	places []uint32
-	first  []uint32 // in places, by bucket, and behind the last
+	first  []uint32 // start of each bucket in places, followed by the total
 	shift  uint
 }
 
-// spread is random, so that nobody can send traces that all fall into one bucket.
+// spread is a random multiplier, so that a client cannot craft traces that all fall into one bucket.
 var spread = rand.Uint64() | 1
 
 func newBuckets(list []uint64) *buckets {
@@ -84,15 +84,15 @@ func newBuckets(list []uint64) *buckets {
 
 func (b *buckets) number(hash uint64) uint64 { return hash * spread >> b.shift }
 
-// of returns the places that may have a hash, ascending.
+// of returns the ascending indexes at which the list may have the hash.
 func (b *buckets) of(hash uint64) []uint32 {
 	n := b.number(hash)
 	return b.places[b.first[n]:b.first[n+1]]
 }
 
-// filter is a set of hashes of which one in 20 is taken for another.
+// filter is an approximate set of hashes with a false positive rate of 1 in 20.
 type filter struct {
-	bits  []uint64 // 16 for each hash, or up to twice as many
+	bits  []uint64 // 16 to 32 bits per hash
 	shift uint
 }
 
@@ -108,7 +108,7 @@ func newFilter(n int) filter {
 
 func (f *filter) add(h uint64) { f.bits[h>>f.shift>>6] |= 1 << (h >> f.shift & 63) }
 
-// in returns the places of those of a list that may be in the set.
+// in returns the indexes of the hashes in list that may be in the set.
 func (f *filter) in(list []uint64) (out []uint32) {
 	for i, h := range list {
 		if at := h >> f.shift; f.bits[at>>6]>>(at&63)&1 != 0 {

@@ -8,12 +8,13 @@ import (
 	"github.com/clewtrace/clew/storage/manifest"
 )
 
-// Table has the copies among some blocks of a tenant, of their traces within the window. The compactor keeps
-// one in the store, so that a querier that has just started need not compare all blocks. A nil *Table knows
-// nothing.
+// Table is the duplicate index of a tenant. It records the duplicates among a set of blocks, excluding
+// out-of-window traces. The compactor keeps it in the store, so that a newly started querier need not
+// compare all blocks. A nil *Table is empty.
 type Table struct {
-	blocks map[ulid.ULID]bool // each was compared with all others
-	// pairs are those with copies. Nil stands for a pair that is left open: queries compare it.
+	blocks map[ulid.ULID]bool // each block was compared with all the others
+	// pairs holds the pairs that have duplicates. A nil value marks an unresolved pair, which queries must
+	// compare themselves.
 	pairs map[blockPair]*Copies
 }
 
@@ -23,7 +24,8 @@ func newTable() *Table {
 	return &Table{blocks: map[ulid.ULID]bool{}, pairs: map[blockPair]*Copies{}}
 }
 
-// Get returns the spans of later that earlier has too; ok is false if that is not known.
+// Get returns the spans of later that are also in earlier. ok is false if the table has no result for the
+// pair.
 func (t *Table) Get(earlier, later Key) (c *Copies, ok bool) {
 	if !earlier.tabled() || !later.tabled() || !t.Has(earlier.Block) || !t.Has(later.Block) {
 		return nil, false
@@ -32,18 +34,19 @@ func (t *Table) Get(earlier, later Key) (c *Copies, ok bool) {
 	return c, c != nil || !listed
 }
 
-// tabled reports whether a Table may know of the spans. Traces out of window are of any time, and would have
-// to be compared with all blocks.
+// tabled reports whether a Table can cover the key's spans. Out-of-window traces are excluded, because
+// they can have any time and would have to be compared with every block.
 func (k Key) tabled() bool { return k.Mark == 0 && !k.OutOfWindow }
 
 // Has reports whether a block is in the table.
 func (t *Table) Has(block ulid.ULID) bool { return t != nil && t.blocks[block] }
 
-// A table may lack so many blocks, with so many spans. Queries compare these in a fraction of a second, and
-// small tenants take no requests for a table.
+// The table is not updated until the blocks that it lacks exceed one of these limits. Queries compare that
+// much in a fraction of a second, and small tenants need no store requests for a table.
 const maxLackingBlocks, maxLackingSpans = 8, 4 << 20
 
-// Outdated reports whether a table that has some blocks lacks so much of a list that the compactor writes another.
+// Outdated reports whether a table lacks so many of the manifest's blocks or spans that the compactor
+// should update it. has reports whether the table contains a block.
 func Outdated(list []*manifest.Entry, has func(ulid.ULID) bool) bool {
 	blocks, spans := 0, uint64(0)
 	for _, e := range list {
@@ -54,7 +57,7 @@ func Outdated(list []*manifest.Entry, has func(ulid.ULID) bool) bool {
 	return len(list) > 1 && (blocks > maxLackingBlocks || spans > maxLackingSpans)
 }
 
-// keepOnly forgets the blocks that a list has not.
+// keepOnly drops the blocks that are not in list.
 func (t *Table) keepOnly(list []*manifest.Entry) {
 	kept := map[ulid.ULID]bool{}
 	for _, e := range list {
@@ -66,7 +69,7 @@ func (t *Table) keepOnly(list []*manifest.Entry) {
 	maps.DeleteFunc(t.pairs, func(p blockPair, _ *Copies) bool { return !kept[p.earlier] || !kept[p.later] })
 }
 
-// What a block and a pair take in memory, beside copies.
+// The memory that one block and one pair use, excluding the duplicates themselves.
 const blockBytes, pairBytes = 32, 150
 
 func (t *Table) bytes() int {

@@ -16,7 +16,7 @@ import (
 	"github.com/clewtrace/clew/storage/versions"
 )
 
-// TableKey is where the table of a tenant lies in a store. storage/FORMAT.md has the bytes.
+// TableKey returns the object key of a tenant's duplicate index. storage/FORMAT.md specifies its format.
 func TableKey(id tenant.ID) string { return string(id) + "/copies" }
 
 const (

@@ -22,7 +22,7 @@ import (
 	"github.com/clewtrace/clew/storage/trace/tracetest"
 )
 
-// retriedBlocks returns an Update of blocks that have some requests in common, the first one all of them.
+// retriedBlocks returns an Update of blocks that share some requests. The first block has all of them.
 func retriedBlocks(t *testing.T, blocks int) (*Update, *backendtest.Memory) {
 	const now = 1_700_000_000e9
 	rng, store := rand.New(rand.NewPCG(testseed.New(t), 1)), new(backendtest.Memory)
@@ -64,7 +64,8 @@ func run(t *testing.T, u *Update) Updated {
 	return done
 }
 
-// checkTable holds what the store says of each pair against a comparison, and returns of how many it says nothing.
+// checkTable checks the stored result of each pair against a fresh comparison. It returns the numbers of
+// pairs without a result and of pairs with duplicates.
 func checkTable(t *testing.T, u *Update) (unknown, withCopies int) {
 	t.Helper()
 	stored, _, _ := u.Store.Read(t.Context(), TableKey("t"), "")
@@ -100,7 +101,8 @@ func checkTable(t *testing.T, u *Update) (unknown, withCopies int) {
 	return unknown, withCopies
 }
 
-// TestTableFollowsTheList adds blocks one at a time, also older ones than it has, and forgets those that leave.
+// TestTableFollowsTheList adds blocks one at a time, including older blocks, and checks that removed
+// blocks are dropped.
 func TestTableFollowsTheList(t *testing.T) {
 	u, _ := retriedBlocks(t, 6)
 	all := u.List
@@ -120,7 +122,8 @@ func TestTableFollowsTheList(t *testing.T) {
 	}
 }
 
-// TestTableLeavesOpen never says that there are no copies where it could not look, or has no room for them.
+// TestTableLeavesOpen checks that a pair stays unresolved, instead of being reported free of duplicates,
+// if it cannot be compared or its result does not fit.
 func TestTableLeavesOpen(t *testing.T) {
 	t.Run("room", func(t *testing.T) {
 		u, _ := retriedBlocks(t, 8)

@@ -17,35 +17,37 @@ import (
 )
 
 const (
-	// maxTableBytes bounds a table in memory; in the store it takes about half. The last quarter is kept for
-	// blocks and for pairs that are left open.
+	// maxTableBytes limits the size of a table in memory. The stored form is about half as large. The last
+	// quarter is reserved for blocks and unresolved pairs.
 	maxTableBytes = 8 << 20
-	// maxTabledSpans is how many spans a trace may have in two blocks together.
+	// maxTabledSpans limits the spans of a trace in two blocks together.
 	maxTabledSpans = 2 * chunkSpans
 )
 
-// Update brings the table of a tenant up to date. Only one process at a time should; of two, the last one counts.
+// Update brings a tenant's duplicate index up to date. Only one process should run it at a time. If two
+// do, the last write wins.
 type Update struct {
 	Store  backend.Store
 	Tenant tenant.ID
 	List   []*manifest.Entry
 	Open   func(*manifest.Entry) (*block.Block, error)
-	// Time is after how long no further block is begun. The next Update goes on from there.
+	// Time is the time limit after which no further block is started. The next Update continues from
+	// there.
 	Time time.Duration
 
 	maxBytes int // 0: maxTableBytes
 }
 
-// Updated is what an Update has done.
+// Updated is the result of an Update.
 type Updated struct {
 	Table    *Table
-	Blocks   int  // that were added
-	LeftOpen int  // pairs of these with others: too large, or damaged
-	Full     bool // the table has no room for further blocks
+	Blocks   int  // blocks added
+	LeftOpen int  // their pairs that stay unresolved because they are too large or damaged
+	Full     bool // the table has reached its size limit
 }
 
-// Run compares the blocks that the table lacks with those that it has, and writes it. What was done before an
-// error is written too. A table that cannot be decoded is made anew.
+// Run compares the blocks that the table lacks with the blocks that it has, and stores the table. It also
+// stores the progress made before an error. A table that cannot be decoded is rebuilt.
 func (u *Update) Run(ctx context.Context) (done Updated, err error) {
 	if u.maxBytes == 0 {
 		u.maxBytes = maxTableBytes
@@ -65,33 +67,34 @@ func (u *Update) Run(ctx context.Context) (done Updated, err error) {
 }
 
 func (u *Update) addLacking(ctx context.Context, done *Updated) error {
-	t, began, room := done.Table, time.Now(), u.maxBytes-done.Table.bytes()
+	t, began, budget := done.Table, time.Now(), u.maxBytes-done.Table.bytes()
 	for _, e := range u.List {
 		if t.Has(e.ID) {
 			continue
 		}
-		if done.Full = room <= 0; done.Full || done.Blocks > 0 && time.Since(began) >= u.Time {
+		if done.Full = budget <= 0; done.Full || done.Blocks > 0 && time.Since(began) >= u.Time {
 			break
 		}
-		pairs, err := u.pairsOf(ctx, e, t, room-u.maxBytes/4)
+		pairs, err := u.pairsOf(ctx, e, t, budget-u.maxBytes/4)
 		if err != nil {
 			return err
 		}
 		for _, c := range pairs {
-			if room -= pairBytes + c.bytes(); c == nil {
+			if budget -= pairBytes + c.bytes(); c == nil {
 				done.LeftOpen++
 			}
 		}
 		maps.Copy(t.pairs, pairs)
 		t.blocks[e.ID] = true
-		room -= blockBytes
+		budget -= blockBytes
 		done.Blocks++
 	}
 	return nil
 }
 
-// pairsOf returns the pairs that a block makes with those of a table. Their copies take so many bytes at most.
-func (u *Update) pairsOf(ctx context.Context, e *manifest.Entry, t *Table, room int) (map[blockPair]*Copies, error) {
+// pairsOf compares a block with the blocks of a table. The duplicates that it returns take at most budget
+// bytes.
+func (u *Update) pairsOf(ctx context.Context, e *manifest.Entry, t *Table, budget int) (map[blockPair]*Copies, error) {
 	pairs := map[blockPair]*Copies{}
 	for _, o := range u.List {
 		if a, b := &e.Normal, &o.Normal; a.Traces == 0 || b.Traces == 0 || a.MaxStart < b.MinStart || b.MaxStart < a.MinStart || !t.Has(o.ID) {
@@ -103,19 +106,19 @@ func (u *Update) pairsOf(ctx context.Context, e *manifest.Entry, t *Table, room 
 		}
 		c, err := u.compare(ctx, earlier, later)
 		switch p := (blockPair{earlier.ID, later.ID}); {
-		case err != nil && !lasts(err):
+		case err != nil && !isPermanent(err):
 			return nil, fmt.Errorf("compare blocks %s and %s: %w", earlier.ID, later.ID, err)
-		case err != nil || len(c.TooLarge()) > 0 || c.bytes() > max(room, 0):
+		case err != nil || len(c.TooLarge()) > 0 || c.bytes() > max(budget, 0):
 			pairs[p] = nil
 		case c != nil:
-			pairs[p], room = c, room-c.bytes()
+			pairs[p], budget = c, budget-c.bytes()
 		}
 	}
 	return pairs, nil
 }
 
-// lasts reports whether an error would come again the next time.
-func lasts(err error) bool {
+// isPermanent reports whether a retry would fail with the same error.
+func isPermanent(err error) bool {
 	var full *memory.FullError
 	return errors.Is(err, block.ErrCorrupt) || errors.Is(err, block.ErrNewer) || errors.Is(err, backend.ErrNotFound) || errors.As(err, &full)
 }
@@ -154,7 +157,7 @@ func (u *Update) compare(ctx context.Context, earlier, later *manifest.Entry) (*
 	return c.Run(ctx, shared)
 }
 
-// inBoth returns the places of the IDs that two sorted lists have.
+// inBoth returns the indexes of the IDs that are in both sorted lists.
 func inBoth(earlier, later []trace.ID) (out []Shared) {
 	for a, b := 0, 0; a < len(earlier) && b < len(later); {
 		switch bytes.Compare(earlier[a][:], later[b][:]) {
