@@ -11,8 +11,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// CheckExcerpt holds all that an excerpt of some traces tells against what its batch tells of the same rows. It
-// reports whether the batch, which is a storage.Excerpter, has made one.
+// CheckExcerpt takes an excerpt of random traces from a storage.Excerpter, and checks that it agrees with
+// the whole batch about those rows. It reports whether the batch produced an excerpt.
 func CheckExcerpt(t testing.TB, rng *rand.Rand, whole storage.Batch) (made bool) {
 	ctx := t.Context()
 	var fields, first []storage.Field

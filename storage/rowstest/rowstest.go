@@ -1,5 +1,5 @@
-// Package rowstest has the one test that every storage.Scanner must pass: what it
-// says by column is what the assembled traces say.
+// Package rowstest is the conformance test for storage.Scanner. It checks that columnar reads agree with
+// the assembled traces.
 package rowstest
 
 import (
@@ -13,8 +13,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Check compares every field of every span, and how the spans hang together.
-// Together the sources must have just the traces, each in one of them.
+// Check compares every field of every span, and the span trees. The sources together must hold exactly the
+// given traces, with each trace in one source.
 func Check[S storage.Source](t testing.TB, sources []S, traces []*trace.Trace) {
 	t.Helper()
 	ctx := context.Background()
@@ -176,7 +176,7 @@ func checkField(t testing.TB, s storage.Scanner, b storage.Batch, f storage.Fiel
 	return some
 }
 
-// checkSelect looks for half of the values, in all rows and in some.
+// checkSelect selects half of the values, first in all rows and then in subsets of the rows.
 func checkSelect(t testing.TB, s storage.Scanner, f storage.Field, col storage.Column, numbers []int32) {
 	t.Helper()
 	for _, share := range []int{1, 2, 100} {
@@ -186,7 +186,7 @@ func checkSelect(t testing.TB, s storage.Scanner, f storage.Field, col storage.C
 		}
 		in, out, want := storage.NewBitmap(len(numbers)), storage.NewBitmap(len(numbers)), storage.NewBitmap(len(numbers))
 		for row, n := range numbers {
-			if rand.IntN(50) == 0 { // there before, and stays
+			if rand.IntN(50) == 0 { // Select must keep rows that are already in out
 				out.Set(row)
 				want.Set(row)
 			}
@@ -204,7 +204,7 @@ func checkSelect(t testing.TB, s storage.Scanner, f storage.Field, col storage.C
 	}
 }
 
-// checkFind looks for some of the values, and for one that is not there.
+// checkFind searches for some of the column's values, and for a value that it lacks.
 func checkFind(t testing.TB, s storage.Scanner, f storage.Field, col storage.Finder, numbers []int32) {
 	t.Helper()
 	texts := []string{"no such value"}

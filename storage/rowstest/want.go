@@ -11,15 +11,14 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// span is one span with what is around it, as pdata decodes it.
+// span is a span with its resource and scope, as pdata decodes them.
 type span struct {
 	resource ptrace.ResourceSpans
 	scope    ptrace.ScopeSpans
 	span     ptrace.Span
 }
 
-// spansOf returns the spans of a trace in the order of a block, with the tree that the
-// rule of trace.Linker makes of them.
+// spansOf returns the spans of a trace in block order, and the tree that trace.Linker builds from them.
 func spansOf(t *trace.Trace) (spans []span, tree storage.Tree) {
 	var own []span
 	for _, rs := range t.Data().ResourceSpans().All() {
@@ -53,7 +52,7 @@ func number(n int64) storage.Value {
 }
 func id(b []byte) storage.Value { return storage.Value{Type: storage.Bytes, Text: string(b)} }
 
-// valueOf is an attribute's value.
+// valueOf converts an attribute value.
 func valueOf(v pcommon.Value) (out storage.Value) {
 	switch v.Type() {
 	case pcommon.ValueTypeStr:
@@ -89,7 +88,7 @@ func attribute(m pcommon.Map, key string) (storage.Value, bool) {
 	return storage.Value{}, false
 }
 
-// took is how long a span lasts: no time if it ends before it starts.
+// took returns the duration of a span, or 0 if it ends before it starts.
 func took(s ptrace.Span) int64 {
 	return max(int64(s.EndTimestamp()-s.StartTimestamp()), 0)
 }
@@ -132,7 +131,7 @@ func (s *span) field(f storage.Field) (storage.Value, bool) {
 	return storage.Value{Type: storage.List, List: list}, len(list) > 0
 }
 
-// list returns a field of events or links, in their places up to the last one that has it.
+// list returns one element per event or link, up to the last that has the field.
 func (s *span) list(f storage.Field) (list []storage.Value) {
 	there := 0
 	add := func(v storage.Value, ok bool) {

@@ -1,5 +1,4 @@
-// Package sourcetest reads the source of the program, for tests of rules that the compiler does
-// not know.
+// Package sourcetest parses Clew's source code, for tests of rules that the compiler does not enforce.
 package sourcetest
 
 import (
@@ -14,8 +13,8 @@ import (
 	"testing"
 )
 
-// Each calls check with every file of the program but tests, and with its path in the module.
-// Folders in but are left out.
+// Each calls check for every non-test Go file, with its path in the module. It skips the directories in
+// but.
 func Each(t *testing.T, but []string, check func(name string, set *token.FileSet, file *ast.File)) {
 	t.Helper()
 	root := module(t)
@@ -52,7 +51,7 @@ func Each(t *testing.T, but []string, check func(name string, set *token.FileSet
 	}
 }
 
-// module is the folder of go.mod, above that of the test.
+// module returns the directory of the go.mod above the test's directory.
 func module(t *testing.T) string {
 	dir, err := os.Getwd()
 	for ; err == nil && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {

@@ -1,6 +1,6 @@
-// Package wiretest holds messages in CBOR to those that an earlier release sent. Processes
-// of neighbouring releases read each other's, by the names of fields: what one has sent
-// keeps its name, its type and its place.
+// Package wiretest checks CBOR messages for compatibility with recordings from an earlier release.
+// Processes of adjacent releases decode each other's messages by field name, so a released field must keep
+// its name, type and position.
 package wiretest
 
 import (
@@ -20,10 +20,12 @@ import (
 
 var record = flag.Bool("record", false, "write the messages of this release to a new file; those of releases stay as they are")
 
-// Check compares messages, of which there is an empty one of each type, with those in a
-// file, in both directions: what was sent is read whole, and what is sent now has all that
-// was there. Each line of the file has the name of a message, and the message in base64.
-// With -record the file is written if there is none.
+// Check compares the current message types with the recordings in file. messages holds a zero value of
+// each type. Check tests both directions: each recording must decode without loss, and each current
+// message must contain everything that its recording has.
+//
+// Each line of the file has a message name and the message in base64. With -record, Check writes the file,
+// which must not exist yet.
 func Check(t *testing.T, file string, messages map[string]any) {
 	t.Helper()
 	if *record {
@@ -54,7 +56,7 @@ func Check(t *testing.T, file string, messages map[string]any) {
 	}
 }
 
-// Lines returns what a file has by name, see Check.
+// Lines returns the recordings in a file by name. See Check for the format.
 func Lines(t *testing.T, file string) map[string][]byte {
 	t.Helper()
 	b, err := os.ReadFile(file)
@@ -74,10 +76,10 @@ func Lines(t *testing.T, file string) map[string][]byte {
 	return out
 }
 
-// Recording reports whether messages are to be written, which Write does.
+// Recording reports whether -record is set, in which case the test should call Write.
 func Recording() bool { return *record }
 
-// Write writes a file for Lines. One that is there stays.
+// Write writes a file that Lines can read. It never overwrites an existing file.
 func Write(t *testing.T, file string, lines map[string][]byte) {
 	t.Helper()
 	var out bytes.Buffer
@@ -119,8 +121,8 @@ func marshal(t *testing.T, v any) []byte {
 	return b
 }
 
-// filled returns a message of the type of m in which every field has a value that follows
-// from where it stands, so that two releases fill what both know alike.
+// filled returns a message of the same type as m with every field set. Each value is derived from the
+// field's path, so two releases give the same values to the fields that they share.
 func filled(m any) any {
 	v := reflect.New(reflect.TypeOf(m)).Elem()
 	fill(v, "", nil)
@@ -129,7 +131,7 @@ func filled(m any) any {
 
 func fill(v reflect.Value, path string, in []reflect.Type) {
 	if slices.Contains(in, v.Type()) {
-		return // values within values: one level says it all
+		return // one level of a recursive type is enough
 	}
 	h := fnv.New64a()
 	h.Write([]byte(path))
@@ -171,7 +173,7 @@ func fill(v reflect.Value, path string, in []reflect.Type) {
 	}
 }
 
-// Lost returns the places at which now lacks something of old, or has something else.
+// Lost returns the paths at which now lacks a value of old, or has a different value.
 func Lost(t *testing.T, old, now []byte) (out []string) {
 	t.Helper()
 	var a, b any
