@@ -25,7 +25,7 @@ func (j *joined) Column(ctx context.Context, f storage.Field) (storage.Column, e
 		return nil, err
 	}
 	if ints || c.first[len(j.parts)] > len(j.rows) {
-		c.first = nil // integers have the numbers of their rows
+		c.first = nil // values are numbered by row, as integer columns require
 	}
 	if ints {
 		c.ints = make([]int64, len(j.rows))
@@ -36,7 +36,7 @@ func (j *joined) Column(ctx context.Context, f storage.Field) (storage.Column, e
 	return c, nil
 }
 
-// Parentless implements storage.ParentlessLister. The parts have the IDs of parents at hand.
+// Parentless implements storage.ParentlessLister. The parts have already read their parent IDs.
 func (j *joined) Parentless(context.Context) (*storage.Parentless, error) {
 	out := storage.NewParentless(len(j.rows))
 	for i, r := range j.rows {
@@ -47,12 +47,12 @@ func (j *joined) Parentless(context.Context) (*storage.Parentless, error) {
 	return out, nil
 }
 
-// column has the values of the parts one after the other if they are fewer than the rows,
-// else one for each row, under the number of the row.
+// column concatenates the values of the parts if they are fewer than the rows. Otherwise it has one value
+// per row, numbered by row.
 type column struct {
 	rows  []ref
 	parts []storage.Column
-	first []int // by part, the number of its first value, and behind the last; nil: see above
+	first []int // number of each part's first value, followed by the total; nil if values are numbered by row
 	ints  []int64
 }
 

@@ -1,6 +1,6 @@
-// Package join puts traces together of which several batches have a part. The result
-// is a batch that refers to the others: of their columns only those are read that a
-// query asks for, beside the IDs and starts of spans.
+// Package join joins split traces, whose fragments are in several batches. The result is a batch that is a
+// view of the others. Apart from the IDs and start times of spans, it reads only the columns that a query
+// asks for.
 package join
 
 import (
@@ -12,8 +12,7 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Part is a batch of which traces are to be joined with others. It is safe for
-// concurrent use.
+// Part is a batch that holds fragments to be joined. It is safe for concurrent use.
 type Part struct {
 	batch, all   storage.Batch
 	traces       *storage.TraceRows
@@ -24,8 +23,8 @@ type Part struct {
 // Fields are those that Open reads.
 var Fields = []storage.Field{{Of: storage.OfSpanID}, {Of: storage.OfParentID}, {Of: storage.OfStart}}
 
-// Open reads what joining takes of a batch. all is the same batch without what hides a part of
-// it from a reader: which spans are equal does not depend on who asks.
+// Open reads the columns of b that joining needs. all is the same batch without redaction, because whether
+// two spans are duplicates must not depend on the user.
 func Open(ctx context.Context, b, all storage.Batch) (p *Part, err error) {
 	ctx = storage.WithFields(ctx, Fields)
 	p = &Part{batch: b, all: all}
@@ -33,7 +32,7 @@ func Open(ctx context.Context, b, all storage.Batch) (p *Part, err error) {
 	if err != nil {
 		return nil, err
 	}
-	// Copies, or they would keep those of the whole block in memory.
+	// Clone the slices, which would otherwise keep the whole block's arrays in memory.
 	p.traces = &storage.TraceRows{IDs: slices.Clone(t.IDs), First: t.First, Start: slices.Clone(t.Start), End: slices.Clone(t.End)}
 	if p.ids, err = b.Column(ctx, storage.Field{Of: storage.OfSpanID}); err != nil {
 		return nil, err
@@ -56,28 +55,29 @@ func spanID(c storage.Column, row uint32) (id trace.SpanID) {
 	return id
 }
 
-// Fragment is the trace at a place of a part.
+// Fragment identifies a trace by its index in a Part.
 type Fragment struct {
 	*Part
 	Trace uint32
-	// Copies are places among its spans of those that another fragment is known to have too; may be nil.
-	// They are left out, and that saves their identities, which take all columns of their pages.
+	// Copies marks the spans of the fragment, by index, that are known duplicates of spans in another
+	// fragment. It may be nil. Skipping them avoids computing their identities, which would read every
+	// column of their pages.
 	Copies storage.Bitmap
 }
 
-// Spans returns how many it has, copies included.
+// Spans returns the number of spans in the fragment, including duplicates.
 func (f *Fragment) Spans() int {
 	from, to := f.rows()
 	return int(to - from)
 }
 
-// rows are the rows [from, to) of the fragment.
+// rows returns the row range [from, to) of the fragment.
 func (f *Fragment) rows() (from, to uint32) {
 	return f.traces.First[f.Trace], f.traces.First[f.Trace+1]
 }
 
-// Traces joins traces, each given by its fragments; the batch has those last in which spans
-// share an ID, and equal spans once. For that their batches must be a storage.Identifier.
+// Traces joins traces, each given as a list of fragments, and removes duplicates. Traces in which spans
+// share an ID come last in the result, and their batches must implement storage.Identifier.
 func Traces(ctx context.Context, list [][]Fragment) (storage.Batch, error) {
 	j := &joined{numbers: map[*Part]int32{}}
 	var shared []int
@@ -106,7 +106,7 @@ func Traces(ctx context.Context, list [][]Fragment) (storage.Batch, error) {
 	return j, nil
 }
 
-// computing takes a slot of the query for a step that reads nothing.
+// computing runs step while holding one of the query's compute slots. step must not do I/O.
 func computing(ctx context.Context, step func() error) error {
 	slots := storage.ComputeSlotsOf(ctx)
 	if err := slots.Acquire(ctx); err != nil {
@@ -116,7 +116,8 @@ func computing(ctx context.Context, step func() error) error {
 	return step()
 }
 
-// add adds a trace, if it is wanted once its tree is built. An error is that of the context.
+// add builds the tree of a trace, and adds the trace if wanted then returns true. It returns only context
+// errors.
 func (j *joined) add(ctx context.Context, fragments []Fragment, spans columns.TreeSpans, wanted func() bool) error {
 	start, end := j.gather(fragments)
 	rows, tree := j.gathered, &j.builder
@@ -149,7 +150,7 @@ func (j *joined) add(ctx context.Context, fragments []Fragment, spans columns.Tr
 	return nil
 }
 
-// gather fills gathered with the rows of a trace, and returns when it was under way.
+// gather fills j.gathered with the rows of a trace, and returns the trace's start and end.
 func (j *joined) gather(fragments []Fragment) (start, end uint64) {
 	j.gathered = j.gathered[:0]
 	start = ^uint64(0)
@@ -181,7 +182,7 @@ type joined struct {
 	traces  storage.TraceRows
 	tree    storage.Tree
 
-	// Of the trace that is added.
+	// Working state for the trace that is being added.
 	builder  columns.Tree
 	gathered []ref
 }
@@ -210,7 +211,7 @@ func (j *joined) Times() storage.Times {
 func (j *joined) Traces(context.Context) (*storage.TraceRows, error) { return &j.traces, nil }
 func (j *joined) Tree(context.Context) (*storage.Tree, error)        { return &j.tree, nil }
 
-// Domain is not known: it would be that of all spans of the parts.
+// Domain reports that the domain is unknown, because the parts only know the domains of all their spans.
 func (j *joined) Domain(storage.Field) (values []storage.Value, null, ok bool) {
 	return nil, false, false
 }
@@ -224,7 +225,7 @@ func (j *joined) Bytes(f storage.Field) (n int64) {
 
 func (j *joined) Keys(ctx context.Context, of storage.FieldOf) (out []string, err error) {
 	var reads []storage.Field
-	if slices.ContainsFunc(j.parts, func(p *Part) bool { _, masked := p.batch.(storage.Masked); return masked }) { // only these read spans for it
+	if slices.ContainsFunc(j.parts, func(p *Part) bool { _, masked := p.batch.(storage.Masked); return masked }) { // only redacted batches read spans to list keys
 		reads = append(reads, storage.KeysField(of))
 	}
 	err = j.eachPart(ctx, reads, func(_ int, b storage.Batch) error {

@@ -35,8 +35,8 @@ func (s source) Summaries(ctx context.Context, ordinals []uint32) ([]storage.Sum
 	return out, err
 }
 
-// TestTraces spreads traces over several sets. What joins them says of every span what
-// the assembled traces say.
+// TestTraces spreads traces over several sets, and checks that the joined batch agrees with the assembled
+// traces on every span.
 func TestTraces(t *testing.T) {
 	seed := testseed.New(t)
 	joined := 0

@@ -7,18 +7,19 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// partsAhead is for how many parts a column is under way. Those of all parts may not fit the room of a query.
-const partsAhead = 64
+// prefetchParts is the number of parts for which a column is prefetched at once. The columns of all parts
+// might exceed the query's prefetch budget.
+const prefetchParts = 64
 
-// eachPart has fields read of one part after the other, and asks for them ahead where these are far away.
+// eachPart calls read for each part in order, and prefetches the fields of remote parts.
 func (j *joined) eachPart(ctx context.Context, fields []storage.Field, read func(i int, b storage.Batch) error) error {
-	if len(j.parts) <= partsAhead && fields != nil { // then the other fields of the query come along
+	if len(j.parts) <= prefetchParts && fields != nil { // few parts: prefetch the query's other fields too
 		fields = slices.Concat(storage.FieldsOf(ctx), fields)
 	}
-	asked := 0
+	prefetched := 0
 	for i, p := range j.parts {
-		for ; asked < min(i+partsAhead, len(j.parts)); asked++ {
-			if b, ok := j.parts[asked].batch.(storage.Prefetcher); ok {
+		for ; prefetched < min(i+prefetchParts, len(j.parts)); prefetched++ {
+			if b, ok := j.parts[prefetched].batch.(storage.Prefetcher); ok {
 				b.Prefetch(ctx, fields, false, func() bool { return true })
 			}
 		}

@@ -13,7 +13,7 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// sharedIDs notes that a tree asks for more than IDs.
+// sharedIDs is a stub columns.TreeSpans that records whether building a tree needed more than span IDs.
 type sharedIDs struct{ any bool }
 
 func (s *sharedIDs) Kind(uint32) int32 { s.any = true; return 0 }
@@ -25,12 +25,11 @@ func (s *sharedIDs) Identity(i uint32) [32]byte {
 
 func (s *sharedIDs) Alike(_, _ uint32) bool { return false }
 
-// identifiedRows is of how many rows the identities are in memory at once, unless one trace
-// has more.
+// identifiedRows limits the rows whose identities are in memory at once. A single trace may exceed it.
 const identifiedRows = 64 << 10
 
-// addShared adds traces in which spans share an ID or are each other's parents, given by their
-// places in list.
+// addShared adds the traces in which spans share an ID or form a parent cycle. places holds their indexes
+// in list.
 func (j *joined) addShared(ctx context.Context, list [][]Fragment, places []int) error {
 	for len(places) > 0 {
 		n, rows := 0, 0
@@ -71,21 +70,22 @@ func (j *joined) addIdentified(ctx context.Context, list [][]Fragment, places []
 	})
 }
 
-// identified implements columns.TreeSpans for the trace that is added.
+// identified implements columns.TreeSpans for the trace that is being added.
 type identified struct {
 	*joined
 	parts []identifiedPart
 }
 
-// identifiedPart is what is known of rows that share their ID with others of the trace.
+// identifiedPart holds the data of one part's rows that share their span ID with another row of their
+// trace.
 type identifiedPart struct {
-	wanted bool // it has spans of such a trace
+	wanted bool // the part has spans of such a trace
 	rows   []uint32
 	ids    [][32]byte
 	kinds  storage.Column
 }
 
-// want notes the rows of a trace whose identities are needed.
+// want records the rows of a trace whose identities are needed.
 func (s *identified) want(fragments []Fragment) {
 	s.gather(fragments)
 	rows := slices.Clone(s.gathered)
@@ -106,8 +106,8 @@ func (s *identified) want(fragments []Fragment) {
 	}
 }
 
-// identifiedAtOnce is how many parts are read at the same time at most. Of a bucket each takes a whole row
-// group, and its pages decoded.
+// identifiedAtOnce limits how many parts are read concurrently. A part in object storage needs memory for
+// a whole row group and its decoded pages.
 const identifiedAtOnce, identifyingBytes = 8, 16 << 20
 
 func (s *identified) read(ctx context.Context) error {
@@ -124,7 +124,7 @@ func (s *identified) read(ctx context.Context) error {
 func (p *identifiedPart) read(ctx context.Context, all storage.Batch) (err error) {
 	b, ok := all.(storage.Identifier)
 	if !ok {
-		return fmt.Errorf("a batch of type %T does not tell which spans are equal", all)
+		return fmt.Errorf("a batch of type %T cannot identify duplicate spans", all)
 	}
 	slices.Sort(p.rows)
 	if p.ids, err = b.Identities(ctx, trace.SameMeaning, p.rows); err != nil {
@@ -144,7 +144,7 @@ func (s *identified) Kind(i uint32) int32 {
 	return 0
 }
 
-// Identity implements columns.TreeSpans. Only spans that share an ID are asked for it.
+// Identity implements columns.TreeSpans. It is called only for spans that share an ID.
 func (s *identified) Identity(i uint32) [32]byte {
 	r := s.gathered[i]
 	p := &s.parts[r.part]
