@@ -9,7 +9,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 )
 
-// scalar is a value of a spanset. Aggregates become attributes of it.
+// scalar evaluates a scalar expression on a spanset, and adds each aggregate to the spanset's attributes.
 func scalar(e traceql.ScalarExpr, set *spanset) traceql.Value {
 	switch e := e.(type) {
 	case *traceql.Literal:
@@ -73,8 +73,8 @@ func aggregate(a *traceql.Aggregate, spans []*span) traceql.Value {
 	return traceql.Value{Type: traceql.Float, F: f / float64(n)}
 }
 
-// values are those of an expression that count one by one: a list is several of them, but
-// for an attribute that is one.
+// values splits the result of an expression into the values that count separately. The elements of an
+// array count separately, except that an array attribute is a single value.
 func values(e traceql.FieldExpr, v traceql.Value) []traceql.Value {
 	if f, field := e.(*traceql.Field); v.Type != traceql.Array || field && !isPerEvent(f) {
 		return []traceql.Value{v}
@@ -82,13 +82,13 @@ func values(e traceql.FieldExpr, v traceql.Value) []traceql.Value {
 	return v.A
 }
 
-// isPerEvent is true of fields of events and links.
+// isPerEvent reports whether f is a field of events or links.
 func isPerEvent(f *traceql.Field) bool {
 	of := strings.TrimPrefix(f.String(), "parent.")
 	return strings.HasPrefix(of, "event") || strings.HasPrefix(of, "link")
 }
 
-// numbersOf are the finite numbers in a value.
+// numbersOf returns the finite numbers in a value.
 func numbersOf(v traceql.Value) (out []traceql.Value) {
 	if isNumber(v) && !math.IsNaN(v.F) && !math.IsInf(v.F, 0) {
 		out = append(out, v)
@@ -106,8 +106,8 @@ func exact(v traceql.Value) *big.Rat {
 	return new(big.Rat).SetInt64(v.N)
 }
 
-// as is a number as a value of a type, if all it was made of had that type, or else
-// as a Float.
+// as converts x to typ if same is set, which means that all inputs had that type. Otherwise it returns a
+// Float.
 func as(same bool, typ traceql.Type, x *big.Rat) traceql.Value {
 	if same && typ != traceql.Float && x.Num().IsInt64() {
 		return traceql.Value{Type: typ, N: x.Num().Int64()}
@@ -116,5 +116,5 @@ func as(same bool, typ traceql.Type, x *big.Rat) traceql.Value {
 	return traceql.Value{Type: traceql.Float, F: f}
 }
 
-// keyOf is equal for equal values.
+// keyOf returns a map key that is equal for equal values.
 func keyOf(v traceql.Value) string { return fmt.Sprintf("%d %v", v.Type, v) }

@@ -8,7 +8,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 )
 
-// joined is the series of arithmetic, before second stages.
+// joined returns the series of an arithmetic expression, before second stages are applied.
 func (d *Data) joined(o *traceql.MetricsOp, steps traceql.Steps) (out []series) {
 	left, right := d.seriesOf(o.L, steps), d.seriesOf(o.R, steps)
 	number := func(l *traceql.Literal) map[int]float64 {
@@ -43,7 +43,7 @@ func (d *Data) joined(o *traceql.MetricsOp, steps traceql.Steps) (out []series) 
 	return out
 }
 
-// otherLabels is the labels of a series that are not its name, whatever their order.
+// otherLabels returns a canonical text of the labels of a series, excluding its name.
 func otherLabels(s series) string {
 	labels := slices.Clone(s.labels)
 	labels = slices.DeleteFunc(labels, func(a traceql.Attribute) bool { return a.Name == traceql.LabelName })
@@ -51,7 +51,7 @@ func otherLabels(s series) string {
 	return attributesText(labels)
 }
 
-// partner is the series with the same labels, or else one without any.
+// partner returns the series in list with the same labels as s, or else a series without labels.
 func partner(s series, list []series) *series {
 	for _, want := range []string{otherLabels(s), "[]"} {
 		for i := range list {
@@ -81,7 +81,7 @@ func joinedLabels(op traceql.Op, l, r series) []traceql.Attribute {
 	return l.labels
 }
 
-// calculated has the points that both sides have, and a finite result.
+// calculated applies op to the points that both sides have, and keeps the finite results.
 func calculated(op traceql.Op, l, r map[int]float64) map[int]float64 {
 	out := map[int]float64{}
 	for i, x := range l {

@@ -8,7 +8,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 )
 
-// compared is the series of compare().
+// compared returns the series of compare().
 func (d *Data) compared(m *traceql.MetricsPipeline, steps traceql.Steps) (out []series) {
 	type line struct {
 		meta, name string
@@ -48,7 +48,7 @@ func (d *Data) compared(m *traceql.MetricsPipeline, steps traceql.Steps) (out []
 	}
 	tooMany := map[string]bool{}
 	for l, s := range lines {
-		more := 0 // values that are more frequent, or as frequent and earlier
+		more := 0 // values that are more frequent, or equally frequent and sort first
 		for o, other := range lines {
 			if o.meta == l.meta && o.name == l.name && o != l &&
 				cmp.Or(cmp.Compare(sums[l], sums[o]), compareValues(other.labels[1].Value, s.labels[1].Value)) < 0 {
@@ -83,7 +83,7 @@ func (d *Data) comparable() []*traceql.Field {
 	return out
 }
 
-// elements is the values of a field, those of arrays one by one, each once.
+// elements returns the distinct values of a field, with arrays flattened.
 func elements(v traceql.Value) (out []traceql.Value) {
 	list := []traceql.Value{v}
 	if v.Type == traceql.Array {

@@ -9,8 +9,8 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 )
 
-// DiffSearch tells the first difference between two answers in a line; it is empty
-// if there is none. It looks at what was found, not at what was read for it.
+// DiffSearch describes the first difference between two answers, or returns "" if there is none. It
+// compares the results, not the statistics about what was read.
 func DiffSearch(got, want *traceql.SearchAnswer) string {
 	for i := range min(len(got.Traces), len(want.Traces)) {
 		g, w := &got.Traces[i], &want.Traces[i]
@@ -33,7 +33,7 @@ func DiffSearch(got, want *traceql.SearchAnswer) string {
 	if len(got.Traces) != len(want.Traces) {
 		return fmt.Sprintf("got %d traces, want %d", len(got.Traces), len(want.Traces))
 	}
-	// An engine that has found enough need not know that there is no more.
+	// An engine that stops at the limit may return a cursor although no results remain.
 	if got.Next != nil && want.Next == nil && got.Next.Nth == 0 && len(want.Traces) > 0 {
 		last := want.Traces[len(want.Traces)-1]
 		want.Next = &traceql.Key{Start: last.Start, ID: last.ID}
@@ -94,8 +94,7 @@ func equal(a, b traceql.Value) bool {
 	return true
 }
 
-// equalFloats allows for the last digits, in which two ways to the same number may
-// differ.
+// equalFloats compares with a tolerance for rounding errors.
 func equalFloats(a, b float64) bool {
 	return a == b || a != a && b != b || math.Abs(a-b) <= 1e-12*max(math.Abs(a), math.Abs(b))
 }

@@ -12,9 +12,8 @@ import (
 	"github.com/clewtrace/clew/storage/redact"
 )
 
-// RunLimited is Run for a reader who sees the spans of some Kubernetes namespaces whole:
-// engines are asked with that reader in the context, and the evaluator looks at spans from
-// which the rest was taken before.
+// RunLimited is like Run, but for a namespace-restricted user. Engines are queried with that user in the
+// context, and the evaluator runs on spans that were redacted in advance.
 func RunLimited(t *testing.T, seed uint64, rounds int, places ...Place) {
 	t.Helper()
 	runCases(t, seed, rounds, places, func(rng *rand.Rand, set Set) []string {
@@ -25,10 +24,11 @@ func RunLimited(t *testing.T, seed uint64, rounds int, places ...Place) {
 
 const namespaceKey = "k8s.namespace.name"
 
-// inNamespaces gives the spans of a set namespaces. Some have none, or one that is no text.
+// inNamespaces assigns namespaces to the spans of a set. Some spans get none, or a value that is not a
+// string.
 func inNamespaces(rng *rand.Rand, set Set) {
 	seen := map[*Span]bool{}
-	common := pick[any](rng, "n1", "n2", nil) // so that there are batches of one namespace
+	common := pick[any](rng, "n1", "n2", nil) // so that some batches have a single namespace
 	for _, push := range set {
 		for _, s := range push {
 			if seen[s] {
@@ -42,7 +42,7 @@ func inNamespaces(rng *rand.Rand, set Set) {
 	}
 }
 
-// redact takes away what a reader of some namespaces does not see.
+// redact removes the data that a user restricted to the given namespaces may not see.
 func (d *Data) redact(namespaces []string) {
 	for _, t := range d.traces {
 		for _, s := range t.spans {
@@ -62,7 +62,7 @@ func (d *Data) redact(namespaces []string) {
 	}
 }
 
-// as returns the engine as a reader asks it.
+// as returns an engine that runs every query as the given user.
 func (e Engine) as(r *redact.Reader) Engine {
 	return Engine{withReader(r, e.Search), withReader(r, e.Metrics), withReader(r, e.Values), withReader(r, e.Names)}
 }
@@ -74,13 +74,13 @@ func withReader[Q, A any](r *redact.Reader, ask func(context.Context, Q) (A, err
 	return func(ctx context.Context, q Q) (A, error) { return ask(redact.NewContext(ctx, r), q) }
 }
 
-// reader says in a report who asked.
+// reader describes the namespace-restricted user for a failure report.
 func (c *caseOf) reader() string {
 	if c.sees == nil {
 		return ""
 	}
-	return fmt.Sprintf(", seen by a reader of %q", c.sees)
+	return fmt.Sprintf(", as a user restricted to %q", c.sees)
 }
 
-// readerOf is somebody who sees some namespaces whole.
+// readerOf returns a user who is restricted to the given namespaces.
 func readerOf(namespaces []string) *redact.Reader { return redact.Parse(strings.Join(namespaces, ",")) }

@@ -10,14 +10,13 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 )
 
-// series is a line: values by point.
+// series is a time series, with its values keyed by step index.
 type series struct {
 	labels []traceql.Attribute
 	points map[int]float64
 }
 
-// Metrics answers a request, whose times must be sound. Of Completeness nothing is
-// said, and there are no exemplars.
+// Metrics answers a request, whose time range must be valid. It sets neither Completeness nor exemplars.
 func (d *Data) Metrics(r *traceql.MetricsRequest) *traceql.MetricsAnswer {
 	steps, err := r.Steps(math.MaxInt32)
 	if err != nil {
@@ -55,7 +54,7 @@ func (d *Data) seriesOf(e traceql.MetricsExpr, steps traceql.Steps) []series {
 	return list
 }
 
-// sorted leaves out series without points, and orders the others.
+// sorted drops the series without points, and sorts the rest by their labels.
 func sorted(list []series) []series {
 	list = slices.DeleteFunc(list, func(s series) bool { return len(s.points) == 0 })
 	slices.SortFunc(list, func(a, b series) int { return slices.CompareFunc(a.labels, b.labels, compareLabels) })
@@ -72,7 +71,7 @@ func compareValues(a, b traceql.Value) int {
 		slices.CompareFunc(a.A, b.A, compareValues))
 }
 
-// selected is the spans that a pipeline leaves, each with its point.
+// selected returns the spans that a pipeline selects, each with the index of its step.
 func (d *Data) selected(p *traceql.Pipeline, steps traceql.Steps) map[*span]int {
 	points := map[*span]int{}
 	for _, t := range d.traces {
@@ -95,7 +94,7 @@ func (d *Data) selected(p *traceql.Pipeline, steps traceql.Steps) map[*span]int 
 	return points
 }
 
-// counted is the series of a function over time, before second stages.
+// counted returns the series of a metrics function, before second stages are applied.
 func (d *Data) counted(m *traceql.MetricsPipeline, steps traceql.Steps) []series {
 	counts := m.Func == traceql.Rate || m.Func == traceql.CountOverTime
 	groups := map[string]*group{}
@@ -122,14 +121,14 @@ func (d *Data) counted(m *traceql.MetricsPipeline, steps traceql.Steps) []series
 	return out
 }
 
-// count is a value of a span and the labels that it counts for.
+// count is one value that a span contributes, with the labels of its series.
 type count struct {
 	value  traceql.Value
 	labels []traceql.Attribute
 }
 
-// countsOf is what a span counts for: a list that is measured with each of its numbers,
-// anything else once for each combination of labels.
+// countsOf returns the contributions of a span. If the measured field is an array, each of its numbers
+// contributes. Otherwise the span contributes once per combination of labels.
 func countsOf(m *traceql.MetricsPipeline, s *span, measured bool) (out []count) {
 	var own traceql.Value
 	if measured {
@@ -179,7 +178,7 @@ func countsOf(m *traceql.MetricsPipeline, s *span, measured bool) (out []count) 
 			}
 		}
 	}
-	if len(out) == 0 { // lists with nothing that the language can express
+	if len(out) == 0 { // the arrays hold nothing that the language can express
 		for i, v := range fields {
 			if v.Type == traceql.Array {
 				fields[i] = traceql.Value{}
@@ -190,10 +189,10 @@ func countsOf(m *traceql.MetricsPipeline, s *span, measured bool) (out []count) 
 	return out
 }
 
-// whole is the type of a list that counts as one value.
+// whole is a pseudo-type for an array that counts as one value.
 const whole traceql.Type = 201
 
-// group is what the spans with the same labels have, by point.
+// group holds the values of the spans with the same labels, keyed by step index.
 type group struct {
 	labels []traceql.Attribute
 	values map[int][]traceql.Value
@@ -277,7 +276,7 @@ func reduce(f traceql.MetricsFunc, list []traceql.Value) (float64, bool) {
 	return x, true
 }
 
-// bucket is the upper bound of the bucket of a number, durations in seconds.
+// bucket returns the upper bound of a number's histogram bucket, in seconds for durations.
 func bucket(v traceql.Value) float64 {
 	if float(v) <= 0 {
 		return 0
@@ -312,7 +311,7 @@ func quantile(list []traceql.Value, q float64) (float64, bool) {
 	return upper * math.Exp2(float64(place-first)/float64(k)-1), true
 }
 
-// seconds is a number exactly, durations in seconds.
+// seconds returns a number as an exact fraction, in seconds for durations.
 func seconds(v traceql.Value) *big.Rat {
 	x := exact(v)
 	if v.Type == traceql.Duration {

@@ -8,7 +8,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 )
 
-// byStart sorts spans as they come if a query does not say otherwise.
+// byStart sorts spans into the default order.
 func byStart(spans []*span) {
 	slices.SortFunc(spans, func(a, b *span) int {
 		return cmp.Or(cmp.Compare(a.start, b.start), bytes.Compare(a.id[:], b.id[:]), cmp.Compare(a.left, b.left))
@@ -29,7 +29,7 @@ func add(to []*span, spans ...*span) []*span {
 	return to
 }
 
-// smallerFirst is what `&&` and `||` put together.
+// smallerFirst returns the union of two sides in the order of `&&` and `||`.
 func smallerFirst(l, r []*span) []*span {
 	if len(l) < len(r) {
 		return add(slices.Clone(l), r...)
@@ -37,7 +37,7 @@ func smallerFirst(l, r []*span) []*span {
 	return add(slices.Clone(r), l...)
 }
 
-// nearFirst is what `&>` and its kind select of both sides.
+// nearFirst evaluates a union structural operator such as `&>`, which selects spans of both sides.
 func nearFirst(op traceql.Op, l, r []*span) (out []*span) {
 	l, r = inPreorder(l), inPreorder(r)
 	switch op {

@@ -7,9 +7,8 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 )
 
-// progressPoints is what a client has of a metrics query before the last answer, if it puts the
-// answers together as Grafana does: it keeps every series, and of each point what came
-// last.
+// progressPoints merges the partial answers of a streaming metrics query as Grafana does: it keeps every
+// series, and the latest value of each point.
 type progressPoints map[string]map[int64]float64
 
 func (t progressPoints) add(a *traceql.MetricsAnswer) {
@@ -25,17 +24,18 @@ func (t progressPoints) add(a *traceql.MetricsAnswer) {
 	}
 }
 
-// wrong says what of it the last answer lacks, or has otherwise.
+// wrong describes a series or point of the partial answers that the final answer lacks or contradicts. It
+// returns "" if there is none.
 func (t progressPoints) wrong(last *traceql.MetricsAnswer) string {
 	whole := progressPoints{}
 	whole.add(last)
 	for labels, points := range t {
 		if whole[labels] == nil {
-			return "the last answer lacks a series that was told before: " + labels
+			return "the final answer lacks a series of a partial answer: " + labels
 		}
 		for time, v := range points {
 			if is, ok := whole[labels][time]; !ok || math.Float64bits(is) != math.Float64bits(v) {
-				return fmt.Sprintf("%v at %d was told, and then %v (%v): %s", v, time, is, ok, labels)
+				return fmt.Sprintf("a partial answer had %v at %d, and the final answer has %v (present: %v): %s", v, time, is, ok, labels)
 			}
 		}
 	}

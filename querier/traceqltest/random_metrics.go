@@ -8,13 +8,13 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 )
 
-// RandomMetrics makes a request that RandomSet has answers to.
+// RandomMetrics returns a random request that is likely to match spans of a RandomSet.
 func RandomMetrics(rng *rand.Rand) *traceql.MetricsRequest {
 	r := &traceql.MetricsRequest{Query: parse(seriesText(rng)), Instant: oneIn(rng, 5)}
 	r.Start = Now + uint64(rng.IntN(4000)-2000)*uint64(time.Millisecond)
 	r.End = r.Start + uint64(1+rng.IntN(8000))*uint64(time.Millisecond)
 	r.Step = uint64(pick(rng, 100*time.Millisecond, time.Second, 3*time.Second, time.Minute))
-	r.Exemplars = pick(rng, 0, 3, 100) // which ones is not judged, but they are the same everywhere
+	r.Exemplars = pick(rng, 0, 3, 100) // the evaluator has no exemplars, but all places must return the same
 	return r
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 )
 
-// RandomSearch makes a request that RandomSet has answers to.
+// RandomSearch returns a random request that is likely to match spans of a RandomSet.
 func RandomSearch(rng *rand.Rand) *traceql.SearchRequest {
 	r := &traceql.SearchRequest{Query: parse(searchText(rng)), Limit: pick(rng, 1, 2, 3, 5, 1000, 1000), SpansPerSpanset: pick(rng, 0, 0, 1, 3)}
 	r.Start, r.End = randomTimes(rng)
@@ -26,7 +26,7 @@ func randomTimes(rng *rand.Rand) (start, end uint64) {
 	return start, end
 }
 
-// parse reads a query that was made here.
+// parse parses a generated query, and panics if it is invalid.
 func parse(text string) *traceql.Query {
 	q, err := traceql.Parse(text)
 	if err != nil {
@@ -46,7 +46,7 @@ func searchText(rng *rand.Rand) string {
 	return text
 }
 
-// pipelineText makes stages; depth bounds how deep pipelines stand in each other.
+// pipelineText generates a pipeline. depth limits the nesting of pipelines.
 func pipelineText(rng *rand.Rand, depth int) string {
 	stages := []string{selectionText(rng, depth)}
 	if oneIn(rng, 8) {
@@ -139,7 +139,7 @@ func conditionText(rng *rand.Rand, depth int) string {
 		return pick(rng, "1 < 2", "1 = 2", "nil = nil", "nil != nil", "true", "false", "`x` =~ `x|y`", "0.5 <= 1ms", "name != nil", "1 / 0 = nil")
 	case 26:
 		return pick(rng, "1", "0.5", `"x"`, "1ms", "-1") + pick(rng, " = ", " != ", " < ", " >= ") + a
-	case 25: // one of several, which an engine may look for at once
+	case 25: // alternatives, which an engine may test together
 		return "(" + a + ` = "x" || ` + a + pick(rng, ` = "y"`, " = 1", ` =~ "x."`, " = true") + " || " + a + " = 2)"
 	case 24:
 		return "(" + a + ` != "x" && ` + a + pick(rng, ` != "y"`, " != 1", ` !~ "x."`) + " && " + a + " != 2)"
@@ -181,7 +181,7 @@ func conditionText(rng *rand.Rand, depth int) string {
 	return "name" + order() + pick(rng, `"get"`, `"put"`, `""`)
 }
 
-// fieldOfText is an intrinsic field that is text, and may be nil.
+// fieldOfText returns a random intrinsic that is a string or nil.
 func fieldOfText(rng *rand.Rand) string {
 	return pick(rng, "statusMessage", "rootName", "rootServiceName", "event:name", "instrumentation:name", "instrumentation:version", "parent.span:name", "parent")
 }

@@ -12,10 +12,10 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 )
 
-// Now is about when random spans start, in nanoseconds since the Unix epoch.
+// Now is the approximate start time of random spans, in nanoseconds since the Unix epoch.
 var Now = uint64(time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC).UnixNano())
 
-// Set is random spans in pushes, as they arrive. A span can come more than once.
+// Set holds random spans, grouped into pushes in arrival order. A span can appear more than once.
 type Set [][]*Span
 
 // Span is a span of a Set. Values of attributes are what pcommon.Value.FromRaw takes.
@@ -83,9 +83,9 @@ func randomAttributes(rng *rand.Rand, oftenness int) (list []Attribute) {
 	return list
 }
 
-// RandomSet makes spans that are alike, so that queries find some: with lost
-// parents, several roots or none, cycles, shared IDs, equal starts, clocks that are far off, ends
-// before the start, traces that pause for minutes, hours or days.
+// RandomSet generates spans from few distinct values, so that random queries find matches. It includes
+// missing parents, traces with several roots or none, parent cycles, shared IDs, equal start times, large
+// clock skew, spans that end before they start, and traces that pause for minutes, hours or days.
 func RandomSet(rng *rand.Rand) Set {
 	var all []*Span
 	resources := [][]Attribute{{{"service.name", "s1"}}, {{"service.name", "s2"}, {"a", "x"}}, {{"b", int64(1)}}}
@@ -106,7 +106,7 @@ func RandomSet(rng *rand.Rand) Set {
 		apart := pick(rng, time.Millisecond, time.Millisecond, time.Millisecond, time.Second, 5*time.Minute, 100*time.Minute, 30*time.Hour)
 		for i := range n {
 			at := uint64(rng.IntN(5)) * uint64(apart)
-			if apart > time.Hour { // what lies ahead of now has clocks that are far off
+			if apart > time.Hour { // go back in time, because spans far in the future count as clock skew
 				at = -min(at, start)
 			}
 			s := &Span{Trace: id, ID: [8]byte{7: byte(i + 1)}, Start: start + at,
@@ -127,9 +127,9 @@ func RandomSet(rng *rand.Rand) Set {
 			case i > 0 && !oneIn(rng, 5):
 				s.Parent = [8]byte{7: byte(1 + rng.IntN(i))}
 			case oneIn(rng, 4):
-				s.Parent = [8]byte{7: byte(1 + rng.IntN(n))} // a cycle, or itself
+				s.Parent = [8]byte{7: byte(1 + rng.IntN(n))} // may form a cycle, or be the span itself
 			case oneIn(rng, 4):
-				s.Parent = [8]byte{7: 200} // lost
+				s.Parent = [8]byte{7: 200} // a missing parent
 			}
 			if s.Status != 0 && oneIn(rng, 2) {
 				s.Message = pick(rng, texts...)
@@ -166,7 +166,7 @@ func (s Set) OTLP() (pushes [][]byte) {
 		}
 		b, err := (&ptrace.ProtoMarshaler{}).MarshalTraces(td)
 		if err != nil {
-			panic(err) // of spans that were made here
+			panic(err) // generated spans are always valid
 		}
 		pushes = append(pushes, b)
 	}
@@ -207,12 +207,12 @@ func (s *Span) put(rs ptrace.ResourceSpans) {
 func put(m pcommon.Map, list []Attribute) {
 	for _, a := range list {
 		if err := m.PutEmpty(a.Key).FromRaw(a.Value); err != nil {
-			panic(err) // of values that were made here
+			panic(err) // generated values are always valid
 		}
 	}
 }
 
-// String shows spans one a line, as little as tells them apart.
+// String prints one span per line, with abbreviated IDs.
 func (s Set) String() string {
 	var b strings.Builder
 	for i, push := range s {

@@ -12,7 +12,7 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Engine is what is judged. A function that is nil is not.
+// Engine is the implementation under test. Nil functions are skipped.
 type Engine struct {
 	Search  func(context.Context, *traceql.SearchRequest) (*traceql.SearchAnswer, error)
 	Metrics func(context.Context, *traceql.MetricsRequest) (*traceql.MetricsAnswer, error)
@@ -20,8 +20,8 @@ type Engine struct {
 	Names   func(context.Context, *traceql.TagNamesRequest) (*traceql.TagNamesAnswer, error)
 }
 
-// Querier answers queries of one tenant: a querier.Querier, or what divides queries among
-// several.
+// Querier answers the queries of a tenant. It is a querier.Querier, or a dispatcher that divides queries
+// among several.
 type Querier interface {
 	SearchTraceQL(context.Context, tenant.ID, *traceql.SearchRequest) (*traceql.SearchAnswer, error)
 	QueryMetrics(context.Context, tenant.ID, *traceql.MetricsRequest) (*traceql.MetricsAnswer, error)
@@ -29,10 +29,10 @@ type Querier interface {
 	TagValues(context.Context, tenant.ID, *traceql.TagValuesRequest) (*traceql.TagValuesAnswer, error)
 }
 
-// EngineOf is q, asked for the spans of tenant.Single.
+// EngineOf returns an Engine that queries q as tenant.Single.
 func EngineOf(q Querier) Engine { return EngineFor(q, tenant.Single) }
 
-// EngineFor is q, asked for the spans of a tenant, or of several.
+// EngineFor returns an Engine that queries q with the given ID, which may name several tenants.
 func EngineFor(q Querier, id tenant.ID) Engine {
 	return Engine{
 		Search: func(ctx context.Context, r *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
@@ -50,22 +50,22 @@ func EngineFor(q Querier, id tenant.ID) Engine {
 	}
 }
 
-// Place is a way to store spans. Put must do the same for the same state of rng.
+// Place is a way to store spans. Put must be deterministic for a given state of rng.
 type Place struct {
 	Name string
 	Put  func(t testing.TB, rng *rand.Rand, pushes [][]byte) Engine
 }
 
-// Run compares the answers of engines with those of the evaluator, for random spans in
-// every place and the same random requests for all of them. Answers about the same
-// spans must be equal to the last bit, wherever they lie. Run stops at the first place
-// with a difference, and reports a small case that still has it.
+// Run compares engines with the reference evaluator. It stores the same random spans in every place, and
+// sends the same random requests to each. The answers of all places must also be bit-for-bit identical.
+// Run stops at the first place that differs, and reports a minimized case.
 func Run(t *testing.T, seed uint64, rounds int, places ...Place) {
 	t.Helper()
 	runCases(t, seed, rounds, places, func(*rand.Rand, Set) []string { return nil })
 }
 
-// runCases is Run for readers of namespaces, which limit chooses for each set; nil: all.
+// runCases implements Run. For each set, limit chooses the namespaces that the user may see, or nil for no
+// restriction.
 func runCases(t *testing.T, seed uint64, rounds int, places []Place, limit func(*rand.Rand, Set) []string) {
 	t.Helper()
 	t.Logf("seed %d", seed)
@@ -88,13 +88,13 @@ func runCases(t *testing.T, seed uint64, rounds int, places []Place, limit func(
 	t.Logf("%d cases compared, %d of them with something found", cases, found)
 }
 
-// requests are asked in every place.
+// requests are the queries that are sent to every place.
 type requests struct {
 	searches []*traceql.SearchRequest
 	metrics  []*traceql.MetricsRequest
 	values   []*traceql.TagValuesRequest
 	names    []*traceql.TagNamesRequest
-	answers  map[any]string // of the first place, by request
+	answers  map[any]string // the first place's answer to each request
 }
 
 func newRequests(rng *rand.Rand) *requests {
@@ -112,18 +112,18 @@ func newRequests(rng *rand.Rand) *requests {
 	return r
 }
 
-// same tells how an answer differs from that of the first place.
+// same describes how an answer differs from the first place's answer, or returns "".
 func (r *requests) same(request, answer any) string {
 	text := fmt.Sprintf("%+v", answer)
 	if was, there := r.answers[request]; there && was != text {
-		return fmt.Sprintf("another answer than in the first place:\n%s\n%s", text, was)
+		return fmt.Sprintf("the answer differs from that of the first place:\n%s\n%s", text, was)
 	}
 	r.answers[request] = text
 	return ""
 }
 
-// check asks everything, and reports what differs. It returns how much was asked, and
-// how often something was found.
+// check runs all requests and reports any differences. It returns the number of requests, and how many of
+// them had results.
 func (c *caseOf) check(t testing.TB, set Set, r *requests) (cases, found int) {
 	t.Helper()
 	d, e := c.put(t, set)
@@ -170,11 +170,11 @@ func (c *caseOf) check(t testing.TB, set Set, r *requests) (cases, found int) {
 	return cases, found
 }
 
-// caseOf is a place, filled in a way that can be repeated.
+// caseOf is a place with the seed that makes filling it reproducible.
 type caseOf struct {
 	place Place
 	seed  uint64
-	sees  []string // namespaces; nil: all
+	sees  []string // the user's namespaces; nil means no restriction
 }
 
 func (c *caseOf) put(t testing.TB, set Set) (*Data, Engine) {
@@ -192,7 +192,7 @@ func (c *caseOf) put(t testing.TB, set Set) (*Data, Engine) {
 	return d, e
 }
 
-// search compares the answer, and those that continue it.
+// search compares the first pages of a search with the evaluator's.
 func (c *caseOf) search(t testing.TB, d *Data, e Engine, r *traceql.SearchRequest) (diff string, first *traceql.SearchAnswer) {
 	next := *r
 	for page := 1; ; page++ {
@@ -216,11 +216,11 @@ func (c *caseOf) search(t testing.TB, d *Data, e Engine, r *traceql.SearchReques
 			return fmt.Sprintf("incomplete: %+v", a.Completeness), first
 		}
 		if c.sees != nil && (a.Gets != 0 || a.Bytes != 0) {
-			return fmt.Sprintf("tells what was read: %+v", a.Completeness), first
+			return fmt.Sprintf("read statistics are visible to a namespace-restricted user: %+v", a.Completeness), first
 		}
-		for _, m := range a.Traces { // clients such as Grafana keep what came first
+		for _, m := range a.Traces { // clients such as Grafana keep the first version of a trace
 			if first, ok := early[m.ID]; ok && fmt.Sprint(first) != fmt.Sprint(m) {
-				return fmt.Sprintf("page %d: trace %s was told as %+v, and is %+v", page, m.ID, first, m), a
+				return fmt.Sprintf("page %d: trace %s was %+v in a partial answer, and is %+v in the final answer", page, m.ID, first, m), a
 			}
 		}
 		want := d.Search(&next)
@@ -252,7 +252,7 @@ func (c *caseOf) metrics(t testing.TB, d *Data, e Engine, r *traceql.MetricsRequ
 	return inPages(t, e, r, a.Series), a
 }
 
-// inPages asks for a few series at a time, which must be the same as all at once.
+// inPages fetches the series in pages, and checks that they equal the unpaged answer.
 func inPages(t testing.TB, e Engine, r *traceql.MetricsRequest, want []traceql.Series) string {
 	page := *r
 	page.Exemplars = 0

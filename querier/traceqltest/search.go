@@ -8,7 +8,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 )
 
-// Search answers a request. Of Completeness nothing is said.
+// Search answers a request. It does not set Completeness.
 func (d *Data) Search(r *traceql.SearchRequest) *traceql.SearchAnswer {
 	stages := r.Query.Pipeline.Stages
 	var order *traceql.OrderBy
@@ -40,7 +40,7 @@ func (d *Data) Search(r *traceql.SearchRequest) *traceql.SearchAnswer {
 	if r.After != nil {
 		before = r.After.Nth
 	}
-	if order != nil && order.Limit > 0 { // of all answers together
+	if order != nil && order.Limit > 0 { // the limit applies to all pages together
 		a.Traces = a.Traces[:min(len(a.Traces), order.Limit-int(before))]
 	}
 	if len(a.Traces) > r.Limit {
@@ -54,7 +54,7 @@ func (d *Data) Search(r *traceql.SearchRequest) *traceql.SearchAnswer {
 	return a
 }
 
-// keyOfTrace is the place of a trace in an answer.
+// keyOfTrace returns the sort key of a trace.
 func keyOfTrace(o *traceql.OrderBy, m *traceql.TraceMatch) traceql.Key {
 	k := traceql.Key{Start: m.Start, ID: m.ID}
 	if o == nil {
@@ -80,7 +80,7 @@ func compareKeys(o *traceql.OrderBy, a, b traceql.Key) int {
 	return cmp.Or(by, cmp.Compare(b.Start, a.Start), bytes.Compare(a.ID[:], b.ID[:]))
 }
 
-// spanset is spans of one trace, in the order of answers.
+// spanset holds spans of one trace, in answer order.
 type spanset struct {
 	spans      []*span
 	attributes []traceql.Attribute
@@ -98,7 +98,7 @@ func (s spanset) answer(fields []*traceql.Field, limit int) traceql.Spanset {
 			v := expressible(sp.field(f))
 			values := []traceql.Value{v}
 			if isPerEvent(f) {
-				values = v.A // each event or link for itself
+				values = v.A // one value per event or link
 			}
 			for _, v := range values {
 				if v.Type != traceql.Nil {
@@ -119,7 +119,7 @@ func nameOf(f *traceql.Field) string {
 	return f.String()
 }
 
-// expressible is v, with nil for what the language cannot express.
+// expressible returns v with nil in place of the values that the language cannot express.
 func expressible(v traceql.Value) traceql.Value {
 	v.A = slices.Clone(v.A)
 	for i := range v.A {
@@ -174,7 +174,7 @@ func apply(stage traceql.Stage, set spanset) []spanset {
 	return []spanset{set}
 }
 
-// selectSpans returns the spans that an expression selects of some of one trace.
+// selectSpans returns the spans of in that an expression selects. All spans must belong to one trace.
 func selectSpans(e traceql.SpansetExpr, in []*span) (out []*span) {
 	switch e := e.(type) {
 	case *traceql.Filter:
@@ -210,8 +210,8 @@ func selectSpans(e traceql.SpansetExpr, in []*span) (out []*span) {
 	return out
 }
 
-// relationOf returns what a structural operator asks of a span on the left and one
-// on the right.
+// relationOf returns the relation that a structural operator tests between a left and a right span. not is
+// set for the `!` operators, and both for the `&` operators.
 func relationOf(op traceql.Op) (relation func(a, b *span) bool, not, both bool) {
 	child := func(a, b *span) bool { return b.parent == a }
 	descendant := func(a, b *span) bool {
@@ -241,7 +241,7 @@ func relationOf(op traceql.Op) (relation func(a, b *span) bool, not, both bool) 
 	return func(a, b *span) bool { return a != b && a.parent != nil && a.parent == b.parent }, not, both
 }
 
-// elementsOf is every value once, without nil unless there is nothing else.
+// elementsOf returns the distinct non-nil values of list, or a single nil if there are none.
 func elementsOf(list []traceql.Value) (out []traceql.Value) {
 	for _, v := range list {
 		if v.Type != traceql.Nil && !slices.ContainsFunc(out, func(o traceql.Value) bool { return keyOf(o) == keyOf(v) }) {
@@ -282,7 +282,8 @@ func groupBy(g *traceql.GroupBy, set spanset) (out []spanset) {
 	return out
 }
 
-// withAttribute returns list with a value for a name, in place if the name is there.
+// withAttribute returns a copy of list in which name has the value v. An existing attribute keeps its
+// position.
 func withAttribute(list []traceql.Attribute, name string, v traceql.Value) []traceql.Attribute {
 	list = slices.Clone(list)
 	for i := range list {
@@ -294,8 +295,8 @@ func withAttribute(list []traceql.Attribute, name string, v traceql.Value) []tra
 	return append(list, traceql.Attribute{Name: name, Value: v})
 }
 
-// fieldsOf lists the fields of a query that answers do not have elsewhere, each once, in
-// the order of the text.
+// fieldsOf returns the distinct fields of a query in text order, except those that an answer already has
+// elsewhere.
 func fieldsOf(stages []traceql.Stage) (fields []*traceql.Field) {
 	elsewhere := []traceql.Intrinsic{traceql.SpanName, traceql.SpanDuration, traceql.SpanID, traceql.TraceDuration, traceql.TraceRootName, traceql.TraceRootService, traceql.TraceID}
 	var walk func(node any)

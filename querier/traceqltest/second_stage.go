@@ -42,8 +42,9 @@ func second(s traceql.SecondStage, list []series, points int) []series {
 	return out
 }
 
-// preferred is more than 0 if topk() keeps a and not b where their values are equal: the
-// first by text, else by the name of the label; the largest of other types and numbers.
+// preferred breaks ties for topk(), and returns a positive number if a is kept rather than b. Label by
+// label, it prefers the smaller string value, then the smaller label name, then the higher type rank, and
+// then the larger bit pattern of a number.
 func preferred(a, b []traceql.Attribute) int {
 	for i := range min(len(a), len(b)) {
 		x, y := a[i].Value, b[i].Value
@@ -54,7 +55,7 @@ func preferred(a, b []traceql.Attribute) int {
 	return cmp.Or(cmp.Compare(len(b), len(a)), slices.CompareFunc(b, a, compareLabels))
 }
 
-// shown is the text of a label that an answer has as a text.
+// shown returns a label's value if answers encode it as a string, and otherwise "".
 func shown(v traceql.Value) string {
 	switch v.Type {
 	case traceql.Int, traceql.Float, traceql.Bool, traceql.Array:
@@ -67,7 +68,7 @@ func shown(v traceql.Value) string {
 	return v.String()
 }
 
-// place is that of a type among those that answers have: times and names are texts.
+// place returns the rank of a value's type in answers, where durations and enums are strings.
 func place(v traceql.Value) int {
 	if i := slices.Index([]traceql.Type{traceql.Array, traceql.Int, traceql.Float, traceql.String, traceql.Bool}, v.Type); i >= 0 {
 		return i
@@ -75,7 +76,7 @@ func place(v traceql.Value) int {
 	return 3
 }
 
-// pattern is the bits of a number.
+// pattern returns the bit pattern of a number.
 func pattern(v traceql.Value) uint64 {
 	switch v.Type {
 	case traceql.Int, traceql.Bool:

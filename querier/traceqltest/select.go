@@ -7,8 +7,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Selected tells which spans of a trace a pipeline leaves, with so many levels of their
-// ancestors and descendants; a negative number is all of them. The places are those of
+// Selected reports which spans of a trace a pipeline selects, together with the given numbers of levels of
+// their ancestors and descendants. A negative number means all levels. The result is indexed like
 // trace.Trace.Spans.
 func (d *Data) Selected(id trace.ID, p *traceql.Pipeline, ancestors, descendants int) []bool {
 	t := d.traces[slices.IndexFunc(d.traces, func(t *tree) bool { return t.summary.ID == id })]
@@ -25,7 +25,7 @@ func (d *Data) Selected(id trace.ID, p *traceql.Pipeline, ancestors, descendants
 	return out
 }
 
-// levels is how far above a span another one stands; -1 if it does not.
+// levels returns how many levels to is above from, or -1 if it is neither from nor an ancestor of from.
 func levels(from, to *span) int {
 	for n := 0; from != nil; n++ {
 		if from == to {

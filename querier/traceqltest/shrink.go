@@ -6,7 +6,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 )
 
-// shrink leaves out pushes and spans as long as a case fails.
+// shrink removes pushes and spans as long as the case still fails.
 func shrink(set Set, fails func(Set) bool) Set {
 	for tries, i := 0, 0; i < len(set) && tries < 1000; tries++ {
 		if without := slices.Delete(slices.Clone(set), i, i+1); len(without) > 0 && fails(without) {
@@ -29,7 +29,7 @@ func shrink(set Set, fails func(Set) bool) Set {
 	return set
 }
 
-// simplify puts parts of a query in the place of the whole as long as it fails.
+// simplify replaces a query with simpler parts of it as long as the case still fails.
 func simplify(r *traceql.SearchRequest, fails func(*traceql.SearchRequest) bool) *traceql.SearchRequest {
 	for again := true; again; {
 		again = false

@@ -15,7 +15,7 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Data is traces to ask.
+// Data holds the traces that the reference evaluator queries.
 type Data struct{ traces []*tree }
 
 // tree is a trace: its spans in preorder.
@@ -27,8 +27,8 @@ type tree struct {
 // span is a span with its values, and its place in the tree.
 type span struct {
 	tree        *tree
-	id, names   trace.SpanID // its own, and the parent's that it names
-	identity    [32]byte     // zero for spans that share their ID with none
+	id, names   trace.SpanID // span ID and parent ID
+	identity    [32]byte     // zero if the span's ID is unique
 	start, end  uint64       // end is never before start
 	name        string
 	kind        int64
@@ -55,7 +55,7 @@ type link struct {
 	attributes  map[string]traceql.Value
 }
 
-// Read makes Data of OTLP TracesData, in any number of parts.
+// Read builds Data from any number of OTLP TracesData messages.
 func Read(parts ...[]byte) (*Data, error) {
 	traces, err := trace.AssembleAll(parts...)
 	if err != nil {

@@ -68,7 +68,7 @@ func (d *Data) TagNames(r *traceql.TagNamesRequest) *traceql.TagNamesAnswer {
 	return a
 }
 
-// chosen is the spans that a filter holds for, and that start in time.
+// chosen returns the spans that match a filter and start in the time range.
 func (d *Data) chosen(f *traceql.Filter, start, end uint64) (out []*span) {
 	for _, t := range d.traces {
 		for _, s := range t.spans {
@@ -80,7 +80,7 @@ func (d *Data) chosen(f *traceql.Filter, start, end uint64) (out []*span) {
 	return out
 }
 
-// RandomTags makes a request for values, and one for names, of the same spans.
+// RandomTags returns a tag values request and a tag names request over the same spans.
 func RandomTags(rng *rand.Rand) (*traceql.TagValuesRequest, *traceql.TagNamesRequest) {
 	v := &traceql.TagValuesRequest{Field: parse("{} | select(" + pick(rng, "."+pick(rng, keys...), "span."+pick(rng, keys...), "resource.service.name", "resource.k8s.namespace.name",
 		"event.a", "link.a", "instrumentation.a", "name", "status", "kind", "rootName", "rootServiceName", "statusMessage", "event:name", "instrumentation:name") + ")").Pipeline.Stages[1].(*traceql.Select).Fields[0]}
@@ -92,7 +92,7 @@ func RandomTags(rng *rand.Rand) (*traceql.TagValuesRequest, *traceql.TagNamesReq
 	return v, &traceql.TagNamesRequest{Scope: traceql.Scope(rng.IntN(6)), Filter: v.Filter, Start: v.Start, End: v.End}
 }
 
-// diffValues tells how the values of an answer differ.
+// diffValues describes how the values of two answers differ.
 func diffValues(got, want *traceql.TagValuesAnswer) string {
 	if slices.EqualFunc(got.Values, want.Values, equal) {
 		return ""
@@ -100,8 +100,8 @@ func diffValues(got, want *traceql.TagValuesAnswer) string {
 	return fmt.Sprintf("got values %v, want %v", got.Values, want.Values)
 }
 
-// diffNames tells how the names of an answer differ. Without a filter there may be
-// more than are wanted.
+// diffNames describes how the names of two answers differ. If more is set, got may have extra names, as a
+// request without a filter allows.
 func diffNames(got, want *traceql.TagNamesAnswer, more bool) string {
 	text := func(a *traceql.TagNamesAnswer) (names []string) {
 		for _, s := range a.Scopes {

@@ -25,7 +25,7 @@ func duration(from, to uint64) traceql.Value {
 	return traceql.Value{Type: traceql.Duration, N: int64(to - from)}
 }
 
-// unless is v, or nil if there is none.
+// unless returns v, or nil if none is true.
 func unless(none bool, v traceql.Value) traceql.Value {
 	if none {
 		return traceql.Value{}
@@ -178,13 +178,14 @@ func isNil(e traceql.FieldExpr) bool {
 
 func holds(v traceql.Value) bool { return has(v, true) }
 
-// has reports whether a value is a boolean, or a list with it.
+// has reports whether v is the boolean b, or an array that contains it.
 func has(v traceql.Value, b bool) bool {
 	return v.Type == traceql.Bool && v.N == boolean(b).N || slices.ContainsFunc(v.A, func(e traceql.Value) bool { return has(e, b) })
 }
 
-// inPlaces is values as they meet each other: once if none is a list, else for each place
-// of the longest one, in which a shorter list has nil, and what is no list itself.
+// inPlaces pairs values element by element. It returns one row per element of the longest array, padding
+// shorter arrays with nil and repeating values that are not arrays. Without any array it returns a single
+// row.
 func inPlaces(values ...traceql.Value) (out [][]traceql.Value) {
 	n := -1
 	for _, v := range values {
@@ -214,7 +215,8 @@ func hasList(values []traceql.Value) bool {
 	return slices.ContainsFunc(values, func(v traceql.Value) bool { return v.Type == traceql.Array })
 }
 
-// eachPlace is the results of a function of values, a list if one of them is.
+// eachPlace applies result to the values. If any value is an array, it does so element by element and
+// returns an array.
 func eachPlace(values []traceql.Value, result func([]traceql.Value) traceql.Value) traceql.Value {
 	if !hasList(values) {
 		return result(values)
@@ -332,7 +334,7 @@ func compare(op traceql.Op, l, r traceql.Value) bool {
 	return false
 }
 
-// ordered tells what a comparison says of a sign.
+// ordered reports whether a comparison operator holds for the sign of a three-way comparison.
 func ordered(op traceql.Op, sign int) bool {
 	switch op {
 	case traceql.OpEqual:
