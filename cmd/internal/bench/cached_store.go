@@ -21,27 +21,27 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// cachedStore is a store of blocks that stays between runs, as making it takes longer
-// than measuring, and what is known of its spans. It is only read.
+// cachedStore is a read-only store of blocks, with facts about its spans. It is kept between runs, because
+// building it takes longer than the measurements.
 type cachedStore struct {
 	store backend.Store
 	storeInfo
 }
 
-// storeInfo is what a cached store's folder says of it.
+// storeInfo is the description that is saved in a cached store's directory.
 type storeInfo struct {
 	Spans   int64
-	Seconds float64 // that it took to make
+	Seconds float64 // time to build the store
 	Truth   knownSpans
 }
 
-// blockPlan says what blocks an ingester is to make of the load's traffic.
+// blockPlan describes how to cut generated traffic into blocks, as an ingester would.
 type blockPlan struct {
 	name        string
 	spans       int64
-	perSecond   float64 // of the time of the traffic
-	least, most int     // spans of a block
-	giant       int64   // of all spans in one trace
+	perSecond   float64 // spans per second of simulated time
+	least, most int     // spans per block
+	giant       int64   // how many of the spans go into one giant trace
 }
 
 const (
@@ -49,12 +49,12 @@ const (
 	storeDir  = "store"
 )
 
-// fromCache returns the cached store of that name, which make fills if it is not there. It
-// has merged blocks, or those of an ingester.
+// fromCache returns the cached store with the given name, and calls make to build it if it does not exist.
+// merged says whether it holds compacted blocks or an ingester's blocks.
 func (l *lab) fromCache(name string, merged bool, make func(store backend.Store) (storeInfo, error)) (*cachedStore, error) {
 	now, err := l.stamps.get(l.newStamps)
 	if err != nil {
-		return nil, fmt.Errorf("try the writer of blocks: %w", err)
+		return nil, fmt.Errorf("compute the block writer's stamp: %w", err)
 	}
 	stamp := now.cut
 	if merged {
@@ -65,9 +65,9 @@ func (l *lab) fromCache(name string, merged bool, make func(store backend.Store)
 	s := new(cachedStore)
 	b, err := os.ReadFile(filepath.Join(dir, aboutFile))
 	if errors.Is(err, os.ErrNotExist) {
-		if old, err := filepath.Glob(versions + "*"); err == nil { // what other versions made
+		if old, err := filepath.Glob(versions + "*"); err == nil { // stores that other versions built
 			for _, dir := range old {
-				_ = os.RemoveAll(dir) // it only takes space
+				_ = os.RemoveAll(dir) // a failure only wastes disk space
 			}
 		}
 		if err := l.fill(dir, make); err != nil {
@@ -85,7 +85,7 @@ func (l *lab) fromCache(name string, merged bool, make func(store backend.Store)
 	return s, err
 }
 
-// fill makes a cached store beside its place, and moves it there when it is whole.
+// fill builds a cached store in a temporary directory, and renames it to dir when it is complete.
 func (l *lab) fill(dir string, make func(store backend.Store) (storeInfo, error)) error {
 	if err := os.MkdirAll(l.cacheDir, 0o755); err != nil {
 		return err
@@ -140,7 +140,7 @@ func (l *lab) cut(c blockPlan) (*cachedStore, error) {
 	})
 }
 
-// writeBlocks does what an ingester does with all requests of gen.
+// writeBlocks writes all requests of gen to blocks, as an ingester would.
 func writeBlocks(ctx context.Context, store backend.Store, gen *loadgen.Generator, c blockPlan) error {
 	rng := rand.New(rand.NewPCG(1, uint64(c.spans)))
 	one := giantTrace{left: c.giant}

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// leaving are the kinds of queries whose clients leave.
+// leaving returns the kinds of queries that the benchmark cancels.
 func (b *dataset) leaving() map[string]query {
 	return map[string]query{
 		"regular expression": b.regex(),
@@ -25,8 +25,8 @@ func (b *dataset) leaving() map[string]query {
 
 const leavesOfKind = 20
 
-// cancelled measures how long queries still work after their clients have left, at any
-// moment. The longest counts: all work must end.
+// cancelled measures how long queries keep running after their clients disconnect at a random moment. It
+// reports the maximum, because all work must stop.
 func cancelled(l *lab) (measured, error) {
 	b, err := l.dataset()
 	if err != nil {
@@ -37,7 +37,7 @@ func cancelled(l *lab) (measured, error) {
 	left, longest, slowest := 0, 0.0, ""
 	for kind, q := range b.leaving() {
 		began := time.Now()
-		// Some are refused when they have counted too much: that is their time, too.
+		// Some queries fail at a limit. The time until then is their duration, so ignore the error.
 		_, _ = b.server.get(q.port, q.path(0), nil)
 		took := time.Since(began)
 		for n := range leavesOfKind {
@@ -61,10 +61,10 @@ func cancelled(l *lab) (measured, error) {
 	return m, nil
 }
 
-// leave asks, leaves after a time, and returns how many milliseconds later the query has
-// ended. running is false if it had before.
+// leave starts a query, disconnects after the given time, and returns how many milliseconds the query kept
+// running. running is false if it had already finished.
 func (b *dataset) leave(ctx context.Context, q query, n int, after time.Duration) (ms float64, running bool, err error) {
-	mark := fmt.Sprintf("client=%d", time.Now().UnixNano()) // a parameter that nobody knows
+	mark := fmt.Sprintf("client=%d", time.Now().UnixNano()) // an unknown parameter that identifies the query
 	runs := func() (bool, error) {
 		body, err := b.server.get(portTempo, "/status/queries", http.Header{"Accept": {"application/json"}})
 		return bytes.Contains(body, []byte(mark)), err

@@ -14,18 +14,18 @@ import (
 	"github.com/clewtrace/clew/storage/backend"
 )
 
-// roles are the processes of a cluster. There is no compactor: what is compared is what
+// roles lists the processes of a cluster. There is no compactor, because the benchmark compares what
 // ingesters write.
 var roles = []string{"ingester", "ingester", "ingester", "distributor", "distributor", "querier", "querier", "frontend"}
 
-// cluster is one of real processes on this machine, with its blocks in a bucket. Each
-// ingester has a zone of its own.
+// cluster is a set of real processes on this machine, with blocks in a bucket. Each ingester is in its own
+// zone.
 type cluster struct {
 	place *storeLocation
 	all   []*server
 }
 
-// newCluster starts one that gives each span to so many ingesters.
+// newCluster starts a cluster with the given replication factor.
 func (l *lab) newCluster(replicas int) (c *cluster, err error) {
 	c = new(cluster)
 	defer func() {
@@ -88,10 +88,10 @@ func (c *cluster) flush(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// settle waits until ingesters know that what they keep for others is in blocks.
+// settle waits until the ingesters know that the replicas they keep for others are stored in blocks.
 func (c *cluster) settle(ctx context.Context) error {
 	ingesters := c.of("ingester")
-	return ingesters[0].waitFor(ctx, "drop copies", 2*time.Minute, time.Second, func() bool {
+	return ingesters[0].waitFor(ctx, "drop replicas", 2*time.Minute, time.Second, func() bool {
 		n, err := counted(ingesters, keptPortions)
 		return err == nil && n == 0
 	})
@@ -112,7 +112,7 @@ func (c *cluster) spent() (cpuTimes, error) {
 	return out, nil
 }
 
-// since returns what was spent after another time, in CPU-s for each million spans.
+// since returns the CPU time used since before, in CPU seconds per million spans.
 func (s cpuTimes) since(before cpuTimes, spans int64) map[string]float64 {
 	out := map[string]float64{}
 	for role := range s {
@@ -128,7 +128,7 @@ func total(of map[string]float64) (sum float64) {
 	return sum
 }
 
-// counted adds up a metric of several processes.
+// counted returns the sum of a metric over several processes.
 func counted(of []*server, name string) (sum float64, err error) {
 	for _, s := range of {
 		v, err := s.metrics()
@@ -140,7 +140,7 @@ func counted(of []*server, name string) (sum float64, err error) {
 	return sum, nil
 }
 
-// bucketUsage is what is in a bucket.
+// bucketUsage is the number and total size of the objects in a bucket.
 type bucketUsage struct {
 	objects int
 	bytes   int64
@@ -159,7 +159,7 @@ func (c *cluster) holds(ctx context.Context) (h bucketUsage, err error) {
 	return h, errors.Join(err, store.Close())
 }
 
-// compared shows two spendings beside each other, by role.
+// compared formats the CPU use of two clusters side by side, by role.
 func compared(a, b map[string]float64) string {
 	out := []string{fmt.Sprintf("all %.2f and %.2f", total(a), total(b))}
 	for _, role := range slices.Sorted(maps.Keys(a)) {

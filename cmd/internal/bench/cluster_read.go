@@ -13,7 +13,7 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// onCluster measures one kind of question to the frontend of a cluster.
+// onCluster measures one kind of query against a cluster's frontend.
 func onCluster(make func(*dataset) query) func(*lab) (measured, error) {
 	return func(l *lab) (measured, error) {
 		r, err := l.replicated()
@@ -26,8 +26,8 @@ func onCluster(make func(*dataset) query) func(*lab) (measured, error) {
 	}
 }
 
-// clusterPlan asks a cluster with a very long list of blocks for a day of which none has
-// spans. That is all of a query but for reading.
+// clusterPlan measures query planning. It queries a cluster with a very large manifest for a day on which
+// no block has spans, so the query does everything except read blocks.
 func clusterPlan(l *lab) (measured, error) {
 	_, r, err := l.single()
 	if err != nil {
@@ -47,12 +47,12 @@ func clusterPlan(l *lab) (measured, error) {
 	if err != nil {
 		return measured{}, err
 	}
-	l.progress("%d blocks are in the list after %.1f s", len(list.Blocks), time.Since(began).Seconds())
+	l.progress("%d blocks are in the manifest after %.1f s", len(list.Blocks), time.Since(began).Seconds())
 	june := time.Date(2026, 6, 1, 0, 0, 0, 0, time.UTC)
 	b := &dataset{server: r.of("frontend")[0], truth: r.truth, from: june, to: june.AddDate(0, 0, 1)}
 	q := b.noneOfUser()
-	// Who is asked knows of changes some seconds later.
-	err = b.server.waitFor(l.ctx, "a querier reads the list", time.Minute, 200*time.Millisecond, func() bool {
+	// Queriers see a manifest change only after a few seconds.
+	err = b.server.waitFor(l.ctx, "a querier reads the manifest", time.Minute, 200*time.Millisecond, func() bool {
 		_, asked := b.server.get(q.port, q.path(0), q.header)
 		known, err := counted(r.of("querier"), blocksListed)
 		return asked == nil && err == nil && known >= listedBlocks
@@ -63,8 +63,8 @@ func clusterPlan(l *lab) (measured, error) {
 	return l.ask(b, q)
 }
 
-// clusterDeath kills an ingester that has built what no block has yet, and returns how
-// long answers lack something, or say so. Traffic goes on meanwhile, as fast as it can.
+// clusterDeath kills an ingester that holds live spans, and measures how long answers lack spans or are
+// marked incomplete. Traffic continues at the maximum rate meanwhile.
 func clusterDeath(l *lab) (measured, error) {
 	r, err := l.replicated()
 	if err != nil {
@@ -83,7 +83,7 @@ func clusterDeath(l *lab) (measured, error) {
 	over := make(chan struct{})
 	go func() {
 		defer close(over)
-		// It ends when it is told to.
+		// The send ends with an error when ctx is canceled.
 		_, _ = l.send(ctx, traffic{to: r.of("distributor"), seed: l.seed + 3, spans: 1 << 40, rate: r.flat.SpansPerSecond, whole: true})
 	}()
 	defer func() { stop(); <-over }()
@@ -103,7 +103,7 @@ func clusterDeath(l *lab) (measured, error) {
 	}
 }
 
-// whole looks some traces up, and returns what is wrong with the first bad answer.
+// whole looks up some traces, and returns an error for the first wrong or incomplete answer.
 func (b *dataset) whole(ctx context.Context) error {
 	for n := range 30 {
 		req, err := http.NewRequestWithContext(ctx, http.MethodGet, b.server.url(portJaeger, "/api/traces/"+b.id(n, true)), nil)

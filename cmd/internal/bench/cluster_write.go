@@ -6,26 +6,26 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/loadgen/drive"
 )
 
-// clusterRun is a cluster that was fed twice: flat out, and then as fast as it is to run
-// every day.
+// clusterRun is a cluster that received two phases of traffic: first at the maximum rate ("flat out"), and
+// then at a steady, everyday rate.
 type clusterRun struct {
 	*cluster
 	truth               knownSpans
 	flat, steady        *drive.Report
-	flatCPU, steadyCPU  map[string]float64 // CPU-s of each role for a million spans, until they are in blocks
-	portions, promotion float64            // of the steady part
-	flatHeld, held      bucketUsage        // in the bucket after each part
+	flatCPU, steadyCPU  map[string]float64 // CPU seconds per role and million spans, until they are in blocks
+	portions, promotion float64            // counted in the steady phase
+	flatHeld, held      bucketUsage        // bucket usage after each phase
 }
 
-// steadyShare is how much of the highest rate a cluster takes every day, and steadyTime
-// how long that is watched, in seconds.
+// steadyShare is the steady rate as a fraction of the maximum rate. steadyTime is the length of the steady
+// phase in seconds.
 const (
 	steadyShare = 1.0 / 3
 	steadyTime  = 15
 )
 
-// newClusterRun feeds a new cluster. rate is that of the steady part; 0: a share of the
-// highest that it takes.
+// newClusterRun starts a cluster and sends both phases. rate is the steady rate, or 0 for steadyShare of
+// the measured maximum.
 func (l *lab) newClusterRun(replicas int, rate float64) (r *clusterRun, err error) {
 	c, err := l.newCluster(replicas)
 	if err != nil {
@@ -74,7 +74,7 @@ func (l *lab) newClusterRun(replicas int, rate float64) (r *clusterRun, err erro
 	return r, nil
 }
 
-// feed sends spans, puts them into blocks, and returns what that took.
+// feed sends spans, flushes them to blocks, and returns the CPU use per role.
 func (r *clusterRun) feed(l *lab, t traffic) (*drive.Report, map[string]float64, error) {
 	before, err := r.spent()
 	if err != nil {
@@ -100,7 +100,7 @@ func (l *lab) replicated() (*clusterRun, error) {
 	return l.three.get(func() (*clusterRun, error) { return l.newClusterRun(3, 0) })
 }
 
-// single is the cluster with one, which takes the place of the other.
+// single returns the cluster with one replica. It stops the cluster with three replicas first.
 func (l *lab) single() (three, one *clusterRun, err error) {
 	if three, err = l.replicated(); err != nil {
 		return nil, nil, err
@@ -129,7 +129,7 @@ func clusterPromotions(l *lab) (measured, error) {
 	return measured{values: []float64{100 * r.promotion / r.portions}, format: "%.2f %%", note: fmt.Sprintf("%.0f of %.0f", r.promotion, r.portions)}, nil
 }
 
-// againstOne compares what three replicas take with what one does.
+// againstOne reports a value with three replicas divided by the value with one replica.
 func againstOne(value func(*clusterRun) float64, note func(three, one *clusterRun) string) func(*lab) (measured, error) {
 	return func(l *lab) (measured, error) {
 		three, one, err := l.single()

@@ -11,10 +11,10 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// mergeInputs is how many blocks the measured merges have.
+// mergeInputs is the number of input blocks in the compaction benchmarks.
 const mergeInputs = 64
 
-// compaction is what a server needed to merge blocks that it found at its start.
+// compaction is the cost of merging the blocks that a server found at startup.
 type compaction struct {
 	inputs, outputs int
 	spans           uint64  // of the outputs
@@ -28,13 +28,13 @@ func (c *compaction) cpuPerMillion() float64 { return c.cpu.Seconds() * 1e6 / c.
 func (c *compaction) peakMiB() float64       { return float64(c.peak) / (1 << 20) }
 func (c *compaction) bytesPerSpan() float64  { return float64(c.bytes) / float64(c.spans) }
 
-// inputs are 8 million spans, as ingesters cut them.
+// inputs returns 8 million spans in blocks as ingesters cut them.
 func (l *lab) inputs() (*cachedStore, error) {
 	return l.cut(blockPlan{name: "inputs", spans: 8 * l.spans, perSecond: 20_000, least: int(l.spans * 16 / 1000), most: int(l.spans * 70 / 1000)})
 }
 
-// compact has a server merge the first few blocks of a cached store, or all if few is 0.
-// keep gets the outputs, if it is not nil.
+// compact has a server merge the first few blocks of a cached store, or all of them if few is 0. If keep
+// is not nil, the output blocks are copied to it.
 func (l *lab) compact(s *cachedStore, few int, remote bool, keep backend.Store) (*compaction, error) {
 	metas, err := readMetas(l.ctx, s.store)
 	if err != nil {
@@ -108,7 +108,7 @@ func (c *compaction) watch(l *lab, srv *server) error {
 	return err
 }
 
-// look adds up what the merges have made, and copies it.
+// look adds up the output blocks, and copies them to keep if it is not nil.
 func (c *compaction) look(ctx context.Context, p *storeLocation, keep backend.Store) error {
 	store, err := p.open()
 	if err != nil {
@@ -148,7 +148,7 @@ func (c *compaction) look(ctx context.Context, p *storeLocation, keep backend.St
 	return nil
 }
 
-// newMerges merges the same blocks as often as there are runs.
+// newMerges merges the same blocks once per run.
 func (l *lab) newMerges() (out []*compaction, err error) {
 	s, err := l.inputs()
 	for err == nil && len(out) < l.runs {
@@ -160,7 +160,7 @@ func (l *lab) newMerges() (out []*compaction, err error) {
 	return out, err
 }
 
-// ofMerges takes one value of each merge.
+// ofMerges collects one value from each compaction run.
 func (l *lab) ofMerges(format string, value func(*compaction) float64) (measured, error) {
 	runs, err := l.merged.get(l.newMerges)
 	if err != nil {

@@ -10,24 +10,23 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/loadgen/drive"
 )
 
-// dataset is a server with a large number of spans in blocks, and what is
-// known of them.
+// dataset is a server with many spans in blocks, and facts about those spans.
 type dataset struct {
 	server     *server
 	report     *drive.Report
 	peak       int64
-	settledErr error // why not everything is in blocks
+	settledErr error // set if the flush to blocks failed
 	blocks     int64
 	truth      knownSpans
 	from, to   time.Time // encloses all spans
 }
 
-// knownSpans remembers of the traffic what questions need.
+// knownSpans records the facts about generated traffic that queries need.
 type knownSpans struct {
 	Traces   []knownTrace             // a sample of those with at most 100 spans
 	Users    map[string]int           // spans by user.id
-	Longest  map[string]time.Duration // span by service
-	From, To uint64                   // when spans start first and last, ns since the Unix epoch
+	Longest  map[string]time.Duration // longest span by service
+	From, To uint64                   // earliest and latest span start, ns since the Unix epoch
 	current  knownTrace
 	seen     int
 }
@@ -47,7 +46,7 @@ const (
 	mostTraceSpans = 100
 )
 
-// watch is called with every span; those of a trace come one after the other.
+// watch is called with every span. The spans of a trace arrive consecutively.
 func (t *knownSpans) watch(s *loadgen.Span) {
 	if s.Trace != t.current.ID {
 		t.endTrace()
@@ -67,12 +66,12 @@ func (t *knownSpans) watch(s *loadgen.Span) {
 	}
 }
 
-// times encloses all spans.
+// times returns a time range that contains all spans.
 func (t *knownSpans) times() (from, to time.Time) {
 	return time.Unix(0, int64(t.From)).Truncate(time.Second), time.Unix(0, int64(t.To)).Add(time.Second)
 }
 
-// endTrace keeps the trace that has ended in a sample spread over the time.
+// endTrace offers the finished trace to a sample that is spread evenly over time.
 func (t *knownSpans) endTrace() {
 	if t.current.Spans == 0 || t.current.Spans > mostTraceSpans {
 		return
@@ -82,7 +81,7 @@ func (t *knownSpans) endTrace() {
 		t.Traces = append(t.Traces, t.current)
 		return
 	}
-	// Any place with the right probability; the ID's own bits are the dice.
+	// Reservoir sampling, with the trace ID as the source of randomness.
 	if at := int(uint64(t.current.ID[8])<<24|uint64(t.current.ID[9])<<16|uint64(t.current.ID[10])<<8|uint64(t.current.ID[11])) % t.seen; at < traceSample {
 		t.Traces[at] = t.current
 	}
@@ -131,7 +130,7 @@ func (l *lab) newDataset() (*dataset, error) {
 	return b, nil
 }
 
-// notFromBlocks says why answers do not come from blocks; empty if they do.
+// notFromBlocks explains why answers do not come from blocks, or returns "" if they do.
 func (b *dataset) notFromBlocks() string {
 	if b.settledErr != nil {
 		return "not from blocks: " + firstLine(b.settledErr.Error())

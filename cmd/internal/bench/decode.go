@@ -10,12 +10,12 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/loadgen"
 )
 
-// decodeAtOnce is how many requests are encoded before they are decoded: about as many as a
-// busy Collector holds.
+// decodeAtOnce is how many requests are generated before they are decoded. A busy Collector holds about
+// that many.
 const decodeAtOnce = 100
 
-// decodeCPU is what the Collector's pdata takes to decode the requests of a write run, its
-// garbage collection included. Nothing is done with the spans.
+// decodeCPU returns the CPU time that the Collector's pdata needs just to decode the requests of a write
+// run, including garbage collection.
 func (l *lab) decodeCPU() (time.Duration, error) {
 	gen, err := loadgen.New(l.config(&traffic{seed: l.seed, spans: l.spans}))
 	if err != nil {
@@ -58,8 +58,8 @@ func ownCPU() (time.Duration, error) {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano()), nil
 }
 
-// cpuOverDecoding compares the server's CPU with that of decoding alone, which is measured in
-// the same run: what else the machine does slows down both.
+// cpuOverDecoding compares the server's CPU time with that of decoding alone. Both are measured in the
+// same run, so that other load on the machine affects both.
 func cpuOverDecoding(l *lab) (measured, error) {
 	return l.ofWrites(true, "%.2f ×", func(w *writeRun) float64 { return w.allCPU.Seconds() / w.decodeCPU.Seconds() }, func(w *writeRun) string {
 		return fmt.Sprintf("decoding takes %.2f CPU-s a million spans", w.perMillion(w.decodeCPU))

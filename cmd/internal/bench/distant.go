@@ -17,12 +17,12 @@ import (
 	"github.com/clewtrace/clew/storage/backend/s3"
 )
 
-// distance is how much later answers of a bucket come that is far away: about what Amazon
-// takes until the first byte.
+// distance is the latency added to every request to the bucket. It is about Amazon S3's time to first
+// byte.
 const distance = 30 * time.Millisecond
 
-// distantBucket stands before an S3 server. Each answer comes later by distance, however many are
-// on their way at the same time.
+// distantBucket is a proxy in front of an S3 server. It delays every response by distance, however many
+// requests are in flight.
 type distantBucket struct {
 	endpoint string
 	server   *http.Server
@@ -31,7 +31,7 @@ type distantBucket struct {
 	seen []exchange // since the last reset
 }
 
-// exchange is a request and the time until the last byte of its answer.
+// exchange records a request, from its start to the last byte of its response.
 type exchange struct {
 	began, ended time.Time
 	what         string
@@ -44,16 +44,16 @@ func newDistantBucket(endpoint string) (*distantBucket, error) {
 	}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
-		return nil, fmt.Errorf("stand before the bucket: %w", err)
+		return nil, fmt.Errorf("start the bucket's proxy: %w", err)
 	}
 	b := &distantBucket{endpoint: "http://" + l.Addr().String()}
 	forward := &httputil.ReverseProxy{
-		// The header Host stays, for the signature covers it.
+		// Keep the Host header, because the signature covers it.
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.Out.URL.Scheme, r.Out.URL.Host, r.Out.Host = to.Scheme, to.Host, r.In.Host
 		},
 		Transport: &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 1000},
-		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { // the client has left, or the server
+		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { // the client or the server has disconnected
 			w.WriteHeader(http.StatusBadGateway)
 		},
 	}
@@ -73,7 +73,7 @@ func newDistantBucket(endpoint string) (*distantBucket, error) {
 	return b, nil
 }
 
-// reset returns what was asked since the last call, in the order of the answers' ends.
+// reset returns the requests since the last call, sorted by their end.
 func (b *distantBucket) reset() []exchange {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -83,9 +83,9 @@ func (b *distantBucket) reset() []exchange {
 	return seen
 }
 
-// waves is the longest row of requests of which each began when the one before it had been
-// answered: however fast the machine, they take as many times the distance.
-func waves(seen []exchange) (n int) {
+// rounds returns the length of the longest chain of sequential requests, in which each began after the
+// previous one ended. However fast the machine is, they take at least that many times distance.
+func rounds(seen []exchange) (n int) {
 	var last time.Time
 	for _, x := range seen {
 		if x.began.After(last) {
@@ -112,6 +112,6 @@ func (b *distantBucket) close() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	if err := b.server.Shutdown(ctx); errors.Is(err, context.DeadlineExceeded) {
-		_ = b.server.Close() // connections that are left are cut
+		_ = b.server.Close() // cut the remaining connections
 	}
 }

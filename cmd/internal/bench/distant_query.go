@@ -16,18 +16,17 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// distantBlocks is how many blocks lie in the distant bucket, with half as many spans each as a
-// write run has.
+// distantBlocks is the number of blocks in the distant bucket. Each has half as many spans as a write run.
 const distantBlocks = 12
 
-// distantStore is a dataset in a bucket that is far away.
+// distantStore is a dataset in a bucket with added latency.
 type distantStore struct {
 	remote
 	bucket *distantBucket
 	asked  int
 }
 
-// newDistantStore fills the bucket from nearby, and sends servers the long way.
+// newDistantStore fills the bucket directly, and then routes servers through the delaying proxy.
 func (l *lab) newDistantStore() (*distantStore, error) {
 	size := int(l.spans / 2)
 	s, err := l.cut(blockPlan{name: "distant", spans: distantBlocks * int64(size), perSecond: float64(size) / 300, least: size, most: size})
@@ -41,7 +40,7 @@ func (l *lab) newDistantStore() (*distantStore, error) {
 	return l.moveAway(r)
 }
 
-// moveAway has the servers of a dataset go through a distantBucket.
+// moveAway routes the servers of a dataset through a distantBucket.
 func (l *lab) moveAway(r *remote) (d *distantStore, err error) {
 	d = &distantStore{remote: *r}
 	if d.bucket, err = newDistantBucket(l.bucket.value.Endpoint); err != nil {
@@ -58,14 +57,14 @@ func (d *distantStore) close() {
 	d.bucket.close()
 }
 
-// distantAsk is one answer: how long it took in ms, and what was asked of the bucket for it.
+// distantAsk is the result of one query: its duration in ms, and its requests to the bucket.
 type distantAsk struct {
-	ms    float64
-	waves int
+	ms     float64
+	rounds int
 	cost
 }
 
-// ask asks the n-th question of a kind.
+// ask runs the n-th query of a kind.
 func (d *distantStore) ask(l *lab, q query, n int) (a distantAsk, err error) {
 	d.bucket.reset()
 	before, err := d.server.spent()
@@ -79,7 +78,7 @@ func (d *distantStore) ask(l *lab, q query, n int) (a distantAsk, err error) {
 		return a, err
 	}
 	seen := d.bucket.reset()
-	a.waves = waves(seen)
+	a.rounds = rounds(seen)
 	d.asked++
 	if err := writeExchanges(filepath.Join(l.dir, fmt.Sprintf("exchanges-%d.tsv", d.asked)), seen); err != nil {
 		return a, err
@@ -90,14 +89,14 @@ func (d *distantStore) ask(l *lab, q query, n int) (a distantAsk, err error) {
 }
 
 func (a distantAsk) String() string {
-	return fmt.Sprintf("%.0f ms (%d waves, %s)", a.ms, a.waves, a.cost)
+	return fmt.Sprintf("%.0f ms (%d waves, %s)", a.ms, a.rounds, a.cost)
 }
 
-// distantRefreshes is how often a question is repeated, as a dashboard does.
+// distantRefreshes is how often a query is repeated, as a dashboard would.
 const distantRefreshes = 5
 
-// onDistant asks a question of a server that has read nothing, then again as time goes on, and
-// once more after a restart. which of the answers counts is chosen by pick.
+// onDistant runs a query on a server with empty caches, repeats it with a moving time range, and runs it
+// once more after a restart. pick chooses which duration is reported.
 func onDistant(question func(*dataset) query, pick func(first, refresh, restarted float64) float64) func(*lab) (measured, error) {
 	return func(l *lab) (m measured, err error) {
 		d, err := l.distant.get(l.newDistantStore)
@@ -133,9 +132,9 @@ func onDistant(question func(*dataset) query, pick func(first, refresh, restarte
 	}
 }
 
-// withCopiesNoted measures with the table that a compactor would have written. Servers here have none at work,
-// as that would merge the blocks.
-func withCopiesNoted(measure func(*lab) (measured, error)) func(*lab) (measured, error) {
+// withDuplicateIndex runs a measurement with the duplicate index that a compactor would have written. The
+// servers do not run compactions here, because that would merge the blocks.
+func withDuplicateIndex(measure func(*lab) (measured, error)) func(*lab) (measured, error) {
 	return func(l *lab) (m measured, err error) {
 		d, err := l.distant.get(l.newDistantStore)
 		if err != nil {
@@ -163,7 +162,7 @@ func withCopiesNoted(measure func(*lab) (measured, error)) func(*lab) (measured,
 func onFirst(first, _, _ float64) float64     { return first }
 func onRefresh(_, refresh, _ float64) float64 { return refresh }
 
-// refreshed moves the time of a question by a step for each refresh.
+// refreshed advances the start of a query by one step for each refresh.
 func refreshed(q query) query {
 	path := q.path
 	q.path = func(n int) string {
@@ -191,8 +190,10 @@ func (b *dataset) newestErrors() query {
 	return b.search(20, func(int) string { return `{ resource.service.name = "storefront" && status = error }` })
 }
 
-// cacheFolder is where a server keeps what it has read of a bucket, below its data_dir.
+// cacheFolder is the directory of a server's disk cache, below its data_dir.
 const cacheFolder = "cache"
 
-// forget removes what a server has kept of the bucket on its disk.
-func (r *remote) forget() error { return os.RemoveAll(filepath.Join(r.place.dataDir, cacheFolder)) }
+// dropDiskCache removes the server's disk cache.
+func (r *remote) dropDiskCache() error {
+	return os.RemoveAll(filepath.Join(r.place.dataDir, cacheFolder))
+}

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// TestWaves counts requests that wait for each other, and not those side by side.
-func TestWaves(t *testing.T) {
+// TestRounds checks that sequential requests count as rounds and concurrent requests do not.
+func TestRounds(t *testing.T) {
 	at := func(ms int) time.Time { return time.Unix(0, int64(ms)*1e6) }
 	for _, c := range []struct {
 		seen []exchange // in the order of their ends
@@ -20,13 +20,13 @@ func TestWaves(t *testing.T) {
 		{[]exchange{{began: at(0), ended: at(30)}, {began: at(1), ended: at(31)}}, 1},
 		{[]exchange{{began: at(0), ended: at(30)}, {began: at(1), ended: at(31)}, {began: at(32), ended: at(62)}, {began: at(31), ended: at(70)}, {began: at(63), ended: at(93)}}, 3},
 	} {
-		if got := waves(c.seen); got != c.want {
-			t.Errorf("%d waves among %d requests: want %d", got, len(c.seen), c.want)
+		if got := rounds(c.seen); got != c.want {
+			t.Errorf("%d rounds among %d requests: want %d", got, len(c.seen), c.want)
 		}
 	}
 }
 
-// TestDistantBucket has many requests wait side by side, not one after the other.
+// TestDistantBucket checks that concurrent requests are delayed concurrently.
 func TestDistantBucket(t *testing.T) {
 	behind := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, r.Host+r.URL.Path) }))
 	defer behind.Close()
@@ -52,8 +52,8 @@ func TestDistantBucket(t *testing.T) {
 	}
 	wg.Wait()
 	seen := b.reset()
-	if n := waves(seen); len(seen) != requests || n > requests/2 {
-		t.Errorf("%d requests in %d waves: want %d side by side", len(seen), n, requests)
+	if n := rounds(seen); len(seen) != requests || n > requests/2 {
+		t.Errorf("%d requests in %d rounds: want %d side by side", len(seen), n, requests)
 	}
 	for _, x := range seen {
 		if x.ended.Sub(x.began) < distance {

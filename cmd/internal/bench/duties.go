@@ -15,13 +15,13 @@ import (
 
 const (
 	dutiesRate = steadyRate // spans a second
-	// Spans of dutiesPast are in blocks, and have come for dutiesBefore, when the measuring begins. By then
-	// traces go on behind a block, as they do ever after. dutiesWindow is twice ingester.block.max_age, and has
-	// two looks for late spans.
+	// When the measurement begins, dutiesPast of spans are in blocks and more have been arriving for
+	// dutiesBefore. By then traces continue across blocks, as they do in the steady state. dutiesWindow is
+	// twice ingester.block.max_age, and includes two checks for late spans.
 	dutiesPast, dutiesBefore, dutiesWindow = 6 * time.Minute, 6 * time.Minute, 10 * time.Minute
 )
 
-// dutiesRules are those of a small team.
+// dutiesRules are typical rules of a small team.
 const dutiesRules = `
 objectives:
   - {service: checkout, target: 99.9%, faster_than: 300ms}
@@ -38,8 +38,8 @@ groups:
         expr: '{ span.http.response.status_code = 429 } | count_over_time() by (resource.service.name) > 100'
 `
 
-// dutiesCPU has servers take the same spans at the same time, with and without remote write and rules. So
-// whatever else the machine does slows all alike.
+// dutiesCPU sends the same spans to several servers at the same time, with and without remote write and
+// rules. Other load on the machine therefore affects all of them equally.
 func dutiesCPU(l *lab, out io.Writer) error {
 	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body)
@@ -67,7 +67,8 @@ func dutiesCPU(l *lab, out io.Writer) error {
 	return nil
 }
 
-// sideBySide returns the CPU seconds of a server for each list of settings, and the metrics of the last.
+// sideBySide runs one server per list of settings. It returns the CPU seconds of each, and the metrics of
+// the last.
 func (l *lab) sideBySide(settings ...[]string) (cpu []float64, last map[string]float64, err error) {
 	var servers []*server
 	for _, some := range settings {
@@ -81,7 +82,8 @@ func (l *lab) sideBySide(settings ...[]string) (cpu []float64, last map[string]f
 		}
 		servers = append(servers, s)
 	}
-	// Each phase begins for all at once: else they drift apart, and the machine is another for each.
+	// Start each phase on all servers together. Otherwise they drift apart, and see different machine
+	// load.
 	end := time.Now()
 	err = inParallel(servers, func(_ int, s *server) error {
 		if _, err := l.send(l.ctx, traffic{to: []*server{s}, seed: l.seed + 2, spans: int64(dutiesRate * dutiesPast.Seconds()), window: dutiesPast, end: end}); err != nil {
@@ -104,7 +106,7 @@ func (l *lab) sideBySide(settings ...[]string) (cpu []float64, last map[string]f
 	return cpu, last, err
 }
 
-// inParallel does something with all servers at the same time.
+// inParallel calls do for all servers concurrently.
 func inParallel(servers []*server, do func(i int, s *server) error) error {
 	errs := make([]error, len(servers))
 	var wg sync.WaitGroup
@@ -115,8 +117,8 @@ func inParallel(servers []*server, do func(i int, s *server) error) error {
 	return errors.Join(errs...)
 }
 
-// cpuInWindow returns what a server takes in dutiesWindow. It is one stream of spans with those before, as
-// late ones come at once when a stream ends.
+// cpuInWindow returns the CPU seconds that a server uses during dutiesWindow. The warm-up and the window
+// are one stream of spans, because the generator sends all late spans at once when a stream ends.
 func (l *lab) cpuInWindow(s *server) (seconds float64, err error) {
 	var before time.Duration
 	read := make(chan error, 1)

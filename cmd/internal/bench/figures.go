@@ -1,7 +1,6 @@
 package main
 
-// figures are what is measured, in the order of the table. Those that share a
-// run stand together.
+// figures lists the measurements in table order. Figures that share a run are adjacent.
 var figures = []figure{
 	{"cpu", "server CPU, OTLP gRPC in → durable → searchable → block, per million spans", "≤ 4 CPU-s", 4, false, serverCPU},
 	{"cpu-ack", "of which until the last acknowledgement", "≤ 2.5 CPU-s", 2.5, false, serverCPUUntilAck},
@@ -52,7 +51,7 @@ var figures = []figure{
 	{"s3-warm", "… warm, by names and tags", "≤ 60 ms", 60, false, searchWarm(false)},
 	{"s3-duration", "… warm, by duration", "≤ 120 ms", 120, false, searchWarm(true)},
 	{"distant-rate", "a bucket 30 ms away, six times as many spans: rate() by (resource.service.name), the process just started", "≤ 700 ms", 700, false, onDistant((*dataset).refreshedRate, onFirst)},
-	{"distant-noted", "… once the compactor has noted the copies, which it has not for the other rows", "≤ 700 ms", 700, false, withCopiesNoted(onDistant((*dataset).refreshedRate, onFirst))},
+	{"distant-noted", "… once the compactor has noted the copies, which it has not for the other rows", "≤ 700 ms", 700, false, withDuplicateIndex(onDistant((*dataset).refreshedRate, onFirst))},
 	{"distant-refresh", "… each refresh, p50", "≤ 100 ms", 100, false, onDistant((*dataset).refreshedRate, onRefresh)},
 	{"distant-compare", "… compare() of errors, the process just started", "≤ 3 s", 3000, false, onDistant((*dataset).compareErrors, onFirst)},
 	{"distant-newest", "… 20 newest by service and error, the process just started", "≤ 400 ms", 400, false, onDistant((*dataset).newestErrors, onFirst)},

@@ -34,7 +34,7 @@ func shopConfig(seed, rate int64, origin time.Time) loadgen.Config {
 	return cfg
 }
 
-// calmWorld has calm traffic in blocks, up to the origin of the config that it returns.
+// calmWorld stores fault-free traffic in blocks, up to the origin of the config that it returns.
 func calmWorld(t testing.TB, seed, rate int64, length time.Duration) (*shopWorld, loadgen.Config) {
 	w, end := newShopWorld(t), time.Date(2026, 3, 2, 12, 0, 0, 0, time.UTC)
 	cfg := shopConfig(seed, rate, end.Add(-length))
@@ -47,7 +47,7 @@ func calmWorld(t testing.TB, seed, rate int64, length time.Duration) (*shopWorld
 	return w, cfg
 }
 
-// sequel lets the calm traffic go on in a new way, with faults, up to a time.
+// sequel continues the fault-free traffic with new traffic that has faults, up to the given time.
 func (w *shopWorld) sequel(cfg loadgen.Config, until time.Time, faults ...loadgen.Fault) *loadgen.Generator {
 	w.dropLive()
 	cfg.Sequel, cfg.Faults = uint64(w.sets), faults
@@ -100,8 +100,9 @@ func randomFault(rng *rand.Rand, n int, weak bool) (f loadgen.Fault, shape strin
 	return f, shape
 }
 
-// misjudged says what is wrong with the first finding; nothing if it is the fault, with its cause first. A fault
-// of all pods must have no cause. One of all operations may be told of that in which it shows.
+// misjudged describes what is wrong with the first finding. It returns "" if the finding is the fault and
+// lists its cause first. A fault of all pods must have no cause. A fault of all operations may be reported
+// for the operation in which it shows.
 func misjudged(f *loadgen.Fault, g *loadgen.Generator, found []*findings.Finding) string {
 	if len(found) == 0 {
 		return "not found"
@@ -168,7 +169,7 @@ func TestFindingsOfRandomFaults(t *testing.T) {
 	}
 }
 
-// The day is asked every minute, in two halves at the same time.
+// The day is queried every minute, in two concurrent halves.
 func TestFindingsOfCalmDay(t *testing.T) {
 	hours := envInt("CLEW_FINDINGS_HOURS", 0)
 	if hours == 0 {
@@ -190,10 +191,11 @@ func TestFindingsOfCalmDay(t *testing.T) {
 	}
 }
 
-// sameStart is how far the start of a finding may move, as more is known, before it counts as another.
+// sameStart is how far the start of a finding may move, as more data arrives, before it counts as a new
+// finding.
 const sameStart = 2 * time.Minute
 
-// calmFindings counts those of traffic with the daily curve, to which a harmless new version comes each hour.
+// calmFindings counts the findings in traffic with a daily curve and a harmless new version each hour.
 func calmFindings(t *testing.T, cfg loadgen.Config, length time.Duration) int64 {
 	cfg.Daily = true
 	rng := rand.New(rand.NewPCG(cfg.Seed, 1))

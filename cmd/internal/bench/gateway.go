@@ -9,21 +9,21 @@ import (
 	"time"
 )
 
-// gatewaySetup is a server with a gateway of its own, and one in front of it as a process.
+// gatewaySetup is a server with a built-in gateway, and a separate gateway process in front of it.
 type gatewaySetup struct {
 	server, gateway *server
-	// perMillion is what the gateway's process took of CPU for a million spans, in seconds,
-	// and share what the gateway in the server added to its CPU, in percent, by run.
+	// For each run, perMillion is the gateway process's CPU seconds per million spans, and share is the
+	// percentage that the built-in gateway added to the server's CPU time.
 	perMillion, share []float64
-	// slower is how much longer look-ups by ID take through the process, in milliseconds.
+	// slower is the latency that the gateway process adds to lookups by ID, in milliseconds.
 	slower []float64
-	direct float64 // what they take without it
+	direct float64 // their latency without the gateway
 }
 
-// benchToken is known to the tenant of the bench.
+// benchToken authenticates the benchmark's tenant.
 const benchToken = "bench"
 
-// startGateway starts both.
+// startGateway starts the server and the gateway process.
 func (l *lab) startGateway() (g *gatewaySetup, err error) {
 	tenants, roles := filepath.Join(l.dir, "tenants.yaml"), filepath.Join(l.dir, "rbac.yaml")
 	for file, text := range map[string]string{
@@ -49,8 +49,8 @@ func (l *lab) startGateway() (g *gatewaySetup, err error) {
 	return g, nil
 }
 
-// pushed sends spans to a port, and returns what that took of a process's CPU until all was
-// in blocks.
+// pushed sends spans to port d of the process to, and returns the CPU time that the process of used until
+// all spans were in blocks.
 func (l *lab) pushed(g *gatewaySetup, to *server, d port, of *server, seed uint64) (time.Duration, error) {
 	before, err := procCPU(of.pid())
 	if err != nil {
@@ -67,8 +67,8 @@ func (l *lab) pushed(g *gatewaySetup, to *server, d port, of *server, seed uint6
 	return after - before, err
 }
 
-// gatewayRuns is how often both ways are taken in turn: they differ by less than two runs
-// of the same way do.
+// gatewayRuns is how often the paths with and without the gateway alternate. Repetition is needed because
+// their difference is smaller than the noise between runs.
 const gatewayRuns = 5
 
 func (l *lab) guard() (*gatewaySetup, error) {
@@ -92,7 +92,7 @@ func (l *lab) guard() (*gatewaySetup, error) {
 			if err != nil {
 				return g, err
 			}
-			if n == 0 { // pools fill, caches warm
+			if n == 0 { // warm-up run for pools and caches
 				continue
 			}
 			g.perMillion = append(g.perMillion, apart.Seconds()/millions)
@@ -103,8 +103,8 @@ func (l *lab) guard() (*gatewaySetup, error) {
 	})
 }
 
-// lookThrough asks for a trace that is not there, in turn with the gateway and without: what
-// it adds does not depend on the answer.
+// lookThrough looks up missing traces alternately with and without the gateway. The gateway's overhead
+// does not depend on the answer.
 func (l *lab) lookThrough(g *gatewaySetup) error {
 	one := func(s *server, d port, path string, h http.Header) (float64, error) {
 		began := time.Now()

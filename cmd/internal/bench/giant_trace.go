@@ -6,13 +6,13 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// giantTrace makes one trace of many: what a batch job sends that never ends its trace.
+// giantTrace merges many traces into one, like a batch job that never ends its trace.
 type giantTrace struct {
-	left int64         // spans that are still to be in it
-	root *tracepb.Span // has the roots of the others as children
+	left int64         // spans still to be added
+	root *tracepb.Span // the roots of the other traces become its children
 }
 
-// join returns a request in which the spans of two of five traces are the giant trace's.
+// join rewrites a request so that two in five traces become part of the giant trace.
 func (g *giantTrace) join(body []byte) ([]byte, error) {
 	if g.left <= 0 {
 		return body, nil
@@ -33,7 +33,7 @@ func (g *giantTrace) join(body []byte) ([]byte, error) {
 	return proto.Marshal(&req)
 }
 
-// take puts a span into the giant trace; those that come before its root stay where they are.
+// take moves a span into the giant trace. Spans that arrive before its root are left unchanged.
 func (g *giantTrace) take(s *tracepb.Span) {
 	switch {
 	case g.root != nil && len(s.ParentSpanId) == 0:

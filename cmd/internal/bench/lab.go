@@ -14,8 +14,7 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/loadgen/drive"
 )
 
-// lab holds what figures share: runs are made once, by the first figure that
-// needs them.
+// lab holds the state that figures share. Each run is performed once, by the first figure that needs it.
 type lab struct {
 	*options
 	ctx    context.Context
@@ -23,7 +22,7 @@ type lab struct {
 	binary string
 	began  time.Time
 	log    io.Writer
-	count  int // of servers started, for names
+	count  int // servers started so far, for unique names
 
 	writes    []writeRun
 	writesErr error
@@ -80,7 +79,7 @@ func (l *lab) close() {
 		}
 	}
 	if b := l.bucket.value; b != nil {
-		// It ends when this process does, too.
+		// If this fails, the S3 server still ends with this process.
 		_ = b.stop.Close()
 	}
 }
@@ -112,45 +111,45 @@ func (l *lab) newServer(dataDir string, settings ...string) (*server, error) {
 func (l *lab) discard(s *server) {
 	s.kill()
 	if !l.keep {
-		// What is left goes with the folder of all data.
+		// Anything left is removed with the benchmark's directory.
 		_ = os.RemoveAll(s.dataDir)
 	}
 }
 
-// traffic is what is sent to servers: 500 spans a request on 4 connections, encoded
-// beforehand.
+// traffic describes the load that is sent to servers. By default it is 500 spans per request on 4
+// connections, encoded in advance.
 type traffic struct {
 	to    []*server
 	seed  uint64
 	spans int64
-	rate  float64 // spans a second; 0: flat out
+	rate  float64 // spans per second; 0 means as fast as possible
 	// perRequest is how many spans a full request has, 500 if it is 0.
 	perRequest int
 	watch      func(*loadgen.Span)
-	// whole leaves out traces of which a part comes minutes later.
+	// whole disables traces in which some spans arrive minutes late.
 	whole bool
-	// port is where the spans go, portOTLPGRPC if it is 0; headers go with them.
+	// port receives the spans, and defaults to portOTLPGRPC. headers are sent with each request.
 	port    port
 	headers map[string]string
-	// window, if set, spreads the spans over so much time up to end.
+	// window, if set, spreads the spans over that duration, up to end.
 	window time.Duration
 	end    time.Time
-	// fleet has some requests come twice, and some traces pause.
+	// fleet retries some requests and pauses some traces, as real fleets do.
 	fleet bool
 }
 
-// What fleets do, as shares of requests and traces.
+// The fractions of retried requests and paused traces in fleet traffic.
 const (
 	retriedShare = 0.01
 	pausedShare  = 0.001
 )
 
-// feed sends spans flat out. They end at the time when the bench began.
+// feed sends spans as fast as possible. Their timestamps end at the start of the benchmark.
 func (l *lab) feed(s *server, spans int64, watch func(*loadgen.Span)) (*drive.Report, error) {
 	return l.send(l.ctx, traffic{to: []*server{s}, seed: l.seed, spans: spans, watch: watch})
 }
 
-// config is what a generator makes the traffic of.
+// config returns the generator configuration for the traffic.
 func (l *lab) config(t *traffic) loadgen.Config {
 	cfg := loadgen.DefaultConfig()
 	cfg.Seed, cfg.Spans, cfg.Watch = t.seed, t.spans, t.watch
@@ -205,7 +204,7 @@ func (l *lab) send(ctx context.Context, t traffic) (*drive.Report, error) {
 	for _, s := range senders {
 		err = errors.Join(err, s.Close())
 	}
-	debug.FreeOSMemory() // the requests made ahead
+	debug.FreeOSMemory() // free the requests that were encoded in advance
 	if err == nil {
 		err = ctx.Err()
 	}

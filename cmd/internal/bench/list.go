@@ -16,10 +16,10 @@ import (
 	"github.com/clewtrace/clew/storage/manifest/manifesttest"
 )
 
-// listedBlocks is the length of the long list.
+// listedBlocks is the number of blocks in the large manifest.
 const listedBlocks = 100_000
 
-// listing is what a list of that length in the bucket takes.
+// listing is the cost of a manifest with listedBlocks blocks in the bucket.
 type listing struct {
 	blocks              int
 	root, stored        int64 // bytes
@@ -76,7 +76,7 @@ func (l *lab) newListing() (*listing, error) {
 	return x, nil
 }
 
-// fill makes the list, and adds up the objects that the last version consists of.
+// fill creates the manifest, and adds up the sizes of the objects of its latest version.
 func (x *listing) fill(l *lab, store backend.Store) error {
 	m, err := manifest.Open(store, manifest.Options{})
 	if err != nil {
@@ -103,12 +103,12 @@ func (x *listing) fill(l *lab, store backend.Store) error {
 		return nil
 	})
 	if err == nil && len(named) > 0 {
-		err = errors.New("parts of the list are not in the bucket")
+		err = errors.New("chunks of the manifest are missing from the bucket")
 	}
 	return err
 }
 
-// heap is what is in use of it.
+// heap returns the live heap in bytes.
 func heap() int64 {
 	runtime.GC()
 	var m runtime.MemStats
@@ -116,9 +116,9 @@ func heap() int64 {
 	return int64(m.HeapAlloc)
 }
 
-// requestsOf counts what a store has asked of its bucket.
+// requestsOf returns the number of requests that a store has sent to its bucket.
 func requestsOf(reg *prometheus.Registry) (n float64) {
-	families, _ := reg.Gather() // counters always come
+	families, _ := reg.Gather() // gathering counters cannot fail
 	for _, f := range families {
 		if f.GetName() == bucketRequests {
 			for _, m := range f.Metric {
@@ -129,7 +129,7 @@ func requestsOf(reg *prometheus.Registry) (n float64) {
 	return n
 }
 
-// ofListing takes one value of the long list.
+// ofListing reports one value of the large manifest.
 func ofListing(format string, value func(*listing) float64, note func(*listing) string) func(*lab) (measured, error) {
 	return func(l *lab) (measured, error) {
 		x, err := l.listing.get(l.newListing)

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// machine is what figures depend on beside the program.
+// machine describes the hardware and system that the figures depend on.
 type machine struct {
 	cpu, kernel, load string
 	memory            int64

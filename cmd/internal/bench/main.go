@@ -1,12 +1,10 @@
-// Command bench measures the server's figures: it builds clew, starts it as a
-// process of its own, sends it the traffic of package loadgen, asks it
-// questions, and prints a Markdown table of what was promised and what was
-// measured. A figure that is missed is no failure of the command.
+// Command bench benchmarks the server. It builds clew, starts it as a separate process, sends it traffic
+// from package loadgen and runs queries. It prints a Markdown table of targets and measurements. A missed
+// target does not make the command fail.
 //
 //	go run ./cmd/internal/bench [-run regexp] [-spans N] [-out FILE]
 //
-// Generator and server share the machine, as they did when the figures to be
-// reached were set.
+// The generator and the server share the machine, as they did when the targets were set.
 package main
 
 import (
@@ -39,7 +37,7 @@ type options struct {
 	settings []string
 	list     bool
 	data     string
-	dataSize int64 // spans of a part's data; 0 if -spans does not say
+	dataSize int64 // spans in a part's data; 0 if -spans is not set
 }
 
 func parseFlags(args []string, stderr io.Writer) (*options, error) {
@@ -47,22 +45,22 @@ func parseFlags(args []string, stderr io.Writer) (*options, error) {
 	f := flag.NewFlagSet("bench", flag.ContinueOnError)
 	f.SetOutput(stderr)
 	f.Usage = func() {
-		fmt.Fprintf(stderr, "usage: bench [flags]\n\nMeasure clew's figures beside what they are to reach, as a Markdown table.\nFlags:\n")
+		fmt.Fprintf(stderr, "usage: bench [flags]\n\nBenchmark clew, and print the results and their targets as a Markdown table.\nFlags:\n")
 		f.PrintDefaults()
 	}
 	f.Func("run", "measure only the figures whose name matches this `regexp` (see -list)", func(s string) (err error) {
 		o.run, err = regexp.Compile(s)
 		return err
 	})
-	f.Int64Var(&o.spans, "spans", 1_000_000, "spans of a write run; searches use 4 times, the log 2.5 times as many")
-	f.IntVar(&o.runs, "runs", 3, "write runs; the table has their median")
-	f.IntVar(&o.queries, "queries", 40, "queries of each kind, at least")
-	f.Uint64Var(&o.seed, "seed", 1, "which traffic")
+	f.Int64Var(&o.spans, "spans", 1_000_000, "spans of a write run; searches use 4 times as many, and WAL replay 2.5 times")
+	f.IntVar(&o.runs, "runs", 3, "number of write runs; the table reports their median")
+	f.IntVar(&o.queries, "queries", 40, "minimum number of queries of each kind")
+	f.Uint64Var(&o.seed, "seed", 1, "seed of the generated traffic")
 	f.StringVar(&o.out, "out", "", "also write the table to this `file`")
 	f.StringVar(&o.binary, "clew", "", "measure this `binary` instead of building ./cmd/clew")
-	f.StringVar(&o.dir, "dir", "", "`folder` on the disk to measure (default the system's for temporary files)")
-	f.StringVar(&o.cacheDir, "stocks", "build/bench", "`folder` of blocks that are made once and stay there; remove it if disk space matters")
-	f.StringVar(&o.data, "data", "", "`folder` of data that a part with a table of its own makes, or finds there, and leaves (see -list)")
+	f.StringVar(&o.dir, "dir", "", "`folder` on the disk to measure (default: the system's temporary directory)")
+	f.StringVar(&o.cacheDir, "stocks", "build/bench", "`folder` that caches generated blocks between runs; remove it to free disk space")
+	f.StringVar(&o.data, "data", "", "`folder` in which a long benchmark creates or reuses its data, which is kept (see -list)")
 	f.BoolVar(&o.keep, "keep", false, "keep data and the servers' logs")
 	f.BoolVar(&o.list, "list", false, "list the figures and stop")
 	f.Func("set", "`key=value` of the server's configuration; repeatable", func(s string) error {

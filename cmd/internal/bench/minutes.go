@@ -17,20 +17,19 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/loadgen"
 )
 
-// timeRange is a time of traffic in so many blocks, which are not merged.
+// timeRange is a period of traffic that is stored in a given number of unmerged blocks.
 type timeRange struct {
 	name         string
-	length, step time.Duration // the latter of graphs
+	length, step time.Duration // step is the resolution of graphs
 	blocks       int64
 }
 
 var timeRanges = []timeRange{{"hour", time.Hour, time.Minute, 4}, {"weeks", 14 * 24 * time.Hour, time.Hour, 1000}}
 
-// stretchSpans is how many each has if -spans says nothing.
+// stretchSpans is the number of spans per timeRange if -spans is not set.
 const stretchSpans = 4_000_000
 
-// minutesPart measures what dashboards ask of the minutes: first in a process that has just started, then
-// again.
+// minutesPart measures dashboard queries that use rollups, first in a newly started process and then warm.
 func minutesPart(l *lab, out io.Writer) error {
 	fmt.Fprintf(out, "\nMachine: %s. Answers are compared with what was sent.\n\n| data | query | first (CPU) | warm (CPU) | answers |\n|---|---|---|---|---|\n", describeMachine(l.dir))
 	for _, of := range timeRanges {
@@ -99,7 +98,7 @@ func (d *day) makeStretch(of timeRange) error {
 	return d.truth.save(d.dir)
 }
 
-// post pushes a request of OTLP.
+// post pushes an OTLP request.
 func (s *server) post(body []byte) error {
 	resp, err := s.client.Post(s.url(portOTLPHTTP, "/v1/traces"), "application/x-protobuf", bytes.NewReader(body))
 	if err != nil {
@@ -147,7 +146,7 @@ func minuteQuestions() []question {
 	}
 }
 
-// promGraph is a query of PromQL whose range is the step.
+// promGraph returns a PromQL range query whose range selector is one step.
 func promGraph(query string) func(interval) string {
 	return func(in interval) string {
 		return "/prometheus/api/v1/query_range?" + url.Values{"query": {fmt.Sprintf(query, promDuration(in.step))}, "step": {promDuration(in.step)},
@@ -155,7 +154,7 @@ func promGraph(query string) func(interval) string {
 	}
 }
 
-// promInstant is one whose range is all the time.
+// promInstant returns a PromQL instant query whose range selector covers the whole interval.
 func promInstant(query string) func(interval) string {
 	return func(in interval) string {
 		return "/prometheus/api/v1/query?" + url.Values{"query": {fmt.Sprintf(query, promDuration(in.length))}, "time": {strconv.FormatInt(in.to.Unix(), 10)}}.Encode()
@@ -164,7 +163,7 @@ func promInstant(query string) func(interval) string {
 
 func promDuration(d time.Duration) string { return fmt.Sprintf("%.0fs", d.Seconds()) }
 
-// promSum returns how many series an answer of Prometheus's API has, and the sum of their values.
+// promSum returns the number of series in a Prometheus API response, and the sum of their values.
 func promSum(body []byte) (series int, sum float64, err error) {
 	var answer struct {
 		Data struct {
@@ -180,7 +179,7 @@ func promSum(body []byte) (series int, sum float64, err error) {
 	}
 	for _, s := range answer.Data.Result {
 		if client := s.Metric["client"]; client != "" && client == s.Metric["server"] {
-			continue // such calls are not counted when they are sent
+			continue // the expected counts exclude a service's calls to itself
 		}
 		for _, sample := range append(s.Values, s.Value) {
 			if len(sample) == 2 {

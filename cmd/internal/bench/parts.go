@@ -9,15 +9,14 @@ import (
 	"regexp"
 )
 
-// part has a table of its own. It takes long, so that it is measured only when -run is
-// its whole name, or a regexp that matches all of it.
+// part is a long benchmark with its own table. It runs only if -run matches its whole name.
 type part struct {
 	name, what string
-	// measure writes Markdown to out as it goes: who waits sees each line when it is known.
+	// measure writes Markdown to out incrementally, so that each row appears as soon as it is known.
 	measure func(l *lab, out io.Writer) error
 }
 
-// parts are measured one after the other. Each has a file of its own.
+// parts run one after the other. Each is implemented in its own file.
 var parts = []part{
 	{"minutes", "PromQL and the service graph: of an hour with 4 million spans, and of 14 days in 1,000 blocks", minutesPart},
 	{"scale", "the five below, half an hour", scale},
@@ -42,7 +41,7 @@ func named(run *regexp.Regexp) (out []part) {
 	return out
 }
 
-// measureParts has the output of all in stdout, and in the file of -out.
+// measureParts runs the parts, and writes their output to stdout and to the -out file.
 func (l *lab) measureParts(some []part, stdout io.Writer) (err error) {
 	var text bytes.Buffer
 	out := io.MultiWriter(stdout, &text)

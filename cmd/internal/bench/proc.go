@@ -44,7 +44,7 @@ func parseStat(stat string) (time.Duration, error) {
 	return time.Duration(ticks) * clockTick, nil
 }
 
-// procPeak returns the most memory that a process had resident, in bytes.
+// procPeak returns the peak resident memory of a process in bytes.
 func procPeak(pid int) (int64, error) {
 	kb, err := procField(fmt.Sprintf("/proc/%d/status", pid), "VmHWM:")
 	return kb * 1024, err
@@ -55,7 +55,7 @@ func procWritten(pid int) (int64, error) {
 	return procField(fmt.Sprintf("/proc/%d/io", pid), "write_bytes:")
 }
 
-// procField reads the number behind a name at the start of a line.
+// procField returns the number that follows name at the start of a line.
 func procField(file, name string) (int64, error) {
 	f, err := os.Open(file)
 	if err != nil {

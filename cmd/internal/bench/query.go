@@ -19,16 +19,16 @@ import (
 type query struct {
 	port   port
 	header http.Header
-	// path returns the n-th query of the kind; they differ, so that no answer
-	// is only remembered.
+	// path returns the n-th query of the kind. The queries differ, so that they are not answered from a
+	// cache.
 	path func(n int) string
-	// check looks at the answer to the n-th query, outside of the time that is
-	// measured, and returns what it counted in it.
+	// check validates the answer to the n-th query, outside the measured time, and returns the number of
+	// results.
 	check func(n int, body []byte, err error) (int, error)
 }
 
-// ask repeats a question and returns the time of each answer in ms. It asks
-// for at least a second, so that CPU times can be told.
+// ask repeats a query and returns each duration in ms. It runs for at least a second, so that the CPU time
+// is measurable.
 func (l *lab) ask(b *dataset, q query) (measured, error) {
 	m := measured{format: "%.2f ms", of: "queries", invalid: b.notFromBlocks()}
 	one := func(n int) (time.Duration, int, error) {
@@ -38,7 +38,7 @@ func (l *lab) ask(b *dataset, q query) (measured, error) {
 		found, err := q.check(n, body, err)
 		return took, found, err
 	}
-	for n := range 3 { // connections, caches
+	for n := range 3 { // warm up connections and caches
 		if _, _, err := one(n); err != nil {
 			return m, err
 		}
@@ -69,8 +69,8 @@ func (l *lab) ask(b *dataset, q query) (measured, error) {
 	return m, nil
 }
 
-// summaries is a question to Jaeger's /api/v3/trace-summaries. least and most
-// bound the number of traces in its answers; most below 0 is no bound.
+// summaries is a query to Jaeger's /api/v3/trace-summaries. Its answers must have between least and most
+// traces. A negative most means no upper bound.
 func (b *dataset) summaries(depth, least, most int, params func(n int, v url.Values)) query {
 	return query{
 		port: portJaeger,
@@ -145,7 +145,7 @@ func (b *dataset) byIDTempo(known bool) query {
 			if err != nil && known {
 				return 0, err
 			}
-			if err != nil { // not found may also be a status
+			if err != nil { // a missing trace may also be reported as a 404
 				return 0, wantStatus(err, http.StatusNotFound)
 			}
 			spans, err := countTempoSpans(body)

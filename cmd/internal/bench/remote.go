@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// remote is a dataset in a bucket, whose servers come and go.
+// remote is a dataset in a bucket, whose server can be restarted.
 type remote struct {
 	dataset
 	place  *storeLocation
@@ -32,18 +32,18 @@ func (l *lab) newRemote(s *cachedStore) (*remote, error) {
 	return r, nil
 }
 
-// restart replaces the server by one that has read nothing but the list of blocks.
+// restart replaces the server with one that has empty caches and has read only the manifest.
 func (r *remote) restart(l *lab) error {
 	if r.server != nil {
 		r.server.kill()
 	}
-	if err := r.forget(); err != nil {
+	if err := r.dropDiskCache(); err != nil {
 		return err
 	}
 	return r.restartWarm(l)
 }
 
-// restartWarm replaces the server by one that finds on its disk what that one has read.
+// restartWarm replaces the server, but keeps its disk cache.
 func (r *remote) restartWarm(l *lab) error {
 	if r.server != nil {
 		r.server.kill()
@@ -58,7 +58,7 @@ func (r *remote) restartWarm(l *lab) error {
 	return r.server.waitQuiet(l.ctx)
 }
 
-// cost is what a server has asked of the bucket, and the CPU time that it used.
+// cost is a server's requests to the bucket, the bytes that it read, and its CPU time.
 type cost struct{ requests, bytes, cpu float64 } // cpu in ms
 
 func (s *server) spent() (cost, error) {
@@ -70,8 +70,8 @@ func (s *server) spent() (cost, error) {
 	return cost{v[bucketRequests], v[bucketBytes], float64(cpu.Microseconds()) / 1000}, err
 }
 
-// cold asks a question of servers that were just started, which a different
-// one is each time, and returns how long it took in ms and what it cost.
+// cold restarts the server starts times, and runs each different queries after every start. It returns
+// their durations in ms and their average cost.
 func (r *remote) cold(l *lab, starts, each int, q query) (times []float64, sum cost, err error) {
 	for start := range starts {
 		if err := r.restart(l); err != nil {
@@ -100,7 +100,7 @@ func (r *remote) cold(l *lab, starts, each int, q query) (times []float64, sum c
 	return times, sum, nil
 }
 
-// add adds what was spent between two times, by one of n queries.
+// add adds 1/n of the cost between before and after, to build an average over n queries.
 func (c *cost) add(before, after cost, n int) {
 	c.requests += (after.requests - before.requests) / float64(n)
 	c.bytes += (after.bytes - before.bytes) / float64(n)

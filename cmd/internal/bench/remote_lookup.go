@@ -17,12 +17,12 @@ func (l *lab) newLongList() (*remote, error) {
 	return l.newRemote(s)
 }
 
-// knownWhen looks traces up of which the client knows when they were, and unknownWhen
-// ones that are not there.
+// knownWhen looks up existing traces with a time range hint, and unknownWhen does the same for missing
+// traces.
 func (b *dataset) knownWhen() query   { return b.within(b.knownTempo()) }
 func (b *dataset) unknownWhen() query { return b.within(b.unknownTempo()) }
 
-// within adds the time of a known trace to a question for one.
+// within adds the time range of a known trace to a lookup.
 func (b *dataset) within(q query) query {
 	path := q.path
 	q.path = func(n int) string {
@@ -34,7 +34,7 @@ func (b *dataset) within(q query) query {
 	return q
 }
 
-// among repeats the first k questions.
+// among repeats the first k queries.
 func (q query) among(k int) query {
 	path, check := q.path, q.check
 	q.path = func(n int) string { return path(n % k) }
@@ -42,7 +42,7 @@ func (q query) among(k int) query {
 	return q
 }
 
-// lookupWarm looks for traces in all blocks, with what that needs in memory.
+// lookupWarm looks up traces across all blocks with warm caches.
 func lookupWarm(l *lab) (measured, error) {
 	r, err := l.longList.get(l.newLongList)
 	if err != nil {
@@ -63,8 +63,7 @@ func lookupWarm(l *lab) (measured, error) {
 	return m, err
 }
 
-// lookupCold looks for traces whose time is known, each in blocks that were not read
-// before.
+// lookupCold looks up traces with a time range hint, each in blocks that have not been read before.
 func lookupCold(l *lab) (measured, error) {
 	r, err := l.longList.get(l.newLongList)
 	if err != nil {
@@ -74,8 +73,7 @@ func lookupCold(l *lab) (measured, error) {
 	return measured{values: times, of: "look-ups", format: "%.1f ms", note: fmt.Sprintf("the first %d of each of %d starts; %s each", coldLookups, coldStarts, cost)}, err
 }
 
-// missCold looks for traces that are not there: each block that may have one costs
-// a request.
+// missCold looks up missing traces. Each block that may contain one costs a request.
 func missCold(l *lab) (measured, error) {
 	r, err := l.longList.get(l.newLongList)
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend"
 )
 
-// searches are the kinds of search of the dataset, by what warm answers need.
+// searches lists the kinds of search. Searches by duration have a separate target when warm.
 var searches = []struct {
 	name       string
 	byDuration bool
@@ -24,10 +24,10 @@ var searches = []struct {
 	{"all with status 500", false, (*dataset).allWith500},
 }
 
-// coldStarts is how often a server is started for a search, or a look-up.
+// coldStarts is the number of server starts per cold search or lookup.
 const coldStarts = 3
 
-// newArchive has 8 million spans put into the bucket, after compaction.
+// newArchive puts 8 million compacted spans into the bucket.
 func (l *lab) newArchive() (*remote, error) {
 	s, err := l.compacted()
 	if err != nil {
@@ -36,7 +36,7 @@ func (l *lab) newArchive() (*remote, error) {
 	return l.newRemote(s)
 }
 
-// compacted are the inputs after all merges that a day brings.
+// compacted returns the inputs after a day's worth of compaction.
 func (l *lab) compacted() (*cachedStore, error) {
 	in, err := l.inputs()
 	if err != nil {
@@ -48,7 +48,7 @@ func (l *lab) compacted() (*cachedStore, error) {
 	})
 }
 
-// slowest is the figure of several kinds of query: the median of the slowest kind.
+// slowest combines several kinds of query into one figure: the median of the slowest kind.
 type slowest struct {
 	ms    float64
 	notes []string
@@ -63,7 +63,7 @@ func (s *slowest) measured(note string) measured {
 	return measured{values: []float64{s.ms}, format: "%.0f ms", note: join(note, strings.Join(s.notes, ", "))}
 }
 
-// searchCold asks each search of servers that were just started.
+// searchCold runs each search on newly started servers.
 func searchCold(l *lab) (measured, error) {
 	r, err := l.archive.get(l.newArchive)
 	if err != nil {
@@ -80,7 +80,7 @@ func searchCold(l *lab) (measured, error) {
 	return all.measured(fmt.Sprintf("%d blocks; %d starts for each", r.blocks, coldStarts)), nil
 }
 
-// searchWarm asks the searches by duration, or the others, again and again.
+// searchWarm repeats either the searches by duration or all the other searches.
 func searchWarm(byDuration bool) func(*lab) (measured, error) {
 	return func(l *lab) (measured, error) {
 		r, err := l.archive.get(l.newArchive)

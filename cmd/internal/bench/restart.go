@@ -14,8 +14,8 @@ import (
 // coldLookups is how many traces are looked up after each start.
 const coldLookups = 10
 
-// traceByIDCold restarts the dataset's server and looks up traces that it has
-// not read since. The system's own cache of the files stays warm.
+// traceByIDCold restarts the dataset's server, and looks up traces that it has not read since. The
+// operating system's page cache stays warm.
 func traceByIDCold(l *lab) (measured, error) {
 	m := measured{format: "%.2f ms", of: "look-ups"}
 	b, err := l.dataset()
@@ -49,15 +49,15 @@ func traceByIDCold(l *lab) (measured, error) {
 	return m, nil
 }
 
-// recovery is what a server took to come back after kill -9.
+// recovery is the time that a server took to recover after kill -9.
 type recovery struct {
 	spans      int64
 	push, read []float64 // seconds since the start of the process
-	cpu        float64   // CPU-s of the last one until all was read
+	cpu        float64   // CPU seconds of the last run, until the replay ended
 }
 
-// recover fills a log, kills the server, and starts others on copies of what it
-// left, with the settings of everyone: they cut blocks while they read.
+// recover fills a WAL, kills the server, and starts new servers on copies of its data directory. They use
+// the default settings, so they cut blocks during the replay.
 func (l *lab) recover() (*recovery, error) {
 	if l.recovery == nil && l.recovErr == nil {
 		l.recovery, l.recovErr = l.newRecovery()
@@ -80,16 +80,16 @@ func (l *lab) newRecovery() (*recovery, error) {
 	if _, files, err := s.blockBytes(); err != nil {
 		return nil, err
 	} else if files > 0 {
-		return nil, fmt.Errorf("the log was cut into %d files of blocks: holding it back does not work", files)
+		return nil, fmt.Errorf("the server wrote %d block files, although it was set to keep all spans in the WAL", files)
 	}
 	r := &recovery{spans: rep.Spans.Acked}
 	s.kill()
 	for n := range l.runs {
 		left := fmt.Sprintf("%s-restart-%d", filled, n)
 		if err := os.CopyFS(left, os.DirFS(filled)); err != nil {
-			return nil, fmt.Errorf("copy the log: %w", err)
+			return nil, fmt.Errorf("copy the WAL: %w", err)
 		}
-		// newServer waits for an answer; the time counts from the start.
+		// newServer waits for the server to respond, but times are measured from the start of the process.
 		if s, err = l.newServer(left); err != nil {
 			return nil, err
 		}
@@ -115,7 +115,7 @@ func (l *lab) newRecovery() (*recovery, error) {
 			q := b.byIDJaeger(true)
 			body, err := s.get(q.port, q.path(n), nil)
 			if _, err := q.check(n, body, err); err != nil {
-				return nil, fmt.Errorf("after reading the log: %w", err)
+				return nil, fmt.Errorf("after replaying the WAL: %w", err)
 			}
 		}
 		if n < l.runs-1 {

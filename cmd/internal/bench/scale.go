@@ -9,14 +9,14 @@ import (
 	"time"
 )
 
-// scale measures a day of spans in every way.
+// scale runs the 24-hour benchmark.
 func scale(l *lab, out io.Writer) error {
 	return onDay(func(d *day, out io.Writer) error {
 		return errors.Join(d.metrics(out), d.curves(out), d.searches(out), d.memory(out), d.copies(out))
 	})(l, out)
 }
 
-// onDay has the day made or found first.
+// onDay creates or opens the 24-hour dataset, and then runs measure.
 func onDay(measure func(*day, io.Writer) error) func(*lab, io.Writer) error {
 	return func(l *lab, out io.Writer) error {
 		d, err := l.newDay()
@@ -28,7 +28,7 @@ func onDay(measure func(*day, io.Writer) error) func(*lab, io.Writer) error {
 	}
 }
 
-// metrics asks what must look at every span.
+// metrics runs queries that must examine every span.
 func (d *day) metrics(out io.Writer) error {
 	if err := d.restart(); err != nil {
 		return err
@@ -36,8 +36,8 @@ func (d *day) metrics(out io.Writer) error {
 	return d.queries(out, questions(), false)
 }
 
-// curves asks the same of processes that have just started. In one process each column finds those before it
-// remembered, so that the step to the next one says little about how the cost grows.
+// curves runs the heavy queries in newly started processes. In a single process each column of the table
+// would hit the caches of the previous columns, which hides how the cost grows.
 func (d *day) curves(out io.Writer) error {
 	if err := d.restart(); err != nil {
 		return err
@@ -50,7 +50,7 @@ func (d *day) curves(out io.Writer) error {
 	return d.queries(out, some, true)
 }
 
-// searches asks for what few spans have.
+// searches runs queries that match few spans.
 func (d *day) searches(out io.Writer) error {
 	if err := d.restart(); err != nil {
 		return err
@@ -62,8 +62,8 @@ func (d *day) searches(out io.Writer) error {
 	return d.queries(out, some, false)
 }
 
-// queries asks the same of 1, 3, 10, 30 and 100 % of the day, and of an hour. No query may cost more
-// than the data grow.
+// queries runs each query over 1, 3, 10, 30 and 100 % of the day, and over one hour. The cost of a query
+// should grow no faster than the data.
 func (d *day) queries(out io.Writer, some []question, cold bool) error {
 	t := &scaleTable{day: d, out: out, cold: cold}
 	if err := t.head(); err != nil {
@@ -77,21 +77,21 @@ func (d *day) queries(out io.Writer, some []question, cold bool) error {
 	return nil
 }
 
-// shares of the day are the columns. An hour is what dashboards show first.
+// shares are the table's columns, as fractions of the day. One hour is the default range of dashboards.
 var shares = []float64{0.01, 0.03, hourShare, 0.1, 0.3, 1}
 
 const hourShare = 1.0 / 24
 
-// scaleTable prints each row when its last answer is there.
+// scaleTable prints each row as soon as it is complete.
 type scaleTable struct {
 	day     *day
 	out     io.Writer
-	cold    bool // each question has a new server
+	cold    bool // restart the server for each query
 	columns []interval
-	spans   []float64 // in each of them
+	spans   []float64 // spans in each column
 }
 
-// head counts the spans of the columns, and checks them.
+// head counts and verifies the spans of each column, and prints the table's header.
 func (t *scaleTable) head() error {
 	var names []string
 	for _, share := range shares {
@@ -127,7 +127,7 @@ func (t *scaleTable) head() error {
 	return err
 }
 
-// shortTime is a length in hours or minutes.
+// shortTime formats a duration in hours or minutes.
 func shortTime(d time.Duration) string {
 	if d >= 2*time.Hour {
 		return fmt.Sprintf("%.3g h", d.Hours())
@@ -135,7 +135,7 @@ func shortTime(d time.Duration) string {
 	return fmt.Sprintf("%.0f min", d.Minutes())
 }
 
-// row asks one question about all columns.
+// row runs one query for all columns.
 func (t *scaleTable) row(q question) {
 	var cells []string
 	var costs []time.Duration
@@ -156,7 +156,7 @@ func (t *scaleTable) row(q question) {
 			}
 		}
 		cells = append(cells, fmt.Sprintf("%s (%s)", seconds(took), seconds(cpu)))
-		if shares[i] != hourShare { // the step to it is so small that chance would decide
+		if shares[i] != hourShare { // the step to one hour is so small that noise would dominate
 			costs, spans = append(costs, cpu), append(spans, t.spans[i])
 		}
 	}
@@ -167,7 +167,7 @@ func (t *scaleTable) row(q question) {
 	fmt.Fprintf(t.out, "| %s |\n", strings.Join(cells, " | "))
 }
 
-// cellTime is how long a cell is asked again at most.
+// cellTime limits how long the query of one cell is repeated.
 const cellTime = 3 * time.Second
 
 // cell returns the median time and the mean CPU time.
@@ -196,10 +196,10 @@ func (t *scaleTable) cell(q question, in interval) (took, cpu time.Duration, err
 	return time.Duration(median(times)), cpu / time.Duration(len(times)), err
 }
 
-// measurable is a CPU time of which little is chance.
+// measurable is the smallest CPU time that is not dominated by noise.
 const measurable = 100 * time.Millisecond
 
-// growth is the steepest step between columns, against that of the spans.
+// growth returns the worst ratio of cost growth to span growth between adjacent columns.
 func growth(costs []time.Duration, spans []float64) string {
 	worst := 0.0
 	for i := 1; i < len(costs); i++ {
@@ -213,7 +213,7 @@ func growth(costs []time.Duration, spans []float64) string {
 	return fmt.Sprintf("%.2g ×", worst)
 }
 
-// seconds is a time with two digits, or three.
+// seconds formats a duration with two or three digits.
 func seconds(d time.Duration) string {
 	value, unit := d.Seconds(), "s"
 	if d < time.Second {

@@ -17,12 +17,12 @@ const answerTimeout = 2 * time.Minute
 // reply is an answer and its cost.
 type reply struct {
 	body  []byte
-	whole bool // false if it says that something is missing
+	whole bool // false if the answer is marked incomplete
 	took  time.Duration
 	cpu   time.Duration // of the server
 }
 
-// ask asks once.
+// ask runs a query once.
 func (s *server) ask(ctx context.Context, p port, path string) (*reply, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout+10*time.Second)
 	defer cancel()
@@ -55,7 +55,7 @@ func (s *server) ask(ctx context.Context, p port, path string) (*reply, error) {
 	return r, nil
 }
 
-// series is one of a metrics answer.
+// series is one series of a metrics answer.
 type series struct {
 	Labels []struct {
 		Key   string
@@ -68,7 +68,7 @@ type series struct {
 	Value float64 // of an instant query
 }
 
-// millis comes as a string, as 64-bit numbers do in Protobuf's JSON, or as a number.
+// millis decodes from a JSON number or from a string, which is how Protobuf's JSON encodes 64-bit numbers.
 type millis int64
 
 func (m *millis) UnmarshalJSON(b []byte) error {

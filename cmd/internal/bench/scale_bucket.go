@@ -17,8 +17,8 @@ import (
 	"github.com/clewtrace/clew/storage/traceindex"
 )
 
-// inBucket asks each heavy question about the day in a bucket that is far away: of a server that has read nothing,
-// and of the next one, which finds on its disk what that has read.
+// inBucket runs each heavy query over the day in a bucket with added latency: first on a server with empty
+// caches, and then after a restart that keeps the disk cache.
 func (d *day) inBucket(out io.Writer) error {
 	d.close()
 	place, err := d.l.newStoreLocation(true)
@@ -29,19 +29,19 @@ func (d *day) inBucket(out io.Writer) error {
 		return err
 	}
 	place.settings = append(place.settings, longTimeoutServer...)
-	far, err := d.l.moveAway(&remote{place: place})
+	distant, err := d.l.moveAway(&remote{place: place})
 	if err != nil {
 		return err
 	}
-	defer far.close()
+	defer distant.close()
 	fmt.Fprintf(out, "\n| the whole day, %v away | nothing read yet (CPU time) | after a restart |\n|---|---|---|\n", distance)
 	for _, q := range slices.DeleteFunc(questions(), func(q question) bool { return !q.heavy }) {
 		var cells []string
-		for _, restart := range []func(*lab) error{far.restart, far.restartWarm} {
+		for _, restart := range []func(*lab) error{distant.restart, distant.restartWarm} {
 			if err := restart(d.l); err != nil {
 				return err
 			}
-			cell, err := d.askFar(far, q)
+			cell, err := d.askRemote(distant, q)
 			if err != nil {
 				return fmt.Errorf("%s: %w", q.what, err)
 			}
@@ -52,11 +52,11 @@ func (d *day) inBucket(out io.Writer) error {
 	return nil
 }
 
-// askFar asks once, and tells what it took.
-func (d *day) askFar(far *distantStore, q question) (string, error) {
+// askRemote runs a query once, and formats its cost.
+func (d *day) askRemote(distant *distantStore, q question) (string, error) {
 	in := d.newest(d.length)
-	far.bucket.reset()
-	r, err := far.server.ask(d.l.ctx, q.port, q.path(in))
+	distant.bucket.reset()
+	r, err := distant.server.ask(d.l.ctx, q.port, q.path(in))
 	if err = cmp.Or(err, incomplete(r)); err != nil {
 		return firstLine(err.Error()), d.l.ctx.Err()
 	}
@@ -66,15 +66,15 @@ func (d *day) askFar(far *distantStore, q question) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	seen := far.bucket.reset()
-	if err := far.server.waitQuiet(d.l.ctx); err != nil { // it writes to its disk
+	seen := distant.bucket.reset()
+	if err := distant.server.waitQuiet(d.l.ctx); err != nil { // the server is still writing its disk cache
 		return "", err
 	}
-	spent, err := far.server.spent()
-	return fmt.Sprintf("%s (%s), %d requests in %d waves, %.0f MB", seconds(r.took), seconds(r.cpu), len(seen), waves(seen), spent.bytes/1e6), err
+	spent, err := distant.server.spent()
+	return fmt.Sprintf("%s (%s), %d requests in %d waves, %.0f MB", seconds(r.took), seconds(r.cpu), len(seen), rounds(seen), spent.bytes/1e6), err
 }
 
-// copyTo copies the blocks of a list, and what the compactor has noted of them.
+// copyTo copies the blocks of a manifest and their cross-block indexes.
 func (d *day) copyTo(place *storeLocation, from backend.Store, list *manifest.State) (err error) {
 	ctx := d.l.ctx
 	metas, err := readMetas(ctx, from)

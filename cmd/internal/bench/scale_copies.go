@@ -12,11 +12,12 @@ import (
 	"time"
 )
 
-// copiedSpans are pushed twice in the middle of the day.
+// copiedSpans is the number of extra spans that are pushed into the middle of the day.
 const copiedSpans = 100_000
 
-// copies has two servers count the day and some more spans, which one of them has got twice: that may not change
-// their number, and hardly what it costs to count them. The day itself stays as it was.
+// copies measures the cost of duplicates. Two servers count the day plus some extra spans, which one
+// server received twice. The duplicates must not change the count, and should barely change its cost. The
+// original dataset is not modified.
 func (d *day) copies(out io.Writer) (err error) {
 	d.close()
 	once, twice := &copiedDay{day: *d}, &copiedDay{day: *d}
@@ -37,7 +38,7 @@ func (d *day) copies(out io.Writer) (err error) {
 	if twice.spans != once.spans {
 		return fmt.Errorf("%.0f spans are counted where some were pushed twice, and %.0f where not", twice.spans, once.spans)
 	}
-	for i := range laterCounts { // in turn, so that the machine is the same for both
+	for i := range laterCounts { // alternate, so that both see the same machine load
 		for _, c := range both {
 			_, r, err := c.count(1 + i%beginnings)
 			if err != nil {
@@ -56,7 +57,7 @@ func (d *day) copies(out io.Writer) (err error) {
 	return nil
 }
 
-// cloneData copies a data folder. Objects of blocks never change, so they are linked.
+// cloneData copies a data directory. Block objects are immutable, so it hard-links them.
 func cloneData(from, to string) error {
 	return filepath.WalkDir(from, func(name string, e fs.DirEntry, err error) error {
 		if err != nil {
@@ -81,15 +82,16 @@ func cloneData(from, to string) error {
 	})
 }
 
-// copiedDay is a day with copiedSpans more.
+// copiedDay is a day with copiedSpans extra spans.
 type copiedDay struct {
 	day
 	spans       float64
-	cold, first *reply    // counts without these spans, and with them
-	later       []float64 // times of the counts after that
+	cold, first *reply    // the count queries before and after the push
+	later       []float64 // durations of the later count queries
 }
 
-// push starts a server and sends it the spans some times, each into a block. It counts before and after.
+// push starts a server and sends it the extra spans the given number of times, flushing after each. It
+// counts all spans before and after.
 func (c *copiedDay) push(times int) error {
 	if err := c.restart(); err != nil {
 		return err
@@ -114,10 +116,12 @@ func (c *copiedDay) push(times int) error {
 	return err
 }
 
-// laterCounts is how often it is counted after the first time, with so many beginnings: a window moves.
+// laterCounts is the number of count queries after the first. They cycle through beginnings start times,
+// like a moving window.
 const laterCounts, beginnings = 200, 9
 
-// count asks how many spans the day has but for some steps at its beginning. An answer that is not whole is an error.
+// count returns the number of spans in the day, skipping the given number of steps at its start. An
+// incomplete answer is an error.
 func (d *day) count(without int) (float64, *reply, error) {
 	in := d.newest(d.length)
 	in.length -= time.Duration(without) * in.step

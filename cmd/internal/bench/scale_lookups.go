@@ -12,8 +12,8 @@ import (
 
 var errIncomplete = errors.New("incomplete")
 
-// lookups are searches that must stay at milliseconds, whatever there is: for what the oldest
-// part of the day has, and for what is newest.
+// lookups returns searches that must take only milliseconds at any data size. They look for data in the
+// oldest part of the day, and for the newest matches.
 func (d *day) lookups() ([]question, error) {
 	oldest := d.newest(d.length)
 	oldest.to = oldest.to.Add(-oldest.length * 9 / 10)
@@ -47,7 +47,7 @@ func (d *day) lookups() ([]question, error) {
 	}, nil
 }
 
-// newestOf is a search in TraceQL that finds at least so much in the whole day.
+// newestOf returns a TraceQL search that must find at least least traces in the whole day.
 func newestOf(what, query string, least int) question {
 	return question{what: what, port: portTempo, times: 20, path: within("/api/search", url.Values{"q": {query}, "limit": {"20"}}), check: func(body []byte, in interval, truth *dayTruth) error {
 		n, err := listed("traces")(body)

@@ -9,11 +9,12 @@ import (
 	"sync"
 )
 
-// atOnce is how many heavy questions come at the same time.
+// atOnce is the number of concurrent heavy queries.
 const atOnce = 6
 
-// memory asks heavy questions about the whole day, one after the other and then many at once,
-// with the limit that the server finds for itself and with less. Each time the server has just started: it would remember the answers.
+// memory runs heavy queries over the whole day, first sequentially and then concurrently. It does so with
+// the memory limit that the server detects, and with lower limits. The server is restarted each time,
+// because it would otherwise answer from its caches.
 func (d *day) memory(out io.Writer) error {
 	fmt.Fprintf(out, "\n| resident memory, the whole day | just started | one query at a time: then, at most | answers | %d at once: then, at most | answers |\n|---|---|---|---|---|---|\n", atOnce)
 	given := "no limit given"
@@ -84,7 +85,7 @@ func incomplete(r *reply) error {
 	return nil
 }
 
-// wholeOf says how many answers have no error, and names the first that there is.
+// wholeOf formats the number of successful answers, and the first error.
 func wholeOf(all []error) string {
 	failed := slices.DeleteFunc(slices.Clone(all), func(err error) bool { return err == nil })
 	text := fmt.Sprintf("%d of %d whole", len(all)-len(failed), len(all))
@@ -94,7 +95,7 @@ func wholeOf(all []error) string {
 	return text
 }
 
-// usage is the resident memory of a process at some moments, and the most since the one before.
+// usage records samples of a process's resident memory, each with the peak since the previous sample.
 type usage struct{ now, peak []int64 }
 
 func (u *usage) add(s *server) error {
@@ -108,7 +109,7 @@ func (u *usage) add(s *server) error {
 		}
 		*f.to = append(*f.to, kb*1024)
 	}
-	// From here on the peak counts anew. Where that cannot be said, it is that since the start.
+	// Reset the peak. If that fails, the next peak covers the time since the process started.
 	_ = os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", s.pid()), []byte("5"), 0)
 	return nil
 }

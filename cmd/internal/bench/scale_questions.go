@@ -9,31 +9,31 @@ import (
 	"time"
 )
 
-// interval is the time of a question, whose ends are points of its step.
+// interval is the time range of a query. Both ends are on step boundaries.
 type interval struct {
 	to     time.Time
 	length time.Duration
 	step   time.Duration
 }
 
-// newest is the end of a day: a whole number of steps, of which a graph has 240 at most.
+// newest returns the last part of the day, as a whole number of steps. A graph has at most 240 steps.
 func (d *day) newest(length time.Duration) interval {
 	step := max(time.Minute, (length/240 + time.Minute - 1).Truncate(time.Minute))
 	return interval{to: d.to, length: max(step, length.Truncate(step)), step: step}
 }
 
-// question is a line of the table.
+// question is a query that makes up one row of the table.
 type question struct {
 	what string
 	port port
 	path func(interval) string
 	// check compares the answer with what was sent. truth is nil if that is not known.
 	check func(body []byte, in interval, truth *dayTruth) error
-	times int // that it is asked; the median counts
+	times int // repetitions; the median is reported
 	heavy bool
 }
 
-// ranged is a metrics query as a graph asks it. The first point has the step before it.
+// ranged returns a metrics range query, as a graph sends it. The first point covers the step before it.
 func ranged(query string) func(interval) string {
 	return func(in interval) string {
 		v := url.Values{"q": {query}, "step": {strconv.Itoa(int(in.step.Seconds()))}}
@@ -43,7 +43,7 @@ func ranged(query string) func(interval) string {
 	}
 }
 
-// within is a question to Tempo's API about a time.
+// within returns a request to Tempo's API with a time range.
 func within(path string, params url.Values) func(interval) string {
 	return func(in interval) string {
 		v := url.Values{"start": {strconv.FormatInt(in.to.Add(-in.length).Unix(), 10)}, "end": {strconv.FormatInt(in.to.Unix(), 10)}}
@@ -59,7 +59,7 @@ func graphPath(in interval) string {
 	return fmt.Sprintf("/api/dependencies?details=true&endTs=%d&lookback=%d", in.to.UnixMilli(), in.length.Milliseconds())
 }
 
-// later asks a question as a dashboard does that is refreshed: a minute has passed.
+// later shifts the end of a query by one step, to simulate a dashboard refresh.
 func later(path func(interval) string) func(interval) string {
 	return func(in interval) string {
 		in.to = in.to.Add(-in.step)
@@ -75,7 +75,7 @@ const (
 	countAll      = `{} | count_over_time()`
 )
 
-// questions are what a dashboard and its reader ask.
+// questions returns typical queries of a dashboard and its user.
 func questions() []question {
 	return []question{
 		{what: "`" + rateByService + "`", port: portTempo, path: ranged(rateByService), check: checkSeries(sameRates), times: 1, heavy: true},
@@ -96,7 +96,7 @@ func questions() []question {
 	}
 }
 
-// about reports whether two counts are equal but for the rounding of their sum.
+// about returns an error unless two counts are equal within the rounding error of a sum.
 func about(what string, got float64, want int64) error {
 	if math.Abs(got-float64(want)) > 0.001+1e-9*float64(want) {
 		return fmt.Errorf("%s: %.0f, and %d were sent", what, got, want)
@@ -104,8 +104,8 @@ func about(what string, got float64, want int64) error {
 	return nil
 }
 
-// checkSeries makes the check of an answer of series out of one that gets them with what was
-// sent. Where that is not known, it is enough that the answer can be read.
+// checkSeries adapts a check that compares decoded series with the spans that were sent. If those are
+// unknown, the answer only has to decode.
 func checkSeries(check func(all []series, in interval, want *minuteTruth) error) func([]byte, interval, *dayTruth) error {
 	return func(body []byte, in interval, truth *dayTruth) error {
 		all, err := seriesOf(body)
@@ -141,7 +141,7 @@ func sameErrors(all []series, in interval, want *minuteTruth) error {
 	return about("errors", sumOf(all)*in.step.Seconds(), want.Errors)
 }
 
-// sameCompared adds up those with errors and those without.
+// sameCompared checks that the baseline and the selection add up to all server spans.
 func sameCompared(all []series, _ interval, want *minuteTruth) error {
 	sum := 0.0
 	for _, s := range all {

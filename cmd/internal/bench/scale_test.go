@@ -62,7 +62,7 @@ func TestDayTruth(t *testing.T) {
 	}
 }
 
-// checkAnswers has right answers, and the same with one span more.
+// checkAnswers tests the checks with correct answers, and with answers that have one extra span.
 func checkAnswers(t *testing.T, d *dayTruth, in interval) {
 	want := d.last(in.length)
 	perSecond := func(n int64) float64 { return float64(n) / in.step.Seconds() }
@@ -100,7 +100,8 @@ func checkAnswers(t *testing.T, d *dayTruth, in interval) {
 	}
 }
 
-// TestColumns has every column begin and end on points of its step, so that it has whole minutes.
+// TestColumns checks that every column begins and ends on a step boundary, so that it covers whole
+// minutes.
 func TestColumns(t *testing.T) {
 	d := &day{to: time.Unix(1_750_000_320, 0), length: 24 * time.Hour}
 	for _, share := range shares {
@@ -125,7 +126,7 @@ func TestGrowth(t *testing.T) {
 	}
 }
 
-// TestCrowded leaves out what is beside the traffic.
+// TestCrowded checks that sparse points outside the traffic are ignored.
 func TestCrowded(t *testing.T) {
 	all, err := seriesOf([]byte(`{"series":[{"samples":[{"timestampMs":"1000","value":3},{"timestampMs":"2000","value":200},{"timestampMs":3000,"value":100}]},
 		{"samples":[{"timestampMs":"3000","value":1},{"timestampMs":"9000","value":7},{"timestampMs":"4000","value":0}]}]}`))

@@ -12,10 +12,10 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/loadgen"
 )
 
-// dayTruth is what was sent to a server, by minute: spans that were sent twice count once.
+// dayTruth records the spans that were sent to a server, by minute. Duplicates count once.
 type dayTruth struct {
 	Seed    uint64
-	To      time.Time // all spans start up to then
+	To      time.Time // no span starts later
 	Minutes []minuteTruth
 	// Users has the minute in which each user.id was seen last.
 	Users map[string]int
@@ -23,11 +23,11 @@ type dayTruth struct {
 	Outside int64
 }
 
-// minuteTruth counts the spans that start in a minute, its end included: so do the points of
-// metrics.
+// minuteTruth counts the spans that start in one minute. As in metrics queries, the minute includes its
+// end.
 type minuteTruth struct {
 	Spans, Errors, Servers int64
-	Calls                  int64 // spans whose parent is another service's, without a queue between
+	Calls                  int64 // spans with a parent in another service, except through a queue
 	Services               map[string]int64
 }
 
@@ -35,7 +35,7 @@ func newDayTruth(seed uint64, to time.Time, length time.Duration) *dayTruth {
 	return &dayTruth{Seed: seed, To: to, Minutes: make([]minuteTruth, int(length/time.Minute)), Users: map[string]int{}}
 }
 
-// minuteOf is the place of the minute in which a moment lies.
+// minuteOf returns the index of the minute that contains a time.
 func (d *dayTruth) minuteOf(ns int64) int {
 	back := (d.To.UnixNano() - ns) / int64(time.Minute)
 	if ns > d.To.UnixNano() {
@@ -77,8 +77,8 @@ const (
 	kindConsumer = 5
 )
 
-// last adds up the newest minutes. It returns nil if d is nil, as when data were found whose
-// making nobody saw.
+// last sums the most recent minutes. It returns nil if d is nil, as it is for data that the benchmark did
+// not generate.
 func (d *dayTruth) last(length time.Duration) *minuteTruth {
 	if d == nil {
 		return nil
@@ -110,10 +110,10 @@ func (d *dayTruth) usersOf(length time.Duration) (n int) {
 // seen reports whether a user.id was sent.
 func (d *dayTruth) seen(user string) bool { _, ok := d.Users[user]; return ok }
 
-// length is the time of all minutes.
+// length returns the period that the minutes cover.
 func (d *dayTruth) length() time.Duration { return time.Duration(len(d.Minutes)) * time.Minute }
 
-// truthFile lies beside the data that it describes.
+// truthFile is stored next to the data that it describes.
 const truthFile = "bench-scale.json"
 
 func (d *dayTruth) save(dir string) error {
@@ -124,7 +124,7 @@ func (d *dayTruth) save(dir string) error {
 	return os.WriteFile(filepath.Join(dir, truthFile), b, 0o644)
 }
 
-// readTruth returns nil where there is none.
+// readTruth returns nil if the directory has no truthFile.
 func readTruth(dir string) (*dayTruth, error) {
 	b, err := os.ReadFile(filepath.Join(dir, truthFile))
 	if errors.Is(err, fs.ErrNotExist) {

@@ -6,10 +6,10 @@ import (
 	"time"
 )
 
-// everything is a search depth that no number of traces reaches.
+// everything is a search depth larger than any number of traces.
 const everything = 1_000_000
 
-// onDataset measures one kind of question to the dataset.
+// onDataset measures one kind of query against the dataset.
 func onDataset(make func(*dataset) query) func(*lab) (measured, error) {
 	return func(l *lab) (measured, error) {
 		b, err := l.dataset()

@@ -21,7 +21,7 @@ import (
 	"time"
 )
 
-// errEnded is how a process ends that has no reason to.
+// errEnded stands in for the error of a process that unexpectedly exited with success.
 var errEnded = errors.New("without an error")
 
 // server is a clew process.
@@ -33,8 +33,8 @@ type server struct {
 	started time.Time // just before the process was started
 	exited  chan error
 	client  *http.Client
-	ops     port         // where it says how it is
-	last    atomic.Int64 // length of the last answer: the next one is likely to be as long
+	ops     port         // the port of its status endpoints
+	last    atomic.Int64 // size of the last response, as a size hint for the next
 }
 
 // start runs the server on free ports with its data in dataDir. It does not
@@ -43,7 +43,7 @@ func start(binary, dataDir, logFile string, settings ...string) (*server, error)
 	s := &server{dataDir: dataDir, logFile: logFile, exited: make(chan error, 1), client: &http.Client{Timeout: time.Minute}, ops: portTempo}
 	args := []string{"--data-dir", dataDir}
 	for d, key := range portKeys {
-		for s.ports[d] == 0 || slices.Contains(s.ports[:d], s.ports[d]) { // one that was let go may come again
+		for s.ports[d] == 0 || slices.Contains(s.ports[:d], s.ports[d]) { // a released port may be returned again
 			var err error
 			if s.ports[d], err = freePort(); err != nil {
 				return nil, err
@@ -143,8 +143,7 @@ func (s *server) waitFor(ctx context.Context, what string, within, every time.Du
 	}
 }
 
-// waitUp waits until the server answers; waitRead also until it has read its
-// log.
+// waitUp waits until the server responds. waitRead also waits until it has replayed its WAL.
 func (s *server) waitUp(ctx context.Context) error {
 	return s.waitFor(ctx, "start", time.Minute, 2*time.Millisecond, func() bool {
 		_, err := s.get(s.ops, readyPath, nil)
@@ -153,13 +152,13 @@ func (s *server) waitUp(ctx context.Context) error {
 }
 
 func (s *server) waitRead(ctx context.Context) error {
-	return s.waitFor(ctx, "read the log", 2*time.Minute, 5*time.Millisecond, func() bool {
+	return s.waitFor(ctx, "replay the WAL", 2*time.Minute, 5*time.Millisecond, func() bool {
 		body, err := s.get(portTempo, readyPath, nil)
 		return err == nil && strings.TrimSpace(string(body)) == readyText
 	})
 }
 
-// build puts everything in blocks that has been acknowledged.
+// build flushes all acknowledged spans to blocks.
 func (s *server) build(ctx context.Context) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, s.url(portTempo, flushPath), nil)
 	if err != nil {
@@ -178,8 +177,7 @@ func (s *server) build(ctx context.Context) error {
 	return nil
 }
 
-// flush puts everything in blocks and waits until all is done: nothing is
-// live, and the process is at rest.
+// flush flushes all spans to blocks, and waits until no live spans remain and the process is idle.
 func (s *server) flush(ctx context.Context) error {
 	if err := s.build(ctx); err != nil {
 		return err
@@ -205,7 +203,7 @@ func (s *server) flush(ctx context.Context) error {
 // waitQuiet waits until the process has used next to no CPU for half a second.
 func (s *server) waitQuiet(ctx context.Context) error {
 	last, _ := procCPU(s.pid())
-	return s.waitFor(ctx, "come to rest", 2*time.Minute, 500*time.Millisecond, func() bool {
+	return s.waitFor(ctx, "become idle", 2*time.Minute, 500*time.Millisecond, func() bool {
 		now, err := procCPU(s.pid())
 		quiet := err == nil && last > 0 && now-last <= 2*clockTick
 		last = now
@@ -213,7 +211,7 @@ func (s *server) waitQuiet(ctx context.Context) error {
 	})
 }
 
-// metrics returns the values of /metrics, those of one name added up.
+// metrics returns the values of /metrics, summed by metric name.
 func (s *server) metrics() (map[string]float64, error) {
 	body, err := s.get(portTempo, "/metrics", nil)
 	if err != nil {
@@ -289,7 +287,7 @@ func (s *server) stop() (time.Duration, error) {
 	}
 }
 
-// kill ends the server as a power cut would end it. It may have ended before.
+// kill stops the server with SIGKILL. The server may have exited already.
 func (s *server) kill() {
 	_ = s.cmd.Process.Kill()
 	for range s.exited { // one error, then closed

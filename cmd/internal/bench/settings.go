@@ -1,7 +1,6 @@
 package main
 
-// What the bench must know of the server's configuration and metrics, in one
-// place.
+// This file collects what the benchmark needs to know about the server's configuration and metrics.
 
 // port is one of the server's ports.
 type port int
@@ -11,12 +10,12 @@ const (
 	portOTLPHTTP                // OTLP over HTTP
 	portJaeger                  // Jaeger's query API
 	portTempo                   // Tempo's API, /metrics, /ready, /flush
-	portTempoGRPC               // its streaming part
-	portInternal                // what other processes of a cluster ask
-	portGossip                  // who is in the cluster
-	portGateway                 // all of it, for who logs in
-	portGatewayGRPC             // its OTLP over gRPC
-	portGatewayOps              // its /metrics, /ready
+	portTempoGRPC               // Tempo's streaming gRPC API
+	portInternal                // requests from other processes of a cluster
+	portGossip                  // cluster membership
+	portGateway                 // all APIs, with authentication
+	portGatewayGRPC             // the gateway's OTLP over gRPC
+	portGatewayOps              // the gateway's /metrics and /ready
 	portCount
 )
 
@@ -35,17 +34,17 @@ var portKeys = [portCount]string{
 	portGatewayOps:  "ports.gateway_internal",
 }
 
-// baseSettings hold for every server that is measured.
+// baseSettings apply to every measured server.
 var baseSettings = []string{
 	"self_tracing.enabled=false",
-	"frontend.max_results=1000000", // "all" must not be cut short
+	"frontend.max_results=1000000", // searches for all traces must not be truncated
 	"log_level=warn",
-	// Ports that nothing is sent to, and of which there may be another process's.
+	// Disable the unused ports, which another process may hold.
 	"ports.jaeger_http=-1", "ports.jaeger_grpc=-1", "ports.jaeger_compact=-1", "ports.jaeger_binary=-1",
 	"ports.zipkin=-1", "ports.jaeger_query_grpc=-1", "ports.sampling_http=-1", "ports.sampling_grpc=-1",
 }
 
-// holdBlocks keeps spans in the log until they are flushed.
+// holdBlocks keeps spans in the WAL until they are flushed.
 var holdBlocks = []string{
 	"ingester.max_live_bytes=4294967296",
 	"ingester.block.max_bytes=4294967296",
@@ -53,7 +52,7 @@ var holdBlocks = []string{
 	"ingester.block.max_idle=1h",
 }
 
-// mergeSoon makes the compactor look at once for what there is to merge.
+// mergeSoon makes the compactor look for work immediately.
 var mergeSoon = []string{"compactor.interval=1s"}
 
 // noMerges leaves blocks as they are.
@@ -62,39 +61,38 @@ var noMerges = []string{"compactor.interval=24h"}
 const (
 	flushPath = "/flush" // POST: puts everything in blocks
 	readyPath = "/ready"
-	readyText = "ready" // its whole answer once the log has been read
+	readyText = "ready" // the body of /ready once the WAL has been replayed
 	// blockFolder holds a tenant's blocks, somewhere below the data directory.
 	blockFolder = "blocks"
 )
 
-// liveMetrics are 0 when every span is in a block. Those that the server does
-// not have are left out.
+// liveMetrics are 0 when every span is in a block. Metrics that the server does not export are ignored.
 var liveMetrics = []string{"clew_ingester_live_spans"}
 
-// keptPortions is 0 when an ingester knows that the others need none of its copies.
+// keptPortions is 0 when an ingester knows that none of the replicas it kept for others are needed.
 const keptPortions = "clew_ingester_kept_portions"
 
 // writtenMetrics add up to the bytes that the server says it wrote.
 var writtenMetrics = []string{"clew_ingester_log_written_bytes_total", "clew_storage_block_written_bytes_total"}
 
-// What the server says of merges. mergedSpans went into them.
+// Compaction metrics. mergedSpans counts input spans.
 const (
 	mergedSpans   = "clew_compactor_merged_spans_total"
 	mergeFailures = "clew_compactor_merge_failures_total"
 	blocksToMerge = "clew_compactor_debt_blocks"
 )
 
-// What a server has asked of the bucket.
+// Metrics of a server's requests to the bucket.
 const (
 	bucketRequests = "clew_storage_s3_requests_total"
 	bucketBytes    = "clew_storage_s3_read_bytes_total"
 )
 
-// What a distributor says of portions, and of those that another ingester had to build.
+// Distributor metrics: portions sent, and portions for which a follower was promoted to builder.
 const (
 	portionsSent     = "clew_distributor_portions_total"
 	portionsPromoted = "clew_distributor_promotions_total"
 )
 
-// blocksListed is how many blocks a server knows.
+// blocksListed is the number of blocks that a server knows about.
 const blocksListed = "clew_storage_blocks"

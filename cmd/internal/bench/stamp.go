@@ -15,9 +15,9 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// stamps are digests of what this version makes of some spans: of two small blocks,
-// and of these and what they are merged into. Where one differs from that in the
-// name of a cached store, the cached store is made anew.
+// stamps are digests of this version's output for fixed spans: cut covers two small blocks, and merged
+// also covers the result of merging them. A cached store has its stamp in its name, and is rebuilt when
+// the stamp changes.
 type stamps struct{ cut, merged string }
 
 func (l *lab) newStamps() (s stamps, err error) {

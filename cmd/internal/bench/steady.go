@@ -8,20 +8,20 @@ import (
 	"time"
 )
 
-// What most servers have to do.
+// The load of a typical server.
 const (
 	steadyRate    = 3000 // spans a second
 	steadyRequest = 300  // spans
 	steadyVerify  = 10 * time.Second
-	// steadyWindow is how long it is measured, steadyBefore how long live columns have grown
-	// when it begins: half of ingester.block.max_age, as they have on average.
+	// steadyWindow is the length of the measurement. steadyBefore is the age of the live columns when it
+	// begins, which is their average age: half of ingester.block.max_age.
 	steadyWindow = time.Minute
 	steadyBefore = 150 * time.Second
 )
 
-// steadyCPU is what a server takes at a low rate, where it matters what a request costs, a timer,
-// and a query of spans that are in no block yet. It is that of hours, but for merges: of the
-// block that is built in the end, the part counts that has come meanwhile.
+// steadyCPU measures a server's CPU use at a low rate, where the costs of requests, timers and queries of
+// live spans matter. It represents hours of operation, except for compaction. Building the final block
+// counts in proportion to the spans that arrived during the measurement.
 func steadyCPU(l *lab) (measured, error) {
 	s, err := l.newServer("", "self_tracing.enabled=true", "ingester.block.max_age=1h")
 	if err != nil {
@@ -66,7 +66,8 @@ func steadyCPU(l *lab) (measured, error) {
 			100*(taken+built)/rep.Seconds, 100*built/rep.Seconds, rep.AckMS.P50, rep.AckMS.P99)}, nil
 }
 
-// verify has a server verified until stop is called, which returns err, or else how that ended.
+// verify runs clew verify against a server until stop is called. stop returns its argument if that is not
+// nil, and otherwise the result of the command.
 func (l *lab) verify(s *server) (stop func(err error) error, err error) {
 	cmd := exec.CommandContext(l.ctx, l.binary, "verify", "--endpoint", s.addr(portOTLPGRPC), "--query", s.url(portTempo, ""), "--every", steadyVerify.String(), "--listen", "")
 	var out bytes.Buffer
@@ -75,7 +76,7 @@ func (l *lab) verify(s *server) (stop func(err error) error, err error) {
 		return nil, fmt.Errorf("start clew verify: %w", err)
 	}
 	return func(err error) error {
-		_ = cmd.Process.Signal(syscall.SIGTERM) // it has ended if that fails
+		_ = cmd.Process.Signal(syscall.SIGTERM) // fails only if the process has already exited
 		ended := cmd.Wait()
 		if err != nil {
 			return err

@@ -21,10 +21,10 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// clusterID is whose the buckets are.
+// clusterID is the owner of the benchmark's buckets.
 const clusterID = "bench"
 
-// bucket is an S3 server of our own on this machine.
+// bucket is a local S3 server that the benchmark starts.
 type bucket struct {
 	*s3test.Server
 	stop io.Closer
@@ -38,14 +38,14 @@ func (l *lab) newBucket() (*bucket, error) {
 	return &bucket{s, stop}, nil
 }
 
-// storeLocation is where a server has its blocks.
+// storeLocation is where a server stores its blocks.
 type storeLocation struct {
 	dataDir  string // of the server
 	settings []string
-	open     func() (backend.Store, error) // while no server runs there
+	open     func() (backend.Store, error) // only while no server uses the location
 }
 
-// newStoreLocation is an empty one: on the local disk, or a folder of the bucket.
+// newStoreLocation returns an empty location, on the local disk or under a prefix in the bucket.
 func (l *lab) newStoreLocation(remote bool) (*storeLocation, error) {
 	l.count++
 	p := &storeLocation{dataDir: filepath.Join(l.dir, fmt.Sprintf("place-%d", l.count))}
@@ -68,7 +68,7 @@ func (l *lab) newStoreLocation(remote bool) (*storeLocation, error) {
 	return p, nil
 }
 
-// fill copies blocks of a cached store to the place.
+// fill copies blocks of a cached store to the location.
 func (p *storeLocation) fill(ctx context.Context, s *cachedStore, metas []*block.Meta) error {
 	store, err := p.open()
 	if err != nil {
@@ -85,8 +85,7 @@ func readList(ctx context.Context, store backend.Store) (*manifest.State, error)
 	return lists.Read(ctx, tenant.Single, 0)
 }
 
-// readMetas returns what the blocks of a store say of themselves, in the order of
-// their IDs.
+// readMetas returns the metadata of a store's blocks, ordered by ID.
 func readMetas(ctx context.Context, store backend.Store) (out []*block.Meta, err error) {
 	err = store.List(ctx, string(tenant.Single)+"/"+blockFolder+"/", func(o backend.Object) error {
 		if !strings.HasSuffix(o.Key, "/"+block.MetaObject) {
@@ -103,8 +102,8 @@ func readMetas(ctx context.Context, store backend.Store) (out []*block.Meta, err
 	return out, err
 }
 
-// copyBlocks copies blocks to a store and lists them there, as if they had been
-// stored one after the other at noon yesterday: whatever is to be merged is due.
+// copyBlocks copies blocks to a store and adds them to its manifest. It dates them one after the other at
+// noon yesterday, so that all compactions are due.
 func copyBlocks(ctx context.Context, to, from backend.Store, metas []*block.Meta) error {
 	lists, err := manifest.Open(to, manifest.Options{})
 	if err != nil {

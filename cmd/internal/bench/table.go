@@ -10,22 +10,20 @@ import (
 // figure is one line of the table.
 type figure struct {
 	name, what string
-	// reach is what is promised: "≤ 4 CPU-s". limit is its number and atLeast
-	// its direction.
+	// reach is the target as text, such as "≤ 4 CPU-s". limit is its number, and atLeast its direction.
 	reach   string
 	limit   float64
 	atLeast bool
 	measure func(*lab) (measured, error)
 }
 
-// measured is what came of a figure: the values of the runs, of which the
-// median counts.
+// measured holds the values of a figure's runs. Their median is reported.
 type measured struct {
 	values []float64
-	of     string // what was repeated; empty is runs
+	of     string // what was repeated; empty means "runs"
 	format string // of one value, with its unit
 	note   string
-	// invalid says why the figure proves nothing, though it was measured.
+	// invalid, if set, explains why the measurement does not count.
 	invalid string
 }
 
@@ -93,7 +91,7 @@ func firstLine(s string) string {
 	return line
 }
 
-// join puts the texts that are not empty behind each other.
+// join concatenates the non-empty texts.
 func join(texts ...string) string {
 	return strings.Join(slices.DeleteFunc(texts, func(s string) bool { return s == "" }), "; ")
 }

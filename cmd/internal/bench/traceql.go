@@ -15,8 +15,8 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// tempo is a question to Tempo's HTTP API over the time of the dataset. count tells
-// how much an answer has; least is how much it must have.
+// tempo is a query to Tempo's HTTP API over the dataset's time range. count returns the number of results
+// in an answer, which must be at least least.
 func (b *dataset) tempo(path string, least int, params func(n int, v url.Values), count func(body []byte) (int, error)) query {
 	return query{
 		port: portTempo,
@@ -71,7 +71,7 @@ func (b *dataset) regex() query {
 	return b.search(0, func(n int) string { return fmt.Sprintf(`{ span.db.statement =~ ".*FROM [a-z]+ WHERE .* = %d.*" }`, n) })
 }
 
-// descendants looks at the structure of everything: no service calls nobody.
+// descendants evaluates a structural operator on every trace, because no trace is large enough to match.
 func (b *dataset) descendants() query {
 	return b.search(0, func(n int) string { return fmt.Sprintf(`{ } >> { } | count() > %d`, 100_000+n) })
 }
@@ -95,8 +95,8 @@ func (b *dataset) rateByService() query {
 
 func (b *dataset) quantile() query { return b.metrics(`{ } | quantile_over_time(duration, .99)`) }
 
-// allValues asks for the values of the attribute that has the most: an ID of each
-// request from outside.
+// allValues lists the values of the attribute with the highest cardinality: the ID of each external
+// request.
 func (b *dataset) allValues() query {
 	return b.tempo("/api/v2/search/tag/span.guid:x-request-id/values", 10_000,
 		func(_ int, v url.Values) { v.Set("limit", "100000000") }, listed("tagValues"))
@@ -105,7 +105,7 @@ func (b *dataset) allValues() query {
 // manyNames is how many attribute names the spans of tagNames have.
 const manyNames = 30_000
 
-// tagNames asks a server of its own, whose spans have very many attributes.
+// tagNames lists attribute names on a separate server, whose spans have very many of them.
 func tagNames(l *lab) (measured, error) {
 	s, err := l.newServer("")
 	if err != nil {

@@ -6,7 +6,7 @@ import (
 	"os/exec"
 )
 
-// uiPart has a browser measure the web app. The script starts a server of its own, built from this tree.
+// uiPart measures the web UI in a browser. The script builds and starts its own server from this tree.
 func uiPart(l *lab, out io.Writer) error {
 	cmd := exec.CommandContext(l.ctx, "node", "integration/ui/bench.mjs")
 	cmd.Stdout, cmd.Stderr = out, l.log

@@ -14,8 +14,8 @@ type writeRun struct {
 	allCPU     time.Duration // and until all was in blocks
 	decodeCPU  time.Duration // of pdata, to decode the same requests
 	peak       int64
-	written    int64 // bytes to the disk as the kernel counts them, 0 if it does not
-	reported   int64 // and as the server's metrics do, 0 if they do not
+	written    int64 // bytes written to disk according to the kernel; 0 if unknown
+	reported   int64 // the same according to the server's metrics; 0 if unknown
 	blocks     int64 // bytes
 	blockFiles int
 	stopped    time.Duration
@@ -79,7 +79,7 @@ func (l *lab) writeRun() (*writeRun, error) {
 	if w.peak, err = procPeak(s.pid()); err != nil {
 		return nil, err
 	}
-	// Neither is there on every system; 0 says so.
+	// Neither counter is available on every system. A missing counter stays 0.
 	w.written, _ = procWritten(s.pid())
 	if values, err := s.metrics(); err == nil {
 		for _, name := range writtenMetrics {
@@ -93,8 +93,8 @@ func (l *lab) writeRun() (*writeRun, error) {
 	return w, nil
 }
 
-// ofWrites takes one value of each write run. settled asks for runs that got
-// everything into blocks.
+// ofWrites collects one value from each write run. If settled is set, every run must have flushed all
+// spans to blocks.
 func (l *lab) ofWrites(settled bool, format string, value func(*writeRun) float64, note func(*writeRun) string) (measured, error) {
 	runs, err := l.writeRuns()
 	if err != nil {
