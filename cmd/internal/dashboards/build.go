@@ -4,10 +4,10 @@ import (
 	"strings"
 )
 
-// board is a dashboard as its author writes it.
+// board is the source form of a dashboard.
 type board struct {
 	file, title, about string
-	tenant             bool // it can be narrowed to some tenants
+	tenant             bool // the dashboard has a tenant filter
 	rows               []row
 }
 
@@ -21,13 +21,13 @@ type graph struct {
 	title, about string
 	unit         string // as Grafana names it
 	stacked      bool
-	// failuresOnly means that the lines begin with the first thing that goes wrong.
+	// failuresOnly means that the series do not exist until the first failure.
 	failuresOnly bool
 	lines        []line
 }
 
-// line is a query. In its selectors an @ stands for what the variables of the dashboard
-// choose, and [@] for a range that fits the resolution.
+// line is a query. In its selectors, @ expands to the label matchers of the dashboard's variables, and [@]
+// to a range that fits the resolution.
 type line struct {
 	expr, legend string
 	exemplars    bool
@@ -73,8 +73,8 @@ func (b *board) build() *dashboard {
 	return d
 }
 
-// choice is a variable with the values that a label has; at first it is all of them. The
-// value for all is matched by series without the label too.
+// choice returns a variable over the values of a label, with "All" selected by default. "All" also matches
+// series without the label.
 func choice(name, label, query string) variable {
 	return variable{Type: "query", Name: name, Label: label, Datasource: prometheus, Query: query, Refresh: 2, Sort: 1,
 		IncludeAll: true, AllValue: ".*", Multi: true, Current: &selected{"All", "$__all"}}
@@ -97,8 +97,7 @@ func (g *graph) build(expand *strings.Replacer) panel {
 	return p
 }
 
-// quantiles are the median and the 99th percentile of a histogram, for each value of some
-// labels, which the legend names.
+// quantiles returns the median and the 99th percentile of a histogram, grouped by the labels in by.
 func quantiles(histogram, selector, by, legend string) []line {
 	of := func(q string) string {
 		return "histogram_quantile(" + q + ", sum by (" + strings.TrimSuffix("le, "+by, ", ") + ") (rate(" + histogram + "_bucket{" + selector + "}[@])))"
@@ -109,12 +108,12 @@ func quantiles(histogram, selector, by, legend string) []line {
 	}
 }
 
-// rate is how fast a counter rises, for each value of some labels.
+// rate returns the rate of a counter, summed by the labels in by.
 func rate(counter, by, legend string) line {
 	return line{expr: sum(by) + "(rate(" + counter + "{@}[@]))", legend: legend}
 }
 
-// gauge is the sum of a gauge, for each value of some labels.
+// gauge returns a gauge, summed by the labels in by.
 func gauge(name, by, legend string) line {
 	return line{expr: sum(by) + "(" + name + "{@})", legend: legend}
 }

@@ -23,7 +23,7 @@ func read(t *testing.T, name string) string {
 	return string(b)
 }
 
-// TestFiles holds the files of the chart to the code.
+// TestFiles checks that the chart's dashboard files match the code.
 func TestFiles(t *testing.T) {
 	want := files()
 	got, err := filepath.Glob(filepath.Join(root, "deploy/helm/clew/dashboards/*.json"))
@@ -42,7 +42,8 @@ var (
 	part       = regexp.MustCompile(`_(bucket|sum|count)$`)
 )
 
-// known reports whether docs/metrics.md has a metric; a test there holds it to the code.
+// known reports whether docs/metrics.md lists a metric. Another test keeps that page in sync with the
+// code.
 func known(reference, name string) bool {
 	has := func(name string) bool { return strings.Contains(reference, "| `"+name+"` |") }
 	return has(name) || has(part.ReplaceAllString(name, ""))

@@ -1,6 +1,6 @@
 package main
 
-// What Grafana reads, as far as these dashboards need it.
+// The parts of Grafana's dashboard JSON model that these dashboards use.
 
 type dashboard struct {
 	UID           string     `json:"uid"`
@@ -9,7 +9,7 @@ type dashboard struct {
 	Tags          []string   `json:"tags"`
 	SchemaVersion int        `json:"schemaVersion"`
 	Editable      bool       `json:"editable"`
-	GraphTooltip  int        `json:"graphTooltip"` // 1: the cross-hair is in all panels
+	GraphTooltip  int        `json:"graphTooltip"` // 1: all panels share the crosshair
 	Refresh       string     `json:"refresh"`
 	Time          timeRange  `json:"time"`
 	Templating    templating `json:"templating"`
@@ -41,7 +41,7 @@ type variable struct {
 	Label      string      `json:"label"`
 	Datasource *datasource `json:"datasource,omitempty"`
 	Query      string      `json:"query"`
-	Refresh    int         `json:"refresh,omitempty"` // 2: with the time range
+	Refresh    int         `json:"refresh,omitempty"` // 2: refresh when the time range changes
 	Sort       int         `json:"sort,omitempty"`
 	IncludeAll bool        `json:"includeAll,omitempty"`
 	AllValue   string      `json:"allValue,omitempty"`

@@ -1,6 +1,6 @@
 package main
 
-// onlyClew narrows the metrics that every Go program has to processes of Clew.
+// onlyClew restricts the standard Go and process metrics to Clew's processes.
 const onlyClew = " and on (namespace, job, instance) clew_build_info{@}"
 
 func resources() *board {
