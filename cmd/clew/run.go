@@ -34,10 +34,10 @@ compactor, gateway (lets in who may). They find each other by the ring, and shar
 			if err != nil {
 				return err
 			}
+			if err := c.validateFiles(); err != nil {
+				return err
+			}
 			if verify {
-				if err := c.validateFiles(); err != nil {
-					return err
-				}
 				return c.report(cmd.OutOrStdout(), processMemoryLimit(c))
 			}
 			return run(cmd.Context(), c, cmd.ErrOrStderr(), nil)
