@@ -31,6 +31,7 @@ tests:
       - {series: 'clew_storage_s3_requests_total{operation="get",tenant="t"}', values: 0+100x60}
       - {series: 'clew_storage_s3_errors_total{operation="get",reason="busy"}', values: 0+5x60}
       - {series: 'clew_storage_s3_clock_offset_seconds{instance="a"}', values: -30x60}
+      - {series: 'clew_storage_breaker_open{instance="a",scope="store"}', values: 0x20 1 0x40}
       - {series: 'clew_compactor_debt_seconds{instance="a"}', values: 20000x60}
       - {series: 'clew_compactor_damaged_blocks{instance="a"}', values: 0x60}
       - {series: 'clew_frontend_request_seconds_count{status="200"}', values: 0+100x60}
@@ -86,6 +87,7 @@ tests:
       - {series: 'clew_storage_s3_requests_total{operation="get",tenant="t"}', values: 0+100x60}
       - {series: 'clew_storage_s3_errors_total{operation="get",reason="away"}', values: 0+50x60}
       - {series: 'clew_storage_s3_clock_offset_seconds{instance="a"}', values: -90x60}
+      - {series: 'clew_storage_breaker_open{instance="a",scope="store"}', values: 1x60}
       - {series: 'clew_compactor_debt_seconds{instance="a"}', values: 21601x60}
       - {series: 'clew_compactor_damaged_blocks{instance="a"}', values: 1x60}
       - {series: 'clew_frontend_request_seconds_count{status="200"}', values: 0+90x60}
@@ -135,6 +137,7 @@ tests:
           - {labels: '{alertname="ClewRulesFailing"}', value: 2}
           - {labels: '{alertname="ClewSpansDiscarded"}', value: 1}
           - {labels: '{alertname="ClewStoreFailing"}', value: 1}
+          - {labels: '{alertname="ClewStoreUnavailable"}', value: 1}
           - {labels: '{alertname="ClewWritesFailing"}', value: 1}
           - {labels: '{alertname="ClewWritesRefused"}', value: 1}
           - {labels: '{alertname="ClewWritesSlow"}', value: 1}

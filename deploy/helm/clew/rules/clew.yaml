@@ -160,6 +160,13 @@ groups:
         annotations:
           summary: '{{ $value | humanizePercentage }} of the requests to the bucket fail.'
           runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewstorefailing
+      - alert: ClewStoreUnavailable
+        expr: sum by (namespace, scope) (clew_storage_breaker_open) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: The circuit breaker of the bucket is open (scope {{ $labels.scope }}), so query results are incomplete.
+          runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewstoreunavailable
       - alert: ClewClockOff
         expr: abs(clew_storage_s3_clock_offset_seconds) > 60
         for: 10m
