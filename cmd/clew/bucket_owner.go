@@ -11,7 +11,7 @@ import (
 )
 
 // rosterRetry is how long it takes until a bucket that could not be read is asked again.
-const rosterRetry = 10 * time.Second
+const rosterRetry = 5 * time.Second
 
 // refuseClusterBucket ends a process without a ring whose bucket is that of a cluster: its
 // answers would lack what the cluster has live, and nobody would find what it has live itself.

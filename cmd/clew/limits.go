@@ -26,7 +26,7 @@ func (p *process) openLimits(context.Context) error {
 		p.store = p.stores.Store
 	case p.c.Storage.Shared():
 		var err error
-		if p.store, err = stores.OpenBucket(&p.c.Storage, p.reg); err != nil {
+		if p.store, err = stores.OpenBucket(&p.c.Storage, p.reg, p.component("store")); err != nil {
 			return err
 		}
 		p.atEnd(p.store.Close)

@@ -66,7 +66,7 @@ source. Spans that are only in the WAL reach the destination after the next star
 	f.StringArrayVar(&o.from.sets, "from-set", nil, "set one key for the source: path.to.key=value; repeatable")
 	f.StringVar(&o.from.dataDir, "from-data-dir", "", "data directory of the source, if it is not that of the destination")
 	f.BoolVar(&o.merge, "merge", false, "allow a destination that holds other data, and keep the data of both")
-	f.IntVar(&o.concurrency, "concurrency", 4, fmt.Sprintf("objects to copy at a time, 1 to %d; each takes about 16 MiB of memory", maxCopyConcurrency))
+	f.IntVar(&o.concurrency, "concurrency", 4, fmt.Sprintf("objects to copy at a time, 1 to %d; each takes up to 40 MiB of memory", maxCopyConcurrency))
 	f.DurationVar(&o.progress, "progress", 5*time.Second, "time between progress lines on standard error; 0 prints none")
 	return cmd
 }
@@ -182,8 +182,8 @@ func printCopyProgress(w io.Writer, p *storecopy.Progress, interval time.Duratio
 				fmt.Fprintln(w, "listing the stores")
 				continue
 			}
-			fmt.Fprintf(w, "%3d%%  %d of %d objects, %s of %s, %s/s\n", 100*bytes/total, p.Objects.Load(), p.TotalObjects.Load(),
-				status.Bytes(bytes).Text, status.Bytes(total).Text, status.Bytes(int64(float64(bytes)/time.Since(began).Seconds())).Text)
+			fmt.Fprintf(w, "%s: %s written; verified %d of %d objects, %s of %s (%d%%)\n", time.Since(began).Round(time.Second), status.Bytes(p.WrittenBytes.Load()).Text,
+				p.Objects.Load(), p.TotalObjects.Load(), status.Bytes(bytes).Text, status.Bytes(total).Text, 100*bytes/total)
 		}
 	})
 	return func() { close(done); wg.Wait() }

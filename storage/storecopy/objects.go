@@ -18,6 +18,7 @@ type Progress struct {
 	TotalObjects, TotalBytes atomic.Int64 // of the tenants' data in the source; 0 until it is listed
 	Objects, Bytes           atomic.Int64 // of that data: verified in the destination
 	Written                  atomic.Int64 // those of Objects that this run had to write
+	WrittenBytes             atomic.Int64 // grows while an object is written
 }
 
 const (
@@ -122,6 +123,7 @@ func (m *mover) write(ctx context.Context, o backend.Object) error {
 		if err != nil {
 			return err
 		}
+		m.progress.WrittenBytes.Add(o.Size)
 		return m.dst.Put(ctx, o.Key, data)
 	}
 	w, err := m.dst.Create(ctx, o.Key)
@@ -137,6 +139,7 @@ func (m *mover) write(ctx context.Context, o backend.Object) error {
 		if _, err := w.Write(data); err != nil {
 			return err
 		}
+		m.progress.WrittenBytes.Add(int64(len(data)))
 	}
 	return w.Commit()
 }

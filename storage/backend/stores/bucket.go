@@ -253,8 +253,8 @@ func (diskless) beforeCommit(context.Context, backend.Store) error { return nil 
 
 // OpenBucket opens the bucket for a process that builds no blocks; c is Shared. It sends nothing.
 // Every request fails if the bucket belongs to another cluster.
-func OpenBucket(c *Config, reg prometheus.Registerer) (backend.Store, error) {
-	b, err := openChecked(c, diskless{c.ClusterID}, reg, slog.Default())
+func OpenBucket(c *Config, reg prometheus.Registerer, log *slog.Logger) (backend.Store, error) {
+	b, err := openChecked(c, diskless{c.ClusterID}, reg, log)
 	if err != nil {
 		return nil, err
 	}

@@ -157,13 +157,14 @@ func (k *check) folderUnchanged(ctx context.Context, from *backend.Origin) (bool
 
 // reason says why a store with the given identity is not the previous one.
 func (k *check) reason(found *backend.Identity) string {
+	const merge = " (if it has data of its own, a copy needs --merge)"
 	switch {
 	case found == nil:
 		return "which is empty or has no " + backend.ClaimKey
 	case found.Cluster != k.previous.Cluster:
-		return fmt.Sprintf("which is another store, of cluster %q", found.Cluster)
+		return fmt.Sprintf("which is another store, of cluster %q%s", found.Cluster, merge)
 	}
-	return "which is another store"
+	return "which is another store" + merge
 }
 
 // refusal is ErrOtherStore with the remedies.

@@ -392,7 +392,7 @@ func TestClusterIDMismatch(t *testing.T) {
 	leftover.writeAsRelease(t, "random", lastWeek, -1)
 	named(leftover, "a").finds(t, 1)
 
-	diskless, err := OpenBucket(&named(fresh, "b").Config, nil)
+	diskless, err := OpenBucket(&named(fresh, "b").Config, nil, quiet)
 	must(t, err)
 	defer diskless.Close()
 	if _, _, err := diskless.Read(t.Context(), "acme/overrides.json", ""); !errors.Is(err, backend.ErrClaimed) {
