@@ -85,15 +85,14 @@ func (c *Compactor) correctAll(ctx context.Context) error {
 
 func (c *Compactor) correct(ctx context.Context, id tenant.ID, s *manifest.State, known *correctedBlocks) (err error) {
 	var due []ulid.ULID
-	off := len(s.Tombstones) > 0 || c.cfg.CorrectionsInterval == 0 // corrections would count deleted traces
 	for _, e := range s.Blocks {
-		if !off && corrections.Due(e, c.now()) {
+		if c.cfg.CorrectionsInterval > 0 && corrections.Due(e, c.now()) {
 			due = append(due, e.ID)
 		}
 	}
 	if known.stored == nil {
 		expired := slices.ContainsFunc(s.Removed, func(r manifest.Removed) bool { return r.Why == manifest.Expired })
-		if len(due)+len(s.Tombstones) == 0 && !expired { // then it never had any, or they were deleted long ago
+		if len(due) == 0 && !expired { // then it never had any, or they were deleted long ago
 			return nil
 		}
 		stored, err := corrections.List(ctx, c.store, id)
@@ -103,7 +102,7 @@ func (c *Compactor) correct(ctx context.Context, id tenant.ID, s *manifest.State
 		known.stored = stored
 	}
 	maps.DeleteFunc(known.made, func(n corrections.Name, _ int) bool { return s.Block(n.Block) == nil })
-	err = c.keepCorrections(ctx, id, known, func(n corrections.Name) bool { return s.Block(n.Block) != nil && len(s.Tombstones) == 0 })
+	err = c.keepCorrections(ctx, id, known, func(n corrections.Name) bool { return s.Block(n.Block) != nil })
 	if len(due) == 0 {
 		known.due = nil
 	}

@@ -67,7 +67,7 @@ func (g *growth) release() { g.meter.Release() }
 func (c *compareCounter) memoryUsed() (n int64) {
 	for _, of := range c.fields {
 		of.keepsValues()
-		n += int64(c.fieldBytes(&of.field) + 8*(cap(of.counts)+cap(of.seen)) + of.valueBytes)
+		n += int64(c.fieldBytes(&of.field) + 8*cap(of.counts) + of.valueBytes)
 	}
 	n += 4 * int64(cap(c.sums))
 	for _, t := range c.tables {

@@ -25,8 +25,6 @@ type MetricsOptions struct {
 type Metrics struct {
 	query  *metricsQuery
 	counts []counter // one for each of query.pipelines
-
-	searched searchedPart // of a source
 }
 
 // metricsQuery is what does not change while spans are counted.

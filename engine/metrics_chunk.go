@@ -19,9 +19,8 @@ type chunk struct {
 	values [chunkRows]amount
 
 	// Of the whole batch.
-	groupNumbers, otherNumbers []int32       // numbers of groups by row, from -1
-	groupPlaces                []int32       // places of groups by that number + 1
-	lacking                    []exponentSet // see lackingExemplars.byPoint
+	groupNumbers, otherNumbers []int32 // numbers of groups by row, from -1
+	groupPlaces                []int32 // places of groups by that number + 1
 }
 
 // forgetGroups has the groups of the batch looked up again.

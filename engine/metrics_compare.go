@@ -46,10 +46,6 @@ type comparedField struct {
 	counts     []uint64 // by place of a value; those behind the last one that was met may be missing
 	totals     []uint64
 	valueBytes int // about what the values take that this counter has met first
-	// seen has the places of the values that this counter has met first, and once it is full of all that it
-	// has counted.
-	seen    storage.Bitmap
-	lacking bool // see LacksValues
 	// exemplars has a span of each side that has the field, of the trace with the smallest hash,
 	// which is minHash.
 	exemplars [2]*exemplar

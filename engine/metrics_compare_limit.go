@@ -35,10 +35,6 @@ type comparedValues struct {
 	maxFieldBytes  int
 	valueBytesUsed int // what values take, at most maxFieldBytes a field
 	fieldBytesUsed int // what fields take without values
-	values         int // of the fields that are told apart
-	// keepDropped has fields keep the values that they had when they were given up, in half of maxBytes.
-	keepDropped bool
-	keptBytes   int
 }
 
 // fieldValues are those of one field.
@@ -46,11 +42,9 @@ type fieldValues struct {
 	field   traceql.Field
 	dropped atomic.Bool // there are too many
 	bytes   int         // what they take with the counts of one counter; guarded by comparedValues.mu
-	values  int         // guarded likewise
 
 	mu     sync.RWMutex
 	places *valuePlaces // nil: dropped
-	kept   valueList    // see keepDropped; set before dropped is
 }
 
 func newComparedValues(maxBytes int64) *comparedValues {
@@ -118,8 +112,6 @@ func (all *comparedValues) grown(of *fieldValues, place int32, bytes int) {
 	}
 	of.bytes += bytes
 	all.valueBytesUsed += bytes
-	of.values++
-	all.values++
 	if of.bytes > all.maxFieldBytes || place >= maxComparedValues {
 		all.drop(of)
 	}
@@ -138,12 +130,7 @@ func (all *comparedValues) giveUp(of *fieldValues) {
 
 func (all *comparedValues) drop(of *fieldValues) {
 	all.valueBytesUsed += all.maxFieldBytes - of.bytes
-	all.values -= of.values
 	of.mu.Lock()
-	list := of.places.list()
-	if n := 16*cap(list.values) + of.places.texts.Cap(); all.keepDropped && int64(all.keptBytes+n) <= all.maxBytes/2 {
-		of.kept, all.keptBytes = list, all.keptBytes+n
-	}
 	of.dropped.Store(true)
 	of.places, of.bytes = nil, 0
 	of.mu.Unlock()
@@ -203,32 +190,9 @@ func (c *compareCounter) fieldNamed(f traceql.Field) (*comparedField, error) {
 // keepsValues reports whether the values of a field are still told apart. If not, it lets their counts go.
 func (of *comparedField) keepsValues() bool {
 	if !of.full && of.dropped.Load() {
-		of.forget()
+		of.full, of.counts, of.valueBytes = true, nil, 0
 	}
 	return !of.full
-}
-
-// forget leaves of the counts which values there were, if these are kept.
-func (of *comparedField) forget() {
-	if width := len(of.totals); len(of.kept.values) > 0 {
-		for place := range len(of.counts) / width {
-			if !isZero(of.counts[place*width:][:width]) {
-				of.markSeen(place)
-			}
-		}
-		of.valueBytes /= 2 // without a table to look them up
-	} else {
-		of.seen, of.valueBytes = nil, 0
-	}
-	of.full, of.counts = true, nil
-}
-
-// markSeen adds the value at a place to seen.
-func (of *comparedField) markSeen(place int) {
-	for len(of.seen) <= place>>6 {
-		of.seen = append(of.seen, 0)
-	}
-	of.seen.Set(place)
 }
 
 // place returns the place of a value, for which there are counts then; -1 if there are too many
@@ -238,7 +202,6 @@ func (c *compareCounter) place(to *comparedField, v plainValue) int32 {
 	if isNew {
 		bytes := valueBytes(v)
 		to.valueBytes += bytes
-		to.markSeen(int(p))
 		c.values.grown(to.fieldValues, p, 16*c.points+bytes)
 	}
 	if !c.countsUpTo(to, p) {

@@ -30,13 +30,7 @@ func (c *compareCounter) merge(ctx context.Context, other counter) error {
 			to.keepsValues() // both let their counts go
 			o.keepsValues()
 		}
-		to.valueBytes, to.lacking = to.valueBytes+o.valueBytes, to.lacking || o.lacking
-		if len(o.seen) > len(to.seen) {
-			to.seen, o.seen = o.seen, to.seen
-		}
-		for i, w := range o.seen {
-			to.seen[i] |= w
-		}
+		to.valueBytes += o.valueBytes
 		if !kept {
 			continue
 		}

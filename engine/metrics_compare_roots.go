@@ -2,8 +2,6 @@ package engine
 
 import (
 	"context"
-	"encoding/binary"
-	"hash"
 	"math/bits"
 	"slices"
 	"strings"
@@ -97,26 +95,6 @@ func (s *SplitRoots) SetAll(ctx context.Context, b storage.Batch) error {
 		s.Set(id, rootOf(t))
 	}
 	return nil
-}
-
-// Write hashes some traces with their roots.
-func (s *SplitRoots) Write(h hash.Hash, ids []trace.ID) {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	var b []byte
-	for _, id := range ids {
-		b = append(b[:0], id[:]...)
-		switch root := s.byTrace[id]; {
-		case root == nil:
-			b = append(b, 0)
-		case !root.Exists:
-			b = append(b, 1)
-		default:
-			b = binary.AppendUvarint(binary.AppendUvarint(append(b, 2), uint64(len(root.Name))), uint64(len(root.Service)))
-			b = append(append(b, root.Name...), root.Service...)
-		}
-		h.Write(b)
-	}
 }
 
 // MemoryUsed is about what they take.

@@ -50,9 +50,6 @@ func inMinutes(f *traceql.Field) bool {
 	return false
 }
 
-// ByMinutes reports whether ObserveMinutes may take the place of Observe.
-func (m *Metrics) ByMinutes() bool { return m.query.maxExemplars == 0 && m.query.countsByMinutes() }
-
 // ObserveMinutes counts the spans of a source of which it is known how many there are.
 func (m *Metrics) ObserveMinutes(ctx context.Context, list []storage.SpanMinutes) error {
 	b := &minutesBatch{within: m.query.within()}

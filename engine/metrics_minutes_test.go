@@ -8,6 +8,7 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
@@ -59,7 +60,7 @@ func TestMinutes(t *testing.T) {
 				}
 			}
 			m := metricsOf(t, query, change)
-			if !m.ByMinutes() {
+			if plan.ReadsSpans(m.Needs(), plan.DefaultRules()) {
 				t.Fatalf("%s is not answered by minutes", query)
 			}
 			want := text(answerOf(t, m.Fork(), batchesOf(t, part)...))
@@ -83,7 +84,7 @@ func TestNotByMinutes(t *testing.T) {
 		`{ } | quantile_over_time(span.x, .5)`, `{ } | max_over_time(duration)`, `{ } | sum_over_time(duration)`, `{ } >> { } | rate()`,
 		`{ } | compare({ status = error })`, `{ } | count() > 2 | rate()`,
 	} {
-		if metricsOf(t, query, minutes).ByMinutes() {
+		if !plan.ReadsSpans(metricsOf(t, query, minutes).Needs(), plan.DefaultRules()) {
 			t.Errorf("%s is answered by minutes", query)
 		}
 	}
@@ -92,7 +93,7 @@ func TestNotByMinutes(t *testing.T) {
 		func(r *traceql.MetricsRequest) { r.Exemplars = 1 },
 		func(r *traceql.MetricsRequest) { r.Instant, r.End = true, r.End+1 },
 	} {
-		if metricsOf(t, `{ } | rate()`, func(r *traceql.MetricsRequest) { minutes(r); change(r) }).ByMinutes() {
+		if !plan.ReadsSpans(metricsOf(t, `{ } | rate()`, func(r *traceql.MetricsRequest) { minutes(r); change(r) }).Needs(), plan.DefaultRules()) {
 			t.Error("a query is answered by minutes whose points or exemplars these do not have")
 		}
 	}

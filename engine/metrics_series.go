@@ -30,8 +30,8 @@ type seriesCounter struct {
 	sums      []sum     // of sum and avg
 	exemplars *exemplars
 
-	pass  pass
-	chunk *chunk // scratch space
+	exemplarsOnly bool   // the spans were counted already, see FindExemplars
+	chunk         *chunk // scratch space
 }
 
 type seriesOf struct {
@@ -69,19 +69,10 @@ func (t *seriesCounter) count(r *run, rows storage.Bitmap) error {
 	var severals *multiValued
 	var groups func(rows []int32) error
 	var measure func(rows []int32, dst []amount) (lists bool)
-	var lacking *lackingExemplars
 	gaps := false // some rows may have no number
 	if !lists {
 		if groups, err = t.group(r, rows); err != nil {
 			return err
-		}
-		if t.pass == showing {
-			if lacking, err = t.lacking(r); err != nil {
-				return err
-			}
-			if rows, err = lacking.ofSeries(r, rows, groups); err != nil || !rows.Any() {
-				return err
-			}
 		}
 		if t.Attr != nil {
 			if measure, gaps, err = r.measure(t.Attr); err != nil {
@@ -114,13 +105,10 @@ func (t *seriesCounter) count(r *run, rows storage.Bitmap) error {
 		if t.inBuckets() {
 			t.inBucketsOf(c.series[:len(at)])
 		}
-		switch t.pass {
-		case counting:
+		if !t.exemplarsOnly {
 			t.add(len(at))
-		case undoing:
-			t.subtract(len(at))
 		}
-		if t.exemplars != nil && t.pass != undoing {
+		if t.exemplars != nil {
 			if err := t.exemplars.consider(r, c, at, &starts, t.Attr != nil); err != nil {
 				return err
 			}
@@ -137,13 +125,6 @@ func (t *seriesCounter) count(r *run, rows storage.Bitmap) error {
 		var n int
 		n, from = fill(&c.rows, most, rows, from)
 		at := c.rows[:n]
-		if lacking != nil && point < 0 {
-			if err := groups(at); err != nil {
-				return err
-			}
-			t.pointsOf(at, starts.byRow)
-			at = lacking.atPoints(at)
-		}
 		if lists || measure != nil && measure(at, c.values[:len(at)]) {
 			if severals == nil {
 				if severals, err = t.multiValued(r); err != nil {

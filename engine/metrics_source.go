@@ -101,7 +101,6 @@ type SourceCounts struct {
 	steps      traceql.Steps
 	inOnePoint uint64            // see metricsQuery
 	related    storage.TimeRange // the same
-	searched   searchedPart
 	counters   []*sourceCounter
 	bytes      int64
 }
@@ -135,20 +134,16 @@ func (m *Metrics) ReadExemplars(ctx context.Context) (all bool, err error) {
 	return all, nil
 }
 
-// SourceCounts returns what m, which is of OfSource, has counted in the batches of its source; none are
-// needed after ReadExemplars. m is not used again.
-func (m *Metrics) SourceCounts(batches []storage.Batch) *SourceCounts {
-	out := &SourceCounts{steps: m.query.steps, inOnePoint: m.query.inOnePoint, related: m.query.related, searched: m.searched}
-	numbers := make(map[storage.Batch]int32, len(batches))
-	for n, b := range batches {
-		numbers[b] = int32(n)
-	}
+// SourceCounts returns what m, which comes from OfSource, has counted. numberOf returns the number of a
+// batch within its source, and is not needed after ReadExemplars. m is not used again.
+func (m *Metrics) SourceCounts(numberOf func(storage.Batch) int) *SourceCounts {
+	out := &SourceCounts{steps: m.query.steps, inOnePoint: m.query.inOnePoint, related: m.query.related}
 	for i := range m.counts {
 		t := m.counts[i].(*seriesCounter)
 		c := &sourceCounter{seriesCounter: &seriesCounter{points: t.points, groups: t.groups, series: exact(t.series), spans: exact(t.spans), best: exact(t.best), sums: exact(t.sums)}}
 		out.bytes += t.bytes + sourceCounterBytes
 		if t.exemplars != nil {
-			c.exemplars = newSourceExemplars(t.exemplars, numbers)
+			c.exemplars = newSourceExemplars(t.exemplars, numberOf)
 			out.bytes += c.exemplars.bytes() - 16*int64(len(t.exemplars.bySlot)) // which are not kept
 		}
 		out.counters = append(out.counters, c)
@@ -195,7 +190,7 @@ func (m *Metrics) AddSourceCounts(ctx context.Context, c *SourceCounts, batch fu
 		grown := t.meter(ctx)
 		err := t.mergeCells(ctx, o.seriesCounter, own, func(to, from int) error {
 			if t.exemplars != nil {
-				t.exemplars.mergeSource(to, o.exemplars, from, own, nil, open)
+				t.exemplars.mergeSource(to, o.exemplars, from, own, open)
 			}
 			return grown.charge()
 		})

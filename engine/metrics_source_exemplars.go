@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"bytes"
 	"sync/atomic"
 
 	"github.com/clewtrace/clew/querier/traceql"
@@ -51,7 +50,7 @@ func (r *rememberedExemplar) note(e *exemplar) {
 	r.of.read.Add(sourceSpanBytes)
 }
 
-func newSourceExemplars(x *exemplars, batches map[storage.Batch]int32) *sourceExemplars {
+func newSourceExemplars(x *exemplars, numberOf func(storage.Batch) int) *sourceExemplars {
 	n := 0
 	for _, e := range x.bySlot {
 		if e != nil {
@@ -69,7 +68,7 @@ func newSourceExemplars(x *exemplars, batches map[storage.Batch]int32) *sourceEx
 			out.read.Add(sourceSpanBytes)
 			return
 		}
-		own.batch = batches[e.from.Batch]
+		own.batch = int32(numberOf(e.from.Batch))
 		if len(e.equal) > 0 {
 			own.more.Store(&sourceSpan{equal: e.equal})
 		}
@@ -94,12 +93,12 @@ func (x *sourceExemplars) bytes() int64 {
 	return sourceExemplarBytes*int64(len(x.list)) + 4*int64(len(x.from))
 }
 
-// mergeSource takes what is better in series from of a source, of the traces behind an ID; nil: of all.
-func (x *exemplars) mergeSource(to int, o *sourceExemplars, from int, c cells, behind *trace.ID, batch func(int32) *exemplarBatch) {
+// mergeSource takes what is better in series from of a source.
+func (x *exemplars) mergeSource(to int, o *sourceExemplars, from int, c cells, batch func(int32) *exemplarBatch) {
 	list := o.list[o.from[from]:o.from[from+1]]
 	for i := range list {
 		e := &list[i]
-		if int(e.point) < c.from || int(e.point) >= c.to || behind != nil && bytes.Compare(e.trace[:], behind[:]) <= 0 {
+		if int(e.point) < c.from || int(e.point) >= c.to {
 			continue
 		}
 		point := int(e.point) - c.from + c.at

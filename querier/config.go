@@ -4,44 +4,43 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/querier/exec"
 	"github.com/clewtrace/clew/storage/setting"
 )
 
-// Config of queries over blocks.
+// Config is the configuration of a Querier.
 type Config struct {
 	// Concurrency is how many blocks a query reads at the same time.
 	Concurrency int `yaml:"concurrency" min:"1" max:"1024"`
-	// Horizon has no effect any more: all spans of a trace are put together, however long
-	// it was silent between them.
+	// Horizon has no effect. All spans of a trace are joined, however long it paused.
 	Horizon time.Duration `yaml:"horizon" min:"1s"`
-	// NamesLookback is how old blocks may be whose services and operations are
-	// listed, counted from the newest one.
+	// NamesLookback is how far back from the newest span the lists of services and operations look.
 	NamesLookback time.Duration `yaml:"names_lookback" min:"1m"`
-	// MaxReadBytes is how much of blocks one query may read. A search that would need
-	// more answers with the newest traces that it is sure of, and says so; what counts
-	// spans is refused.
+	// MaxReadBytes is how many bytes of blocks one query may read. A search that needs more returns
+	// the newest traces that it is sure of, and says so. An aggregating query is refused.
 	MaxReadBytes setting.Bytes `yaml:"max_read_bytes" min:"1MiB"`
-	// MaxMemoryBytes is what one metrics query, or one list of values, may hold in
-	// memory while it counts, and what the spans in the answer to a search in TraceQL
-	// may take, or several whole traces. Where by() finds more series, the answer has the
-	// first by their labels, and says so; other queries that would need more are refused.
+	// MaxMemoryBytes is how much memory one query may use for its result: the series of a metrics
+	// query, a list of values, the spans that a TraceQL search returns, or several whole traces. If
+	// by() finds more series, the answer has the first ones by label and says so. Other queries that
+	// need more are refused.
 	MaxMemoryBytes setting.Bytes `yaml:"max_memory_bytes" min:"1MiB"`
-	// MaxTotalMemoryBytes is what all queries may hold together. Past it queries wait for up
-	// to half of their time; then those that need more do less at once, and answer a part,
-	// which says so. 0: what the memory limit of the process leaves beside the other budgets.
+	// MaxTotalMemoryBytes is the memory budget of all queries together. When it is used up, new
+	// queries wait for up to half of their timeout. Running queries do less in parallel, and may
+	// return a partial answer that says so. 0: what the process's memory limit leaves after the other
+	// budgets.
 	MaxTotalMemoryBytes setting.Bytes `yaml:"max_total_memory_bytes" min:"0"`
-	// CountsCacheBytes is memory for what blocks contribute to metrics queries, so that a
-	// dashboard that is refreshed counts only new spans. 0: each query counts all.
+	// CountsCacheBytes is the size of the cache for the partial aggregates of blocks, with which a
+	// refreshed dashboard counts only new spans. The cache gets up to 64 MiB more, because it also
+	// holds split traces, duplicates and names. 0: partial aggregates are not cached.
 	CountsCacheBytes setting.Bytes `yaml:"counts_cache_bytes" min:"0"`
-	// MaxMetricsRange is the longest time that a metrics query may ask for, unless the minutes
-	// of the blocks answer it.
+	// MaxMetricsRange is the longest time range of a metrics query that reads spans. It does not
+	// limit a query that rollups answer.
 	MaxMetricsRange time.Duration `yaml:"max_metrics_range" min:"1m"`
 	// MaxBy is how many attributes by() of a metrics query may have.
 	MaxBy int `yaml:"max_by" min:"1" max:"100"`
 }
 
-// DefaultConfig is 16 blocks at a time, an hour, 3 days of names, 16 GiB to read with 512
-// MiB in memory, 128 MiB for what is remembered, and for metrics queries a day and 5 attributes, as in Tempo.
+// DefaultConfig returns the defaults. Those for metrics queries are Tempo's.
 func DefaultConfig() Config {
 	return Config{Concurrency: 16, Horizon: time.Hour, NamesLookback: 72 * time.Hour, MaxReadBytes: 16 << 30, MaxMemoryBytes: 512 << 20, CountsCacheBytes: 128 << 20,
 		MaxMetricsRange: 24 * time.Hour, MaxBy: 5}
@@ -49,8 +48,11 @@ func DefaultConfig() Config {
 
 // MetricsOptions are the limits of metrics queries.
 func (c *Config) MetricsOptions() engine.MetricsOptions {
-	return engine.MetricsOptions{MaxBy: c.MaxBy, MaxBytes: int64(c.MaxMemoryBytes) / (concurrentBatches + 1)}
+	return engine.MetricsOptions{MaxBy: c.MaxBy, MaxBytes: c.forkBytes()}
 }
+
+// forkBytes is the share of MaxMemoryBytes for the total of a query, and for each of its forks.
+func (c *Config) forkBytes() int64 { return int64(c.MaxMemoryBytes) / (exec.ConcurrentBatches + 1) }
 
 // Validate reports the first value that cannot work, by its key.
 func (c *Config) Validate() error { return setting.Check(c) }

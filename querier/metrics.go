@@ -3,32 +3,39 @@ package querier
 import (
 	"context"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/querier/exec"
+	"github.com/clewtrace/clew/querier/rollup"
+	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/corrections"
+	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/reasons"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// QueryMetrics answers a TraceQL metrics query. Each span counts once, wherever it lies
-// and however often it was pushed.
+// QueryMetrics answers a TraceQL metrics query. Each span counts once, wherever it lies and however
+// often it was sent.
 func (q *Querier) QueryMetrics(ctx context.Context, id tenant.ID, req *traceql.MetricsRequest) (*traceql.MetricsAnswer, error) {
 	var out *traceql.MetricsAnswer
-	c, err := q.countMetrics(ctx, id, req, req.Progress != nil, func(ctx context.Context, counts *metricsAggregation, done bool) (err error) {
-		if done {
-			out, err = counts.total.Answer(ctx)
+	c, err := q.countMetrics(ctx, id, req, req.Progress != nil, func(ctx context.Context, counted exec.Counted) (err error) {
+		if counted.Finished == nil {
+			out, err = counted.Total.Answer(ctx)
 		} else {
-			out, err = counts.total.Finished(ctx, counts.pointsFinished())
+			out, err = counted.Total.Finished(ctx, counted.Finished)
 		}
 		if err != nil {
 			return err
 		}
-		truncated := out.Truncated
-		out.Completeness, out.Plan = counts.completeness(), counts.scan.steps.list
-		out.Truncated = truncated
-		if !done {
+		counted.Completeness.Truncated = out.Truncated
+		if out.Completeness, out.Plan = counted.Completeness, counted.Steps; counted.Finished != nil {
 			req.Progress(out)
 		}
 		return nil
@@ -40,18 +47,16 @@ func (q *Querier) QueryMetrics(ctx context.Context, id tenant.ID, req *traceql.M
 	return out, nil
 }
 
-// CountMetrics counts the spans of req.Shard. progress, if not nil, is called now and then
-// with what is counted so far; engine.Metrics puts such parts together.
+// CountMetrics counts the spans of req.Shard, for a frontend that merges the shards. If progress is
+// not nil, it is called at intervals with what is counted so far.
 func (q *Querier) CountMetrics(ctx context.Context, id tenant.ID, req *traceql.MetricsRequest, progress func(*engine.MetricsCount)) (*engine.MetricsCount, error) {
 	var out *engine.MetricsCount
-	c, err := q.countMetrics(ctx, id, req, progress != nil, func(ctx context.Context, counts *metricsAggregation, done bool) error {
-		finished := counts.total.Every()
-		if !done {
-			finished = counts.pointsFinished()
-		}
-		part, err := counts.total.Part(ctx)
-		out = &engine.MetricsCount{Part: part, Finished: finished, Completeness: counts.completeness(), Plan: counts.scan.steps.list}
-		if err == nil && !done {
+	c, err := q.countMetrics(ctx, id, req, progress != nil, func(ctx context.Context, counted exec.Counted) error {
+		part, err := counted.Total.Part(ctx)
+		out = &engine.MetricsCount{Part: part, Finished: counted.Finished, Completeness: counted.Completeness, Plan: counted.Steps}
+		if counted.Finished == nil {
+			out.Finished = counted.Total.Every()
+		} else if err == nil {
 			progress(out)
 		}
 		return err
@@ -63,76 +68,81 @@ func (q *Querier) CountMetrics(ctx context.Context, id tenant.ID, req *traceql.M
 	return out, nil
 }
 
-type metricsAggregation = aggregation[*engine.Metrics]
-
-// countMetrics calls answer when everything is counted, which done says, and if there is
-// progress to tell now and then before.
-func (q *Querier) countMetrics(ctx context.Context, id tenant.ID, req *traceql.MetricsRequest, progress bool, answer func(ctx context.Context, counts *metricsAggregation, done bool) error) (storage.Completeness, error) {
+func (q *Querier) countMetrics(ctx context.Context, id tenant.ID, req *traceql.MetricsRequest, progress bool, answer func(context.Context, exec.Counted) error) (c storage.Completeness, err error) {
 	m, err := engine.NewMetrics(req, q.cfg.MetricsOptions())
-	if err := q.checkRange(id, storage.TimeRange{Start: req.Start, End: req.End}, err == nil && m.ByMinutes()); err != nil {
-		return storage.Completeness{}, err
+	var needs plan.Needs
+	if err == nil && req.Shard.All() { // a rollup covers all shards
+		needs = m.Needs()
+	}
+	if err := q.checkRange(id, storage.TimeRange{Start: req.Start, End: req.End}, needs); err != nil {
+		return c, err
 	}
 	if err != nil {
-		return storage.Completeness{}, err
+		return c, err
 	}
-	trusting := m.TrustingRoots()
-	return q.withPlan(ctx, id, "metrics", func(ctx context.Context, p *plan) error {
-		p.shard = req.Shard
-		order, err := p.withSpansIn(ctx, m.Within(), isCut) // see boundsIn
-		if err != nil {
-			return err
-		}
-		counts, m := &metricsAggregation{plan: p, scan: newColumnScan(p, req.Explain), order: order}, m
-		if trusting != nil && q.counts != nil && len(counts.order) > 0 {
-			hold, err := counts.scan.rootsHold(ctx, m.Within())
-			if err != nil {
-				return err
-			}
-			if hold {
-				m = trusting
-			}
-		}
-		roots := m.SplitRoots()
-		counts.total = m.Fork()
-		if m.PerSpan() {
-			counts.unit = distinctSpans
-		}
-		counted := newCountedSources(p, counts.scan, m)
-		if counted != nil {
-			counts.memory = counted
-		}
-		if progress {
-			counts.finished = newFinishedPoints(m)
-			counts.onProgress(ctx, func() error { return answer(ctx, counts, false) })
-		}
-		if roots != nil {
-			counts, err = countCompared(ctx, counts, m, roots)
-		} else {
-			err = counts.run(ctx, m.Within())
-		}
-		if err == nil && counted != nil {
-			err = counted.resumeExemplars(ctx, counts)
-		}
-		if err != nil {
-			return err
-		}
-		return answer(ctx, counts, true)
+	return view.Run(ctx, q.env, snapshot.Request{Tenant: id, Kind: "metrics", Shard: req.Shard, Explain: req.Explain}, func(ctx context.Context, s *view.Set) error {
+		return exec.Metrics(ctx, s, m, progress, answer)
 	})
 }
 
-// checkRange refuses a metrics query over more time than the tenant may ask for. One that the minutes
-// answer is held to the tenant's own limit alone.
-func (q *Querier) checkRange(id tenant.ID, within storage.TimeRange, byMinutes bool) error {
+// Minutes implements minutes.Source.
+func (q *Querier) Minutes(ctx context.Context, id tenant.ID, req *minutes.Request) (*minutes.Answer, error) {
+	if err := req.Check(); err != nil {
+		return nil, err
+	}
+	if req.From == req.To {
+		return new(minutes.Answer), nil
+	}
+	if needs := rollup.Needs(req); plan.ReadsSpans(needs, q.env.Rules) { // otherwise not even the tenant's limit applies
+		if err := q.checkRange(id, req.Within(), needs); err != nil {
+			return nil, err
+		}
+	}
+	out, c, err := run(ctx, q, snapshot.Request{Tenant: id, Kind: "minutes", Explain: req.Explain}, func(ctx context.Context, s *view.Set) (*minutes.Answer, error) {
+		return rollup.Answer(ctx, s, req)
+	})
+	if err == nil {
+		out.Completeness = c
+	}
+	return out, err
+}
+
+// checkRange refuses a metrics query over more time than the tenant may ask for. If its plan reads
+// no spans, only the tenant's own limit applies.
+func (q *Querier) checkRange(id tenant.ID, within storage.TimeRange, needs plan.Needs) error {
 	most, key := q.cfg.MaxMetricsRange, "querier.max_metrics_range"
-	if own := q.limits.Of(id).Query.MaxMetricsRange; own > 0 {
+	if own := q.env.Limits.Of(id).Query.MaxMetricsRange; own > 0 {
 		most, key = own, "limits.query.max_metrics_range"
-	} else if byMinutes {
+	} else if !plan.ReadsSpans(needs, q.env.Rules) {
 		return nil
 	}
 	n := within.Length(time.Now())
 	if within.End <= within.Start || n <= uint64(most) {
 		return nil
 	}
-	q.report.overLimit(id, reasons.QueryMetricsRange, key)
+	q.env.Report.OverLimit(id, reasons.QueryMetricsRange, key)
 	return &traceql.RequestError{Field: "end", Reason: fmt.Sprintf("is %v behind start, and metrics queries may ask for %v (%s)", time.Duration(n), most, key)}
+}
+
+// Rows estimates how many spans a query over a time range reads.
+func (q *Querier) Rows(ctx context.Context, id tenant.ID, within storage.TimeRange) (int64, error) {
+	return q.env.Rows(ctx, id, within)
+}
+
+// NoteCorrections computes the corrections of a tenant's blocks that notes wants, within a memory
+// budget. The compactor calls it. See rollup.Precompute.
+func NoteCorrections(ctx context.Context, blocks Blocks, budget *memory.Budget, id tenant.ID, notes corrections.Notes) (more bool, err error) {
+	cfg := DefaultConfig()
+	cfg.CountsCacheBytes, cfg.MaxReadBytes = 0, math.MaxInt64
+	_, err = view.Run(ctx, New(cfg, noLiveSpans{}, blocks, Options{Memory: budget}).env, snapshot.Request{Tenant: id, Kind: "minutes"}, func(ctx context.Context, s *view.Set) (err error) {
+		more, err = rollup.Precompute(ctx, s, notes)
+		return err
+	})
+	return more, err
+}
+
+type noLiveSpans struct{}
+
+func (noLiveSpans) Recent(context.Context, tenant.ID, uint64) (r storage.Recent, newer uint64) {
+	return r, 0
 }

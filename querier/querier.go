@@ -1,105 +1,78 @@
-// Package querier answers queries from live columns and blocks. Frontends call it, in the
-// same process or through cluster/querygrpc. The answer depends on the spans alone: not on
-// where they lie, how often they were pushed, or which source answers first.
+// Package querier answers queries from live spans and blocks. Frontends call it, in the same
+// process or through cluster/querygrpc. An answer depends only on the spans: not on where they
+// lie, how often they were sent, or which source answers first.
 //
-// Every query begins with a plan (plan.go): one version of the tenant's list of blocks, and
-// what is in no block of it yet. The list says which blocks may matter, without reading any
-// of them, and several are read at the same time (sources.go). Then there are four ways:
+// This package checks requests and passes them on. The work is done in layers, from the bottom:
 //
-//	by ID      lookup.go       asks the blocks whose IDs and filters allow it
-//	search     search.go       reads the newest sources first, and stops when there are enough
-//	           search_traceql.go, search_ordered.go, search_jaeger.go call it
-//	full scan  aggregation.go  looks at every span once
-//	           metrics.go, tags.go call it; counted_sources.go remembers what blocks contribute
-//	minutes    minutes_query.go  adds up what indexes have counted, and corrects it
-//
-// Spans of one trace may lie in several sources, days apart. Such a trace is called split:
-// split_traces.go knows which ones are, fragments.go finds their other parts, and assemble.go
-// puts them together.
+//	snapshot    pins the manifest and the live sources, and reads sources within limits
+//	split       finds the traces that lie in several sources
+//	duplicates  finds the spans that lie in several sources
+//	view        decides which rows of a source count; looks up and joins traces
+//	search      finds the newest traces that match
+//	exec        aggregates all spans of a time range, by a plan from engine/plan
+//	rollup      uses exec to count operations and service-graph edges by minute
 package querier
 
 import (
 	"cmp"
-	"context"
-	"hash/maphash"
+	"log/slog"
 	"time"
 
-	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/block"
-	"github.com/clewtrace/clew/storage/copies"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/querier/snapshot"
+	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/limits"
-	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/memory"
-	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Recent gives the sources of spans that are in no block of a version of the
-// tenant's list; they live as long as ctx. newer is not 0 if spans have moved into
-// blocks of that version.
-type Recent interface {
-	Recent(ctx context.Context, id tenant.ID, version uint64) (r storage.Recent, newer uint64)
-}
+// The sources of a Querier.
+type (
+	Recent = snapshot.Recent
+	Blocks = snapshot.Blocks
+)
 
-// Blocks gives the blocks of a tenant.
-type Blocks interface {
-	// View returns a version of the tenant's list: a few seconds old at most, and
-	// not before atLeast if there is such a version. Where the store cannot be read,
-	// the last known version, or nil, comes with the error.
-	View(ctx context.Context, id tenant.ID, atLeast uint64) (*manifest.State, error)
-	// Open returns a block of a list, without reading anything.
-	Open(id tenant.ID, e *manifest.Entry) (*block.Block, error)
+// Options are what a Querier needs besides its sources. All may be left out.
+type Options struct {
+	Logger     *slog.Logger
+	Registerer prometheus.Registerer
+	Limits     *limits.Source // of the tenants; nil: only those of Config apply
+	Memory     *memory.Budget // of all queries together; nil: no bound
+	// ProgressEvery is the interval between intermediate answers, by default half a second.
+	ProgressEvery time.Duration
+	// WithoutRules names rules of the planner that are turned off. Answers do not depend on it.
+	WithoutRules []string
 }
 
 // Querier is safe for concurrent use.
 type Querier struct {
-	cfg           Config
-	recent        Recent
-	blocks        Blocks
-	limits        *limits.Source
-	memory        *memory.Budget
-	turns         *memory.Turns // of whole traces
-	report        *reporter
-	summaries     summaryCache
-	tagNames      tagNameCache
-	overlaps      overlapCache // of all blocks, where the compactor has no table
-	newerOverlaps overlapCache // of those that its table lacks
-	copies        *copies.Index
-	counts        *countsCache
-	lookUps       lookUpCache
-	progressEvery time.Duration // Options.ProgressEvery
+	cfg   Config
+	env   *snapshot.Env
+	turns *memory.Turns // for lookups that must wait for memory
 }
 
-// New returns a Querier over what is in blocks and what is not yet. cfg must be
-// valid.
+// indexCacheBytes is the size of the cache in addition to querier.counts_cache_bytes. Split traces
+// and duplicates must be cached even if partial aggregates are not.
+const indexCacheBytes = 64 << 20
+
+// New returns a Querier over blocks and live spans. cfg must be valid.
 func New(cfg Config, recent Recent, blocks Blocks, o Options) *Querier {
-	return &Querier{cfg: cfg, recent: recent, blocks: blocks, limits: o.Limits, memory: o.Memory, turns: memory.NewTurns(), report: newReporter(o), summaries: summaryCache{seed: maphash.MakeSeed()}, copies: copies.NewIndex(memory.Fit(maxCopiesBytes)),
-		counts:        newCountsCache(int64(cfg.CountsCacheBytes), o.Registerer),
-		progressEvery: cmp.Or(o.ProgressEvery, defaultProgressEvery)}
-}
-
-// Rows estimates how many spans a query over a time looks at: those of the blocks with
-// spans of that time.
-func (q *Querier) Rows(ctx context.Context, id tenant.ID, within storage.TimeRange) (rows int64, err error) {
-	if id.Many() {
-		for _, one := range id.Each() {
-			n, err := q.Rows(ctx, one, within)
-			if err != nil {
-				return 0, err
-			}
-			rows += n
-		}
-		return rows, nil
+	rules := plan.DefaultRules().Without(o.WithoutRules...)
+	if cfg.CountsCacheBytes == 0 {
+		rules = rules.Without(plan.CacheRule)
 	}
-	list, err := q.blocks.View(ctx, id, 0)
-	if list == nil {
-		return 0, err
+	env := &snapshot.Env{
+		Recent: recent, Blocks: blocks, Limits: o.Limits, Memory: o.Memory, Rules: rules,
+		Cache:       cache.New(int64(cfg.CountsCacheBytes) + int64(memory.Fit(indexCacheBytes))),
+		Report:      snapshot.NewReporter(o.Logger, o.Registerer),
+		Concurrency: cfg.Concurrency, MaxReadBytes: cfg.MaxReadBytes, MaxMemoryBytes: cfg.MaxMemoryBytes,
+		// A query with very many series must not evict what other queries need.
+		MaxPartialBytes: int64(cfg.CountsCacheBytes) / 4,
+		ProgressEvery:   cmp.Or(o.ProgressEvery, 500*time.Millisecond),
 	}
-	for _, e := range list.Blocks {
-		for _, p := range []*manifest.Part{&e.Normal, &e.OutOfWindow} {
-			if p.Traces > 0 && p.MaxStart >= within.Start && (within.End == 0 || p.MinStart < within.End) {
-				rows += int64(p.Rows)
-			}
-		}
+	if o.Registerer != nil {
+		o.Registerer.MustRegister(cacheMetrics{env.Cache})
 	}
-	return rows, nil
+	return &Querier{cfg, env, memory.NewTurns()}
 }

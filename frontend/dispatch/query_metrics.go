@@ -5,6 +5,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/querygrpc"
 	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/memory"
@@ -18,8 +19,8 @@ func (d *Dispatcher) QueryMetrics(ctx context.Context, id tenant.ID, req *traceq
 	if err != nil {
 		return nil, err
 	}
-	shards := []storage.Shard{{}} // the index of a block counts all of its traces
-	if !m.NeedsFewSpans() {
+	shards := []storage.Shard{{}} // a rollup covers all traces of its block
+	if plan.Scans(m.Needs(), plan.DefaultRules()) {
 		if shards, err = d.shards(ctx, id, m.Within()); err != nil {
 			return nil, err
 		}

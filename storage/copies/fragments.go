@@ -40,16 +40,12 @@ func (x *Index) copiesIn(p fragmentPair) (spans []uint32, ok bool) {
 	if x == nil || !p.worthNoting() {
 		return nil, false
 	}
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	return x.fragments.get(p)
+	return cachedFragments.Get(x.cache, cacheKey(p))
 }
 
 func (x *Index) noteCopies(p fragmentPair, spans []uint32) {
 	if x == nil || !p.worthNoting() {
 		return
 	}
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	x.fragments.put(p, spans)
+	cachedFragments.Put(x.cache, cacheKey(p), spans)
 }

@@ -3,9 +3,10 @@ package copies
 import (
 	"cmp"
 	"context"
-	"sync"
 
 	"github.com/oklog/ulid/v2"
+
+	"github.com/clewtrace/clew/storage/cache"
 )
 
 // Key names spans that never change: a part of a block, or a batch of what is live.
@@ -29,92 +30,41 @@ func number(b bool) int {
 
 type pair struct{ earlier, later Key }
 
-// Index remembers what was compared, of all tenants, within a budget of bytes. What it forgets is
-// compared again. It is safe for concurrent use.
-type Index struct {
-	mu        sync.Mutex
-	pairs     generations[pair, *Copies]
-	hashes    generations[Key, *Hashes]
-	fragments generations[fragmentPair, []uint32]
-}
+// Index caches the results of comparisons, for all tenants. It is safe for concurrent use.
+type Index struct{ cache *cache.Cache }
 
-// NewIndex returns an Index that takes so many bytes at most.
-func NewIndex(bytes int) *Index {
-	return &Index{
-		pairs:     generations[pair, *Copies]{most: bytes / 4, cost: func(c *Copies) int { return c.bytes() + 150 }},
-		hashes:    generations[Key, *Hashes]{most: bytes / 2, cost: (*Hashes).bytes},
-		fragments: generations[fragmentPair, []uint32]{most: bytes / 4, cost: func(s []uint32) int { return 4*len(s) + 120 }},
-	}
-}
+var (
+	cachedPairs     = cache.Kind[*Copies]{Name: "duplicates", Size: func(c *Copies) int64 { return int64(c.bytes()) }}
+	cachedHashes    = cache.Kind[*Hashes]{Name: "trace_hashes", Size: func(h *Hashes) int64 { return int64(h.bytes()) }}
+	cachedFragments = cache.Kind[[]uint32]{Name: "live_duplicates", Size: func(s []uint32) int64 { return 4 * int64(len(s)) }}
+)
 
-// Get returns the spans of later that earlier has too; ok is false if that is not known.
+// cacheKey needs no tenant, because the IDs of blocks and the marks of live batches are unique.
+func cacheKey[T comparable](inputs T) cache.Key { return cache.Key{Inputs: cache.DigestOf(inputs)} }
+
+// NewIndex returns an Index that stores its entries in c.
+func NewIndex(c *cache.Cache) *Index { return &Index{c} }
+
+// Get returns the spans of later that earlier has too. ok is false if that is not cached.
 func (x *Index) Get(earlier, later Key) (c *Copies, ok bool) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	return x.pairs.get(pair{earlier, later})
+	return cachedPairs.Get(x.cache, cacheKey(pair{earlier, later}))
 }
 
-// Put notes what Get returns.
+// Put stores what Get returns.
 func (x *Index) Put(earlier, later Key, c *Copies) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	x.pairs.put(pair{earlier, later}, c)
+	cachedPairs.Put(x.cache, cacheKey(pair{earlier, later}), c)
 }
 
-// Hashes returns those of the traces of a source, which read returns if they are not known.
+// Hashes returns the hashes of the trace IDs of a source. It calls read if they are not cached.
 func (x *Index) Hashes(ctx context.Context, k Key, read func(context.Context) ([]uint64, error)) (*Hashes, error) {
-	x.mu.Lock()
-	h, ok := x.hashes.get(k)
-	x.mu.Unlock()
-	if ok {
+	if h, ok := cachedHashes.Get(x.cache, cacheKey(k)); ok {
 		return h, nil
 	}
 	list, err := read(ctx)
 	if err != nil {
 		return nil, err
 	}
-	h = NewHashes(list)
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	x.hashes.put(k, h)
+	h := NewHashes(list)
+	cachedHashes.Put(x.cache, cacheKey(k), h)
 	return h, nil
-}
-
-// generations keeps what was used lately: when half of the budget is full, what was not used since
-// the last time goes.
-type generations[K comparable, V any] struct {
-	most       int // bytes
-	cost       func(V) int
-	young, old map[K]V
-	bytes      int // of young
-}
-
-func (g *generations[K, V]) get(k K) (v V, ok bool) {
-	if v, ok = g.young[k]; ok {
-		return v, true
-	}
-	if v, ok = g.old[k]; ok {
-		g.put(k, v)
-	}
-	return v, ok
-}
-
-func (g *generations[K, V]) put(k K, v V) {
-	n := g.cost(v)
-	if _, ok := g.young[k]; ok || n > g.most/2 {
-		return
-	}
-	if g.young == nil || g.bytes+n > g.most/2 {
-		g.young, g.old, g.bytes = map[K]V{}, g.young, 0
-	}
-	g.young[k] = v
-	g.bytes += n
-}
-
-func (g *generations[K, V]) remove(k K) {
-	if v, ok := g.young[k]; ok {
-		g.bytes -= g.cost(v)
-	}
-	delete(g.young, k)
-	delete(g.old, k)
 }

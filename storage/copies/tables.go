@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"sync"
 	"time"
 
 	"golang.org/x/sync/singleflight"
 
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -29,9 +29,7 @@ type Tables struct {
 	store   backend.Store
 	log     *slog.Logger
 	flights singleflight.Group
-
-	mu   sync.Mutex
-	kept generations[tenant.ID, keptTable]
+	kept    *cache.Cache // by tenant
 }
 
 type keptTable struct {
@@ -40,19 +38,17 @@ type keptTable struct {
 	asked time.Time
 }
 
-func (k keptTable) bytes() int { return k.table.bytes() + 200 }
+var keptTables = cache.Kind[keptTable]{Name: "duplicate_index", Size: func(k keptTable) int64 { return int64(k.table.bytes()) }}
 
 // NewTables returns the tables in a store.
 func NewTables(store backend.Store, log *slog.Logger) *Tables {
-	return &Tables{store: store, log: log, kept: generations[tenant.ID, keptTable]{most: memory.Fit(maxTablesBytes), cost: keptTable.bytes}}
+	return &Tables{store: store, log: log, kept: cache.New(int64(memory.Fit(maxTablesBytes)))}
 }
 
 // Of returns the table of a tenant, or nil. What any table says holds for ever, so the store is asked only if
 // the one at hand is outdated by the list.
 func (t *Tables) Of(ctx context.Context, id tenant.ID, list []*manifest.Entry) *Table {
-	t.mu.Lock()
-	k, _ := t.kept.get(id)
-	t.mu.Unlock()
+	k, _ := keptTables.Get(t.kept, cache.Key{Tenant: id})
 	if time.Since(k.asked) < askAgain || !Outdated(list, k.table.Has) {
 		return k.table
 	}
@@ -70,13 +66,10 @@ func (t *Tables) refresh(ctx context.Context, id tenant.ID, k keptTable) *Table 
 		return k.table // the next query asks again
 	}
 	if err != nil {
-		t.log.Warn("it cannot be read which spans several blocks have: queries compare the blocks, which takes longer", "tenant", id, "object", TableKey(id), "err", err)
+		t.log.Warn("cannot read the duplicate index: queries compare the blocks instead, which is slower", "tenant", id, "object", TableKey(id), "err", err)
 	}
 	k.asked = time.Now()
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.kept.remove(id)
-	t.kept.put(id, k)
+	keptTables.Put(t.kept, cache.Key{Tenant: id}, k)
 	return k.table
 }
 
@@ -94,7 +87,7 @@ func (t *Tables) read(ctx context.Context, id tenant.ID, k *keptTable) error {
 	if err != nil {
 		return err
 	}
-	if n := (keptTable{table: table}).bytes(); n > t.kept.most/2 {
+	if n := int64(table.bytes()); n > t.kept.MaxValueBytes() {
 		return fmt.Errorf("it takes %d bytes, too many for the memory of this process (memory_limit_bytes)", n)
 	}
 	k.table = table

@@ -1,0 +1,279 @@
+// Package exec executes the queries that aggregate all spans of a time range: TraceQL metrics,
+// compare(), tag names and values, and the rollups of package rollup.
+//
+// A Job takes its sources in rounds of querier.concurrency. In each round it has the views
+// prepared, asks the planner for a method for each, and reads them concurrently. Afterwards it
+// joins the split traces. If a source fails on which others relied, it starts again without it,
+// which is cheap where partial aggregates were cached.
+package exec
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/querier/snapshot"
+	"github.com/clewtrace/clew/querier/split"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/querier/view"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/memory"
+)
+
+// Aggregator accumulates the result of a query. One goroutine at a time uses it.
+type Aggregator[A any] interface {
+	// Fork returns an empty aggregator for the same query. It is safe for concurrent use.
+	Fork() A
+	// Merge adds a fork, which is not used again.
+	Merge(ctx context.Context, fork A) error
+	// Reads returns the fields that the query may read of a batch. It is safe for concurrent use.
+	Reads(ctx context.Context, b storage.Batch) []storage.Field
+	// Bytes estimates how much the query reads of a batch. It is safe for concurrent use.
+	Bytes(b storage.Batch) int64
+}
+
+// Job is one aggregating query. The caller sets the exported fields, calls Run, and reads Total.
+type Job[A Aggregator[A]] struct {
+	Set     *view.Set
+	Needs   plan.Needs
+	Unit    view.Unit
+	Sources []int32
+	Empty   A
+
+	// Observe adds the rows that count in a batch. After an error it may have added some of them.
+	Observe func(ctx context.Context, to A, b *view.Batch) error
+	// MayMatch returns those of some split traces that may matter once they are joined. Only
+	// view.Traces needs it.
+	MayMatch func(a A, ctx context.Context, b storage.Batch, traces storage.Bitmap) (storage.Bitmap, error)
+	// Rollup adds a view from its rollups. If ok is false it has added nothing, and the view is scanned.
+	Rollup func(ctx context.Context, to A, v view.View) (ok bool, err error)
+	// Pushdown, if not nil, has several batches of a remote source evaluated with one request. If
+	// done is false it has added nothing, and Observe gets each batch.
+	Pushdown func(ctx context.Context, to A, batches []view.Batch) (done bool, err error)
+	// Partials, if not nil, has each view aggregated by itself, so that its result can be cached.
+	Partials Partials[A]
+
+	// Views, if not nil, divides sources into the views that are read. By default each is one.
+	Views func(ctx context.Context, sources []int32) ([]view.View, error)
+	// BeforePass and BeforeRound, if not nil, are called at the start of each pass and each round.
+	BeforePass  func()
+	BeforeRound func(ctx context.Context, sources []int32) error
+	// AddSplit, if not nil, adds some of the split traces to Total, and returns the others.
+	AddSplit func(ctx context.Context, traces []split.Trace) ([]split.Trace, error)
+	// AfterPass, if not nil, adds what depends on several sources. If a source fails meanwhile,
+	// the job starts again.
+	AfterPass func(ctx context.Context) error
+	// KeepOpen keeps all blocks open, because the result refers to their batches.
+	KeepOpen bool
+
+	// Total is the result. While the job runs, it lacks what forks hold.
+	Total A
+
+	charged int64 // for Total
+	forks   forks[A]
+
+	progressMu sync.Mutex // one goroutine at a time reports progress
+	progress   *snapshot.Progress
+
+	mu     sync.Mutex // guards what follows, and Completeness.SourcesRead of the Set
+	seen   Seen
+	points *finishedPoints // nil unless a metrics query reports progress
+}
+
+// Seen is what a job has looked at.
+type Seen struct {
+	Spans, Traces int64
+	Split         []split.Trace // those that may matter, and that the aggregate leaves out
+}
+
+// Run executes the job.
+func (j *Job[A]) Run(ctx context.Context) error {
+	s := j.Set
+	for {
+		failures, err := j.pass(ctx)
+		if err != nil {
+			return err
+		}
+		if !s.Stale() && failures == s.Failures() {
+			s.Completeness.SourcesRead = len(s.Working(j.Sources))
+			return ctx.Err()
+		}
+		memory.Of(ctx).Query().Release(j.charged)
+		j.charged, j.seen, j.progress, j.points = 0, Seen{}, nil, nil // what was reported as final must not change
+	}
+}
+
+// pass aggregates all sources once. It returns how many had failed before AfterPass.
+func (j *Job[A]) pass(ctx context.Context) (failures int, err error) {
+	s := j.Set
+	s.Begin(j.Unit, j.Sources, plan.Scans(j.Needs, s.Rules))
+	j.Total, j.forks.from = j.Empty.Fork(), j.Empty
+	if j.BeforePass != nil {
+		j.BeforePass()
+	}
+	for _, i := range j.Sources {
+		j.points.sourcePending(i, &s.Sources[i].Bounds)
+	}
+	for round := range slices.Chunk(s.Working(j.Sources), s.Concurrency) {
+		if err := j.round(ctx, round); err != nil {
+			return 0, err
+		}
+	}
+	if !s.Stale() {
+		err = j.addSplitTraces(ctx)
+	}
+	if failures = s.Failures(); err == nil && !s.Stale() && j.AfterPass != nil {
+		err = j.AfterPass(ctx)
+	}
+	return failures, err
+}
+
+// round plans and reads some sources.
+func (j *Job[A]) round(ctx context.Context, sources []int32) error {
+	s := j.Set
+	if !j.KeepOpen {
+		s.FreeMemory(ctx)
+	}
+	views, err := j.prepare(ctx, sources)
+	if err != nil {
+		return err
+	}
+	facts, cached := make([]plan.Source, len(views)), make([]*Partial[A], len(views))
+	for k, v := range views {
+		if j.Partials != nil {
+			cached[k] = j.Partials.Lookup(v)
+		}
+		facts[k] = plan.Source{Rollups: v.Rollups(), Cached: cached[k] != nil, Remote: v.Remote()}
+	}
+	var toRead []view.View
+	var methods []plan.Method
+	for k, method := range plan.Build(j.Needs, facts, s.Rules).Methods {
+		switch {
+		case method == plan.Cached:
+			err = j.addCached(ctx, views[k], cached[k])
+		case !s.NearlyOver(ctx):
+			toRead, methods = append(toRead, views[k]), append(methods, method)
+		case j.Partials != nil:
+			s.Fail(views[k].Source, snapshot.ErrAskAgain)
+		default:
+			s.Fail(views[k].Source, snapshot.ErrNoTime)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	jobs := view.SourcesOf(toRead)
+	atOnce := s.AtOnce(ctx, jobs)
+	err = s.ReadN(ctx, jobs, atOnce, func(ctx context.Context, k int, _ storage.Source) error {
+		return j.read(ctx, reading{toRead[k], methods[k], max(1, ConcurrentBatches/atOnce)})
+	})
+	if err == nil {
+		err = j.mergeForks(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	return ctx.Err()
+}
+
+// prepare returns the views of those of some sources that can be read.
+func (j *Job[A]) prepare(ctx context.Context, sources []int32) (views []view.View, err error) {
+	s := j.Set
+	if j.BeforeRound != nil {
+		if err := j.BeforeRound(ctx, sources); err != nil {
+			return nil, err
+		}
+	}
+	if err := s.Prepare(ctx, s.Working(sources)); err != nil {
+		return nil, err
+	}
+	if j.Views != nil {
+		return j.Views(ctx, s.Working(sources))
+	}
+	for _, i := range s.Working(sources) {
+		views = append(views, s.View(i))
+	}
+	return views, nil
+}
+
+// SplitStep is what explain calls joining and aggregating split traces.
+const SplitStep = "count traces of several sources"
+
+// addSplitTraces joins the split traces that may matter, and adds them.
+func (j *Job[A]) addSplitTraces(ctx context.Context) error {
+	list, err := split.Distinct(ctx, j.seen.Split)
+	if err == nil && len(list) > 0 && j.AddSplit != nil {
+		list, err = j.AddSplit(ctx, list)
+	}
+	if err != nil || len(list) == 0 {
+		return err
+	}
+	var mu sync.Mutex // guards Total
+	return joinAll(ctx, j.Set, list, func(ctx context.Context, b storage.Batch) error {
+		snapshot.Expect(ctx, func() int64 { return j.Empty.Bytes(b) })
+		f := j.Empty.Fork()
+		if err := j.Observe(ctx, f, &view.Batch{Spans: b}); err != nil {
+			return err
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		if err := j.Total.Merge(ctx, f); err != nil {
+			return err
+		}
+		_ = j.chargeTotal(ctx) // the memory is charged even on an error, after which these traces would be added again
+		return nil
+	})
+}
+
+// joinAll locates and joins traces, as a step of the query.
+func joinAll(ctx context.Context, s *view.Set, list []split.Trace, observe func(context.Context, storage.Batch) error) error {
+	if err := s.Split.Locate(ctx, list); err != nil {
+		return err
+	}
+	return s.Step(ctx, SplitStep, "", func(ctx context.Context, step *traceql.PlanStep) error {
+		var mu sync.Mutex // guards step
+		return s.Join(ctx, list, view.Joining{Whole: func(ctx context.Context, b storage.Batch) error {
+			err := observe(ctx, b)
+			mu.Lock()
+			defer mu.Unlock()
+			if err == nil {
+				step.Spans += int64(b.Rows())
+			}
+			return err
+		}})
+	})
+}
+
+// onProgress has report called at intervals, when Total has what was aggregated so far.
+func (j *Job[A]) onProgress(ctx context.Context, report func() error) {
+	j.progress = j.Set.NewProgress(func() error {
+		if err := j.mergeForks(ctx); err != nil {
+			return err
+		}
+		return report()
+	})
+}
+
+// reportIfDue reports progress if it is time, unless another goroutine is doing so.
+func (j *Job[A]) reportIfDue() error {
+	if j.progress == nil || !j.progressMu.TryLock() {
+		return nil
+	}
+	defer j.progressMu.Unlock()
+	return j.progress.ReportIfDue()
+}
+
+// completeness says what was looked at so far.
+func (j *Job[A]) completeness() traceql.Completeness {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return traceql.Completeness{Completeness: j.Set.Completeness, Spans: j.seen.Spans, Traces: j.seen.Traces}
+}
+
+// completenessOf is completeness when the job has covered a time range.
+func (j *Job[A]) completenessOf(t storage.TimeRange) traceql.Completeness {
+	c := j.completeness()
+	c.Oldest, c.Newest = t.Start, t.End-1 // the largest number if there is no end
+	return c
+}

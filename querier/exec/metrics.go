@@ -1,0 +1,110 @@
+package exec
+
+import (
+	"context"
+
+	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/querier/snapshot"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/querier/view"
+	"github.com/clewtrace/clew/storage"
+)
+
+// Counted is the state of a TraceQL metrics query.
+type Counted struct {
+	Total *engine.Metrics
+	// Finished has the points that are final. It is nil when the query is done.
+	Finished     storage.Bitmap
+	Completeness traceql.Completeness
+	Steps        []traceql.PlanStep
+}
+
+// Metrics executes a TraceQL metrics query, for which m has counted nothing. It calls answer when
+// everything is counted, and if progress is set also at intervals before that.
+func Metrics(ctx context.Context, s *view.Set, m *engine.Metrics, progress bool, answer func(context.Context, Counted) error) error {
+	sources, err := s.WithSpansIn(ctx, m.Within(), snapshot.Crosses) // see snapshot.Source.BoundsIn
+	if err != nil {
+		return err
+	}
+	overall := plan.Build(m.Needs(), nil, s.Rules)
+	if overall.RootsAsSpans && len(sources) > 0 {
+		if hold, err := rootsHold(ctx, s, m.Within()); err != nil {
+			return err
+		} else if hold {
+			m = m.TrustingRoots()
+		}
+	}
+	j := &Job[*engine.Metrics]{Set: s, Needs: m.Needs(), Unit: view.Traces, Sources: sources, Empty: m,
+		Observe: observeMetrics, MayMatch: (*engine.Metrics).MayMatch, Pushdown: pushDownMetrics}
+	j.KeepOpen = j.Needs.SomeSpans
+	j.Rollup = func(ctx context.Context, to *engine.Metrics, v view.View) (bool, error) {
+		return metricsFromRollup(ctx, s, to, v)
+	}
+	if roots := m.SplitRoots(); roots != nil {
+		j.BeforeRound = (&rootFinder{set: s, roots: roots}).find
+	}
+	if m.PerSpan() {
+		j.Unit = view.Spans
+	}
+	if overall.Store && m.HasSourceCounts() {
+		if p := newMetricsPartials(j); p != nil {
+			j.Partials, j.AddSplit = p, p.addSplitTraces
+		}
+	}
+	if progress {
+		j.points = newFinishedPoints(m.Steps(), m.Within())
+		j.onProgress(ctx, func() error {
+			j.mu.Lock()
+			finished := j.points.finished()
+			j.mu.Unlock()
+			return answer(ctx, Counted{j.Total, finished, j.completeness(), s.Steps()})
+		})
+	}
+	if err := j.Run(ctx); err != nil {
+		return err
+	}
+	return answer(ctx, Counted{j.Total, nil, j.completenessOf(m.Within()), s.Steps()})
+}
+
+func observeMetrics(ctx context.Context, to *engine.Metrics, b *view.Batch) error {
+	if b.Except != nil {
+		return to.ObserveWithout(ctx, b.Spans, b.Traces, b.Except)
+	}
+	return to.Observe(ctx, b.Spans, b.Traces)
+}
+
+func pushDownMetrics(ctx context.Context, to *engine.Metrics, batches []view.Batch) (done bool, err error) {
+	rows := make([]engine.CountedRows, len(batches))
+	for n, b := range batches {
+		rows[n] = engine.CountedRows{Only: b.Traces, Without: b.Except}
+	}
+	return to.ObserveFar(ctx, view.SpansOf(batches), rows)
+}
+
+// A rollup names no exemplars, so they come from the first traces of the block. Trace IDs are
+// random, so these traces are spread over the block's whole time. The search covers at least
+// minExemplarRows, which is one row group. It goes on while a series has no exemplar at all, up to
+// maxExemplarBatches.
+const minExemplarRows, maxExemplarBatches = 8 << 10, 8
+
+// metricsFromRollup is Job.Rollup.
+func metricsFromRollup(ctx context.Context, s *view.Set, to *engine.Metrics, v view.View) (ok bool, err error) {
+	list, ok, err := v.Rollup().Minutes(ctx)
+	if !ok || err != nil {
+		return false, err
+	}
+	if err := to.ObserveMinutes(ctx, list); err != nil || !to.WantsExemplars() {
+		return true, err
+	}
+	batches, err := v.Batches(ctx)
+	prefetch := snapshot.NewPrefetch(view.SpansOf(batches), func(ctx context.Context, n int) []storage.Field { return to.Reads(ctx, batches[n].Spans) })
+	for n, rows := 0, 0; n < len(batches) && err == nil && (rows < minExemplarRows || n < maxExemplarBatches && to.LacksExemplars()); n++ {
+		b := &batches[n]
+		rows += b.Spans.Rows()
+		err = s.ReadBatch(ctx, prefetch, n, to.Bytes(b.Spans), func(ctx context.Context) error {
+			return to.FindExemplars(ctx, b.Spans, b.Traces, b.Except)
+		})
+	}
+	return true, err
+}

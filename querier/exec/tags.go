@@ -1,0 +1,142 @@
+package exec
+
+import (
+	"context"
+	"slices"
+
+	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/querier/snapshot"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/querier/view"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// tagAggregator is engine.Names or engine.Values.
+type tagAggregator[A any] interface {
+	Aggregator[A]
+	PerSpan() bool
+	Observe(ctx context.Context, b storage.Batch, traces storage.Bitmap) error
+	MayMatch(ctx context.Context, b storage.Batch, traces storage.Bitmap) (storage.Bitmap, error)
+}
+
+func newTagJob[A tagAggregator[A]](s *view.Set, empty A) *Job[A] {
+	j := &Job[A]{Set: s, Needs: plan.Needs{Pushdown: true}, Unit: view.Traces, Empty: empty, MayMatch: A.MayMatch,
+		Observe: func(ctx context.Context, to A, b *view.Batch) error { return to.Observe(ctx, b.Spans, b.Traces) }}
+	if empty.PerSpan() {
+		j.Unit = view.Fragments
+	}
+	return j
+}
+
+// TagValues returns the values that a field has. empty is the compiled request.
+func TagValues(ctx context.Context, s *view.Set, req *traceql.TagValuesRequest, empty *engine.Values) (_ *traceql.TagValuesAnswer, err error) {
+	j, within := newTagJob(s, empty), storage.TimeRange{Start: req.Start, End: req.End}
+	if f, ok := operationFilterOf(req); ok {
+		j.Needs.Rollups, j.Rollup = plan.OperationNames, f.addValues
+	}
+	if req.Progress != nil {
+		j.onProgress(ctx, func() error {
+			req.Progress(&traceql.TagValuesAnswer{Values: j.Total.Answer(ctx), Completeness: j.completeness()})
+			return nil
+		})
+	}
+	if j.Sources, err = s.WithSpansIn(ctx, within, snapshot.Encloses); err == nil {
+		err = j.Run(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	out := &traceql.TagValuesAnswer{Values: j.Total.Answer(ctx), Completeness: j.completenessOf(within)}
+	return out, ctx.Err()
+}
+
+// TagNames returns the names of the attributes that spans have. empty is the compiled request.
+// Without a filter it uses the names that whole sources list, so it may return names that only
+// spans outside the time range have.
+func TagNames(ctx context.Context, s *view.Set, req *traceql.TagNamesRequest, empty *engine.Names) (_ *traceql.TagNamesAnswer, err error) {
+	j, within := newTagJob(s, empty), storage.TimeRange{Start: req.Start, End: req.End}
+	if req.Filter == nil && !s.Private {
+		j.Sources, j.Needs.Rollups = s.InRange(within), plan.AttributeNames
+		j.Rollup = func(ctx context.Context, to *engine.Names, v view.View) (bool, error) {
+			names, err := v.AttributeNames(ctx)
+			to.Add(names)
+			return true, err
+		}
+	} else if j.Sources, err = s.WithSpansIn(ctx, within, snapshot.Encloses); err != nil {
+		return nil, err
+	}
+	if req.Progress != nil {
+		j.onProgress(ctx, func() error {
+			req.Progress(&traceql.TagNamesAnswer{Scopes: j.Total.Answer(req.Limit), Completeness: j.completeness()})
+			return nil
+		})
+	}
+	if err := j.Run(ctx); err != nil {
+		return nil, err
+	}
+	return &traceql.TagNamesAnswer{Scopes: j.Total.Answer(req.Limit), Completeness: j.completenessOf(within)}, nil
+}
+
+var (
+	nameField    = traceql.Field{Intrinsic: traceql.SpanName}
+	serviceField = traceql.Field{Scope: traceql.ScopeResource, Name: "service.name"}
+)
+
+// operationFilter is a request for the names of spans or of services that a block's list of
+// operations can answer. Clients ask for those first, and often over the whole retention.
+type operationFilter struct {
+	names         bool // it asks for the names of spans
+	within        storage.TimeRange
+	service, name *string // nil: any
+}
+
+func operationFilterOf(req *traceql.TagValuesRequest) (f *operationFilter, ok bool) {
+	f = &operationFilter{names: *req.Field == nameField, within: storage.TimeRange{Start: req.Start, End: req.End}}
+	return f, (f.names || *req.Field == serviceField) && (req.Filter == nil || f.parse(req.Filter.Expr))
+}
+
+// parse reports whether an expression tests nothing but the service and the name for equality.
+func (f *operationFilter) parse(e traceql.FieldExpr) bool {
+	b, ok := e.(*traceql.Binary)
+	if ok && b.Op == traceql.OpAnd {
+		return f.parse(b.L) && f.parse(b.R)
+	}
+	if !ok || b.Op != traceql.OpEqual {
+		return false
+	}
+	field, isField := b.L.(*traceql.Field)
+	v, isLiteral := b.R.(*traceql.Literal)
+	switch {
+	case !isField || !isLiteral || v.Value.Type != traceql.String:
+		return false
+	case *field == serviceField && f.service == nil && v.Value.S != trace.UnknownService:
+		f.service = &v.Value.S
+	case *field == nameField && f.name == nil:
+		f.name = &v.Value.S
+	default:
+		return false
+	}
+	return true
+}
+
+// addValues is Job.Rollup.
+func (f *operationFilter) addValues(ctx context.Context, to *engine.Values, v view.View) (bool, error) {
+	var texts []string
+	ok, err := v.OperationsWithin(ctx, f.within, func(service, name string, _ uint8) {
+		switch {
+		case f.service != nil && *f.service != service || f.name != nil && *f.name != name:
+		case f.names:
+			texts = append(texts, name)
+		default:
+			texts = append(texts, service)
+		}
+	})
+	// An unknown service may stand for a service.name that is not a string, which only the spans show.
+	if !ok || err != nil || !f.names && slices.Contains(texts, trace.UnknownService) {
+		return false, err
+	}
+	slices.Sort(texts)
+	return true, to.AddTexts(ctx, slices.Compact(texts))
+}

@@ -1,0 +1,76 @@
+package querier
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/querier/exec"
+	"github.com/clewtrace/clew/querier/snapshot"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/querier/view"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// Services returns the sorted names of the services within querier.names_lookback.
+func (q *Querier) Services(ctx context.Context, id tenant.ID) ([]string, storage.Completeness, error) {
+	seen := map[string]bool{}
+	c, err := q.operations(ctx, id, func(service, _ string, _ uint8) { seen[service] = true })
+	out := slices.AppendSeq([]string{}, maps.Keys(seen))
+	slices.Sort(out)
+	return out, c, err
+}
+
+// Operations returns the operations of a service, sorted by name and kind.
+func (q *Querier) Operations(ctx context.Context, id tenant.ID, service string) ([]storage.Operation, storage.Completeness, error) {
+	seen := map[storage.Operation]bool{}
+	c, err := q.operations(ctx, id, func(s, name string, kind uint8) {
+		if s == service {
+			seen[storage.Operation{Name: name, Kind: kind}] = true
+		}
+	})
+	out := slices.AppendSeq([]storage.Operation{}, maps.Keys(seen))
+	slices.SortFunc(out, func(a, b storage.Operation) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Kind, b.Kind))
+	})
+	return out, c, err
+}
+
+func (q *Querier) operations(ctx context.Context, id tenant.ID, add view.AddOperation) (storage.Completeness, error) {
+	return view.Run(ctx, q.env, snapshot.Request{Tenant: id, Kind: "names"}, func(ctx context.Context, s *view.Set) error {
+		return s.RecentOperations(ctx, q.cfg.NamesLookback, add)
+	})
+}
+
+// TagValues returns the values that a field has.
+func (q *Querier) TagValues(ctx context.Context, id tenant.ID, req *traceql.TagValuesRequest) (*traceql.TagValuesAnswer, error) {
+	values, err := engine.NewValues(req.Field, req.Everywhere, req.Filter, storage.TimeRange{Start: req.Start, End: req.End}, req.Limit, q.cfg.forkBytes())
+	if err != nil {
+		return nil, err
+	}
+	out, c, err := run(ctx, q, snapshot.Request{Tenant: id, Kind: "tags", Shard: req.Shard}, func(ctx context.Context, s *view.Set) (*traceql.TagValuesAnswer, error) {
+		return exec.TagValues(ctx, s, req, values)
+	})
+	if err == nil {
+		out.Completeness.Completeness = c
+	}
+	return out, err
+}
+
+// TagNames returns the names of the attributes that spans have. See exec.TagNames.
+func (q *Querier) TagNames(ctx context.Context, id tenant.ID, req *traceql.TagNamesRequest) (*traceql.TagNamesAnswer, error) {
+	names, err := engine.NewNames(req.Scope, req.Filter, storage.TimeRange{Start: req.Start, End: req.End})
+	if err != nil {
+		return nil, err
+	}
+	out, c, err := run(ctx, q, snapshot.Request{Tenant: id, Kind: "tags", Shard: req.Shard}, func(ctx context.Context, s *view.Set) (*traceql.TagNamesAnswer, error) {
+		return exec.TagNames(ctx, s, req, names)
+	})
+	if err == nil {
+		out.Completeness.Completeness = c
+	}
+	return out, err
+}

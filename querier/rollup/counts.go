@@ -1,0 +1,175 @@
+package rollup
+
+import (
+	"context"
+
+	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/querier/exec"
+	"github.com/clewtrace/clew/querier/view"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/cache"
+)
+
+// counts is the exec.Aggregator of one part. It has either counted spans or read a rollup.
+type counts struct {
+	q       *query
+	counter minutes.Counter
+	spans   *minutes.Table // at the fine resolution
+	rollup  *minutes.Table // at the resolution of the request
+}
+
+func (c *counts) Fork() *counts { return &counts{q: c.q, spans: minutes.NewTable(c.q.fine.View)} }
+
+func (c *counts) Merge(_ context.Context, fork *counts) error {
+	c.spans.Add(fork.spans.Pack())
+	return c.q.checkSize(c.spans.Bytes())
+}
+
+func (c *counts) Reads(context.Context, storage.Batch) []storage.Field {
+	if c.q.req.Subject == minutes.Edges {
+		return minutes.EdgeFields
+	}
+	return minutes.OperationFields(c.q.req.Attributes)
+}
+
+func (c *counts) Bytes(storage.Batch) int64 { return 0 }
+func (c *counts) MemoryUsed() int64         { return c.spans.Bytes() }
+
+// observe is exec.Job.Observe.
+func observe(ctx context.Context, c *counts, b *view.Batch) (err error) {
+	if c.q.req.Subject == minutes.Edges {
+		err = c.observeEdges(ctx, b)
+	} else if rows, e := b.Rows(ctx); e != nil {
+		err = e
+	} else {
+		err = c.counter.Operations(ctx, b.Spans, rows, c.q.req.Attributes, c.spans)
+	}
+	if err != nil {
+		return err
+	}
+	return c.q.checkSize(c.spans.Bytes())
+}
+
+func (c *counts) observeEdges(ctx context.Context, b *view.Batch) error {
+	if b.Traces == nil { // another process can only count all traces of a batch
+		if done, err := engine.EdgesFar(ctx, b.Spans, c.spans); done {
+			return err
+		}
+	}
+	return c.counter.Edges(ctx, b.Spans, func(at int) *minutes.Table {
+		if b.Traces != nil && !b.Traces.Has(at) {
+			return nil
+		}
+		return c.spans
+	})
+}
+
+// remainder counts from spans what a rollup leaves out.
+type remainder struct {
+	step   string
+	fields []storage.Field
+	count  func(ctx context.Context, c *minutes.Counter, b storage.Batch, rows storage.Bitmap, to *minutes.Table) error
+	pack   func(*minutes.Table) minutes.Packed
+}
+
+// fromRollup is exec.Job.Rollup.
+func fromRollup(ctx context.Context, c *counts, v view.View) (ok bool, err error) {
+	q, in := c.q, inputsOf(v)
+	t, add := q.newTable(in), q.addOperations
+	if q.req.Subject == minutes.Edges {
+		add = addEdges
+	}
+	rest, ok, err := add(ctx, v.Rollup(), t)
+	if !ok || err != nil {
+		return false, err
+	}
+	if rest != nil {
+		digest := cache.With(in.digest, "remainder")
+		series, cached := q.get(&q.fine, digest)
+		if !cached {
+			counted := minutes.NewTable(q.fine.View)
+			err := q.each(ctx, v, rest.step, rest.fields, counted, func(ctx context.Context, _ int, b storage.Batch, rows storage.Bitmap) error {
+				return rest.count(ctx, &c.counter, b, rows, counted)
+			})
+			if err != nil {
+				return false, err
+			}
+			series = rest.pack(counted)
+			q.put(&q.fine, digest, series)
+		}
+		t.Add(series)
+	}
+	c.rollup = t
+	return true, nil
+}
+
+// addEdges adds the rollup of a block's edges. It lacks consumers whose queues are not known.
+func addEdges(ctx context.Context, from storage.MinuteCounter, t *minutes.Table) (rest *remainder, ok bool, err error) {
+	calls, ok, err := from.Calls(ctx)
+	if ok && t.AddCalls(calls) {
+		rest = &remainder{"count consumers", minutes.SpanFields, func(ctx context.Context, c *minutes.Counter, b storage.Batch, _ storage.Bitmap, to *minutes.Table) error {
+			return c.Consumers(ctx, b, func(int) *minutes.Table { return to })
+		}, (*minutes.Table).Pack}
+	}
+	return rest, ok, err
+}
+
+// addOperations adds the rollup of a block's operations. It gives each service the resource
+// attributes that most of its resources have. The remainder moves the other spans to their own.
+func (q *query) addOperations(ctx context.Context, from storage.MinuteCounter, t *minutes.Table) (rest *remainder, ok bool, err error) {
+	attributes := q.req.Attributes
+	list, ok, err := from.Minutes(ctx)
+	var usual *minutes.UsualAttributes
+	if ok && len(attributes) > 0 {
+		usual, err = minutes.ReadUsualAttributes(ctx, from, attributes)
+	}
+	if !ok || err != nil {
+		return nil, false, err
+	}
+	if t.AddOperations(list, usual); usual != nil && usual.Others {
+		rest = &remainder{"count", minutes.OperationFields(attributes), func(ctx context.Context, c *minutes.Counter, b storage.Batch, counted storage.Bitmap, to *minutes.Table) error {
+			rows, err := usual.OtherRows(ctx, b)
+			for w := range rows {
+				rows[w] &= counted[w]
+			}
+			if err != nil || !rows.Any() {
+				return err
+			}
+			return c.Operations(ctx, b, rows, attributes, to)
+		}, usual.Correction}
+	}
+	return rest, true, nil
+}
+
+func inputsOf(v view.View) inputs {
+	digest, _ := v.Digest()
+	return inputs{digest, v.Part.Starts}
+}
+
+// Lookup implements exec.Partials.
+func (q *query) Lookup(v view.View) *exec.Partial[*counts] {
+	if p, ok := q.find(inputsOf(v)); ok {
+		return q.adding(p)
+	}
+	return nil
+}
+
+// Begin implements exec.Partials.
+func (q *query) Begin(view.View) (*counts, bool) { return &counts{q: q}, true }
+
+// Finish implements exec.Partials.
+func (q *query) Finish(v view.View, c *counts, _ exec.Seen) *exec.Partial[*counts] {
+	if c.rollup != nil {
+		return q.adding(q.pack(inputsOf(v), c.rollup, true))
+	}
+	return q.adding(q.fromFine(inputsOf(v), c.spans.Pack(), true))
+}
+
+// GiveUp implements exec.Partials. Counting parts together would need no less memory.
+func (q *query) GiveUp() bool { return false }
+
+// adding returns a partial aggregate that adds itself to the query's total, as corrections do.
+func (q *query) adding(p partial) *exec.Partial[*counts] {
+	return &exec.Partial[*counts]{AddTo: func(ctx context.Context, _ *counts) error { return q.add(ctx, p) }}
+}

@@ -1,0 +1,237 @@
+package rollup
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"sort"
+
+	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/querier/snapshot"
+	"github.com/clewtrace/clew/querier/view"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/cache"
+	"github.com/clewtrace/clew/storage/corrections"
+	"github.com/clewtrace/clew/storage/memory"
+	"github.com/clewtrace/clew/storage/trace"
+	"github.com/clewtrace/clew/storage/traceindex"
+)
+
+// The targets of span links are looked up in the sources within reach: first in live spans, then
+// in each block once for the links of all parts.
+//
+// While live spans are within reach of a block, its correction changes with every push. Its links
+// are therefore cached together with their targets inside the block, which are most of them. Other
+// blocks are not searched for their own links first. Merges divide the traces of an hour among
+// several blocks and links lie in nearly every page, so all pages would be read twice.
+
+// linking is a part whose links are followed.
+type linking struct {
+	correction
+	links *minutes.Links
+}
+
+// cachedLinks has the links of blocks near live spans, and an empty entry for parts without links.
+var cachedLinks = cache.Kind[*minutes.Links]{Name: "links", Size: (*minutes.Links).Bytes}
+
+func (q *query) linksKey(p *snapshot.Part) cache.Key {
+	return q.key(&q.fine, cache.With(cache.DigestOf(p.Key), q.set.PartDigest(p)))
+}
+
+// addLinks adds the calls that only links show.
+func (q *query) addLinks(ctx context.Context) error {
+	var list []*linking
+	var reach *partsByTime
+	for _, p := range q.parts {
+		if !q.set.HasSpansIn(p, q.within) {
+			continue
+		}
+		links, _ := cachedLinks.Get(q.cache, q.linksKey(p))
+		if links != nil && links.Bytes() == 0 {
+			continue
+		}
+		if reach == nil {
+			reach = q.partsByTime()
+		}
+		list = append(list, &linking{correction{corrections.Links, p, reach.digest(reachOf(p)), p.Starts}, links})
+	}
+	of := func(l *linking) correction { return l.correction }
+	list, err := addCached(ctx, q, list, of)
+	if err == nil {
+		list, err = addStored(ctx, q, list, of)
+	}
+	if err != nil {
+		return err
+	}
+	return view.InRounds(ctx, q.set, "calls that links tell of", list, func(l *linking) int32 { return l.part.Source }, func(round []*linking) error {
+		return q.followLinks(ctx, round)
+	})
+}
+
+// followLinks computes and adds the corrections of some parts.
+func (q *query) followLinks(ctx context.Context, round []*linking) error {
+	ctx, done := memory.Step(ctx)
+	defer done()
+	complete := q.set.Watch()
+	if err := q.readLinks(ctx, round); err != nil {
+		return err
+	}
+	if q.notes == nil { // the compactor also stores that there are none
+		round = slices.DeleteFunc(slices.Clone(round), func(l *linking) bool { return l.links.Bytes() == 0 })
+	}
+	var all minutes.Links
+	tables := make([]*minutes.Table, len(round))
+	for k, l := range round {
+		elsewhere, err := q.set.CountedElsewhere(ctx, l.part, l.links.Linking())
+		if err != nil {
+			return err
+		}
+		tables[k] = minutes.NewTable(q.fine.View)
+		all.Take(l.links, elsewhere, tables[k])
+		l.links = nil // its memory is released with the round
+	}
+	isSplit := func(id *trace.ID) bool { return q.set.Split.Has(traceindex.Hash(id)) }
+	all.Count(isSplit)
+	all.Sort()
+	if err := q.findTargets(ctx, &all, true); err != nil {
+		return err
+	}
+	all.Count(isSplit)
+	if err := q.findTargets(ctx, &all, false); err != nil {
+		return err
+	}
+	all.Count(nil)
+	for k, l := range round {
+		if err := q.addCorrection(ctx, l.correction, tables[k], complete()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readLinks reads the links of the parts for which they were not cached. It charges them to ctx.
+func (q *query) readLinks(ctx context.Context, round []*linking) error {
+	var unknown []*linking
+	var views []view.View
+	held := memory.Of(ctx)
+	for _, l := range round {
+		if l.links == nil {
+			l.links, unknown, views = new(minutes.Links), append(unknown, l), append(views, q.set.ViewOf(l.part))
+		} else if err := held.Charge(l.links.Bytes()); err != nil { // they are copied
+			return err
+		}
+	}
+	return q.set.ReadViews(ctx, views, func(ctx context.Context, k int) error {
+		l := unknown[k]
+		if err := q.each(memory.With(ctx, held), views[k], "read links", minutes.LinkFields, l.links, l.links.Gather); err != nil {
+			return err
+		}
+		if l.links.Bytes() > 0 {
+			if l.part.Live() || !q.reachesLive(l.part) {
+				return nil
+			}
+			l.links.Sort()
+			if err := findIn(ctx, l.links, views[k], l.part.Starts); err != nil {
+				return err
+			}
+		}
+		if l.links.Bytes() <= q.maxSize {
+			cachedLinks.Put(q.cache, q.linksKey(l.part), l.links)
+		}
+		return nil
+	})
+}
+
+// reachOf returns when the spans start to which the links of a part may lead.
+func reachOf(p *snapshot.Part) (reach snapshot.Extent) {
+	reach.From, reach.To = minutes.LinkReach(p.Starts.From, p.Starts.To)
+	return reach
+}
+
+// reachesLive reports whether the links of a part may lead to live spans.
+func (q *query) reachesLive(p *snapshot.Part) bool {
+	reach := reachOf(p)
+	return slices.ContainsFunc(q.parts, func(o *snapshot.Part) bool { return o.Live() && o.Starts.Overlaps(reach) })
+}
+
+// findTargets looks for the targets of links, either in all live sources within reach or in all blocks.
+func (q *query) findTargets(ctx context.Context, links *minutes.Links, live bool) error {
+	if links.Bytes() == 0 {
+		return nil
+	}
+	var reach snapshot.Extent
+	reach.From, reach.To = links.Reach()
+	starts := map[int32]snapshot.Extent{} // from the parts, because a live source has grown since its bounds were taken
+	for _, p := range q.parts {
+		if p.Live() == live && !q.set.Sources[p.Source].Failed && p.Starts.Overlaps(reach) {
+			known, ok := starts[p.Source]
+			if starts[p.Source] = p.Starts; ok {
+				starts[p.Source] = known.With(p.Starts)
+			}
+		}
+	}
+	sources, err := q.set.KeepWithSpansIn(ctx, slices.Sorted(maps.Keys(starts)), storage.TimeRange{Start: reach.From, End: reach.To + 1}, snapshot.Encloses)
+	if err != nil {
+		return err
+	}
+	return q.set.Read(ctx, sources, func(ctx context.Context, k int, _ storage.Source) error {
+		return findIn(ctx, links, q.set.View(sources[k]), starts[sources[k]])
+	})
+}
+
+// findIn looks for the targets of links in a source whose spans start within an extent. It asks
+// the index's list of likely targets first, and reads pages only for the rest.
+func findIn(ctx context.Context, links *minutes.Links, v view.View, starts snapshot.Extent) error {
+	ordinals, err := v.Ordinals(ctx, links.Traces(starts.From, starts.To))
+	if err != nil || len(ordinals) == 0 {
+		return err
+	}
+	var unlisted []uint32
+	err = v.EachTrace(ctx, ordinals, nil, func(ctx context.Context, b storage.Batch, traces []uint32) error {
+		left, err := links.FindListed(ctx, b, traces)
+		if err != nil || len(left) == 0 {
+			return err
+		}
+		t, err := storage.TraceIDsOf(ctx, b)
+		for i := 0; err == nil && i < len(left); i++ {
+			unlisted = append(unlisted, t.OrdinalOf(left[i]))
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return v.EachExcerpt(ctx, unlisted, minutes.TargetFields, links.Find)
+}
+
+// partsByTime gives the sum of the digests of the parts that have spans in any extent.
+type partsByTime struct{ firsts, lasts []timedSum }
+
+// timedSum is the sum of the digests of the parts whose first or last start is at or before a time.
+type timedSum struct{ time, sum uint64 }
+
+func (q *query) partsByTime() *partsByTime {
+	s := &partsByTime{[]timedSum{{}}, []timedSum{{}}}
+	for _, p := range q.parts {
+		if !q.set.Sources[p.Source].Failed {
+			d := q.set.PartDigest(p)
+			s.firsts, s.lasts = append(s.firsts, timedSum{p.Starts.From, d}), append(s.lasts, timedSum{p.Starts.To, d})
+		}
+	}
+	for _, list := range [][]timedSum{s.firsts, s.lasts} {
+		slices.SortFunc(list[1:], func(a, b timedSum) int { return cmp.Compare(a.time, b.time) })
+		for i := 1; i < len(list); i++ {
+			list[i].sum += list[i-1].sum
+		}
+	}
+	return s
+}
+
+// digest identifies the parts that overlap an extent: those that begin before its end, less those
+// that end before its beginning.
+func (s *partsByTime) digest(e snapshot.Extent) uint64 {
+	begun := sort.Search(len(s.firsts)-1, func(i int) bool { return s.firsts[i+1].time > e.To })
+	over := sort.Search(len(s.lasts)-1, func(i int) bool { return s.lasts[i+1].time >= e.From })
+	return s.firsts[begun].sum - s.lasts[over].sum
+}

@@ -1,0 +1,183 @@
+// Package rollup answers requests for calls, errors and durations by minute: of operations, and of
+// the edges of the service graph. PromQL, rules, remote write and the UI all use it.
+//
+// An answer is a sum of partial aggregates. Each depends on a few immutable parts, and is cached:
+//
+//	operations = the rows that count in each part                    counts.go
+//	edges      = the edges within each part                          counts.go
+//	           + whole split traces − their fragments                split_edges.go
+//	           + the calls that only span links show                 links.go
+//
+// The last two terms are the corrections. The compactor stores those of older blocks (stored.go).
+package rollup
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/querier/exec"
+	"github.com/clewtrace/clew/querier/snapshot"
+	"github.com/clewtrace/clew/querier/view"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/corrections"
+	"github.com/clewtrace/clew/storage/memory"
+)
+
+// Needs describes a request to the planner.
+func Needs(req *minutes.Request) plan.Needs {
+	switch {
+	case req.Exemplars > 0 || slices.ContainsFunc(req.Attributes, func(f storage.Field) bool { return f.Of != storage.OfResource }):
+		return plan.Needs{}
+	case req.Subject == minutes.Edges:
+		// Edges need some twenty columns, so they are counted where the spans are. Operations need
+		// six, which cost less to send than their series.
+		return plan.Needs{Rollups: plan.Edges, Pushdown: true}
+	case len(req.Attributes) > 0:
+		return plan.Needs{Rollups: plan.Operations | plan.Resources, SomeSpans: true}
+	}
+	return plan.Needs{Rollups: plan.Operations}
+}
+
+// Answer answers a request that has passed its Check.
+func Answer(ctx context.Context, s *view.Set, req *minutes.Request) (*minutes.Answer, error) {
+	sources, err := s.WithSpansIn(ctx, req.Within(), snapshot.Encloses)
+	if err != nil {
+		return nil, err
+	}
+	q, out := newQuery(s, req), new(minutes.Answer)
+	if req.Exemplars > 0 {
+		out.Exemplars, err = q.exemplars(ctx, sources)
+	} else if err = q.count(ctx, sources); err == nil {
+		out.Series = q.total.Series()
+	}
+	out.Plan = s.Steps()
+	return out, err
+}
+
+// query is a request while it is answered.
+type query struct {
+	set    *view.Set
+	req    *minutes.Request
+	within storage.TimeRange
+	plan   plan.Plan
+	partials
+	parts []*snapshot.Part  // of all sources, for corrections
+	notes corrections.Notes // if not nil, it gets the corrections and nothing is added up
+
+	mu      sync.Mutex
+	total   *minutes.Table
+	charged int64
+}
+
+func newQuery(s *view.Set, req *minutes.Request) *query {
+	p := plan.Build(Needs(req), nil, s.Rules)
+	return &query{set: s, req: req, within: req.Within(), plan: p, partials: newPartials(s, req, p.Store)}
+}
+
+// count sets total.
+func (q *query) count(ctx context.Context, sources []int32) error {
+	j := &exec.Job[*counts]{Set: q.set, Needs: Needs(q.req), Unit: view.Spans, Sources: sources, Empty: &counts{q: q},
+		Observe: observe, Rollup: fromRollup, Partials: q, Views: q.views,
+		BeforePass: func() { q.total = minutes.NewTable(minutes.Finest) }}
+	if q.req.Subject == minutes.Edges && len(sources) > 0 {
+		// Duplicates make split traces, so the corrections take them away.
+		j.Unit, j.AfterPass = view.Fragments, q.correct
+	}
+	return j.Run(ctx)
+}
+
+// views returns the parts of some sources that may have spans in the range of the request.
+func (q *query) views(ctx context.Context, sources []int32) (out []view.View, err error) {
+	parts, err := q.set.Parts(ctx, sources)
+	for _, p := range parts {
+		if q.set.HasSpansIn(p, q.within) {
+			out = append(out, q.set.ViewOf(p))
+		}
+	}
+	return out, err
+}
+
+// correct adds the corrections of the edges.
+func (q *query) correct(ctx context.Context) (err error) {
+	if q.parts, err = q.set.AllParts(ctx); err == nil {
+		err = q.addSplitEdges(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	return q.addLinks(ctx)
+}
+
+// add adds the points of a partial aggregate that are in the range of the request. It is safe for
+// concurrent use.
+func (q *query) add(ctx context.Context, p partial) error {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.total.AddMoved(p.series, func(m minutes.Minute) (minutes.Minute, bool) {
+		m += p.offset
+		return m, m >= q.req.From && m < q.req.To
+	})
+	if err := q.checkSize(q.total.Bytes()); err != nil {
+		return err
+	}
+	if more := q.total.Bytes() - q.charged; more > 0 {
+		if err := memory.Of(ctx).Query().Charge(more); err != nil {
+			return err
+		}
+		q.charged += more
+	}
+	return nil
+}
+
+// checkSize refuses a query that holds too much.
+func (q *query) checkSize(bytes int64) error {
+	if bytes <= int64(q.set.MaxMemoryBytes) {
+		return nil
+	}
+	return q.set.OverMemoryLimit("query", "counts more series and points than fit into %s: ask for less time, longer steps or fewer labels")
+}
+
+// each is view.View.Each for a query that collects something in grows, which is charged to ctx.
+// read gets the rows that count.
+func (q *query) each(ctx context.Context, v view.View, step string, fields []storage.Field, grows interface{ Bytes() int64 },
+	read func(ctx context.Context, n int, b storage.Batch, rows storage.Bitmap) error) error {
+	held, charged := memory.Of(ctx), grows.Bytes()
+	return v.Each(ctx, step, fields, func(ctx context.Context, n int, b *view.Batch) error {
+		rows, err := b.Rows(ctx)
+		if err == nil {
+			err = read(ctx, n, b.Spans, rows)
+		}
+		if err == nil {
+			err = q.checkSize(grows.Bytes())
+		}
+		if err != nil {
+			return err
+		}
+		more := grows.Bytes() - charged
+		charged += more
+		return held.Charge(more)
+	})
+}
+
+// exemplars finds the longest span of each operation. That needs no corrections, and duplicates do
+// not change it.
+func (q *query) exemplars(ctx context.Context, sources []int32) ([]minutes.Exemplar, error) {
+	views, err := q.views(ctx, sources)
+	found := minutes.NewExemplars(q.req)
+	for k := 0; k < len(views) && err == nil; k++ {
+		err = q.set.ReadOne(ctx, views[k].Source, func(ctx context.Context, _ storage.Source) error {
+			return q.each(ctx, views[k], "find exemplars", minutes.OperationFields(q.req.Attributes), found,
+				func(ctx context.Context, _ int, b storage.Batch, rows storage.Bitmap) error {
+					return found.Find(ctx, b, rows)
+				})
+		})
+	}
+	if err != nil {
+		return nil, err
+	}
+	q.set.Completeness.SourcesRead = len(q.set.Working(sources))
+	return found.List(), ctx.Err()
+}

@@ -1,0 +1,143 @@
+package rollup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"sync"
+
+	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/querier/snapshot"
+	"github.com/clewtrace/clew/querier/split"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/querier/view"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/cache"
+	"github.com/clewtrace/clew/storage/corrections"
+	"github.com/clewtrace/clew/storage/memory"
+)
+
+// correction identifies what the edges of a part lack because of other parts. A query takes it from
+// the cache, else from the store, and else computes it.
+type correction struct {
+	kind   corrections.Kind
+	part   *snapshot.Part
+	digest uint64 // of everything else that it depends on
+	starts snapshot.Extent
+}
+
+func (c correction) name() corrections.Name {
+	return corrections.Name{Block: c.part.Block, Kind: c.kind, Digest: c.digest}
+}
+
+func (c correction) inputs() inputs {
+	return inputs{cache.With(cache.DigestOf(c.part.Key), c.name()), c.starts}
+}
+
+// addCached adds the cached corrections of some items, and returns the other items.
+func addCached[T any](ctx context.Context, q *query, list []T, of func(T) correction) (left []T, err error) {
+	for _, item := range list {
+		if p, ok := q.find(of(item).inputs()); !ok {
+			left = append(left, item)
+		} else if err := q.add(ctx, p); err != nil {
+			return nil, err
+		}
+	}
+	return left, nil
+}
+
+func (q *query) mayBeStored(p *snapshot.Part) bool {
+	return q.plan.StoredCorrections && q.set.MayHaveCorrections(p)
+}
+
+// addStored adds the corrections of some items that the store has, and returns the other items.
+// For Precompute it returns the items whose corrections the compactor wants.
+func addStored[T any](ctx context.Context, q *query, list []T, of func(T) correction) (left []T, err error) {
+	if q.notes != nil {
+		return slices.DeleteFunc(list, func(item T) bool { return !q.set.Wants(q.notes, of(item).part, of(item).name()) }), nil
+	}
+	var asked []T
+	for _, item := range list {
+		// The compactor sees no live spans, so it cannot have stored links that may lead to them.
+		if c := of(item); q.mayBeStored(c.part) && (c.kind != corrections.Links || !q.reachesLive(c.part)) {
+			asked = append(asked, item)
+		} else {
+			left = append(left, item)
+		}
+	}
+	reading, cancel := memory.WithHalfTheTime(ctx)
+	defer cancel()
+	for round := range slices.Chunk(asked, q.set.Concurrency) {
+		found := make([]*partial, len(round))
+		var wg sync.WaitGroup
+		for k, item := range round {
+			wg.Go(func() { found[k] = q.readStored(reading, of(item)) })
+		}
+		wg.Wait()
+		for k, p := range found {
+			if p == nil {
+				left = append(left, round[k])
+			} else if err := q.add(ctx, *p); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return left, nil
+}
+
+// readStored returns a correction from the store, or nil if it must be computed.
+func (q *query) readStored(ctx context.Context, c correction) (p *partial) {
+	ctx, done := memory.Step(ctx)
+	defer done()
+	_ = q.set.Step(ctx, "read corrections", q.set.ViewOf(c.part).Name(), func(ctx context.Context, _ *traceql.PlanStep) error {
+		counts, ok := q.set.Correction(ctx, c.name())
+		if series := minutes.Packed(counts); ok && series.Valid() && memory.Of(ctx).Charge(int64(len(series))) == nil {
+			p = new(q.fromFine(c.inputs(), series, true))
+		}
+		return nil
+	})
+	return p
+}
+
+// addCorrection adds a correction that was computed. Only a complete one is cached or stored.
+func (q *query) addCorrection(ctx context.Context, c correction, counted *minutes.Table, complete bool) error {
+	switch {
+	case q.notes == nil:
+		return q.add(ctx, q.fromFine(c.inputs(), counted.Pack(), complete))
+	case complete:
+		return q.notes.Put(ctx, c.name(), counted.Pack())
+	}
+	return nil
+}
+
+// maxComparedTraces is how many traces Precompute compares itself if there is no trace index.
+const maxComparedTraces = 4 * split.IDsPerPass
+
+// Precompute computes the corrections that notes wants, for the compactor. It returns more if there
+// was not enough time for all. If a block cannot be read, it returns an error after it has computed
+// the other corrections.
+func Precompute(ctx context.Context, s *view.Set, notes corrections.Notes) (more bool, err error) {
+	traces := 0
+	for _, i := range s.InRange(storage.TimeRange{}) {
+		traces += s.Sources[i].Bounds.Traces
+	}
+	if traces > maxComparedTraces && !s.Split.HasIndex(ctx) {
+		return false, errors.New("the trace index is missing")
+	}
+	q := newQuery(s, &minutes.Request{Subject: minutes.Edges, To: math.MaxUint32, Step: math.MaxUint32})
+	q.notes = notes
+	for failures := -1; failures != s.Failures() && traces > 0; { // all corrections must agree on the sources
+		failures = s.Failures()
+		if err := q.correct(ctx); err != nil {
+			return false, err
+		}
+	}
+	for _, f := range s.Completeness.Failed {
+		if more = true; f.Reason != snapshot.ErrAskAgain.Error() {
+			return more, fmt.Errorf("%s: %s", f.Name, f.Reason)
+		}
+	}
+	return more, nil
+}

@@ -1,0 +1,181 @@
+package search
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/querier/snapshot"
+	"github.com/clewtrace/clew/querier/split"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/querier/view"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// columnFinder finds the traces that a TraceQL pipeline selects. It evaluates a trace in its source,
+// and a split trace after joining it if one of its fragments may matter.
+type columnFinder struct {
+	set     *view.Set
+	program *engine.Program
+	width   int // batches of a source that are read at a time
+
+	mu      sync.Mutex
+	matched map[int32][]matches // by source, in case it is asked again
+	spans   map[int32]int64     // by source: how many were looked at
+}
+
+// matches are the traces of a batch that match, or may match after a join.
+type matches struct {
+	view.Batch
+	traces []uint32
+}
+
+func newColumnFinder(set *view.Set, program *engine.Program) *columnFinder {
+	if !program.PerSpan() {
+		set.Begin(view.Traces, nil, true)
+	}
+	return &columnFinder{set: set, program: program, matched: map[int32][]matches{}, spans: map[int32]int64{}}
+}
+
+// prepare implements finder.
+func (f *columnFinder) prepare(ctx context.Context, sources []int32) error {
+	if f.set.FreeMemory(ctx) {
+		clear(f.matched)
+	}
+	if _, f.width = snapshot.RowGroupsEach(ctx, len(sources)); f.program.PerSpan() {
+		return nil
+	}
+	return f.set.Step(ctx, "compare trace IDs", "", func(ctx context.Context, _ *traceql.PlanStep) error { return f.set.Split.FindAll(ctx) })
+}
+
+// find implements finder.
+func (f *columnFinder) find(ctx context.Context, v view.View, limit int) (_ []split.Trace, err error) {
+	f.mu.Lock()
+	found, ok := f.matched[v.Source]
+	f.mu.Unlock()
+	if !ok {
+		if found, err = f.match(ctx, v); err != nil {
+			return nil, err
+		}
+	}
+	return newestOf(ctx, found, v.Source, limit)
+}
+
+// match evaluates the pipeline on every batch of a view.
+func (f *columnFinder) match(ctx context.Context, v view.View) ([]matches, error) {
+	batches, err := v.Batches(ctx)
+	if err != nil {
+		return nil, err
+	}
+	found, spans := make([]matches, len(batches)), int64(0)
+	err = f.set.Step(ctx, "match", v.Name(), func(ctx context.Context, step *traceql.PlanStep) error {
+		snapshot.ExpectTraces(ctx, f.set.Sources[v.Source].Handle)
+		prefetch := snapshot.NewPrefetch(view.SpansOf(batches), func(ctx context.Context, n int) []storage.Field {
+			return f.program.Reads(ctx, batches[n].Spans)
+		}).Start(ctx)
+		g, ctx := errgroup.WithContext(ctx)
+		g.SetLimit(f.width)
+		for n, b := range batches {
+			spans, found[n].Batch = spans+int64(b.Spans.Rows()), b
+			g.Go(func() error {
+				return f.set.ReadBatch(ctx, prefetch, n, f.program.Bytes(b.Spans), func(ctx context.Context) error { return f.matchBatch(ctx, &found[n]) })
+			})
+		}
+		step.Spans = spans
+		return g.Wait()
+	})
+	if err != nil {
+		return nil, err
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.matched[v.Source], f.spans[v.Source] = found, spans
+	return found, nil
+}
+
+func (f *columnFinder) matchBatch(ctx context.Context, m *matches) (err error) {
+	if m.traces, err = f.program.Match(ctx, m.Spans, m.Traces); err != nil || m.Split == nil {
+		return err
+	}
+	maybe, err := f.program.MayMatch(ctx, m.Spans, m.Split)
+	m.traces = append(m.traces, maybe...)
+	return err
+}
+
+// newestOf returns the n newest of the traces that were found in a source, or all if there are fewer.
+func newestOf(ctx context.Context, found []matches, source int32, n int) ([]split.Trace, error) {
+	total := 0
+	for _, m := range found {
+		total += len(m.traces)
+	}
+	n = min(n, total)
+	// It keeps up to twice as many, so that it rarely has to select.
+	kept, cut := make([]split.Trace, 0, min(2*n, total)), uint64(0)
+	for _, m := range found {
+		if len(m.traces) == 0 {
+			continue
+		}
+		rows, err := m.Spans.Traces(ctx)
+		if err != nil {
+			return nil, err
+		}
+		for _, at := range m.traces {
+			if rows.Start[at] < cut {
+				continue
+			}
+			if len(kept) == cap(kept) {
+				selectNewest(kept, n)
+				kept = kept[:n]
+				cut = oldest(kept)
+			}
+			t := split.TraceAt(rows, at, source)
+			t.Unsure = m.Split != nil && m.Split.Has(int(at))
+			kept = append(kept, t)
+		}
+	}
+	if len(kept) > n {
+		selectNewest(kept, n)
+		kept = kept[:n]
+	}
+	return kept, nil
+}
+
+// verify implements finder.
+func (f *columnFinder) verify(ctx context.Context, list []split.Trace) ([]split.Trace, error) {
+	// An unsure trace is evaluated even if no other fragment was found, because it has not been yet.
+	sure := func(t split.Trace) bool { return f.program.PerSpan() || !t.IsSplit() && !t.Unsure }
+	unsure := slices.DeleteFunc(slices.Clone(list), sure)
+	if len(unsure) == 0 {
+		return list, nil
+	}
+	var mu sync.Mutex
+	matches := map[trace.ID]bool{}
+	err := f.set.Step(ctx, "match traces of several sources", "", func(ctx context.Context, step *traceql.PlanStep) error {
+		return f.set.Join(ctx, unsure, view.Joining{Whole: func(ctx context.Context, b storage.Batch) error {
+			snapshot.Expect(ctx, func() int64 { return f.program.Bytes(b) })
+			found, err := f.program.Match(ctx, b, nil)
+			if err != nil {
+				return err
+			}
+			t, err := b.Traces(ctx)
+			if err != nil {
+				return err
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			step.Spans += int64(b.Rows())
+			for _, at := range found {
+				matches[t.IDs[at]] = true
+			}
+			return nil
+		}})
+	})
+	check := storage.NewCancelCheck(ctx)
+	list = slices.DeleteFunc(list, func(t split.Trace) bool { return check.Step(1) != nil || !sure(t) && !matches[t.ID] })
+	return list, cmp.Or(err, ctx.Err())
+}

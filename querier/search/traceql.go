@@ -1,0 +1,211 @@
+package search
+
+import (
+	"context"
+	"errors"
+	"math"
+	"slices"
+	"sync"
+
+	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/querier/snapshot"
+	"github.com/clewtrace/clew/querier/split"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/querier/view"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/memory"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// traceSearch is a TraceQL search. It finds traces, and then describes them.
+type traceSearch struct {
+	search
+	req     *traceql.SearchRequest
+	within  storage.TimeRange
+	program *engine.Program
+	columns *columnFinder
+}
+
+// TraceQL returns the traces that a query selects, newest first unless the query orders them
+// otherwise. program is the compiled pipeline of the request.
+func TraceQL(ctx context.Context, set *view.Set, req *traceql.SearchRequest, program *engine.Program) (*traceql.SearchAnswer, error) {
+	columns := newColumnFinder(set, program)
+	s := &traceSearch{search{set: set, finder: columns}, req, storage.TimeRange{Start: req.Start, End: req.End}, program, columns}
+	out, find := &traceql.SearchAnswer{}, s.findNewest
+	if req.Query.Pipeline.Order() != nil {
+		find = s.findInOrder
+	}
+	found, err := find(ctx, out)
+	if err != nil {
+		return nil, err
+	}
+	if out.Traces, err = s.describe(ctx, found); err != nil {
+		return nil, err
+	}
+	out.Plan, out.Truncated = set.Steps(), s.truncated
+	return out, nil
+}
+
+// findNewest returns the newest traces that match, and sets what out says of the others.
+func (s *traceSearch) findNewest(ctx context.Context, out *traceql.SearchAnswer) ([]split.Trace, error) {
+	s.newest = &newestTraces{limit: s.req.Limit}
+	if k := s.req.After; k != nil {
+		s.newest.after = &split.Trace{ID: k.ID, Start: k.Start}
+	}
+	if s.req.Progress != nil {
+		s.progress = s.set.NewProgress(func() error { return s.reportProgress(ctx) })
+	}
+	found, err := s.run(ctx, s.within)
+	if err != nil {
+		return nil, err
+	}
+	if s.truncated != "" && len(found) == 0 {
+		return nil, &traceql.RequestError{Field: "q", Reason: s.truncated}
+	}
+	out.Completeness = s.completeness()
+	if n := len(found); n > 0 && (n == s.req.Limit || s.truncated != "") {
+		last := &found[n-1]
+		out.Oldest, out.Next = last.Start, &traceql.Key{Start: last.Start, ID: last.ID}
+	}
+	return found, nil
+}
+
+// reportProgress tells the client what is found so far.
+func (s *traceSearch) reportProgress(ctx context.Context) error {
+	soFar := &newestTraces{limit: s.newest.limit, list: slices.Clone(s.newest.list)}
+	found, err := soFar.sorted(ctx)
+	if err != nil {
+		return err
+	}
+	traces, err := s.describe(ctx, found)
+	if err != nil {
+		return err
+	}
+	out := &traceql.SearchAnswer{Traces: traces}
+	out.Completeness.Completeness = s.set.Completeness
+	out.SourcesRead = s.sourcesRead()
+	s.req.Progress(out)
+	return nil
+}
+
+// completeness says what was looked at.
+func (s *traceSearch) completeness() (c traceql.Completeness) {
+	for i, spans := range s.columns.spans {
+		c.Spans, c.Traces = c.Spans+spans, c.Traces+int64(s.set.Sources[i].Bounds.Traces)
+	}
+	c.Oldest, c.Newest = s.within.Start, math.MaxUint64
+	if s.within.End != 0 {
+		c.Newest = s.within.End - 1
+	}
+	return c
+}
+
+// describe sums up traces that match, and reads what the query selects of each.
+func (s *traceSearch) describe(ctx context.Context, found []split.Trace) ([]traceql.TraceMatch, error) {
+	var sums []storage.Summary
+	err := s.set.Step(ctx, "sum up traces", "", func(ctx context.Context, _ *traceql.PlanStep) (err error) {
+		sums, err = s.set.Summarize(ctx, found)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	var sets map[trace.ID][]traceql.Spanset
+	err = s.set.Step(ctx, "read selected spans", "", func(ctx context.Context, _ *traceql.PlanStep) (err error) {
+		sets, err = s.spansets(ctx, found)
+		return err
+	})
+	if err != nil {
+		var over *traceql.MemoryError
+		if errors.As(err, &over) {
+			s.set.ReportMemoryLimit()
+		}
+		return nil, err
+	}
+	out := make([]traceql.TraceMatch, 0, len(sums))
+	for _, sum := range sums {
+		if spansets := sets[sum.ID]; len(spansets) > 0 { // else its source failed meanwhile, which the answer says
+			out = append(out, traceql.TraceMatch{Summary: sum, Spansets: spansets})
+		}
+	}
+	return out, nil
+}
+
+// spansets returns what the query selects of each trace.
+func (s *traceSearch) spansets(ctx context.Context, found []split.Trace) (map[trace.ID][]traceql.Spanset, error) {
+	r := &spansetReader{search: s, memory: traceql.NewMemory(s.set.MaxMemoryBytes), readBefore: s.set.BytesRead(),
+		held: memory.Of(ctx), found: make(map[trace.ID][]traceql.Spanset, len(found))}
+	var whole split.BySource
+	var toJoin []split.Trace
+	for k := range found {
+		if c := &found[k]; c.IsSplit() {
+			toJoin = append(toJoin, *c)
+		} else {
+			whole.Add(c.Found, k)
+		}
+	}
+	err := s.set.Read(ctx, whole.Sources, func(ctx context.Context, n int, _ storage.Source) error {
+		return s.set.View(whole.Sources[n]).EachTrace(ctx, whole.Ordinals[n], s.program.Shows(), r.read)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return r.found, s.set.Join(ctx, toJoin, view.Joining{Whole: func(ctx context.Context, b storage.Batch) error {
+		t, err := b.Traces(ctx)
+		if err != nil {
+			return err
+		}
+		places := make([]uint32, len(t.IDs))
+		for i := range places {
+			places[i] = uint32(i)
+		}
+		return r.read(ctx, b, places)
+	}})
+}
+
+// spansetReader gathers the spansets of an answer, within the limits for one.
+type spansetReader struct {
+	search     *traceSearch
+	memory     *traceql.Memory
+	held       *memory.Account
+	readBefore int64 // bytes that were read to find the traces
+
+	mu    sync.Mutex
+	found map[trace.ID][]traceql.Spanset
+}
+
+// read adds the spansets of some traces of a batch, given by their places.
+func (r *spansetReader) read(ctx context.Context, b storage.Batch, places []uint32) error {
+	if err := r.memory.Take(nil); err != nil {
+		return err // another batch was too much
+	}
+	if err := r.search.set.CheckReadLimit(r.readBefore, 0); err != nil {
+		return err
+	}
+	program := r.search.program
+	snapshot.Expect(ctx, func() int64 { return program.SpansetBytes(b) })
+	sets, err := program.Spansets(ctx, b, places, r.search.req.SpansPerSpanset)
+	if err != nil {
+		return err
+	}
+	bytes := int64(0)
+	for _, list := range sets {
+		if err := r.memory.Take(list); err != nil {
+			return err
+		}
+		bytes += traceql.SpansetBytes(list)
+	}
+	if err := r.held.Charge(bytes); err != nil {
+		return err
+	}
+	t, err := b.Traces(ctx)
+	if err != nil {
+		return err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for k, at := range places {
+		r.found[t.IDs[at]] = sets[k]
+	}
+	return nil
+}

@@ -1,0 +1,72 @@
+package snapshot
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/memory"
+	"github.com/clewtrace/clew/storage/reasons"
+	"github.com/clewtrace/clew/storage/setting"
+)
+
+// ReadLimitError ends a query that would read more bytes than it may.
+type ReadLimitError struct{ *traceql.RequestError }
+
+func (e *ReadLimitError) Unwrap() error { return e.RequestError }
+
+// BytesRead is how much the query has read of blocks so far.
+func (s *Snapshot) BytesRead() int64 { return s.usage.Bytes.Load() }
+
+// CheckReadLimit returns an error if reading more bytes would exceed the query's limit. The first
+// exempt bytes do not count: a search has one allowance to find traces and another to read their
+// spans, so that it can always return what it found. It is safe for concurrent use.
+func (s *Snapshot) CheckReadLimit(exempt, more int64) error {
+	most, key := s.MaxReadBytes, "querier.max_read_bytes"
+	if own := s.Limits.Of(s.Tenant).Query.MaxReadBytes; own > 0 {
+		most, key = own, "limits.query.max_read_bytes"
+	}
+	read := s.BytesRead() - exempt
+	if read+more <= int64(most) {
+		return nil
+	}
+	s.Report.OverLimit(s.Tenant, reasons.QueryReadBytes, key)
+	soFar := fmt.Sprintf(", %s of them so far", setting.Bytes(read))
+	if s.Private {
+		soFar = ""
+	}
+	return &ReadLimitError{&traceql.RequestError{Field: "q", Reason: fmt.Sprintf("would read more than %s (%s)%s; ask for less time, or for attributes that fewer spans have",
+		most, key, soFar)}}
+}
+
+// ReportMemoryLimit counts and logs that the query exceeded querier.max_memory_bytes.
+func (s *Snapshot) ReportMemoryLimit() {
+	s.Report.OverLimit(s.Tenant, reasons.QueryMemory, "querier.max_memory_bytes")
+}
+
+// OverMemoryLimit is ReportMemoryLimit, and returns the error for the client. format has one %s
+// for the limit and its key.
+func (s *Snapshot) OverMemoryLimit(field, format string) error {
+	s.ReportMemoryLimit()
+	return &traceql.RequestError{Field: field, Reason: fmt.Sprintf(format, fmt.Sprintf("%s (querier.max_memory_bytes)", s.MaxMemoryBytes))}
+}
+
+// MaxTraceSpans is how many spans a split trace may have. Joining takes about 128 bytes for each.
+func (s *Snapshot) MaxTraceSpans() int { return int(s.MaxMemoryBytes) / 128 }
+
+// admit waits until there is memory for a query, and returns the context that it charges memory
+// to. Lookups by ID and lists of names usually need little, and begin at once.
+func (e *Env) admit(ctx context.Context, req Request) (_ context.Context, leave func(), err error) {
+	if req.Kind == "trace" || req.Kind == "names" {
+		ctx, leave = e.Memory.Request(ctx)
+		return ctx, leave, nil
+	}
+	ctx, leave, err = e.Memory.Enter(ctx, req.Tenant)
+	if errors.As(err, new(*memory.FullError)) {
+		e.Report.OverLimit(req.Tenant, reasons.QueryTotalMemory, totalMemoryKey)
+	}
+	return ctx, leave, err
+}
+
+const totalMemoryKey = "querier.max_total_memory_bytes"

@@ -1,0 +1,75 @@
+package snapshot
+
+import (
+	"context"
+	"sync/atomic"
+
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/block"
+)
+
+// prefetchBytes is how much prefetched data a query may hold that it has not used yet.
+const prefetchBytes = 64 << 20
+
+// Prefetch requests the columns of later batches from object storage while the query evaluates
+// earlier ones. The number of requests in flight then does not depend on the number of batches
+// that memory and CPUs allow to be evaluated at a time.
+type Prefetch struct {
+	batches []storage.Batch
+	fields  func(ctx context.Context, n int) []storage.Field
+	asked   []atomic.Bool
+}
+
+// NewPrefetch returns a Prefetch of the fields that the query reads of each batch. fields must be
+// safe for concurrent use, and returns nil for a batch that is not read.
+func NewPrefetch(batches []storage.Batch, fields func(ctx context.Context, n int) []storage.Field) *Prefetch {
+	return &Prefetch{batches, fields, make([]atomic.Bool, len(batches))}
+}
+
+// Start requests all batches in order, as the memory budget allows, in the background.
+func (p *Prefetch) Start(ctx context.Context) *Prefetch {
+	if len(p.batches) < 2 {
+		return p
+	}
+	if _, ok := p.batches[0].(storage.Prefetcher); ok {
+		block.Ahead(ctx, func(ctx context.Context) {
+			for n := 0; n < len(p.batches) && ctx.Err() == nil; n++ {
+				p.request(ctx, n, true)
+			}
+		})
+	}
+	return p
+}
+
+// Read calls read for batch n. It requests all columns of the batch together, unless that was
+// done before, and releases them afterwards.
+func (p *Prefetch) Read(ctx context.Context, n int, read func() error) error {
+	defer storage.UsePrefetched(p.batches[n])()
+	p.request(ctx, n, false)
+	p.asked[n].Store(true)
+	return read()
+}
+
+func (p *Prefetch) request(ctx context.Context, n int, wait bool) {
+	b, ok := p.batches[n].(storage.Prefetcher)
+	if !ok || p.asked[n].Load() {
+		return
+	}
+	if fields := p.fields(ctx, n); len(fields) > 0 {
+		b.Prefetch(ctx, fields, wait, func() bool { return !p.asked[n].Swap(true) })
+	}
+}
+
+// ReadBatch calls read for batch n of a Prefetch, within the query's limits on memory and on bytes
+// read. bytes estimates what read will fetch. It is safe for concurrent use.
+func (s *Snapshot) ReadBatch(ctx context.Context, p *Prefetch, n int, bytes int64, read func(context.Context) error) error {
+	Expect(ctx, func() int64 { return bytes })
+	if err := s.CheckReadLimit(0, bytes); err != nil {
+		return err
+	}
+	return p.Read(ctx, n, func() error {
+		ctx, leave := s.EnterBatch(ctx, p.batches[n])
+		defer leave()
+		return read(ctx)
+	})
+}

@@ -1,0 +1,260 @@
+// Package snapshot gives a query a consistent set of sources, and reads them within its limits.
+//
+// A source is a part of a block, or the live spans of an ingester. A snapshot pins one version of
+// the tenant's manifest and asks the ingesters for the spans that are in no block of that version,
+// so no span is missed while it moves into a block. The manifest says which blocks can matter
+// without any of them being read.
+//
+// A source that cannot be read is marked as failed and named in the answer, and the query goes
+// on with the others. This package does not decide which rows count: package view does.
+package snapshot
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/cache"
+	"github.com/clewtrace/clew/storage/limits"
+	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/memory"
+	"github.com/clewtrace/clew/storage/redact"
+	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// Recent returns the sources of the spans that are in no block of a version of the tenant's
+// manifest. They stay valid as long as ctx. If spans have moved into blocks of a later version,
+// newer is that version.
+type Recent interface {
+	Recent(ctx context.Context, id tenant.ID, version uint64) (r storage.Recent, newer uint64)
+}
+
+// Blocks gives access to the blocks of a tenant.
+type Blocks interface {
+	// View returns a version of the tenant's manifest that is at most a few seconds old, and
+	// not older than atLeast if that version exists. If the store cannot be read, it returns
+	// the error together with the last known version, or nil.
+	View(ctx context.Context, id tenant.ID, atLeast uint64) (*manifest.State, error)
+	// Open returns a block of a manifest without reading anything.
+	Open(id tenant.ID, e *manifest.Entry) (*block.Block, error)
+}
+
+// Env is what all queries of a querier share. It does not change once it is in use.
+type Env struct {
+	Recent Recent
+	Blocks Blocks
+	Limits *limits.Source // nil: tenants have no limits of their own
+	Memory *memory.Budget // nil: no bound
+	Cache  *cache.Cache
+	Rules  plan.Rules
+	Report *Reporter
+
+	Concurrency     int           // querier.concurrency
+	MaxReadBytes    setting.Bytes // querier.max_read_bytes
+	MaxMemoryBytes  setting.Bytes // querier.max_memory_bytes
+	MaxPartialBytes int64         // size of the largest partial aggregate that is cached
+	ProgressEvery   time.Duration
+}
+
+// Request says what a snapshot is taken for.
+type Request struct {
+	Tenant  tenant.ID // one, or several
+	Kind    string    // label of the query in metrics
+	Shard   storage.Shard
+	Explain bool
+}
+
+// Snapshot is the sources of one query. One goroutine owns it. The functions that Read calls run
+// concurrently, and may use only the methods that say they are safe for that.
+type Snapshot struct {
+	*Env
+	Request
+	// Manifests has the pinned manifest of each tenant.
+	Manifests []Manifest
+	// Entries has the blocks of all manifests, sorted by ID.
+	Entries []*manifest.Entry
+	// Sources has the live sources first. Blocks are appended when the query needs them.
+	// Everything else refers to a source by its index in this list.
+	Sources      []Source
+	Completeness storage.Completeness
+	// Private is true for a namespace-restricted user. Such a user must not learn how much was
+	// read or what was cached, because that depends on hidden spans and on other users' queries.
+	Private bool
+
+	manifestOf map[*manifest.Entry]int // index in Manifests, if there are several
+	added      storage.Bitmap          // two bits for each entry: its normal and its out-of-window part
+	began      time.Time
+	last       bool // no other snapshot will be tried
+	usage      *block.Usage
+	logged     int // how many of Completeness.Failed the ingesters have logged already
+	failures   int
+	tooLarge   int // how often a trace was too large to be handled as a whole
+
+	limiter batchLimiter
+	held    heldBlocks
+	steps   stepLog
+
+	mu     sync.Mutex
+	opened map[int32]*Opened
+}
+
+// Manifest is the version of one tenant's manifest that a query uses.
+type Manifest struct {
+	Tenant tenant.ID
+	*manifest.State
+	newer *manifest.State // read after an object turned out to be gone
+}
+
+// ManifestOf returns the index in Manifests of the manifest that lists a block.
+func (s *Snapshot) ManifestOf(e *manifest.Entry) int { return s.manifestOf[e] }
+
+// errBlockGone reports that a block left the manifest while the query read it.
+var errBlockGone = errors.New("a block was merged or has expired")
+
+// maxAttempts is how many snapshots a query tries. The objects of a removed block outlive any
+// query, so a second attempt is rare.
+const maxAttempts = 3
+
+// maxPinTime is how long reading the manifest and asking the ingesters may take. After that, an
+// ingester that held spans of a newer manifest's blocks may be gone (rule R13 in
+// docs/components/replication.md).
+const maxPinTime = 8 * time.Second
+
+// Run takes a snapshot and calls answer with it. If a block of the snapshot is deleted
+// meanwhile, it starts again with a new one.
+func (e *Env) Run(ctx context.Context, req Request, answer func(context.Context, *Snapshot) error) (storage.Completeness, error) {
+	ctx, leave, err := e.admit(ctx, req)
+	if err != nil {
+		return storage.Completeness{}, err
+	}
+	defer leave()
+	var u block.Usage
+	ctx, end := block.WithReadahead(storage.WithComputeSlots(block.WithUsage(ctx, &u)), prefetchBytes)
+	defer end()
+	for try := 1; ; try++ {
+		s := &Snapshot{Env: e, Request: req, Private: redact.FromContext(ctx) != nil, began: time.Now(), last: try == maxAttempts, usage: &u, opened: map[int32]*Opened{}}
+		err := s.pinAll(ctx)
+		if err == nil {
+			err = answer(ctx, s)
+		}
+		s.release()
+		if errors.Is(err, errBlockGone) {
+			continue
+		}
+		c := s.Completeness
+		c.Gets, c.Bytes, c.Ahead = u.Gets.Load()-u.Cached.Load(), u.Bytes.Load()-u.CachedBytes.Load(), s.ahead(time.Now())
+		e.Report.queryDone(req.Tenant, req.Kind, &c, c.Failed[s.logged:])
+		if s.Private {
+			c.Gets, c.Bytes, c.Ahead = 0, 0, 0
+		}
+		return c, err
+	}
+}
+
+// ahead returns how far the latest span of the sources is in the future, in whole seconds.
+// Spans beyond storage.Ahead are ignored, because no open-ended range includes them.
+func (s *Snapshot) ahead(now time.Time) time.Duration {
+	at := uint64(max(now.UnixNano(), 0))
+	last, furthest := at, at+uint64(storage.Ahead)
+	for i := range s.Sources {
+		if b := &s.Sources[i].Bounds; b.MinStart <= furthest {
+			last = max(last, min(b.MaxStart, furthest))
+		}
+	}
+	return time.Duration(last - at).Truncate(time.Second)
+}
+
+// pinAll pins the manifest of each tenant. A query over several tenants treats their spans as
+// those of one.
+func (s *Snapshot) pinAll(ctx context.Context) error {
+	for _, id := range s.Tenant.Each() {
+		if err := s.pin(ctx, id); err != nil {
+			return err
+		}
+	}
+	s.Completeness.SourcesPlanned = len(s.Sources) + len(s.Completeness.Failed)
+	if len(s.Manifests) == 1 {
+		s.Entries = s.Manifests[0].Blocks
+	} else {
+		s.manifestOf = map[*manifest.Entry]int{}
+		for n, m := range s.Manifests {
+			for _, e := range m.Blocks {
+				s.manifestOf[e] = n
+			}
+			s.Entries = append(s.Entries, m.Blocks...)
+		}
+		slices.SortFunc(s.Entries, func(a, b *manifest.Entry) int { return a.ID.Compare(b.ID) })
+	}
+	s.added = storage.NewBitmap(2 * len(s.Entries))
+	return nil
+}
+
+// pin fixes one version of a tenant's manifest and adds the live sources that go with it.
+func (s *Snapshot) pin(ctx context.Context, id tenant.ID) error {
+	for atLeast, try := uint64(0), 1; ; try++ {
+		began := time.Now()
+		read, cancel := memory.WithHalfTheTime(ctx)
+		state, err := s.Blocks.View(read, id, atLeast)
+		cancel()
+		if ctx.Err() != nil {
+			return fmt.Errorf("plan query: %w", context.Cause(ctx))
+		}
+		if state == nil {
+			state = new(manifest.State)
+		}
+		version := state.Version
+		if err != nil {
+			version = math.MaxUint64 // take the live spans, whatever has moved into blocks
+		}
+		r, newer := s.Recent.Recent(ctx, id, version)
+		if took := time.Since(began); newer == 0 && err == nil && took > maxPinTime {
+			if try < maxAttempts && ctx.Err() == nil {
+				for _, src := range r.Sources {
+					src.Release()
+				}
+				continue
+			}
+			err = fmt.Errorf("it may be too old: reading it and asking the ingesters took %s", took.Round(time.Second))
+		}
+		if newer == 0 {
+			s.Manifests = append(s.Manifests, Manifest{Tenant: id, State: state})
+			s.addLive(&r, err)
+			return nil
+		}
+		atLeast = newer
+	}
+}
+
+// addLive adds the sources of the ingesters. stale, if not nil, is why the manifest may be outdated.
+func (s *Snapshot) addLive(r *storage.Recent, stale error) {
+	c := &s.Completeness
+	c.Replaying = c.Replaying || r.Replaying
+	c.Failed = slices.Insert(slices.Clip(c.Failed), s.logged, r.Failed...)
+	s.logged += len(r.Failed)
+	if stale != nil {
+		c.Failed = append(c.Failed, storage.FailedSource{Name: "list of blocks", Reason: stale.Error()})
+	}
+	for _, src := range r.Sources {
+		if b, ok := src.Bounds(); ok {
+			s.Sources = append(s.Sources, Source{Handle: src, Bounds: b})
+		} else {
+			src.Release()
+		}
+	}
+}
+
+func (s *Snapshot) release() {
+	for i := range s.Sources {
+		if h := s.Sources[i].Handle; h != nil {
+			h.Release()
+		}
+	}
+}

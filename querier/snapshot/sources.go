@@ -1,0 +1,153 @@
+package snapshot
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/copies"
+	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// Source is a storage.Source and what is known of it before it is read.
+type Source struct {
+	Handle      storage.Source // nil until a block is opened
+	Bounds      storage.Bounds
+	Entry       *manifest.Entry // nil unless it is a block of the manifest
+	OutOfWindow bool            // it is the part of the block with traces whose times are far off
+	Failed      bool
+
+	minutes *block.StartMinutes // of a wide block, once its index was read
+	parts   []*Part
+}
+
+// BlockKey identifies the part of a block that the source is. ok is false for live spans, and
+// for a block in another process.
+func (s *Source) BlockKey() (k copies.Key, ok bool) {
+	if s.Entry != nil {
+		return copies.Key{Block: s.Entry.ID, OutOfWindow: s.OutOfWindow}, true
+	}
+	if b, ok := s.Handle.(*block.Part); ok { // the ingester has not added it to the manifest yet
+		return copies.Key{Block: b.Block().Meta().Block, OutOfWindow: b.OutOfWindow()}, true
+	}
+	return k, false
+}
+
+// Name identifies the source in answers.
+func (s *Source) Name() string {
+	if s.Handle != nil {
+		return s.Handle.Name()
+	}
+	return "block " + s.Entry.ID.String()
+}
+
+// Extent is a stretch of time in nanoseconds, with both ends included.
+type Extent struct{ From, To uint64 }
+
+// StartsOf returns when the spans within some bounds start.
+func StartsOf(b *storage.Bounds) Extent { return Extent{b.MinStart, b.MaxStart} }
+
+// Overlaps reports whether two extents have a moment in common.
+func (e Extent) Overlaps(o Extent) bool { return e.From <= o.To && o.From <= e.To }
+
+// In reports whether the extent has a moment within a time range.
+func (e Extent) In(t storage.TimeRange) bool {
+	return e.To >= t.Start && (t.End == 0 || e.From < t.End)
+}
+
+// With returns the smallest extent that contains both.
+func (e Extent) With(o Extent) Extent { return Extent{min(e.From, o.From), max(e.To, o.To)} }
+
+// BoundsOf returns the bounds that the manifest has of a part of a block.
+func BoundsOf(p *manifest.Part) storage.Bounds {
+	return storage.Bounds{MinStart: p.MinStart, MaxStart: p.MaxStart, MaxEnd: p.MaxEnd, MaxTraceStart: p.MaxTraceStart, Spans: int(p.Rows), Traces: int(p.Traces)}
+}
+
+// InRange adds the blocks that can have spans in a time range. It returns all sources that can,
+// ordered by their newest trace, newest first.
+func (s *Snapshot) InRange(within storage.TimeRange) []int32 {
+	before := len(s.Sources)
+	s.AddBlocks(func(_ *manifest.Entry, p *manifest.Part, _ bool) bool {
+		return Extent{p.MinStart, p.MaxStart}.In(within)
+	})
+	s.Completeness.SourcesPlanned += len(s.Sources) - before
+	for i := before; i < len(s.Sources); i++ {
+		if i == before || s.Sources[i].Entry != s.Sources[i-1].Entry { // both parts are one block
+			s.Completeness.BlockBytes += int64(s.Sources[i].Entry.Bytes())
+		}
+	}
+	order := slices.DeleteFunc(s.All(), func(i int32) bool { return !StartsOf(&s.Sources[i].Bounds).In(within) })
+	s.Completeness.SourcesPruned += len(s.Sources) - len(order)
+	s.sortNewestFirst(order)
+	return order
+}
+
+// All returns the indexes of all sources that were added so far.
+func (s *Snapshot) All() []int32 {
+	all := make([]int32, len(s.Sources))
+	for i := range all {
+		all[i] = int32(i)
+	}
+	return all
+}
+
+// Working returns the sources of a list that have not failed.
+func (s *Snapshot) Working(list []int32) []int32 {
+	return slices.DeleteFunc(slices.Clone(list), func(i int32) bool { return s.Sources[i].Failed })
+}
+
+func (s *Snapshot) sortNewestFirst(order []int32) {
+	slices.SortStableFunc(order, func(a, b int32) int {
+		return cmp.Compare(s.Sources[b].Bounds.MaxTraceStart, s.Sources[a].Bounds.MaxTraceStart)
+	})
+}
+
+// AddBlocks adds the parts of blocks for which wanted is true, unless they are sources already.
+// If wanted is nil it adds all.
+func (s *Snapshot) AddBlocks(wanted func(e *manifest.Entry, p *manifest.Part, outOfWindow bool) bool) {
+	for n, e := range s.Entries {
+		for k, p := range [...]*manifest.Part{&e.Normal, &e.OutOfWindow} {
+			if p.Traces > 0 && !s.added.Has(2*n+k) && (wanted == nil || wanted(e, p, k == 1)) {
+				s.added.Set(2*n + k)
+				s.Sources = append(s.Sources, Source{Entry: e, Bounds: BoundsOf(p), OutOfWindow: k == 1})
+			}
+		}
+	}
+}
+
+// Attach gives a block its handle, without reading anything.
+func (s *Snapshot) Attach(i int32) error {
+	src := &s.Sources[i]
+	if src.Handle != nil {
+		return nil
+	}
+	b, err := s.Blocks.Open(s.Manifests[s.ManifestOf(src.Entry)].Tenant, src.Entry)
+	if err == nil {
+		src.Handle, _ = b.Part(src.OutOfWindow)
+	}
+	return err
+}
+
+// Rows estimates how many spans a query over a time range reads: all those of the blocks that
+// overlap it.
+func (e *Env) Rows(ctx context.Context, id tenant.ID, within storage.TimeRange) (rows int64, err error) {
+	for _, one := range id.Each() {
+		state, err := e.Blocks.View(ctx, one, 0)
+		if state == nil && err != nil {
+			return 0, err
+		} else if state == nil {
+			continue
+		}
+		for _, b := range state.Blocks {
+			for _, p := range [...]*manifest.Part{&b.Normal, &b.OutOfWindow} {
+				if p.Traces > 0 && (Extent{p.MinStart, p.MaxStart}).In(within) {
+					rows += int64(p.Rows)
+				}
+			}
+		}
+	}
+	return rows, nil
+}

@@ -1,0 +1,209 @@
+package split
+
+import (
+	"context"
+	"sync"
+
+	"github.com/oklog/ulid/v2"
+
+	"github.com/clewtrace/clew/querier/snapshot"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/cache"
+	"github.com/clewtrace/clew/storage/memory"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/traceindex"
+)
+
+// Finder knows which traces of a snapshot are split. It identifies traces by traceindex.Hash.
+//
+// A block is indexed if it is known which traces it shares with other indexed blocks, either from
+// the compactor's trace index or because a query has compared all blocks. Newer blocks and live
+// sources are unindexed.
+type Finder struct {
+	s     *snapshot.Snapshot
+	asked bool // for an index
+
+	index     index             // nil: no block is indexed
+	table     *traceindex.Table // finds any trace in the indexed blocks; nil: each block must be asked
+	mask      uint64            // the bits of a hash that the index keeps
+	sourceOf  []int32           // by the index's number of a part; -1 if it is not in the manifest
+	indexed   storage.Bitmap    // by source
+	unindexed *occurrences      // split traces that an unindexed source has; nil before FindAll
+
+	digestsOnce sync.Once
+	digests     map[int32]cache.Digest
+}
+
+// index knows the traces that several parts of indexed blocks have. See traceindex.Table.
+type index interface {
+	Parts() int
+	Part(id ulid.ULID, outOfWindow bool) (int, bool)
+	Several(hash uint64) bool
+	Shared(hash uint64, yield func(part int))
+	Overlaps() []traceindex.Overlap
+}
+
+// NewFinder returns a Finder that has read nothing yet.
+func NewFinder(s *snapshot.Snapshot) *Finder { return &Finder{s: s} }
+
+// FindAll finds all split traces of the tenant, which Has, EachSource, Digest and Owners need.
+// It makes every block a source.
+func (f *Finder) FindAll(ctx context.Context) error {
+	if f.unindexed != nil {
+		return nil
+	}
+	if !f.HasIndex(ctx) {
+		if err := f.compareBlocks(ctx); err != nil {
+			return err
+		}
+	}
+	return f.compareUnindexed(ctx)
+}
+
+// Has reports whether a trace may be split. It looks only at the bits in mask, so that it gives
+// the same answer after more blocks were indexed. It is safe for concurrent use.
+func (f *Finder) Has(hash uint64) bool {
+	return f.index.Several(hash) || f.unindexed.hasLike(hash, f.mask)
+}
+
+// EachSource calls yield for each source that is known to have a split trace, possibly twice.
+// It is safe for concurrent use.
+func (f *Finder) EachSource(hash uint64, yield func(source int32)) {
+	f.eachIndexed(hash, yield)
+	if f.unindexed != nil {
+		for _, o := range f.unindexed.of(hash) {
+			yield(o.list)
+		}
+	}
+}
+
+func (f *Finder) eachIndexed(hash uint64, yield func(source int32)) {
+	f.index.Shared(hash, func(part int) {
+		if i := f.sourceOf[part]; i >= 0 {
+			yield(i)
+		}
+	})
+}
+
+// Digest identifies the set of split traces in a source. It is zero if there are none. It is
+// safe for concurrent use.
+func (f *Finder) Digest(source int32) cache.Digest {
+	f.digestsOnce.Do(func() {
+		f.digests = map[int32]cache.Digest{}
+		add := func(source int32, d cache.Digest) {
+			d.Add(f.digests[source])
+			f.digests[source] = d
+		}
+		for _, m := range f.index.Overlaps() {
+			var sum cache.Digest // m.Digest uses fewer bits than mask may have
+			for _, hash := range m.Hashes {
+				sum.Add(cache.DigestOf(hash))
+			}
+			for _, part := range m.Parts {
+				add(f.sourceOf[part], sum)
+			}
+		}
+		for _, o := range f.unindexed.list {
+			if !f.indexed.Has(int(o.list)) || !f.index.Several(o.hash) {
+				add(o.list, cache.DigestOf(o.hash&f.mask))
+			}
+		}
+	})
+	if d := f.digests[source]; d != (cache.Digest{}) {
+		return cache.With(d, f.mask)
+	}
+	return cache.Digest{}
+}
+
+// use makes all blocks sources, and records which of them an index covers.
+func (f *Finder) use(x index, mask uint64) {
+	f.s.AddBlocks(nil)
+	f.index, f.mask = x, mask
+	f.sourceOf, f.indexed = make([]int32, x.Parts()), storage.NewBitmap(len(f.s.Sources))
+	for n := range f.sourceOf {
+		f.sourceOf[n] = -1
+	}
+	for i := range f.s.Sources {
+		if src := &f.s.Sources[i]; src.Entry != nil {
+			if n, ok := x.Part(src.Entry.ID, src.OutOfWindow); ok {
+				f.sourceOf[n] = int32(i)
+				f.indexed.Set(i)
+			}
+		}
+	}
+}
+
+// HasIndex reports whether an index is available without comparing all blocks, and loads it.
+func (f *Finder) HasIndex(ctx context.Context) bool {
+	if f.asked {
+		return f.index != nil
+	}
+	f.asked = true
+	if o, ok := cachedOverlaps.Get(f.s.Cache, f.overlapKey()); ok {
+		f.use(o, allBits)
+	} else if from := f.traceIndexes(); from != nil {
+		ctx, cancel := memory.WithHalfTheTime(ctx)
+		defer cancel()
+		if t := from.TraceIndex(ctx, f.s.Tenant); t != nil && f.coversMost(t) {
+			f.table = t
+			f.use(t, traceindex.Mask)
+		}
+	}
+	return f.index != nil
+}
+
+// traceIndexes is implemented by snapshot.Blocks that have the compactor's trace index.
+type traceIndexes interface {
+	TraceIndex(ctx context.Context, id tenant.ID) *traceindex.Table
+}
+
+// traceIndexes returns nil if the query cannot use a trace index. Several tenants may share a
+// trace, which their separate indexes do not show.
+func (f *Finder) traceIndexes() traceIndexes {
+	if from, ok := f.s.Blocks.(traceIndexes); ok && len(f.s.Manifests) == 1 && len(f.s.Entries) > 0 {
+		return from
+	}
+	return nil
+}
+
+// Prefetch starts to read the trace index in the background.
+func (f *Finder) Prefetch(ctx context.Context) {
+	if from := f.traceIndexes(); from != nil {
+		block.Ahead(ctx, func(ctx context.Context) { from.TraceIndex(ctx, f.s.Tenant) })
+	}
+}
+
+// coversMost reports whether a trace index covers most traces. If not, it saves little.
+func (f *Finder) coversMost(t *traceindex.Table) bool {
+	in, out := uint64(0), uint64(0)
+	for _, e := range f.s.Entries {
+		if _, ok := t.Part(e.ID, false); ok {
+			in += e.Traces()
+		} else {
+			out += e.Traces()
+		}
+	}
+	return in > out
+}
+
+// findInTable calls yield for each indexed source that may have one of some traces, given by
+// their sorted hashes. ok is false if there is no trace index, or if it can no longer be read.
+func (f *Finder) findInTable(ctx context.Context, hashes []uint64, yield func(hash uint64, source int32)) (ok bool, err error) {
+	if f.table == nil {
+		return false, nil
+	}
+	reading, cancel := memory.WithHalfTheTime(ctx)
+	defer cancel()
+	places, err := f.table.Find(reading, hashes)
+	if err != nil {
+		f.table = nil // the compactor has replaced it; what it said about shared traces still holds
+		return false, context.Cause(ctx)
+	}
+	for _, p := range places {
+		if i := f.sourceOf[p.Part]; i >= 0 {
+			yield(p.Hash, i)
+		}
+	}
+	return true, nil
+}

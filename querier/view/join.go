@@ -1,0 +1,215 @@
+package view
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"iter"
+	"runtime"
+	"slices"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/querier/join"
+	"github.com/clewtrace/clew/querier/snapshot"
+	"github.com/clewtrace/clew/querier/split"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/memory"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+const (
+	// joinChunk is how many traces are joined at a time. One goroutine for each CPU works on them,
+	// and takes at least joinAtLeast.
+	joinChunk   = 16 << 10
+	joinAtLeast = 256
+	// assembleChunk is how many traces are assembled from OTLP at a time. It bounds the spans in memory.
+	assembleChunk = 256
+)
+
+// Joining says what to do with joined traces.
+type Joining struct {
+	// Whole is called with batches of whole traces, concurrently. Its context ends before that of
+	// the query if a read hangs. If it fails because something cannot be read, it must discard what
+	// it got from that batch: it gets those traces again.
+	Whole func(ctx context.Context, b storage.Batch) error
+	// Fragments, if not nil, is called with the fragments before they are joined, concurrently.
+	Fragments TraceReader
+	// Fields are read together with those that the join needs. Others are read on demand.
+	Fields []storage.Field
+}
+
+// Join joins the fragments of traces that Split.Locate has located. Each span is in the result
+// once. All traces of a batch have the same Group.
+func (s *Set) Join(ctx context.Context, list []split.Trace, how Joining) error {
+	if len(list) > 0 {
+		s.duplicates.ReadIndex(ctx)
+	}
+	for chunk := range s.joinChunks(ctx, list) {
+		rest, err := s.joinByColumn(ctx, chunk, &how)
+		if err != nil {
+			return err
+		}
+		for from, to := range eachGroup(rest, assembleChunk) {
+			if err := s.assemble(ctx, rest[from:to], &how); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// joinByColumn joins traces column by column. It returns the traces for which that did not work.
+func (s *Set) joinByColumn(ctx context.Context, list []split.Trace, how *Joining) (rest []split.Trace, err error) {
+	ctx, done := memory.Step(ctx)
+	defer done()
+	list = slices.Clone(list)
+	slices.SortStableFunc(list, func(a, b split.Trace) int { return cmp.Compare(a.Group, b.Group) })
+	fragments, err := s.openFragments(ctx, list, how)
+	if err != nil {
+		return nil, err
+	}
+	g, ctx := errgroup.WithContext(ctx)
+	cpus := runtime.GOMAXPROCS(0)
+	g.SetLimit(cpus)
+	step, cancel := memory.WithHalfTheTime(ctx)
+	defer cancel()
+	var mu sync.Mutex // guards rest
+	for from, to := range eachGroup(list, max(joinAtLeast, (len(list)+cpus-1)/cpus)) {
+		g.Go(func() error {
+			done, err := joinWithin(step, fragments[from:to], how)
+			if err == nil || ctx.Err() != nil || errors.As(err, new(*traceql.RequestError)) || errors.As(err, new(*memory.FullError)) || errors.Is(err, engine.ErrSourceCounts) {
+				return err
+			}
+			// Either a column cannot be read, and reading whole traces will show of which source, or
+			// an ingester is too old to identify spans.
+			mu.Lock()
+			defer mu.Unlock()
+			rest = append(rest, list[from+done:to]...)
+			return nil
+		})
+	}
+	err = g.Wait()
+	slices.SortFunc(rest, func(a, b split.Trace) int { return cmp.Or(cmp.Compare(a.Group, b.Group), split.CompareIDs(a, b)) })
+	return rest, err
+}
+
+// openFragments returns the fragments of each trace, without those of sources that fail. Their
+// memory is charged to ctx.
+func (s *Set) openFragments(ctx context.Context, list []split.Trace, how *Joining) ([][]join.Fragment, error) {
+	fragments := make([][]join.Fragment, len(list))
+	var in split.BySource
+	for k := range list {
+		for n, f := range list[k].Fragments() {
+			fragments[k] = append(fragments[k], join.Fragment{})
+			in.Add(f, k<<32|n)
+		}
+	}
+	held := memory.Of(ctx)
+	err := s.Read(ctx, in.Sources, func(ctx context.Context, n int, _ storage.Source) error {
+		found, err := s.View(in.Sources[n]).excerptFragments(memory.With(ctx, held), in.Ordinals[n], how)
+		for i := 0; i < len(found) && err == nil; i++ {
+			fragments[in.Labels[n][i]>>32][uint32(in.Labels[n][i])] = found[i]
+		}
+		return err
+	})
+	for k := range fragments {
+		s.duplicates.MarkKnown(list[k].Fragments(), fragments[k])
+		fragments[k] = slices.DeleteFunc(fragments[k], func(f join.Fragment) bool { return f.Part == nil })
+	}
+	return fragments, err
+}
+
+// excerptFragments reads the traces with some ordinals, ready to be joined. Split traces are few
+// but lie in nearly every batch, so it reads excerpts and not whole batches.
+func (v View) excerptFragments(ctx context.Context, ordinals []uint32, how *Joining) ([]join.Fragment, error) {
+	fields, found := slices.Concat(join.Fields, how.Fields), make(map[snapshot.Place]join.Fragment, len(ordinals))
+	err := v.eachOf(ctx, ordinals, fields, func(n int, b storage.Batch, traces []uint32) error {
+		snapshot.Expect(ctx, func() int64 { // the estimate for parent IDs includes the span IDs
+			return b.Bytes(storage.Field{Of: storage.OfParentID}) + b.Bytes(storage.Field{Of: storage.OfStart})
+		})
+		stored, places, err := storage.ExcerptOf(ctx, b, traces, fields)
+		if err != nil {
+			return err
+		}
+		memory.Of(ctx).AtEnd(func() { storage.UsePrefetched(stored)() }) // what the query prefetches later and does not read
+		seen := v.set.redacted(stored)
+		part, err := join.Open(ctx, seen, stored)
+		if err != nil {
+			return err
+		}
+		for i, at := range traces {
+			found[snapshot.Place{Batch: n, At: at}] = join.Fragment{Part: part, Trace: places[i]}
+		}
+		if how.Fragments == nil {
+			return nil
+		}
+		return how.Fragments(ctx, seen, places)
+	})
+	out := make([]join.Fragment, len(ordinals))
+	for i := 0; err == nil && i < len(out); i++ {
+		var at snapshot.Place
+		var there bool
+		if at, there, err = v.set.Opened(v.Source).Find(ctx, ordinals[i]); there {
+			out[i] = found[at]
+		}
+	}
+	return out, err
+}
+
+// eachGroup yields ranges [from, to) of at most so many neighbouring traces with the same Group.
+func eachGroup(list []split.Trace, most int) iter.Seq2[int, int] {
+	return func(yield func(from, to int) bool) {
+		for from, to := 0, 1; from < len(list); from, to = to, to+1 {
+			for to < min(len(list), from+most) && list[to].Group == list[from].Group {
+				to++
+			}
+			if !yield(from, to) {
+				return
+			}
+		}
+	}
+}
+
+// assemble is the slow way to join traces: it reads their spans as OTLP.
+func (s *Set) assemble(ctx context.Context, list []split.Trace, how *Joining) error {
+	ctx, done := memory.Step(ctx)
+	defer done()
+	var sources []int32
+	var ids [][]trace.ID      // by job
+	remote := map[int32]int{} // a remote source has one job for all traces
+	for k := range list {
+		for _, f := range list[k].Fragments() {
+			n, there := remote[f.Source]
+			if !there {
+				n, sources, ids = len(sources), append(sources, f.Source), append(ids, nil)
+				if s.View(f.Source).Remote() {
+					remote[f.Source] = n
+				}
+			}
+			ids[n] = append(ids[n], list[k].ID)
+		}
+	}
+	held, fragments := memory.Of(ctx), make([][][]byte, len(sources))
+	err := s.Read(ctx, sources, func(ctx context.Context, n int, src storage.Source) (err error) {
+		snapshot.ExpectOf(ctx, src, func(e storage.Estimator) int64 { return e.FragmentBytes(ctx) })
+		fragments[n], err = snapshot.ReadFragments(ctx, src, ids[n], held)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	set, err := columns.Assemble(slices.Concat(fragments...)...) // smaller than the fragments, which were charged
+	if err != nil {
+		return err
+	}
+	batches, err := set.Batches(ctx)
+	for n := 0; n < len(batches) && err == nil; n++ {
+		err = how.Whole(ctx, s.redacted(batches[n]))
+	}
+	return err
+}

@@ -1,0 +1,166 @@
+// Package view decides which rows of a source count for a query, and presents each source so that
+// its batches, rollups and names agree with that decision.
+//
+// A row does not count if
+//
+//   - its trace belongs to another shard of the query,
+//   - a tombstone has deleted its trace, or
+//   - it is a duplicate of a span that an earlier source counts.
+//
+// For a namespace-restricted user, the spans of other namespaces count but are redacted.
+//
+// The packages above this one know nothing of tombstones, duplicates or redaction. They see
+// Views, and cache what they derive from a view under its Digest.
+package view
+
+import (
+	"context"
+
+	"github.com/clewtrace/clew/querier/duplicates"
+	"github.com/clewtrace/clew/querier/snapshot"
+	"github.com/clewtrace/clew/querier/split"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/cache"
+	"github.com/clewtrace/clew/storage/redact"
+)
+
+// Unit is what a query must have together to evaluate it.
+type Unit uint8
+
+// The units.
+const (
+	// Fragments means that it does not matter if the query sees a span more than once.
+	Fragments Unit = iota
+	// Spans means that the query evaluates single spans, and must see each exactly once.
+	Spans
+	// Traces means that the query evaluates whole traces. Split traces are left out where they
+	// lie, and the query has them joined.
+	Traces
+)
+
+// Set is the views of all sources of a query. One goroutine owns it. The methods of View are safe
+// for concurrent use within Read.
+type Set struct {
+	*snapshot.Snapshot
+	Split *split.Finder
+
+	reader     *redact.Reader // nil: the user sees everything
+	tombstones tombstones
+
+	unit       Unit
+	duplicates *duplicates.Finder
+	prepared   map[int32]prepared
+	repeated   repeatedTraces
+	reliedOn   map[int32]bool
+}
+
+// prepared is what Prepare has decided for a source.
+type prepared struct {
+	duplicates []duplicates.Found // for Spans
+	traces     cache.Digest       // for Traces: which of its traces are split or hidden
+}
+
+// Run takes a snapshot and calls answer with its views. See snapshot.Env.Run.
+func Run(ctx context.Context, env *snapshot.Env, req snapshot.Request, answer func(context.Context, *Set) error) (storage.Completeness, error) {
+	return env.Run(ctx, req, func(ctx context.Context, snap *snapshot.Snapshot) error {
+		s := &Set{Snapshot: snap, Split: split.NewFinder(snap), reader: redact.FromContext(ctx)}
+		s.tombstones.init(snap)
+		s.Begin(Fragments, nil, false)
+		return answer(ctx, s)
+	})
+}
+
+// Begin starts a pass over some sources, and forgets what an earlier pass has decided. A span that
+// several of these sources have counts in the earliest. scans says whether the pass will read the
+// columns of blocks.
+func (s *Set) Begin(unit Unit, sources []int32, scans bool) {
+	s.unit, s.duplicates = unit, duplicates.NewFinder(s.Snapshot, sources)
+	s.duplicates.Prefetch = scans
+	s.prepared, s.repeated, s.reliedOn = map[int32]prepared{}, repeatedTraces{}, map[int32]bool{}
+}
+
+// Prepare decides which rows count in some sources of the pass. Without it, their views hide no
+// duplicates and have neither a digest nor rollups.
+func (s *Set) Prepare(ctx context.Context, sources []int32) error {
+	if err := s.findDeleted(ctx, sources); err != nil {
+		return err
+	}
+	switch s.unit {
+	case Spans:
+		return s.prepareSpans(ctx, sources)
+	case Traces:
+		return s.prepareTraces(ctx, sources)
+	}
+	return nil
+}
+
+func (s *Set) prepareSpans(ctx context.Context, sources []int32) error {
+	if err := s.duplicates.Find(ctx, sources); err != nil {
+		return err
+	}
+	for _, i := range s.Working(sources) {
+		s.prepared[i] = prepared{duplicates: s.toHide(s.duplicates.All()[i])}
+	}
+	return nil
+}
+
+// toHide returns the duplicates of a list whose originals can be read.
+func (s *Set) toHide(list []duplicates.Found) (out []duplicates.Found) {
+	for _, d := range list {
+		if s.Sources[d.Earlier.Source].Failed {
+			continue
+		}
+		for _, id := range d.TooLarge() {
+			s.NameTooLarge(id, "those that were pushed more than once may count as often")
+		}
+		if d.Len() > 0 {
+			s.RelyOn(d.Earlier.Source)
+			out = append(out, d)
+		}
+	}
+	return out
+}
+
+// RelyOn records that the result of the pass is wrong if a source fails from now on.
+func (s *Set) RelyOn(source int32) { s.reliedOn[source] = true }
+
+// Stale reports whether the pass must be repeated, because it has hidden spans in favour of a
+// source that failed afterwards. The next pass ignores that source from the start.
+func (s *Set) Stale() bool {
+	for i := range s.reliedOn {
+		if s.Sources[i].Failed {
+			return true
+		}
+	}
+	return false
+}
+
+// Digest identifies the shard of the query and what its user may see. It is part of the digest of
+// each view.
+func (s *Set) Digest() cache.Digest {
+	d := cache.DigestOf(storage.Shard{N: s.Shard.N, Of: max(s.Shard.Of, 1)})
+	if s.reader != nil {
+		return cache.With(d, s.reader.String())
+	}
+	return d
+}
+
+// PrefetchIndexes starts to read the indexes that joining traces needs, in the background.
+func (s *Set) PrefetchIndexes(ctx context.Context) {
+	s.Split.Prefetch(ctx)
+	s.duplicates.PrefetchIndex(ctx)
+}
+
+// ReadViews calls read for each view, several at a time. See snapshot.Snapshot.Read.
+func (s *Set) ReadViews(ctx context.Context, views []View, read func(ctx context.Context, k int) error) error {
+	return s.Read(ctx, SourcesOf(views), func(ctx context.Context, k int, _ storage.Source) error { return read(ctx, k) })
+}
+
+// SourcesOf returns the source of each view.
+func SourcesOf(views []View) []int32 {
+	sources := make([]int32, len(views))
+	for k := range views {
+		sources[k] = views[k].Source
+	}
+	return sources
+}

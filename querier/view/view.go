@@ -1,0 +1,99 @@
+package view
+
+import (
+	"context"
+
+	"github.com/clewtrace/clew/querier/duplicates"
+	"github.com/clewtrace/clew/querier/snapshot"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/cache"
+	"github.com/clewtrace/clew/storage/trace"
+	"github.com/clewtrace/clew/storage/traceindex"
+)
+
+// View is a source, or one part of it, as a query sees it.
+type View struct {
+	set    *Set
+	Source int32
+	Part   *snapshot.Part // nil: the whole source
+}
+
+// View returns the view of a whole source.
+func (s *Set) View(source int32) View { return View{set: s, Source: source} }
+
+// ViewOf returns the view of a part.
+func (s *Set) ViewOf(p *snapshot.Part) View { return View{s, p.Source, p} }
+
+func (v View) source() *snapshot.Source { return &v.set.Sources[v.Source] }
+
+// Name identifies the source in answers.
+func (v View) Name() string { return v.source().Name() }
+
+// Remote reports whether the source is in another process.
+func (v View) Remote() bool {
+	_, ok := v.source().Handle.(storage.Gatherer)
+	return ok
+}
+
+// Digest identifies the rows that count and what the query sees of them. Two views with the same
+// digest give the same result. ok is false for a whole live source, because that still grows.
+func (v View) Digest() (d cache.Digest, ok bool) {
+	key, ok := v.source().BlockKey()
+	if v.Part != nil {
+		key, ok = v.Part.Key, true
+	}
+	hidden := v.set.prepared[v.Source].traces
+	hidden.Add(v.set.tombstones.held[v.Source].digest)
+	for _, found := range v.hiddenDuplicates() {
+		hidden.Add(cache.With(cache.DigestOf(found.Earlier.Key), found.Len()))
+	}
+	return cache.DigestOf([...]cache.Digest{cache.DigestOf(key), hidden, v.set.Digest()}), ok
+}
+
+// hiddenDuplicates returns the duplicates that the view hides row by row.
+func (v View) hiddenDuplicates() (out []duplicates.Found) {
+	for _, d := range v.set.prepared[v.Source].duplicates {
+		if v.Part == nil || d.Part == v.Part {
+			out = append(out, d)
+		}
+	}
+	return out
+}
+
+// HasSplitTraces reports whether the view may leave out traces that the query must have joined.
+func (v View) HasSplitTraces() bool { return v.set.prepared[v.Source].traces != cache.Digest{} }
+
+// Search returns the traces with a span that matches a query. Use it only if Set.CanSearch.
+func (v View) Search(ctx context.Context, q storage.Query) ([]storage.Match, error) {
+	t := &v.set.tombstones
+	if t.mayHold(v.Source) {
+		q.Newest += len(t.all()) // so that enough are left
+	}
+	list, err := v.source().Handle.Search(ctx, &q)
+	out := list[:0]
+	for i := range list {
+		if !v.set.hides(&list[i].ID) {
+			out = append(out, list[i])
+		}
+	}
+	return out, err
+}
+
+// CanSearch reports whether sources can evaluate a query themselves. They cannot if it tests
+// attributes that may be redacted.
+func (s *Set) CanSearch(q *storage.Query) bool { return s.reader == nil || len(q.Tags) == 0 }
+
+// PartDigest identifies a part together with the traces that were deleted from it. The
+// digest of a block is part of the storage format, because stored corrections are named by sums
+// of such digests.
+func (s *Set) PartDigest(p *snapshot.Part) uint64 {
+	sum := s.tombstones.held[p.Source].stable
+	if p.Live() {
+		return sum + cache.DigestOf(p.Key)[0]
+	}
+	h := traceindex.Hash((*trace.ID)(&p.Block))
+	if p.OutOfWindow {
+		h = ^h
+	}
+	return sum + traceindex.Digest(h) + h // the hash alone is nearly linear in the ID
+}
