@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
@@ -20,9 +21,11 @@ import (
 	"github.com/clewtrace/clew/storage/testseed"
 )
 
-// newForgetful returns a Querier that counts all spans for each query.
+// newForgetful returns a Querier that scans all spans for each query.
 func newForgetful(recent querier.Recent, blocks querier.Blocks) *querier.Querier {
-	return newRemembering(recent, blocks, 0)
+	cfg := querier.DefaultConfig()
+	cfg.MaxMetricsRange, cfg.MaxBy = 100*365*24*time.Hour, 100
+	return querier.New(cfg, recent, blocks, querier.Options{ProgressEvery: time.Nanosecond, WithoutRules: []string{plan.CacheRule, plan.RollupRule}})
 }
 
 func newRemembering(recent querier.Recent, blocks querier.Blocks, bytes setting.Bytes) *querier.Querier {

@@ -49,8 +49,8 @@ func inMinutes(t *testing.T, query string, from uint64, exemplars int) *traceql.
 	return &traceql.MetricsRequest{Query: parse(t, query), Start: first + from*60e9, End: first + 8*60e9, Step: 60e9, Exemplars: exemplars, Explain: true}
 }
 
-// TestIndexesWithCopiesAndExemplars: answers are those of the spans, to the last exemplar, and most spans are not
-// read for them.
+// TestIndexesWithCopiesAndExemplars: rollups give the numbers of a scan, and read few spans. The blocks
+// are small enough to be searched whole, so the exemplars are the same too.
 func TestIndexesWithCopiesAndExemplars(t *testing.T) {
 	rng, blocks := rand.New(rand.NewPCG(testseed.New(t), 0)), newMemoryBlocks(nil)
 	writeRepeating(t, rng, blocks, 3000)
@@ -59,7 +59,8 @@ func TestIndexesWithCopiesAndExemplars(t *testing.T) {
 		exemplars, byIndex int
 		cheap              bool
 	}{
-		{`{ status = error } | rate()`, 100, repeating, true},
+		{`{ status = error } | rate()`, 100, repeating, false},
+		{`{ status = error } | rate()`, 0, repeating, true},
 		{`{ } | rate() by (resource.service.name)`, 100, repeating, false},
 		{`{ name = "get" } | count_over_time() by (status, name)`, 2, repeating, false},
 		{`{ } | quantile_over_time(duration, .9) by (resource.service.name)`, 0, repeating, true},

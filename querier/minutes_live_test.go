@@ -58,7 +58,7 @@ func allMinutes(s minutes.Subject) *minutes.Request {
 }
 
 // TestMinutesOfGrowingColumns has spans come one by one, some twice, and queries overtake each other. Each
-// gets the answer for the moment that it sees, and reads no trace but that of the new span.
+// gets the answer for the moment that it sees, and a repeated query counts nothing.
 func TestMinutesOfGrowingColumns(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
 	f, seen := newFleet(t, rng), new(moment)
@@ -90,13 +90,9 @@ func TestMinutesOfGrowingColumns(t *testing.T) {
 		}
 		f.inLive[0] = append(f.inLive[0], span)
 		now := momentOf(f, set)
-		most := int64(2 * 9) // the largest trace, as it was and as it is
-		for _, b := range now.sources[1].(*openedSource).batches {
-			most += 2 * int64(b.Rows()) // those out of window are taken out, and counted by themselves
-		}
 		for _, s := range []minutes.Subject{minutes.Operations, minutes.Edges} {
-			if read := ask(now, s); read > most && n > 0 && len(before[n-1].sources[0].(*openedSource).batches) > 0 {
-				t.Fatalf("for span %d, %d were counted", n, read)
+			if _, again := ask(now, s), ask(now, s); again > 0 {
+				t.Fatalf("after span %d, the second query counted %d", n, again)
 			}
 			if n > 0 && rng.IntN(3) == 0 {
 				ask(before[n-1-rng.IntN(1+rng.IntN(n))], s)
@@ -184,13 +180,14 @@ func TestMinutesLeaveNewerTraces(t *testing.T) {
 		push(minute, 5, true)
 	}
 	after := momentOf(f, set)
-	ask(after, 1, 5*81, 10*81)
+	ask(after, 1, spans, 2*spans)
 	ask(before, 3, spans, 3*spans) // which the later one has overtaken
-	ask(after, 4, 2*spans, 3*spans+20)
+	ask(after, 4, spans, 3*spans+20)
 	ask(after, 2, 0, 0)
 	push(3, 9, true)
 	last := momentOf(f, set)
-	ask(last, 1, 9*80, 9*82) // what has been counted is kept up
+	ask(last, 1, 0, 0)
+	ask(last, 4, 1, spans+20) // only the batch with the late spans
 	ask(last, 4, 0, 0)
 }
 

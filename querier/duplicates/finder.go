@@ -21,9 +21,6 @@ import (
 
 // Finder finds the duplicates among some sources of a snapshot.
 type Finder struct {
-	// Prefetch is set if the query scans its blocks, so that it needs their start times anyway.
-	Prefetch bool
-
 	s      *snapshot.Snapshot
 	index  *copies.Index
 	tables []*copies.Table // the compactor's, one for each tenant; nil until they are read
@@ -263,7 +260,7 @@ func (f *Finder) prefetchStarts(ctx context.Context, parts []*snapshot.Part, oth
 	var blocks []int32
 	for k, p := range parts {
 		for _, o := range others[k] {
-			if !p.Live() && !o.Live() && f.Prefetch {
+			if !p.Live() && !o.Live() {
 				blocks = append(blocks, p.Source, o.Source)
 			}
 		}

@@ -107,7 +107,7 @@ func (j *Job[A]) Run(ctx context.Context) error {
 // pass aggregates all sources once. It returns how many had failed before AfterPass.
 func (j *Job[A]) pass(ctx context.Context) (failures int, err error) {
 	s := j.Set
-	s.Begin(j.Unit, j.Sources, plan.Scans(j.Needs, s.Rules))
+	s.Begin(j.Unit, j.Sources)
 	j.Total, j.forks.from = j.Empty.Fork(), j.Empty
 	if j.BeforePass != nil {
 		j.BeforePass()

@@ -39,7 +39,7 @@ func Metrics(ctx context.Context, s *view.Set, m *engine.Metrics, progress bool,
 		Observe: observeMetrics, MayMatch: (*engine.Metrics).MayMatch, Pushdown: pushDownMetrics}
 	j.KeepOpen = j.Needs.SomeSpans
 	j.Rollup = func(ctx context.Context, to *engine.Metrics, v view.View) (bool, error) {
-		return metricsFromRollup(ctx, s, to, v)
+		return metricsFromRollup(ctx, j, to, v)
 	}
 	if roots := m.SplitRoots(); roots != nil {
 		j.BeforeRound = (&rootFinder{set: s, roots: roots}).find
@@ -84,12 +84,12 @@ func pushDownMetrics(ctx context.Context, to *engine.Metrics, batches []view.Bat
 
 // A rollup names no exemplars, so they come from the first traces of the block. Trace IDs are
 // random, so these traces are spread over the block's whole time. The search covers at least
-// minExemplarRows, which is one row group. It goes on while a series has no exemplar at all, up to
+// minExemplarRows, which is normally one row group. It goes on while a series has no exemplar at all, up to
 // maxExemplarBatches.
 const minExemplarRows, maxExemplarBatches = 8 << 10, 8
 
 // metricsFromRollup is Job.Rollup.
-func metricsFromRollup(ctx context.Context, s *view.Set, to *engine.Metrics, v view.View) (ok bool, err error) {
+func metricsFromRollup(ctx context.Context, j *Job[*engine.Metrics], to *engine.Metrics, v view.View) (ok bool, err error) {
 	list, ok, err := v.Rollup().Minutes(ctx)
 	if !ok || err != nil {
 		return false, err
@@ -98,11 +98,15 @@ func metricsFromRollup(ctx context.Context, s *view.Set, to *engine.Metrics, v v
 		return true, err
 	}
 	batches, err := v.Batches(ctx)
-	prefetch := snapshot.NewPrefetch(view.SpansOf(batches), func(ctx context.Context, n int) []storage.Field { return to.Reads(ctx, batches[n].Spans) })
-	for n, rows := 0, 0; n < len(batches) && err == nil && (rows < minExemplarRows || n < maxExemplarBatches && to.LacksExemplars()); n++ {
+	first := 0 // batches that are searched in any case, and so prefetched
+	for rows := 0; first < len(batches) && rows < minExemplarRows; first++ {
+		rows += batches[first].Spans.Rows()
+	}
+	reads := func(ctx context.Context, n int) []storage.Field { return j.Empty.Reads(ctx, batches[n].Spans) }
+	prefetch := snapshot.NewPrefetch(view.SpansOf(batches), reads).StartFirst(ctx, first)
+	for n := 0; n < len(batches) && err == nil && (n < first || n < maxExemplarBatches && to.LacksExemplars()); n++ {
 		b := &batches[n]
-		rows += b.Spans.Rows()
-		err = s.ReadBatch(ctx, prefetch, n, to.Bytes(b.Spans), func(ctx context.Context) error {
+		err = j.Set.ReadBatch(ctx, prefetch, n, to.Bytes(b.Spans), func(ctx context.Context) error {
 			return to.FindExemplars(ctx, b.Spans, b.Traces, b.Except)
 		})
 	}

@@ -171,6 +171,7 @@ func (j *Job[A]) scan(ctx context.Context, r reading, to *forks[A]) (seen Seen, 
 			return err
 		}
 		step.Spans = seen.Spans
+		snapshot.ExpectTraces(ctx, s.Sources[r.Source].Handle)
 		sc := &scanning[A]{Job: j, view: r.View, batches: batches, to: to}
 		sc.prefetch = snapshot.NewPrefetch(view.SpansOf(batches), func(ctx context.Context, n int) []storage.Field {
 			return j.Empty.Reads(ctx, batches[n].Spans)

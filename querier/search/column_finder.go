@@ -37,7 +37,7 @@ type matches struct {
 
 func newColumnFinder(set *view.Set, program *engine.Program) *columnFinder {
 	if !program.PerSpan() {
-		set.Begin(view.Traces, nil, true)
+		set.Begin(view.Traces, nil)
 	}
 	return &columnFinder{set: set, program: program, matched: map[int32][]matches{}, spans: map[int32]int64{}}
 }

@@ -18,7 +18,7 @@ func randomCandidates(rng *rand.Rand, n int) []split.Trace {
 			list[i].Start = []uint64{0, 1<<64 - 1, 1 << 63}[rng.IntN(3)]
 		}
 		list[i].ID[15], list[i].ID[3] = byte(rng.Uint32()), byte(rng.Uint32())
-		list[i].found.ordinal = uint32(i)
+		list[i].Found.Ordinal = uint32(i)
 	}
 	return list
 }

@@ -27,13 +27,16 @@ func NewPrefetch(batches []storage.Batch, fields func(ctx context.Context, n int
 }
 
 // Start requests all batches in order, as the memory budget allows, in the background.
-func (p *Prefetch) Start(ctx context.Context) *Prefetch {
-	if len(p.batches) < 2 {
+func (p *Prefetch) Start(ctx context.Context) *Prefetch { return p.StartFirst(ctx, len(p.batches)) }
+
+// StartFirst is Start for so many batches from the first on.
+func (p *Prefetch) StartFirst(ctx context.Context, batches int) *Prefetch {
+	if batches < 2 {
 		return p
 	}
 	if _, ok := p.batches[0].(storage.Prefetcher); ok {
 		block.Ahead(ctx, func(ctx context.Context) {
-			for n := 0; n < len(p.batches) && ctx.Err() == nil; n++ {
+			for n := 0; n < batches && ctx.Err() == nil; n++ {
 				p.request(ctx, n, true)
 			}
 		})

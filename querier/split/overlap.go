@@ -6,6 +6,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/cache"
@@ -79,6 +80,7 @@ func (f *Finder) compareBlocks(ctx context.Context) error {
 	for pass := range uint64(passes) {
 		lists := make([][]uint64, len(blocks))
 		err := s.Read(ctx, blocks, func(ctx context.Context, k int, src storage.Source) error {
+			snapshot.ExpectTraces(ctx, src)
 			ids, _, err := src.(*block.Part).TraceIDs(ctx)
 			if err != nil {
 				return err

@@ -138,6 +138,7 @@ type idList struct {
 // eachIDList calls yield with the trace IDs of a source, all at once or batch by batch.
 func (f *Finder) eachIDList(ctx context.Context, i int32, yield func(idList, []trace.ID) error) error {
 	src := &f.s.Sources[i]
+	snapshot.ExpectTraces(ctx, src.Handle)
 	if key, ok := src.BlockKey(); ok {
 		ids, _, err := src.Handle.(*block.Part).TraceIDs(ctx)
 		if err != nil {
@@ -149,7 +150,6 @@ func (f *Finder) eachIDList(ctx context.Context, i int32, yield func(idList, []t
 	if err != nil {
 		return err
 	}
-	snapshot.ExpectTraces(ctx, src.Handle)
 	for _, b := range o.Batches {
 		t, err := storage.TraceIDsOf(ctx, b)
 		if err != nil {

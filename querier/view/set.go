@@ -65,17 +65,15 @@ func Run(ctx context.Context, env *snapshot.Env, req snapshot.Request, answer fu
 	return env.Run(ctx, req, func(ctx context.Context, snap *snapshot.Snapshot) error {
 		s := &Set{Snapshot: snap, Split: split.NewFinder(snap), reader: redact.FromContext(ctx)}
 		s.tombstones.init(snap)
-		s.Begin(Fragments, nil, false)
+		s.Begin(Fragments, nil)
 		return answer(ctx, s)
 	})
 }
 
 // Begin starts a pass over some sources, and forgets what an earlier pass has decided. A span that
-// several of these sources have counts in the earliest. scans says whether the pass will read the
-// columns of blocks.
-func (s *Set) Begin(unit Unit, sources []int32, scans bool) {
+// several of these sources have counts in the earliest.
+func (s *Set) Begin(unit Unit, sources []int32) {
 	s.unit, s.duplicates = unit, duplicates.NewFinder(s.Snapshot, sources)
-	s.duplicates.Prefetch = scans
 	s.prepared, s.repeated, s.reliedOn = map[int32]prepared{}, repeatedTraces{}, map[int32]bool{}
 }
 

@@ -1,0 +1,313 @@
+package querier_test
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/minutes/minutestest"
+	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/engine/promeval"
+	"github.com/clewtrace/clew/querier"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/querier/traceqltest"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/redact"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// truth is what brute force knows of a fleet, for one user.
+type truth struct {
+	ctx        context.Context
+	restricted bool
+	traces     minutestest.Traces // not redacted
+	data       *traceqltest.Data  // redacted
+}
+
+func truthOf(f *fleet, namespaces []string) *truth {
+	w := &truth{ctx: f.t.Context(), restricted: namespaces != nil, traces: f.traces(nil)}
+	if w.restricted {
+		w.ctx = redact.NewContext(w.ctx, redact.Parse(strings.Join(namespaces, ",")))
+	}
+	var wire [][]byte
+	for _, t := range w.traces {
+		wire = append(wire, t.Wire())
+	}
+	var err error
+	if w.data, err = traceqltest.ReadAs(namespaces, wire...); err != nil {
+		f.t.Fatal(err)
+	}
+	return w
+}
+
+// probe asks a querier one question, and says how the answer differs from the truth.
+type probe struct {
+	name string
+	ask  func(w *truth, q *querier.Querier) (diff string, steps []traceql.PlanStep)
+}
+
+func differ(got, want any, c storage.Completeness, err error) string {
+	if err != nil || !c.Complete() {
+		return fmt.Sprintf("error %v, missing %v", err, c.Failed)
+	}
+	if printed(got) != printed(want) {
+		return fmt.Sprintf("got\n%+v\nwant\n%+v", got, want)
+	}
+	return ""
+}
+
+// randomProbes returns a question of every kind.
+func randomProbes(f *fleet) []probe {
+	rng := f.rng
+	start := uint64(minutesBegin.Add(pick(rng, -time.Hour, -time.Hour, 0, 2*time.Minute)).UnixNano())
+	end := start + uint64(pick(rng, 3*time.Minute, 2*time.Hour, 5*time.Hour, 5*time.Hour))
+	selection := func() string {
+		return pick(rng, `{ }`, `{ status = error }`, `{ span.code != nil }`, `{ resource.pod = "p1" }`, `{ } >> { kind = server }`, `{ } | count() > 2`, `{ nestedSetParent < 0 }`, `{ trace:duration > 10s }`)
+	}
+	metrics := func(text string) probe {
+		req := &traceql.MetricsRequest{Query: parse(f.t, text), Start: start, End: end, Step: uint64(pick(rng, time.Minute, time.Minute, 100*time.Second)), Instant: rng.IntN(4) == 0, Exemplars: pick(rng, 0, 0, 20), Explain: true}
+		return probe{fmt.Sprintf("%s %+v", text, req), func(w *truth, q *querier.Querier) (string, []traceql.PlanStep) {
+			a, err := q.QueryMetrics(w.ctx, tenant.Single, req)
+			if err != nil || !a.Complete() {
+				return fmt.Sprintf("%v, %+v", err, a), nil
+			}
+			for _, s := range a.Series {
+				for _, e := range s.Exemplars {
+					if text := printed(e); slices.ContainsFunc(f.deleted, func(id trace.ID) bool { return strings.Contains(text, id.String()) }) {
+						return "an exemplar is of a deleted trace: " + text, nil
+					}
+				}
+			}
+			return traceqltest.DiffMetrics(a, w.data.Metrics(req)), a.Plan
+		}}
+	}
+	rollups := func(subject minutes.Subject) probe {
+		req := minutestest.RandomRequest(rng, minutesBegin)
+		for req.Subject != subject {
+			req = minutestest.RandomRequest(rng, minutesBegin)
+		}
+		req.Explain = true
+		return probe{fmt.Sprintf("rollups %+v", req), func(w *truth, q *querier.Querier) (string, []traceql.PlanStep) {
+			a, err := q.Minutes(w.ctx, tenant.Single, req)
+			if err != nil || !a.Completeness.Complete() {
+				return fmt.Sprintf("%v, %+v", err, a), nil
+			}
+			return f.differs(w.ctx, req, a, w.traces), a.Plan
+		}}
+	}
+	search := &traceql.SearchRequest{Query: parse(f.t, selection()+pick(rng, ``, ``, ` | order by duration desc`)), Start: start, End: end, Limit: pick(rng, 3, 100)}
+	conditions := &storage.Query{Start: start, End: end, Service: pick(rng, "", "a")}
+	promQL := pick(rng, `sum by (service, span_name) (increase(traces_spanmetrics_calls_total[5m]))`, `increase(traces_service_graph_request_total[10m])`,
+		`histogram_quantile(0.9, sum by (le) (rate(traces_spanmetrics_latency_bucket[1h])))`)
+	filter := pick(rng, nil, nil, parse(f.t, `{ kind = client }`).Pipeline.Stages[0].(*traceql.Filter), parse(f.t, `{ trace:rootService = "a" }`).Pipeline.Stages[0].(*traceql.Filter))
+	field := parse(f.t, `{ } | select(`+pick(rng, "name", "resource.service.name", "resource.pod", "span.only")+`)`).Pipeline.Stages[1].(*traceql.Select).Fields[0]
+	return []probe{
+		metrics(pick(rng, `{ }`, `{ status = error }`) + pick(rng, ` | rate() by (name)`, ` | count_over_time() by (resource.service.name, kind)`, ` | quantile_over_time(duration, 0.5)`)),
+		metrics(selection() + pick(rng, ` | rate() by (resource.pod)`, ` | count_over_time() by (trace:rootService)`, ` | histogram_over_time(duration)`, ` | max_over_time(duration)`)),
+		metrics(selection() + ` | compare({ status = error })`),
+		rollups(minutes.Operations),
+		rollups(minutes.Edges),
+		{promQL, func(w *truth, q *querier.Querier) (string, []traceql.PlanStep) {
+			evaluate := func(from minutes.Source) *promeval.Result {
+				r, err := promeval.New(promeval.DefaultConfig(), promeval.Options{Source: from}).Range(w.ctx, tenant.Single, promQL, minutesBegin, minutesBegin.Add(10*time.Minute), 2*time.Minute)
+				if err != nil {
+					f.t.Fatal(err)
+				}
+				return r
+			}
+			got := evaluate(q)
+			return differ(got.Value.String(), evaluate(w.traces).Value.String(), got.Completeness, nil), nil
+		}},
+		{fmt.Sprintf("%v %+v", search.Query, search), func(w *truth, q *querier.Querier) (string, []traceql.PlanStep) {
+			a, err := q.SearchTraceQL(w.ctx, tenant.Single, search)
+			if err != nil || !a.Complete() {
+				return fmt.Sprintf("%v, %+v", err, a), nil
+			}
+			return traceqltest.DiffSearch(a, w.data.Search(search)), nil
+		}},
+		{fmt.Sprintf("search %+v", conditions), func(w *truth, q *querier.Querier) (string, []traceql.PlanStep) {
+			got, c, err := q.Search(w.ctx, tenant.Single, conditions, 4)
+			return differ(got, w.search(conditions, 4), c, err), nil
+		}},
+		{"lookup", func(w *truth, q *querier.Querier) (string, []traceql.PlanStep) {
+			ids, want := slices.Clone(f.deleted), make([][]string, len(f.deleted))
+			for _, t := range w.traces[:min(3, len(w.traces))] {
+				seen, err := redact.FromContext(w.ctx).Trace(w.ctx, t)
+				if err != nil {
+					f.t.Fatal(err)
+				}
+				ids, want = append(ids, t.ID), append(want, linesOf(seen))
+			}
+			found, c, err := q.Traces(w.ctx, tenant.Single, ids, storage.TimeRange{})
+			got := make([][]string, len(ids))
+			for n, t := range found {
+				if t != nil {
+					got[n] = linesOf(t)
+				}
+			}
+			return differ(got, want, c, err), nil
+		}},
+		{fmt.Sprintf("values of %v in %v", field, filter), func(w *truth, q *querier.Querier) (string, []traceql.PlanStep) {
+			req := &traceql.TagValuesRequest{Field: field, Filter: filter, End: end}
+			a, err := q.TagValues(w.ctx, tenant.Single, req)
+			if err != nil {
+				return err.Error(), nil
+			}
+			return differ(a.Values, w.data.TagValues(req).Values, a.Completeness.Completeness, nil), nil
+		}},
+		{fmt.Sprintf("names in %v", filter), func(w *truth, q *querier.Querier) (string, []traceql.PlanStep) {
+			req := &traceql.TagNamesRequest{Filter: filter}
+			a, err := q.TagNames(w.ctx, tenant.Single, req)
+			if err != nil {
+				return err.Error(), nil
+			}
+			return differ(a.Scopes, w.data.TagNames(req).Scopes, a.Completeness.Completeness, nil), nil
+		}},
+		{"services and operations", func(w *truth, q *querier.Querier) (string, []traceql.PlanStep) {
+			want := w.operations()
+			services, c, err := q.Services(w.ctx, tenant.Single)
+			if diff := differ(services, slices.Sorted(maps.Keys(want)), c, err); diff != "" {
+				return diff, nil
+			}
+			got, c, err := q.Operations(w.ctx, tenant.Single, "a")
+			return differ(got, want["a"], c, err), nil
+		}},
+	}
+}
+
+func (w *truth) search(q *storage.Query, limit int) (out []storage.Summary) {
+	for _, t := range w.traces {
+		for i := range t.Spans {
+			if s := &t.Spans[i]; s.Start >= q.Start && s.Start < q.End && (q.Service == "" || t.Service(s) == q.Service) {
+				out = append(out, storage.Summarize(t))
+				break
+			}
+		}
+	}
+	slices.SortFunc(out, func(a, b storage.Summary) int {
+		return cmp.Or(cmp.Compare(b.Start, a.Start), bytes.Compare(a.ID[:], b.ID[:]))
+	})
+	return out[:min(limit, len(out))]
+}
+
+func (w *truth) operations() map[string][]storage.Operation {
+	out := map[string][]storage.Operation{}
+	for _, t := range w.traces {
+		for i := range t.Spans {
+			s := &t.Spans[i]
+			out[t.Service(s)] = append(out[t.Service(s)], storage.Operation{Name: s.Name(), Kind: uint8(s.Kind)})
+		}
+	}
+	for service, list := range out {
+		slices.SortFunc(list, func(a, b storage.Operation) int {
+			return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Kind, b.Kind))
+		})
+		out[service] = slices.Compact(list)
+	}
+	return out
+}
+
+// withRestartsAndRareNames changes the spans that a fleet will push. Its pods restart again and
+// again, with new names and versions. Some traces get a service, a span name and an attribute that
+// no other trace has, so that deleting them must remove those from every list.
+func withRestartsAndRareNames(f *fleet) {
+	for n, b := range f.spans {
+		td, err := (&ptrace.ProtoUnmarshaler{}).UnmarshalTraces(b)
+		if err != nil {
+			f.t.Fatal(err)
+		}
+		rs := td.ResourceSpans().At(0)
+		resource, span := rs.Resource().Attributes(), rs.ScopeSpans().At(0).Spans().At(0)
+		if generation := n / 15; generation > 0 && f.rng.IntN(4) > 0 {
+			resource.PutStr("pod", fmt.Sprint("p1-", generation))
+			resource.PutStr("service.version", fmt.Sprint("1.", generation/2))
+		}
+		if rare := "only-" + span.TraceID().String(); f.rng.IntN(5) == 0 {
+			span.SetName(rare)
+			span.Attributes().PutStr("only", rare)
+			if span.Attributes().PutBool(rare, true); f.rng.IntN(2) == 0 {
+				resource.PutStr("service.name", rare)
+			}
+		}
+		if f.spans[n], err = (&ptrace.ProtoMarshaler{}).MarshalTraces(td); err != nil {
+			f.t.Fatal(err)
+		}
+	}
+}
+
+// TestCombinedOracle compares every kind of query with brute force, while spans arrive late and
+// twice, pods restart, traces are deleted, and blocks are cut, merged and expire. It asks as
+// namespace-restricted users too. One querier has all rules of the planner, and each of the
+// others lacks one, so no rule may change an answer.
+func TestCombinedOracle(t *testing.T) {
+	seed, steps := testseed.New(t), map[string]int{}
+	rules := plan.DefaultRules()
+	for round := range minutesRounds() {
+		rng := rand.New(rand.NewPCG(seed, uint64(round)))
+		f := newFleet(t, rng)
+		withRestartsAndRareNames(f)
+		f.blocks.notes = notes{}
+		queriers := map[string]*querier.Querier{"all rules": f.querierWithout()}
+		for _, r := range []plan.Rule{rules[round%len(rules)], rules[(round+2)%len(rules)]} {
+			queriers["without "+r.Name] = f.querierWithout(r.Name)
+		}
+		probes := randomProbes(f)
+		for change := range 8 {
+			for range 1 + rng.IntN(4) {
+				f.change()
+			}
+			if all := f.traces(nil); len(all) > 1 && rng.IntN(2) == 0 {
+				f.deleted = append(f.deleted, pick(rng, all...).ID)
+				f.blocks.markDeleted(f.deleted[len(f.deleted)-1])
+			}
+			if rng.IntN(3) == 0 {
+				f.note()
+			}
+			w := truthOf(f, pick(rng, nil, nil, []string{"n1"}, []string{"n1", "n2"}))
+			for name, q := range queriers {
+				for _, p := range probes {
+					diff, taken := p.ask(w, q)
+					if diff != "" {
+						t.Fatalf("round %d, change %d, %s, user of %v, deleted %v: %s: %s", round, change, name, redact.FromContext(w.ctx), f.deleted, p.name, diff)
+					}
+					for _, s := range taken {
+						if len(f.deleted) > 0 {
+							steps[name+": "+s.Step]++
+						}
+					}
+				}
+			}
+		}
+	}
+	if testing.Short() {
+		return
+	}
+	for rule, step := range map[string]string{plan.RollupRule: "count from the index", plan.CacheRule: "count from memory", plan.CorrectionsRule: "read corrections"} {
+		if with, without := steps["all rules: "+step], steps["without "+rule+": "+step]; with == 0 || without > 0 {
+			t.Errorf("with tombstones, the step %q was taken %d times with the rule %q, and %d times without it", step, with, rule, without)
+		}
+	}
+}
+
+// querierWithout returns another querier of the fleet, whose planner lacks some rules.
+func (f *fleet) querierWithout(rules ...string) *querier.Querier {
+	var recent querier.Recent = f.live
+	if f.far != nil {
+		recent = remoteRecent{recent, f.far}
+	}
+	cfg := querier.DefaultConfig()
+	cfg.MaxMetricsRange, cfg.NamesLookback = 100*365*24*time.Hour, 100*365*24*time.Hour
+	return querier.New(cfg, recent, f.blocks, querier.Options{WithoutRules: rules})
+}
