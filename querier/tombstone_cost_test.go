@@ -21,7 +21,7 @@ func hourlyBlocks(t *testing.T, n int) *memoryBlocks {
 	for b := range n {
 		var spans []*oSpan
 		for k := range 10 {
-			id, start := [16]byte{byte(b + 1), byte(k)}, base+uint64(b)*uint64(time.Hour)
+			id, start := [16]byte{byte(b + 1), byte(k)}, base-uint64(b)*uint64(time.Hour)
 			spans = append(spans, &oSpan{trace: id, id: [8]byte{1}, service: "a", kind: 3, start: start, end: start + 2},
 				&oSpan{trace: id, id: [8]byte{2}, parent: [8]byte{1}, service: "b", kind: 2, start: start, end: start + 1})
 		}
@@ -33,7 +33,7 @@ func hourlyBlocks(t *testing.T, n int) *memoryBlocks {
 // TestTombstoneCostsOnlyItsBlock deletes one trace while a dashboard is being refreshed.
 func TestTombstoneCostsOnlyItsBlock(t *testing.T) {
 	blocks := hourlyBlocks(t, 6)
-	from := minutesBegin.Add(-time.Hour).Truncate(time.Hour)
+	from := minutesBegin.Add(-7 * time.Hour).Truncate(time.Hour)
 	refresh := func(q *querier.Querier) (steps []traceql.PlanStep) {
 		for _, text := range []string{`{ } | rate() by (name)`, `{ } | max_over_time(duration)`, `{ } >> { } | rate()`} {
 			a, err := q.QueryMetrics(t.Context(), tenant.Single, &traceql.MetricsRequest{Query: parse(t, text), Start: uint64(from.UnixNano()), End: uint64(from.Add(9 * time.Hour).UnixNano()), Step: uint64(time.Minute), Explain: true})
@@ -89,7 +89,7 @@ func TestTombstoneCostsOnlyItsBlock(t *testing.T) {
 // TestRangeLimitFollowsThePlan asks for a week where a day is allowed. The limit is waived if
 // rollups answer the query, whether or not there is a cache, and only then.
 func TestRangeLimitFollowsThePlan(t *testing.T) {
-	blocks, from := hourlyBlocks(t, 3), minutesBegin.Add(-time.Hour).Truncate(time.Hour)
+	blocks, from := hourlyBlocks(t, 3), minutesBegin.Add(-7*time.Hour).Truncate(time.Hour)
 	cfg := querier.DefaultConfig()
 	cfg.CountsCacheBytes = 0
 	req := &traceql.MetricsRequest{Query: parse(t, `{ } | rate()`), Start: uint64(from.UnixNano()), End: uint64(from.Add(7 * 24 * time.Hour).UnixNano()), Step: uint64(time.Hour), Explain: true}

@@ -30,13 +30,14 @@ func (d *Data) compared(m *traceql.MetricsPipeline, steps traceql.Steps) (out []
 		lines[l].points[point]++
 		sums[l]++
 	}
+	fields := d.comparable()
 	for s, point := range d.selected(m.Pipeline, steps) {
 		c := m.Compare
 		meta, total := traceql.MetaBaseline, traceql.MetaBaselineTotal
 		if holds(eval(c.Selection.Expr, s)) && (c.End == 0 || s.start > c.Start && s.start <= c.End) {
 			meta, total = traceql.MetaSelection, traceql.MetaSelectionTotal
 		}
-		for _, f := range d.comparable() {
+		for _, f := range fields {
 			values := elements(s.field(f))
 			for _, v := range values {
 				count(meta, f.String(), v, point)
@@ -75,9 +76,11 @@ func (d *Data) comparable() []*traceql.Field {
 	for _, i := range []traceql.Intrinsic{traceql.SpanName, traceql.SpanKind, traceql.SpanStatus, traceql.SpanStatusMessage, traceql.TraceRootName, traceql.TraceRootService} {
 		out = append(out, &traceql.Field{Intrinsic: i})
 	}
-	for _, key := range append([]string{"service.name", namespaceKey}, keys...) {
-		for _, scope := range []traceql.Scope{traceql.ScopeSpan, traceql.ScopeResource, traceql.ScopeEvent, traceql.ScopeInstrumentation} {
-			out = append(out, &traceql.Field{Scope: scope, Name: key})
+	for _, names := range d.TagNames(&traceql.TagNamesRequest{}).Scopes {
+		for _, key := range names.Names {
+			if names.Scope != traceql.ScopeLink {
+				out = append(out, &traceql.Field{Scope: names.Scope, Name: key})
+			}
 		}
 	}
 	return out
