@@ -115,5 +115,5 @@ func TestCorrections(t *testing.T) {
 	if err := l.commit("a", manifest.AddTombstone{ID: newJob(l.now), Traces: []trace.ID{{1}}}); err != nil {
 		t.Fatal(err)
 	}
-	step("a trace is deleted", time.Minute, 0, nil)
+	step("a trace of no block is deleted", time.Minute, 0, digests{last: 4})
 }

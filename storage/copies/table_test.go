@@ -16,6 +16,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/testseed"
@@ -167,9 +168,9 @@ func TestTablesAskSeldom(t *testing.T) {
 		}
 	}
 	later := func() {
-		k := tables.kept.young["t"]
+		k, _ := keptTables.Get(tables.kept, cache.Key{Tenant: "t"})
 		k.asked = k.asked.Add(-askAgain)
-		tables.kept.young["t"] = k
+		keptTables.Put(tables.kept, cache.Key{Tenant: "t"}, k)
 	}
 	ask("few blocks", u.List[1:], false, 0)
 	if err := store.Put(t.Context(), TableKey("t"), []byte("damaged")); err != nil {
