@@ -2,6 +2,7 @@ package frontend
 
 import (
 	"cmp"
+	"context"
 	"math"
 	"net/http"
 	"net/url"
@@ -19,9 +20,25 @@ type Dependency struct {
 	Calls, Errors uint64
 }
 
-// Dependencies returns the edges by their names alone, sorted. Like Jaeger and Zipkin it has none from a
-// service to itself, or from callers without a name.
-func (g *Graph) Dependencies() (out []Dependency) {
+// Estimated sizes in JSON, without the names of the nodes.
+const (
+	dependencyBytes = 64
+	edgeBytes       = 480
+)
+
+// Edges returns the edges of g that fit into a response, see LimitList.
+func (f *Frontend) Edges(ctx context.Context, g *Graph) []Edge {
+	edges, _ := LimitList(ctx, f, g.Edges, ListLimit[Edge]{
+		What:  "links",
+		Bytes: func(e *Edge) int { return edgeBytes + len(e.Client.Name) + len(e.Server.Name) },
+		Calls: func(e *Edge) float64 { return float64(e.Calls) },
+	})
+	return edges
+}
+
+// Dependencies is Edges with nodes identified by their names alone, sorted. Like Jaeger and Zipkin it has no
+// links from a service to itself, or from callers without a name.
+func (f *Frontend) Dependencies(ctx context.Context, g *Graph) (out []Dependency) {
 	var all []Dependency
 	for i := range g.Edges {
 		if e := &g.Edges[i]; e.Client.Kind != minutes.User && e.Client.Name != e.Server.Name {
@@ -39,6 +56,11 @@ func (g *Graph) Dependencies() (out []Dependency) {
 			out = append(out, d)
 		}
 	}
+	out, _ = LimitList(ctx, f, out, ListLimit[Dependency]{
+		What:  "links",
+		Bytes: func(d *Dependency) int { return dependencyBytes + len(d.Parent) + len(d.Child) },
+		Calls: func(d *Dependency) float64 { return float64(d.Calls) },
+	})
 	return out
 }
 

@@ -67,12 +67,6 @@ func GraphParams(v url.Values, now time.Time) (r GraphRequest, err error) {
 	return r, nil
 }
 
-// Estimated sizes of an edge in JSON, without the names of its nodes.
-const (
-	edgeBytes         = 64
-	detailedEdgeBytes = 480
-)
-
 // Graph counts who calls whom. Clients such as Jaeger's UI ask for a week whatever the tenant's
 // limits.query.max_metrics_range is, and get the newest part instead of an error.
 func (f *Frontend) Graph(ctx context.Context, q Counter, id tenant.ID, r GraphRequest) (g *Graph, err error) {
@@ -99,15 +93,6 @@ func (f *Frontend) Graph(ctx context.Context, q Counter, id tenant.ID, r GraphRe
 	if r.Service != "" {
 		g.Edges = neighbourhood(g.Edges, r.Service, r.Depth)
 	}
-	bytes := edgeBytes
-	if r.Durations {
-		bytes = detailedEdgeBytes
-	}
-	g.Edges, _ = LimitList(ctx, f, g.Edges, ListLimit[Edge]{
-		What:  "links",
-		Bytes: func(e *Edge) int { return bytes + len(e.Client.Name) + len(e.Server.Name) },
-		Calls: func(e *Edge) float64 { return float64(e.Calls) },
-	})
 	return g, nil
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/encoding/gzip"
 	"google.golang.org/grpc/metadata"
@@ -79,7 +80,7 @@ func TestTooLongQueriesNameTheLimit(t *testing.T) {
 		h2.Protocols.SetUnencryptedHTTP2(true)
 		defer h2.CloseIdleConnections()
 		var all sync.WaitGroup
-		for _, size := range []int{65 << 10, 140 << 10, 2 << 20, 16 << 20} {
+		for _, size := range []int{65 << 10, 1 << 20, 8 << 20} {
 			query := strings.Repeat("x", size)
 			for _, to := range [][2]string{
 				{"ports.tempo", "/api/search?q="}, {"ports.tempo", "/prometheus/api/v1/query?query="}, {"ports.jaeger", "/tempo/api/metrics/query_range?q="},
@@ -125,15 +126,16 @@ func TestTooLongQueriesNameTheLimit(t *testing.T) {
 		}
 		for port, method := range map[string]string{
 			"ports.tempo": tempoapi.StreamingService + "/Search", "ports.tempo_grpc": tempoapi.StreamingService + "/Search", "ports.gateway": tempoapi.StreamingService + "/Search",
+			"remote":       tempoapi.StreamingService + "/Search",
 			"ports.jaeger": jaegerapi.ServiceV3 + "/FindTraces", "ports.jaeger_query_grpc": jaegerapi.ServiceV2 + "/FindTraces",
 		} {
 			for _, options := range [][]grpc.CallOption{nil, {grpc.UseCompressor(gzip.Name)}} {
-				if err := callWith(t, addr[port], method, message(8, strings.Repeat("x", 2<<20)), options...); status.Code(err) != codes.ResourceExhausted || !strings.Contains(err.Error(), key) {
+				if err := callWith(t, addr[port], port == "remote", method, message(8, strings.Repeat("x", 2<<20)), options...); status.Code(err) != codes.ResourceExhausted || !strings.Contains(err.Error(), key) {
 					t.Errorf("%s over gRPC, %d options: %v", port, len(options), err)
 				}
 			}
 		}
-		if err := callWith(t, addr["ports.tempo_grpc"], tempoapi.StreamingService+"/Search", message(8, "{}"), grpc.UseCompressor(gzip.Name)); err != nil {
+		if err := callWith(t, addr["ports.tempo_grpc"], false, tempoapi.StreamingService+"/Search", message(8, "{}"), grpc.UseCompressor(gzip.Name)); err != nil {
 			t.Errorf("a short compressed query: %v", err)
 		}
 		// The limit is for each request, not for the connection, and it tells headers from the URL.
@@ -148,9 +150,13 @@ func TestTooLongQueriesNameTheLimit(t *testing.T) {
 }
 
 // callWith sends one message over gRPC, and returns the error of the first reply.
-func callWith(t *testing.T, addr, method, request string, options ...grpc.CallOption) error {
+func callWith(t *testing.T, addr string, secure bool, method, request string, options ...grpc.CallOption) error {
 	t.Helper()
-	conn, err := grpc.NewClient(addr, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	transport := insecure.NewCredentials()
+	if secure {
+		transport = credentials.NewTLS(&tls.Config{InsecureSkipVerify: true})
+	}
+	conn, err := grpc.NewClient(addr, grpc.WithTransportCredentials(transport))
 	if err != nil {
 		t.Fatal(err)
 	}

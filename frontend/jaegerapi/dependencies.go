@@ -33,21 +33,24 @@ func (a *api) dependencies(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	got.SetLookback(w.Header())
-	e, n := beginEnvelope(w, &got.Completeness), 0
-	e.Array()
+	var edges []frontend.Edge
+	var dependencies []frontend.Dependency
 	if req.Durations {
-		for n = 0; n < len(got.Edges); n++ {
-			e.edge(&got.Edges[n], got.Counted.Seconds())
-		}
+		edges = a.fe.Edges(r.Context(), got)
 	} else {
-		for _, d := range got.Dependencies() {
-			e.beginDependency(d.Parent, d.Child, d.Calls)
-			e.EndObject()
-			n++
-		}
+		dependencies = a.fe.Dependencies(r.Context(), got)
+	}
+	e := beginEnvelope(w, &got.Completeness)
+	e.Array()
+	for i := range edges {
+		e.edge(&edges[i], got.Counted.Seconds())
+	}
+	for _, d := range dependencies {
+		e.beginDependency(d.Parent, d.Child, d.Calls)
+		e.EndObject()
 	}
 	e.EndArray()
-	e.endEnvelope(n, listErrors(r, &got.Completeness))
+	e.endEnvelope(len(edges)+len(dependencies), listErrors(r, &got.Completeness))
 }
 
 func (e encoder) beginDependency(parent, child string, calls uint64) {

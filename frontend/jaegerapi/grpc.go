@@ -252,7 +252,7 @@ func (c *call) dependencies() error {
 		return err
 	}
 	out := &api_v2.GetDependenciesResponse{}
-	for _, d := range got.Dependencies() {
+	for _, d := range c.fe.Dependencies(c.ctx, got) {
 		out.Dependencies = append(out.Dependencies, model.DependencyLink{Parent: valid(d.Parent), Child: valid(d.Child), CallCount: d.Calls})
 	}
 	h := http.Header{}

@@ -243,9 +243,10 @@ func (a *api) dependencies(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	got.SetLookback(w.Header())
+	dependencies := a.fe.Dependencies(r.Context(), got)
 	e := begin(w, &got.Completeness)
 	e.Array()
-	for _, d := range got.Dependencies() {
+	for _, d := range dependencies {
 		e.Object()
 		e.Key("parent")
 		e.Str(d.Parent)
