@@ -125,7 +125,7 @@ func shopQuestions(from, to time.Time) (paths []string) {
 	ask("/api/search", `{ kind = client } > { kind = server } | count() > 3`, "limit=50")
 	ask("/api/v2/search/tags", `{ status = error }`)
 	ask("/api/v2/search/tag/span.http.route/values", `{ kind = server }`)
-	return append(paths, fmt.Sprintf("/api/dependencies?endTs=%d&lookback=%d", to.UnixMilli(), to.Sub(from).Milliseconds()))
+	return append(paths, fmt.Sprintf("/api/dependencies?links=graph&endTs=%d&lookback=%d", to.UnixMilli(), to.Sub(from).Milliseconds()))
 }
 
 // wholeAnswer returns one that lacks nothing, without what it took.

@@ -12,8 +12,14 @@ import (
 	"github.com/clewtrace/clew/storage/testwait"
 )
 
-// releasedCommit is the release that docs/compatibility.md promises the way to and back for.
-const releasedCommit = "f494173"
+// releasedCommit is the release to upgrade from and roll back to: the commit in CLEW_RELEASED, or the first
+// release if that is 1.
+var releasedCommit = func() string {
+	if commit := os.Getenv("CLEW_RELEASED"); len(commit) > 1 {
+		return commit
+	}
+	return "f494173"
+}()
 
 // errNoHistory is why there is no released program to test with.
 var errNoHistory = fmt.Errorf("git does not have %s here", releasedCommit)

@@ -33,30 +33,31 @@ import (
 	"github.com/clewtrace/clew/storage/versions"
 )
 
-// released is the file with what release f494173 gave its users. Each line is a thing, with
-// what it is behind a tab.
-const released = "testdata/f494173.txt"
+// releases are the commits that were released. For each, testdata/COMMIT.txt lists what it gave its users:
+// on each line a name, a tab, and its definition.
+var releases = []string{"f494173", "bf2859b0"}
 
-var recordStable = flag.Bool("record-stable", false, "write what this release gives its users to a new file")
+var recordStable = flag.String("record-stable", "", "write what this program gives its users to testdata/COMMIT.txt, for the given commit")
 
-// otherwise names what is not as the release had it, and why nobody loses anything: no data,
-// and nothing that was accepted.
-var otherwise = map[string]string{
-	"key distributor.max_request_bytes":   "larger requests are taken",
-	"key distributor.max_in_flight_bytes": "more requests are taken at once",
-	"key ingester.block.max_idle":         "tenants that send little get fewer blocks, and their spans are found as soon as before",
+// otherwise lists what differs from a release, and why nobody loses data or has input refused because of it.
+var otherwise = map[string]map[string]string{
+	"f494173": {
+		"key distributor.max_request_bytes":   "larger requests are accepted",
+		"key distributor.max_in_flight_bytes": "more requests are accepted at once",
+		"key ingester.block.max_idle":         "tenants that send little get fewer blocks, and their spans are found as soon as before",
+	},
 }
 
-// TestStable holds the program to what docs/compatibility.md promises: what release f494173
-// had is there, and means the same. There may be more.
+// TestStable checks the names that docs/compatibility.md promises: everything that a release had still
+// exists with the same definition. There may be more. TestRecordedAnswers checks the answers.
 func TestStable(t *testing.T) {
 	now := whatIsThere(t)
-	if *recordStable {
+	if *recordStable != "" {
 		var out strings.Builder
 		for _, thing := range slices.Sorted(maps.Keys(now)) {
 			fmt.Fprintf(&out, "%s\t%s\n", thing, now[thing])
 		}
-		f, err := os.OpenFile(released, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644) // of a release: never again
+		f, err := os.OpenFile("testdata/"+*recordStable+".txt", os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644) // of a release: never again
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -65,6 +66,14 @@ func TestStable(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	for _, release := range releases {
+		checkStable(t, release, now)
+	}
+}
+
+func checkStable(t *testing.T, release string, now map[string]string) {
+	t.Helper()
+	released := "testdata/" + release + ".txt"
 	list, err := os.ReadFile(released)
 	if err != nil {
 		t.Fatal(err)
@@ -92,10 +101,10 @@ func TestStable(t *testing.T) {
 		case was != is:
 			problem = fmt.Sprintf("was %q, and is %q", was, is)
 		}
-		if why := otherwise[thing]; problem != "" && why == "" {
-			t.Errorf("%s %s. Release f494173 had it, and people rely on it: keep it. If nobody loses anything, say why in otherwise", thing, problem)
+		if why := otherwise[release][thing]; problem != "" && why == "" {
+			t.Errorf("%s %s. Release %s had it, and people rely on it: keep it. If nobody loses anything, say why in otherwise", thing, problem, release)
 		} else if problem == "" && why != "" {
-			t.Errorf("%s is as it was: take it out of otherwise", thing)
+			t.Errorf("%s is as it was in %s: take it out of otherwise", thing, release)
 		}
 	}
 	for _, kind := range []string{"command", "flag", "key", "file", "env", "route", "grpc", "parameter", "answer", "metric", "chart", "message", "format"} {
