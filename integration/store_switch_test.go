@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"net"
@@ -185,4 +186,97 @@ func TestFailedStartClaimsNothing(t *testing.T) {
 		}
 	}
 	start(t, existing, append(onS3(&proxy.Server), "--set", "storage.cluster_id=second")...).awaitReady(t)
+}
+
+// TestSwitchOfStoreInACluster grows one process into a ring, and then moves the ring to another
+// bucket with one copy. No step is preceded by a flush of all spans.
+func TestSwitchOfStoreInACluster(t *testing.T) {
+	inOtherProcesses(t)
+	t.Parallel()
+	dirs, tr, join := []string{t.TempDir(), t.TempDir(), t.TempDir()}, newTraffic(), ""
+	flags := func(s *s3test.Server, n int) []string {
+		return append(onS3(s), "--set", "ring.enabled=true", "--set", "ring.port=0", "--set", "ring.join=["+join+"]",
+			"--set", fmt.Sprint("ring.zone=z", n), "--set", fmt.Sprint("ring.name=ingester-", n))
+	}
+	startRing := func(s *s3test.Server, traces int) (all []*process) {
+		for n, dir := range dirs {
+			all = append(all, startReplaying(t, dir, flags(s, n)...))
+			join, _ = all[0].ringOf(t)
+		}
+		for _, p := range all {
+			p.awaitReady(t)
+		}
+		for k := range traces {
+			testwait.NoError(t, "a trace is whole", func() error {
+				spans, said, err := all[1].ask(t.Context(), tr.id(k))
+				if err != nil || said != "" {
+					return errors.Join(fmt.Errorf("trace %d: %s", k, said), err)
+				}
+				if v := judge([parts]bool{true, true, true}, spans); v != (verdict{}) {
+					t.Errorf("trace %d: %v", k, v)
+				}
+				return nil
+			})
+		}
+		return all
+	}
+	copyTo := func(s *s3test.Server, n int, want string) {
+		t.Helper()
+		if out, _ := storeCopy(t, dirs[n], flags(s, n)...).CombinedOutput(); !strings.Contains(string(out), want) {
+			t.Fatalf("the copy does not say %q:\n%s", want, out)
+		}
+	}
+	first, second := s3test.Start(t), s3test.Start(t)
+	alone := start(t, dirs[0])
+	sendRange(t, alone, tr, 0, 4)
+	alone.flush(t)
+	sendRange(t, alone, tr, 4, 8)
+	alone.stop(t, syscall.SIGTERM)
+	copyTo(first, 0, "The copy is complete")
+
+	ring := startRing(first, 8-parts)
+	sendRange(t, ring[1], tr, 8, 12)
+	ring[1].flush(t)
+	sendRange(t, ring[2], tr, 12, 16)
+	ring[2].stop(t, syscall.SIGKILL)
+	copyTo(second, 2, "stop the whole cluster")
+	ring[1].stop(t, syscall.SIGKILL)
+	ring[0].stop(t, syscall.SIGKILL)
+	join = ""
+	if out := failedStart(t, dirs[1], flags(second, 1)...); !strings.Contains(out, "clew store copy") {
+		t.Fatalf("the refusal has no remedy:\n%s", out)
+	}
+	copyTo(second, 2, "The copy is complete")
+	startRing(second, 16-parts)
+}
+
+// TestAbandonedStore starts without the old data, and merges it in later.
+func TestAbandonedStore(t *testing.T) {
+	inOtherProcesses(t)
+	t.Parallel()
+	dir, tr, args := t.TempDir(), newTraffic(), onS3(s3test.Start(t))
+	p := start(t, dir)
+	for n := range 6 {
+		sendRange(t, p, tr, n, n+1)
+		p.flush(t)
+	}
+	p.stop(t, syscall.SIGTERM)
+	out := failedStart(t, dir, args...)
+	args = append(args, "--set", strings.TrimSpace(out[strings.LastIndex(out, "storage.abandon_store="):]))
+	p = start(t, dir, args...)
+	if spans := p.spansOf(t, tr.id(0)); len(spans) > 0 {
+		t.Errorf("%d abandoned spans are found", len(spans))
+	}
+	sendRange(t, p, tr, 6, 10)
+	p.flush(t)
+	p.stop(t, syscall.SIGTERM)
+	if out, err := storeCopy(t, dir, append(args, "--merge", "--from-set", "storage.backend=local")...).CombinedOutput(); err != nil {
+		t.Fatalf("merge: %v\n%s", err, out)
+	}
+	p = start(t, dir, args...)
+	for k := range 10 - parts {
+		if v := judge([parts]bool{true, true, true}, p.spansOf(t, tr.id(k))); v != (verdict{}) {
+			t.Errorf("trace %d: %v", k, v)
+		}
+	}
 }

@@ -52,6 +52,9 @@ func Open(ctx context.Context, c *Config, dataDir string, reg prometheus.Registe
 	} else if err == nil {
 		err = s.openFolder(ctx)
 	}
+	if errors.Is(err, vfs.ErrLocked) {
+		dir.absent = nil // where folders cannot be locked, the other process may have created them
+	}
 	if err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
