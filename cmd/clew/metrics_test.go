@@ -17,6 +17,7 @@ import (
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/frontend/dispatch"
 	"github.com/clewtrace/clew/gateway/relay"
+	"github.com/clewtrace/clew/storage/backend/breaker"
 	"github.com/clewtrace/clew/storage/backend/diskcache"
 	"github.com/clewtrace/clew/storage/backend/s3"
 	"github.com/clewtrace/clew/storage/reasons"
@@ -54,6 +55,7 @@ func TestMetrics(t *testing.T) {
 	if _, err := s3.Open(c.Storage.S3, "", bucket); err != nil {
 		t.Fatal(err)
 	}
+	breaker.New(nil, c.Storage.Breaker, breaker.Options{Registerer: bucket})
 	cache := diskcache.Open(t.TempDir(), 1, func() (int64, error) { return 0, nil }, bucket, slog.New(slog.DiscardHandler))
 	defer cache.Close()
 	member, err := ring.Open(ring.Config{Name: "a", ReplicationFactor: 1, ForgetAfter: time.Minute}, ring.Options{ListenHost: "127.0.0.1", Logger: slog.New(slog.DiscardHandler), Registerer: bucket})
@@ -65,7 +67,7 @@ func TestMetrics(t *testing.T) {
 	dispatch.New(dispatch.DefaultConfig(), nil, dispatch.Options{Registerer: bucket})
 	relay.New(relay.Options{Registerer: bucket}).Stop(t.Context())
 	for _, m := range bucket.metrics() {
-		if strings.HasPrefix(m.Name, "clew_storage_s3_") || strings.HasPrefix(m.Name, "clew_storage_disk_cache_") || strings.HasPrefix(m.Name, "clew_storage_rpc_") || strings.HasPrefix(m.Name, "clew_ingester_ring_") || strings.HasPrefix(m.Name, "clew_frontend_") || strings.HasPrefix(m.Name, "clew_gateway_") {
+		if strings.HasPrefix(m.Name, "clew_storage_s3_") || strings.HasPrefix(m.Name, "clew_storage_breaker_") || strings.HasPrefix(m.Name, "clew_storage_disk_cache_") || strings.HasPrefix(m.Name, "clew_storage_rpc_") || strings.HasPrefix(m.Name, "clew_ingester_ring_") || strings.HasPrefix(m.Name, "clew_frontend_") || strings.HasPrefix(m.Name, "clew_gateway_") {
 			all = append(all, m)
 		}
 	}

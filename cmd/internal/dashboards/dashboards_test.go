@@ -87,7 +87,7 @@ type rules struct {
 	}
 }
 
-var runbook = regexp.MustCompile(`(?m)^### (Clew\w+)\n\n\*\*Means\*\*: .+\n\n\*\*See more\*\*: .+\n\n\*\*Do\*\*: .+$`)
+var runbook = regexp.MustCompile(`(?m)^### (Clew\w+)\n\n\*\*Meaning\*\*: .+\n\n\*\*Diagnosis\*\*: .+\n\n\*\*Remedy\*\*: .+$`)
 
 // TestAlerts checks that each alert has a runbook, a test and metrics that exist, and that
 // there is no runbook without an alert.

@@ -25,7 +25,7 @@ func resources() *board {
 			{title: "Duration", unit: "s", about: "99th percentile.", lines: []line{{expr: "histogram_quantile(0.99, sum by (le, operation) (rate(clew_storage_s3_request_seconds_bucket{@}[@])))", legend: "{{operation}}"}}},
 			{title: "Bytes", unit: "Bps", lines: []line{rate("clew_storage_s3_read_bytes_total", "operation", "received, {{operation}}"), rate("clew_storage_s3_written_bytes_total", "operation", "sent, {{operation}}")}},
 			{title: "Tried again", unit: "reqps", lines: []line{rate("clew_storage_s3_retries_total", "", "after a failure"), rate("clew_storage_s3_hedges_total", "", "because it was slow")}},
-			{title: "Open circuit breakers", about: "While one is open, queries do not wait for the bucket, and their results are incomplete.", failuresOnly: true, lines: []line{{expr: "clew_storage_breaker_open{@} > 0", legend: "{{instance}} {{scope}}"}}},
+			{title: "Open circuit breakers", unit: "short", about: "While one is open, queries do not wait for the bucket, and their results are incomplete.", failuresOnly: true, lines: []line{{expr: "clew_storage_breaker_open{@} > 0", legend: "{{instance}} {{scope}}"}}},
 		}},
 	}}
 }
