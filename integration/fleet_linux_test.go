@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -254,12 +255,21 @@ func (m *member) arguments() []string {
 		"--set", "storage.s3.part_bytes=5MiB", "--set", "ingester.build_after=5s", "--set", "compactor.interval=5s")
 }
 
-// start starts a process in the place of the last one, which has ended.
-func (m *member) start() {
-	p := &process{cmd: m.host.command(m.bin, m.arguments()...)}
+// command is the member's process, with more arguments that override the usual ones.
+func (m *member) command(more ...string) *exec.Cmd {
+	cmd := m.host.command(m.bin, append(m.arguments(), more...)...)
 	if m.clock != "" {
-		p.cmd.Env = append(os.Environ(), "CLEW_CLOCK="+string(m.clock))
+		cmd.Env = append(os.Environ(), "CLEW_CLOCK="+string(m.clock))
 	}
+	return cmd
+}
+
+// start starts a process in the place of the last one, which has ended.
+func (m *member) start() { m.startWith() }
+
+// startWith is start with more arguments, for this process only.
+func (m *member) startWith(more ...string) {
+	p := &process{cmd: m.command(more...)}
 	if err := p.run(m.fleet.t, m.log); err != nil {
 		m.fleet.t.Errorf("start %s: %v\n%s", m.name, err, m.lastWords())
 	}

@@ -1,7 +1,6 @@
 package integration
 
 import (
-	"bytes"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -18,6 +17,11 @@ import (
 var mistakes = []fault{
 	{name: "a second process has an ingester's name", quorum: true, strike: (*witness).sameName},
 	{name: "a process without a ring starts on the bucket", quorum: true, strike: (*witness).withoutRing},
+	{name: "an ingester is restarted under another name", quorum: true, strike: (*witness).renamed},
+	{name: "two ingesters are started on each other's disks", quorum: false, strike: (*witness).swappedDisks},
+	{name: "an ingester is restarted on another store", quorum: true, strike: (*witness).otherStore},
+	{name: "a process with local blocks is switched to the bucket", quorum: true, strike: (*witness).localToBucket},
+	{name: "a flushed tenant is removed from the bucket", quorum: false, strike: (*witness).removedTenant},
 	{name: "the list of ingesters is deleted", quorum: true, strike: (*witness).withoutRoster},
 	{name: "the list of tenants is deleted", quorum: true, strike: func(c *witness, _ *rand.Rand, long time.Duration) {
 		if err := c.store.Delete(c.t.Context(), manifest.NamesKey); err != nil {
@@ -76,17 +80,7 @@ func (c *fleet) entriesOf(name string) (out []string) {
 // as soon as it can read the bucket.
 func (w *witness) withoutRing(*rand.Rand, time.Duration) {
 	cmd := w.network.host().command(w.bin, append(onS3(&w.bucket.Server), "--data-dir", w.t.TempDir(), "--set", "ingester.log.min_free_bytes=0")...)
-	var out bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &out
-	if err := cmd.Start(); err != nil {
-		w.t.Error(err)
-		return
-	}
-	late := time.AfterFunc(3*time.Minute, func() { _ = cmd.Process.Kill() })
-	err := cmd.Wait()
-	if late.Stop(); err == nil || !strings.Contains(out.String(), "the bucket is that of a cluster") {
-		w.t.Errorf("a process without a ring on the bucket of a cluster: %v\n%s", err, &out)
-	}
+	w.wantRefusal("a process without a ring on the bucket of a cluster", cmd, "the bucket is that of a cluster")
 }
 
 // withoutRoster deletes the list of ingesters from the bucket. They write it anew.
