@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
+	"github.com/clewtrace/clew/cluster/peer"
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/ingester"
 	"github.com/clewtrace/clew/ingester/ingestertest"
@@ -65,6 +67,36 @@ func TestManySmallTenants(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestProbeSeesFullMemory fills the live memory while no block can be written. A distributor's
+// probe is refused like a push, and passes again when there is room.
+func TestProbeSeesFullMemory(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		var broken atomic.Bool
+		cfg := smallConfig()
+		cfg.MaxLiveBytes = 1 << 20
+		in := ingestertest.Open(t, &vfs.Faulty{FS: vfs.NewMemory(), Hook: func(_, name string) (int, error) {
+			if broken.Load() && strings.Contains(name, "store") {
+				return 0, errPower
+			}
+			return 0, nil
+		}}, "data", cfg)
+		defer in.Stop()
+		broken.Store(true)
+		c := newClient(in, "a")
+		for k := uint64(0); c.push(t, in, payload(k, 0, 100), 100) == nil; k++ {
+		}
+		_, err := in.Promote(t.Context(), portion.ID{})
+		if r, ok := errors.AsType[*portion.Refusal](err); !ok || r.Reason != "live_bytes" {
+			t.Errorf("while the memory is full: %v", err)
+		}
+		broken.Store(false)
+		must(t, in.Flush(t.Context()))
+		if _, err := in.Promote(t.Context(), portion.ID{}); !errors.Is(err, peer.ErrUnknown) {
+			t.Errorf("after the flush: %v", err)
+		}
+	})
 }
 
 // TestBudgetIsHeld pushes from many clients at once: what is under way counts.

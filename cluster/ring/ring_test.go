@@ -219,7 +219,10 @@ func TestSameName(t *testing.T) {
 	l := newLab(t)
 	a, b := l.start("a", "1"), l.start("b", "2")
 	sees(t, "a ACTIVE, b ACTIVE", a, b)
-	other := l.start("b", "3")
+	clone := l.start("b", "3") // on a copy of the data directory
+	testwait.Until(t, "the copy is named", func() bool { p, ok := clone.Ready(); return !ok && strings.Contains(p, "same data directory") })
+	clone.quit()
+	other := l.start("b", "3", func(_ *Config, o *Options) { o.Incarnation = []byte("another") })
 	testwait.Until(t, "the reason", func() bool { p, ok := other.Ready(); return !ok && strings.Contains(p, "has the name b") })
 	if err := other.Accepted(); err == nil || !strings.Contains(err.Error(), "has the name b") {
 		t.Errorf("the second b is accepted: %v", err)
