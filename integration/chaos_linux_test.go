@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -16,6 +17,7 @@ import (
 // TestChaos is TestFaults with faults of any kind and length, in any order, some of them
 // before the cluster has got over the last one, and some while the bucket fails too. With
 // CLEW_UPDATE, half of the processes are of the release before until half of the time is over.
+// CLEW_FAULT, a regular expression, chooses among the faults that are not the bucket's.
 func TestChaos(t *testing.T) {
 	t.Parallel()
 	long, err := 10*time.Second, error(nil)
@@ -36,6 +38,10 @@ func TestChaos(t *testing.T) {
 	w := c.watch(seed)
 	w.recovers()
 	ofBucket, ofOthers := deck{all: bucketFaults}, deck{all: c.faults()}
+	only := regexp.MustCompile(os.Getenv("CLEW_FAULT"))
+	if ofOthers.all = slices.DeleteFunc(ofOthers.all, func(f fault) bool { return !only.MatchString(f.name) }); len(ofOthers.all) == 0 {
+		t.Fatalf("CLEW_FAULT: no fault matches %s", only)
+	}
 	struck := map[string]int{}
 	began := time.Now()
 	for time.Since(began) < long {
