@@ -208,6 +208,10 @@ func (c *config) validate() error {
 		v.Key = "ruler." + v.Key
 		errs = append(errs, c.named(v.Key, v))
 	}
+	for _, v := range c.Frontend.Check() {
+		v.Key = "frontend." + v.Key
+		errs = append(errs, c.named(v.Key, v))
+	}
 	if least := c.Frontend.QueryTimeout + compactor.MinGrace; c.Compactor.Grace < least {
 		errs = append(errs, c.named("compactor.grace", fmt.Errorf("compactor.grace: %s is below %s: frontend.query_timeout and 10 minutes", c.Compactor.Grace, least)))
 	}
