@@ -93,9 +93,9 @@ func (f EdgeFilter) messaging() string {
 }
 
 // mayBeLinked matches spans with a link. TraceQL cannot look at the linked span, so with a client alone this
-// would match the linking spans of all services.
+// would match the linking spans of all services. A user has no span to link to.
 func (f EdgeFilter) mayBeLinked() string {
-	if f.Server == "" && f.Client != "" {
+	if f.Server == "" && f.Client != "" || f.Client == userNode.Name {
 		return "false"
 	}
 	return `link:spanID != ""`

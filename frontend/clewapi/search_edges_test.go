@@ -16,7 +16,7 @@ import (
 )
 
 // edgeTraces are chains of spans, each the child of the one before: service, kind, attributes. A "!" marks
-// an error.
+// an error, and "link" a link to the root of the next trace.
 var edgeTraces = []string{
 	"shop client db.system.name=postgresql db.namespace=ledger",
 	"shop client! db.system.name=postgresql db.namespace=ledger",
@@ -44,6 +44,9 @@ var edgeTraces = []string{
 	"web internal! > shop internal",
 	"app client > shop server!",
 	"shop client > shop server!",
+	"work consumer! link",
+	"shop producer messaging.destination.name=jobs",
+	"work server",
 	" client! db.system=sqlite",
 }
 
@@ -56,7 +59,10 @@ func TestSearchByEdge(t *testing.T) {
 		var spans []*traceqltest.Span
 		for k, part := range strings.Split(text, " > ") {
 			words, start := strings.Split(part, " "), traceqltest.Now-uint64(time.Duration(i)*time.Minute)
-			s := &traceqltest.Span{Trace: [16]byte{15: byte(i + 1)}, ID: [8]byte{byte(k + 1)}, Parent: [8]byte{byte(k)}, Name: "op", Start: start, End: start + 1e6}
+			s := &traceqltest.Span{Trace: [16]byte{15: byte(i + 1)}, ID: [8]byte{0: byte(k), 7: byte(i + 1)}, Name: "op", Start: start, End: start + 1e6}
+			if k > 0 {
+				s.Parent = spans[k-1].ID
+			}
 			if words[0] != "" {
 				s.Resource = []traceqltest.Attribute{{Key: "service.name", Value: words[0]}}
 			}
@@ -66,6 +72,9 @@ func TestSearchByEdge(t *testing.T) {
 			}
 			for _, pair := range words[2:] {
 				key, value, _ := strings.Cut(pair, "=")
+				if key == "link" {
+					s.Links = []traceqltest.Item{{Trace: byte(i + 2)}}
+				}
 				s.Attributes = append(s.Attributes, traceqltest.Attribute{Key: key, Value: value})
 			}
 			spans = append(spans, s)
@@ -101,6 +110,8 @@ func TestSearchByEdge(t *testing.T) {
 			}
 		}
 	}
+	// Only the link names this queue, and a search cannot follow a link: it needs the consumer's service.
+	maps.DeleteFunc(want, func(f minutes.EdgeFilter, _ map[string]bool) bool { return f.Client == "jobs" && f.Server == "" })
 	search := func(tags map[string]string) searchReply {
 		text, _ := json.Marshal(tags)
 		return l.ask("one process", "search", url.Values{"tags": {string(text)}, "start": {fmt.Sprint((now - 59).Time().UnixMicro())}, "end": {fmt.Sprint((now + 1).Time().UnixMicro())}}, "")
