@@ -31,6 +31,7 @@ type options struct {
 	seed     uint64
 	out      string
 	binary   string
+	against  string
 	dir      string
 	cacheDir string
 	keep     bool
@@ -58,6 +59,7 @@ func parseFlags(args []string, stderr io.Writer) (*options, error) {
 	f.Uint64Var(&o.seed, "seed", 1, "seed of the generated traffic")
 	f.StringVar(&o.out, "out", "", "also write the table to this `file`")
 	f.StringVar(&o.binary, "clew", "", "measure this `binary` instead of building ./cmd/clew")
+	f.StringVar(&o.against, "against", "", "in the tables of scale, also measure this other `binary`, and print the ratio of the CPU times")
 	f.StringVar(&o.dir, "dir", "", "`folder` on the disk to measure (default: the system's temporary directory)")
 	f.StringVar(&o.cacheDir, "stocks", "build/bench", "`folder` that caches generated blocks between runs; remove it to free disk space")
 	f.StringVar(&o.data, "data", "", "`folder` in which a long benchmark creates or reuses its data, which is kept (see -list)")

@@ -66,6 +66,16 @@ func (d *day) searches(out io.Writer) error {
 // should grow no faster than the data.
 func (d *day) queries(out io.Writer, some []question, cold bool) error {
 	t := &scaleTable{day: d, out: out, cold: cold}
+	if d.other != nil {
+		defer d.other.close()
+		t.other = &scaleTable{day: d.other, out: io.Discard, cold: cold}
+		if err := d.other.restart(); err != nil {
+			return err
+		}
+		if err := t.other.head(); err != nil { // so that its caches hold the same
+			return err
+		}
+	}
 	if err := t.head(); err != nil {
 		return err
 	}
@@ -88,7 +98,8 @@ type scaleTable struct {
 	out     io.Writer
 	cold    bool // restart the server for each query
 	columns []interval
-	spans   []float64 // spans in each column
+	spans   []float64   // spans in each column
+	other   *scaleTable // of -against, or nil
 }
 
 // head counts and verifies the spans of each column, and prints the table's header.
@@ -155,7 +166,7 @@ func (t *scaleTable) row(q question) {
 				verdict = firstLine(failed.Error())
 			}
 		}
-		cells = append(cells, fmt.Sprintf("%s (%s)", seconds(took), seconds(cpu)))
+		cells = append(cells, fmt.Sprintf("%s (%s%s)", seconds(took), seconds(cpu), t.other.ratio(q, in, cpu)))
 		if shares[i] != hourShare { // the step to one hour is so small that noise would dominate
 			costs, spans = append(costs, cpu), append(spans, t.spans[i])
 		}
