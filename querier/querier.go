@@ -19,8 +19,11 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/querier/exec"
+	"github.com/clewtrace/clew/querier/rollup"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/storage/cache"
 	"github.com/clewtrace/clew/storage/limits"
@@ -64,15 +67,16 @@ func New(cfg Config, recent Recent, blocks Blocks, o Options) *Querier {
 	}
 	env := &snapshot.Env{
 		Recent: recent, Blocks: blocks, Limits: o.Limits, Memory: o.Memory, Rules: rules,
-		Cache:       cache.New(int64(cfg.CountsCacheBytes) + int64(memory.Fit(indexCacheBytes))),
+		Cache:       cache.New(int64(cfg.CountsCacheBytes)+int64(memory.Fit(indexCacheBytes)), o.Registerer),
 		Report:      snapshot.NewReporter(o.Logger, o.Registerer),
 		Concurrency: cfg.Concurrency, MaxReadBytes: cfg.MaxReadBytes, MaxMemoryBytes: cfg.MaxMemoryBytes,
 		// A query with very many series must not evict what other queries need.
 		MaxPartialBytes: int64(cfg.CountsCacheBytes) / 4,
 		ProgressEvery:   cmp.Or(o.ProgressEvery, 500*time.Millisecond),
 	}
-	if o.Registerer != nil {
-		o.Registerer.MustRegister(cacheMetrics{env.Cache})
-	}
+	promauto.With(o.Registerer).NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "clew_querier_counts_cache_bytes",
+		Help: "Memory for the partial aggregates of metrics queries (querier.counts_cache_bytes).",
+	}, func() float64 { return float64(env.Cache.Bytes(exec.MetricsPartials, rollup.Partials)) })
 	return &Querier{cfg, env, memory.NewTurns()}
 }

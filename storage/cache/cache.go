@@ -17,6 +17,8 @@ import (
 	"math/rand/v2"
 	"sync"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -44,10 +46,10 @@ func (k *Kind[V]) Get(c *Cache, key Key) (value V, ok bool) {
 	defer c.mu.Unlock()
 	e := c.entries[entryKey{k.Name, key}]
 	if e == nil {
-		c.statsOf(k.Name).Misses++
+		c.statsOf(k.Name).misses.Inc()
 		return value, false
 	}
-	e.stats.Hits++
+	e.stats.hits.Inc()
 	value = e.value.(V)
 	c.touch(e, k.Size(value)) // a value may memoize, and so grow
 	return value, true
@@ -72,14 +74,15 @@ func (k *Kind[V]) Put(c *Cache, key Key, value V) {
 
 // Cache is safe for concurrent use. A nil Cache stores nothing.
 type Cache struct {
-	budget int64
+	budget  int64
+	metrics metrics
 
 	mu      sync.Mutex
 	entries map[entryKey]*entry
 	list    []*entry // the same entries, for random choice
 	bytes   int64
 	clock   uint64
-	stats   map[string]*Stats
+	stats   map[string]*kindStats
 }
 
 type entryKey struct {
@@ -90,7 +93,7 @@ type entryKey struct {
 type entry struct {
 	key      entryKey
 	value    any
-	stats    *Stats
+	stats    *kindStats
 	bytes    int64
 	lastUsed uint64
 	index    int // in Cache.list
@@ -99,9 +102,9 @@ type entry struct {
 // entryBytes is the memory that an entry takes in addition to its value.
 const entryBytes = 256
 
-// New returns a cache that holds at most budget bytes.
-func New(budget int64) *Cache {
-	return &Cache{budget: budget, entries: map[entryKey]*entry{}, stats: map[string]*Stats{}}
+// New returns a cache that holds at most budget bytes. reg may be nil.
+func New(budget int64, reg prometheus.Registerer) *Cache {
+	return &Cache{budget: budget, metrics: newMetrics(reg), entries: map[entryKey]*entry{}, stats: map[string]*kindStats{}}
 }
 
 // MaxValueBytes is the size of the largest value, half of the budget. A larger one would evict
@@ -113,7 +116,7 @@ func (c *Cache) touch(e *entry, size int64) {
 	c.clock++
 	grown := entryBytes + size - e.bytes
 	e.lastUsed, e.bytes = c.clock, e.bytes+grown
-	e.stats.Bytes += grown
+	e.stats.grow(grown)
 	c.bytes += grown
 	for c.bytes > c.budget && len(c.list) > 1 {
 		a, b := c.list[rand.IntN(len(c.list))], c.list[rand.IntN(len(c.list))]
@@ -121,7 +124,7 @@ func (c *Cache) touch(e *entry, size int64) {
 			a = b
 		}
 		if a != e {
-			a.stats.Evictions++
+			a.stats.evictions.Inc()
 			c.remove(a)
 		}
 	}
@@ -133,27 +136,6 @@ func (c *Cache) remove(e *entry) {
 	c.list[last] = nil
 	c.list = c.list[:last]
 	delete(c.entries, e.key)
-	e.stats.Bytes -= e.bytes
+	e.stats.grow(-e.bytes)
 	c.bytes -= e.bytes
-}
-
-// Stats describes the entries of one kind.
-type Stats struct{ Hits, Misses, Evictions, Bytes int64 }
-
-func (c *Cache) statsOf(kind string) *Stats {
-	if c.stats[kind] == nil {
-		c.stats[kind] = new(Stats)
-	}
-	return c.stats[kind]
-}
-
-// Stats returns the statistics of each kind that has been used, by name.
-func (c *Cache) Stats() map[string]Stats {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	out := make(map[string]Stats, len(c.stats))
-	for kind, s := range c.stats {
-		out[kind] = *s
-	}
-	return out
 }

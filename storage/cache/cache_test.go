@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/prometheus/client_golang/prometheus/testutil"
+
 	"github.com/clewtrace/clew/storage/testseed"
 )
 
@@ -14,8 +16,13 @@ var (
 
 func keyOf(n int) Key { return Key{Inputs: DigestOf(n)} }
 
+func metricsOf(c *Cache, kind string) [4]float64 {
+	s := c.statsOf(kind)
+	return [4]float64{testutil.ToFloat64(s.hits), testutil.ToFloat64(s.misses), testutil.ToFloat64(s.evictions), testutil.ToFloat64(s.gauge)}
+}
+
 func TestKindsAndTenantsAreApart(t *testing.T) {
-	c := New(1 << 20)
+	c := New(1<<20, nil)
 	texts.Put(c, Key{Tenant: "a"}, "of a")
 	if got, ok := texts.Get(c, Key{Tenant: "a"}); got != "of a" || !ok {
 		t.Errorf("got %q, %t", got, ok)
@@ -26,8 +33,8 @@ func TestKindsAndTenantsAreApart(t *testing.T) {
 	if _, ok := numbers.Get(c, Key{Tenant: "a"}); ok {
 		t.Error("another kind has a hit")
 	}
-	if got, want := c.Stats()["texts"], (Stats{Hits: 1, Misses: 1, Bytes: entryBytes + 4}); got != want {
-		t.Errorf("statistics %+v, want %+v", got, want)
+	if got, want := metricsOf(c, "texts"), [4]float64{1, 1, 0, entryBytes + 4}; got != want {
+		t.Errorf("hits, misses, evictions and bytes are %v, want %v", got, want)
 	}
 	texts.Put(nil, Key{}, "lost")
 	if _, ok := texts.Get(nil, Key{}); ok {
@@ -38,7 +45,7 @@ func TestKindsAndTenantsAreApart(t *testing.T) {
 // TestBudget replaces entries, lets them grow, and offers some that are too large.
 func TestBudget(t *testing.T) {
 	const budget = 64 << 10
-	c, rng := New(budget), rand.New(rand.NewPCG(testseed.New(t), 0))
+	c, rng := New(budget, nil), rand.New(rand.NewPCG(testseed.New(t), 0))
 	for range 20_000 {
 		key := keyOf(rng.IntN(200))
 		if n, ok := numbers.Get(c, key); ok && rng.IntN(2) == 0 {
@@ -48,8 +55,7 @@ func TestBudget(t *testing.T) {
 		} else {
 			texts.Put(c, key, string(make([]byte, size)))
 		}
-		s := c.Stats()
-		if held := s["texts"].Bytes + s["numbers"].Bytes; held > budget || held != c.bytes {
+		if held := c.Bytes("texts", "numbers"); held > budget || held != c.bytes {
 			t.Fatalf("the kinds hold %d bytes and the cache %d, with a budget of %d", held, c.bytes, budget)
 		}
 	}
@@ -57,14 +63,14 @@ func TestBudget(t *testing.T) {
 
 // TestCyclingThroughTooMuch is the access pattern for which LRU has no hits at all.
 func TestCyclingThroughTooMuch(t *testing.T) {
-	c := New(1000 * entryBytes)
+	c := New(1000*entryBytes, nil)
 	for n := range 20 * 1100 {
 		if _, ok := texts.Get(c, keyOf(n%1100)); !ok {
 			texts.Put(c, keyOf(n%1100), "")
 		}
 	}
-	if s := c.Stats()["texts"]; s.Hits < s.Misses || s.Evictions == 0 {
-		t.Errorf("%+v, want more hits than misses", s)
+	if m := metricsOf(c, "texts"); m[0] < m[1] || m[2] == 0 {
+		t.Errorf("hits, misses, evictions and bytes are %v; want more hits than misses", m)
 	}
 }
 

@@ -42,7 +42,7 @@ var keptTables = cache.Kind[keptTable]{Name: "duplicate_index", Size: func(k kep
 
 // NewTables returns the tables in a store.
 func NewTables(store backend.Store, log *slog.Logger) *Tables {
-	return &Tables{store: store, log: log, kept: cache.New(int64(memory.Fit(maxTablesBytes)))}
+	return &Tables{store: store, log: log, kept: cache.New(int64(memory.Fit(maxTablesBytes)), nil)}
 }
 
 // Of returns the table of a tenant, or nil. What any table says holds for ever, so the store is asked only if
