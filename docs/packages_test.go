@@ -10,7 +10,7 @@ import (
 
 // TestPackages holds the table of ARCHITECTURE.md to the packages that there are.
 func TestPackages(t *testing.T) {
-	_, table, _ := strings.Cut(read(t, "ARCHITECTURE.md"), "\n| package | |\n|---|---|\n")
+	_, table, _ := strings.Cut(read(t, "ARCHITECTURE.md"), "\n| Package | Job |\n|---|---|\n")
 	table, _, _ = strings.Cut(table, "\n\n")
 	var named []string
 	for row := range strings.Lines(table) {

@@ -12,10 +12,10 @@ var walkStep = regexp.MustCompile("^\\d+\\. `([^`]+)`: ")
 
 // TestWalks looks for each file of the walks in ARCHITECTURE.md.
 func TestWalks(t *testing.T) {
-	_, text, _ := strings.Cut(read(t, "ARCHITECTURE.md"), "\n## Three walks\n")
+	_, text, _ := strings.Cut(read(t, "ARCHITECTURE.md"), "\n## Four walks\n")
 	text, _, _ = strings.Cut(text, "\n## ")
 	walks := strings.Split(text, "\n### ")[1:]
-	if len(walks) != 3 {
+	if len(walks) != 4 {
 		t.Fatalf("found %d walks", len(walks))
 	}
 	for _, walk := range walks {
@@ -35,8 +35,8 @@ func TestWalks(t *testing.T) {
 				t.Errorf("%s: there is no %s", title, m[1])
 			}
 		}
-		if files == 0 {
-			t.Errorf("%s: no files", title)
+		if files == 0 || strings.Contains(title, "metrics") && files > 10 {
+			t.Errorf("%s: %d files", title, files)
 		}
 	}
 }
