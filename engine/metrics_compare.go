@@ -148,8 +148,7 @@ func (c *compareCounter) pointOf(b storage.Batch) int {
 	if c.points == 1 {
 		return 0
 	}
-	times := b.Times()
-	return c.query.onePoint(times.MinStart, times.MaxStart)
+	return singlePoint(c.query.steps, b.Times())
 }
 
 // comparableFields are compareFields and the attributes that some spans of the batch have, and maybe more.

@@ -126,9 +126,9 @@ func (x *exemplars) startBatch(r *run) error {
 }
 
 // consider takes rows of a chunk as exemplars that are better than those found.
-func (x *exemplars) consider(r *run, c *chunk, rows []int32, starts *spanStarts, measured bool) error {
+func (x *exemplars) consider(r *run, c *chunk, rows []int32, starts []int64, measured bool) {
 	if len(rows) == 0 {
-		return nil
+		return
 	}
 	t := r.traceOf(int(rows[0]))
 	series, points := c.series[:len(rows)], c.points[:len(rows)]
@@ -149,15 +149,10 @@ func (x *exemplars) consider(r *run, c *chunk, rows []int32, starts *spanStarts,
 				if measured {
 					value = c.values[i].float()
 				}
-				start, err := starts.of(r, int(rows[i]))
-				if err != nil {
-					return err
-				}
-				x.take(slot, rank, exemplar{from: x.from, row: int(rows[i]), trace: r.traces.IDs[t], start: start, point: int(points[i]), value: value})
+				x.take(slot, rank, exemplar{from: x.from, row: int(rows[i]), trace: r.traces.IDs[t], start: uint64(starts[rows[i]]), point: int(points[i]), value: value})
 			}
 		}
 	}
-	return nil
 }
 
 // take puts a span into its slot if it is better than the one there. The ID of its trace is not larger.

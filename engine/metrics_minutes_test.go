@@ -98,16 +98,3 @@ func TestNotByMinutes(t *testing.T) {
 		}
 	}
 }
-
-// TestNeedsNoScan says which queries with exemplars rollups answer.
-func TestNeedsNoScan(t *testing.T) {
-	for query, want := range map[string]bool{
-		`{ status = error } | rate()`: true, `{ name = "a" } | count_over_time() by (resource.service.name)`: true,
-		`{ } | rate() by (name)`: true, `{ } | quantile_over_time(duration, .9)`: true, `{ } | histogram_over_time(duration)`: true, `{ span.x = 1 } | rate()`: false,
-	} {
-		m := metricsOf(t, query, func(r *traceql.MetricsRequest) { r.End, r.Step, r.Exemplars = hour+600e9, 60e9, 100 })
-		if plan.Scans(m.Needs(), plan.DefaultRules()) == want {
-			t.Errorf("%s: %t, want %t", query, !want, want)
-		}
-	}
-}

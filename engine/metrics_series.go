@@ -80,7 +80,7 @@ func (t *seriesCounter) count(r *run, rows storage.Bitmap) error {
 			}
 		}
 	}
-	point, starts, err := t.starts(r, rows)
+	point, starts, err := t.starts(r)
 	if err != nil {
 		return err
 	}
@@ -97,7 +97,7 @@ func (t *seriesCounter) count(r *run, rows storage.Bitmap) error {
 		if point >= 0 {
 			c.allAt(point, n)
 		} else {
-			t.pointsOf(at, starts.byRow)
+			t.pointsOf(at, starts)
 		}
 		if t.droppedFrom != nil {
 			at = c.keepCounted(at)
@@ -109,9 +109,7 @@ func (t *seriesCounter) count(r *run, rows storage.Bitmap) error {
 			t.add(len(at))
 		}
 		if t.exemplars != nil {
-			if err := t.exemplars.consider(r, c, at, &starts, t.Attr != nil); err != nil {
-				return err
-			}
+			t.exemplars.consider(r, c, at, starts, t.Attr != nil)
 		}
 		if err := t.enforceLimit(r.ctx, t.slack()); err != nil {
 			return err
@@ -150,6 +148,31 @@ func (t *seriesCounter) count(r *run, rows storage.Bitmap) error {
 		return t.exemplars.readInMemory(r)
 	}
 	return nil
+}
+
+// starts returns the point into which all spans of the batch fall, or -1 if there are several. It also
+// returns the start times by row, unless neither the points nor exemplars need them.
+func (t *seriesCounter) starts(r *run) (point int, starts []int64, err error) {
+	if t.points > 1 {
+		point = singlePoint(t.query.steps, r.batch.Times())
+	}
+	if point >= 0 && t.exemplars == nil {
+		return point, nil, nil
+	}
+	column, err := r.column(storage.Field{Of: storage.OfStart})
+	if err != nil {
+		return 0, nil, err
+	}
+	return point, column.Ints(), nil
+}
+
+// singlePoint returns the point into which all start times of a batch fall, or -1 if there is none.
+func singlePoint(steps traceql.Steps, t storage.Times) int {
+	first, ok := steps.Of(t.MinStart)
+	if last, too := steps.Of(t.MaxStart); ok && too && first == last {
+		return first
+	}
+	return -1
 }
 
 // add counts the first n rows of the chunk.

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"context"
-	"iter"
 	"slices"
 
 	"github.com/clewtrace/clew/querier/traceql"
@@ -75,23 +74,6 @@ func (t *seriesCounter) mergeCells(ctx context.Context, o *seriesCounter, c cell
 		}
 	}
 	return nil
-}
-
-// sameSeries yields those of another counter of the pipeline that t has too, and their places in t.
-func (t *seriesCounter) sameSeries(o *seriesCounter) iter.Seq2[int, int] {
-	return func(yield func(from, to int) bool) {
-		var key []byte
-		for from, s := range o.series {
-			key = appendKeys(key[:0], o.groups[s.group])
-			to, ok := t.places[string(key)]
-			if ok && t.inBuckets() {
-				to = t.buckets[to][s.bucket] - 1
-			}
-			if ok && to >= 0 && !yield(from, int(to)) {
-				return
-			}
-		}
-	}
 }
 
 // isEmpty reports whether nothing counts in a series at some points.

@@ -31,7 +31,7 @@ func EdgesFar(ctx context.Context, b storage.Batch, to *minutes.Table) (done boo
 // edgesHere is the other side of EdgesFar.
 func edgesHere(ctx context.Context, b storage.Batch) (*pushdownResponse, error) {
 	t := minutes.NewTable(minutes.Finest)
-	if err := new(minutes.Counter).Edges(ctx, b, func(int) *minutes.Table { return t }); err != nil {
+	if err := minutes.CountEdges(ctx, b, func(int) *minutes.Table { return t }); err != nil {
 		return nil, err
 	}
 	return &pushdownResponse{Edges: t.Series()}, nil

@@ -28,7 +28,6 @@ type run struct {
 	bitmapsInUse int
 	holdsFor     []uint8
 	present      []uint8
-	starts       []int64     // see spanStarts
 	lists        [][]spanset // see list
 }
 

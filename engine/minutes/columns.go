@@ -93,11 +93,9 @@ func (c *columns) namesParent(row int) bool {
 	return c.parentIDs != nil && c.parentIDs.Number(row) >= 0
 }
 
-// peerKeys and peerFields are the attributes in storage.PeerAttributes.
-var peerKeys = slices.Concat(storage.PeerAttributes[:]...)
-
+// peerFields are the attributes in storage.PeerAttributes.
 var peerFields = func() (out []storage.Field) {
-	for _, key := range peerKeys {
+	for _, key := range slices.Concat(storage.PeerAttributes[:]...) {
 		out = append(out, storage.Field{Of: storage.OfSpan, Key: key})
 	}
 	return out

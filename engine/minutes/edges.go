@@ -22,27 +22,27 @@ func kindsCall(parent, child int32) bool {
 	return isCaller(parent) && (child == kindServer || child == kindConsumer)
 }
 
-// EdgeFields are what Counter.Edges may read.
+// EdgeFields are what CountEdges may read.
 var EdgeFields = slices.Concat(SpanFields, edgeExtras)
 
 var edgeExtras = append([]storage.Field{{Of: storage.OfParentID}}, peerFields...)
 
-// Edges counts the calls in traces of a batch, each trace in the table that into returns for its
+// CountEdges counts the calls in traces of a batch, each trace in the table that into returns for its
 // place; nil leaves it out. After an error the tables have a part.
-func (c *Counter) Edges(ctx context.Context, b storage.Batch, into func(trace int) *Table) error {
-	return c.countEdges(ctx, b, into, false)
+func CountEdges(ctx context.Context, b storage.Batch, into func(trace int) *Table) error {
+	return countEdges(ctx, b, into, false)
 }
 
-// Consumers is Edges for the calls of CONSUMER spans alone, which AddCalls leaves out.
-func (c *Counter) Consumers(ctx context.Context, b storage.Batch, into func(trace int) *Table) error {
+// CountConsumers is CountEdges for the calls of CONSUMER spans alone, which AddCalls leaves out.
+func CountConsumers(ctx context.Context, b storage.Batch, into func(trace int) *Table) error {
 	kinds, _, ok := b.Domain(storage.Field{Of: storage.OfKind})
 	if ok && !slices.ContainsFunc(kinds, func(v storage.Value) bool { return v.Num == kindConsumer }) {
 		return nil
 	}
-	return c.countEdges(ctx, b, into, true)
+	return countEdges(ctx, b, into, true)
 }
 
-func (c *Counter) countEdges(ctx context.Context, b storage.Batch, into func(int) *Table, consumersAlone bool) error {
+func countEdges(ctx context.Context, b storage.Batch, into func(int) *Table, consumersAlone bool) error {
 	traces, err := storage.TraceIDsOf(ctx, b)
 	if err != nil {
 		return err
@@ -59,7 +59,7 @@ func (c *Counter) countEdges(ctx context.Context, b storage.Batch, into func(int
 	if err != nil {
 		return err
 	}
-	e := edgeCounter{columns: read, edgeNumbers: &c.edges, parents: tree.Parent, sent: map[sentMessage]bool{}}
+	e := edgeCounter{columns: read, parents: tree.Parent, sent: map[sentMessage]bool{}}
 	var consumers storage.Bitmap
 	if consumersAlone {
 		consumers = read.ofKind(kindConsumer)
@@ -105,15 +105,25 @@ func (c *columns) ofKind(kind uint64) storage.Bitmap {
 // edgeCounter counts the traces of a batch, one after the other.
 type edgeCounter struct {
 	*columns
-	*edgeNumbers
 	parents []uint32
 	table   *Table
 	sent    map[sentMessage]bool
 
-	live storage.RowNumbers
-	// Of other batches, by the number of a value: that of a service among the distinct ones, a kind, 1 for an
+	// By the number of a value: that of a service among the distinct ones, a kind, 1 for an
 	// error.
 	services, kinds, errors numbered
+	serviceNumbers          map[string]int32
+	edges                   memo[edgeOf, *row]
+	peerEdges               memo[peerEdgeOf, *row]
+
+	// Scratch.
+	waiting     []waitingTraces
+	waitingRows int
+	rows        []int32
+	nodes       []node
+	ends        []int32        // places in nodes
+	unpaired    []unpairedSpan // those whose other end has no span
+	picked      [1 + maxPeerColumns][]int32
 }
 
 // waitingTraces follow each other, and are counted in one table with the next ones.

@@ -34,37 +34,8 @@ func (n *numbered) pick(rows, dst []int32) []int32 {
 	return dst
 }
 
-// edgeNumbers is what was found out by numbers: in one batch, or in those of the same live columns.
-type edgeNumbers struct {
-	source         uint64 // 0: they hold for one batch
-	serviceNumbers map[string]int32
-	edges          memo[edgeOf, *row]
-	peerEdges      memo[peerEdgeOf, *row]
-
-	// Of live columns.
-	operations   []node // by number; the service is 0 until one is met
-	combinations storage.Combinations
-	combined     memo[combinedPeer, *row]
-
-	// Scratch.
-	waiting     []waitingTraces
-	waitingRows int
-	rows        []int32
-	nodes       []node
-	ends        []int32        // places in nodes
-	unpaired    []unpairedSpan // those whose other end has no span
-	picked      [1 + maxPeerColumns][]int32
-}
-
 func (e *edgeCounter) numberValues() {
-	if e.live = numbersOf(e.batch); e.source == 0 || e.source != e.live.Source {
-		*e.edgeNumbers = edgeNumbers{source: e.live.Source, serviceNumbers: map[string]int32{}}
-	}
-	e.waiting, e.waitingRows, e.unpaired = e.waiting[:0], 0, e.unpaired[:0] // an error may have left some
-	if e.source != 0 {
-		e.operations = extended(e.operations, e.live.OperationCount)
-		return
-	}
+	e.serviceNumbers = map[string]int32{}
 	e.services = newNumbered(e.service, e.serviceNumber)
 	e.kinds = newNumbered(e.kind, func(v storage.Value) int32 { return int32(v.Num) })
 	e.errors = newNumbered(e.status, func(v storage.Value) int32 {
@@ -89,10 +60,6 @@ func (e *edgeCounter) serviceNumber(v storage.Value) int32 {
 func (e *edgeCounter) readNodes() []node {
 	e.nodes = slices.Grow(e.nodes[:0], e.waitingRows)
 	for _, w := range e.waiting {
-		if e.source != 0 {
-			e.appendLiveNodes(w.from, w.to)
-			continue
-		}
 		for row := w.from; row < w.to; row++ {
 			if e.rows = append(e.rows, int32(row)); len(e.rows) == 2*pickedRows { // a trace may have millions
 				e.appendPickedNodes()
@@ -116,19 +83,6 @@ func (e *edgeCounter) appendPickedNodes() {
 		e.nodes = append(e.nodes, n)
 	}
 	e.rows = e.rows[:0]
-}
-
-func (e *edgeCounter) appendLiveNodes(from, to int) {
-	had := len(e.nodes)
-	e.nodes = e.nodes[:had+to-from]
-	nodes, known, flags := e.nodes[had:], e.operations, e.live.Flags[from:to]
-	for i, op := range e.live.Operations[from:to] {
-		if known[op].service == 0 {
-			known[op] = newNode(e.serviceNumber(valueAt(e.service, from+i)), int32(valueAt(e.kind, from+i).Num))
-		}
-		nodes[i] = known[op]
-		nodes[i].failed = flags[i]&storage.StatusBits == storage.StatusError
-	}
 }
 
 // end returns a span without its service.
@@ -174,16 +128,12 @@ type unpairedSpan struct {
 	node
 }
 
-// maxCachedPeers bounds what edgeNumbers has of them: in some columns each row has a number of its own.
+// maxCachedPeers bounds what edgeCounter has of them: in some columns each row has a number of its own.
 const maxCachedPeers = 2048
 
 // countPeers counts the spans whose other end has no span.
 func (e *edgeCounter) countPeers() {
 	if len(e.unpaired) == 0 {
-		return
-	}
-	if e.source != 0 {
-		e.countLivePeers()
 		return
 	}
 	rows, names := e.picked[0][:0], storage.PeerService+1 // a server has no other
@@ -237,37 +187,6 @@ func (e *edgeCounter) peerRow(a *unpairedSpan) *row {
 		return a.table.row(edge)
 	}
 	return nil
-}
-
-// combinedPeer is peerEdgeOf for live columns, which have one number for all values.
-type combinedPeer struct {
-	table                      *Table
-	service, kind, combination int32
-}
-
-func (e *edgeCounter) countLivePeers() {
-	b := e.batch.(storage.Numbered)
-	if e.combinations == nil || max(e.combinations.Len(), len(e.combined.entries)) >= maxCachedPeers {
-		e.combinations = b.Combinations(peerKeys)
-		e.combined.clear()
-	}
-	rows := e.picked[0][:0]
-	for i := range e.unpaired {
-		rows = append(rows, e.unpaired[i].row)
-	}
-	numbers := slices.Grow(e.picked[1][:0], len(rows))[:len(rows)]
-	e.picked[0], e.picked[1] = rows, numbers
-	e.combinations.Number(b, rows, numbers)
-	for i := range e.unpaired {
-		a := &e.unpaired[i]
-		r, known := e.combined.of(combinedPeer{a.table, a.service, a.kind, numbers[i]}, mix(a.table.hash, a.service^a.kind<<16, numbers[i]))
-		if !known {
-			*r = e.peerRow(a)
-		}
-		s := e.end(int(a.row), &a.node)
-		(*r).countOneEnd(&s)
-	}
-	e.unpaired = e.unpaired[:0]
 }
 
 // factors make one number of those of a peer. They are random as mixer is.

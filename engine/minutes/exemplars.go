@@ -32,9 +32,6 @@ type Exemplars struct {
 	req   *Request
 	found map[Key]*Exemplar
 	bytes int64
-
-	numbers  operationNumbers
-	byNumber []*Exemplar // nil: it is not wanted
 }
 
 // NewExemplars returns some of which none is found yet.
@@ -49,7 +46,7 @@ func (x *Exemplars) Find(ctx context.Context, b storage.Batch, rows storage.Bitm
 	if times.MaxStart < within.Start || times.MinStart >= within.End {
 		return nil
 	}
-	o, kept, err := x.numbers.read(ctx, b, x.req.By, x.req.Attributes)
+	o, err := readOperations(ctx, b, x.req.By, x.req.Attributes)
 	if err != nil {
 		return err
 	}
@@ -62,12 +59,10 @@ func (x *Exemplars) Find(ctx context.Context, b storage.Batch, rows storage.Bitm
 			rows[w] &= storage.WordWithin(w, o.starts, int64(within.Start), int64(within.End-1))
 		}
 	}
-	if !kept {
-		x.byNumber = x.byNumber[:0]
-	}
-	return o.each(rows, func(row int32) { x.byNumber = append(x.byNumber, x.of(o.key(int(row)))) }, func(rows, numbers []int32) {
+	var byNumber []*Exemplar // nil: it is not wanted
+	return o.each(rows, func(row int32) { byNumber = append(byNumber, x.of(o.key(int(row)))) }, func(rows, numbers []int32) {
 		for i, row := range rows {
-			has := x.byNumber[numbers[i]]
+			has := byNumber[numbers[i]]
 			if has == nil || o.durations[row] < has.Duration {
 				continue
 			}

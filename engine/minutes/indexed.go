@@ -14,7 +14,7 @@ func (t *Table) AddOperations(list []storage.SpanMinutes, usual *UsualAttributes
 }
 
 // AddCalls adds the calls that the index of a block has counted, but for those of CONSUMER spans whose
-// queues it does not know. It reports whether there are such, for Counter.Consumers.
+// queues it does not know. It reports whether there are such, for CountConsumers.
 func (t *Table) AddCalls(calls *storage.Calls) (consumers bool) {
 	for i := range calls.Edges {
 		e := &calls.Edges[i]

@@ -12,7 +12,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// OperationFields are what Counter.Operations reads.
+// OperationFields are what CountOperations reads.
 func OperationFields(attributes []storage.Field) []storage.Field {
 	return slices.Concat(SpanFields, []storage.Field{{Of: storage.OfName}}, attributes)
 }
@@ -28,53 +28,28 @@ func (o *operation) hash() uint64 {
 	return mix(mix(0, o.service^o.kind<<16, o.name^o.status<<24), o.others, int32(o.minute))
 }
 
-// operationNumbers numbers operations from 0 as they are met: in one batch, or in those of the same live
-// columns.
-type operationNumbers struct {
-	source      uint64 // 0: they hold for one batch
-	byOperation memo[operation, int32]
-	latest      []numberedMinute // by the number that live columns have for an operation, and status
-}
-
-// maxKeptNumbers bounds those that one batch leaves to the next: no budget counts their memory.
-const maxKeptNumbers = 32 << 10
-
-// numberedMinute is the operation that a span belongs to if it starts in the same minute as the one before.
-type numberedMinute struct {
-	start  uint64 // of the minute
-	number int32  // 1 + it
-}
-
 // operations are those of a batch.
 type operations struct {
 	*columns
-	*operationNumbers
-	live   storage.RowNumbers
-	names  storage.Column // nil: they are not told apart
-	others attributeSets
+	byOperation memo[operation, int32] // numbers them from 0 as they are met
+	names       storage.Column         // nil: they are not told apart
+	others      attributeSets
 }
 
-// read returns the operations of a batch. kept reports whether the numbers of those before still hold.
-func (n *operationNumbers) read(ctx context.Context, b storage.Batch, by Fields, attributes []storage.Field) (o *operations, kept bool, err error) {
+// readOperations returns the operations of a batch.
+func readOperations(ctx context.Context, b storage.Batch, by Fields, attributes []storage.Field) (*operations, error) {
 	c, err := readColumns(ctx, b, OperationFields(attributes)[len(SpanFields):]...)
 	if err != nil {
-		return nil, false, err
+		return nil, err
 	}
-	o = &operations{columns: c, operationNumbers: n, others: attributeSets{numbers: map[[2]int32]int32{}}}
-	if len(attributes) == 0 {
-		o.live = numbersOf(b)
-	}
-	if kept = n.source != 0 && n.source == o.live.Source && len(n.byOperation.entries) < maxKeptNumbers; !kept {
-		*n = operationNumbers{source: o.live.Source}
-	}
-	n.latest = extended(n.latest, o.live.OperationCount*(storage.StatusBits+1))
+	o := &operations{columns: c, others: attributeSets{numbers: map[[2]int32]int32{}}}
 	if by&ByName != 0 {
 		o.names = c.column(storage.Field{Of: storage.OfName})
 	}
 	for _, f := range attributes {
 		o.others.columns = append(o.others.columns, c.column(f))
 	}
-	return o, kept, c.err
+	return o, c.err
 }
 
 // each yields the rows of a set, some at a time, with the numbers of their operations. Before that it tells
@@ -92,30 +67,10 @@ func (o *operations) each(set storage.Bitmap, first func(row int32), yield func(
 				rows = append(rows, int32(w<<6|bits.TrailingZeros64(word)))
 			}
 		}
-		if o.source != 0 {
-			picked[0] = o.numberLive(rows, picked[0], first)
-		} else {
-			o.numberByColumns(rows, &picked, first)
-		}
+		o.numberByColumns(rows, &picked, first)
 		yield(rows, picked[0])
 	}
 	return nil
-}
-
-// numberLive returns the numbers of some rows of live columns, in the memory of dst.
-func (o *operations) numberLive(rows, dst []int32, first func(row int32)) []int32 {
-	dst = slices.Grow(dst[:0], len(rows))[:len(rows)]
-	latest, operations, flags, starts := o.latest, o.live.Operations, o.live.Flags, o.starts
-	for i, row := range rows {
-		at, start := operations[row]*(storage.StatusBits+1)+uint32(flags[row]&storage.StatusBits), uint64(starts[row])
-		l := &latest[at]
-		if start-l.start >= nanosPerMinute || start < l.start || l.number == 0 {
-			minute := OfNanos(start)
-			*l = numberedMinute{uint64(minute) * nanosPerMinute, 1 + o.number(operation{name: int32(at), minute: minute}, row, first)}
-		}
-		dst[i] = l.number - 1
-	}
-	return dst
 }
 
 // numberByColumns sets picked[0] to the numbers of some rows. The rest is scratch.
@@ -157,40 +112,27 @@ func (o *operations) key(row int) Key {
 	return k
 }
 
-// operationCounts is where the operations count that have a number.
-type operationCounts struct {
-	operationNumbers
-	table  *Table
-	points []countedPoint
-}
-
 type countedPoint struct {
 	*Point        // nil: nowhere
 	errors uint64 // 1 if its spans have failed
 }
 
-// Operations counts some rows of a batch. After an error the table has a part.
-func (c *Counter) Operations(ctx context.Context, b storage.Batch, rows storage.Bitmap, attributes []storage.Field, into *Table) error {
-	n := &c.operations
-	if n.table != into {
-		*n = operationCounts{table: into}
-	}
-	o, kept, err := n.read(ctx, b, into.view.By, attributes)
+// CountOperations counts some rows of a batch. After an error the table has a part.
+func CountOperations(ctx context.Context, b storage.Batch, rows storage.Bitmap, attributes []storage.Field, into *Table) error {
+	o, err := readOperations(ctx, b, into.view.By, attributes)
 	if err != nil {
 		return err
 	}
-	if !kept {
-		n.points = n.points[:0]
-	}
+	var points []countedPoint // by the number of an operation
 	return o.each(rows, func(row int32) {
 		k := o.key(int(row))
 		p := countedPoint{Point: into.row(k).point(OfNanos(uint64(o.starts[row])))}
 		if k.Status == storage.StatusError {
 			p.errors = 1
 		}
-		n.points = append(n.points, p)
+		points = append(points, p)
 	}, func(rows, numbers []int32) {
-		points, durations, timed := n.points, o.durations, into.view.Durations
+		points, durations, timed := points, o.durations, into.view.Durations
 		for i, row := range rows {
 			if to := &points[numbers[i]]; to.Point != nil {
 				if to.Calls, to.Errors = to.Calls+1, to.Errors+to.errors; timed {

@@ -20,13 +20,7 @@ func (p *Part) Batches(ctx context.Context) ([]storage.Batch, error) {
 	if odd == nil && p.outOfWindow {
 		return nil, nil
 	}
-	out := s.batches(s.runsOfPart(odd, p.outOfWindow))
-	if !p.outOfWindow && odd.sparseAmong(s.traces.n) {
-		for i, b := range out {
-			out[i] = &growingBatch{b.(*batch), odd}
-		}
-	}
-	return out, nil
+	return s.batches(s.runsOfPart(odd, p.outOfWindow)), nil
 }
 
 // batches returns a batch for each non-empty run.

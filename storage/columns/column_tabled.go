@@ -59,7 +59,7 @@ func (c *tabled[T]) Select(set []uint8, in, out storage.Bitmap) {
 // The flags of a run's rows. The lowest bits hold the status code, and the others save a lookup in the
 // Row.
 const (
-	otherStatus uint8 = storage.StatusBits // a code that OTLP does not define; also the mask of the code
+	otherStatus uint8 = 3 // a code that OTLP does not define; also the mask of the code
 	hasExtra    uint8 = 1 << 2
 	hasLinks    uint8 = 1 << 3
 	hasParentID uint8 = 1 << 4

@@ -28,8 +28,7 @@ type run struct {
 	opsIn, shapesIn, resourcesIn []uint32
 	statusesIn                   uint8
 
-	last   []uint32 // by trace: 1 + its newest row
-	newest uint32   // the maximum of last
+	last []uint32 // by trace: 1 + its newest row
 
 	traces storage.TraceRows
 	tree   storage.Tree
@@ -189,9 +188,6 @@ func (m *runBuilder) finishGrown(r, old *run, more []rowRange) *run {
 			times.MinDuration, times.MaxDuration = min(times.MinDuration, durations[i]), max(times.MaxDuration, durations[i])
 			statuses |= 1 << (flags[i] & otherStatus)
 		}
-	}
-	for _, last := range r.last {
-		r.newest = max(r.newest, last)
 	}
 	r.times, r.statusesIn = times, statuses
 	r.opsIn, r.shapesIn = m.distinct(old.opsIn, r.ops, more, len(m.s.ops)), m.distinct(old.shapesIn, r.shapes, more, len(m.s.shapes))

@@ -55,7 +55,7 @@ func TestRunsGrow(t *testing.T) {
 			}
 			m.finish(want)
 			sorted := func(list []uint32) []uint32 { return slices.Sorted(slices.Values(list)) }
-			if r.times != want.times || r.statusesIn != want.statusesIn || r.newest != want.newest || !slices.Equal(sorted(r.opsIn), sorted(want.opsIn)) ||
+			if r.times != want.times || r.statusesIn != want.statusesIn || !slices.Equal(sorted(r.opsIn), sorted(want.opsIn)) ||
 				!slices.Equal(sorted(r.shapesIn), sorted(want.shapesIn)) || !slices.Equal(sorted(r.resourcesIn), sorted(want.resourcesIn)) {
 				t.Fatalf("step %d: run %d says other things of its rows than one that is made at once", step, i)
 			}

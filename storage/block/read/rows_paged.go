@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/block/page"
 	"github.com/clewtrace/clew/storage/block/vector"
 	"github.com/clewtrace/clew/storage/columns"
 )
@@ -15,8 +14,6 @@ var _ storage.Paged = (*batch)(nil)
 // pagedColumn returns the column of a field that can be read by page, else -1.
 func (r *columnReader) pagedColumn(f storage.Field) (col int, typ columns.ValueType) {
 	switch f.Of {
-	case storage.OfStart:
-		return r.f.Start, columns.Int
 	case storage.OfSpanID:
 		return r.f.SpanID, columns.Bytes
 	case storage.OfService:
@@ -33,20 +30,7 @@ func (b *batch) ByPage(ctx context.Context, f storage.Field) bool {
 	col, _ := b.pagedColumn(f)
 	g, c := b.groups[0], b.b.cache
 	key := b.b.key(partVector, g.number, col)
-	if col < 0 || len(b.groups) > 1 || len(g.group.Pages) < 2 || c.has(&key) || !g.onDisk(ctx, col) {
-		return false
-	}
-	if f.Of != storage.OfStart {
-		return true
-	}
-	// Decoding the trace table takes as long as decoding all starts. For spans that end before they start,
-	// see trace_ends.go.
-	table, times := b.b.key(partTraces, 0, 0), b.b.key(partTraceTimes, 0, 0)
-	if g.group.Inverted() || b.traces.Load() == nil && !c.has(&table) && !c.has(&times) {
-		return false
-	}
-	// Starts that are requested repeatedly should be cached, by the same rule as in transient.go.
-	return c == nil || !c.misses.miss(c.hash(&key), 8*int64(b.rows), c.partitions[partitionColumns].MaxCost())
+	return col >= 0 && len(b.groups) == 1 && len(g.group.Pages) >= 2 && !c.has(&key) && g.onDisk(ctx, col)
 }
 
 // Page implements storage.Paged. ByPage must have returned true for the field.
@@ -69,10 +53,6 @@ func (b *batch) Page(ctx context.Context, f storage.Field, row int) (c storage.C
 		return nil, 0, 0, err
 	}
 	v := new(vector.Vector)
-	if s := storage.ScratchOf(ctx); s != nil && b.x.Columns[col].Physical == page.Int64 {
-		v = vectors.Get().(*vector.Vector)
-		s.OnRelease(func() { recycle(v) })
-	}
 	v.Reset(b.x.Columns[col].Physical, d)
 	if err := r.appendPage(ctx, v, col, i); err != nil {
 		return nil, 0, 0, err
