@@ -13,10 +13,9 @@ import (
 
 // counts is the exec.Aggregator of one part. It has either counted spans or read a rollup.
 type counts struct {
-	q       *query
-	counter minutes.Counter
-	spans   *minutes.Table // at the fine resolution
-	rollup  *minutes.Table // at the resolution of the request
+	q      *query
+	spans  *minutes.Table // at the fine resolution
+	rollup *minutes.Table // at the resolution of the request
 }
 
 func (c *counts) Fork() *counts { return &counts{q: c.q, spans: minutes.NewTable(c.q.fine.View)} }
@@ -43,7 +42,7 @@ func observe(ctx context.Context, c *counts, b *view.Batch) (err error) {
 	} else if rows, e := b.Rows(ctx); e != nil {
 		err = e
 	} else {
-		err = c.counter.Operations(ctx, b.Spans, rows, c.q.req.Attributes, c.spans)
+		err = minutes.CountOperations(ctx, b.Spans, rows, c.q.req.Attributes, c.spans)
 	}
 	if err != nil {
 		return err
@@ -57,7 +56,7 @@ func (c *counts) observeEdges(ctx context.Context, b *view.Batch) error {
 			return err
 		}
 	}
-	return c.counter.Edges(ctx, b.Spans, func(at int) *minutes.Table {
+	return minutes.CountEdges(ctx, b.Spans, func(at int) *minutes.Table {
 		if b.Traces != nil && !b.Traces.Has(at) {
 			return nil
 		}
@@ -69,7 +68,7 @@ func (c *counts) observeEdges(ctx context.Context, b *view.Batch) error {
 type remainder struct {
 	step   string
 	fields []storage.Field
-	count  func(ctx context.Context, c *minutes.Counter, b storage.Batch, rows storage.Bitmap, to *minutes.Table) error
+	count  func(ctx context.Context, b storage.Batch, rows storage.Bitmap, to *minutes.Table) error
 	pack   func(*minutes.Table) minutes.Packed
 }
 
@@ -90,7 +89,7 @@ func fromRollup(ctx context.Context, c *counts, v view.View) (ok bool, err error
 		if !cached {
 			counted := minutes.NewTable(q.fine.View)
 			err := q.each(ctx, v, rest.step, rest.fields, counted, func(ctx context.Context, _ int, b storage.Batch, rows storage.Bitmap) error {
-				return rest.count(ctx, &c.counter, b, rows, counted)
+				return rest.count(ctx, b, rows, counted)
 			})
 			if err != nil {
 				return false, err
@@ -108,8 +107,8 @@ func fromRollup(ctx context.Context, c *counts, v view.View) (ok bool, err error
 func addEdges(ctx context.Context, from storage.MinuteCounter, t *minutes.Table) (rest *remainder, ok bool, err error) {
 	calls, ok, err := from.Calls(ctx)
 	if ok && t.AddCalls(calls) {
-		rest = &remainder{"count consumers", minutes.SpanFields, func(ctx context.Context, c *minutes.Counter, b storage.Batch, _ storage.Bitmap, to *minutes.Table) error {
-			return c.Consumers(ctx, b, func(int) *minutes.Table { return to })
+		rest = &remainder{"count consumers", minutes.SpanFields, func(ctx context.Context, b storage.Batch, _ storage.Bitmap, to *minutes.Table) error {
+			return minutes.CountConsumers(ctx, b, func(int) *minutes.Table { return to })
 		}, (*minutes.Table).Pack}
 	}
 	return rest, ok, err
@@ -128,7 +127,7 @@ func (q *query) addOperations(ctx context.Context, from storage.MinuteCounter, t
 		return nil, false, err
 	}
 	if t.AddOperations(list, usual); usual != nil && usual.Others {
-		rest = &remainder{"count", minutes.OperationFields(attributes), func(ctx context.Context, c *minutes.Counter, b storage.Batch, counted storage.Bitmap, to *minutes.Table) error {
+		rest = &remainder{"count", minutes.OperationFields(attributes), func(ctx context.Context, b storage.Batch, counted storage.Bitmap, to *minutes.Table) error {
 			rows, err := usual.OtherRows(ctx, b)
 			for w := range rows {
 				rows[w] &= counted[w]
@@ -136,7 +135,7 @@ func (q *query) addOperations(ctx context.Context, from storage.MinuteCounter, t
 			if err != nil || !rows.Any() {
 				return err
 			}
-			return c.Operations(ctx, b, rows, attributes, to)
+			return minutes.CountOperations(ctx, b, rows, attributes, to)
 		}, usual.Correction}
 	}
 	return rest, true, nil

@@ -89,7 +89,7 @@ func (s *splitEdges) count(ctx context.Context, b storage.Batch, traces []uint32
 		return err
 	}
 	own := map[int]*minutes.Table{}
-	err = new(minutes.Counter).Edges(ctx, b, func(at int) *minutes.Table {
+	err = minutes.CountEdges(ctx, b, func(at int) *minutes.Table {
 		if _, there := slices.BinarySearch(traces, uint32(at)); traces != nil && !there {
 			return nil
 		}
