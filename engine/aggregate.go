@@ -4,15 +4,183 @@ import (
 	"math"
 	"math/bits"
 
+	"github.com/clewtrace/clew/engine/datum"
+	"github.com/clewtrace/clew/engine/exactsum"
+	"github.com/clewtrace/clew/engine/scan"
 	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
 )
 
+// scalarFilter is a stage like `avg(duration) > 1s`.
+type scalarFilter struct {
+	aggregates []aggregate // their values are the fields of the frame of l and r
+	scope      scope
+	op         traceql.Op
+	l, r       expr
+}
+
+// aggregate is a function over the spans of a spanset.
+type aggregate struct {
+	name        string // as in the query
+	of          traceql.AggregateFunc
+	scope       scope
+	x           expr // nil for Count
+	elementwise bool // see countsElements
+}
+
+func compileScalarFilter(f *traceql.ScalarFilter) (*scalarFilter, error) {
+	out := &scalarFilter{op: f.Op}
+	var err error
+	if out.l, err = out.compile(f.L); err != nil {
+		return nil, err
+	}
+	out.r, err = out.compile(f.R)
+	return out, err
+}
+
+func (f *scalarFilter) compile(e traceql.ScalarExpr) (expr, error) {
+	switch e := e.(type) {
+	case *traceql.Literal:
+		return &constantExpr{e.Value}, nil
+	case *traceql.ScalarOp:
+		l, err := f.compile(e.L)
+		if err != nil {
+			return nil, err
+		}
+		r, err := f.compile(e.R)
+		return &arithmeticExpr{e.Op, l, r, f.scope.temp()}, err
+	case *traceql.Aggregate:
+		a := aggregate{name: e.String(), of: e.Func}
+		for i := range f.aggregates {
+			if f.aggregates[i].name == a.name {
+				return fieldExpr(i), nil
+			}
+		}
+		if e.Func != traceql.Count {
+			a.elementwise = countsElements(e.Expr)
+			var err error
+			if a.x, err = compileExpr(e.Expr, &a.scope); err != nil {
+				return nil, err
+			}
+		}
+		f.aggregates = append(f.aggregates, a)
+		return fieldExpr(len(f.aggregates) - 1), nil
+	}
+	return nil, unknown(e)
+}
+
+func (f *scalarFilter) apply(r *scan.Scan, s *spansets) error {
+	if s.attributes {
+		if err := s.toList(r); err != nil {
+			return err
+		}
+	}
+	functions := make([]func(members) traceql.Value, len(f.aggregates))
+	for i := range f.aggregates {
+		var err error
+		if functions[i], err = f.aggregates[i].prepare(r); err != nil {
+			return err
+		}
+	}
+	values := make([]traceql.Value, len(functions))
+	frame := &frame{fields: make([]*traceql.Value, len(functions)), temps: make([]traceql.Value, f.scope.temps), check: &r.Check}
+	for i := range values {
+		frame.fields[i] = &values[i]
+	}
+	holds := func(m members) bool {
+		for i, function := range functions {
+			if values[i] = function(m); values[i].Type == traceql.Nil {
+				return false
+			}
+		}
+		return datum.Compare(f.op, f.l.eval(frame), f.r.eval(frame))
+	}
+	if s.rows != nil {
+		out := r.Bitmap()
+		look := func(_, from, to int) error {
+			if holds(members{set: s.rows, from: from, to: to}) {
+				scan.CopyRange(out, s.rows, from, to)
+			}
+			return nil
+		}
+		var err error
+		if least := f.least(); least > 1 {
+			err = r.EachLongTrace(s.rows, least, look)
+		} else {
+			err = r.EachTrace(s.rows, look)
+		}
+		s.rows = out
+		return err
+	}
+	var err error
+	s.keep(func(x *spanset) bool {
+		if err == nil {
+			err = r.Check.Step(1)
+		}
+		if err != nil || !holds(members{rows: x.rows}) {
+			return false
+		}
+		for i := range values {
+			x.attributes = withAttribute(x.attributes, f.aggregates[i].name, values[i])
+		}
+		return true
+	})
+	return err
+}
+
+// least is how many spans a spanset must have for the filter to hold, as in `count() > 100`;
+// 0: that is not known.
+func (f *scalarFilter) least() int {
+	n, constant := f.r.(*constantExpr)
+	if l, ok := f.l.(fieldExpr); !ok || !constant || f.aggregates[l].of != traceql.Count || n.v.Type != traceql.Int {
+		return 0
+	}
+	most := int64(math.MaxInt32) // so many rows has no batch
+	switch least := min(max(n.v.N, 0), most); f.op {
+	case traceql.OpGreater:
+		return int(least) + 1
+	case traceql.OpGreaterEqual, traceql.OpEqual:
+		return int(least)
+	}
+	return 0
+}
+
+// members are the spans of a spanset: rows, or the part of a set in [from, to).
+type members struct {
+	rows     []uint32
+	set      storage.Bitmap
+	from, to int
+}
+
+func (m *members) count() int {
+	if m.set == nil {
+		return len(m.rows)
+	}
+	return m.set.CountRange(m.from, m.to)
+}
+
+func (m *members) each(yield func(row int) bool) {
+	if m.set == nil {
+		for _, row := range m.rows {
+			if !yield(int(row)) {
+				return
+			}
+		}
+		return
+	}
+	for row := scan.NextRow(m.set, m.from); row >= 0 && row < m.to; row = scan.NextRow(m.set, row+1) {
+		if !yield(row) {
+			return
+		}
+	}
+}
+
 // prepare returns the function for a batch. Its value is nil if no span has one.
-func (a *aggregate) prepare(r *run) (func(members) traceql.Value, error) {
+func (a *aggregate) prepare(r *scan.Scan) (func(members) traceql.Value, error) {
 	if a.of == traceql.Count {
 		return func(m members) traceql.Value { return traceql.Value{Type: traceql.Int, N: int64(m.count())} }, nil
 	}
-	value, err := r.values(&a.scope, a.x)
+	value, err := exprReader(r, &a.scope, a.x)
 	if err != nil {
 		return nil, err
 	}
@@ -22,10 +190,10 @@ func (a *aggregate) prepare(r *run) (func(members) traceql.Value, error) {
 	return func(m members) traceql.Value {
 		t := total{of: a.of}
 		for row := range m.each {
-			if v := value(row); numeric(v.Type) {
+			if v := value(row); datum.IsNumeric(v.Type) {
 				t.add(v)
 			} else if v.Type == traceql.Array {
-				eachNumber(v, t.add)
+				datum.EachNumber(v, t.add)
 			}
 		}
 		return t.result()
@@ -33,14 +201,14 @@ func (a *aggregate) prepare(r *run) (func(members) traceql.Value, error) {
 }
 
 // countDistinct counts the elements of lists one by one if elementwise is true, see countsElements.
-func countDistinct(m members, value reader, spread bool) traceql.Value {
+func countDistinct(m members, value scan.Reader, spread bool) traceql.Value {
 	seen := map[string]struct{}{}
 	var key []byte
 	count := func(v *traceql.Value) {
-		if missing(v) {
+		if datum.IsMissing(v) {
 			return
 		}
-		key = appendKey(key[:0], v)
+		key = datum.AppendKey(key[:0], v)
 		if _, ok := seen[string(key)]; !ok {
 			seen[string(key)] = struct{}{}
 		}
@@ -64,7 +232,7 @@ type total struct {
 	n        int64
 	kind     traceql.Type // of all numbers; Float if they differ
 	integers integerSum
-	floats   sum
+	floats   exactsum.Sum
 	extreme  traceql.Value // of Min or Max
 }
 
@@ -79,11 +247,11 @@ func (t *total) add(v *traceql.Value) {
 	}
 	switch {
 	case t.of == traceql.Min || t.of == traceql.Max:
-		if t.n == 1 || t.of == traceql.Min && compare(traceql.OpLess, v, &t.extreme) || t.of == traceql.Max && compare(traceql.OpGreater, v, &t.extreme) {
+		if t.n == 1 || t.of == traceql.Min && datum.Compare(traceql.OpLess, v, &t.extreme) || t.of == traceql.Max && datum.Compare(traceql.OpGreater, v, &t.extreme) {
 			t.extreme = *v
 		}
 	case v.Type == traceql.Float:
-		t.floats.add(v.F)
+		t.floats.Add(v.F)
 	default:
 		t.integers.add(v.N)
 	}
@@ -97,7 +265,7 @@ func (t *total) result() traceql.Value {
 		return traceql.Value{}
 	case t.of == traceql.Min || t.of == traceql.Max:
 		if t.kind == traceql.Float {
-			return traceql.Value{Type: traceql.Float, F: float(&t.extreme) + 0} // -0 is 0
+			return traceql.Value{Type: traceql.Float, F: datum.Float(&t.extreme) + 0} // -0 is 0
 		}
 		return t.extreme
 	case t.of == traceql.Avg && t.kind == traceql.Duration:
@@ -107,7 +275,7 @@ func (t *total) result() traceql.Value {
 		return traceql.Value{Type: t.kind, N: n}
 	}
 	t.integers.addTo(&t.floats)
-	f := t.floats.over(1)
+	f := t.floats.DividedBy(1)
 	if t.of == traceql.Avg {
 		f /= float64(t.n)
 	}
@@ -144,8 +312,8 @@ func (s *integerSum) divided(n int64) int64 {
 }
 
 // addTo adds the sum to another one, in pieces that are floats without rounding.
-func (s *integerSum) addTo(o *sum) {
-	o.add(float64(s.high) * (1 << 64))
-	o.add(float64(s.low>>32) * (1 << 32))
-	o.add(float64(s.low & (1<<32 - 1)))
+func (s *integerSum) addTo(o *exactsum.Sum) {
+	o.Add(float64(s.high) * (1 << 64))
+	o.Add(float64(s.low>>32) * (1 << 32))
+	o.Add(float64(s.low & (1<<32 - 1)))
 }

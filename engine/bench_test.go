@@ -4,17 +4,18 @@ import (
 	"context"
 	"testing"
 
+	"github.com/clewtrace/clew/engine/enginetest"
 	"github.com/clewtrace/clew/querier/traceqltest"
 	"github.com/clewtrace/clew/storage"
 )
 
 // BenchmarkProgram asks a million spans, live and in a block, both in memory.
 func BenchmarkProgram(b *testing.B) {
-	set := traceqltest.ManySpans(b, 1_000_000, epoch)
+	set := traceqltest.ManySpans(b, 1_000_000, enginetest.Epoch)
 	for _, place := range []struct {
 		name    string
 		batches []storage.Batch
-	}{{"live", batchesOf(b, set.Parts()[0])}, {"block", batchesOf(b, blockOf(b, set))}} {
+	}{{"live", enginetest.BatchesOf(b, set.Parts()[0])}, {"block", enginetest.BatchesOf(b, enginetest.BlockOf(b, set))}} {
 		for _, q := range []struct{ name, query string }{
 			{"rare equality", `{ span.user.id = "u77" }`},
 			{"no match", `{ span.user.id = "nobody" }`},

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"github.com/clewtrace/clew/engine/scan"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 )
@@ -11,31 +12,31 @@ type rowByRow struct {
 	x     expr
 }
 
-func (c *rowByRow) cost() int                   { return 100 * len(c.scope.fields) }
-func (c *rowByRow) prune(*run) (verdict, error) { return undecided, nil }
+func (c *rowByRow) cost() int                         { return 100 * len(c.scope.fields) }
+func (c *rowByRow) prune(*scan.Scan) (verdict, error) { return undecided, nil }
 
-func (c *rowByRow) eval(r *run, in, out storage.Bitmap) error {
-	value, err := r.values(&c.scope, c.x)
+func (c *rowByRow) eval(r *scan.Scan, in, out storage.Bitmap) error {
+	value, err := exprReader(r, &c.scope, c.x)
 	if err != nil {
 		return err
 	}
 	for row := range in.Each {
-		if err := r.check.Step(1); err != nil {
+		if err := r.Check.Step(1); err != nil {
 			return err
 		}
 		if truth(value(row)) {
 			out.Set(row)
 		}
 	}
-	return r.check.Step(0)
+	return r.Check.Step(0)
 }
 
-// values returns the values that an expression has.
-func (r *run) values(s *scope, x expr) (reader, error) {
-	readers := make([]reader, len(s.fields))
+// exprReader returns the values that an expression has.
+func exprReader(r *scan.Scan, s *scope, x expr) (scan.Reader, error) {
+	readers := make([]scan.Reader, len(s.fields))
 	for i, f := range s.fields {
 		var err error
-		if readers[i], err = r.reader(f); err != nil {
+		if readers[i], err = r.Reader(f); err != nil {
 			return nil, err
 		}
 	}
@@ -43,7 +44,7 @@ func (r *run) values(s *scope, x expr) (reader, error) {
 		return readers[0], nil
 	}
 	frame := s.frame()
-	frame.check = &r.check
+	frame.check = &r.Check
 	return func(row int) *traceql.Value {
 		for i, read := range readers {
 			frame.fields[i] = read(row)
@@ -58,20 +59,20 @@ type traceByTrace struct {
 	x     expr
 }
 
-func (c *traceByTrace) cost() int                   { return 20 }
-func (c *traceByTrace) prune(*run) (verdict, error) { return undecided, nil }
+func (c *traceByTrace) cost() int                         { return 20 }
+func (c *traceByTrace) prune(*scan.Scan) (verdict, error) { return undecided, nil }
 
-func (c *traceByTrace) eval(r *run, in, out storage.Bitmap) error {
-	of, err := r.traceField(c.scope.fields[0].Intrinsic)
+func (c *traceByTrace) eval(r *scan.Scan, in, out storage.Bitmap) error {
+	of, err := r.TraceField(c.scope.fields[0].Intrinsic)
 	if err != nil {
 		return err
 	}
 	frame, v := c.scope.frame(), new(traceql.Value)
-	frame.fields[0], frame.check = v, &r.check
-	return r.eachTrace(in, func(t, from, to int) error {
+	frame.fields[0], frame.check = v, &r.Check
+	return r.EachTrace(in, func(t, from, to int) error {
 		*v = of(t)
 		if truth(c.x.eval(frame)) {
-			copyRange(out, in, from, to)
+			scan.CopyRange(out, in, from, to)
 		}
 		return nil
 	})
@@ -83,11 +84,11 @@ type ofParent struct {
 	null bool // whether it holds for spans without a parent
 }
 
-func (c *ofParent) cost() int                     { return c.x.cost() + 10 }
-func (c *ofParent) prune(r *run) (verdict, error) { return pruneElsewhere(c.x, c.null, r) }
+func (c *ofParent) cost() int                           { return c.x.cost() + 10 }
+func (c *ofParent) prune(r *scan.Scan) (verdict, error) { return pruneElsewhere(c.x, c.null, r) }
 
 // pruneElsewhere is prune for a condition on another span, which may not exist.
-func pruneElsewhere(x condition, null bool, r *run) (verdict, error) {
+func pruneElsewhere(x condition, null bool, r *scan.Scan) (verdict, error) {
 	v, err := x.prune(r)
 	if v == always && !null || v == never && null {
 		return undecided, err
@@ -95,13 +96,13 @@ func pruneElsewhere(x condition, null bool, r *run) (verdict, error) {
 	return v, err
 }
 
-func (c *ofParent) eval(r *run, in, out storage.Bitmap) error {
-	tree, err := r.tree()
+func (c *ofParent) eval(r *scan.Scan, in, out storage.Bitmap) error {
+	tree, err := r.Tree()
 	if err != nil {
 		return err
 	}
-	defer r.release(r.mark())
-	parents, hit := r.bitmap(), r.bitmap()
+	defer r.Release(r.Mark())
+	parents, hit := r.Bitmap(), r.Bitmap()
 	for row := range in.Each {
 		if up := int(tree.Parent[row]); up != 0 {
 			parents.Set(row - up)
@@ -126,17 +127,17 @@ type ofRoot struct {
 	null bool // whether it holds in traces without a root
 }
 
-func (c *ofRoot) cost() int                     { return c.x.cost() + 10 }
-func (c *ofRoot) prune(r *run) (verdict, error) { return pruneElsewhere(c.x, c.null, r) }
+func (c *ofRoot) cost() int                           { return c.x.cost() + 10 }
+func (c *ofRoot) prune(r *scan.Scan) (verdict, error) { return pruneElsewhere(c.x, c.null, r) }
 
-func (c *ofRoot) eval(r *run, in, out storage.Bitmap) error {
-	root, err := r.roots()
+func (c *ofRoot) eval(r *scan.Scan, in, out storage.Bitmap) error {
+	root, err := r.Roots()
 	if err != nil {
 		return err
 	}
-	defer r.release(r.mark())
-	roots, hit := r.bitmap(), r.bitmap()
-	err = r.eachTrace(in, func(t, _, _ int) error {
+	defer r.Release(r.Mark())
+	roots, hit := r.Bitmap(), r.Bitmap()
+	err = r.EachTrace(in, func(t, _, _ int) error {
 		if row := root(t); row >= 0 {
 			roots.Set(row)
 		}
@@ -148,10 +149,10 @@ func (c *ofRoot) eval(r *run, in, out storage.Bitmap) error {
 	if err := pruneOrEval(c.x, r, roots, hit); err != nil {
 		return err
 	}
-	return r.eachTrace(in, func(_, from, to int) error {
-		row := nextRow(roots, from)
+	return r.EachTrace(in, func(_, from, to int) error {
+		row := scan.NextRow(roots, from)
 		if there := row >= 0 && row < to; there && hit.Has(row) || !there && c.null {
-			copyRange(out, in, from, to)
+			scan.CopyRange(out, in, from, to)
 		}
 		return nil
 	})

@@ -2,7 +2,10 @@ package engine
 
 import (
 	"math"
+	"slices"
 
+	"github.com/clewtrace/clew/engine/datum"
+	"github.com/clewtrace/clew/engine/scan"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 )
@@ -10,7 +13,7 @@ import (
 // byValue is a condition on one field that stands in columns. It is evaluated once
 // for each value that the field has, not for each span.
 type byValue struct {
-	*fieldColumns
+	*scan.Columns
 	scope scope
 	x     expr
 	null  bool // whether it holds for spans without a value
@@ -28,8 +31,8 @@ type byValue struct {
 	selectivity float64 // a guess for how many spans it holds
 }
 
-func newByValue(f *fieldColumns, s scope, x expr) *byValue {
-	c := &byValue{fieldColumns: f, scope: s, x: x, unitCost: 10 * len(f.columns), selectivity: 0.3}
+func newByValue(f *scan.Columns, s scope, x expr) *byValue {
+	c := &byValue{Columns: f, scope: s, x: x, unitCost: 10 * len(f.Fields), selectivity: 0.3}
 	switch x := x.(type) {
 	case *comparisonExpr:
 		c.compares(x)
@@ -45,7 +48,7 @@ func newByValue(f *fieldColumns, s scope, x expr) *byValue {
 	default:
 		c.unitCost *= 2
 	}
-	c.null = c.test(nil)(none)
+	c.null = c.test(nil)(datum.None)
 	return c
 }
 
@@ -71,7 +74,7 @@ func (c *byValue) testColumn(check *storage.CancelCheck) func(*storage.Value) bo
 	test, x := c.test(check), new(traceql.Value)
 	text := c.text
 	if p := c.pattern; p != nil {
-		text = func(s string) bool { return p.match.match(check, s) != p.not }
+		text = func(s string) bool { return p.match.Match(check, s) != p.not }
 	}
 	return func(v *storage.Value) bool {
 		switch {
@@ -80,7 +83,7 @@ func (c *byValue) testColumn(check *storage.CancelCheck) func(*storage.Value) bo
 		case c.ranged && v.Type == storage.Int:
 			return int64(v.Num) >= c.lo && int64(v.Num) <= c.hi
 		}
-		*x = c.convert(v)
+		*x = c.Convert(v)
 		return test(x)
 	}
 }
@@ -101,12 +104,12 @@ func (c *byValue) compares(x *comparisonExpr) {
 		return
 	}
 	want := literal.v
-	c.fits = func(v *traceql.Value) bool { return compare(op, v, &want) }
+	c.fits = func(v *traceql.Value) bool { return datum.Compare(op, v, &want) }
 	if want.Type == traceql.String && op == traceql.OpEqual {
 		c.text, c.equal = func(s string) bool { return s == want.S }, &want.S
 	}
-	integer := c.convert(&storage.Value{Type: storage.Int})
-	if numeric(integer.Type) && (want.Type == traceql.Int || want.Type == traceql.Duration) {
+	integer := c.Convert(&storage.Value{Type: storage.Int})
+	if datum.IsNumeric(integer.Type) && (want.Type == traceql.Int || want.Type == traceql.Duration) {
 		c.lo, c.hi, c.ranged = rangeOf(op, want.N)
 	}
 	switch op {
@@ -160,9 +163,9 @@ func rangeOf(op traceql.Op, n int64) (lo, hi int64, ok bool) {
 
 func (c *byValue) cost() int { return c.unitCost }
 
-func (c *byValue) prune(r *run) (verdict, error) {
-	if c.columns[0].Of == storage.OfDuration && c.ranged {
-		t := r.batch.Times()
+func (c *byValue) prune(r *scan.Scan) (verdict, error) {
+	if c.Fields[0].Of == storage.OfDuration && c.ranged {
+		t := r.Batch.Times()
 		switch {
 		case c.lo > c.hi || t.MaxDuration < c.lo || t.MinDuration > c.hi:
 			return never, nil
@@ -171,18 +174,18 @@ func (c *byValue) prune(r *run) (verdict, error) {
 		}
 		return undecided, nil
 	}
-	holds := c.testColumn(&r.check)
+	holds := c.testColumn(&r.Check)
 	yes, no := false, false // whether there may be such rows
-	for _, f := range c.columns {
-		d := r.domain(f)
-		if !d.ok {
+	for _, f := range c.Fields {
+		d := r.Domain(f)
+		if !d.Known {
 			return undecided, nil
 		}
-		null := d.null
-		for i := range d.values {
-			if d.values[i].Type == storage.None {
+		null := d.Null
+		for i := range d.Values {
+			if d.Values[i].Type == storage.None {
 				null = true
-			} else if holds(&d.values[i]) {
+			} else if holds(&d.Values[i]) {
 				yes = true
 			} else {
 				no = true
@@ -191,11 +194,11 @@ func (c *byValue) prune(r *run) (verdict, error) {
 				return undecided, nil
 			}
 		}
-		if !null && len(d.values) > 0 {
-			return verdictOf(yes, no), r.check.Step(0)
+		if !null && len(d.Values) > 0 {
+			return verdictOf(yes, no), r.Check.Step(0)
 		}
 	}
-	return verdictOf(yes || c.null, no || !c.null), r.check.Step(0)
+	return verdictOf(yes || c.null, no || !c.null), r.Check.Step(0)
 }
 
 func verdictOf(yes, no bool) verdict {
@@ -206,4 +209,116 @@ func verdictOf(yes, no bool) verdict {
 		return always
 	}
 	return never
+}
+
+func (c *byValue) eval(r *scan.Scan, in, out storage.Bitmap) error {
+	defer r.Release(r.Mark())
+	holds := c.testColumn(&r.Check)
+	fields := slices.DeleteFunc(slices.Clone(c.Fields), func(f storage.Field) bool {
+		d := r.Domain(f)
+		return d.Known && len(d.Values) == 0
+	})
+	for i, f := range fields {
+		column, err := r.Column(f)
+		if err != nil {
+			return err
+		}
+		var without storage.Bitmap
+		if c.null || i+1 < len(fields) {
+			without = r.Bitmap()
+		}
+		if err := c.scan(r, column, holds, in, out, without); err != nil {
+			return err
+		}
+		if in = without; in == nil || !in.Any() {
+			return nil
+		}
+	}
+	if c.null {
+		scan.Union(out, in)
+	}
+	return nil
+}
+
+// scan adds to out the rows of in whose value fits, and to without, if it is not
+// nil, those that have none.
+func (c *byValue) scan(r *scan.Scan, column storage.Column, holds func(*storage.Value) bool, in, out, without storage.Bitmap) error {
+	if ints := column.Ints(); ints != nil && c.ranged {
+		if c.lo <= c.hi {
+			scan.SelectRange(ints, c.lo, c.hi, in, out)
+		}
+		return r.Check.Step(r.Rows >> 6)
+	}
+	n := column.Values()
+	if f, ok := column.(storage.Finder); ok && c.equal != nil && without == nil {
+		f.Find(*c.equal, in, out)
+		return r.Check.Step(n >> 6)
+	}
+	if in.Count() < n/2 {
+		return scanRows(r, column, holds, in, out, without)
+	}
+	holdsFor, hasValue := r.Flags(n)
+	any, all := false, true
+	var v storage.Value
+	for i := range n {
+		if i&1023 == 1023 {
+			if err := r.Check.Step(1024); err != nil {
+				return err
+			}
+		}
+		v = column.Value(i)
+		if v.Type == storage.None {
+			all = false
+			continue
+		}
+		hasValue[i] = 1
+		if holds(&v) {
+			holdsFor[i], any = 1, true
+		} else {
+			all = false
+		}
+	}
+	if err := r.Check.Step(0); err != nil {
+		return err
+	}
+	if without == nil {
+		if any {
+			column.Select(holdsFor, in, out)
+		}
+		return nil
+	}
+	defer r.Release(r.Mark())
+	present := r.Bitmap()
+	column.Select(hasValue, in, present)
+	for i, w := range in {
+		without[i] |= w &^ present[i]
+	}
+	if all {
+		scan.Union(out, present)
+	} else if any {
+		column.Select(holdsFor, in, out)
+	}
+	return nil
+}
+
+// scanRows is scan for fewer rows than there are values.
+func scanRows(r *scan.Scan, column storage.Column, holds func(*storage.Value) bool, in, out, without storage.Bitmap) error {
+	var v storage.Value
+	for row := range in.Each {
+		if err := r.Check.Step(1); err != nil {
+			return err
+		}
+		v = storage.Value{}
+		if n := column.Number(row); n >= 0 {
+			v = column.Value(n)
+		}
+		if v.Type == storage.None {
+			if without != nil {
+				without.Set(row)
+			}
+		} else if holds(&v) {
+			out.Set(row)
+		}
+	}
+	return r.Check.Step(0)
 }

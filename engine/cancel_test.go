@@ -7,6 +7,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/clewtrace/clew/engine/enginetest"
 	"github.com/clewtrace/clew/querier/traceqltest"
 	"github.com/clewtrace/clew/storage"
 )
@@ -27,7 +28,7 @@ func (c countdown) Err() error {
 // TestCancelled cancels queries at every moment in which they look at their context:
 // there is an error, and never a part of an answer. They look often.
 func TestCancelled(t *testing.T) {
-	batch := batchesOf(t, blockOf(t, traceqltest.ManySpans(t, 30_000, epoch)))[0]
+	batch := enginetest.BatchesOf(t, enginetest.BlockOf(t, traceqltest.ManySpans(t, 30_000, enginetest.Epoch)))[0]
 	for _, query := range []string{
 		`{ }`,
 		`{ span.db.statement =~ ".*WHERE [a-z]+ = 7.*" }`,

@@ -3,6 +3,8 @@ package engine
 import (
 	"slices"
 
+	"github.com/clewtrace/clew/engine/datum"
+	"github.com/clewtrace/clew/engine/scan"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 )
@@ -10,9 +12,9 @@ import (
 // condition is a test of single spans.
 type condition interface {
 	// prune decides for all rows of a batch from its statistics, if these are enough.
-	prune(r *run) (verdict, error)
+	prune(r *scan.Scan) (verdict, error)
 	// eval adds to out the rows of in for which the condition holds.
-	eval(r *run, in, out storage.Bitmap) error
+	eval(r *scan.Scan, in, out storage.Bitmap) error
 	// cost orders conditions: cheap and selective ones come first.
 	cost() int
 }
@@ -27,7 +29,7 @@ const (
 )
 
 // pruneOrEval is eval, but reads nothing if prune decides.
-func pruneOrEval(c condition, r *run, in, out storage.Bitmap) error {
+func pruneOrEval(c condition, r *scan.Scan, in, out storage.Bitmap) error {
 	v, err := c.prune(r)
 	switch {
 	case err != nil:
@@ -35,7 +37,7 @@ func pruneOrEval(c condition, r *run, in, out storage.Bitmap) error {
 	case v == never:
 		return nil
 	case v == always:
-		union(out, in)
+		scan.Union(out, in)
 		return nil
 	}
 	return c.eval(r, in, out)
@@ -46,16 +48,16 @@ type constant bool
 
 func (c constant) cost() int { return 0 }
 
-func (c constant) prune(*run) (verdict, error) {
+func (c constant) prune(*scan.Scan) (verdict, error) {
 	if c {
 		return always, nil
 	}
 	return never, nil
 }
 
-func (c constant) eval(_ *run, in, out storage.Bitmap) error {
+func (c constant) eval(_ *scan.Scan, in, out storage.Bitmap) error {
 	if c {
-		union(out, in)
+		scan.Union(out, in)
 	}
 	return nil
 }
@@ -65,7 +67,7 @@ type negation struct{ x condition }
 
 func (c negation) cost() int { return c.x.cost() + 1 }
 
-func (c negation) prune(r *run) (verdict, error) {
+func (c negation) prune(r *scan.Scan) (verdict, error) {
 	v, err := c.x.prune(r)
 	switch v {
 	case never:
@@ -76,9 +78,9 @@ func (c negation) prune(r *run) (verdict, error) {
 	return v, err
 }
 
-func (c negation) eval(r *run, in, out storage.Bitmap) error {
-	defer r.release(r.mark())
-	hit := r.bitmap()
+func (c negation) eval(r *scan.Scan, in, out storage.Bitmap) error {
+	defer r.Release(r.Mark())
+	hit := r.Bitmap()
 	if err := c.x.eval(r, in, hit); err != nil {
 		return err
 	}
@@ -96,11 +98,11 @@ type (
 
 func (c conjunction) cost() int { return c[0].cost() }
 
-func (c conjunction) prune(r *run) (verdict, error) { return pruneAll(c, r, never, always) }
+func (c conjunction) prune(r *scan.Scan) (verdict, error) { return pruneAll(c, r, never, always) }
 
-func (c conjunction) eval(r *run, in, out storage.Bitmap) error {
-	defer r.release(r.mark())
-	scratch := [2]storage.Bitmap{r.bitmap(), r.bitmap()}
+func (c conjunction) eval(r *scan.Scan, in, out storage.Bitmap) error {
+	defer r.Release(r.Mark())
+	scratch := [2]storage.Bitmap{r.Bitmap(), r.Bitmap()}
 	for i, x := range c {
 		next := scratch[i&1]
 		clear(next)
@@ -112,7 +114,7 @@ func (c conjunction) eval(r *run, in, out storage.Bitmap) error {
 		}
 		in = next
 	}
-	union(out, in)
+	scan.Union(out, in)
 	return nil
 }
 
@@ -124,19 +126,19 @@ func (c disjunction) cost() int {
 	return n
 }
 
-func (c disjunction) prune(r *run) (verdict, error) { return pruneAll(c, r, always, never) }
+func (c disjunction) prune(r *scan.Scan) (verdict, error) { return pruneAll(c, r, always, never) }
 
-func (c disjunction) eval(r *run, in, out storage.Bitmap) error {
-	defer r.release(r.mark())
-	rest, hit := r.bitmap(), r.bitmap()
+func (c disjunction) eval(r *scan.Scan, in, out storage.Bitmap) error {
+	defer r.Release(r.Mark())
+	rest, hit := r.Bitmap(), r.Bitmap()
 	copy(rest, in)
 	for _, x := range c {
 		clear(hit)
 		if err := pruneOrEval(x, r, rest, hit); err != nil {
 			return err
 		}
-		union(out, hit)
-		subtract(rest, hit)
+		scan.Union(out, hit)
+		scan.Subtract(rest, hit)
 		if !rest.Any() {
 			return nil
 		}
@@ -145,7 +147,7 @@ func (c disjunction) eval(r *run, in, out storage.Bitmap) error {
 }
 
 // pruneAll decides as soon as one condition does, or if all say the same.
-func pruneAll(list []condition, r *run, decides, otherwise verdict) (verdict, error) {
+func pruneAll(list []condition, r *scan.Scan, decides, otherwise verdict) (verdict, error) {
 	all := otherwise
 	for _, x := range list {
 		v, err := x.prune(r)
@@ -253,14 +255,14 @@ func compileLeaf(e traceql.FieldExpr, part, not bool) (condition, error) {
 			return c, nil
 		}
 	}
-	if part && slices.ContainsFunc(s.fields, dependsOnTrace) {
+	if part && slices.ContainsFunc(s.fields, scan.DependsOnTrace) {
 		return constant(!not), nil
 	}
 	if len(s.fields) == 1 {
 		if f := &s.fields[0]; f.Parent {
 			f.Parent = false
 			frame := s.frame()
-			frame.fields[0] = none
+			frame.fields[0] = datum.None
 			return &ofParent{singleField(s, x), truth(x.eval(frame))}, nil
 		}
 		return singleField(s, x), nil
@@ -271,13 +273,13 @@ func compileLeaf(e traceql.FieldExpr, part, not bool) (condition, error) {
 func singleField(s scope, x expr) condition {
 	f := &s.fields[0]
 	if of, ok := map[traceql.Intrinsic]storage.FieldOf{traceql.TraceRootName: storage.OfName, traceql.TraceRootService: storage.OfService}[f.Intrinsic]; ok {
-		name := newByValue(&fieldColumns{[]storage.Field{{Of: of}}, attributeValue}, s, x)
+		name := newByValue(&scan.Columns{Fields: []storage.Field{{Of: of}}, Convert: datum.FromAttribute}, s, x)
 		return &ofRoot{name, name.null}
 	}
-	if isTraceField(f.Intrinsic) {
+	if scan.IsTraceField(f.Intrinsic) {
 		return &traceByTrace{s, x}
 	}
-	if from := columnsOf(f); from != nil {
+	if from := scan.ColumnsOf(f); from != nil {
 		return newByValue(from, s, x)
 	}
 	return &rowByRow{s, x}

@@ -1,22 +1,22 @@
-// Package engine evaluates TraceQL on storage.Batch: whole traces, by column. The querier
-// calls it for every source that it reads, the frontend to put together what several queriers
-// have counted, and an ingester for queriers in other processes.
+// Package engine evaluates TraceQL spanset pipelines and Jaeger searches on a storage.Batch, which holds
+// whole traces in columnar form.
 //
-// A query is compiled once, and then used by many goroutines on many batches:
+// New and NewSearch compile a query into a Program, which many goroutines can then run on many batches.
+// A Program sends spansets through the stages of its pipeline (pipeline.go). The spansets are one bitmap
+// of rows as long as each trace has one spanset; by() turns them into lists of rows. A condition
+// (condition.go) first tries to decide from the batch's metadata. Otherwise it is evaluated once per
+// distinct value of a column (byvalue.go) or, if it needs several fields, row by row (byrow.go).
 //
-//	New         Program: traces that match, and their spansets   program.go, spansets.go
-//	NewMetrics  Metrics: series                                  metrics.go
-//	NewNames    Names: names of attributes                       names.go
-//	NewValues   Values: values of a field                        values.go
-//	NewSearch   Program for a search of Jaeger's                 jaeger_search.go
+// The packages below this one build on it, or it builds on them. Each imports only from later lines:
 //
-// A run (run.go) is the evaluation on one batch, by one goroutine. It sends spansets through
-// the stages of the pipeline (pipeline.go). These are a bitmap of rows as long as each trace
-// has one; by() makes lists of rows of it. Conditions (condition.go) first look at what is
-// known of the batch without reading it, and are evaluated once for each value of a column
-// (byvalue.go), or, where they need several fields, row by row (byrow.go).
+//	pushdown          answers the requests of other processes
+//	metrics, tags     TraceQL metrics; attribute names and values
+//	compare           compare()
+//	engine            spansets and searches
+//	wire, timeseries  messages between processes; arithmetic on series
+//	exemplars         example spans of series
+//	scan              access to the columns of one batch
+//	datum, pattern, exactsum, minutes, plan
 //
-// A batch may lie in another process. Then the query goes there, and not the columns here:
-// pushdown.go asks, pushdown_serve.go answers. What all this costs is in
-// docs/components/engine.md.
+// See docs/components/engine.md.
 package engine

@@ -3,6 +3,8 @@ package engine
 import (
 	"slices"
 
+	"github.com/clewtrace/clew/engine/datum"
+	"github.com/clewtrace/clew/engine/pattern"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 )
@@ -74,22 +76,12 @@ type (
 	}
 	patternExpr struct { // x =~ …, or x !~ …
 		x     expr
-		match *pattern
+		match *pattern.Pattern
 		not   bool
 	}
 )
 
-var (
-	none    = new(traceql.Value)
-	yes, no = boolean(true), boolean(false)
-)
-
-func boolean(b bool) *traceql.Value {
-	if b {
-		return &traceql.Value{Type: traceql.Bool, N: 1}
-	}
-	return &traceql.Value{Type: traceql.Bool}
-}
+var yes, no = &traceql.Value{Type: traceql.Bool, N: 1}, &traceql.Value{Type: traceql.Bool}
 
 func verdictValue(b bool) *traceql.Value {
 	if b {
@@ -126,12 +118,12 @@ func (e *constantExpr) eval(*frame) *traceql.Value { return &e.v }
 
 func (e *arithmeticExpr) eval(f *frame) *traceql.Value {
 	l, r := e.l.eval(f), e.r.eval(f)
-	arithmetic(e.op, l, r, &f.temps[e.to])
+	datum.Arithmetic(e.op, l, r, &f.temps[e.to])
 	return &f.temps[e.to]
 }
 
 func (e *negativeExpr) eval(f *frame) *traceql.Value {
-	f.temps[e.to] = negative(e.x.eval(f))
+	f.temps[e.to] = datum.Negate(e.x.eval(f))
 	return &f.temps[e.to]
 }
 
@@ -146,7 +138,7 @@ func (e *logicExpr) eval(f *frame) *traceql.Value {
 }
 
 func (e *comparisonExpr) eval(f *frame) *traceql.Value {
-	return verdictValue(compare(e.op, e.l.eval(f), e.r.eval(f)))
+	return verdictValue(datum.Compare(e.op, e.l.eval(f), e.r.eval(f)))
 }
 
 func (e *existsExpr) eval(f *frame) *traceql.Value {
@@ -160,9 +152,9 @@ func (e *patternExpr) eval(f *frame) *traceql.Value {
 func (e *patternExpr) fits(check *storage.CancelCheck, v *traceql.Value) bool {
 	switch v.Type {
 	case traceql.String:
-		return e.match.match(check, v.S) != e.not
+		return e.match.Match(check, v.S) != e.not
 	case traceql.Array:
-		return anyElement(e.not, v.A, func(v *traceql.Value) bool { return e.fits(check, v) })
+		return datum.AnyElement(e.not, v.A, func(v *traceql.Value) bool { return e.fits(check, v) })
 	}
 	return false
 }
@@ -208,7 +200,7 @@ func compileBinary(e *traceql.Binary, s *scope) (expr, error) {
 		if !ok || c.v.Type != traceql.String {
 			return nil, unknown(e)
 		}
-		match, err := compilePattern(c.v.S)
+		match, err := pattern.Compile(c.v.S)
 		if err != nil {
 			return nil, err
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/clewtrace/clew/engine/scan"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/testseed"
 )
@@ -17,11 +18,11 @@ func TestRowsAgree(t *testing.T) {
 	rng := rand.New(rand.NewPCG(seed, 0))
 	for range 300 {
 		rows := 1 + rng.IntN(1000)
-		r := &run{rows: rows, traces: &storage.TraceRows{}}
+		r := &scan.Scan{Rows: rows, Traces: &storage.TraceRows{}}
 		for row := 0; row < rows; row += 1 + rng.IntN(20) {
-			r.traces.First = append(r.traces.First, uint32(row))
+			r.Traces.First = append(r.Traces.First, uint32(row))
 		}
-		r.traces.First = append(r.traces.First, uint32(rows))
+		r.Traces.First = append(r.Traces.First, uint32(rows))
 		ints, in := make([]int64, rows), storage.NewBitmap(rows)
 		share := 1 + rng.IntN(40)
 		for row := range ints {
@@ -33,15 +34,15 @@ func TestRowsAgree(t *testing.T) {
 		lo, hi := ints[rng.IntN(rows)], ints[rng.IntN(rows)]
 		lo, hi = min(lo, hi), max(lo, hi)
 		got, want := storage.NewBitmap(rows), storage.NewBitmap(rows)
-		scanInts(ints, lo, hi, in, got)
+		scan.SelectRange(ints, lo, hi, in, got)
 		last := 0
 		for row := range in.Each {
 			if ints[row] >= lo && ints[row] <= hi {
 				want.Set(row)
 			}
-			at := r.traceFrom(last, row)
-			if at != r.traceOf(row) {
-				t.Fatalf("row %d is of trace %d from %d on, want %d of %v", row, at, last, r.traceOf(row), r.traces.First)
+			at := r.TraceFrom(last, row)
+			if at != r.TraceOf(row) {
+				t.Fatalf("row %d is of trace %d from %d on, want %d of %v", row, at, last, r.TraceOf(row), r.Traces.First)
 			}
 			last = at
 		}

@@ -6,23 +6,24 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
+	"github.com/clewtrace/clew/engine/enginetest"
 	"github.com/clewtrace/clew/storage"
 )
 
 // TestFilters selects spans of one trace: 1 is the root of 2 and 4, 3 is below 2, and
 // the parent of 5 is not there.
 func TestFilters(t *testing.T) {
-	b := batchOf(t, []span{
-		{id: 1, service: "shop", name: "GET /", takes: 10 * time.Second, kind: ptrace.SpanKindServer,
-			attrs:  map[string]any{"n": 1, "s": "a", "b": true, "list": []any{"x", "y"}, "both": "span"},
-			events: []map[string]any{{"name": "begin", "at": time.Millisecond, "e": 1}, {"name": "end", "at": time.Second}}},
-		{id: 2, parent: 1, service: "cart", name: "SELECT\nx", at: time.Second, takes: time.Second, kind: ptrace.SpanKindClient,
-			status: ptrace.StatusCodeError, message: "no stock", scope: "lib",
-			attrs: map[string]any{"n": 2.5, "s": "b", "b": false, "list": []any{"y"}, "m": map[string]any{"k": 1}}, resource: map[string]any{"both": "resource", "only": "r"}},
-		{id: 3, parent: 2, service: "cart", name: "SELECT y", at: 1100 * time.Millisecond, takes: 100 * time.Millisecond,
-			attrs: map[string]any{"n": "1", "list": []any{1, 2}}, links: []byte{7}},
-		{id: 4, parent: 1, name: "", at: 3 * time.Second, status: ptrace.StatusCodeOk, attrs: map[string]any{"n": int64(1) << 60}},
-		{id: 5, parent: 77, service: "pay", name: "late", at: 4 * time.Second, takes: time.Second},
+	b := enginetest.BatchOf(t, []enginetest.Span{
+		{ID: 1, Service: "shop", Name: "GET /", Takes: 10 * time.Second, Kind: ptrace.SpanKindServer,
+			Attrs:  map[string]any{"n": 1, "s": "a", "b": true, "list": []any{"x", "y"}, "both": "span"},
+			Events: []map[string]any{{"name": "begin", "at": time.Millisecond, "e": 1}, {"name": "end", "at": time.Second}}},
+		{ID: 2, Parent: 1, Service: "cart", Name: "SELECT\nx", At: time.Second, Takes: time.Second, Kind: ptrace.SpanKindClient,
+			Status: ptrace.StatusCodeError, Message: "no stock", Scope: "lib",
+			Attrs: map[string]any{"n": 2.5, "s": "b", "b": false, "list": []any{"y"}, "m": map[string]any{"k": 1}}, Resource: map[string]any{"both": "resource", "only": "r"}},
+		{ID: 3, Parent: 2, Service: "cart", Name: "SELECT y", At: 1100 * time.Millisecond, Takes: 100 * time.Millisecond,
+			Attrs: map[string]any{"n": "1", "list": []any{1, 2}}, Links: []byte{7}},
+		{ID: 4, Parent: 1, Name: "", At: 3 * time.Second, Status: ptrace.StatusCodeOk, Attrs: map[string]any{"n": int64(1) << 60}},
+		{ID: 5, Parent: 77, Service: "pay", Name: "late", At: 4 * time.Second, Takes: time.Second},
 	})
 	for _, c := range []struct{ query, want string }{
 		{`{ }`, "1.1 1.2 1.3 1.4 1.5"},
@@ -120,7 +121,7 @@ func TestFilters(t *testing.T) {
 }
 
 func TestTimeRange(t *testing.T) {
-	b := batchOf(t, []span{{id: 1, name: "a", takes: 9}, {id: 2, parent: 1, name: "a", at: 10}, {id: 3, parent: 2, name: "b", at: 20}})
+	b := enginetest.BatchOf(t, []enginetest.Span{{ID: 1, Name: "a", Takes: 9}, {ID: 2, Parent: 1, Name: "a", At: 10}, {ID: 3, Parent: 2, Name: "b", At: 20}})
 	for _, c := range []struct {
 		query      string
 		start, end uint64
@@ -132,7 +133,7 @@ func TestTimeRange(t *testing.T) {
 		{`{ name = "a" } >> { }`, 10, 21, "1.3"},
 		{`{ parent.span:name = "a" && trace:duration > 0 }`, 10, 11, "1.2"},
 	} {
-		within := storage.TimeRange{Start: epoch + c.start, End: epoch + c.end}
+		within := storage.TimeRange{Start: enginetest.Epoch + c.start, End: enginetest.Epoch + c.end}
 		if c.end == 0 {
 			within.End = 0
 		}

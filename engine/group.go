@@ -1,10 +1,10 @@
 package engine
 
 import (
-	"encoding/binary"
-	"math"
 	"slices"
 
+	"github.com/clewtrace/clew/engine/datum"
+	"github.com/clewtrace/clew/engine/scan"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 )
@@ -19,15 +19,15 @@ type grouping struct {
 	elementwise bool // see countsElements
 }
 
-func (g *grouping) apply(r *run, s *spansets) error {
+func (g *grouping) apply(r *scan.Scan, s *spansets) error {
 	if err := s.toList(r); err != nil {
 		return err
 	}
-	defer r.release(r.mark())
-	rows := r.bitmap()
+	defer r.Release(r.Mark())
+	rows := r.Bitmap()
 	s.addTo(rows)
 
-	c, err := r.classes(g, rows)
+	c, err := classify(r, g, rows)
 	if err != nil {
 		return err
 	}
@@ -37,7 +37,7 @@ func (g *grouping) apply(r *run, s *spansets) error {
 		total += c.count(s.list[i].rows)
 	}
 	rest := make([]uint32, total)
-	out := r.list()
+	out := newList()
 	var sizes []uint32                  // of the groups of a spanset
 	at := make([]uint32, len(c.values)) // 1 + the place in out of the group of a value
 	var members, classes []uint32
@@ -74,9 +74,9 @@ func (g *grouping) apply(r *run, s *spansets) error {
 			group.rows = append(group.rows, row)
 		}
 	}
-	r.reuse(s.list)
+	recycle(s.list)
 	s.list = out
-	return r.check.Step(total >> 3)
+	return r.Check.Step(total >> 3)
 }
 
 // classes are the distinct values that an expression has in some rows.
@@ -126,22 +126,22 @@ func (c *classes) of(rows, members, places []uint32) ([]uint32, []uint32) {
 	return members, places
 }
 
-// classes looks at the values that the rows of a set have.
-func (r *run) classes(g *grouping, rows storage.Bitmap) (*classes, error) {
-	value, err := r.values(&g.scope, g.x)
+// classify looks at the values that the rows of a set have.
+func classify(r *scan.Scan, g *grouping, rows storage.Bitmap) (*classes, error) {
+	value, err := exprReader(r, &g.scope, g.x)
 	if err != nil {
 		return nil, err
 	}
-	out := &classes{byRow: make([]uint32, r.rows)}
+	out := &classes{byRow: make([]uint32, r.Rows)}
 	seen := map[string]uint32{}
 	var key []byte
 	one := func(v *traceql.Value) uint32 {
-		key = appendKey(key[:0], v)
+		key = datum.AppendKey(key[:0], v)
 		n, ok := seen[string(key)]
 		if !ok {
 			n = uint32(len(out.values))
 			seen[string(key)] = n
-			out.values = append(out.values, expressible(v))
+			out.values = append(out.values, datum.Expressible(v))
 		}
 		return n
 	}
@@ -151,7 +151,7 @@ func (r *run) classes(g *grouping, rows storage.Bitmap) (*classes, error) {
 		}
 		var all []uint32
 		for i := range v.A {
-			if e := &v.A[i]; !missing(e) {
+			if e := &v.A[i]; !datum.IsMissing(e) {
 				if k := one(e); !slices.Contains(all, k) {
 					all = append(all, k)
 				}
@@ -159,7 +159,7 @@ func (r *run) classes(g *grouping, rows storage.Bitmap) (*classes, error) {
 		}
 		switch len(all) {
 		case 0:
-			return one(none)
+			return one(datum.None)
 		case 1:
 			return all[0]
 		}
@@ -169,7 +169,7 @@ func (r *run) classes(g *grouping, rows storage.Bitmap) (*classes, error) {
 	f, field := g.x.(fieldExpr)
 	if !field {
 		for row := range rows.Each {
-			if err := r.check.Step(1); err != nil {
+			if err := r.Check.Step(1); err != nil {
 				return nil, err
 			}
 			out.byRow[row] = class(value(row))
@@ -177,8 +177,8 @@ func (r *run) classes(g *grouping, rows storage.Bitmap) (*classes, error) {
 		return out, nil
 	}
 	// The class of a number is looked up when its first row comes.
-	numbers := make([]int32, r.rows)
-	n, err := r.numbers(&g.scope.fields[f], rows, numbers)
+	numbers := make([]int32, r.Rows)
+	n, err := r.Numbers(&g.scope.fields[f], rows, numbers)
 	if err != nil {
 		return nil, err
 	}
@@ -186,14 +186,14 @@ func (r *run) classes(g *grouping, rows storage.Bitmap) (*classes, error) {
 	for row := range rows.Each {
 		c := &known[numbers[row]+1]
 		if *c == 0 {
-			if err := r.check.Step(1); err != nil {
+			if err := r.Check.Step(1); err != nil {
 				return nil, err
 			}
 			*c = class(value(row)) + 1
 		}
 		out.byRow[row] = *c - 1
 	}
-	return out, r.check.Step(r.rows >> 3)
+	return out, r.Check.Step(r.Rows >> 3)
 }
 
 // withAttribute returns a copy of a list with a value added, or in the place of the one
@@ -208,30 +208,10 @@ func withAttribute(list []traceql.Attribute, name string, v traceql.Value) []tra
 	return list
 }
 
-// appendKey appends what makes equal values equal: type and content. What the language
-// cannot express is nil.
-func appendKey(dst []byte, v *traceql.Value) []byte {
-	if v.Type == opaque {
-		v = none
-	}
-	dst = append(dst, byte(v.Type))
-	switch v.Type {
-	case traceql.String:
-		dst = binary.AppendUvarint(dst, uint64(len(v.S)))
-		return append(dst, v.S...)
-	case traceql.Float:
-		if v.F != v.F { // NaN has many forms
-			return append(dst, 0)
-		}
-		return binary.BigEndian.AppendUint64(dst, math.Float64bits(v.F))
-	case traceql.Array:
-		dst = binary.AppendUvarint(dst, uint64(len(v.A)))
-		for i := range v.A {
-			dst = appendKey(dst, &v.A[i])
-		}
-		return dst
-	case traceql.Nil:
-		return dst
-	}
-	return binary.BigEndian.AppendUint64(dst, uint64(v.N))
+// countsElements reports whether the elements of an expression count one by one where spans are
+// divided by values, or values counted. An attribute that is a list counts as a whole, as in
+// Tempo.
+func countsElements(e traceql.FieldExpr) bool {
+	f, field := e.(*traceql.Field)
+	return !field || scan.IsPerEvent(f)
 }

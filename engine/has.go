@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clewtrace/clew/engine/datum"
+	"github.com/clewtrace/clew/engine/scan"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 )
@@ -40,10 +42,10 @@ func compileHas(h *traceql.Has) condition {
 // reads are the fields that are read whatever the batch has.
 func (c *hasCondition) reads() (out []storage.Field) {
 	if c.sought != nil && c.sought.MayBeSpanID() {
-		return of(storage.OfSpanID)
+		return []storage.Field{{Of: storage.OfSpanID}}
 	}
 	for _, w := range c.alternatives {
-		out = append(out, w.columns...)
+		out = append(out, w.Fields...)
 	}
 	return out
 }
@@ -51,23 +53,23 @@ func (c *hasCondition) reads() (out []storage.Field) {
 // cost puts it behind all others: where they leave no span, nothing is read for it.
 func (c *hasCondition) cost() int { return 1 << 20 }
 
-func (c *hasCondition) prune(*run) (verdict, error) { return undecided, nil }
+func (c *hasCondition) prune(*scan.Scan) (verdict, error) { return undecided, nil }
 
-func (c *hasCondition) eval(r *run, in, out storage.Bitmap) error {
+func (c *hasCondition) eval(r *scan.Scan, in, out storage.Bitmap) error {
 	return c.eachPlace(r, in, func(_ storage.Field, rows storage.Bitmap) error {
-		union(out, rows)
+		scan.Union(out, rows)
 		return nil
 	})
 }
 
 // eachPlace calls yield for the fields in which some rows of in have the value, with these rows.
-func (c *hasCondition) eachPlace(r *run, in storage.Bitmap, yield func(storage.Field, storage.Bitmap) error) error {
+func (c *hasCondition) eachPlace(r *scan.Scan, in storage.Bitmap, yield func(storage.Field, storage.Bitmap) error) error {
 	if !in.Any() {
 		return nil
 	}
 	ways := c.alternatives
 	if c.sought != nil {
-		fields, err := r.fieldsWith(c.sought)
+		fields, err := seekFields(r, c.sought)
 		if err != nil {
 			return err
 		}
@@ -75,11 +77,11 @@ func (c *hasCondition) eachPlace(r *run, in storage.Bitmap, yield func(storage.F
 			ways = append(ways, fieldFits(f, func(v *storage.Value) traceql.Value { return *verdictValue(c.sought.In(v) != nil) }, truth))
 		}
 	}
-	defer r.release(r.mark())
-	rows := r.bitmap()
+	defer r.Release(r.Mark())
+	rows := r.Bitmap()
 	for _, w := range ways {
-		f := w.columns[0]
-		_, had := r.columns[f]
+		f := w.Fields[0]
+		had := r.Loaded(f) != nil
 		clear(rows)
 		err := pruneOrEval(w, r, in, rows)
 		if err == nil && rows.Any() {
@@ -89,28 +91,27 @@ func (c *hasCondition) eachPlace(r *run, in storage.Bitmap, yield func(storage.F
 			return err
 		}
 		if !had { // there may be thousands
-			delete(r.columns, f)
-			delete(r.domains, f)
+			r.Forget(f)
 		}
 	}
 	return nil
 }
 
-// fieldsWith returns the fields that may have a value, sorted. The batch of a limited reader is no
+// seekFields returns the fields that may have a value, sorted. The batch of a limited reader is no
 // storage.Seeker: all that the reader sees is looked at, so that the time does not tell of the rest.
-func (r *run) fieldsWith(s *storage.Sought) (fields []storage.Field, err error) {
-	err = r.whileReading(func() error {
-		if b, ok := r.batch.(storage.Seeker); ok {
-			fields, err = b.AttributesWith(r.ctx, s)
+func seekFields(r *scan.Scan, s *storage.Sought) (fields []storage.Field, err error) {
+	err = r.WhileReading(func() error {
+		if b, ok := r.Batch.(storage.Seeker); ok {
+			fields, err = b.AttributesWith(r.Ctx, s)
 			return err
 		}
-		for _, scope := range scopes {
-			keys, err := r.batch.Keys(r.ctx, scope.place)
+		for _, scope := range scan.Scopes {
+			keys, err := r.Batch.Keys(r.Ctx, scope.Of)
 			if err != nil {
 				return err
 			}
 			for _, key := range keys {
-				fields = append(fields, storage.Field{Of: scope.place, Key: key})
+				fields = append(fields, storage.Field{Of: scope.Of, Key: key})
 			}
 		}
 		return nil
@@ -125,11 +126,11 @@ func (r *run) fieldsWith(s *storage.Sought) (fields []storage.Field, err error) 
 
 // hasOf returns has() and tag() of a pipeline.
 func hasOf(p *traceql.Pipeline) (out []*hasCondition) {
-	eachLeaf(p, func(e traceql.FieldExpr) {
+	eachLeaf(false, func(e traceql.FieldExpr) {
 		if h, ok := e.(*traceql.Has); ok {
 			out = append(out, newHas(h))
 		}
-	})
+	}, p)
 	return out
 }
 
@@ -146,11 +147,11 @@ func (p *Program) seekBytes(b storage.Batch) (n int64) {
 
 // placesFound returns, by row, where the spans of some spansets have what has() and tag() ask for.
 // Since the query does not say, the names have their scopes: `span.user.id`.
-func (p *Program) placesFound(r *run, sets []spanset) (map[int][]traceql.Attribute, error) {
+func (p *Program) placesFound(r *scan.Scan, sets []spanset) (map[int][]traceql.Attribute, error) {
 	if len(p.has) == 0 {
 		return nil, nil
 	}
-	in, out := r.bitmap(), map[int][]traceql.Attribute{}
+	in, out := r.Bitmap(), map[int][]traceql.Attribute{}
 	for i := range sets {
 		for _, row := range sets[i].rows {
 			in.Set(int(row))
@@ -166,7 +167,7 @@ func (p *Program) placesFound(r *run, sets []spanset) (map[int][]traceql.Attribu
 			for row := range rows.Each {
 				out[row] = append(out[row], traceql.Attribute{Name: name, Value: value(row)})
 			}
-			return r.check.Step(rows.Count())
+			return r.Check.Step(rows.Count())
 		})
 		if err != nil {
 			return nil, err
@@ -177,11 +178,11 @@ func (p *Program) placesFound(r *run, sets []spanset) (map[int][]traceql.Attribu
 
 // valueReader returns what fits of a field in the rows that have it: for has() as it is stored, for
 // tag() as it was asked for.
-func (c *hasCondition) valueReader(r *run, f storage.Field) (func(row int) traceql.Value, error) {
+func (c *hasCondition) valueReader(r *scan.Scan, f storage.Field) (func(row int) traceql.Value, error) {
 	if c.sought == nil {
 		return func(int) traceql.Value { return traceql.Value{Type: traceql.String, S: c.text} }, nil
 	}
-	column, err := r.column(f)
+	column, err := r.Column(f)
 	return func(row int) traceql.Value {
 		all := column.Value(column.Number(row))
 		switch v := c.sought.In(&all); v.Type {
@@ -190,7 +191,7 @@ func (c *hasCondition) valueReader(r *run, f storage.Field) (func(row int) trace
 		case storage.Text:
 			return traceql.Value{Type: traceql.String, S: strings.Clone(v.Text)}
 		default:
-			return attributeValue(v)
+			return datum.FromAttribute(v)
 		}
 	}, err
 }
@@ -198,9 +199,9 @@ func (c *hasCondition) valueReader(r *run, f storage.Field) (func(row int) trace
 // placeName is a field in TraceQL's words, but without quotes. It is empty for those of tag() that
 // have another name there.
 func placeName(f storage.Field) string {
-	for _, s := range scopes {
-		if s.place == f.Of {
-			return s.scope.String() + "." + f.Key
+	for _, s := range scan.Scopes {
+		if s.Of == f.Of {
+			return s.Scope.String() + "." + f.Key
 		}
 	}
 	return map[storage.FieldOf]string{storage.OfSpanID: "span:id", storage.OfName: "span:name", storage.OfStatusMessage: "span:statusMessage"}[f.Of]

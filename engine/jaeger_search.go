@@ -4,6 +4,8 @@ import (
 	"math"
 	"slices"
 
+	"github.com/clewtrace/clew/engine/datum"
+	"github.com/clewtrace/clew/engine/scan"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/columns"
@@ -17,7 +19,7 @@ func NewSearch(q *storage.Query) *Program {
 	var reads []storage.Field
 	add := func(c condition) { all = joined[conjunction](all, c) }
 	one := func(c *byValue) *byValue {
-		reads = append(reads, c.columns...)
+		reads = append(reads, c.Fields...)
 		return c
 	}
 	if q.Service != "" {
@@ -27,7 +29,7 @@ func NewSearch(q *storage.Query) *Program {
 		add(one(textIs(storage.OfName, q.Operation)))
 	}
 	if q.MinDuration > 0 || q.MaxDuration > 0 {
-		c := fieldFits(storage.Field{Of: storage.OfDuration}, number(traceql.Duration), nil)
+		c := fieldFits(storage.Field{Of: storage.OfDuration}, datum.FromNumber(traceql.Duration), nil)
 		c.ranged, c.lo, c.hi = true, math.MinInt64, math.MaxInt64
 		if q.MinDuration > 0 {
 			c.lo = int64(q.MinDuration)
@@ -67,10 +69,10 @@ func tagConditions(t storage.Tag) []*byValue {
 		return *verdictValue(slices.ContainsFunc(v.List, func(e storage.Value) bool { return m.Fits(&e) }))
 	}, truth))
 	if m.Kind >= 0 {
-		ways = append(ways, fieldFits(storage.Field{Of: storage.OfKind}, number(traceql.Int), func(v *traceql.Value) bool { return v.N == int64(m.Kind) }))
+		ways = append(ways, fieldFits(storage.Field{Of: storage.OfKind}, datum.FromNumber(traceql.Int), func(v *traceql.Value) bool { return v.N == int64(m.Kind) }))
 	}
 	if m.Status >= 0 {
-		ways = append(ways, fieldFits(storage.Field{Of: storage.OfStatus}, number(traceql.Int), func(v *traceql.Value) bool { return (v.N == int64(m.Status)) != m.StatusNot }))
+		ways = append(ways, fieldFits(storage.Field{Of: storage.OfStatus}, datum.FromNumber(traceql.Int), func(v *traceql.Value) bool { return (v.N == int64(m.Status)) != m.StatusNot }))
 	}
 	if m.StatusText && t.Value != "" {
 		ways = append(ways, textIs(storage.OfStatusMessage, t.Value))
@@ -87,12 +89,12 @@ func tagConditions(t storage.Tag) []*byValue {
 
 // textIs holds for spans that have a text in a field.
 func textIs(of storage.FieldOf, want string) *byValue {
-	c := fieldFits(storage.Field{Of: of}, attributeValue, func(v *traceql.Value) bool { return v.Type == traceql.String && v.S == want })
+	c := fieldFits(storage.Field{Of: of}, datum.FromAttribute, func(v *traceql.Value) bool { return v.Type == traceql.String && v.S == want })
 	c.text, c.equal = func(s string) bool { return s == want }, &want
 	return c
 }
 
 // fieldFits holds for spans whose value of a field fits.
 func fieldFits(f storage.Field, convert func(*storage.Value) traceql.Value, fits func(*traceql.Value) bool) *byValue {
-	return &byValue{fieldColumns: &fieldColumns{[]storage.Field{f}, convert}, fits: fits, unitCost: 10, selectivity: 0.1}
+	return &byValue{Columns: &scan.Columns{Fields: []storage.Field{f}, Convert: convert}, fits: fits, unitCost: 10, selectivity: 0.1}
 }

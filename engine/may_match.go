@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"github.com/clewtrace/clew/engine/scan"
 	"github.com/clewtrace/clew/querier/traceql"
 )
 
@@ -113,29 +114,36 @@ func isPerSpanSelection(e traceql.SpansetExpr, depends func(traceql.FieldExpr) b
 	return false
 }
 
-// PerSpan reports whether each span counts for itself, whatever else its trace has.
-func (m *Metrics) PerSpan() bool {
-	for _, p := range m.query.pipelines {
-		if !p.program.PerSpan() || p.Compare != nil && p.roots == nil || p.Attr != nil && dependsOnTrace(*p.Attr) { // compare() counts root names
-			return false
+func exprDependsOnTrace(e traceql.FieldExpr) (depends bool) {
+	eachField(e, func(f *traceql.Field) { depends = depends || scan.DependsOnTrace(*f) })
+	return depends
+}
+
+// RelatesSpans reports whether a span is selected depending on which other spans are, as with >> or count().
+func (p *Program) RelatesSpans() bool {
+	return !isPerSpan(p.parsed, func(traceql.FieldExpr) bool { return false })
+}
+
+// TrustRoots declares that every span that is a root in its batch is also a root of its whole trace. A
+// program that needs whole traces only to find roots then becomes PerSpan. Call it before any other use.
+func (p *Program) TrustRoots() { p.perSpan = isPerSpan(p.parsed, dependsOnMoreThanRoots) }
+
+// dependsOnMoreThanRoots is exprDependsOnTrace, but for conditions that tell roots from all other spans.
+func dependsOnMoreThanRoots(e traceql.FieldExpr) bool {
+	switch x := e.(type) {
+	case *traceql.Binary:
+		if x.Op == traceql.OpAnd || x.Op == traceql.OpOr {
+			return dependsOnMoreThanRoots(x.L) || dependsOnMoreThanRoots(x.R)
 		}
-		for _, f := range p.By {
-			if dependsOnTrace(*f) {
+		if c, err := compileLeaf(x, false, false); err == nil {
+			if c, ok := c.(*byParent); ok && c.orphan == c.child {
 				return false
 			}
 		}
-	}
-	return true
-}
-
-func exprDependsOnTrace(e traceql.FieldExpr) bool {
-	switch e := e.(type) {
-	case *traceql.Field:
-		return dependsOnTrace(*e)
 	case *traceql.Unary:
-		return exprDependsOnTrace(e.X)
-	case *traceql.Binary:
-		return exprDependsOnTrace(e.L) || exprDependsOnTrace(e.R)
+		if x.Op == traceql.OpNot && isBoolean(x.X) {
+			return dependsOnMoreThanRoots(x.X)
+		}
 	}
-	return false
+	return exprDependsOnTrace(e)
 }

@@ -5,33 +5,23 @@ import (
 	"cmp"
 	"context"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"testing"
 
+	"github.com/clewtrace/clew/engine/enginetest"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/traceqltest"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/testseed"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// rounds is how many sets of spans the tests below ask.
-func rounds() int {
-	if n, err := strconv.Atoi(os.Getenv("CLEW_TRACEQL_ROUNDS")); err == nil {
-		return n
-	}
-	return 50
-}
-
 // TestOracle compares answers over assembled traces and over a block with those of a
 // loop over plain spans.
 func TestOracle(t *testing.T) {
 	seed := testseed.New(t)
-	for round := range rounds() {
+	for round := range enginetest.Rounds() {
 		testseed.Part(t, func(t testing.TB) {
 			rng := rand.New(rand.NewPCG(seed, uint64(round)))
 			set := traceqltest.RandomSet(rng).OTLP()
@@ -43,7 +33,7 @@ func TestOracle(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			places := map[string][]storage.Batch{"assembled": batchesOf(t, assembled), "block": smallBlock(t, rng, set)}
+			places := map[string][]storage.Batch{"assembled": enginetest.BatchesOf(t, assembled), "block": enginetest.SmallBlock(t, rng, set)}
 			for range 20 {
 				r := traceqltest.RandomSearch(rng)
 				r.Limit = 1000
@@ -70,7 +60,7 @@ func TestOracle(t *testing.T) {
 // be touched in one of the parts, and if the query is local it must match there.
 func TestTouchOracle(t *testing.T) {
 	seed := testseed.New(t)
-	for round := range rounds() {
+	for round := range enginetest.Rounds() {
 		testseed.Part(t, func(t testing.TB) {
 			rng := rand.New(rand.NewPCG(seed, uint64(round)))
 			set := traceqltest.RandomSet(rng).OTLP()
@@ -84,7 +74,7 @@ func TestTouchOracle(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				parts = append(parts, batchesOf(t, part)...)
+				parts = append(parts, enginetest.BatchesOf(t, part)...)
 			}
 			for range 20 {
 				r := traceqltest.RandomSearch(rng)
@@ -160,22 +150,6 @@ func search(t testing.TB, batches []storage.Batch, r *traceql.SearchRequest) *tr
 	return a
 }
 
-// smallBlock makes a block of a few rows in each row group.
-func smallBlock(t testing.TB, rng *rand.Rand, set [][]byte) (out []storage.Batch) {
-	t.Helper()
-	s := columns.New("test", columns.DefaultOptions())
-	for _, push := range set {
-		if _, err := s.Append(push, traceqltest.Now); err != nil {
-			t.Fatal(err)
-		}
-	}
-	options := block.WriteOptions{RowGroupRows: 1 + rng.IntN(40), PageRows: 1 + rng.IntN(10)}
-	for _, part := range partsOf(t, s, options) {
-		out = append(out, batchesOf(t, part)...)
-	}
-	return out
-}
-
 // FuzzQuery asks some spans whatever can be parsed.
 func FuzzQuery(f *testing.F) {
 	rng := rand.New(rand.NewPCG(1, 2))
@@ -191,7 +165,7 @@ func FuzzQuery(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
-	batches := batchesOf(f, assembled)
+	batches := enginetest.BatchesOf(f, assembled)
 	f.Fuzz(func(t *testing.T, text string) {
 		q, err := traceql.Parse(text)
 		if err != nil || q.Pipeline == nil || len(text) > 500 {

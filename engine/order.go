@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/clewtrace/clew/engine/scan"
 	"github.com/clewtrace/clew/storage"
 )
 
@@ -22,23 +23,23 @@ func (o order) at(row int) uint32 {
 // smallerFirst is the order of what `&&` and `||` put together, as Tempo does: first the
 // side that has fewer spans in a trace, the right one if both have as many, and then what
 // only the other side has.
-func (r *run) smallerFirst(left, right storage.Bitmap, ofLeft, ofRight order) (order, error) {
-	defer r.release(r.mark())
-	all := r.bitmap()
-	union(all, left)
-	union(all, right)
-	out := make(order, r.rows)
-	return out, r.eachTrace(all, func(_, from, to int) error {
+func smallerFirst(r *scan.Scan, left, right storage.Bitmap, ofLeft, ofRight order) (order, error) {
+	defer r.Release(r.Mark())
+	all := r.Bitmap()
+	scan.Union(all, left)
+	scan.Union(all, right)
+	out := make(order, r.Rows)
+	return out, r.EachTrace(all, func(_, from, to int) error {
 		first, second, ofFirst, ofSecond := right, left, ofRight, ofLeft
 		if left.CountRange(from, to) < right.CountRange(from, to) {
 			first, second, ofFirst, ofSecond = left, right, ofLeft, ofRight
 		}
 		behind, largest := uint32(0), uint32(0)
-		for row := nextRow(first, from); row >= 0 && row < to; row = nextRow(first, row+1) {
+		for row := scan.NextRow(first, from); row >= 0 && row < to; row = scan.NextRow(first, row+1) {
 			out[row] = ofFirst.at(row)
 			behind = max(behind, out[row]+1)
 		}
-		for row := nextRow(second, from); row >= 0 && row < to; row = nextRow(second, row+1) {
+		for row := scan.NextRow(second, from); row >= 0 && row < to; row = scan.NextRow(second, row+1) {
 			if !first.Has(row) {
 				out[row] = behind + ofSecond.at(row)
 				largest = max(largest, out[row])
@@ -47,19 +48,19 @@ func (r *run) smallerFirst(left, right storage.Bitmap, ofLeft, ofRight order) (o
 		if largest > math.MaxInt32 { // so that two of them have a sum
 			out.renumber(all, from, to)
 		}
-		return r.check.Step((to - from) >> 5)
+		return r.Check.Step((to - from) >> 5)
 	})
 }
 
 // renumber gives the rows of a set in [from, to) the smallest numbers that keep their order.
 func (o order) renumber(rows storage.Bitmap, from, to int) {
 	var numbers []uint32
-	for row := nextRow(rows, from); row >= 0 && row < to; row = nextRow(rows, row+1) {
+	for row := scan.NextRow(rows, from); row >= 0 && row < to; row = scan.NextRow(rows, row+1) {
 		numbers = append(numbers, o[row])
 	}
 	slices.Sort(numbers)
 	numbers = slices.Compact(numbers)
-	for row := nextRow(rows, from); row >= 0 && row < to; row = nextRow(rows, row+1) {
+	for row := scan.NextRow(rows, from); row >= 0 && row < to; row = scan.NextRow(rows, row+1) {
 		n, _ := slices.BinarySearch(numbers, o[row])
 		o[row] = uint32(n)
 	}
@@ -68,7 +69,7 @@ func (o order) renumber(rows storage.Bitmap, from, to int) {
 // nearFirst is the order of `&>` and its kind, as Tempo has it. Spans come in groups; group
 // says in which one a row is, and whether it comes behind the others there. Groups are
 // named by rows, and ordered by them, as spans are in their group.
-func (r *run) nearFirst(rows storage.Bitmap, group func(row int) (of int, last bool)) (order, error) {
+func nearFirst(r *scan.Scan, rows storage.Bitmap, group func(row int) (of int, last bool)) (order, error) {
 	places := make([]uint64, 0, rows.Count())
 	for row := range rows.Each {
 		of, last := group(row)
@@ -79,15 +80,15 @@ func (r *run) nearFirst(rows storage.Bitmap, group func(row int) (of int, last b
 		places = append(places, place)
 	}
 	slices.Sort(places)
-	out := make(order, r.rows)
+	out := make(order, r.Rows)
 	for i, place := range places {
 		out[place&math.MaxInt32] = uint32(i)
 	}
-	return out, r.check.Step(len(places) >> 3)
+	return out, r.Check.Step(len(places) >> 3)
 }
 
 // childrenFirst puts children before the parent that they were found with.
-func childrenFirst(t *storage.Tree, _ *run, parents, children storage.Bitmap) func(int) (int, bool) {
+func childrenFirst(t *storage.Tree, _ *scan.Scan, parents, children storage.Bitmap) func(int) (int, bool) {
 	return func(row int) (int, bool) {
 		if children.Has(row) {
 			return row - int(t.Parent[row]), false
@@ -98,8 +99,8 @@ func childrenFirst(t *storage.Tree, _ *run, parents, children storage.Bitmap) fu
 
 // descendantsFirst puts spans that were found below others before these: down one path of
 // the tree, then their ancestors, then the next path.
-func descendantsFirst(t *storage.Tree, r *run, ancestors, descendants storage.Bitmap) func(int) (int, bool) {
-	path := make([]uint32, r.rows) // the first descendant of the path that each is on
+func descendantsFirst(t *storage.Tree, r *scan.Scan, ancestors, descendants storage.Bitmap) func(int) (int, bool) {
+	path := make([]uint32, r.Rows) // the first descendant of the path that each is on
 	last := -1
 	for row := range descendants.Each {
 		path[row] = uint32(row)
@@ -112,15 +113,15 @@ func descendantsFirst(t *storage.Tree, r *run, ancestors, descendants storage.Bi
 		if descendants.Has(row) {
 			return int(path[row]), false
 		}
-		return int(path[nextRow(descendants, row)]), true
+		return int(path[scan.NextRow(descendants, row)]), true
 	}
 }
 
 // siblingsFirst puts the left ones among siblings before the first right one, and the other
 // right ones behind it.
-func siblingsFirst(t *storage.Tree, r *run, left, right storage.Bitmap) func(int) (int, bool) {
-	first := r.bitmap() // of the right ones
-	seen := r.bitmap()  // their parents
+func siblingsFirst(t *storage.Tree, r *scan.Scan, left, right storage.Bitmap) func(int) (int, bool) {
+	first := r.Bitmap() // of the right ones
+	seen := r.Bitmap()  // their parents
 	for row := range right.Each {
 		if parent := row - int(t.Parent[row]); !seen.Has(parent) {
 			seen.Set(parent)

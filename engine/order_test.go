@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/engine/enginetest"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/traceqltest"
 	"github.com/clewtrace/clew/storage"
@@ -15,13 +16,13 @@ import (
 // starts: a1 (b2 (c3 d4) b5 (c6)). Where it has another one, the line says so.
 func TestOrder(t *testing.T) {
 	ms := time.Millisecond
-	b := batchOf(t, []span{
-		{id: 1, name: "a", takes: 10 * ms},
-		{id: 2, parent: 1, name: "b", at: 1, takes: ms},
-		{id: 3, parent: 2, name: "c", at: 2, takes: ms},
-		{id: 4, parent: 2, name: "d", at: 3, takes: ms},
-		{id: 5, parent: 1, name: "b", at: 4, takes: ms},
-		{id: 6, parent: 5, name: "c", at: 5, takes: ms},
+	b := enginetest.BatchOf(t, []enginetest.Span{
+		{ID: 1, Name: "a", Takes: 10 * ms},
+		{ID: 2, Parent: 1, Name: "b", At: 1, Takes: ms},
+		{ID: 3, Parent: 2, Name: "c", At: 2, Takes: ms},
+		{ID: 4, Parent: 2, Name: "d", At: 3, Takes: ms},
+		{ID: 5, Parent: 1, Name: "b", At: 4, Takes: ms},
+		{ID: 6, Parent: 5, Name: "c", At: 5, Takes: ms},
 	})
 	for _, c := range []struct {
 		query string
@@ -70,11 +71,11 @@ func TestOrder(t *testing.T) {
 
 // TestOrderOfManyStages has so many that places would not fit their numbers.
 func TestOrderOfManyStages(t *testing.T) {
-	trace := []span{{id: 1, name: "a"}}
+	trace := []enginetest.Span{{ID: 1, Name: "a"}}
 	for id := 2; id <= 16; id++ {
-		trace = append(trace, span{id: byte(id), parent: 1, at: time.Duration(id), name: string("0123456789abcdef"[id%16])})
+		trace = append(trace, enginetest.Span{ID: byte(id), Parent: 1, At: time.Duration(id), Name: string("0123456789abcdef"[id%16])})
 	}
-	wire := wireOf(t, trace)
+	wire := enginetest.WireOf(t, trace)
 	truth, err := traceqltest.Read(wire)
 	if err != nil {
 		t.Fatal(err)
@@ -88,7 +89,7 @@ func TestOrderOfManyStages(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := &traceql.SearchRequest{Query: q, Limit: 10}
-	got, want := search(t, []storage.Batch{batchOf(t, trace)}, r), truth.Search(r)
+	got, want := search(t, []storage.Batch{enginetest.BatchOf(t, trace)}, r), truth.Search(r)
 	got.Traces[0].Summary = want.Traces[0].Summary
 	if diff := traceqltest.DiffSearch(got, want); diff != "" {
 		t.Error(diff)

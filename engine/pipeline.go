@@ -2,7 +2,9 @@ package engine
 
 import (
 	"slices"
+	"sync"
 
+	"github.com/clewtrace/clew/engine/scan"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 )
@@ -12,7 +14,7 @@ type pipeline []stage
 
 // stage changes the spansets that the one before has left.
 type stage interface {
-	apply(r *run, s *spansets) error
+	apply(r *scan.Scan, s *spansets) error
 }
 
 // spansets are those of all traces of a batch.
@@ -38,16 +40,28 @@ type spanset struct {
 	shared bool
 }
 
+// spansetLists holds empty *[]spanset, so that one batch reuses the memory of another.
+var spansetLists = sync.Pool{New: func() any { return new([]spanset) }}
+
+func newList() []spanset { return *spansetLists.Get().(*[]spanset) }
+
+func recycle(list []spanset) {
+	if cap(list) > 0 {
+		clear(list)
+		spansetLists.Put(new(list[:0]))
+	}
+}
+
 // toList makes a list of the spansets.
-func (s *spansets) toList(r *run) error {
+func (s *spansets) toList(r *scan.Scan) error {
 	if s.rows == nil {
 		return nil
 	}
 	all := make([]uint32, 0, s.rows.Count())
-	s.list = r.list()
-	err := r.eachTrace(s.rows, func(t, from, to int) error {
+	s.list = newList()
+	err := r.EachTrace(s.rows, func(t, from, to int) error {
 		n := len(all)
-		for row := nextRow(s.rows, from); row >= 0 && row < to; row = nextRow(s.rows, row+1) {
+		for row := scan.NextRow(s.rows, from); row >= 0 && row < to; row = scan.NextRow(s.rows, row+1) {
 			all = append(all, uint32(row))
 		}
 		s.list = append(s.list, spanset{trace: t, rows: all[n:len(all):len(all)]})
@@ -58,11 +72,11 @@ func (s *spansets) toList(r *run) error {
 }
 
 // coalesce makes one spanset of those of each trace. Several begin anew by start and ID.
-func (s *spansets) coalesce(r *run) {
+func (s *spansets) coalesce(r *scan.Scan) {
 	if s.rows != nil {
 		return
 	}
-	rows := r.bitmap()
+	rows := r.Bitmap()
 	s.addTo(rows)
 	if s.order != nil {
 		s.order = slices.Clone(s.order)
@@ -74,14 +88,14 @@ func (s *spansets) coalesce(r *run) {
 			}
 		}
 	}
-	r.reuse(s.list)
+	recycle(s.list)
 	s.rows, s.list = rows, nil
 }
 
 // addTo adds the rows of all spansets to out.
 func (s *spansets) addTo(out storage.Bitmap) {
 	if s.rows != nil {
-		union(out, s.rows)
+		scan.Union(out, s.rows)
 		return
 	}
 	for i := range s.list {
@@ -91,7 +105,7 @@ func (s *spansets) addTo(out storage.Bitmap) {
 	}
 }
 
-func (p pipeline) run(r *run, s *spansets) error {
+func (p pipeline) run(r *scan.Scan, s *spansets) error {
 	for _, stage := range p {
 		if err := stage.apply(r, s); err != nil {
 			return err
@@ -108,25 +122,25 @@ func (p pipeline) cost() int {
 }
 
 // eval makes one set of what the pipeline leaves.
-func (p pipeline) eval(r *run, in, out storage.Bitmap) error {
-	defer r.release(r.mark())
+func (p pipeline) eval(r *scan.Scan, in, out storage.Bitmap) error {
+	defer r.Release(r.Mark())
 	s := spansets{rows: in}
 	if err := p.run(r, &s); err != nil {
 		return err
 	}
 	s.addTo(out)
-	r.reuse(s.list)
+	recycle(s.list)
 	return nil
 }
 
-func (p pipeline) evalOrdered(r *run, in, out storage.Bitmap, of order) (order, error) {
-	defer r.release(r.mark())
+func (p pipeline) evalOrdered(r *scan.Scan, in, out storage.Bitmap, of order) (order, error) {
+	defer r.Release(r.Mark())
 	s := spansets{rows: in, ordered: true, order: of}
 	if err := p.run(r, &s); err != nil {
 		return nil, err
 	}
 	s.coalesce(r)
-	union(out, s.rows)
+	scan.Union(out, s.rows)
 	return s.order, nil
 }
 
@@ -171,17 +185,17 @@ func compilePipeline(p *traceql.Pipeline) (pipeline, error) {
 // selecting is a stage that is a selection.
 type selecting struct{ selection }
 
-func (s selecting) apply(r *run, sets *spansets) error {
+func (s selecting) apply(r *scan.Scan, sets *spansets) error {
 	if sets.rows != nil {
-		out := r.bitmap()
+		out := r.Bitmap()
 		of, err := s.choose(r, sets, sets.rows, out)
 		sets.rows, sets.order = out, of
 		return err
 	}
 	_, simple := s.selection.(filter)
 	if c := conditionOf(s.selection); simple || c != nil && !sets.ordered { // all spansets at once
-		defer r.release(r.mark())
-		in, out := r.bitmap(), r.bitmap()
+		defer r.Release(r.Mark())
+		in, out := r.Bitmap(), r.Bitmap()
 		sets.addTo(in)
 		if err := pruneOrEval(c, r, in, out); err != nil {
 			return err
@@ -203,7 +217,7 @@ func (s selecting) apply(r *run, sets *spansets) error {
 	}
 	var of order
 	if sets.ordered {
-		of = make(order, r.rows)
+		of = make(order, r.Rows)
 	}
 	for _, list := range rounds {
 		if err := s.selectBatch(r, sets, list, of); err != nil {
@@ -216,7 +230,7 @@ func (s selecting) apply(r *run, sets *spansets) error {
 }
 
 // choose is eval or, if the order is wanted, evalOrdered.
-func (s selecting) choose(r *run, sets *spansets, in, out storage.Bitmap) (order, error) {
+func (s selecting) choose(r *scan.Scan, sets *spansets, in, out storage.Bitmap) (order, error) {
 	if !sets.ordered {
 		return nil, s.eval(r, in, out)
 	}
@@ -224,9 +238,9 @@ func (s selecting) choose(r *run, sets *spansets, in, out storage.Bitmap) (order
 }
 
 // selectBatch selects of spansets of different traces, and sets the order of what is left.
-func (s selecting) selectBatch(r *run, sets *spansets, list []*spanset, to order) error {
-	defer r.release(r.mark())
-	in, out := r.bitmap(), r.bitmap()
+func (s selecting) selectBatch(r *scan.Scan, sets *spansets, list []*spanset, to order) error {
+	defer r.Release(r.Mark())
+	in, out := r.Bitmap(), r.Bitmap()
 	for _, x := range list {
 		for _, row := range x.rows {
 			in.Set(int(row))
@@ -244,7 +258,7 @@ func (s selecting) selectBatch(r *run, sets *spansets, list []*spanset, to order
 			}
 		}
 	}
-	return r.ctx.Err()
+	return r.Ctx.Err()
 }
 
 // keep drops the spansets that keep returns false for.
@@ -275,7 +289,7 @@ func (s *spanset) retain(rows storage.Bitmap) {
 // coalescing is coalesce().
 type coalescing struct{}
 
-func (coalescing) apply(r *run, s *spansets) error {
+func (coalescing) apply(r *scan.Scan, s *spansets) error {
 	s.coalesce(r)
 	return nil
 }

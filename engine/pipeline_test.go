@@ -8,17 +8,19 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"unsafe"
 
+	"github.com/clewtrace/clew/engine/enginetest"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 )
 
 func pipelineBatch(t testing.TB) storage.Batch {
-	return batchOf(t,
-		[]span{{id: 1, name: "a", takes: 4 * time.Second, attrs: map[string]any{"n": 1, "k": "x"}},
-			{id: 2, parent: 1, name: "b", at: 2, takes: 2 * time.Second, attrs: map[string]any{"n": 2, "k": "y"}},
-			{id: 3, parent: 1, name: "b", at: 1, takes: 3 * time.Second, attrs: map[string]any{"n": 2.5, "k": "x"}}},
-		[]span{{id: 4, name: "a", takes: time.Second, attrs: map[string]any{"n": "text", "zero": math.Copysign(0, -1)}}, {id: 5, parent: 4, name: "b"}})
+	return enginetest.BatchOf(t,
+		[]enginetest.Span{{ID: 1, Name: "a", Takes: 4 * time.Second, Attrs: map[string]any{"n": 1, "k": "x"}},
+			{ID: 2, Parent: 1, Name: "b", At: 2, Takes: 2 * time.Second, Attrs: map[string]any{"n": 2, "k": "y"}},
+			{ID: 3, Parent: 1, Name: "b", At: 1, Takes: 3 * time.Second, Attrs: map[string]any{"n": 2.5, "k": "x"}}},
+		[]enginetest.Span{{ID: 4, Name: "a", Takes: time.Second, Attrs: map[string]any{"n": "text", "zero": math.Copysign(0, -1)}}, {ID: 5, Parent: 4, Name: "b"}})
 }
 
 func TestScalarFilters(t *testing.T) {
@@ -149,6 +151,60 @@ func TestOnly(t *testing.T) {
 		got, err := compile(t, query, storage.TimeRange{}).Match(context.Background(), b, only)
 		if err != nil || len(got) != 1 || got[0] != 1 {
 			t.Errorf("%s matches %v of trace 1: %v", query, got, err)
+		}
+	}
+}
+
+// TestSpansetsKeepNoColumns looks where the texts of an answer lie.
+func TestSpansetsKeepNoColumns(t *testing.T) {
+	text := strings.Repeat("x", 100)
+	b := enginetest.BatchOf(t, []enginetest.Span{{ID: 1, Name: text, Attrs: map[string]any{"k": text}}})
+	inColumns := map[*byte]bool{}
+	for _, f := range []storage.Field{{Of: storage.OfName}, {Of: storage.OfSpan, Key: "k"}} {
+		c, err := b.Column(t.Context(), f)
+		if err != nil {
+			t.Fatal(err)
+		}
+		inColumns[unsafe.StringData(c.Value(c.Number(0)).Text)] = true
+	}
+	sets, err := compile(t, `{ span.k != "" } | by(span.k)`, storage.TimeRange{}).Spansets(t.Context(), b, []uint32{0}, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	set := sets[0][0]
+	for i, got := range []string{set.Attributes[0].Value.S, set.Spans[0].Name, set.Spans[0].Attributes[0].Value.S} {
+		if got != text || inColumns[unsafe.StringData(got)] {
+			t.Errorf("text %d is wrong, or lies in a column: %q", i, got)
+		}
+	}
+}
+
+// watched is a batch that knows whether it was asked for its traces.
+type watched struct {
+	storage.Batch
+	asked int
+}
+
+func (w *watched) Traces(ctx context.Context) (*storage.TraceRows, error) {
+	w.asked++
+	return w.Batch.Traces(ctx)
+}
+
+// TestTracesOfMatches asks for traces only where spans match.
+func TestTracesOfMatches(t *testing.T) {
+	b := &watched{Batch: enginetest.BatchOf(t, []enginetest.Span{{ID: 1, Name: "get", Attrs: map[string]any{"user": "u1"}}})}
+	for _, c := range []struct {
+		query string
+		asked int
+	}{
+		{`{ span.user = "u2" }`, 0}, {`{ span.user = "u2" } >> { name = "get" }`, 0}, {`{ span.user =~ "u[2-9]" } | count() > 1`, 0}, {`{ span.user = "u1" }`, 1},
+	} {
+		b.asked = 0
+		if _, err := compile(t, c.query, storage.TimeRange{}).Match(t.Context(), b, nil); err != nil {
+			t.Fatal(err)
+		}
+		if b.asked != c.asked {
+			t.Errorf("%s asks for traces %d times, want %d", c.query, b.asked, c.asked)
 		}
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 
+	"github.com/clewtrace/clew/engine/scan"
+	"github.com/clewtrace/clew/engine/wire"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 )
@@ -21,6 +23,7 @@ type Program struct {
 	hints    []storage.Field // what else both read, see hintsOf
 	text     string          // of the pipeline, for other processes
 	has      []*hasCondition
+	parsed   *traceql.Pipeline // nil for a Jaeger search
 }
 
 // New makes a pipeline ready. Its filters select only spans that start in within.
@@ -44,26 +47,28 @@ func New(p *traceql.Pipeline, within storage.TimeRange) (*Program, error) {
 	fields, reads := fieldsOf(p), readsOf(p)
 	shows := append(slices.Clone(reads), answerReads...)
 	for i := range fields {
-		shows = append(shows, readsOf(&fields[i])...)
+		shows = append(shows, scan.Reads(&fields[i])...)
 	}
-	return &Program{stages, match, mayMatch, isPerSpan(p, exprDependsOnTrace), fields, within, reads, shows, hintsOf(p), p.String(), hasOf(p)}, nil
+	return &Program{stages, match, mayMatch, isPerSpan(p, exprDependsOnTrace), fields, within, reads, shows, hintsOf(p), p.String(), hasOf(p), p}, nil
 }
+
+// WithRange returns a copy of the program that selects the spans of another time range.
+func (p Program) WithRange(within storage.TimeRange) *Program {
+	p.within = within
+	return &p
+}
+
+// Columns returns the columns that the pipeline names. The caller may append to the result.
+func (p *Program) Columns() []storage.Field { return slices.Clip(p.reads) }
+
+// EachField calls yield for every field that the pipeline names. The span ID stands for has() and tag().
+func (p *Program) EachField(yield func(*traceql.Field)) { eachField(p.parsed, yield) }
 
 // Bytes estimates what looking for matches in a batch reads of files, at most.
-func (p *Program) Bytes(b storage.Batch) int64 { return bytesOf(b, p.reads) + p.seekBytes(b) }
+func (p *Program) Bytes(b storage.Batch) int64 { return scan.Bytes(b, p.reads) + p.seekBytes(b) }
 
 // SpansetBytes estimates what Spansets reads of files, at most.
-func (p *Program) SpansetBytes(b storage.Batch) int64 { return bytesOf(b, p.shows) }
-
-// bytesOf estimates what reading fields reads, each once.
-func bytesOf(b storage.Batch, fields []storage.Field) (n int64) {
-	for i, f := range fields {
-		if !slices.Contains(fields[:i], f) {
-			n += b.Bytes(f)
-		}
-	}
-	return n
-}
+func (p *Program) SpansetBytes(b storage.Batch) int64 { return scan.Bytes(b, p.shows) }
 
 // PerSpan reports whether a trace matches exactly if one of its spans does, whatever
 // else it has.
@@ -73,46 +78,46 @@ func (p *Program) PerSpan() bool { return p.perSpan }
 // Traces, ascending. only, if it is not nil, is a set of traces: the others are passed
 // over.
 func (p *Program) Match(ctx context.Context, b storage.Batch, only storage.Bitmap) ([]uint32, error) {
-	if places, done, err := p.pushDownPlaces(ctx, "match", b, only); done {
+	if places, done, err := p.pushDownPlaces(ctx, wire.Match, b, only); done {
 		return places, err
 	}
-	r, err := newRun(storage.WithFields(ctx, p.reads), b)
+	r, err := scan.Begin(storage.WithFields(ctx, p.reads), b)
 	if err != nil {
 		return nil, err
 	}
-	defer r.done()
-	rows, err := p.rows(r, only)
+	defer r.End()
+	rows, err := p.Rows(r, only)
 	if err != nil {
 		return nil, err
 	}
-	return r.tracesOf(rows)
+	return r.TracesOf(rows)
 }
 
 // MayMatch returns the traces that could match if they have other spans elsewhere, as
 // Match does. Every trace that matches as a whole is among those of
 // a batch with one of its spans.
 func (p *Program) MayMatch(ctx context.Context, b storage.Batch, only storage.Bitmap) ([]uint32, error) {
-	if places, done, err := p.pushDownPlaces(ctx, "touch", b, only); done {
+	if places, done, err := p.pushDownPlaces(ctx, wire.MayMatch, b, only); done {
 		return places, err
 	}
-	r, err := newRun(storage.WithFields(ctx, p.reads), b)
+	r, err := scan.Begin(storage.WithFields(ctx, p.reads), b)
 	if err != nil {
 		return nil, err
 	}
-	defer r.done()
+	defer r.End()
 	in, err := p.selectable(r, only)
 	if err != nil {
 		return nil, err
 	}
-	rows := r.bitmap()
+	rows := r.Bitmap()
 	if err := pruneOrEval(p.mayMatch, r, in, rows); err != nil {
 		return nil, err
 	}
-	return r.tracesOf(rows)
+	return r.TracesOf(rows)
 }
 
-// mayMatchSet is MayMatch as a set of traces.
-func (p *Program) mayMatchSet(ctx context.Context, b storage.Batch, only storage.Bitmap) (storage.Bitmap, error) {
+// MayMatchSet is MayMatch as a set of traces.
+func (p *Program) MayMatchSet(ctx context.Context, b storage.Batch, only storage.Bitmap) (storage.Bitmap, error) {
 	traces, err := b.Traces(ctx)
 	if err != nil {
 		return nil, err
@@ -125,81 +130,41 @@ func (p *Program) mayMatchSet(ctx context.Context, b storage.Batch, only storage
 	return out, err
 }
 
-// selectRows returns the rows that the pipeline leaves. only is that of Match.
-func (p *Program) selectRows(ctx context.Context, b storage.Batch, only storage.Bitmap) (storage.Bitmap, error) {
-	r, err := newRun(storage.WithFields(ctx, p.reads), b)
+// SelectRows returns the rows that the pipeline leaves. only is that of Match.
+func (p *Program) SelectRows(ctx context.Context, b storage.Batch, only storage.Bitmap) (storage.Bitmap, error) {
+	r, err := scan.Begin(storage.WithFields(ctx, p.reads), b)
 	if err != nil {
 		return nil, err
 	}
-	defer r.done()
-	rows, err := p.rows(r, only)
+	defer r.End()
+	rows, err := p.Rows(r, only)
 	if err != nil {
 		return nil, err
 	}
 	return append(storage.Bitmap(nil), rows...), nil
 }
 
-func (p *Program) rows(r *run, only storage.Bitmap) (storage.Bitmap, error) {
+func (p *Program) Rows(r *scan.Scan, only storage.Bitmap) (storage.Bitmap, error) {
 	in, err := p.selectable(r, only)
 	if err != nil {
 		return nil, err
 	}
-	rows := r.bitmap()
+	rows := r.Bitmap()
 	return rows, p.match.eval(r, in, rows)
 }
 
 // selectable is inTime, and reads no starts where nothing can match anyway.
-func (p *Program) selectable(r *run, only storage.Bitmap) (storage.Bitmap, error) {
-	if p.cutsTime(r.batch) {
+func (p *Program) selectable(r *scan.Scan, only storage.Bitmap) (storage.Bitmap, error) {
+	if p.cutsTime(r.Batch) {
 		if v, err := p.mayMatch.prune(r); err != nil || v == never {
-			return r.bitmap(), err
+			return r.Bitmap(), err
 		}
 	}
-	return r.inTime(only, p.within)
+	return r.InTime(only, p.within)
 }
 
 // cutsTime reports whether a batch may have spans of another time than that of the query.
 func (p *Program) cutsTime(b storage.Batch) bool {
 	t := b.Times()
 	return t.MinStart < p.within.Start || t.MaxStart > p.within.End-1
-}
-
-// inTime returns the rows that filters may select.
-func (r *run) inTime(only storage.Bitmap, within storage.TimeRange) (storage.Bitmap, error) {
-	in := r.bitmap()
-	if only == nil {
-		in.SetRange(0, r.rows)
-	} else {
-		if err := r.findTraces(); err != nil {
-			return nil, err
-		}
-		for t := range only.Each {
-			in.SetRange(r.bounds(t))
-		}
-	}
-	last := within.End - 1 // the largest number if End is 0
-	t := r.batch.Times()
-	if t.MinStart >= within.Start && t.MaxStart <= last {
-		return in, nil
-	}
-	out := r.bitmap()
-	if t.MaxStart < within.Start || t.MinStart > last || within.Start > last {
-		return out, nil
-	}
-	starts, err := r.column(storage.Field{Of: storage.OfStart})
-	if err != nil {
-		return nil, err
-	}
-	scanInts(starts.Ints(), int64(within.Start), int64(last), in, out)
-	return out, nil
-}
-
-// tracesOf returns the traces that have a row in the set.
-func (r *run) tracesOf(rows storage.Bitmap) ([]uint32, error) {
-	var out []uint32
-	err := r.eachTrace(rows, func(t, _, _ int) error {
-		out = append(out, uint32(t))
-		return nil
-	})
-	return out, err
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/clewtrace/clew/engine/scan"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 )
@@ -11,20 +12,20 @@ import (
 // selection is an expression over spansets, made ready.
 type selection interface {
 	// eval adds to out what is selected of in, which holds one spanset of each trace.
-	eval(r *run, in, out storage.Bitmap) error
+	eval(r *scan.Scan, in, out storage.Bitmap) error
 	// evalOrdered is eval for an answer: it takes the order of in, and returns that of out.
-	evalOrdered(r *run, in, out storage.Bitmap, of order) (order, error)
+	evalOrdered(r *scan.Scan, in, out storage.Bitmap, of order) (order, error)
 	cost() int
 }
 
 // filter is `{ … }`.
 type filter struct{ condition }
 
-func (f filter) eval(r *run, in, out storage.Bitmap) error {
+func (f filter) eval(r *scan.Scan, in, out storage.Bitmap) error {
 	return pruneOrEval(f.condition, r, in, out)
 }
 
-func (f filter) evalOrdered(r *run, in, out storage.Bitmap, of order) (order, error) {
+func (f filter) evalOrdered(r *scan.Scan, in, out storage.Bitmap, of order) (order, error) {
 	return of, f.eval(r, in, out)
 }
 
@@ -37,7 +38,7 @@ type orSelection struct {
 
 func (s *orSelection) cost() int { return s.unitCost }
 
-func (s *orSelection) eval(r *run, in, out storage.Bitmap) error {
+func (s *orSelection) eval(r *scan.Scan, in, out storage.Bitmap) error {
 	if s.both != nil {
 		return pruneOrEval(s.both, r, in, out)
 	}
@@ -47,9 +48,9 @@ func (s *orSelection) eval(r *run, in, out storage.Bitmap) error {
 	return s.r.eval(r, in, out)
 }
 
-func (s *orSelection) evalOrdered(r *run, in, out storage.Bitmap, of order) (order, error) {
-	defer r.release(r.mark())
-	left, right := r.bitmap(), r.bitmap()
+func (s *orSelection) evalOrdered(r *scan.Scan, in, out storage.Bitmap, of order) (order, error) {
+	defer r.Release(r.Mark())
+	left, right := r.Bitmap(), r.Bitmap()
 	ofLeft, err := s.l.evalOrdered(r, in, left, of)
 	if err != nil {
 		return nil, err
@@ -58,9 +59,9 @@ func (s *orSelection) evalOrdered(r *run, in, out storage.Bitmap, of order) (ord
 	if err != nil {
 		return nil, err
 	}
-	union(out, left)
-	union(out, right)
-	return r.smallerFirst(left, right, ofLeft, ofRight)
+	scan.Union(out, left)
+	scan.Union(out, right)
+	return smallerFirst(r, left, right, ofLeft, ofRight)
 }
 
 // conditionOf returns the condition that a selection is, nil if it is something else.
@@ -84,9 +85,9 @@ type joinSelection struct {
 func (s *joinSelection) cost() int { return s.unitCost }
 
 // eval selects one side first, the other one only in traces where that has spans.
-func (s *joinSelection) eval(r *run, in, out storage.Bitmap) error {
-	defer r.release(r.mark())
-	left, right := r.bitmap(), r.bitmap()
+func (s *joinSelection) eval(r *scan.Scan, in, out storage.Bitmap) error {
+	defer r.Release(r.Mark())
+	left, right := r.Bitmap(), r.Bitmap()
 	first, second, to, then := s.l, s.r, left, right
 	if s.op != nil && s.op.not || s.r.cost() < s.l.cost() { // !>>: the left side may be empty
 		first, second, to, then = s.r, s.l, right, left
@@ -94,8 +95,8 @@ func (s *joinSelection) eval(r *run, in, out storage.Bitmap) error {
 	if err := first.eval(r, in, to); err != nil || !to.Any() {
 		return err
 	}
-	rest := r.bitmap()
-	if err := r.eachTrace(to, func(_, from, to int) error { copyRange(rest, in, from, to); return nil }); err != nil {
+	rest := r.Bitmap()
+	if err := r.EachTrace(to, func(_, from, to int) error { scan.CopyRange(rest, in, from, to); return nil }); err != nil {
 		return err
 	}
 	if err := second.eval(r, rest, then); err != nil {
@@ -104,16 +105,16 @@ func (s *joinSelection) eval(r *run, in, out storage.Bitmap) error {
 	if s.op != nil {
 		return s.op.apply(r, left, right, out)
 	}
-	return r.eachTrace(then, func(_, from, to int) error {
-		copyRange(out, left, from, to)
-		copyRange(out, right, from, to)
+	return r.EachTrace(then, func(_, from, to int) error {
+		scan.CopyRange(out, left, from, to)
+		scan.CopyRange(out, right, from, to)
 		return nil
 	})
 }
 
-func (s *joinSelection) evalOrdered(r *run, in, out storage.Bitmap, of order) (order, error) {
-	defer r.release(r.mark())
-	left, right := r.bitmap(), r.bitmap()
+func (s *joinSelection) evalOrdered(r *scan.Scan, in, out storage.Bitmap, of order) (order, error) {
+	defer r.Release(r.Mark())
+	left, right := r.Bitmap(), r.Bitmap()
 	ofLeft, err := s.l.evalOrdered(r, in, left, of)
 	if err != nil {
 		return nil, err
@@ -125,17 +126,17 @@ func (s *joinSelection) evalOrdered(r *run, in, out storage.Bitmap, of order) (o
 	if s.op != nil {
 		return s.op.applyOrdered(r, left, right, out, ofRight)
 	}
-	err = r.eachTrace(left, func(_, from, to int) error {
-		if row := nextRow(right, from); row >= 0 && row < to {
-			copyRange(out, left, from, to)
-			copyRange(out, right, from, to)
+	err = r.EachTrace(left, func(_, from, to int) error {
+		if row := scan.NextRow(right, from); row >= 0 && row < to {
+			scan.CopyRange(out, left, from, to)
+			scan.CopyRange(out, right, from, to)
 		}
 		return nil
 	})
 	if err != nil {
 		return nil, err
 	}
-	return r.smallerFirst(left, right, ofLeft, ofRight)
+	return smallerFirst(r, left, right, ofLeft, ofRight)
 }
 
 // compileSelection makes an expression over spansets ready.

@@ -1,15 +1,15 @@
 package engine
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"slices"
 	"strings"
 
+	"github.com/clewtrace/clew/engine/datum"
+	"github.com/clewtrace/clew/engine/scan"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/trace"
 )
 
 // Spansets returns what the answer has of some traces of a batch, given by ascending
@@ -20,19 +20,19 @@ func (p *Program) Spansets(ctx context.Context, b storage.Batch, traces []uint32
 	if sets, done, err := p.pushDownSpansets(ctx, b, traces, most); done {
 		return sets, err
 	}
-	r, err := newRun(storage.WithFields(ctx, p.shows), b)
+	r, err := scan.Begin(storage.WithFields(ctx, p.shows), b)
 	if err != nil {
 		return nil, err
 	}
-	defer r.done()
-	if err := r.findTraces(); err != nil {
+	defer r.End()
+	if err := r.FindTraces(); err != nil {
 		return nil, err
 	}
-	only := storage.NewBitmap(len(r.traces.IDs))
+	only := storage.NewBitmap(len(r.Traces.IDs))
 	for _, t := range traces {
 		only.Set(int(t))
 	}
-	in, err := r.inTime(only, p.within)
+	in, err := r.InTime(only, p.within)
 	if err != nil {
 		return nil, err
 	}
@@ -67,43 +67,43 @@ func (p *Program) Spansets(ctx context.Context, b storage.Batch, traces []uint32
 
 // spanWriter makes spans of answers.
 type spanWriter struct {
-	r                 *run
+	r                 *scan.Scan
 	order             order
 	starts, durations []int64
 	ids               storage.Column
-	name              reader
+	name              scan.Reader
 	names             []string
-	fields            []reader
+	fields            []scan.Reader
 	perEvent          []bool                      // by field: it is of events or links
 	found             map[int][]traceql.Attribute // see placesFound
 	texts             map[string]string           // copies, by themselves
 }
 
-func newSpanWriter(r *run, fields []traceql.Field, order order) (*spanWriter, error) {
+func newSpanWriter(r *scan.Scan, fields []traceql.Field, order order) (*spanWriter, error) {
 	w := &spanWriter{r: r, order: order, texts: map[string]string{}}
 	for _, f := range []struct {
 		of   storage.FieldOf
 		ints *[]int64
 	}{{storage.OfStart, &w.starts}, {storage.OfDuration, &w.durations}} {
-		c, err := r.column(storage.Field{Of: f.of})
+		c, err := r.Column(storage.Field{Of: f.of})
 		if err != nil {
 			return nil, err
 		}
 		*f.ints = c.Ints()
 	}
 	var err error
-	if w.ids, err = r.column(storage.Field{Of: storage.OfSpanID}); err != nil {
+	if w.ids, err = r.Column(storage.Field{Of: storage.OfSpanID}); err != nil {
 		return nil, err
 	}
-	if w.name, err = r.reader(traceql.Field{Intrinsic: traceql.SpanName}); err != nil {
+	if w.name, err = r.Reader(traceql.Field{Intrinsic: traceql.SpanName}); err != nil {
 		return nil, err
 	}
 	for _, f := range fields {
-		read, err := r.reader(f)
+		read, err := r.Reader(f)
 		if err != nil {
 			return nil, err
 		}
-		w.names, w.fields, w.perEvent = append(w.names, nameOf(&f)), append(w.fields, read), append(w.perEvent, isPerEvent(&f))
+		w.names, w.fields, w.perEvent = append(w.names, nameOf(&f)), append(w.fields, read), append(w.perEvent, scan.IsPerEvent(&f))
 	}
 	return w, nil
 }
@@ -128,7 +128,7 @@ func (w *spanWriter) first(rows []uint32, most int) ([]uint32, error) {
 		err := error(nil)
 		slices.SortStableFunc(rows, func(a, b uint32) int {
 			if err == nil {
-				err = w.r.check.Step(1)
+				err = w.r.Check.Step(1)
 			}
 			if err != nil {
 				return 0 // soon done
@@ -151,7 +151,7 @@ func (w *spanWriter) first(rows []uint32, most int) ([]uint32, error) {
 		}
 		first = slices.Insert(first, at, row)[:min(most, len(first)+1)]
 	}
-	return first, w.r.check.Step(len(rows))
+	return first, w.r.Check.Step(len(rows))
 }
 
 func (w *spanWriter) compare(a, b uint32) int {
@@ -161,15 +161,15 @@ func (w *spanWriter) compare(a, b uint32) int {
 	if c := cmp.Compare(uint64(w.starts[a]), uint64(w.starts[b])); c != 0 {
 		return c
 	}
-	return cmp.Compare(idAt(w.ids, int(a)), idAt(w.ids, int(b)))
+	return cmp.Compare(scan.SpanIDAt(w.ids, int(a)), scan.SpanIDAt(w.ids, int(b)))
 }
 
 func (w *spanWriter) span(row int) traceql.SpanMatch {
 	start := uint64(w.starts[row])
 	s := traceql.SpanMatch{Name: w.own(w.name(row).S), Start: start, End: start + uint64(w.durations[row])}
-	copy(s.ID[:], idAt(w.ids, row))
+	copy(s.ID[:], scan.SpanIDAt(w.ids, row))
 	for i, read := range w.fields {
-		switch v := expressible(read(row)); {
+		switch v := datum.Expressible(read(row)); {
 		case v.Type == traceql.Nil:
 		case w.perEvent[i]: // one attribute for each event: clients such as Grafana show no lists
 			for _, e := range v.A {
@@ -198,20 +198,12 @@ func (w *spanWriter) own(text string) string {
 func (w *spanWriter) ownAll(list []traceql.Attribute) []traceql.Attribute {
 	for i := range list {
 		if v := &list[i].Value; v.A != nil {
-			*v = owned(*v)
+			*v = datum.Clone(*v)
 		} else if v.S != "" {
 			v.S = w.own(v.S)
 		}
 	}
 	return list
-}
-
-// idAt returns the 8 bytes of the span ID of a row.
-func idAt(ids storage.Column, row int) string {
-	if n := ids.Number(row); n >= 0 {
-		return ids.Value(n).Text
-	}
-	return string(bytes.Repeat([]byte{0}, len(trace.SpanID{})))
 }
 
 // nameOf is the name of a field in answers: attributes are named without their scope.
@@ -241,55 +233,4 @@ func fieldsOf(p *traceql.Pipeline) (out []traceql.Field) {
 		}
 	})
 	return out
-}
-
-// eachField calls yield for all fields that a part of a query names, in their order. The
-// span's ID stands for has() and tag(): it takes single spans to tell them, and answers have it anyway.
-func eachField(part any, yield func(*traceql.Field)) {
-	eachLeaf(part, func(e traceql.FieldExpr) {
-		f, ok := e.(*traceql.Field)
-		if !ok {
-			f = &traceql.Field{Intrinsic: traceql.SpanID}
-		}
-		yield(f)
-	})
-}
-
-// eachLeaf calls yield for the fields, has() and tag() in a part of a query.
-func eachLeaf(part any, yield func(traceql.FieldExpr)) {
-	walk := func(parts ...any) {
-		for _, p := range parts {
-			eachLeaf(p, yield)
-		}
-	}
-	switch e := part.(type) {
-	case *traceql.Field:
-		yield(e)
-	case *traceql.Has:
-		yield(e)
-	case *traceql.Unary:
-		walk(e.X)
-	case *traceql.Binary:
-		walk(e.L, e.R)
-	case *traceql.Filter:
-		walk(e.Expr)
-	case *traceql.SpansetOp:
-		walk(e.L, e.R)
-	case *traceql.Pipeline:
-		for _, s := range e.Stages {
-			walk(s)
-		}
-	case *traceql.Select:
-		for _, f := range e.Fields {
-			walk(f)
-		}
-	case *traceql.GroupBy:
-		walk(e.Expr)
-	case *traceql.ScalarFilter:
-		walk(e.L, e.R)
-	case *traceql.ScalarOp:
-		walk(e.L, e.R)
-	case *traceql.Aggregate:
-		walk(e.Expr)
-	}
 }

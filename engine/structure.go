@@ -1,20 +1,21 @@
 package engine
 
 import (
+	"github.com/clewtrace/clew/engine/scan"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 )
 
 // structural says what a structural operator asks for.
 type structural struct {
-	relation func(t *storage.Tree, r *run, left, right, out storage.Bitmap)
+	relation func(t *storage.Tree, r *scan.Scan, left, right, out storage.Bitmap)
 	not      bool
 
 	// Of the operators that select of both sides:
 
-	inverse func(t *storage.Tree, r *run, left, right, out storage.Bitmap) // selects of the left one
+	inverse func(t *storage.Tree, r *scan.Scan, left, right, out storage.Bitmap) // selects of the left one
 	// order returns what nearFirst wants, given what was selected of each side.
-	order func(t *storage.Tree, r *run, left, right storage.Bitmap) func(row int) (of int, last bool)
+	order func(t *storage.Tree, r *scan.Scan, left, right storage.Bitmap) func(row int) (of int, last bool)
 	// swapped exchanges the sides: `a &< b` is `b &> a`.
 	swapped bool
 }
@@ -38,8 +39,8 @@ var structurals = map[traceql.Op]structural{
 }
 
 // apply adds to out what the operator selects of left and right.
-func (s *structural) apply(r *run, left, right, out storage.Bitmap) error {
-	t, err := r.tree()
+func (s *structural) apply(r *scan.Scan, left, right, out storage.Bitmap) error {
+	t, err := r.Tree()
 	if err != nil {
 		return err
 	}
@@ -50,8 +51,8 @@ func (s *structural) apply(r *run, left, right, out storage.Bitmap) error {
 		}
 		return nil
 	}
-	defer r.release(r.mark())
-	related := r.bitmap()
+	defer r.Release(r.Mark())
+	related := r.Bitmap()
 	s.relation(t, r, left, right, related)
 	for i, w := range right {
 		out[i] |= w &^ related[i]
@@ -61,26 +62,26 @@ func (s *structural) apply(r *run, left, right, out storage.Bitmap) error {
 
 // applyOrdered is apply for an answer: it takes the order of the right side, and returns that
 // of out.
-func (s *structural) applyOrdered(r *run, left, right, out storage.Bitmap, ofRight order) (order, error) {
+func (s *structural) applyOrdered(r *scan.Scan, left, right, out storage.Bitmap, ofRight order) (order, error) {
 	if s.inverse == nil {
 		return ofRight, s.apply(r, left, right, out)
 	}
-	t, err := r.tree()
+	t, err := r.Tree()
 	if err != nil {
 		return nil, err
 	}
-	ofLeft, of := r.bitmap(), r.bitmap()
+	ofLeft, of := r.Bitmap(), r.Bitmap()
 	s.relation(t, r, left, right, of)
 	s.inverse(t, r, right, left, ofLeft)
-	union(out, ofLeft)
-	union(out, of)
-	return r.nearFirst(out, s.order(t, r, ofLeft, of))
+	scan.Union(out, ofLeft)
+	scan.Union(out, of)
+	return nearFirst(r, out, s.order(t, r, ofLeft, of))
 }
 
 // The functions below add to out the rows of right that stand in a relation to a row
 // of left. Each passes over the rows once.
 
-func children(t *storage.Tree, _ *run, left, right, out storage.Bitmap) {
+func children(t *storage.Tree, _ *scan.Scan, left, right, out storage.Bitmap) {
 	for row := range right.Each {
 		if up := int(t.Parent[row]); up != 0 && left.Has(row-up) {
 			out.Set(row)
@@ -88,7 +89,7 @@ func children(t *storage.Tree, _ *run, left, right, out storage.Bitmap) {
 	}
 }
 
-func parents(t *storage.Tree, _ *run, left, right, out storage.Bitmap) {
+func parents(t *storage.Tree, _ *scan.Scan, left, right, out storage.Bitmap) {
 	for row := range left.Each {
 		if up := int(t.Parent[row]); up != 0 && right.Has(row-up) {
 			out.Set(row - up)
@@ -96,19 +97,19 @@ func parents(t *storage.Tree, _ *run, left, right, out storage.Bitmap) {
 	}
 }
 
-func descendants(t *storage.Tree, _ *run, left, right, out storage.Bitmap) {
-	for row := nextRow(left, 0); row >= 0; {
+func descendants(t *storage.Tree, _ *scan.Scan, left, right, out storage.Bitmap) {
+	for row := scan.NextRow(left, 0); row >= 0; {
 		end := row + int(t.Subtree[row])
-		copyRange(out, right, row+1, end)
-		row = nextRow(left, end)
+		scan.CopyRange(out, right, row+1, end)
+		row = scan.NextRow(left, end)
 	}
 }
 
-func ancestors(t *storage.Tree, _ *run, left, right, out storage.Bitmap) {
-	below := nextRow(left, 0) // the first row of left behind row
+func ancestors(t *storage.Tree, _ *scan.Scan, left, right, out storage.Bitmap) {
+	below := scan.NextRow(left, 0) // the first row of left behind row
 	for row := range right.Each {
 		if below >= 0 && below <= row {
-			below = nextRow(left, row+1)
+			below = scan.NextRow(left, row+1)
 		}
 		if below < 0 {
 			return
@@ -119,9 +120,9 @@ func ancestors(t *storage.Tree, _ *run, left, right, out storage.Bitmap) {
 	}
 }
 
-func siblings(t *storage.Tree, r *run, left, right, out storage.Bitmap) {
-	defer r.release(r.mark())
-	one, more := r.bitmap(), r.bitmap() // parents with that many children in left
+func siblings(t *storage.Tree, r *scan.Scan, left, right, out storage.Bitmap) {
+	defer r.Release(r.Mark())
+	one, more := r.Bitmap(), r.Bitmap() // parents with that many children in left
 	for row := range left.Each {
 		if up := int(t.Parent[row]); up != 0 {
 			if one.Has(row - up) {

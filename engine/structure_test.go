@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/engine/enginetest"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/testseed"
 )
@@ -17,10 +18,10 @@ import (
 //	              └ 6 b
 //	trace 2: 1 b ─ 2 a, and 3 b whose parent is missing
 func structureBatch(t testing.TB) storage.Batch {
-	return batchOf(t,
-		[]span{{id: 1, name: "a"}, {id: 2, parent: 1, name: "b", at: 1}, {id: 3, parent: 2, name: "a", at: 2},
-			{id: 4, parent: 3, name: "b", at: 3}, {id: 5, parent: 2, name: "c", at: 4}, {id: 6, parent: 1, name: "b", at: 5}},
-		[]span{{id: 1, name: "b"}, {id: 2, parent: 1, name: "a", at: 1}, {id: 3, parent: 99, name: "b", at: 2}})
+	return enginetest.BatchOf(t,
+		[]enginetest.Span{{ID: 1, Name: "a"}, {ID: 2, Parent: 1, Name: "b", At: 1}, {ID: 3, Parent: 2, Name: "a", At: 2},
+			{ID: 4, Parent: 3, Name: "b", At: 3}, {ID: 5, Parent: 2, Name: "c", At: 4}, {ID: 6, Parent: 1, Name: "b", At: 5}},
+		[]enginetest.Span{{ID: 1, Name: "b"}, {ID: 2, Parent: 1, Name: "a", At: 1}, {ID: 3, Parent: 99, Name: "b", At: 2}})
 }
 
 func TestStructure(t *testing.T) {
@@ -66,15 +67,15 @@ func TestStructure(t *testing.T) {
 func TestStructureByPairs(t *testing.T) {
 	seed := testseed.New(t)
 	rng := rand.New(rand.NewPCG(seed, 1))
-	var traces [][]span
+	var traces [][]enginetest.Span
 	for range 40 {
-		spans := []span{{id: 1, name: "a"}}
+		spans := []enginetest.Span{{ID: 1, Name: "a"}}
 		for i := byte(2); i < byte(2+rng.IntN(30)); i++ {
-			spans = append(spans, span{id: i, parent: byte(rng.IntN(int(i))), name: string(rune('a' + rng.IntN(3))), at: time.Duration(rng.IntN(5))})
+			spans = append(spans, enginetest.Span{ID: i, Parent: byte(rng.IntN(int(i))), Name: string(rune('a' + rng.IntN(3))), At: time.Duration(rng.IntN(5))})
 		}
 		traces = append(traces, spans)
 	}
-	b := batchOf(t, traces...)
+	b := enginetest.BatchOf(t, traces...)
 	tree, err := b.Tree(context.Background())
 	if err != nil {
 		t.Fatal(err)
@@ -97,7 +98,7 @@ func TestStructureByPairs(t *testing.T) {
 		"~":  func(l, r int) bool { return l != r && parent(l) != l && parent(r) != r && parent(l) == parent(r) },
 	}
 	rows := func(query string) storage.Bitmap {
-		out, err := compile(t, query, storage.TimeRange{}).selectRows(context.Background(), b, nil)
+		out, err := compile(t, query, storage.TimeRange{}).SelectRows(context.Background(), b, nil)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -34,7 +34,7 @@ func (p *Program) Spans(ctx context.Context, t *trace.Trace, with Relatives) ([]
 		return nil, fmt.Errorf("trace %s: %d spans are others by column", t.ID, len(t.Spans))
 	}
 	b := batches[0]
-	selected, err := p.selectRows(ctx, b, nil)
+	selected, err := p.SelectRows(ctx, b, nil)
 	if err != nil {
 		return nil, err
 	}

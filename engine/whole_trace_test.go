@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/clewtrace/clew/engine/enginetest"
 	"github.com/clewtrace/clew/querier/traceqltest"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/testseed"
@@ -15,7 +16,7 @@ import (
 func TestSpansOracle(t *testing.T) {
 	seed := testseed.New(t)
 	some := 0
-	for round := range rounds() {
+	for round := range enginetest.Rounds() {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		set := traceqltest.RandomSet(rng).OTLP()
 		truth, err := traceqltest.Read(set...)
@@ -45,7 +46,7 @@ func TestSpansOracle(t *testing.T) {
 			}
 		}
 	}
-	if some < rounds() {
+	if some < enginetest.Rounds() {
 		t.Errorf("seed %d: only %d queries select some spans, and not all", seed, some)
 	}
 }

@@ -1,0 +1,196 @@
+package compare
+
+import (
+	"slices"
+
+	"github.com/clewtrace/clew/engine/datum"
+	"github.com/clewtrace/clew/engine/scan"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
+)
+
+// countSpans counts the attributes of spans, their names, kinds, status and its message.
+func (c *Counter) countSpans(r *scan.Scan, b *comparedBatch, counted storage.Counted, g *storage.Groups) error {
+	c.rowsByGroup(b, g)
+	width, keys := 2*c.points, g.Table.Keys
+	// The rows by cell: all, then those with each key that is met. Its field bounds how many these are.
+	c.sums = scan.Zeroed(c.sums, width)
+	c.counters = c.counters[:0]
+	defer func() { // they refer to the batch
+		clear(c.counters)
+		clear(c.plain[:cap(c.plain)])
+	}()
+	isList, sumsAt := make([]bool, len(keys)), make([]int, len(keys)) // 0: it is not met
+	for group, list := range g.Table.Groups {
+		cells := c.groups.of(group)
+		if len(cells) == 0 {
+			continue
+		}
+		if err := r.Check.Step(scan.CheckSteps(len(cells) * len(list))); err != nil {
+			return err
+		}
+		addCells(c.sums, cells)
+		for _, a := range list {
+			switch a.Value.Type {
+			case storage.None, storage.Bytes:
+			case storage.List:
+				isList[a.Key] = true
+			default:
+				if sumsAt[a.Key] == 0 {
+					if _, err := c.fieldOf(traceql.ScopeSpan, g.Table, a.Key); err != nil {
+						return err
+					}
+					sumsAt[a.Key], c.sums = len(c.sums), append(c.sums, make([]uint32, width)...)
+				}
+				addCells(c.sums[sumsAt[a.Key]:], cells)
+			}
+		}
+	}
+	count := &storage.ValueCount{Rows: b.rows, Cells: b.cells, Others: b.others, Width: width, Spans: g, Fields: c.counters}
+	for key := range keys {
+		if sumsAt[key] == 0 && !isList[key] {
+			continue
+		}
+		f := storage.ValueCounter{Field: storage.Field{Of: storage.OfSpan, Key: keys[key]}, Key: int32(key)}
+		if isList[key] {
+			f.ByRow = c.byRowOf(r, b, traceql.Field{Scope: traceql.ScopeSpan, Name: keys[key]})
+		}
+		if at := sumsAt[key]; at > 0 {
+			c.addField(&f, c.tables[traceql.ScopeSpan].fields[key], nil, c.sums[at:][:width])
+		}
+		if f.Places != nil || f.ByRow != nil {
+			count.Fields = append(count.Fields, f)
+		}
+	}
+	for _, i := range []traceql.Intrinsic{traceql.SpanName, traceql.SpanKind, traceql.SpanStatus} {
+		to, err := c.fieldNamed(traceql.Field{Intrinsic: i})
+		if err != nil {
+			return err
+		}
+		from := scan.ColumnsOf(&to.field)
+		f := storage.ValueCounter{Field: from.Fields[0], Column: r.Loaded(from.Fields[0])}
+		if c.addField(&f, to, from.Convert, c.sums[:width]); f.Places != nil {
+			count.Fields = append(count.Fields, f)
+		}
+	}
+	count.Fields = append(count.Fields, storage.ValueCounter{Field: storage.Field{Of: storage.OfStatusMessage}, ByRow: c.byRowOf(r, b, traceql.Field{Intrinsic: traceql.SpanStatusMessage})})
+	c.counters = count.Fields
+	if b.hashes != nil {
+		c.showSpans(r, b, g)
+	}
+	return r.WhileReading(func() error { return counted.CountValues(r.Ctx, count) })
+}
+
+// byRowOf counts values of which groups do not tell whether they count.
+func (c *Counter) byRowOf(r *scan.Scan, b *comparedBatch, f traceql.Field) func(*storage.Value) (func(row int), error) {
+	return func(value *storage.Value) (func(row int), error) {
+		v := datum.FromAttribute(value)
+		if !hasElement(&v) {
+			return func(int) {}, nil
+		}
+		to, err := c.fieldNamed(f)
+		if err != nil {
+			return nil, err
+		}
+		places := c.placesOf(to, &v, nil)
+		return func(row int) {
+			cell := int(b.cells[row])
+			to.totals[cell]++
+			if b.hashes != nil {
+				c.show(r, b, to, row)
+			}
+			if !to.full {
+				for _, p := range places {
+					to.counts[int(p)*2*c.points+cell]++
+				}
+			}
+		}, nil
+	}
+}
+
+// addField adds what is known of a field without its column: how many rows have it. If values are told
+// apart, it has f count them. convert is nil for an attribute.
+func (c *Counter) addField(f *storage.ValueCounter, to *comparedField, convert func(*storage.Value) traceql.Value, rows []uint32) {
+	addCounts(to.totals, rows)
+	if !to.keepsValues() {
+		return
+	}
+	f.Rows, f.Counts = rows, &to.counts
+	f.Places = func(values []storage.Value, places []int32) bool {
+		c.plain = slices.Grow(c.plain[:0], len(values))[:len(values)]
+		for k := range values {
+			if v := &values[k]; convert == nil {
+				c.plain[k].setAttribute(v)
+			} else {
+				x := convert(v)
+				c.plain[k] = plain(&x)
+			}
+		}
+		return c.placeAll(to, c.plain, places)
+	}
+}
+
+// showSpans considers the spans of each group for exemplars.
+func (c *Counter) showSpans(r *scan.Scan, b *comparedBatch, g *storage.Groups) {
+	named := []*comparedField{c.fields[traceql.Field{Intrinsic: traceql.SpanName}], c.fields[traceql.Field{Intrinsic: traceql.SpanKind}], c.fields[traceql.Field{Intrinsic: traceql.SpanStatus}]}
+	fields := c.tables[traceql.ScopeSpan]
+	for group, list := range g.Table.Groups {
+		if c.best[2*group] == 0 && c.best[2*group+1] == 0 {
+			continue
+		}
+		for _, to := range named {
+			c.showBest(r, b, group, to)
+		}
+		for _, a := range list {
+			if t := a.Value.Type; t != storage.None && t != storage.Bytes && t != storage.List {
+				c.showBest(r, b, group, fields.fields[a.Key])
+			}
+		}
+	}
+}
+
+// countEvents counts the attributes of events. A span counts once for each value.
+func (c *Counter) countEvents(r *scan.Scan, b *comparedBatch, counted storage.Counted) error {
+	type counts struct {
+		to    *comparedField
+		place int32 // -1: the total
+	}
+	var seen storage.Seen[counts] // of the span at hand
+	last := -1
+	return r.WhileReading(func() error {
+		return counted.EachEventAttribute(r.Ctx, b.rows, func(row int, key string, value *storage.Value) error {
+			v := datum.FromAttribute(value)
+			if !hasElement(&v) {
+				return nil
+			}
+			if row != last {
+				last = row
+				seen.Clear()
+			}
+			to := c.events[key]
+			if to == nil {
+				var err error
+				if to, err = c.fieldNamed(traceql.Field{Scope: traceql.ScopeEvent, Name: key}); err != nil {
+					return err
+				}
+				c.events[to.field.Name] = to
+			}
+			if !seen.Again(counts{to, -1}) {
+				to.totals[b.cells[row]]++
+				if b.hashes != nil {
+					c.show(r, b, to, row)
+				}
+			}
+			if !to.keepsValues() {
+				return nil
+			}
+			c.places = c.placesOf(to, &v, c.places[:0])
+			for _, p := range c.places {
+				if !to.full && !seen.Again(counts{to, p}) {
+					to.counts[int(p)*2*c.points+int(b.cells[row])]++
+				}
+			}
+			return nil
+		})
+	})
+}

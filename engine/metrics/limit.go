@@ -1,0 +1,297 @@
+package metrics
+
+import (
+	"context"
+	"fmt"
+	"unsafe"
+
+	"github.com/clewtrace/clew/engine/datum"
+	"github.com/clewtrace/clew/engine/exactsum"
+	"github.com/clewtrace/clew/engine/exemplars"
+	"github.com/clewtrace/clew/engine/scan"
+	"github.com/clewtrace/clew/engine/timeseries"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/ctxsort"
+	"github.com/clewtrace/clew/storage/memory"
+)
+
+// A counter that takes too much memory keeps the groups that come first by their labels, as
+// many as fit, and drops the others for good. What a group takes depends on its spans
+// alone and only grows with them. So a counter of some of the spans keeps at least the groups
+// that are left in the end, and these are the same however spans were divided.
+
+// slack is by how much a counter may exceed its limit while it counts: to drop groups takes a
+// pass over everything, which is too much for each new group.
+func (t *seriesCounter) slack() int64 { return t.query.maxBytes / 8 }
+
+// MemoryUsed is what the counter takes.
+func (t *seriesCounter) MemoryUsed() int64 {
+	if t.exemplars == nil {
+		return t.bytes
+	}
+	if t.query.ofSource {
+		return t.bytes + t.exemplars.count*unreadExemplarBytes
+	}
+	return t.bytes + t.exemplars.count*exemplars.Bytes
+}
+
+// enforceLimit drops groups if the counter takes more than its limit and slack.
+func (t *seriesCounter) enforceLimit(ctx context.Context, spare int64) error {
+	if t.MemoryUsed() <= t.query.maxBytes+spare {
+		return nil
+	}
+	if t.query.ofSource {
+		return ErrPartialTooLarge
+	}
+	if len(t.By) == 0 || !t.query.request.Partial {
+		return t.tooMuchError()
+	}
+	order := make([]rankedGroup, len(t.groups))
+	for g, values := range t.groups {
+		order[g] = rankedGroup{int32(g), t.rank(values)}
+	}
+	if err := ctxsort.Func(ctx, order, func(a, b rankedGroup) int { return timeseries.CompareLabels(a.rank, b.rank) }); err != nil {
+		return err
+	}
+	bytes, left := t.bytesOfGroups(), t.query.maxBytes
+	for _, o := range order {
+		if left -= bytes[o.group]; left < 0 {
+			return t.dropFrom(ctx, o.rank)
+		}
+	}
+	return nil
+}
+
+type rankedGroup struct {
+	group int32
+	rank  []traceql.Attribute
+}
+
+// tooMuchError is the error of a query of which not even a part can be counted.
+func (t *seriesCounter) tooMuchError() error {
+	return &traceql.RequestError{Field: "q", Reason: fmt.Sprintf("there are more than %d series with %d points each, which is more than may be counted at once (querier.max_memory_bytes); "+
+		"use fewer attributes in by(), a longer step, or less time", len(t.series), t.points)}
+}
+
+// rank is the place of the series of a group in the order of answers.
+func (t *seriesCounter) rank(values []traceql.Value) []traceql.Attribute {
+	labels := t.labels(values)
+	switch t.Func {
+	case traceql.QuantileOverTime:
+		return append(labels, traceql.Attribute{Name: traceql.LabelQuantile})
+	case traceql.HistogramOverTime:
+		return append(labels, traceql.Attribute{Name: traceql.LabelBucket})
+	}
+	return labels
+}
+
+// dropped reports whether a group was dropped.
+func (t *seriesCounter) dropped(values []traceql.Value) bool {
+	return t.droppedFrom != nil && timeseries.CompareLabels(t.rank(values), t.droppedFrom) >= 0
+}
+
+// bytesOfGroups is what memoryUsed is the sum of.
+func (t *seriesCounter) bytesOfGroups() []int64 {
+	out := make([]int64, len(t.groups))
+	var key []byte
+	for g, values := range t.groups {
+		key = datum.AppendKeys(key[:0], values)
+		out[g] = t.groupBytes(key)
+	}
+	for i, s := range t.series {
+		out[s.group] += t.seriesBytes()
+		if t.sums != nil {
+			for k := range t.points {
+				if t.sums[i*t.points+k].IsWide() {
+					out[s.group] += exactsum.WideBytes
+				}
+			}
+		}
+		if t.exemplars != nil {
+			for _, e := range t.exemplars.bySlot[i*t.exemplars.slots:][:t.exemplars.slots] {
+				if e != nil {
+					out[s.group] += exemplars.Bytes
+				}
+			}
+		}
+	}
+	return out
+}
+
+// dropFrom drops the groups from a rank on. Places of groups and series change.
+func (t *seriesCounter) dropFrom(ctx context.Context, rank []traceql.Attribute) error {
+	t.droppedFrom = rank
+	check := storage.NewCancelCheck(ctx)
+	places, err := t.dropGroups(&check)
+	if err != nil {
+		return err
+	}
+	if err := t.dropSeries(&check, places); err != nil {
+		return err
+	}
+	t.bytes = 0
+	for _, b := range t.bytesOfGroups() {
+		t.bytes += b
+	}
+	if t.exemplars != nil {
+		t.bytes -= t.exemplars.count * exemplars.Bytes
+	}
+	if t.chunk != nil {
+		t.chunk.forgetGroups()
+	}
+	return nil
+}
+
+// dropGroups drops the groups that dropped is true of. It returns the new places of all; -1:
+// dropped.
+func (t *seriesCounter) dropGroups(check *storage.CancelCheck) (places []int32, err error) {
+	places = make([]int32, len(t.groups))
+	n := 0
+	for g, values := range t.groups {
+		if err := check.Step(4); err != nil {
+			return nil, err
+		}
+		if places[g] = -1; t.dropped(values) {
+			continue
+		}
+		places[g], t.groups[n] = int32(n), values
+		if t.buckets != nil {
+			t.buckets[n] = t.buckets[g]
+		}
+		n++
+	}
+	clear(t.groups[n:])
+	t.groups = t.groups[:n]
+	if t.buckets != nil {
+		clear(t.buckets[n:])
+		t.buckets = t.buckets[:n]
+	}
+	for key, g := range t.places {
+		if places[g] < 0 {
+			delete(t.places, key)
+		} else {
+			t.places[key] = places[g]
+		}
+	}
+	return places, nil
+}
+
+// dropSeries drops the series of dropped groups, and notes the new places of the others.
+func (t *seriesCounter) dropSeries(check *storage.CancelCheck, groups []int32) error {
+	n := 0
+	for i, s := range t.series {
+		if err := check.Step(1 + scan.CheckSteps(t.points)); err != nil {
+			return err
+		}
+		if s.group = groups[s.group]; s.group < 0 {
+			continue
+		}
+		t.series[n] = s
+		if t.buckets != nil {
+			t.buckets[s.group][s.bucket] = int32(n + 1)
+		}
+		moveCells(t.spans, t.points, n, i)
+		moveCells(t.best, t.points, n, i)
+		moveCells(t.sums, t.points, n, i)
+		if x := t.exemplars; x != nil {
+			moveCells(x.minRank, x.slots, n, i)
+			moveCells(x.bySlot, x.slots, n, i)
+		}
+		n++
+	}
+	t.series = t.series[:n]
+	t.spans, t.best, t.sums = firstCells(t.spans, n*t.points), firstCells(t.best, n*t.points), firstCells(t.sums, n*t.points)
+	if x := t.exemplars; x != nil {
+		x.minRank, x.bySlot, x.count = firstCells(x.minRank, n*x.slots), firstCells(x.bySlot, n*x.slots), 0
+		for _, e := range x.bySlot {
+			if e != nil {
+				x.count++
+			}
+		}
+	}
+	return nil
+}
+
+// moveCells copies the cells of a series, width each, to another place. There may be none.
+func moveCells[T any](cells []T, width, to, from int) {
+	if len(cells) > 0 && to != from {
+		copy(cells[to*width:(to+1)*width], cells[from*width:])
+	}
+}
+
+// firstCells keeps the first n.
+func firstCells[T any](cells []T, n int) []T {
+	if len(cells) == 0 {
+		return cells
+	}
+	clear(cells[n:])
+	return cells[:n]
+}
+
+// truncation says what the answer lacks because it was too much to count; empty: nothing. It is
+// an error if nothing is left.
+func (t *seriesCounter) truncation() (string, error) {
+	switch {
+	case t.droppedFrom == nil:
+		return "", nil
+	case len(t.groups) == 0:
+		return "", t.tooMuchError()
+	}
+	return fmt.Sprintf("by() finds more than may be counted at once (querier.max_memory_bytes): only the first %d, by their labels, were counted; use fewer attributes in by(), a longer step, or less time", len(t.groups)), nil
+}
+
+// MemoryUsed estimates what the query has gathered takes.
+func (m *Aggregator) MemoryUsed() (n int64) {
+	for _, c := range m.counts {
+		n += c.MemoryUsed()
+		if t, ok := c.(*seriesCounter); ok {
+			n += t.spareBytes()
+		}
+	}
+	return n
+}
+
+// spareBytes is what the counter takes beside memoryUsed, which depends on the spans alone: room to grow, and
+// scratch space.
+func (t *seriesCounter) spareBytes() int64 {
+	n := roomIn(t.spans) + roomIn(t.best) + roomIn(t.sums)
+	if x := t.exemplars; x != nil {
+		n += roomIn(x.minRank) + roomIn(x.bySlot)
+	}
+	if c := t.chunk; c != nil {
+		n += int64(unsafe.Sizeof(*c)) + 4*int64(cap(c.groupNumbers)+cap(c.otherNumbers)+cap(c.groupPlaces))
+	}
+	return n
+}
+
+func roomIn[T any](list []T) int64 {
+	var one T
+	return int64(cap(list)-len(list)) * int64(unsafe.Sizeof(one))
+}
+
+// maxUncharged is about what a counter grows by before it is charged for.
+const maxUncharged = 1 << 20
+
+// growth charges for what a counter grows by while it takes a batch or a source, which may be all that it
+// can hold. Afterwards the caller of Metrics charges for MemoryUsed.
+type growth struct {
+	counter *seriesCounter
+	before  int64
+	meter   memory.Meter
+}
+
+func (t *seriesCounter) meter(ctx context.Context) growth {
+	return growth{t, t.MemoryUsed() + t.spareBytes(), memory.NewMeter(ctx)}
+}
+
+func (g *growth) charge() error {
+	t := g.counter
+	err := g.meter.Reach(int(t.MemoryUsed() + t.spareBytes() - g.before))
+	if err != nil && t.query.ofSource { // which takes more than to count the source with others
+		return ErrPartialTooLarge
+	}
+	return err
+}
+
+func (g *growth) release() { g.meter.Release() }

@@ -1,0 +1,200 @@
+package metrics
+
+import (
+	"context"
+	"math"
+
+	"github.com/clewtrace/clew/engine/timeseries"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
+)
+
+func (t *seriesCounter) Result(ctx context.Context) ([]timeseries.Series, error) {
+	if err := t.enforceLimit(ctx, 0); err != nil {
+		return nil, err
+	}
+	if t.Func == traceql.QuantileOverTime {
+		return t.quantileSeries(ctx)
+	}
+	check, out := storage.NewCancelCheck(ctx), make([]timeseries.Series, 0, len(t.series)+1)
+	for i, s := range t.series {
+		if err := check.Step(4 + t.points>>5); err != nil {
+			return nil, err
+		}
+		l := t.newSeries(s.group, i)
+		if t.Func == traceql.HistogramOverTime {
+			l.Labels = append(l.Labels, traceql.Attribute{Name: traceql.LabelBucket, Value: traceql.Value{Type: traceql.Float, F: t.unit(upperBound(s.bucket))}})
+		}
+		for p := range l.Values {
+			l.Values[p] = t.value(i*t.points + p)
+			if t.sums == nil {
+				continue
+			}
+			if err := check.Step(4); err != nil { // some have many digits
+				return nil, err
+			}
+		}
+		out = append(out, l)
+	}
+	if len(out) == 0 && len(t.By) == 0 && (t.Func == traceql.Rate || t.Func == traceql.CountOverTime) {
+		out = append(out, timeseries.Series{Labels: t.labels(nil), Values: make([]float64, t.points)})
+	}
+	return out, nil
+}
+
+// newSeries returns a series of a group without its values.
+func (t *seriesCounter) newSeries(group int32, series int) timeseries.Series {
+	l := timeseries.Series{Labels: t.labels(t.groups[group]), Values: make([]float64, t.points)}
+	if t.exemplars != nil {
+		l.Exemplars = t.exemplars.of(series, t.unit, func(int) bool { return true })
+	}
+	return l
+}
+
+// value is that of a cell: of one series and point.
+func (t *seriesCounter) value(cell int) float64 {
+	switch t.Func {
+	case traceql.Rate:
+		return float64(t.spans[cell]) / (float64(t.query.steps.Step) / 1e9)
+	case traceql.MinOverTime, traceql.MaxOverTime:
+		return t.unit(t.best[cell])
+	case traceql.SumOverTime, traceql.AvgOverTime:
+		n := t.spans[cell]
+		if n == 0 {
+			return math.NaN()
+		}
+		if t.Func == traceql.SumOverTime {
+			n = 1
+		}
+		if t.seconds {
+			n *= 1e9
+		}
+		return t.sums[cell].DividedBy(n)
+	}
+	return float64(t.spans[cell])
+}
+
+// unit turns nanoseconds into seconds if the values are durations.
+func (t *seriesCounter) unit(v float64) float64 {
+	if t.seconds {
+		return v / 1e9
+	}
+	return v
+}
+
+// labels names the values of a group.
+func (t *seriesCounter) labels(values []traceql.Value) []traceql.Attribute {
+	if len(t.By) == 0 {
+		if t.inBuckets() {
+			return nil
+		}
+		return []traceql.Attribute{{Name: traceql.LabelName, Value: traceql.Value{Type: traceql.String, S: t.Func.String()}}}
+	}
+	var out []traceql.Attribute
+	for i, v := range values {
+		if v.Type != traceql.Nil {
+			out = append(out, traceql.Attribute{Name: t.By[i].String(), Value: v})
+		}
+	}
+	if len(out) == 0 {
+		out = append(out, traceql.Attribute{Name: t.By[0].String()})
+	}
+	return out[:len(out):len(out)]
+}
+
+// Bucket b is of the values in (2^(b-64), 2^(b-63)], from 1 to bucketCount-1. What is
+// smaller or larger is in the first or last of them. Bucket 0 is of 0 and what is below.
+const bucketCount = 128
+
+func bucketOf(v float64) int32 {
+	if v <= 0 {
+		return 0
+	}
+	b := math.Float64bits(v)
+	exponent := int32(b>>52) - 1023
+	if b&(1<<52-1) != 0 {
+		exponent++
+	}
+	return min(max(exponent+63, 1), bucketCount-1)
+}
+
+func upperBound(bucket int32) float64 {
+	if bucket == 0 {
+		return 0
+	}
+	return math.Ldexp(1, int(bucket)-63)
+}
+
+// quantileSeries returns a series for each group and quantile.
+func (t *seriesCounter) quantileSeries(ctx context.Context) ([]timeseries.Series, error) {
+	check := storage.NewCancelCheck(ctx)
+	var out []timeseries.Series
+	for g := range t.groups {
+		buckets := t.bucketsOf(g)
+		for _, q := range t.Quantiles {
+			l := timeseries.Series{Values: make([]float64, t.points)}
+			l.Labels = append(t.labels(t.groups[g]), traceql.Attribute{Name: traceql.LabelQuantile, Value: traceql.Value{Type: traceql.Float, F: q}})
+			in := make([]int, t.points) // the series that a quantile is in
+			for p := range l.Values {
+				if err := check.Step(1); err != nil {
+					return nil, err
+				}
+				l.Values[p], in[p] = t.quantile(q, buckets, p)
+			}
+			if t.exemplars != nil { // of those in the bucket of the quantile
+				for _, s := range buckets {
+					l.Exemplars = append(l.Exemplars, t.exemplars.of(s, t.unit, func(point int) bool { return in[point] == s })...)
+				}
+			}
+			out = append(out, l)
+		}
+	}
+	return out, nil
+}
+
+// bucketsOf returns the series of a group, by the size of their values.
+func (t *seriesCounter) bucketsOf(group int) (series []int) {
+	for _, s := range t.buckets[group] {
+		if s > 0 {
+			series = append(series, int(s-1))
+		}
+	}
+	return series
+}
+
+// quantile is that of one point, and the series that it is in; NaN if there are no
+// spans.
+func (t *seriesCounter) quantile(q float64, buckets []int, point int) (float64, int) {
+	v, at := Quantile(q, len(buckets), func(i int) (upTo float64, count uint64) {
+		s := buckets[i]
+		return t.unit(upperBound(t.series[s].bucket)), t.spans[s*t.points+point]
+	})
+	if at < 0 {
+		return v, -1
+	}
+	return v, buckets[at]
+}
+
+// Quantile returns a quantile of numbers that are counted in n buckets, and the bucket that it is in;
+// NaN and -1 if there are none. bucket returns up to what number a bucket goes and how many are in it;
+// each but that of 0 begins at half of its bound, and they ascend. Within a bucket it is taken as if
+// the numbers grew evenly by their logarithms.
+func Quantile(q float64, n int, bucket func(i int) (upTo float64, count uint64)) (value float64, at int) {
+	var all uint64
+	for i := range n {
+		_, count := bucket(i)
+		all += count
+	}
+	if all == 0 {
+		return math.NaN(), -1
+	}
+	place := max(uint64(math.Ceil(q*float64(all))), 1)
+	for i := range n {
+		upTo, count := bucket(i)
+		if place <= count {
+			return upTo * math.Exp2(float64(place)/float64(count)-1), i
+		}
+		place -= count
+	}
+	return math.NaN(), -1
+}

@@ -1,0 +1,197 @@
+package metrics
+
+import (
+	"context"
+	"slices"
+
+	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/engine/scan"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
+)
+
+// nanosPerMinute are those of a storage.MinuteCount.
+const nanosPerMinute = 60e9
+
+// countsByMinutes reports whether the counts of a storage.MinuteCounter are all that the query needs beside
+// exemplars. What comes out is the same as from the spans.
+func (q *metricsQuery) countsByMinutes() bool {
+	s := q.steps
+	if s.First%nanosPerMinute != 0 || s.Step%nanosPerMinute != 0 {
+		return false
+	}
+	return !slices.ContainsFunc(q.pipelines, func(p *metricsPipeline) bool { return !p.byMinutes() })
+}
+
+func (p *metricsPipeline) byMinutes() bool {
+	switch p.Func {
+	case traceql.Rate, traceql.CountOverTime:
+	case traceql.QuantileOverTime, traceql.HistogramOverTime:
+		if p.Attr == nil || p.Attr.Parent || p.Attr.Intrinsic != traceql.SpanDuration {
+			return false
+		}
+	default:
+		return false
+	}
+	known := !slices.ContainsFunc(p.By, func(f *traceql.Field) bool { return !inMinutes(f) })
+	p.program.EachField(func(f *traceql.Field) { known = known && inMinutes(f) })
+	return known && p.program.PerSpan()
+}
+
+// inMinutes reports whether a storage.SpanMinutes has a field.
+func inMinutes(f *traceql.Field) bool {
+	if f.Parent {
+		return false
+	}
+	switch f.Intrinsic {
+	case traceql.NotIntrinsic:
+		return f.Scope == traceql.ScopeResource && f.Name == "service.name"
+	case traceql.SpanName, traceql.SpanKind, traceql.SpanStatus:
+		return true
+	}
+	return false
+}
+
+// ObserveRollup counts the spans of a source of which it is known how many there are.
+func (m *Aggregator) ObserveRollup(ctx context.Context, list []storage.SpanMinutes) error {
+	b := &minutesBatch{within: m.query.within()}
+	for i := range list {
+		if some := m.query.minutesWithin(list[i].Minutes, list[i].OnMinute); len(some) > 0 {
+			b.list = append(b.list, list[i])
+			b.list[len(b.list)-1].Minutes = some
+		}
+	}
+	if len(b.list) == 0 {
+		return nil
+	}
+	r, err := scan.Begin(ctx, b)
+	if err != nil {
+		return err
+	}
+	defer r.End()
+	return m.eachSelection(r, nil, nil, func(c counter, rows storage.Bitmap) error {
+		return c.(*seriesCounter).countMinutes(r, rows, b.list)
+	})
+}
+
+// minutesWithin returns those minutes whose spans the query counts: all of a minute, or none.
+func (q *metricsQuery) minutesWithin(list []storage.MinuteCount, onMinute bool) []storage.MinuteCount {
+	first := slices.IndexFunc(list, func(m storage.MinuteCount) bool { return q.pointOf(m.Minute, onMinute) >= 0 })
+	if first < 0 {
+		return nil
+	}
+	end := first
+	for end < len(list) && q.pointOf(list[end].Minute, onMinute) >= 0 {
+		end++
+	}
+	return list[first:end]
+}
+
+// pointOf returns the point of spans that start in a minute, -1 if there is none.
+func (q *metricsQuery) pointOf(minute uint32, onMinute bool) int {
+	start := uint64(minute) * nanosPerMinute
+	if !onMinute {
+		start++
+	}
+	w := q.within()
+	if start < w.Start || start >= w.End {
+		return -1
+	}
+	point, _ := q.steps.Of(start)
+	return point
+}
+
+// countMinutes counts the spans that rows stand for.
+func (t *seriesCounter) countMinutes(r *scan.Scan, rows storage.Bitmap, list []storage.SpanMinutes) error {
+	if t.chunk == nil {
+		t.chunk = new(chunk)
+	}
+	c := t.chunk
+	groups, err := t.group(r, rows)
+	if err != nil {
+		return err
+	}
+	for from := scan.NextRow(rows, 0); from >= 0; {
+		var n int
+		n, from = fill(&c.rows, t.rowsAtOnce(), rows, from)
+		if err := groups(c.rows[:n]); err != nil {
+			return err
+		}
+		for i, row := range c.rows[:n] {
+			if err := r.Check.Step(1 + len(list[row].Minutes)); err != nil {
+				return err
+			}
+			if c.series[i] != notCounted {
+				t.addMinutes(c.series[i], &list[row])
+			}
+		}
+		if err := t.enforceLimit(r.Ctx, t.slack()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addMinutes counts spans of a group, which is its series unless there are buckets.
+func (t *seriesCounter) addMinutes(group int32, s *storage.SpanMinutes) {
+	for i := range s.Minutes {
+		m := &s.Minutes[i]
+		point := t.query.pointOf(m.Minute, s.OnMinute)
+		if !t.inBuckets() {
+			t.spans[int(group)*t.points+point] += uint64(m.Spans)
+			continue
+		}
+		for _, d := range m.Durations {
+			if d.Spans == 0 {
+				continue
+			}
+			bucket := bucketOf(float64(uint64(1) << d.Exp))
+			if s.NoDuration {
+				bucket = 0
+			}
+			t.spans[int(t.inBucket(group, bucket))*t.points+point] += uint64(d.Spans)
+		}
+	}
+}
+
+// Needs describes the query to the planner.
+func (m *Aggregator) Needs() plan.Needs {
+	n := plan.Needs{SomeSpans: m.WantsExemplars(), Pushdown: true, RootsOnly: m.TrustingRoots() != nil}
+	if m.query.countsByMinutes() {
+		n.Rollups = plan.Operations
+	}
+	return n
+}
+
+// WantsExemplars reports whether the answer has exemplars.
+func (m *Aggregator) WantsExemplars() bool { return m.query.maxExemplars > 0 }
+
+// LacksExemplars reports whether some combination of by() values has spans, and no exemplar at any point.
+func (m *Aggregator) LacksExemplars() bool {
+	for _, c := range m.counts {
+		t := c.(*seriesCounter)
+		shown := storage.NewBitmap(len(t.groups))
+		for slot, e := range t.exemplars.bySlot {
+			if e != nil {
+				shown.Set(int(t.series[slot/t.exemplars.slots].group))
+			}
+		}
+		for n, s := range t.series {
+			if !shown.Has(int(s.group)) && !t.isEmpty(n, cells{to: t.points}) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// FindExemplars takes exemplars from spans that ObserveMinutes has counted already. Its arguments
+// are those of ObserveWithout.
+func (m *Aggregator) FindExemplars(ctx context.Context, b storage.Batch, only, without storage.Bitmap) error {
+	for _, c := range m.counts {
+		t := c.(*seriesCounter)
+		t.exemplarsOnly = true
+		defer func() { t.exemplarsOnly = false }()
+	}
+	return m.ObserveWithout(ctx, b, only, without)
+}

@@ -1,0 +1,212 @@
+// Package pattern matches regular expressions against whole strings, as TraceQL's =~ does. It replaces
+// common expressions with substring searches, and stops a long match when the query is canceled.
+package pattern
+
+import (
+	"io"
+	"regexp"
+	"regexp/syntax"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
+)
+
+// Pattern is a regular expression as a test of whole texts.
+type Pattern struct {
+	prefilter  func(string) bool
+	regexp     *regexp.Regexp // nil: prefilter decides alone
+	regexpSize int            // of the machine, about
+}
+
+// Match reports whether a text fits. It counts its steps in check, which may be nil. If the
+// context ends meanwhile, it returns soon, and the next Step an error: the result is void.
+func (p *Pattern) Match(check *storage.CancelCheck, s string) bool {
+	if !p.prefilter(s) {
+		return false
+	}
+	if p.regexp == nil {
+		return true
+	}
+	n := 1 + len(s)*p.regexpSize/threadsPerStep
+	if check == nil || n < storage.StepsPerCheck {
+		if check != nil {
+			check.Add(n)
+		}
+		return p.regexp.MatchString(s)
+	}
+	return p.regexp.MatchReader(&cancelableText{Reader: *strings.NewReader(s), check: check, each: 1 + p.regexpSize/threadsPerStep})
+}
+
+// threadsPerStep is about how many threads of a regular expression advance by a character in a
+// microsecond.
+const threadsPerStep = 128
+
+// cancelableText is a text that ends when the query does.
+type cancelableText struct {
+	strings.Reader
+	check *storage.CancelCheck
+	each  int // steps for a character
+	ended bool
+}
+
+// ReadRune implements io.RuneReader.
+func (w *cancelableText) ReadRune() (r rune, size int, err error) {
+	if w.ended || w.check.Step(w.each) != nil {
+		w.ended = true
+		w.check.Add(storage.StepsPerCheck)
+		return 0, 0, io.EOF
+	}
+	return w.Reader.ReadRune()
+}
+
+// Compile returns what a regular expression says of whole texts. `.` is any
+// character, line breaks too. Expressions that are only texts and `.*` are searched
+// for without package regexp; others run only where their texts are found in order.
+func Compile(text string) (*Pattern, error) {
+	re, err := syntax.Parse(text, syntax.Perl|syntax.DotNL)
+	if err != nil {
+		return nil, err
+	}
+	parts := flat(nil, re)
+	if list, ok := texts(&syntax.Regexp{Op: syntax.OpConcat, Sub: parts}); ok {
+		return &Pattern{prefilter: oneOf(list)}, nil
+	}
+	ways := alternatives(parts)
+	globs := make([]glob, len(ways))
+	exact := true
+	for i, w := range ways {
+		globs[i] = globOf(w)
+		exact = exact && globs[i].exact
+	}
+	likely := func(s string) bool {
+		for i := range globs {
+			if globs[i].match(s) {
+				return true
+			}
+		}
+		return false
+	}
+	if exact {
+		return &Pattern{prefilter: likely}, nil
+	}
+	machine, err := compileRegexp(parts)
+	return &Pattern{likely, machine, traceql.RegexpSize(re)}, err
+}
+
+// flat appends the sequence that an expression is, without groups and without anchors
+// at its ends, as patterns always match whole texts.
+func flat(dst []*syntax.Regexp, re *syntax.Regexp) []*syntax.Regexp {
+	dst = flatten(dst, re)
+	if len(dst) > 0 && dst[0].Op == syntax.OpBeginText {
+		dst = dst[1:]
+	}
+	if n := len(dst) - 1; n >= 0 && dst[n].Op == syntax.OpEndText {
+		dst = dst[:n]
+	}
+	return dst
+}
+
+func flatten(dst []*syntax.Regexp, re *syntax.Regexp) []*syntax.Regexp {
+	switch re.Op {
+	case syntax.OpCapture, syntax.OpConcat:
+		for _, sub := range re.Sub {
+			dst = flatten(dst, sub)
+		}
+		return dst
+	case syntax.OpEmptyMatch:
+		return dst
+	}
+	return append(dst, re)
+}
+
+// compileRegexp anchors an expression, but not where it begins or ends with `.*`,
+// which would only take time.
+func compileRegexp(parts []*syntax.Regexp) (*regexp.Regexp, error) {
+	begin, end := `\A`, `\z`
+	if len(parts) > 0 && isAnything(parts[0]) {
+		begin, parts = "", parts[1:]
+	}
+	if n := len(parts) - 1; n >= 0 && isAnything(parts[n]) {
+		end, parts = "", parts[:n]
+	}
+	inner := syntax.Regexp{Op: syntax.OpConcat, Sub: parts}
+	return regexp.Compile(begin + "(?:" + inner.String() + ")" + end)
+}
+
+func isAnything(re *syntax.Regexp) bool {
+	return re.Op == syntax.OpStar && re.Sub[0].Op == syntax.OpAnyChar
+}
+
+func oneOf(list []string) func(string) bool {
+	if len(list) == 1 {
+		return func(s string) bool { return s == list[0] }
+	}
+	if len(list) <= 8 {
+		return func(s string) bool { return slices.Contains(list, s) }
+	}
+	set := make(map[string]struct{}, len(list))
+	for _, s := range list {
+		set[s] = struct{}{}
+	}
+	return func(s string) bool { _, ok := set[s]; return ok }
+}
+
+// maxTexts bounds the texts that an expression is spelled out as.
+const maxTexts = 256
+
+// texts returns the texts that an expression matches, if they are few.
+func texts(re *syntax.Regexp) (list []string, ok bool) {
+	if re.Flags&syntax.FoldCase != 0 {
+		return nil, false
+	}
+	switch re.Op {
+	case syntax.OpEmptyMatch:
+		return []string{""}, true
+	case syntax.OpLiteral:
+		return []string{string(re.Rune)}, !slices.Contains(re.Rune, utf8.RuneError) // which also matches bytes that are no character
+	case syntax.OpCapture:
+		return texts(re.Sub[0])
+	case syntax.OpQuest:
+		list, ok = texts(re.Sub[0])
+		return append(list, ""), ok
+	case syntax.OpCharClass:
+		for i := 0; i+1 < len(re.Rune); i += 2 {
+			for r := re.Rune[i]; r <= re.Rune[i+1]; r++ {
+				if r == utf8.RuneError || len(list) == maxTexts {
+					return nil, false
+				}
+				list = append(list, string(r))
+			}
+		}
+		return list, true
+	case syntax.OpAlternate:
+		for _, sub := range re.Sub {
+			more, ok := texts(sub)
+			if !ok || len(list)+len(more) > maxTexts {
+				return nil, false
+			}
+			list = append(list, more...)
+		}
+		return list, true
+	case syntax.OpConcat:
+		list = []string{""}
+		for _, sub := range re.Sub {
+			ends, ok := texts(sub)
+			if !ok || len(list)*len(ends) > maxTexts {
+				return nil, false
+			}
+			var longer []string
+			for _, a := range list {
+				for _, b := range ends {
+					longer = append(longer, a+b)
+				}
+			}
+			list = longer
+		}
+		return list, true
+	}
+	return nil, false
+}

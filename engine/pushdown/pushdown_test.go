@@ -1,0 +1,161 @@
+package pushdown
+
+import (
+	"context"
+	"errors"
+	"reflect"
+	"testing"
+
+	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/enginetest"
+	"github.com/clewtrace/clew/engine/metrics"
+	"github.com/clewtrace/clew/engine/tags"
+	"github.com/clewtrace/clew/engine/wire"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/querier/traceqltest"
+	"github.com/clewtrace/clew/storage"
+)
+
+// elsewhere is a batch of another process, of which no column may be read. If old, that
+// process knows no requests.
+type elsewhere struct {
+	storage.Batch
+	old   bool
+	asked int
+}
+
+func (e *elsewhere) Evaluate(ctx context.Context, ask []byte, with ...storage.Batch) ([]byte, error) {
+	e.asked++
+	if e.old {
+		return nil, storage.ErrNotEvaluated
+	}
+	here := []storage.Batch{e.Batch}
+	for _, o := range with {
+		here = append(here, o.(*elsewhere).Batch)
+	}
+	return Evaluate(ctx, here, ask)
+}
+
+func (e *elsewhere) Column(ctx context.Context, f storage.Field) (storage.Column, error) {
+	if !e.old {
+		return nil, errors.New("a column is read")
+	}
+	return e.Batch.Column(ctx, f)
+}
+
+// TestElsewhere asks a batch here, one elsewhere, and one of a process that is older.
+func TestElsewhere(t *testing.T) {
+	ctx := t.Context()
+	here := enginetest.BatchesOf(t, traceqltest.ManySpans(t, 5000, enginetest.Epoch).Parts()[0])[0]
+	traces, err := here.Traces(ctx)
+	if err != nil {
+		t.Fatal(err)
+	}
+	half := storage.NewBitmap(len(traces.IDs))
+	half.SetRange(0, len(traces.IDs)/2)
+	p := compile(t, `{ resource.service.name = "service-3" } >> { status = error }`, storage.TimeRange{Start: enginetest.Epoch, End: enginetest.Epoch + 50e9})
+	query, err := traceql.Parse(`{ } | rate() by(resource.service.name)`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	metrics := func(step uint64, bytes int64) *metrics.Aggregator {
+		m, err := metrics.New(&traceql.MetricsRequest{Query: query, Start: enginetest.Epoch, End: enginetest.Epoch + 60e9, Step: step, Exemplars: 5}, metrics.Options{MaxBytes: bytes})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return m
+	}
+	for name, ask := range map[string]func(b storage.Batch) (any, error){
+		"match":    func(b storage.Batch) (any, error) { return p.Match(ctx, b, half) },
+		"touch":    func(b storage.Batch) (any, error) { return p.MayMatch(ctx, b, nil) },
+		"spansets": func(b storage.Batch) (any, error) { return p.Spansets(ctx, b, []uint32{0, 3, 4}, 2) },
+		"metrics": func(b storage.Batch) (any, error) {
+			m := metrics(10e9, 0)
+			if err := m.Observe(ctx, b, half); err != nil {
+				return nil, err
+			}
+			return m.Answer(ctx)
+		},
+		"values": func(b storage.Batch) (any, error) {
+			v, err := tags.NewValues(&traceql.Field{Name: "service.name"}, false, nil, storage.TimeRange{}, 10, 1<<20)
+			if err != nil {
+				return nil, err
+			}
+			err = errors.Join(v.Observe(ctx, b, nil), v.Observe(ctx, b, half))
+			return v.Answer(ctx), err
+		},
+		"names": func(b storage.Batch) (any, error) {
+			n, err := tags.NewNames(traceql.ScopeSpan, nil, storage.TimeRange{})
+			if err != nil {
+				return nil, err
+			}
+			err = n.Observe(ctx, b, half)
+			return n.Answer(0), err
+		},
+	} {
+		want, err := ask(here)
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		for _, there := range []*elsewhere{{Batch: here}, {Batch: here, old: true}} {
+			if got, err := ask(there); err != nil || !reflect.DeepEqual(got, want) {
+				t.Errorf("%s elsewhere (old: %t): %+v, %v; want %+v", name, there.old, got, err, want)
+			}
+			if there.asked == 0 {
+				t.Errorf("%s was not evaluated elsewhere", name)
+			}
+		}
+	}
+
+	// What a request may not have is said in the same words.
+	wrong := metrics(10e9, 100).Observe(ctx, here, nil)
+	got := metrics(10e9, 100).Observe(ctx, &elsewhere{Batch: here}, nil)
+	if !errors.As(got, new(*traceql.RequestError)) || got.Error() != wrong.Error() {
+		t.Errorf("too many series: %v, want %v", got, wrong)
+	}
+
+	// Many points are more than the columns: those are read.
+	m, there := metrics(1e7, 0), &elsewhere{Batch: here}
+	first, second := m.Observe(ctx, there, nil), m.Observe(ctx, there, nil)
+	if first == nil || second == nil || there.asked != 1 {
+		t.Errorf("many points were counted elsewhere: asked %d times, %v, %v", there.asked, first, second)
+	}
+}
+
+// FuzzEvaluate asks anything.
+func FuzzEvaluate(f *testing.F) {
+	b := enginetest.BatchesOf(f, traceqltest.ManySpans(f, 500, enginetest.Epoch).Parts()[0])[0]
+	for _, r := range []wire.Request{
+		{What: "match", Query: "{ }", Only: storage.Bitmap{1}}, {What: "spansets", Query: "{ }", Traces: []byte{1, 0, 0, 0}},
+		{What: "metrics", Query: "{ } | rate()", Metrics: &traceql.MetricsRequest{Start: enginetest.Epoch, End: enginetest.Epoch + 1e9, Step: 1e9}},
+		{What: wire.Count, Query: "{ } | compare({ true })", Metrics: &traceql.MetricsRequest{Start: enginetest.Epoch, End: enginetest.Epoch + 1e9, Step: 1e9},
+			Batches: []wire.Rows{{Without: storage.NewBitmap(b.Rows())}}, Roots: []wire.SplitRoot{{}}},
+		{What: wire.Edges},
+		{What: "values", Query: "{ true }", Field: traceql.Field{Name: "a"}}, {What: "names", Query: "{ true }"},
+	} {
+		ask, err := wire.Encoding.Marshal(&r)
+		if err != nil {
+			f.Fatal(err)
+		}
+		f.Add(ask)
+	}
+	f.Fuzz(func(t *testing.T, ask []byte) {
+		answer, err := Evaluate(t.Context(), []storage.Batch{b}, ask)
+		if err == nil && wire.Decoding.Unmarshal(answer, new(wire.Response)) != nil {
+			t.Errorf("an answer that cannot be read: %x", answer)
+		}
+	})
+}
+
+func compile(t testing.TB, query string, within storage.TimeRange) *engine.Program {
+	t.Helper()
+	q, err := traceql.Parse(query)
+	if err != nil {
+		t.Fatalf("%s: %v", query, err)
+	}
+	p, err := engine.New(q.Pipeline, within)
+	if err != nil {
+		t.Fatalf("%s: %v", query, err)
+	}
+	return p
+}

@@ -1,0 +1,106 @@
+package scan
+
+import (
+	"slices"
+
+	"github.com/clewtrace/clew/engine/datum"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
+)
+
+// Columns says where the values of a field stand: in the first of columns that has one.
+type Columns struct {
+	Fields  []storage.Field
+	Convert func(*storage.Value) traceql.Value
+}
+
+// intrinsics are the fields that spans have as columns.
+var intrinsics = map[traceql.Intrinsic]Columns{
+	traceql.SpanStart:              {columnOf(storage.OfStart), datum.FromNumber(traceql.Int)},
+	traceql.SpanDuration:           {columnOf(storage.OfDuration), datum.FromNumber(traceql.Duration)},
+	traceql.SpanName:               {columnOf(storage.OfName), datum.FromAttribute},
+	traceql.SpanStatus:             {columnOf(storage.OfStatus), datum.FromNumber(traceql.Status)},
+	traceql.SpanStatusMessage:      {columnOf(storage.OfStatusMessage), datum.FromAttribute},
+	traceql.SpanKind:               {columnOf(storage.OfKind), datum.FromNumber(traceql.Kind)},
+	traceql.SpanID:                 {columnOf(storage.OfSpanID), datum.FromID},
+	traceql.SpanParentID:           {columnOf(storage.OfParentID), datum.FromID},
+	traceql.EventName:              {columnOf(storage.OfEventName), elements(datum.FromAttribute)},
+	traceql.EventTimeSinceStart:    {columnOf(storage.OfEventTime), elements(datum.FromNumber(traceql.Duration))},
+	traceql.LinkTraceID:            {columnOf(storage.OfLinkTrace), elements(datum.FromID)},
+	traceql.LinkSpanID:             {columnOf(storage.OfLinkSpan), elements(datum.FromID)},
+	traceql.InstrumentationName:    {columnOf(storage.OfScopeName), datum.FromAttribute},
+	traceql.InstrumentationVersion: {columnOf(storage.OfScopeVersion), datum.FromAttribute},
+}
+
+func columnOf(f storage.FieldOf) []storage.Field { return []storage.Field{{Of: f}} }
+
+// elements converts fields of events and links. Without any value they are nil.
+func elements(convert func(*storage.Value) traceql.Value) func(*storage.Value) traceql.Value {
+	return func(v *storage.Value) traceql.Value {
+		out := datum.FromList(v, convert)
+		if !slices.ContainsFunc(out.A, func(e traceql.Value) bool { return e.Type != traceql.Nil }) {
+			return traceql.Value{}
+		}
+		return out
+	}
+}
+
+// ColumnsOf returns nil for fields that are no columns.
+func ColumnsOf(f *traceql.Field) *Columns {
+	if f.Intrinsic != traceql.NotIntrinsic {
+		if from, ok := intrinsics[f.Intrinsic]; ok {
+			return &from
+		}
+		return nil
+	}
+	places := map[traceql.Scope][]storage.FieldOf{
+		traceql.ScopeNone:            {storage.OfSpan, storage.OfResource},
+		traceql.ScopeSpan:            {storage.OfSpan},
+		traceql.ScopeResource:        {storage.OfResource},
+		traceql.ScopeEvent:           {storage.OfEvent},
+		traceql.ScopeLink:            {storage.OfLink},
+		traceql.ScopeInstrumentation: {storage.OfScope},
+	}[f.Scope]
+	out := &Columns{Convert: datum.FromAttribute}
+	if IsPerEvent(f) {
+		out.Convert = elements(datum.FromAttribute)
+	}
+	for _, p := range places {
+		out.Fields = append(out.Fields, storage.Field{Of: p, Key: f.Name})
+	}
+	return out
+}
+
+// IsPerEvent is true of fields that a span has for each of its events or links.
+func IsPerEvent(f *traceql.Field) bool {
+	switch f.Intrinsic {
+	case traceql.NotIntrinsic:
+		return f.Scope == traceql.ScopeEvent || f.Scope == traceql.ScopeLink
+	case traceql.EventName, traceql.EventTimeSinceStart, traceql.LinkTraceID, traceql.LinkSpanID:
+		return true
+	}
+	return false
+}
+
+// IsTraceField is true of fields that all spans of a trace have in common.
+func IsTraceField(i traceql.Intrinsic) bool {
+	return i == traceql.TraceDuration || i == traceql.TraceRootName || i == traceql.TraceRootService || i == traceql.TraceID
+}
+
+// DependsOnTrace is true of fields whose value depends on other spans than the one.
+func DependsOnTrace(f traceql.Field) bool {
+	switch f.Intrinsic {
+	case traceql.SpanChildCount, traceql.NestedSetLeft, traceql.NestedSetRight, traceql.NestedSetParent:
+		return true
+	}
+	return f.Parent || IsTraceField(f.Intrinsic) && f.Intrinsic != traceql.TraceID
+}
+
+// Scopes are where attributes stand, in the order of the constants of traceql.
+var Scopes = []struct {
+	Scope traceql.Scope
+	Of    storage.FieldOf
+}{
+	{traceql.ScopeSpan, storage.OfSpan}, {traceql.ScopeResource, storage.OfResource}, {traceql.ScopeEvent, storage.OfEvent},
+	{traceql.ScopeLink, storage.OfLink}, {traceql.ScopeInstrumentation, storage.OfScope},
+}

@@ -1,0 +1,117 @@
+package scan
+
+import (
+	"github.com/clewtrace/clew/engine/datum"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// Reader returns the value of a row. It is valid until the next call, and not to be
+// changed.
+type Reader func(row int) *traceql.Value
+
+// Reader makes a field of the batch ready to be read row by row.
+func (r *Scan) Reader(f traceql.Field) (Reader, error) {
+	if f.Parent {
+		return r.parentReader(f)
+	}
+	if IsTraceField(f.Intrinsic) {
+		of, err := r.TraceField(f.Intrinsic)
+		if err != nil {
+			return nil, err
+		}
+		at, v := -1, new(traceql.Value)
+		return func(row int) *traceql.Value {
+			if t := r.TraceOf(row); t != at {
+				at, *v = t, of(t)
+			}
+			return v
+		}, nil
+	}
+	from := ColumnsOf(&f)
+	if from == nil {
+		return r.treeReader(f.Intrinsic)
+	}
+	readers := make([]Reader, len(from.Fields))
+	for i, c := range from.Fields {
+		column, err := r.Column(c)
+		if err != nil {
+			return nil, err
+		}
+		readers[i] = r.columnReader(column, from.Convert)
+	}
+	if len(readers) == 1 {
+		return readers[0], nil
+	}
+	return func(row int) *traceql.Value {
+		for _, read := range readers {
+			if v := read(row); v.Type != traceql.Nil {
+				return v
+			}
+		}
+		return datum.None
+	}, nil
+}
+
+// columnReader converts each value once if that is likely to pay.
+func (r *Scan) columnReader(c storage.Column, convert func(*storage.Value) traceql.Value) Reader {
+	if ints := c.Ints(); ints != nil {
+		one := convert(&storage.Value{Type: storage.Int})
+		return func(row int) *traceql.Value { one.N = ints[row]; return &one }
+	}
+	if n := c.Values(); n <= r.Rows/8 {
+		const unread = traceql.Type(254)
+		values := make([]traceql.Value, n)
+		for i := range values {
+			values[i].Type = unread
+		}
+		return func(row int) *traceql.Value {
+			n := c.Number(row)
+			if n < 0 {
+				return datum.None
+			}
+			if values[n].Type == unread {
+				v := c.Value(n)
+				values[n] = convert(&v)
+			}
+			return &values[n]
+		}
+	}
+	out, v := new(traceql.Value), new(storage.Value)
+	return func(row int) *traceql.Value {
+		n := c.Number(row)
+		if n < 0 {
+			return datum.None
+		}
+		*v = c.Value(n)
+		*out = convert(v)
+		return out
+	}
+}
+
+func (r *Scan) parentReader(f traceql.Field) (Reader, error) {
+	f.Parent = false
+	read, err := r.Reader(f)
+	if err != nil {
+		return nil, err
+	}
+	tree, err := r.Tree()
+	if err != nil {
+		return nil, err
+	}
+	return func(row int) *traceql.Value {
+		if up := int(tree.Parent[row]); up != 0 {
+			return read(row - up)
+		}
+		return datum.None
+	}, nil
+}
+
+// SpanIDAt returns the 8 bytes of the span ID of a row.
+func SpanIDAt(ids storage.Column, row int) string {
+	if n := ids.Number(row); n >= 0 {
+		return ids.Value(n).Text
+	}
+	return string(make([]byte, len(trace.SpanID{})))
+}

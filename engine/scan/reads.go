@@ -1,0 +1,42 @@
+package scan
+
+import (
+	"slices"
+
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
+)
+
+// Reads returns the columns that hold the values of a field. Computed fields have none.
+func Reads(f *traceql.Field) []storage.Field {
+	if from := ColumnsOf(f); from != nil {
+		return from.Fields
+	}
+	return nil
+}
+
+// Hints is hintsOf for the values of a field in a batch, which may be nil.
+func Hints(f *traceql.Field, b storage.Batch) []storage.Field {
+	switch _, listed := b.(storage.Counted); {
+	case !DependsOnTrace(*f), f.Intrinsic == traceql.TraceDuration, IsTraceField(f.Intrinsic) && listed:
+		return nil
+	case IsTraceField(f.Intrinsic):
+		return []storage.Field{{Of: storage.OfParentless}, {Of: storage.OfStart}, {Of: storage.OfSpanID}, {Of: storage.OfName}, {Of: storage.OfService}}
+	case f.Intrinsic == traceql.NestedSetParent:
+		return []storage.Field{{Of: storage.OfParentless}, {Of: storage.OfTree}}
+	}
+	return columnOf(storage.OfTree)
+}
+
+// AllAttributes stands for all but those of links.
+var AllAttributes = []storage.Field{{Of: storage.OfAttributes}, {Of: storage.OfResource}, {Of: storage.OfScope}, {Of: storage.OfEvent}}
+
+// Bytes estimates what reading fields reads, each once.
+func Bytes(b storage.Batch, fields []storage.Field) (n int64) {
+	for i, f := range fields {
+		if !slices.Contains(fields[:i], f) {
+			n += b.Bytes(f)
+		}
+	}
+	return n
+}

@@ -1,0 +1,244 @@
+// Package scan reads one storage.Batch on one goroutine. A Scan loads columns on demand, maps TraceQL
+// fields to columns, finds the trace of a row, lends scratch bitmaps, and holds the query's compute slot.
+// Every kind of query in the engine is evaluated on a Scan.
+package scan
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/clewtrace/clew/storage"
+)
+
+// Scan is the evaluation of a program on one batch, by one goroutine.
+type Scan struct {
+	Ctx        context.Context
+	Batch      storage.Batch
+	Rows       int
+	Traces     *storage.TraceRows // set by findTraces, perhaps without times
+	spanTree   *storage.Tree
+	parentless *storage.Parentless // see parentlessRows
+	columns    map[storage.Field]storage.Column
+	domains    map[storage.Field]domain
+	Check      storage.CancelCheck // a step takes a microsecond at most
+	slots      *storage.ComputeSlots
+	hasSlot    bool // not while it reads
+
+	// Scratch space, kept between runs. Bitmaps are taken and given back in the
+	// manner of a stack.
+	bitmaps      []storage.Bitmap
+	bitmapsInUse int
+	flags        []uint8
+}
+
+// domain is what storage.Batch.Domain returns.
+type domain struct {
+	Values      []storage.Value
+	Null, Known bool
+}
+
+var runs = sync.Pool{New: func() any {
+	return &Scan{columns: map[storage.Field]storage.Column{}, domains: map[storage.Field]domain{}}
+}}
+
+// Begin waits for a compute slot of the query, which the run holds until it is done.
+func Begin(ctx context.Context, b storage.Batch) (*Scan, error) {
+	slots := storage.ComputeSlotsOf(ctx)
+	if err := slots.Acquire(ctx); err != nil {
+		return nil, err
+	}
+	r := runs.Get().(*Scan)
+	r.Ctx, r.Batch, r.Rows, r.Check, r.slots, r.hasSlot = ctx, b, b.Rows(), storage.NewCancelCheck(ctx), slots, true
+	return r, nil
+}
+
+// WhileReading does what may wait for a store, or takes slots itself, without holding the slot.
+func (r *Scan) WhileReading(read func() error) error {
+	r.slots.Release()
+	r.hasSlot = false
+	if err := read(); err != nil {
+		return err
+	}
+	err := r.slots.Acquire(r.Ctx)
+	r.hasSlot = err == nil
+	return err
+}
+
+// FindTraces sets traces. In most batches of a block nothing matches, and its trace table
+// is not read for them.
+func (r *Scan) FindTraces() error {
+	if r.Traces != nil {
+		return nil
+	}
+	return r.WhileReading(func() (err error) {
+		r.Traces, err = storage.TraceIDsOf(r.Ctx, r.Batch)
+		return err
+	})
+}
+
+// findTraceTimes sets traces, with their times.
+func (r *Scan) findTraceTimes() error {
+	if r.Traces != nil && r.Traces.Start != nil {
+		return nil
+	}
+	return r.WhileReading(func() (err error) {
+		r.Traces, err = r.Batch.Traces(r.Ctx)
+		return err
+	})
+}
+
+// largestKept is how many rows bitmaps may have that wait for the next run.
+const largestKept = 1 << 20
+
+// End ends the run. Nothing that bitmap returned may be used any more.
+func (r *Scan) End() {
+	if r.hasSlot {
+		r.slots.Release()
+	}
+	if r.Rows > largestKept {
+		return
+	}
+	clear(r.columns)
+	clear(r.domains)
+	r.Ctx, r.Batch, r.Traces, r.spanTree, r.parentless, r.bitmapsInUse, r.Check, r.slots, r.hasSlot = nil, nil, nil, nil, nil, 0, storage.CancelCheck{}, nil, false
+	runs.Put(r)
+}
+
+// Bitmap returns an empty set of rows, valid until what mark returned before is
+// released.
+func (r *Scan) Bitmap() storage.Bitmap {
+	words := (r.Rows + 63) >> 6
+	if r.bitmapsInUse == len(r.bitmaps) {
+		r.bitmaps = append(r.bitmaps, nil)
+	}
+	b := r.bitmaps[r.bitmapsInUse]
+	if cap(b) < words {
+		b = storage.NewBitmap(r.Rows)
+		r.bitmaps[r.bitmapsInUse] = b
+	}
+	r.bitmapsInUse++
+	b = b[:words]
+	clear(b)
+	return b
+}
+
+func (r *Scan) Mark() int     { return r.bitmapsInUse }
+func (r *Scan) Release(m int) { r.bitmapsInUse = m }
+
+func (r *Scan) Column(f storage.Field) (storage.Column, error) {
+	if c, ok := r.columns[f]; ok {
+		return c, nil
+	}
+	if err := r.Ctx.Err(); err != nil {
+		return nil, err
+	}
+	var c storage.Column
+	err := r.WhileReading(func() (err error) {
+		c, err = r.Batch.Column(r.Ctx, f)
+		return err
+	})
+	if err == nil {
+		r.columns[f] = c
+	}
+	return c, err
+}
+
+func (r *Scan) Domain(f storage.Field) domain {
+	d, asked := r.domains[f]
+	if !asked {
+		d.Values, d.Null, d.Known = r.Batch.Domain(f)
+		r.domains[f] = d
+	}
+	return d
+}
+
+func (r *Scan) Tree() (*storage.Tree, error) {
+	if r.spanTree != nil {
+		return r.spanTree, nil
+	}
+	err := r.WhileReading(func() (err error) {
+		r.spanTree, err = r.Batch.Tree(r.Ctx)
+		return err
+	})
+	return r.spanTree, err
+}
+
+// CheckSteps is how many steps it takes to go through n numbers.
+func CheckSteps(n int) int { return 1 + n>>8 }
+
+// TraceOf returns the place of the trace that a row is of.
+func (r *Scan) TraceOf(row int) int {
+	t, found := slices.BinarySearch(r.Traces.First, uint32(row))
+	if !found {
+		t--
+	}
+	return t
+}
+
+// TraceFrom is traceOf for a row behind trace t. It takes less time if they are near each
+// other.
+func (r *Scan) TraceFrom(t, row int) int {
+	first, step := r.Traces.First, 1
+	for t+step < len(first) && int(first[t+step]) <= row {
+		t += step
+		step *= 2
+	}
+	for ; step > 0; step /= 2 {
+		if t+step < len(first) && int(first[t+step]) <= row {
+			t += step
+		}
+	}
+	return t
+}
+
+// Bounds returns the rows of trace t: [from, to).
+func (r *Scan) Bounds(t int) (from, to int) {
+	if from = int(r.Traces.First[t]); t+1 < len(r.Traces.IDs) {
+		return from, int(r.Traces.First[t+1])
+	}
+	return from, r.Rows
+}
+
+// EachTrace calls yield for every trace that has rows in the set, with its bounds.
+func (r *Scan) EachTrace(rows storage.Bitmap, yield func(t, from, to int) error) error {
+	t, row := -1, NextRow(rows, 0)
+	if row < 0 {
+		return nil
+	}
+	if err := r.FindTraces(); err != nil {
+		return err
+	}
+	for row >= 0 {
+		t++
+		from, to := r.Bounds(t)
+		if row >= to {
+			t = r.TraceFrom(t, row)
+			from, to = r.Bounds(t)
+		}
+		if err := r.Check.Step(1); err != nil {
+			return err
+		}
+		if err := yield(t, from, to); err != nil {
+			return err
+		}
+		row = NextRow(rows, to)
+	}
+	return r.Check.Step(0)
+}
+
+// Loaded returns the column of a field if the scan has read it, and otherwise nil.
+func (r *Scan) Loaded(f storage.Field) storage.Column { return r.columns[f] }
+
+// Forget lets go of the column and the domain of a field. A query that visits thousands of fields
+// calls it after each.
+func (r *Scan) Forget(f storage.Field) {
+	delete(r.columns, f)
+	delete(r.domains, f)
+}
+
+// Flags returns two slices of n zero bytes, which are valid until the next call.
+func (r *Scan) Flags(n int) (a, b []uint8) {
+	r.flags = Zeroed(r.flags, 2*n)
+	return r.flags[:n:n], r.flags[n:]
+}

@@ -1,0 +1,164 @@
+package scan
+
+import (
+	"github.com/clewtrace/clew/engine/datum"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// TraceField returns a field that all spans of a trace have in common, by the place
+// of the trace.
+func (r *Scan) TraceField(i traceql.Intrinsic) (func(t int) traceql.Value, error) {
+	find := r.FindTraces
+	if i == traceql.TraceDuration {
+		find = r.findTraceTimes
+	}
+	if err := find(); err != nil {
+		return nil, err
+	}
+	switch i {
+	case traceql.TraceID:
+		return func(t int) traceql.Value { return traceql.Value{Type: traceql.String, S: r.Traces.IDs[t].String()} }, nil
+	case traceql.TraceDuration:
+		return func(t int) traceql.Value {
+			return traceql.Value{Type: traceql.Duration, N: trace.Duration(r.Traces.Start[t], r.Traces.End[t])}
+		}, nil
+	}
+	if listed, err := r.ListedRoots(); listed != nil || err != nil {
+		return func(t int) traceql.Value {
+			at := listed.Name[t]
+			if i == traceql.TraceRootService {
+				at = listed.Service[t]
+			}
+			if at < 0 {
+				return traceql.Value{}
+			}
+			return traceql.Value{Type: traceql.String, S: listed.Texts[at]}
+		}, err
+	}
+	name := storage.OfName
+	if i == traceql.TraceRootService {
+		name = storage.OfService
+	}
+	column, err := r.Column(storage.Field{Of: name})
+	if err != nil {
+		return nil, err
+	}
+	root, err := r.Roots()
+	if err != nil {
+		return nil, err
+	}
+	return func(t int) traceql.Value {
+		if row := root(t); row >= 0 {
+			if n := column.Number(row); n >= 0 {
+				v := column.Value(n)
+				return datum.FromAttribute(&v)
+			}
+		}
+		return traceql.Value{}
+	}, nil
+}
+
+// ListedRoots returns those that the batch knows without columns; nil if it does not.
+func (r *Scan) ListedRoots() (listed *storage.Roots, err error) {
+	if counted, ok := r.Batch.(storage.Counted); ok {
+		err = r.WhileReading(func() (err error) {
+			listed, err = counted.Roots(r.Ctx)
+			return err
+		})
+	}
+	return listed, err
+}
+
+// Roots returns which row is the root of a trace, as storage.Summary says it; -1 if
+// every span names a parent.
+func (r *Scan) Roots() (func(t int) int, error) {
+	parentless, err := r.ParentlessRows()
+	if err != nil {
+		return nil, err
+	}
+	start, err := r.Column(storage.Field{Of: storage.OfStart})
+	if err != nil {
+		return nil, err
+	}
+	id, err := r.Column(storage.Field{Of: storage.OfSpanID})
+	if err != nil {
+		return nil, err
+	}
+	first, starts := parentless.All, start.Ints()
+	return func(t int) int {
+		from, to := r.Bounds(t)
+		root := NextRow(first, from)
+		if root < 0 || root >= to {
+			return -1
+		}
+		for row := NextRow(first, root+1); row >= 0 && row < to; row = NextRow(first, row+1) {
+			if uint64(starts[row]) < uint64(starts[root]) || starts[row] == starts[root] && SpanIDAt(id, row) < SpanIDAt(id, root) {
+				root = row
+			}
+		}
+		return root
+	}, nil
+}
+
+// ParentlessRows returns the spans that name no parent. Do not write.
+func (r *Scan) ParentlessRows() (*storage.Parentless, error) {
+	if r.parentless != nil {
+		return r.parentless, nil
+	}
+	err := r.WhileReading(func() (err error) {
+		r.parentless, err = storage.ParentlessOf(r.Ctx, r.Batch)
+		return err
+	})
+	return r.parentless, err
+}
+
+// treeReader returns fields that follow from the places of spans in the tree.
+func (r *Scan) treeReader(i traceql.Intrinsic) (Reader, error) {
+	tree, err := r.Tree()
+	if err == nil {
+		err = r.FindTraces()
+	}
+	if err != nil {
+		return nil, err
+	}
+	integer := func(number func(row int) int) Reader {
+		v := &traceql.Value{Type: traceql.Int}
+		return func(row int) *traceql.Value { v.N = int64(number(row)); return v }
+	}
+	if i == traceql.SpanChildCount {
+		return integer(func(row int) (n int) {
+			for child := row + 1; child < row+int(tree.Subtree[row]); child += int(tree.Subtree[child]) {
+				n++
+			}
+			return n
+		}), nil
+	}
+	// Each span counts when it is entered and when it is left, from 1 on.
+	depth := make([]uint32, len(tree.Parent))
+	for row, up := range tree.Parent {
+		if up != 0 {
+			depth[row] = depth[row-int(up)] + 1
+		}
+	}
+	left := func(row int) int {
+		return 2*(row-int(r.Traces.First[r.TraceOf(row)])) - int(depth[row]) + 1
+	}
+	switch i {
+	case traceql.NestedSetLeft:
+		return integer(left), nil
+	case traceql.NestedSetRight:
+		return integer(func(row int) int { return left(row) + 2*int(tree.Subtree[row]) - 1 }), nil
+	}
+	parentless, err := r.ParentlessRows()
+	return integer(func(row int) int {
+		if up := int(tree.Parent[row]); up != 0 {
+			return left(row - up)
+		}
+		if parentless.All.Has(row) {
+			return -1
+		}
+		return 0
+	}), err
+}

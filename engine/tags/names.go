@@ -1,0 +1,165 @@
+// Package tags collects the attribute names (Names), or the values of one field (Values), of the spans
+// that a filter selects. Clients use both for autocompletion.
+package tags
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/scan"
+	"github.com/clewtrace/clew/engine/wire"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
+)
+
+// Names are the attributes that spans have: those that were seen so far. Only one
+// goroutine may use them at a time; others work on a Fork.
+type Names struct {
+	filter *engine.Program
+	places []storage.FieldOf
+	found  map[storage.Field]struct{}
+}
+
+// NewNames makes a query for the names of attributes ready: those of one scope, or all
+// for ScopeNone, on spans that filter, if it is not nil, selects, and that start in
+// within.
+func NewNames(scope traceql.Scope, filter *traceql.Filter, within storage.TimeRange) (*Names, error) {
+	p, err := newFilter(filter, within)
+	if err != nil {
+		return nil, err
+	}
+	n := &Names{filter: p}
+	for _, s := range scan.Scopes {
+		if scope == traceql.ScopeNone || scope == s.Scope {
+			n.places = append(n.places, s.Of)
+		}
+	}
+	return n.Fork(), nil
+}
+
+// Fork returns the same query with no names.
+func (n *Names) Fork() *Names { return &Names{n.filter, n.places, map[storage.Field]struct{}{}} }
+
+// PerSpan reports whether fragments of a trace can be looked at one by one.
+func (n *Names) PerSpan() bool { return n.filter.PerSpan() }
+
+// MayMatch returns the traces that could have names if they have other spans elsewhere,
+// see Program.MayMatch.
+func (n *Names) MayMatch(ctx context.Context, b storage.Batch, only storage.Bitmap) (storage.Bitmap, error) {
+	return n.filter.MayMatchSet(ctx, b, only)
+}
+
+// Bytes estimates what the filter reads of files, at most.
+func (n *Names) Bytes(b storage.Batch) int64 { return n.filter.Bytes(b) }
+
+// Observe adds the names of a batch. only is that of Program.Match.
+func (n *Names) Observe(ctx context.Context, b storage.Batch, only storage.Bitmap) error {
+	if done, err := n.pushDownObserve(ctx, b, only); done {
+		return err
+	}
+	rows, err := n.filter.SelectRows(ctx, b, only)
+	if err != nil || !rows.Any() {
+		return err
+	}
+	for _, of := range n.places {
+		keys, err := b.KeysOf(ctx, of, rows)
+		if err != nil {
+			return err
+		}
+		for _, k := range keys {
+			n.found[storage.Field{Of: of, Key: k}] = struct{}{}
+		}
+	}
+	return nil
+}
+
+// Add adds names that are known without spans. Those of other scopes are left out.
+func (n *Names) Add(list []storage.Field) {
+	for _, f := range list {
+		if slices.Contains(n.places, f.Of) {
+			n.found[f] = struct{}{}
+		}
+	}
+}
+
+// Merge adds the names of a fork, which is not used again.
+func (n *Names) Merge(_ context.Context, fork *Names) error {
+	maps.Copy(n.found, fork.found)
+	return nil
+}
+
+// Answer returns the first names of each scope, or all if limit is 0.
+func (n *Names) Answer(limit int) (out []traceql.ScopeNames) {
+	for _, s := range scan.Scopes {
+		var names []string
+		for f := range n.found {
+			if f.Of == s.Of {
+				names = append(names, f.Key)
+			}
+		}
+		if len(names) == 0 {
+			continue
+		}
+		slices.Sort(names)
+		if limit > 0 && limit < len(names) {
+			names = names[:limit]
+		}
+		out = append(out, traceql.ScopeNames{Scope: s.Scope, Names: names})
+	}
+	return out
+}
+
+// Reads returns what Observe may read of a batch, as Program.Reads does.
+func (n *Names) Reads(ctx context.Context, b storage.Batch) []storage.Field {
+	if n.filter.Excludes(ctx, b) {
+		return nil
+	}
+	out := n.filter.ReadsIn(b)
+	for _, of := range n.places {
+		out = append(out, storage.KeysField(of))
+	}
+	return out
+}
+
+// pushDownObserve is Observe where the batch is.
+func (n *Names) pushDownObserve(ctx context.Context, b storage.Batch, only storage.Bitmap) (done bool, err error) {
+	r, done, err := wire.Call(ctx, b, func() *wire.Request {
+		req := n.filter.Request(wire.Names, only)
+		if len(n.places) == 1 {
+			for _, s := range scan.Scopes {
+				if s.Of == n.places[0] {
+					req.Scope = s.Scope
+				}
+			}
+		}
+		return req
+	})
+	if !done || err != nil {
+		return done, err
+	}
+	n.addScopes(r.Names)
+	return true, nil
+}
+
+// addScopes adds the names of an answer.
+func (n *Names) addScopes(answer []traceql.ScopeNames) {
+	for _, list := range answer {
+		for _, s := range scan.Scopes {
+			for i := 0; s.Scope == list.Scope && i < len(list.Names); i++ {
+				n.found[storage.Field{Of: s.Of, Key: list.Names[i]}] = struct{}{}
+			}
+		}
+	}
+}
+
+// JoinNames returns the names of several lists by scope; the first limit of each if that
+// is not 0. Each list has its own first ones.
+func JoinNames(lists [][]traceql.ScopeNames, limit int) []traceql.ScopeNames {
+	all := Names{found: map[storage.Field]struct{}{}}
+	for _, list := range lists {
+		all.addScopes(list)
+	}
+	return all.Answer(limit)
+}

@@ -1,0 +1,315 @@
+package tags
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"unsafe"
+
+	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/datum"
+	"github.com/clewtrace/clew/engine/scan"
+	"github.com/clewtrace/clew/engine/wire"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/ctxsort"
+)
+
+// Values are the values that a field has: those that were seen so far. Only one
+// goroutine may use them at a time; others work on a Fork.
+type Values struct {
+	filter     *engine.Program
+	field      *traceql.Field // as it was asked for
+	everywhere bool           // as in traceql.TagValuesRequest
+	fields     []traceql.Field
+	reads      []storage.Field
+	texts      textSet
+	others     map[string]traceql.Value // by appendKey
+	maxBytes   int64                    // of all values
+
+	own     ownTexts
+	numbers []int32 // scratch space
+}
+
+// NewValues makes a query for the values of a field ready: of spans that filter, if it
+// is not nil, selects, and that start in within. Only the first values by type and value
+// matter if limit is not 0. What is gathered takes no more than about bytes. everywhere is
+// that of traceql.TagValuesRequest.
+func NewValues(f *traceql.Field, everywhere bool, filter *traceql.Filter, within storage.TimeRange, limit int, bytes int64) (*Values, error) {
+	p, err := newFilter(filter, within)
+	if err != nil {
+		return nil, err
+	}
+	fields := []traceql.Field{*f}
+	if f.Intrinsic == traceql.NotIntrinsic && f.Scope == traceql.ScopeNone {
+		fields = nil
+		for _, s := range scan.Scopes {
+			if everywhere || s.Scope == traceql.ScopeSpan || s.Scope == traceql.ScopeResource {
+				own := *f
+				own.Scope = s.Scope
+				fields = append(fields, own)
+			}
+		}
+	}
+	reads := p.Columns()
+	for i := range fields {
+		reads = append(reads, scan.Reads(&fields[i])...)
+	}
+	return (&Values{filter: p, field: f, everywhere: everywhere, fields: fields, reads: reads, texts: textSet{limit: limit}, maxBytes: bytes}).Fork(), nil
+}
+
+// newFilter makes a filter ready, or if it is nil one that selects all spans.
+func newFilter(f *traceql.Filter, within storage.TimeRange) (*engine.Program, error) {
+	if f == nil {
+		f = &traceql.Filter{Expr: &traceql.Literal{Value: traceql.Value{Type: traceql.Bool, N: 1}}}
+	}
+	return engine.New(&traceql.Pipeline{Stages: []traceql.Stage{f}}, within)
+}
+
+// Fork returns the same query with no values.
+func (v *Values) Fork() *Values {
+	return &Values{filter: v.filter, field: v.field, everywhere: v.everywhere, fields: v.fields, reads: v.reads, texts: textSet{limit: v.texts.limit}, others: map[string]traceql.Value{}, maxBytes: v.maxBytes}
+}
+
+// PerSpan reports whether fragments of a trace can be looked at one by one.
+func (v *Values) PerSpan() bool { return v.filter.PerSpan() && !scan.DependsOnTrace(v.fields[0]) }
+
+// MayMatch returns the traces that could have values if they have other spans elsewhere,
+// see Program.MayMatch.
+func (v *Values) MayMatch(ctx context.Context, b storage.Batch, only storage.Bitmap) (storage.Bitmap, error) {
+	return v.filter.MayMatchSet(ctx, b, only)
+}
+
+// Bytes estimates what Observe reads of files, at most.
+func (v *Values) Bytes(b storage.Batch) int64 { return scan.Bytes(b, v.reads) }
+
+// Observe adds the values of a batch. only is that of Program.Match.
+func (v *Values) Observe(ctx context.Context, b storage.Batch, only storage.Bitmap) error {
+	v.texts.ctx = ctx
+	if done, err := v.pushDownObserve(ctx, b, only); done {
+		return err
+	}
+	r, err := scan.Begin(storage.WithFields(ctx, v.reads), b)
+	if err != nil {
+		return err
+	}
+	defer r.End()
+	rows, err := v.filter.Rows(r, only)
+	if err != nil || !rows.Any() {
+		return err
+	}
+	for _, f := range v.fields {
+		if from := scan.ColumnsOf(&f); from != nil && !f.Parent {
+			if done, err := v.everyValue(r, from, rows); done || err != nil {
+				if err != nil {
+					return err
+				}
+				continue
+			}
+			err = v.column(r, from, rows)
+		} else {
+			err = v.each(r, f, rows)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return cmp.Or(ctx.Err(), v.checkMemory())
+}
+
+// AddTexts adds texts that spans are known to have in the field.
+func (v *Values) AddTexts(ctx context.Context, texts []string) error {
+	v.texts.ctx = ctx
+	for _, s := range texts {
+		v.texts.add(s)
+	}
+	return cmp.Or(ctx.Err(), v.checkMemory())
+}
+
+// otherBytes is about what a value takes that is no text.
+const otherBytes = 150
+
+// checkMemory is an error if the values take too much memory.
+func (v *Values) checkMemory() error {
+	others := otherBytes * int64(len(v.others))
+	if v.texts.bytes+others <= v.maxBytes {
+		return nil
+	}
+	if v.texts.sort(); v.texts.bytes+others <= v.maxBytes {
+		return nil
+	}
+	return &traceql.RequestError{Field: "limit", Reason: fmt.Sprintf("there are more values than may be gathered at once (querier.max_memory_bytes), %d so far; ask for fewer, or for less time", len(v.texts.list)+len(v.others))}
+}
+
+// everyValue adds the values of a column whose rows are all selected, if the batch can tell them
+// without a look at each.
+func (v *Values) everyValue(r *scan.Scan, from *scan.Columns, rows storage.Bitmap) (done bool, err error) {
+	b, ok := r.Batch.(storage.Counted)
+	if !ok || rows.Count() < r.Rows {
+		return false, nil
+	}
+	err = r.WhileReading(func() (err error) {
+		done, err = b.EachValue(r.Ctx, from.Fields[0], func(val *storage.Value) error {
+			out := from.Convert(val)
+			v.add(&out)
+			return nil
+		})
+		return err
+	})
+	return done, err
+}
+
+// column looks at each distinct value of a column once.
+func (v *Values) column(r *scan.Scan, from *scan.Columns, rows storage.Bitmap) error {
+	c, err := r.Column(from.Fields[0])
+	if err != nil || c.Values() == 0 {
+		return err
+	}
+	seen := storage.NewBitmap(c.Values())
+	v.numbers = scan.Resized(v.numbers, r.Rows)
+	c.Numbers(v.numbers)
+	for row, n := range v.numbers {
+		if n >= 0 && rows.Has(row) {
+			seen.Set(int(n))
+		}
+	}
+	var val storage.Value // here, so that there is one for all
+	var out traceql.Value
+	for n := range seen.Each {
+		if err := r.Check.Step(1); err != nil {
+			return err
+		}
+		val = c.Value(n)
+		out = from.Convert(&val)
+		v.add(&out)
+	}
+	return nil
+}
+
+// each looks at the value of each row.
+func (v *Values) each(r *scan.Scan, f traceql.Field, rows storage.Bitmap) error {
+	read, err := r.Reader(f)
+	if err != nil {
+		return err
+	}
+	for row := range rows.Each {
+		if err := r.Check.Step(1); err != nil {
+			return err
+		}
+		v.add(read(row))
+	}
+	return nil
+}
+
+func (v *Values) add(val *traceql.Value) {
+	switch val.Type {
+	case traceql.Nil, datum.Opaque:
+	case traceql.String:
+		if s, isNew := v.own.copyOf(val.S); isNew {
+			v.texts.add(s)
+		}
+	case traceql.Array:
+		for i := range val.A {
+			v.add(&val.A[i])
+		}
+	default:
+		v.others[string(datum.AppendKey(nil, val))] = *val
+	}
+}
+
+// Merge adds the values of a fork, which is not used again.
+func (v *Values) Merge(ctx context.Context, fork *Values) error {
+	v.texts.ctx = ctx
+	v.texts.merge(&fork.texts)
+	check := storage.NewCancelCheck(ctx)
+	for key, o := range fork.others {
+		if err := check.Step(1); err != nil {
+			return err
+		}
+		v.others[key] = o
+	}
+	return cmp.Or(ctx.Err(), v.checkMemory())
+}
+
+// Answer returns the values by type and value. If the context ends, they are worth nothing.
+func (v *Values) Answer(ctx context.Context) []traceql.Value {
+	v.texts.ctx = ctx
+	v.texts.sort()
+	check := storage.NewCancelCheck(ctx)
+	out := make([]traceql.Value, 0, len(v.others)+len(v.texts.list))
+	for _, o := range v.others {
+		out = append(out, o)
+	}
+	if ctxsort.Func(ctx, out, datum.Order) != nil {
+		return nil
+	}
+	at, _ := slices.BinarySearchFunc(out, traceql.Value{Type: traceql.String}, datum.Order)
+	behind := slices.Clone(out[at:])
+	out = out[:at]
+	for _, s := range v.texts.strings() {
+		if check.Step(1) != nil {
+			return nil
+		}
+		out = append(out, traceql.Value{Type: traceql.String, S: s})
+	}
+	out = append(out, behind...)
+	if limit := v.texts.limit; limit > 0 && limit < len(out) {
+		out = out[:limit]
+	}
+	return out
+}
+
+// Reads returns what Observe may read of a batch, as Program.Reads does.
+func (v *Values) Reads(ctx context.Context, b storage.Batch) []storage.Field {
+	if v.filter.Excludes(ctx, b) {
+		return nil
+	}
+	out := v.filter.ReadsIn(b)
+	_, listed := b.(storage.Counted)
+	listed = listed && len(out) == 0 // see everyValue
+	for _, f := range v.reads {
+		values, _, known := b.Domain(f)
+		inIndex := known && (len(values) == 0 || listed && values[0].Type == storage.Text && (f.Of == storage.OfName || f.Of == storage.OfSpan))
+		if !inIndex {
+			out = append(out, f)
+		}
+	}
+	return append(out, scan.Hints(v.field, b)...)
+}
+
+// MemoryUsed estimates what the values take.
+func (v *Values) MemoryUsed() int64 {
+	return v.texts.bytes + int64(len(v.others))*int64(unsafe.Sizeof(traceql.Value{}))
+}
+
+// pushDownObserve is Observe where the batch is.
+func (v *Values) pushDownObserve(ctx context.Context, b storage.Batch, only storage.Bitmap) (done bool, err error) {
+	r, done, err := wire.Call(ctx, b, func() *wire.Request {
+		req := v.filter.Request(wire.Values, only)
+		req.Field, req.Everywhere, req.Limit, req.Options.MaxBytes = *v.field, v.everywhere, v.texts.limit, v.maxBytes
+		return req
+	})
+	if !done || err != nil {
+		return done, err
+	}
+	for i := range r.Values {
+		v.add(&r.Values[i])
+	}
+	return true, cmp.Or(ctx.Err(), v.checkMemory())
+}
+
+// JoinValues returns the values of several lists by type and value, each once; the first
+// limit of them if that is not 0. Each list has its own first ones. If the context ends,
+// they are worth nothing.
+func JoinValues(ctx context.Context, lists [][]traceql.Value, limit int) []traceql.Value {
+	out := slices.Concat(lists...)
+	if ctxsort.Func(ctx, out, datum.Order) != nil {
+		return nil
+	}
+	out = slices.CompactFunc(out, func(a, b traceql.Value) bool { return datum.Order(a, b) == 0 })
+	if limit > 0 && limit < len(out) {
+		out = out[:limit]
+	}
+	return out
+}

@@ -1,0 +1,140 @@
+package timeseries
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"hash/fnv"
+	"io"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/clewtrace/clew/engine/exemplars"
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// Answer turns sorted series into those of an answer.
+func Answer(ctx context.Context, series []Series, steps traceql.Steps, maxExemplars int) ([]traceql.Series, error) {
+	chosen, err := choose(ctx, series, maxExemplars)
+	if err != nil {
+		return nil, err
+	}
+	check, out := storage.NewCancelCheck(ctx), make([]traceql.Series, len(series))
+	for i, l := range series {
+		if err := check.Step(1 + len(l.Values)>>5); err != nil {
+			return nil, err
+		}
+		out[i].Labels = l.Labels
+		for p, v := range l.Values {
+			if v == v {
+				out[i].Points = append(out[i].Points, traceql.Point{Time: steps.Time(p), Value: v})
+			}
+		}
+		for _, s := range chosen[i] {
+			if s.Batch != nil {
+				continue // its span could not be read
+			}
+			if math.IsNaN(s.Value) {
+				s.Value = l.Values[s.Point]
+			}
+			out[i].Exemplars = append(out[i].Exemplars, traceql.Exemplar{
+				Trace: s.Trace, Span: s.ID, Time: int64(s.Start / uint64(time.Millisecond)), Value: s.Value, Labels: withLabels(s.Labels, l.Labels),
+			})
+		}
+	}
+	return out, nil
+}
+
+// choose returns the exemplars that an answer has, by series and time. It takes the first one of
+// each series, then the second ones, until there are as many as are wanted.
+func choose(ctx context.Context, series []Series, maxExemplars int) ([][]exemplars.Candidate, error) {
+	out := make([][]exemplars.Candidate, len(series))
+	if maxExemplars == 0 {
+		return out, nil
+	}
+	check := storage.NewCancelCheck(ctx)
+	for i, l := range series {
+		if err := check.Step(1 + len(l.Exemplars)); err != nil {
+			return nil, err
+		}
+		seen := map[trace.ID]bool{}
+		list := slices.Clone(l.Exemplars)
+		slices.SortFunc(list, func(a, b exemplars.Candidate) int {
+			return cmp.Or(cmp.Compare(a.Hash, b.Hash), cmp.Compare(a.Start, b.Start))
+		})
+		series[i].Exemplars = slices.DeleteFunc(list, func(s exemplars.Candidate) bool {
+			again := seen[s.Trace]
+			seen[s.Trace] = true
+			return again || math.IsNaN(l.Values[s.Point])
+		})
+	}
+	var read []*exemplars.Span
+	for turn, more := 0, true; more && len(read) < maxExemplars; turn++ {
+		more = false
+		for i, l := range series {
+			if turn < len(l.Exemplars) && len(read) < maxExemplars {
+				out[i] = append(out[i], l.Exemplars[turn])
+				read = append(read, l.Exemplars[turn].Span)
+				more = true
+			}
+		}
+	}
+	for _, list := range out {
+		slices.SortFunc(list, func(a, b exemplars.Candidate) int { return cmp.Compare(a.Start, b.Start) })
+	}
+	return out, exemplars.Read(ctx, read)
+}
+
+// withLabels adds to the labels of a span what those of its series say of it: the values of
+// by(), but neither a function nor a bucket.
+func withLabels(span, series []traceql.Attribute) []traceql.Attribute {
+	out := slices.Clip(span)
+	for _, l := range series {
+		switch l.Name {
+		case traceql.LabelName, traceql.LabelQuantile, traceql.LabelBucket, traceql.LabelMeta, traceql.LabelError:
+			continue
+		}
+		if l.Value.Type != traceql.Nil && !slices.ContainsFunc(span, func(a traceql.Attribute) bool { return a.Name == l.Name }) {
+			out = append(out, l)
+		}
+	}
+	return out
+}
+
+// FirstAfter is where the series begin that come after a key. If its series is gone, because
+// topk() chose others meanwhile or a trace was deleted, it goes by their number.
+func FirstAfter(ctx context.Context, series []Series, after *traceql.SeriesKey) (int, error) {
+	if after == nil {
+		return 0, nil
+	}
+	check := storage.NewCancelCheck(ctx)
+	for i := range series {
+		if err := check.Step(4); err != nil {
+			return 0, err
+		}
+		if HashLabels(series[i].Labels) == after.Hash {
+			return i + 1, nil
+		}
+	}
+	return int(min(uint64(after.Nth), uint64(len(series)))), nil
+}
+
+// HashLabels is the same in every process.
+func HashLabels(labels []traceql.Attribute) uint64 {
+	h := fnv.New64a()
+	for i := range labels {
+		fmt.Fprintf(h, "%q", labels[i].Name)
+		writeValue(h, &labels[i].Value)
+	}
+	return h.Sum64()
+}
+
+func writeValue(w io.Writer, v *traceql.Value) {
+	fmt.Fprintf(w, "%d %d %v %q %d", v.Type, v.N, v.F, v.S, len(v.A))
+	for i := range v.A {
+		writeValue(w, &v.A[i])
+	}
+}
