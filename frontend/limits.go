@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/metrics"
 	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
@@ -89,7 +89,7 @@ func (l *limitedQuerier) QueryMetrics(ctx context.Context, id tenant.ID, req *tr
 	if most := l.opts.MaxMetricsRange; req.Exemplars > 0 && most > 0 && asked > uint64(most) && l.opts.Limits.Of(id).Query.MaxMetricsRange == 0 {
 		plain := *req
 		plain.Exemplars = 0
-		if m, err := engine.NewMetrics(&plain, engine.MetricsOptions{}); err == nil && !plan.ReadsSpans(m.Needs(), plan.DefaultRules()) {
+		if m, err := metrics.New(&plain, metrics.Options{}); err == nil && !plan.ReadsSpans(m.Needs(), plan.DefaultRules()) {
 			req = &plain
 		}
 	}

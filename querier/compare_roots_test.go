@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/pushdown"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -38,7 +38,7 @@ func TestCompareRoots(t *testing.T) {
 			}
 		}
 		own, blocks := mix(t, rng, pushesOf(t, rng, spans), newCache(t, rng))
-		live := []querier.Recent{own, overGRPC(t, own, engine.Evaluate)}[round%2]
+		live := []querier.Recent{own, overGRPC(t, own, pushdown.Evaluate)}[round%2]
 		a, err := newQuerier(live, blocks).QueryMetrics(t.Context(), tenant.Single,
 			&traceql.MetricsRequest{Query: parse(t, `{ } | compare({ name = "put" })`), Start: base - 1, End: base + 60e9, Instant: true})
 		if err != nil || !a.Complete() {

@@ -3,7 +3,7 @@ package querier
 import (
 	"time"
 
-	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/metrics"
 	"github.com/clewtrace/clew/querier/exec"
 	"github.com/clewtrace/clew/storage/setting"
 )
@@ -47,8 +47,8 @@ func DefaultConfig() Config {
 }
 
 // MetricsOptions are the limits of metrics queries.
-func (c *Config) MetricsOptions() engine.MetricsOptions {
-	return engine.MetricsOptions{MaxBy: c.MaxBy, MaxBytes: c.forkBytes()}
+func (c *Config) MetricsOptions() metrics.Options {
+	return metrics.Options{MaxBy: c.MaxBy, MaxBytes: c.forkBytes()}
 }
 
 // forkBytes is the share of MaxMemoryBytes for the total of a query, and for each of its forks.

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/pushdown"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -101,7 +101,7 @@ func TestIngestersIdentifySpans(t *testing.T) {
 	listed := newMemoryBlocks(nil)
 	listed.write(t, rand.New(rand.NewPCG(1, 1)), setOf(t, encode(t, clients)))
 	live := fetchedParts{[]storage.Source{setOf(t, encode(t, append(servers, clients...))).Parts()[0]}, new(atomic.Int64)}
-	q := newQuerier(overGRPC(t, live, engine.Evaluate), listed)
+	q := newQuerier(overGRPC(t, live, pushdown.Evaluate), listed)
 	for query, want := range map[string]float64{`{ }`: 2 * traces, `{ kind = client } > { kind = server }`: traces} {
 		m, err := q.QueryMetrics(t.Context(), tenant.Single, &traceql.MetricsRequest{Query: parse(t, query+` | count_over_time()`), Start: base - 1, End: base + 1e9, Instant: true})
 		if err != nil || !m.Complete() {

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/clewtrace/clew/engine"
 	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/pushdown"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/memory"
@@ -53,7 +53,7 @@ func TestFarCounts(t *testing.T) {
 		"graph":     graph,
 	} {
 		for _, ctx := range []context.Context{t.Context(), redact.NewContext(t.Context(), redact.Parse("other"))} {
-			far := overGRPC(t, here, engine.Evaluate).(remoteRecent)
+			far := overGRPC(t, here, pushdown.Evaluate).(remoteRecent)
 			if got, want := ask(ctx, newQuerier(far, blocks)), ask(ctx, newQuerier(here, blocks)); !reflect.DeepEqual(got, want) {
 				t.Errorf("%s for %v:\n%.2000v\nwant\n%.2000v", name, redact.FromContext(ctx), got, want)
 			}
@@ -75,7 +75,7 @@ func TestFarCountsInLittleMemory(t *testing.T) {
 		t.Fatal(err, want)
 	}
 	for bytes, byColumn := range map[setting.Bytes]bool{2: true, 64 << 20: false} {
-		far := remoteRecent{here, remotetest.NewWithin(t, engine.Evaluate, memory.New(bytes, "key", nil, nil))}
+		far := remoteRecent{here, remotetest.NewWithin(t, pushdown.Evaluate, memory.New(bytes, "key", nil, nil))}
 		got, err := newQuerier(far, none).QueryMetrics(t.Context(), tenant.Single, req)
 		if err != nil || !got.Complete() || !reflect.DeepEqual(got.Series, want.Series) {
 			t.Errorf("in %v: %v, %v, want %v", bytes, got, err, want)

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/clewtrace/clew/engine"
 	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/pushdown"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/memory"
@@ -24,7 +24,7 @@ func TestFarSpansInLittleMemory(t *testing.T) {
 	}
 	blocks, here := newMemoryBlocks(nil), sets{setOf(t, slices.Concat(live...))}
 	blocks.writeGroups(t, rand.New(rand.NewPCG(1, 1)), setOf(t, slices.Concat(late...)), 0, 0)
-	far := overGRPC(t, here, engine.Evaluate).(remoteRecent)
+	far := overGRPC(t, here, pushdown.Evaluate).(remoteRecent)
 	near := newQuerier(here, blocks)
 	small := querier.New(querier.DefaultConfig(), far, blocks, querier.Options{Memory: memory.New(6<<20, "key", nil, nil)})
 

@@ -6,9 +6,10 @@ import (
 	"math"
 	"time"
 
-	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/metrics"
 	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/engine/wire"
 	"github.com/clewtrace/clew/querier/exec"
 	"github.com/clewtrace/clew/querier/rollup"
 	"github.com/clewtrace/clew/querier/snapshot"
@@ -49,13 +50,13 @@ func (q *Querier) QueryMetrics(ctx context.Context, id tenant.ID, req *traceql.M
 
 // CountMetrics counts the spans of req.Shard, for a frontend that merges the shards. If progress is
 // not nil, it is called at intervals with what is counted so far.
-func (q *Querier) CountMetrics(ctx context.Context, id tenant.ID, req *traceql.MetricsRequest, progress func(*engine.MetricsCount)) (*engine.MetricsCount, error) {
-	var out *engine.MetricsCount
+func (q *Querier) CountMetrics(ctx context.Context, id tenant.ID, req *traceql.MetricsRequest, progress func(*wire.MetricsCount)) (*wire.MetricsCount, error) {
+	var out *wire.MetricsCount
 	c, err := q.countMetrics(ctx, id, req, progress != nil, func(ctx context.Context, counted exec.Counted) error {
 		part, err := counted.Total.Part(ctx)
-		out = &engine.MetricsCount{Part: part, Finished: counted.Finished, Completeness: counted.Completeness, Plan: counted.Steps}
+		out = &wire.MetricsCount{Part: part, Finished: counted.Finished, Completeness: counted.Completeness, Plan: counted.Steps}
 		if counted.Finished == nil {
-			out.Finished = counted.Total.Every()
+			out.Finished = counted.Total.AllPoints()
 		} else if err == nil {
 			progress(out)
 		}
@@ -69,7 +70,7 @@ func (q *Querier) CountMetrics(ctx context.Context, id tenant.ID, req *traceql.M
 }
 
 func (q *Querier) countMetrics(ctx context.Context, id tenant.ID, req *traceql.MetricsRequest, progress bool, answer func(context.Context, exec.Counted) error) (c storage.Completeness, err error) {
-	m, err := engine.NewMetrics(req, q.cfg.MetricsOptions())
+	m, err := metrics.New(req, q.cfg.MetricsOptions())
 	var needs plan.Needs
 	if err == nil && req.Shard.All() { // a rollup covers all shards
 		needs = m.Needs()

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/engine"
 	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/engine/minutes/minutestest"
+	"github.com/clewtrace/clew/engine/pushdown"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/manifest"
@@ -55,7 +55,7 @@ func newFleet(t *testing.T, rng *rand.Rand) *fleet {
 	f.live.sets = sets{setOf(t, nil), setOf(t, nil)}
 	var recent querier.Recent = f.live
 	if rng.IntN(3) == 0 {
-		f.far = remotetest.New(t, pick[remote.Evaluate](rng, nil, engine.Evaluate))
+		f.far = remotetest.New(t, pick[remote.Evaluate](rng, nil, pushdown.Evaluate))
 		recent = remoteRecent{recent, f.far}
 	}
 	f.querier = newWithin(anyBudget(rng), recent, f.blocks, pick[setting.Bytes](rng, 0, 20<<10, 64<<20, 64<<20, 64<<20))

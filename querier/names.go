@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/tags"
 	"github.com/clewtrace/clew/querier/exec"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/traceql"
@@ -47,7 +47,7 @@ func (q *Querier) operations(ctx context.Context, id tenant.ID, add view.AddOper
 
 // TagValues returns the values that a field has.
 func (q *Querier) TagValues(ctx context.Context, id tenant.ID, req *traceql.TagValuesRequest) (*traceql.TagValuesAnswer, error) {
-	values, err := engine.NewValues(req.Field, req.Everywhere, req.Filter, storage.TimeRange{Start: req.Start, End: req.End}, req.Limit, q.cfg.forkBytes())
+	values, err := tags.NewValues(req.Field, req.Everywhere, req.Filter, storage.TimeRange{Start: req.Start, End: req.End}, req.Limit, q.cfg.forkBytes())
 	if err != nil {
 		return nil, err
 	}
@@ -62,7 +62,7 @@ func (q *Querier) TagValues(ctx context.Context, id tenant.ID, req *traceql.TagV
 
 // TagNames returns the names of the attributes that spans have. See exec.TagNames.
 func (q *Querier) TagNames(ctx context.Context, id tenant.ID, req *traceql.TagNamesRequest) (*traceql.TagNamesAnswer, error) {
-	names, err := engine.NewNames(req.Scope, req.Filter, storage.TimeRange{Start: req.Start, End: req.End})
+	names, err := tags.NewNames(req.Scope, req.Filter, storage.TimeRange{Start: req.Start, End: req.End})
 	if err != nil {
 		return nil, err
 	}

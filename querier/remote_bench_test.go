@@ -5,7 +5,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/pushdown"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/traceqltest"
@@ -26,7 +26,7 @@ func cpu(b testing.TB) float64 {
 // both sides counts.
 func BenchmarkRemote(b *testing.B) {
 	live := sets{traceqltest.ManySpans(b, 1_000_000, base)}
-	columns, evaluated := overGRPC(b, live, nil).(remoteRecent), overGRPC(b, live, engine.Evaluate).(remoteRecent)
+	columns, evaluated := overGRPC(b, live, nil).(remoteRecent), overGRPC(b, live, pushdown.Evaluate).(remoteRecent)
 	for _, place := range []struct {
 		name  string
 		live  querier.Recent

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/pushdown"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
@@ -42,7 +42,7 @@ func TestRootsOfSplitTraces(t *testing.T) {
 		pushes := pushesOf(t, rng, rootedSpans(rng, shared))
 		live, blocks := mix(t, rng, pushes[:len(pushes)/2], newCache(t, rng))
 		live = append(live, setOf(t, nil))
-		q := newQuerier(pick[querier.Recent](rng, live, overGRPC(t, live, engine.Evaluate), overGRPC(t, live, nil)), blocks)
+		q := newQuerier(pick[querier.Recent](rng, live, overGRPC(t, live, pushdown.Evaluate), overGRPC(t, live, nil)), blocks)
 		for n := len(pushes) / 2; n < len(pushes) && n < len(pushes)/2+4; n++ {
 			if rng.IntN(2) == 0 {
 				blocks.write(t, rng, setOf(t, pushes[n]))

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/pushdown"
 	"github.com/clewtrace/clew/querier/traceqltest"
 	"github.com/clewtrace/clew/storage/columns"
 	"github.com/clewtrace/clew/storage/testseed"
@@ -77,7 +77,7 @@ func everywhere() []traceqltest.Place {
 		}},
 		{Name: "over gRPC and in blocks", Put: func(t testing.TB, rng *rand.Rand, pushes [][]byte) traceqltest.Engine {
 			live, blocks := mix(t, rng, pushes, newCache(t, rng))
-			return traceqltest.EngineOf(newQuerier(overGRPC(t, live, engine.Evaluate), blocks))
+			return traceqltest.EngineOf(newQuerier(overGRPC(t, live, pushdown.Evaluate), blocks))
 		}},
 		{Name: "over gRPC by column", Put: func(t testing.TB, rng *rand.Rand, pushes [][]byte) traceqltest.Engine {
 			live, blocks := mix(t, rng, pushes, newCache(t, rng))

@@ -23,7 +23,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/clewtrace/clew/cluster/duty"
-	"github.com/clewtrace/clew/engine"
+	enginemetrics "github.com/clewtrace/clew/engine/metrics"
 	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/engine/promeval"
 	"github.com/clewtrace/clew/querier/traceql"
@@ -112,7 +112,7 @@ func (s *spans) Minutes(_ context.Context, id tenant.ID, req *minutes.Request) (
 }
 
 func (s *spans) QueryMetrics(ctx context.Context, id tenant.ID, req *traceql.MetricsRequest) (*traceql.MetricsAnswer, error) {
-	m, err := engine.NewMetrics(req, engine.MetricsOptions{})
+	m, err := enginemetrics.New(req, enginemetrics.Options{})
 	s.do(func() {
 		if s.traceQLs++; s.noSpans {
 			err = errors.New("too much to read")

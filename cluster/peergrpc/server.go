@@ -15,7 +15,7 @@ import (
 	"github.com/clewtrace/clew/cluster/peer"
 	"github.com/clewtrace/clew/cluster/peergrpc/peerpb"
 	"github.com/clewtrace/clew/cluster/portion"
-	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/pushdown"
 	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/remote"
 )
@@ -43,7 +43,7 @@ type Server struct {
 // NewServer returns a server for an ingester with an identity. What it counts for queriers is charged to
 // queries, which may be nil.
 func NewServer(id portion.Identity, p peer.Peer, queries *memory.Budget) *Server {
-	return &Server{id: id, peer: p, sources: remote.NewServer(engine.Evaluate, queries), memory: semaphore.NewWeighted(maxReceived), stop: make(chan struct{})}
+	return &Server{id: id, peer: p, sources: remote.NewServer(pushdown.Evaluate, queries), memory: semaphore.NewWeighted(maxReceived), stop: make(chan struct{})}
 }
 
 // Register adds the services to s, which must have been made with the options of an

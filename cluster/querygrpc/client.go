@@ -12,8 +12,8 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"github.com/clewtrace/clew/engine"
 	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/wire"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/blocklist"
@@ -120,18 +120,18 @@ func receive[A any](ctx context.Context, c *Client, method string, req []byte, i
 		pieces, size = nil, 0
 		if kind == kindFailed {
 			var f failure
-			if err := engine.Decoding.Unmarshal(all, &f); err != nil {
+			if err := wire.Decoding.Unmarshal(all, &f); err != nil {
 				return nil, &streamError{err}
 			}
 			return nil, f.error()
 		}
 		out := new(A)
-		if _, counts := any(out).(*engine.MetricsCount); counts {
+		if _, counts := any(out).(*wire.MetricsCount); counts {
 			if err := held.Reach(decodedCounts * len(all)); err != nil {
 				return nil, err
 			}
 		}
-		if err := engine.Decoding.Unmarshal(all, out); err != nil {
+		if err := wire.Decoding.Unmarshal(all, out); err != nil {
 			return nil, &streamError{fmt.Errorf("answer to %s: %w", method, err)}
 		}
 		if kind == kindLast {
@@ -203,7 +203,7 @@ func (c *Client) SearchTraceQL(ctx context.Context, id tenant.ID, r *traceql.Sea
 }
 
 // CountMetrics implements Querier.
-func (c *Client) CountMetrics(ctx context.Context, id tenant.ID, r *traceql.MetricsRequest, progress func(*engine.MetricsCount)) (*engine.MetricsCount, error) {
+func (c *Client) CountMetrics(ctx context.Context, id tenant.ID, r *traceql.MetricsRequest, progress func(*wire.MetricsCount)) (*wire.MetricsCount, error) {
 	return callTraceQL(ctx, c, "CountMetrics", id, *r, r.Query.String(), progress)
 }
 
@@ -219,7 +219,7 @@ func (c *Client) TagValues(ctx context.Context, id tenant.ID, r *traceql.TagValu
 
 // callTraceQL asks a request of traceql.
 func callTraceQL[R, A any](ctx context.Context, c *Client, method string, id tenant.ID, r R, text string, progress func(*A)) (*A, error) {
-	b, err := engine.Encoding.Marshal(traceqlRequest[R]{r, text, progress != nil})
+	b, err := wire.Encoding.Marshal(traceqlRequest[R]{r, text, progress != nil})
 	if err != nil {
 		return nil, err
 	}
@@ -227,7 +227,7 @@ func callTraceQL[R, A any](ctx context.Context, c *Client, method string, id ten
 }
 
 func call[A any](ctx context.Context, c *Client, method string, id tenant.ID, req any) (*A, error) {
-	b, err := engine.Encoding.Marshal(req)
+	b, err := wire.Encoding.Marshal(req)
 	if err != nil {
 		return nil, err
 	}

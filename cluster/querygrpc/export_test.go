@@ -5,7 +5,7 @@ import (
 
 	"google.golang.org/grpc"
 
-	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/wire"
 )
 
 // Raw sends a request as it is.
@@ -15,4 +15,4 @@ func Raw(ctx context.Context, conn grpc.ClientConnInterface, method string, req 
 }
 
 // Decode decodes a wire message.
-func Decode(b []byte, v any) error { return engine.Decoding.Unmarshal(b, v) }
+func Decode(b []byte, v any) error { return wire.Decoding.Unmarshal(b, v) }

@@ -3,7 +3,7 @@ package querygrpc
 import (
 	"testing"
 
-	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/wire"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/wiretest"
@@ -27,7 +27,7 @@ func TestKept(t *testing.T) {
 		"answer Operations":    answer[storage.Operation]{},
 		"answer Rows":          int64(0),
 		"answer SearchTraceQL": traceql.SearchAnswer{},
-		"answer CountMetrics":  engine.MetricsCount{},
+		"answer CountMetrics":  wire.MetricsCount{},
 		"answer TagNames":      traceql.TagNamesAnswer{},
 		"answer TagValues":     traceql.TagValuesAnswer{},
 		"failure":              failure{},

@@ -10,8 +10,8 @@ package querygrpc
 import (
 	"context"
 
-	"github.com/clewtrace/clew/engine"
 	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/wire"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -25,7 +25,7 @@ type Querier interface {
 	Services(context.Context, tenant.ID) ([]string, storage.Completeness, error)
 	Operations(ctx context.Context, id tenant.ID, service string) ([]storage.Operation, storage.Completeness, error)
 	SearchTraceQL(context.Context, tenant.ID, *traceql.SearchRequest) (*traceql.SearchAnswer, error)
-	CountMetrics(context.Context, tenant.ID, *traceql.MetricsRequest, func(*engine.MetricsCount)) (*engine.MetricsCount, error)
+	CountMetrics(context.Context, tenant.ID, *traceql.MetricsRequest, func(*wire.MetricsCount)) (*wire.MetricsCount, error)
 	TagNames(context.Context, tenant.ID, *traceql.TagNamesRequest) (*traceql.TagNamesAnswer, error)
 	TagValues(context.Context, tenant.ID, *traceql.TagValuesRequest) (*traceql.TagValuesAnswer, error)
 	minutes.Source

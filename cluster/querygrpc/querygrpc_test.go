@@ -14,7 +14,8 @@ import (
 
 	"github.com/clewtrace/clew/cluster/querygrpc"
 	"github.com/clewtrace/clew/cluster/querygrpc/querygrpctest"
-	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/metrics"
+	"github.com/clewtrace/clew/engine/wire"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -25,7 +26,7 @@ import (
 type echo struct {
 	querygrpc.Querier
 	search func(context.Context, tenant.ID, *traceql.SearchRequest) (*traceql.SearchAnswer, error)
-	count  func(context.Context, tenant.ID, *traceql.MetricsRequest, func(*engine.MetricsCount)) (*engine.MetricsCount, error)
+	count  func(context.Context, tenant.ID, *traceql.MetricsRequest, func(*wire.MetricsCount)) (*wire.MetricsCount, error)
 	names  func(*traceql.TagNamesRequest) (*traceql.TagNamesAnswer, error)
 }
 
@@ -33,7 +34,7 @@ func (e *echo) SearchTraceQL(ctx context.Context, id tenant.ID, r *traceql.Searc
 	return e.search(ctx, id, r)
 }
 
-func (e *echo) CountMetrics(ctx context.Context, id tenant.ID, r *traceql.MetricsRequest, p func(*engine.MetricsCount)) (*engine.MetricsCount, error) {
+func (e *echo) CountMetrics(ctx context.Context, id tenant.ID, r *traceql.MetricsRequest, p func(*wire.MetricsCount)) (*wire.MetricsCount, error) {
 	return e.count(ctx, id, r, p)
 }
 
@@ -165,8 +166,8 @@ func FuzzServer(f *testing.F) {
 		search: func(context.Context, tenant.ID, *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
 			return &traceql.SearchAnswer{}, nil
 		},
-		count: func(context.Context, tenant.ID, *traceql.MetricsRequest, func(*engine.MetricsCount)) (*engine.MetricsCount, error) {
-			return &engine.MetricsCount{}, nil
+		count: func(context.Context, tenant.ID, *traceql.MetricsRequest, func(*wire.MetricsCount)) (*wire.MetricsCount, error) {
+			return &wire.MetricsCount{}, nil
 		},
 		names: func(*traceql.TagNamesRequest) (*traceql.TagNamesAnswer, error) { return &traceql.TagNamesAnswer{}, nil },
 	}
@@ -194,11 +195,11 @@ func FuzzMetricsPart(f *testing.F) {
 		f.Add([]byte("\x81\xa1\x61s\x81\xa0"), uint8(rng.IntN(5)))
 	}
 	f.Fuzz(func(t *testing.T, b []byte, which uint8) {
-		m, err := engine.NewMetrics(&traceql.MetricsRequest{Query: queries[int(which)%len(queries)], Start: 1e9, End: 5e9, Step: 1e9, Exemplars: 3}, engine.MetricsOptions{})
+		m, err := metrics.New(&traceql.MetricsRequest{Query: queries[int(which)%len(queries)], Start: 1e9, End: 5e9, Step: 1e9, Exemplars: 3}, metrics.Options{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		var p engine.MetricsPart
+		var p wire.MetricsPart
 		if querygrpc.Decode(b, &p) == nil && m.Add(t.Context(), p) == nil {
 			if _, err := m.Answer(t.Context()); err != nil {
 				t.Log(err)

@@ -12,8 +12,8 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"github.com/clewtrace/clew/engine"
 	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/wire"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/blocklist"
@@ -80,7 +80,7 @@ type serve func(ctx context.Context, q Querier, id tenant.ID, req []byte, interi
 var methods = map[string]serve{
 	"Traces": func(ctx context.Context, q Querier, id tenant.ID, b []byte, _ func(any)) (any, error) {
 		var r lookup
-		if err := engine.Decoding.Unmarshal(b, &r); err != nil {
+		if err := wire.Decoding.Unmarshal(b, &r); err != nil {
 			return nil, err
 		}
 		found, c, err := q.Traces(ctx, id, r.IDs, r.Within)
@@ -88,7 +88,7 @@ var methods = map[string]serve{
 	},
 	"Search": func(ctx context.Context, q Querier, id tenant.ID, b []byte, _ func(any)) (any, error) {
 		var r jaegerSearch
-		if err := engine.Decoding.Unmarshal(b, &r); err != nil {
+		if err := wire.Decoding.Unmarshal(b, &r); err != nil {
 			return nil, err
 		}
 		found, c, err := q.Search(ctx, id, &r.Query, r.Limit)
@@ -100,7 +100,7 @@ var methods = map[string]serve{
 	},
 	"Operations": func(ctx context.Context, q Querier, id tenant.ID, b []byte, _ func(any)) (any, error) {
 		var service string
-		if err := engine.Decoding.Unmarshal(b, &service); err != nil {
+		if err := wire.Decoding.Unmarshal(b, &service); err != nil {
 			return nil, err
 		}
 		found, c, err := q.Operations(ctx, id, service)
@@ -108,14 +108,14 @@ var methods = map[string]serve{
 	},
 	"Rows": func(ctx context.Context, q Querier, id tenant.ID, b []byte, _ func(any)) (any, error) {
 		var r storage.TimeRange
-		if err := engine.Decoding.Unmarshal(b, &r); err != nil {
+		if err := wire.Decoding.Unmarshal(b, &r); err != nil {
 			return nil, err
 		}
 		return q.Rows(ctx, id, r)
 	},
 	"Minutes": func(ctx context.Context, q Querier, id tenant.ID, b []byte, _ func(any)) (any, error) {
 		var r minutes.Request
-		if err := engine.Decoding.Unmarshal(b, &r); err != nil {
+		if err := wire.Decoding.Unmarshal(b, &r); err != nil {
 			return nil, err
 		}
 		return q.Minutes(ctx, id, &r)
@@ -141,9 +141,9 @@ var methods = map[string]serve{
 		if r.Request.Query, err = parse(r.Text); err != nil {
 			return nil, err
 		}
-		var progress func(*engine.MetricsCount)
+		var progress func(*wire.MetricsCount)
 		if r.Progress {
-			progress = func(a *engine.MetricsCount) { interim(a) }
+			progress = func(a *wire.MetricsCount) { interim(a) }
 		}
 		return q.CountMetrics(ctx, id, &r.Request, progress)
 	},
@@ -179,7 +179,7 @@ var methods = map[string]serve{
 }
 
 func read[R any](b []byte) (out traceqlRequest[R], err error) {
-	err = engine.Decoding.Unmarshal(b, &out)
+	err = wire.Decoding.Unmarshal(b, &out)
 	return out, err
 }
 
@@ -214,7 +214,7 @@ func handle(ctx context.Context, stream grpc.ServerStream, name string, q Querie
 	if traces, ok := out.(tracesAnswer); ok {
 		return traces.send(stream)
 	}
-	b, err := engine.Encoding.Marshal(out)
+	b, err := wire.Encoding.Marshal(out)
 	if err == nil {
 		err = memory.Of(ctx).Keep(int64(cap(b)))
 	}
@@ -225,7 +225,7 @@ func handle(ctx context.Context, stream grpc.ServerStream, name string, q Querie
 }
 
 func sendAs(s grpc.ServerStream, kind byte, v any) error {
-	b, err := engine.Encoding.Marshal(v)
+	b, err := wire.Encoding.Marshal(v)
 	if err != nil {
 		return err
 	}

@@ -5,7 +5,7 @@ import (
 
 	"google.golang.org/grpc"
 
-	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/wire"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -29,7 +29,7 @@ func cborHead(dst []byte, major byte, length int) []byte {
 func cborKey(dst []byte, key string) []byte { return append(cborHead(dst, cborText, len(key)), key...) }
 
 func (a tracesAnswer) send(s grpc.ServerStream) error {
-	completeness, err := engine.Encoding.Marshal(a.completeness)
+	completeness, err := wire.Encoding.Marshal(a.completeness)
 	if err != nil {
 		return err
 	}

@@ -17,7 +17,7 @@ import (
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/cluster/querygrpc"
 	"github.com/clewtrace/clew/cluster/querygrpc/querygrpctest"
-	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/pushdown"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/clewapi"
 	"github.com/clewtrace/clew/frontend/dispatch"
@@ -69,7 +69,7 @@ func newSearchLab(t *testing.T, set traceqltest.Set, cut func() bool) *searchLab
 		}
 	}
 	live, cfg := recent.Alone(in.Identity(), in), querier.DefaultConfig()
-	far := farIngester{live, remotetest.New(t, engine.Evaluate)}
+	far := farIngester{live, remotetest.New(t, pushdown.Evaluate)}
 	var workers []dispatch.Worker
 	for i := range 2 {
 		name := fmt.Sprint("querier-", i)

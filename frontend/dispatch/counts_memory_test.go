@@ -7,7 +7,7 @@ import (
 	"log/slog"
 	"testing"
 
-	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/wire"
 	"github.com/clewtrace/clew/frontend/dispatch"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/memory"
@@ -18,15 +18,15 @@ import (
 // manyCounts is a querier that has counted 1,000 series, which take 8 MB.
 type manyCounts struct{ large }
 
-func (manyCounts) CountMetrics(_ context.Context, _ tenant.ID, r *traceql.MetricsRequest, _ func(*engine.MetricsCount)) (*engine.MetricsCount, error) {
+func (manyCounts) CountMetrics(_ context.Context, _ tenant.ID, r *traceql.MetricsRequest, _ func(*wire.MetricsCount)) (*wire.MetricsCount, error) {
 	steps, err := r.Steps(10_000)
-	var p engine.CounterPart
+	var p wire.CounterPart
 	for i := range int32(1000) {
 		p.Groups = append(p.Groups, []traceql.Value{{Type: traceql.String, S: fmt.Sprint(i)}})
-		p.Series = append(p.Series, engine.SeriesPart{Group: i})
+		p.Series = append(p.Series, wire.SeriesPart{Group: i})
 	}
 	p.Spans = make([]uint64, len(p.Series)*steps.Points)
-	return &engine.MetricsCount{Part: engine.MetricsPart{p}}, err
+	return &wire.MetricsCount{Part: wire.MetricsPart{p}}, err
 }
 
 // TestCountsOfQueriersAreCharged has a frontend add up what is much more than the answer.

@@ -23,7 +23,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/clewtrace/clew/cluster/querygrpc"
-	"github.com/clewtrace/clew/engine"
+	enginemetrics "github.com/clewtrace/clew/engine/metrics"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/fairqueue"
 	"github.com/clewtrace/clew/storage/memory"
@@ -40,7 +40,7 @@ type Worker struct {
 // Options are what a Dispatcher gets from the process.
 type Options struct {
 	// Metrics are the limits of metrics queries, the same as those of the queriers.
-	Metrics engine.MetricsOptions
+	Metrics enginemetrics.Options
 	// MaxMemoryBytes is what the spans of an answer may take, from all queriers; 0: any.
 	MaxMemoryBytes setting.Bytes
 	Logger         *slog.Logger

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/clewtrace/clew/cluster/querygrpc"
-	"github.com/clewtrace/clew/engine"
 	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/tags"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/redact"
@@ -118,7 +118,7 @@ func (d *Dispatcher) TagNames(ctx context.Context, id tenant.ID, req *traceql.Ta
 		for i, p := range parts {
 			lists[i], completeness[i] = p.Scopes, p.Completeness
 		}
-		out.Scopes, out.Completeness = engine.JoinNames(lists, req.Limit), joinCompleteness(completeness)
+		out.Scopes, out.Completeness = tags.JoinNames(lists, req.Limit), joinCompleteness(completeness)
 		return out
 	}
 	soFar := newInterimAnswers(func(all []*traceql.TagNamesAnswer) { req.Progress(answer(all)) })
@@ -148,7 +148,7 @@ func (d *Dispatcher) TagValues(ctx context.Context, id tenant.ID, req *traceql.T
 		for i, p := range parts {
 			lists[i], completeness[i] = p.Values, p.Completeness
 		}
-		out.Values, out.Completeness = engine.JoinValues(ctx, lists, req.Limit), joinCompleteness(completeness)
+		out.Values, out.Completeness = tags.JoinValues(ctx, lists, req.Limit), joinCompleteness(completeness)
 		return out
 	}
 	soFar := newInterimAnswers(func(all []*traceql.TagValuesAnswer) { req.Progress(answer(all)) })

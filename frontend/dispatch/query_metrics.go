@@ -4,8 +4,9 @@ import (
 	"context"
 
 	"github.com/clewtrace/clew/cluster/querygrpc"
-	"github.com/clewtrace/clew/engine"
+	enginemetrics "github.com/clewtrace/clew/engine/metrics"
 	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/engine/wire"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/memory"
@@ -15,7 +16,7 @@ import (
 // QueryMetrics implements frontend.TraceQL. The queriers count; what stands behind that, like
 // averages and topk(), is computed here.
 func (d *Dispatcher) QueryMetrics(ctx context.Context, id tenant.ID, req *traceql.MetricsRequest) (*traceql.MetricsAnswer, error) {
-	m, err := engine.NewMetrics(req, d.opts.Metrics)
+	m, err := enginemetrics.New(req, d.opts.Metrics)
 	if err != nil {
 		return nil, err
 	}
@@ -27,13 +28,13 @@ func (d *Dispatcher) QueryMetrics(ctx context.Context, id tenant.ID, req *traceq
 	}
 	ctx, done := memory.Step(ctx) // of the parts; the caller charges for the answer
 	defer done()
-	soFar := newInterimAnswers(func(all []*engine.MetricsCount) {
+	soFar := newInterimAnswers(func(all []*wire.MetricsCount) {
 		if a, err := joinMetrics(ctx, m, all, finishedPoints(m, all, len(shards))); err == nil { // else the last answer will say so
 			req.Progress(a)
 		}
 	})
 	defer soFar.end()
-	parts, err := runParts(ctx, d, id, shards, func(ctx context.Context, q querygrpc.Querier, p part) (*engine.MetricsCount, error) {
+	parts, err := runParts(ctx, d, id, shards, func(ctx context.Context, q querygrpc.Querier, p part) (*wire.MetricsCount, error) {
 		own := *req
 		own.Shard, own.Progress = p.shard, nil
 		count, err := q.CountMetrics(ctx, id, &own, soFar.progress(p, req.Progress != nil))
@@ -53,7 +54,7 @@ func (d *Dispatcher) QueryMetrics(ctx context.Context, id tenant.ID, req *traceq
 
 // joinMetrics makes one answer of what the queriers have counted. finished is the points at
 // which all of them have counted everything; nil: these are all points.
-func joinMetrics(ctx context.Context, m *engine.Metrics, parts []*engine.MetricsCount, finished storage.Bitmap) (out *traceql.MetricsAnswer, err error) {
+func joinMetrics(ctx context.Context, m *enginemetrics.Aggregator, parts []*wire.MetricsCount, finished storage.Bitmap) (out *traceql.MetricsAnswer, err error) {
 	total := m.Fork()
 	held := memory.NewMeter(ctx)
 	defer held.Release()
@@ -85,8 +86,8 @@ func joinMetrics(ctx context.Context, m *engine.Metrics, parts []*engine.Metrics
 }
 
 // finishedPoints are those at which all parts of a query have counted everything.
-func finishedPoints(m *engine.Metrics, parts []*engine.MetricsCount, shards int) storage.Bitmap {
-	finished := m.Every()
+func finishedPoints(m *enginemetrics.Aggregator, parts []*wire.MetricsCount, shards int) storage.Bitmap {
+	finished := m.AllPoints()
 	if len(parts) < shards {
 		clear(finished) // nothing is known of the others
 	}

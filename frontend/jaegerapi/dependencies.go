@@ -3,7 +3,7 @@ package jaegerapi
 import (
 	"net/http"
 
-	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/metrics"
 	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/frontend"
 )
@@ -97,7 +97,7 @@ func (e encoder) latency(key string, h *minutes.Histogram) {
 		key   string
 		share float64
 	}{{"p50", .5}, {"p95", .95}, {"p99", .99}} {
-		v, _ := engine.Quantile(q.share, len(h.Counts), func(i int) (float64, uint64) { return float64(uint64(1)<<(int(h.First)+i)) / 1e9, h.Counts[i] })
+		v, _ := metrics.Quantile(q.share, len(h.Counts), func(i int) (float64, uint64) { return float64(uint64(1)<<(int(h.First)+i)) / 1e9, h.Counts[i] })
 		e.Key(q.key)
 		e.Float(v)
 	}

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/metrics"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/jsonenc"
 	"github.com/clewtrace/clew/querier/traceql"
@@ -32,7 +32,7 @@ var (
 		func(_ *monitorRequest, s *monitoredSpans, _ time.Duration) float64 { return s.failed / s.calls }}
 	monitoredLatencies = monitored{"service_latencies", "service_operation_latencies", "quantile of latencies in ms", "histogram_over_time(duration) by (resource.service.name",
 		func(q *monitorRequest, s *monitoredSpans, _ time.Duration) float64 {
-			v, _ := engine.Quantile(q.quantile, len(s.upTo), func(i int) (float64, uint64) { return s.upTo[i], uint64(s.within[i]) })
+			v, _ := metrics.Quantile(q.quantile, len(s.upTo), func(i int) (float64, uint64) { return s.upTo[i], uint64(s.within[i]) })
 			return v * 1000
 		}}
 )

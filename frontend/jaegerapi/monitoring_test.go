@@ -13,7 +13,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/metrics"
 	"github.com/clewtrace/clew/frontend"
 	ft "github.com/clewtrace/clew/frontend/frontendtest"
 	"github.com/clewtrace/clew/querier/traceql"
@@ -41,7 +41,7 @@ type counting struct {
 
 func (c *counting) QueryMetrics(ctx context.Context, _ tenant.ID, r *traceql.MetricsRequest) (*traceql.MetricsAnswer, error) {
 	c.length = time.Duration(r.End - r.Start)
-	m, err := engine.NewMetrics(r, engine.MetricsOptions{})
+	m, err := metrics.New(r, metrics.Options{})
 	if err != nil {
 		return nil, err
 	}

@@ -4,7 +4,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/metrics"
 	"github.com/clewtrace/clew/engine/minutes"
 )
 
@@ -85,8 +85,8 @@ func figuresOf(p *minutes.Point, length time.Duration) Figures {
 	}
 	if h := &p.Durations; h.Count() > 0 {
 		bucket := func(i int) (float64, uint64) { return math.Ldexp(1e-9, int(h.First)+i), h.Counts[i] }
-		p50, _ := engine.Quantile(.5, len(h.Counts), bucket)
-		p95, _ := engine.Quantile(.95, len(h.Counts), bucket)
+		p50, _ := metrics.Quantile(.5, len(h.Counts), bucket)
+		p95, _ := metrics.Quantile(.95, len(h.Counts), bucket)
 		f.Mean, f.P50, f.P95 = rounded(h.Seconds()/float64(h.Count())), rounded(p50), rounded(p95)
 	}
 	return f

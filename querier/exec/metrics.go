@@ -3,8 +3,9 @@ package exec
 import (
 	"context"
 
-	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/metrics"
 	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/engine/wire"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/view"
@@ -13,7 +14,7 @@ import (
 
 // Counted is the state of a TraceQL metrics query.
 type Counted struct {
-	Total *engine.Metrics
+	Total *metrics.Aggregator
 	// Finished has the points that are final. It is nil when the query is done.
 	Finished     storage.Bitmap
 	Completeness traceql.Completeness
@@ -22,7 +23,7 @@ type Counted struct {
 
 // Metrics executes a TraceQL metrics query, for which m has counted nothing. It calls answer when
 // everything is counted, and if progress is set also at intervals before that.
-func Metrics(ctx context.Context, s *view.Set, m *engine.Metrics, progress bool, answer func(context.Context, Counted) error) error {
+func Metrics(ctx context.Context, s *view.Set, m *metrics.Aggregator, progress bool, answer func(context.Context, Counted) error) error {
 	sources, err := s.WithSpansIn(ctx, m.Within(), snapshot.Crosses) // see snapshot.Source.BoundsIn
 	if err != nil {
 		return err
@@ -35,10 +36,10 @@ func Metrics(ctx context.Context, s *view.Set, m *engine.Metrics, progress bool,
 			m = m.TrustingRoots()
 		}
 	}
-	j := &Job[*engine.Metrics]{Set: s, Needs: m.Needs(), Unit: view.Traces, Sources: sources, Empty: m,
-		Observe: observeMetrics, MayMatch: (*engine.Metrics).MayMatch, Pushdown: pushDownMetrics}
+	j := &Job[*metrics.Aggregator]{Set: s, Needs: m.Needs(), Unit: view.Traces, Sources: sources, Empty: m,
+		Observe: observeMetrics, MayMatch: (*metrics.Aggregator).MayMatch, Pushdown: pushDownMetrics}
 	j.KeepOpen = j.Needs.SomeSpans
-	j.Rollup = func(ctx context.Context, to *engine.Metrics, v view.View) (bool, error) {
+	j.Rollup = func(ctx context.Context, to *metrics.Aggregator, v view.View) (bool, error) {
 		return metricsFromRollup(ctx, j, to, v)
 	}
 	if roots := m.SplitRoots(); roots != nil {
@@ -47,7 +48,7 @@ func Metrics(ctx context.Context, s *view.Set, m *engine.Metrics, progress bool,
 	if m.PerSpan() {
 		j.Unit = view.Spans
 	}
-	if overall.Store && m.HasSourceCounts() {
+	if overall.Store && !m.IsCompare() {
 		if p := newMetricsPartials(j); p != nil {
 			j.Partials, j.AddSplit = p, p.addSplitTraces
 		}
@@ -67,19 +68,19 @@ func Metrics(ctx context.Context, s *view.Set, m *engine.Metrics, progress bool,
 	return answer(ctx, Counted{j.Total, nil, j.completenessOf(m.Within()), s.Steps()})
 }
 
-func observeMetrics(ctx context.Context, to *engine.Metrics, b *view.Batch) error {
+func observeMetrics(ctx context.Context, to *metrics.Aggregator, b *view.Batch) error {
 	if b.Except != nil {
 		return to.ObserveWithout(ctx, b.Spans, b.Traces, b.Except)
 	}
 	return to.Observe(ctx, b.Spans, b.Traces)
 }
 
-func pushDownMetrics(ctx context.Context, to *engine.Metrics, batches []view.Batch) (done bool, err error) {
-	rows := make([]engine.CountedRows, len(batches))
+func pushDownMetrics(ctx context.Context, to *metrics.Aggregator, batches []view.Batch) (done bool, err error) {
+	rows := make([]wire.Rows, len(batches))
 	for n, b := range batches {
-		rows[n] = engine.CountedRows{Only: b.Traces, Without: b.Except}
+		rows[n] = wire.Rows{Only: b.Traces, Without: b.Except}
 	}
-	return to.ObserveFar(ctx, view.SpansOf(batches), rows)
+	return to.ObserveRemote(ctx, view.SpansOf(batches), rows)
 }
 
 // A rollup names no exemplars, so they come from the first traces of the block. Trace IDs are
@@ -89,12 +90,12 @@ func pushDownMetrics(ctx context.Context, to *engine.Metrics, batches []view.Bat
 const minExemplarRows, maxExemplarBatches = 8 << 10, 8
 
 // metricsFromRollup is Job.Rollup.
-func metricsFromRollup(ctx context.Context, j *Job[*engine.Metrics], to *engine.Metrics, v view.View) (ok bool, err error) {
+func metricsFromRollup(ctx context.Context, j *Job[*metrics.Aggregator], to *metrics.Aggregator, v view.View) (ok bool, err error) {
 	list, ok, err := v.Rollup().Minutes(ctx)
 	if !ok || err != nil {
 		return false, err
 	}
-	if err := to.ObserveMinutes(ctx, list); err != nil || !to.WantsExemplars() {
+	if err := to.ObserveRollup(ctx, list); err != nil || !to.WantsExemplars() {
 		return true, err
 	}
 	batches, err := v.Batches(ctx)

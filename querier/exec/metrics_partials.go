@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync/atomic"
 
-	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/metrics"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/split"
 	"github.com/clewtrace/clew/querier/view"
@@ -16,14 +16,14 @@ import (
 // window whose points it covers.
 type metricsPartials struct {
 	set    *view.Set
-	job    *Job[*engine.Metrics]
+	job    *Job[*metrics.Aggregator]
 	query  cache.Digest // without the step
 	gaveUp atomic.Bool
 }
 
 // metricsPartial is an entry of the cache.
 type metricsPartial struct {
-	counts *engine.SourceCounts
+	counts *metrics.Partial
 	seen   Seen
 }
 
@@ -40,8 +40,8 @@ var (
 )
 
 // newMetricsPartials returns nil if the partial aggregates of the query are known to be too large.
-func newMetricsPartials(j *Job[*engine.Metrics]) *metricsPartials {
-	p := &metricsPartials{set: j.Set, job: j, query: cache.With(cache.With(j.Set.Digest(), j.Empty.SourceKey()), j.Unit)}
+func newMetricsPartials(j *Job[*metrics.Aggregator]) *metricsPartials {
+	p := &metricsPartials{set: j.Set, job: j, query: cache.With(cache.With(j.Set.Digest(), j.Empty.PartialKey()), j.Unit)}
 	if tooLarge, _ := cachedTooLarge.Get(p.set.Cache, p.queryKey()); tooLarge {
 		return nil
 	}
@@ -57,30 +57,30 @@ func (p *metricsPartials) key(step uint64, inputs cache.Digest) cache.Key {
 }
 
 // keyOf returns the key of a view. empty is what Begin returned for it.
-func (p *metricsPartials) keyOf(v view.View, empty *engine.Metrics) cache.Key {
+func (p *metricsPartials) keyOf(v view.View, empty *metrics.Aggregator) cache.Key {
 	inputs, _ := v.Digest()
-	if empty.SourceStep() == 0 { // the entry has no points that say which of the spans were counted
+	if empty.PartialStep() == 0 { // the entry has no points that say which of the spans were counted
 		inputs = cache.With(inputs, snapshot.StartsOf(p.set.Sources[v.Source].BoundsIn(p.job.Empty.Within())))
 	}
-	return p.key(empty.SourceStep(), inputs)
+	return p.key(empty.PartialStep(), inputs)
 }
 
 // Begin implements Partials.
-func (p *metricsPartials) Begin(v view.View) (*engine.Metrics, bool) {
+func (p *metricsPartials) Begin(v view.View) (*metrics.Aggregator, bool) {
 	if _, immutable := v.Digest(); !immutable || p.gaveUp.Load() {
 		return nil, false
 	}
-	return p.job.Empty.OfSource(p.set.Sources[v.Source].BoundsIn(p.job.Empty.Within()), p.set.MaxPartialBytes), true
+	return p.job.Empty.ForSource(p.set.Sources[v.Source].BoundsIn(p.job.Empty.Within()), p.set.MaxPartialBytes), true
 }
 
 // Lookup implements Partials.
-func (p *metricsPartials) Lookup(v view.View) *Partial[*engine.Metrics] {
+func (p *metricsPartials) Lookup(v view.View) *Partial[*metrics.Aggregator] {
 	empty, ok := p.Begin(v)
 	if !ok {
 		return nil
 	}
 	e, ok := cachedMetrics.Get(p.set.Cache, p.keyOf(v, empty))
-	if !ok || !e.counts.Cover(empty) {
+	if !ok || !e.counts.Covers(empty) {
 		p.set.Report.PartialMisses.Inc()
 		return nil
 	}
@@ -89,16 +89,16 @@ func (p *metricsPartials) Lookup(v view.View) *Partial[*engine.Metrics] {
 }
 
 // Finish implements Partials.
-func (p *metricsPartials) Finish(v view.View, a *engine.Metrics, seen Seen) *Partial[*engine.Metrics] {
+func (p *metricsPartials) Finish(v view.View, a *metrics.Aggregator, seen Seen) *Partial[*metrics.Aggregator] {
 	key := p.keyOf(v, a)
-	e := metricsPartial{a.SourceCounts(v.NumberOf), seen}
+	e := metricsPartial{a.Partial(v.NumberOf), seen}
 	cachedMetrics.Put(p.set.Cache, key, e)
 	return e.partial(v)
 }
 
-func (e metricsPartial) partial(v view.View) *Partial[*engine.Metrics] {
-	return &Partial[*engine.Metrics]{e.seen, func(ctx context.Context, to *engine.Metrics) error {
-		return to.AddSourceCounts(ctx, e.counts, v.Lazy())
+func (e metricsPartial) partial(v view.View) *Partial[*metrics.Aggregator] {
+	return &Partial[*metrics.Aggregator]{e.seen, func(ctx context.Context, to *metrics.Aggregator) error {
+		return to.AddPartial(ctx, e.counts, v.Lazy())
 	}}
 }
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/metrics"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/split"
 	"github.com/clewtrace/clew/storage"
@@ -35,9 +35,9 @@ type splitGroup struct {
 	traces int
 
 	// The rest is used if the group is not cached. mu guards the last two.
-	empty   *engine.Metrics
+	empty   *metrics.Aggregator
 	mu      sync.Mutex
-	counted fork[*engine.Metrics]
+	counted fork[*metrics.Aggregator]
 	unread  bool // an exemplar could not be read
 }
 
@@ -77,7 +77,7 @@ func (p *metricsPartials) addSplitTraces(ctx context.Context, list []split.Trace
 	if len(uncached) == 0 {
 		return rest, nil
 	}
-	if err = s.count(ctx, slices.Clone(uncached)); !errors.Is(err, engine.ErrSourceCounts) {
+	if err = s.count(ctx, slices.Clone(uncached)); !errors.Is(err, metrics.ErrPartialTooLarge) {
 		return rest, err
 	}
 	p.GiveUp()
@@ -123,10 +123,10 @@ func (s *splitGroups) addCached(ctx context.Context) error {
 		if g.traces == 0 {
 			continue
 		}
-		empty := s.job.Empty.OfSource(&storage.Bounds{MinStart: g.starts.From, MaxStart: g.starts.To}, s.set.MaxPartialBytes)
-		if e, ok := cachedMetrics.Get(s.set.Cache, s.key(empty.SourceStep(), g.digest)); !ok || !e.counts.Cover(empty) {
+		empty := s.job.Empty.ForSource(&storage.Bounds{MinStart: g.starts.From, MaxStart: g.starts.To}, s.set.MaxPartialBytes)
+		if e, ok := cachedMetrics.Get(s.set.Cache, s.key(empty.PartialStep(), g.digest)); !ok || !e.counts.Covers(empty) {
 			g.empty, g.counted.aggregator = empty, empty.Fork()
-		} else if err := s.job.Total.AddSourceCounts(ctx, e.counts, nil); err != nil {
+		} else if err := s.job.Total.AddPartial(ctx, e.counts, nil); err != nil {
 			return err
 		}
 	}
@@ -134,7 +134,7 @@ func (s *splitGroups) addCached(ctx context.Context) error {
 }
 
 // count joins the traces of the groups that are not cached, and adds these groups. If it returns
-// engine.ErrSourceCounts, it has added nothing.
+// metrics.ErrPartialTooLarge, it has added nothing.
 func (s *splitGroups) count(ctx context.Context, list []split.Trace) error {
 	defer func() {
 		for n := range s.groups {
@@ -152,11 +152,11 @@ func (s *splitGroups) count(ctx context.Context, list []split.Trace) error {
 	})
 	for n := 0; n < len(s.groups) && err == nil; n++ {
 		if g := &s.groups[n]; g.empty != nil {
-			counts := g.counted.aggregator.SourceCounts(nil)
+			counts := g.counted.aggregator.Partial(nil)
 			if !g.unread && complete() {
-				cachedMetrics.Put(s.set.Cache, s.key(g.empty.SourceStep(), g.digest), metricsPartial{counts: counts})
+				cachedMetrics.Put(s.set.Cache, s.key(g.empty.PartialStep(), g.digest), metricsPartial{counts: counts})
 			}
-			err = s.job.Total.AddSourceCounts(ctx, counts, nil)
+			err = s.job.Total.AddPartial(ctx, counts, nil)
 		}
 	}
 	return err
@@ -180,7 +180,7 @@ func (g *splitGroup) observe(ctx context.Context, b storage.Batch) error {
 		return err
 	}
 	if g.counted.charge(ctx) != nil { // counting the traces together with the others needs less
-		return engine.ErrSourceCounts
+		return metrics.ErrPartialTooLarge
 	}
 	return nil
 }

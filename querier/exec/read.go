@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/metrics"
 	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/split"
@@ -56,7 +56,7 @@ func (j *Job[A]) read(ctx context.Context, r reading) error {
 	if j.Partials != nil {
 		if empty, ok := j.Partials.Begin(r.View); ok {
 			err := j.readApart(ctx, r, &forks[A]{from: empty, apart: true})
-			if !errors.Is(err, engine.ErrSourceCounts) && !errors.As(err, new(outgrown)) || !j.Partials.GiveUp() {
+			if !errors.Is(err, metrics.ErrPartialTooLarge) && !errors.As(err, new(outgrown)) || !j.Partials.GiveUp() {
 				return err
 			}
 		}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/compare"
 	"github.com/clewtrace/clew/querier/split"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/view"
@@ -22,7 +22,7 @@ const rootsStep = "find roots of traces of several sources"
 var cachedRootsHold = cache.Kind[bool]{Name: "roots_hold", Size: func(bool) int64 { return 0 }}
 
 // rootsHold reports whether every root in a time range is still a root after split traces are
-// joined. See engine.Metrics.TrustingRoots.
+// joined. See metrics.Aggregator.TrustingRoots.
 func rootsHold(ctx context.Context, s *view.Set, within storage.TimeRange) (bool, error) {
 	if _, err := s.AllParts(ctx); err != nil {
 		return false, err
@@ -85,7 +85,7 @@ func eachAdopting(ctx context.Context, b storage.Batch, traces []uint32, yield f
 // so each span can then be counted where it lies.
 type rootFinder struct {
 	set     *view.Set
-	roots   *engine.SplitRoots
+	roots   *compare.SplitRoots
 	charged int64
 }
 

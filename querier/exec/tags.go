@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"github.com/clewtrace/clew/engine"
 	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/engine/tags"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/view"
@@ -13,7 +13,7 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// tagAggregator is engine.Names or engine.Values.
+// tagAggregator is tags.Names or tags.Values.
 type tagAggregator[A any] interface {
 	Aggregator[A]
 	PerSpan() bool
@@ -31,7 +31,7 @@ func newTagJob[A tagAggregator[A]](s *view.Set, empty A) *Job[A] {
 }
 
 // TagValues returns the values that a field has. empty is the compiled request.
-func TagValues(ctx context.Context, s *view.Set, req *traceql.TagValuesRequest, empty *engine.Values) (_ *traceql.TagValuesAnswer, err error) {
+func TagValues(ctx context.Context, s *view.Set, req *traceql.TagValuesRequest, empty *tags.Values) (_ *traceql.TagValuesAnswer, err error) {
 	j, within := newTagJob(s, empty), storage.TimeRange{Start: req.Start, End: req.End}
 	if f, ok := operationFilterOf(req); ok {
 		j.Needs.Rollups, j.Rollup = plan.OperationNames, f.addValues
@@ -55,11 +55,11 @@ func TagValues(ctx context.Context, s *view.Set, req *traceql.TagValuesRequest, 
 // TagNames returns the names of the attributes that spans have. empty is the compiled request.
 // Without a filter it uses the names that whole sources list, so it may return names that only
 // spans outside the time range have.
-func TagNames(ctx context.Context, s *view.Set, req *traceql.TagNamesRequest, empty *engine.Names) (_ *traceql.TagNamesAnswer, err error) {
+func TagNames(ctx context.Context, s *view.Set, req *traceql.TagNamesRequest, empty *tags.Names) (_ *traceql.TagNamesAnswer, err error) {
 	j, within := newTagJob(s, empty), storage.TimeRange{Start: req.Start, End: req.End}
 	if req.Filter == nil && !s.Private {
 		j.Sources, j.Needs.Rollups = s.InRange(within), plan.AttributeNames
-		j.Rollup = func(ctx context.Context, to *engine.Names, v view.View) (bool, error) {
+		j.Rollup = func(ctx context.Context, to *tags.Names, v view.View) (bool, error) {
 			names, err := v.AttributeNames(ctx)
 			to.Add(names)
 			return true, err
@@ -122,7 +122,7 @@ func (f *operationFilter) parse(e traceql.FieldExpr) bool {
 }
 
 // addValues is Job.Rollup.
-func (f *operationFilter) addValues(ctx context.Context, to *engine.Values, v view.View) (bool, error) {
+func (f *operationFilter) addValues(ctx context.Context, to *tags.Values, v view.View) (bool, error) {
 	var texts []string
 	ok, err := v.OperationsWithin(ctx, f.within, func(service, name string, _ uint8) {
 		switch {

@@ -3,8 +3,8 @@ package rollup
 import (
 	"context"
 
-	"github.com/clewtrace/clew/engine"
 	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/pushdown"
 	"github.com/clewtrace/clew/querier/exec"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
@@ -52,7 +52,7 @@ func observe(ctx context.Context, c *counts, b *view.Batch) (err error) {
 
 func (c *counts) observeEdges(ctx context.Context, b *view.Batch) error {
 	if b.Traces == nil { // another process can only count all traces of a batch
-		if done, err := engine.EdgesFar(ctx, b.Spans, c.spans); done {
+		if done, err := pushdown.CountEdges(ctx, b.Spans, c.spans); done {
 			return err
 		}
 	}

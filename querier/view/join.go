@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/metrics"
 	"github.com/clewtrace/clew/querier/join"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/split"
@@ -82,7 +82,7 @@ func (s *Set) joinByColumn(ctx context.Context, list []split.Trace, how *Joining
 	for from, to := range eachGroup(list, max(joinAtLeast, (len(list)+cpus-1)/cpus)) {
 		g.Go(func() error {
 			done, err := joinWithin(step, fragments[from:to], how)
-			if err == nil || ctx.Err() != nil || errors.As(err, new(*traceql.RequestError)) || errors.As(err, new(*memory.FullError)) || errors.Is(err, engine.ErrSourceCounts) {
+			if err == nil || ctx.Err() != nil || errors.As(err, new(*traceql.RequestError)) || errors.As(err, new(*memory.FullError)) || errors.Is(err, metrics.ErrPartialTooLarge) {
 				return err
 			}
 			// Either a column cannot be read, and reading whole traces will show of which source, or

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/engine"
+	"github.com/clewtrace/clew/engine/compare"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/split"
 	"github.com/clewtrace/clew/querier/traceql"
@@ -138,7 +138,7 @@ func nextRound[T any](s *Set, list []T, source func(T) int32) (n int, spans int6
 
 // KnownRoots calls yield with the root of each located trace whose fragments agree on it. That
 // reads no columns. It returns the other traces, which must be joined to find their roots.
-func (s *Set) KnownRoots(ctx context.Context, list []split.Trace, yield func(trace.ID, engine.Root)) (unclear []split.Trace, err error) {
+func (s *Set) KnownRoots(ctx context.Context, list []split.Trace, yield func(trace.ID, compare.Root)) (unclear []split.Trace, err error) {
 	if s.reader != nil { // the root may be redacted
 		return list, nil
 	}
@@ -146,13 +146,13 @@ func (s *Set) KnownRoots(ctx context.Context, list []split.Trace, yield func(tra
 	for k := range list {
 		in.AddAll(&list[k], k)
 	}
-	named := make([][]engine.Root, len(in.Sources))
+	named := make([][]compare.Root, len(in.Sources))
 	err = s.Read(ctx, in.Sources, func(ctx context.Context, n int, src storage.Source) (err error) {
 		snapshot.ExpectTraces(ctx, src)
 		named[n], err = rootsIn(ctx, src, in.Ordinals[n])
 		return err
 	})
-	roots, differ := make([]engine.Root, len(list)), make([]bool, len(list))
+	roots, differ := make([]compare.Root, len(list)), make([]bool, len(list))
 	for n := range named {
 		for i, root := range named[n] {
 			if k := in.Labels[n][i]; root.Exists {
@@ -173,8 +173,8 @@ func (s *Set) KnownRoots(ctx context.Context, list []split.Trace, yield func(tra
 }
 
 // rootsIn returns the roots of some fragments of a source.
-func rootsIn(ctx context.Context, src storage.Source, ordinals []uint32) ([]engine.Root, error) {
-	out := make([]engine.Root, len(ordinals))
+func rootsIn(ctx context.Context, src storage.Source, ordinals []uint32) ([]compare.Root, error) {
+	out := make([]compare.Root, len(ordinals))
 	if b, ok := src.(*block.Part); ok {
 		roots, err := b.Roots(ctx, ordinals)
 		if err != nil {
@@ -182,14 +182,14 @@ func rootsIn(ctx context.Context, src storage.Source, ordinals []uint32) ([]engi
 		}
 		for i, name := range roots.Name {
 			if name >= 0 {
-				out[i] = engine.Root{Name: roots.Texts[name], Service: roots.Texts[roots.Service[i]], Exists: true}
+				out[i] = compare.Root{Name: roots.Texts[name], Service: roots.Texts[roots.Service[i]], Exists: true}
 			}
 		}
 		return out, nil
 	}
 	sums, err := src.Summaries(ctx, ordinals)
 	for i := range sums {
-		out[i] = engine.Root{Name: sums[i].RootName, Service: sums[i].RootService, Exists: sums[i].HasRoot}
+		out[i] = compare.Root{Name: sums[i].RootName, Service: sums[i].RootService, Exists: sums[i].HasRoot}
 	}
 	return out, err
 }
