@@ -135,7 +135,7 @@ fuzz: ## each fuzzer for FUZZTIME (a count such as 1000x, or a time)
 
 soak: ## long campaigns at full count: fuzzers, oracle, power cuts, kills, damage, round trips (about two hours; docs/soak.md)
 	@$(MAKE) --no-print-directory fuzz FUZZTIME=60s
-	CLEW_ORACLE_ROUNDS=5000 CLEW_MINUTES_ROUNDS=1000 CLEW_TRACEQL_ROUNDS=2000 $(GO) test -count 1 -timeout 180m -v -run 'Oracle|Failing|Growing' ./querier ./engine
+	CLEW_ORACLE_ROUNDS=5000 CLEW_MINUTES_ROUNDS=1000 CLEW_TRACEQL_ROUNDS=2000 $(GO) test -count 1 -timeout 180m -v -run 'Oracle|Failing|Growing' ./querier ./engine ./engine/metrics
 	CLEW_FINDINGS_HOURS=24 $(GO) test -count 1 -timeout 120m -v -run CalmDay ./cmd/internal/bench
 	$(GO) test -count 50 -timeout 60m -run 'EverySpan|Overflow' ./remotewrite
 	CLEW_ODD_REQUESTS=50000 CLEW_MARKER_REQUESTS=200000 $(GO) test -count 1 -timeout 60m -v -run 'OddRequests|Marker' ./cmd/clew
