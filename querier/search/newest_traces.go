@@ -13,17 +13,16 @@ import (
 	"github.com/clewtrace/clew/storage/ctxsort"
 )
 
-// newestTraces keeps the limit newest candidates that it was offered. Memory is
-// bounded by the limit, or by the traces there are.
+// newestTraces keeps the newest of the candidates that it is offered, up to a limit.
 type newestTraces struct {
 	limit int
-	after *split.Trace // if not nil, those up to this one are left out
-	// above, if it is not 0: only traces that start after it are sure.
+	after *split.Trace // if not nil, only traces that sort after this one are kept (paging)
+	// above, if not 0, is the time down to which the search is complete. Older traces are dropped.
 	above uint64
-	list  []split.Trace // once it has limit entries a heap, the oldest on top
+	list  []split.Trace // a heap with the oldest trace on top, once it has limit entries
 }
 
-// wants reports whether a candidate with that start could be among them.
+// wants reports whether a candidate with this start time could be kept.
 func (n *newestTraces) wants(start uint64) bool {
 	return len(n.list) < n.limit || start >= n.list[0].Start
 }
@@ -60,7 +59,7 @@ func (n *newestTraces) down(i int) {
 	}
 }
 
-// sorted returns them, newest first.
+// sorted returns the traces, newest first.
 func (n *newestTraces) sorted(ctx context.Context) ([]split.Trace, error) {
 	if n.above > 0 {
 		n.list = slices.DeleteFunc(n.list, func(c split.Trace) bool { return c.Start <= n.above })
@@ -72,7 +71,7 @@ func (n *newestTraces) sorted(ctx context.Context) ([]split.Trace, error) {
 	return sortNewest(ctx, n.list)
 }
 
-// radixFrom is from how many candidates on sortNewest is the faster way.
+// radixFrom is the number of candidates from which the radix sort of sortNewest is faster.
 const radixFrom = 2048
 
 // sortNewest returns the candidates in the order of newer. It sorts by start, then those
@@ -114,8 +113,8 @@ func sortNewest(ctx context.Context, list []split.Trace) ([]split.Trace, error) 
 
 // selectNewest moves the n candidates with the largest starts to the front.
 func selectNewest(m []split.Trace, n int) {
-	// Traces come in runs that are sorted by time, where pivots from fixed places are bad ones again and
-	// again. The seed is fixed, so that the same of equal starts are kept each time.
+	// Traces arrive in runs that are sorted by time, so pivots from fixed positions would be bad every
+	// time. The seed is fixed to keep the same traces each time when start times are equal.
 	random := rand.NewPCG(1, 2)
 	for lo, hi := 0, len(m); hi-lo > 1; {
 		some := func() uint64 { return m[lo+int(random.Uint64()%uint64(hi-lo))].Start }
@@ -134,7 +133,7 @@ func selectNewest(m []split.Trace, n int) {
 				i, j = i+1, j-1
 			}
 		}
-		switch { // [lo, j] are not older than [i, hi), what is between equals the pivot
+		switch { // [lo, j] is not older than [i, hi); everything between equals the pivot
 		case n <= j:
 			hi = j + 1
 		case n > i:
@@ -145,7 +144,7 @@ func selectNewest(m []split.Trace, n int) {
 	}
 }
 
-// newer orders candidates as answers are: start descending, then ID.
+// newer is the order of search results: start time descending, then trace ID.
 func newer(a, b *split.Trace) int {
 	if c := cmp.Compare(b.Start, a.Start); c != 0 {
 		return c
@@ -153,7 +152,7 @@ func newer(a, b *split.Trace) int {
 	return bytes.Compare(a.ID[:], b.ID[:])
 }
 
-// oldest is the smallest start of candidates.
+// oldest returns the earliest start time in list.
 func oldest(list []split.Trace) uint64 {
 	start := uint64(math.MaxUint64)
 	for i := range list {

@@ -12,21 +12,21 @@ import (
 	"github.com/clewtrace/clew/storage/traceindex"
 )
 
-// orderedBytes is about what a trace takes in memory until all that match are found.
+// orderedBytes estimates the memory of one matching trace while the search collects all matches.
 const orderedBytes = 128
 
-// orderedAtOnce is how many traces are summed up at once while they are put in order.
+// orderedAtOnce is the number of trace summaries that are read at a time for sorting.
 const orderedAtOnce = 4096
 
-// orderedTrace is a trace by its place in an ordered answer.
+// orderedTrace is a trace with its sort key.
 type orderedTrace struct {
 	split.Trace
 	key uint64
 }
 
-// findInOrder finds all traces that match, and returns the first ones in the order that
-// the query asks for; those that are equal in it come newest first. Some of them would
-// tell nothing: they are refused.
+// findInOrder finds all matching traces and returns the first ones in the query's order. Ties are broken
+// by newest first. If a limit stops the search early, the query is refused, because the top of a partial
+// result would be misleading.
 func (s *traceSearch) findInOrder(ctx context.Context, out *traceql.SearchAnswer) ([]split.Trace, error) {
 	var after traceql.Key
 	if s.req.After != nil {
@@ -70,9 +70,9 @@ func (s *traceSearch) findInOrder(ctx context.Context, out *traceql.SearchAnswer
 	return found, nil
 }
 
-// thinOut leaves of the matches of each source those that lie in others too, and of the rest the first in order:
-// one more than an answer has, which tells that it goes on. That takes knowing which traces lie in several
-// sources, so few matches stay as they are.
+// thinOut reduces the matches of each source to the split traces and the first limit+1 of the others. The
+// extra trace shows whether there is a next page. Finding the split traces has a cost, so a small result
+// is left as it is.
 func (s *traceSearch) thinOut(ctx context.Context, found [][]split.Trace, limit int) error {
 	all := 0
 	for _, list := range found {
@@ -107,14 +107,14 @@ func (s *traceSearch) thinOut(ctx context.Context, found [][]split.Trace, limit 
 	})
 }
 
-// firstInOrder returns the first traces behind those that the client has. more reports
-// whether there are others.
+// firstInOrder returns the first traces after the client's cursor. more reports whether further traces
+// follow.
 func (s *traceSearch) firstInOrder(ctx context.Context, all []split.Trace, limit int) (first []orderedTrace, more bool, err error) {
 	by := s.req.Query.Pipeline.Order()
 	order := func(a, b orderedTrace) int {
 		return by.Compare(&traceql.Key{By: a.key, Start: a.Start, ID: a.ID}, &traceql.Key{By: b.key, Start: b.Start, ID: b.ID})
 	}
-	var last orderedTrace // that the client has
+	var last orderedTrace // the last trace of the previous page
 	if k := s.req.After; k != nil {
 		last = orderedTrace{split.Trace{ID: k.ID, Start: k.Start}, k.By}
 	}
@@ -126,7 +126,7 @@ func (s *traceSearch) firstInOrder(ctx context.Context, all []split.Trace, limit
 		for _, t := range keyed {
 			switch {
 			case s.req.After != nil && order(t, last) <= 0:
-			case more && limit > 0 && order(t, first[limit-1]) > 0: // behind those of earlier chunks
+			case more && limit > 0 && order(t, first[limit-1]) > 0: // sorts after the traces kept from earlier chunks
 			default:
 				first = append(first, t)
 			}
@@ -140,13 +140,13 @@ func (s *traceSearch) firstInOrder(ctx context.Context, all []split.Trace, limit
 	return first, more, nil
 }
 
-// withKeys returns traces with what they are ordered by.
+// withKeys returns the traces with their sort keys.
 func (s *traceSearch) withKeys(ctx context.Context, list []split.Trace, by *traceql.OrderBy) ([]orderedTrace, error) {
 	if by.Key == traceql.ByDuration {
 		return s.durations(ctx, list)
 	}
 	sums, err := s.set.Summarize(ctx, list)
-	out, k := make([]orderedTrace, len(sums)), 0 // a trace may have lost its source: then it has no summary
+	out, k := make([]orderedTrace, len(sums)), 0 // a trace has no summary if its source failed meanwhile
 	for i := range sums {
 		for list[k].ID != sums[i].ID {
 			k++
@@ -156,8 +156,8 @@ func (s *traceSearch) withKeys(ctx context.Context, list []split.Trace, by *trac
 	return out, err
 }
 
-// durations returns traces with the durations that their summaries will have. For a split trace it
-// asks each source when its fragment ended, which reads no spans, unlike a summary of the whole trace.
+// durations returns the traces with their durations as sort keys. For a split trace it asks each source
+// for the end time of its fragment. That reads no spans, unlike a summary of the whole trace.
 func (s *traceSearch) durations(ctx context.Context, list []split.Trace) ([]orderedTrace, error) {
 	out := make([]orderedTrace, len(list))
 	var in split.BySource

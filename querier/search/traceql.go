@@ -46,7 +46,7 @@ func TraceQL(ctx context.Context, set *view.Set, req *traceql.SearchRequest, pro
 	return out, nil
 }
 
-// findNewest returns the newest traces that match, and sets what out says of the others.
+// findNewest returns the newest matching traces, and sets the completeness and the cursor of out.
 func (s *traceSearch) findNewest(ctx context.Context, out *traceql.SearchAnswer) ([]split.Trace, error) {
 	s.newest = &newestTraces{limit: s.req.Limit}
 	if k := s.req.After; k != nil {
@@ -70,7 +70,7 @@ func (s *traceSearch) findNewest(ctx context.Context, out *traceql.SearchAnswer)
 	return found, nil
 }
 
-// reportProgress tells the client what is found so far.
+// reportProgress sends the traces found so far to the client.
 func (s *traceSearch) reportProgress(ctx context.Context) error {
 	soFar := &newestTraces{limit: s.newest.limit, list: slices.Clone(s.newest.list)}
 	found, err := soFar.sorted(ctx)
@@ -88,7 +88,7 @@ func (s *traceSearch) reportProgress(ctx context.Context) error {
 	return nil
 }
 
-// completeness says what was looked at.
+// completeness reports the time range, spans and traces that the search covered.
 func (s *traceSearch) completeness() (c traceql.Completeness) {
 	for i, spans := range s.columns.spans {
 		c.Spans, c.Traces = c.Spans+spans, c.Traces+int64(s.set.Sources[i].Bounds.Traces)
@@ -100,7 +100,7 @@ func (s *traceSearch) completeness() (c traceql.Completeness) {
 	return c
 }
 
-// describe sums up traces that match, and reads what the query selects of each.
+// describe reads the summary and the selected spans of each matching trace.
 func (s *traceSearch) describe(ctx context.Context, found []split.Trace) ([]traceql.TraceMatch, error) {
 	var sums []storage.Summary
 	err := s.set.Step(ctx, "sum up traces", "", func(ctx context.Context, _ *traceql.PlanStep) (err error) {
@@ -124,14 +124,14 @@ func (s *traceSearch) describe(ctx context.Context, found []split.Trace) ([]trac
 	}
 	out := make([]traceql.TraceMatch, 0, len(sums))
 	for _, sum := range sums {
-		if spansets := sets[sum.ID]; len(spansets) > 0 { // else its source failed meanwhile, which the answer says
+		if spansets := sets[sum.ID]; len(spansets) > 0 { // otherwise its source failed meanwhile, which the answer reports
 			out = append(out, traceql.TraceMatch{Summary: sum, Spansets: spansets})
 		}
 	}
 	return out, nil
 }
 
-// spansets returns what the query selects of each trace.
+// spansets returns the spans that the query selects in each trace.
 func (s *traceSearch) spansets(ctx context.Context, found []split.Trace) (map[trace.ID][]traceql.Spanset, error) {
 	r := &spansetReader{search: s, memory: traceql.NewMemory(s.set.MaxMemoryBytes), readBefore: s.set.BytesRead(),
 		held: memory.Of(ctx), found: make(map[trace.ID][]traceql.Spanset, len(found))}
@@ -163,7 +163,7 @@ func (s *traceSearch) spansets(ctx context.Context, found []split.Trace) (map[tr
 	}})
 }
 
-// spansetReader gathers the spansets of an answer, within the limits for one.
+// spansetReader collects the spansets of a result, within the query's memory and read limits.
 type spansetReader struct {
 	search     *traceSearch
 	memory     *traceql.Memory
@@ -174,10 +174,10 @@ type spansetReader struct {
 	found map[trace.ID][]traceql.Spanset
 }
 
-// read adds the spansets of some traces of a batch, given by their places.
+// read adds the spansets of the traces at the given positions of a batch.
 func (r *spansetReader) read(ctx context.Context, b storage.Batch, places []uint32) error {
 	if err := r.memory.Take(nil); err != nil {
-		return err // another batch was too much
+		return err // another batch has already exceeded the limit
 	}
 	if err := r.search.set.CheckReadLimit(r.readBefore, 0); err != nil {
 		return err
