@@ -14,7 +14,7 @@ import (
 	"github.com/clewtrace/clew/storage/testseed"
 )
 
-// setOf is a set of the spans of one push.
+// setOf returns live columns that hold the spans of one push.
 func setOf(t testing.TB, push []byte) *columns.Set {
 	t.Helper()
 	s := columns.New("set", columns.DefaultOptions())
@@ -24,7 +24,7 @@ func setOf(t testing.TB, push []byte) *columns.Set {
 	return s
 }
 
-// mix spreads pushes over a few sets, some of which become blocks.
+// mix spreads pushes over a few sets of live columns and flushes some of the sets as blocks.
 func mix(t testing.TB, rng *rand.Rand, pushes [][]byte, cache *block.Cache) (sets, *memoryBlocks) {
 	t.Helper()
 	return mixInto(t, rng, pushes, newMemoryBlocks(cache))
@@ -67,8 +67,8 @@ func newCache(t testing.TB, rng *rand.Rand) *block.Cache {
 	return c
 }
 
-// TestFailingBlocks makes the reads of some blocks fail: what is missing is
-// said, and what is answered is true and comes once.
+// TestFailingBlocks makes the reads of some blocks fail. The answer must report what is missing, and every
+// trace in it must be correct and appear once.
 func TestFailingBlocks(t *testing.T) {
 	seed := testseed.New(t)
 	for round := range shorter(60, 15) {
@@ -107,7 +107,7 @@ func TestFailingBlocks(t *testing.T) {
 	}
 }
 
-// growing hands out a live set that grows between the calls of a query.
+// growing returns live columns that grow between the calls of one query.
 type growing struct {
 	sets
 	grow func()
@@ -133,8 +133,8 @@ func (s growingSource) Search(ctx context.Context, q *storage.Query) ([]storage.
 	return out, err
 }
 
-// TestGrowingSet searches while spans arrive of traces that are in blocks: a
-// trace comes once at most.
+// TestGrowingSet searches while new spans arrive for traces that are already in blocks. No trace may
+// appear twice.
 func TestGrowingSet(t *testing.T) {
 	seed := testseed.New(t)
 	for round := range shorter(60, 15) {

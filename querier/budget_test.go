@@ -18,8 +18,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace/tracetest"
 )
 
-// TestBudget lets queries read less than they need. A search answers with the newest
-// traces that it is sure of, and says so, or is refused; what counts spans is refused.
+// TestBudget sets the read limit below what queries need. A search must either return the newest traces
+// that it is sure of and report the truncation, or be refused. A metrics query must be refused.
 func TestBudget(t *testing.T) {
 	seed := testseed.New(t)
 	rng := rand.New(rand.NewPCG(seed, 0))
@@ -79,8 +79,8 @@ func TestBudget(t *testing.T) {
 	}
 }
 
-// TestMemoryBudget asks for more spans than one answer may hold, wherever they lie, and for
-// as many as it may.
+// TestMemoryBudget asks for more spans than one answer may hold, and for exactly as many, with the spans
+// in blocks and in live columns.
 func TestMemoryBudget(t *testing.T) {
 	const pushes, traces, each = 3, 2000, 2
 	rng := rand.New(rand.NewPCG(1, 2))
@@ -116,7 +116,7 @@ func TestMemoryBudget(t *testing.T) {
 		}
 	}
 
-	// Whole traces are many at most; one is whole, however large.
+	// The limit applies to a list of whole traces. A single trace is always returned, however large.
 	found, err := q.SearchTraceQL(t.Context(), tenant.Single, &traceql.SearchRequest{Query: query, Limit: 1000})
 	if err != nil {
 		t.Fatal(err)

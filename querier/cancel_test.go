@@ -21,9 +21,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// TestClientLeaves ends queries of every kind at any moment. They end with an error that
-// says so, and then nothing works on for them. How long that takes is measured by the
-// figure ql-cancel of `make bench`; here it must only end.
+// TestClientLeaves cancels queries of every kind at random moments. Each must return the cancellation
+// error and leave no goroutine running. The figure ql-cancel of `make bench` measures how long that takes.
 func TestClientLeaves(t *testing.T) {
 	seed := testseed.New(t)
 	rng := rand.New(rand.NewPCG(seed, 0))
@@ -104,8 +103,8 @@ func ask(t *testing.T, q *querier.Querier, text string) func(context.Context) er
 	}
 }
 
-// working is an error with the stacks of other goroutines in the querier, if there are any.
-// One that has done its work may take a moment to be gone.
+// working returns an error with the stacks of the querier's other goroutines, if there are any. A finished
+// goroutine may take a moment to exit.
 func working() error {
 	buf := make([]byte, 1<<20)
 	for _, g := range strings.Split(string(buf[:runtime.Stack(buf, true)]), "\n\n")[1:] {

@@ -12,9 +12,9 @@ import (
 	"github.com/clewtrace/clew/storage/testseed"
 )
 
-// TestCompareRoots spreads traces with no root, one, or several over blocks and other processes, some
-// spans twice, and counts by hand which root the spans of each side have. Traces are large and values
-// few, so that other processes count themselves.
+// TestCompareRoots spreads traces with zero, one or several roots over blocks and remote sources, with
+// some duplicates. It counts by hand which root the spans on each side of compare() have. Traces are large
+// and values are few, so that the query is pushed down.
 func TestCompareRoots(t *testing.T) {
 	seed := testseed.New(t)
 	for round := range 12 {

@@ -12,13 +12,13 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// estimatesWithin is how many times as much a step may read as was expected of it, and how
-// many times as little all of them together. What one step reads is in the cache a moment
-// later: until then another reads it again, or expects to.
+// estimatesWithin is the factor by which a step may exceed its estimate, and by which all steps together
+// may fall short of theirs. A read reaches the cache a moment later, so another step may read or estimate
+// the same bytes again.
 const estimatesWithin = 4
 
-// TestExplain asks with an empty cache: every step that reads was expected to, and about
-// as much.
+// TestExplain runs queries on a cold cache. Every step that reads must have an estimate close to what it
+// read.
 func TestExplain(t *testing.T) {
 	const count, spansOfBlock = 3, 12_000
 	rng := rand.New(rand.NewPCG(1, 1))
@@ -97,8 +97,8 @@ func TestExplain(t *testing.T) {
 	}
 }
 
-// TestExplainRequests shows what a step has asked of a bucket and what that costs, and neither to
-// readers who are limited to namespaces.
+// TestExplainRequests checks that a step shows its object storage requests and their price, except to
+// namespace-restricted users.
 func TestExplainRequests(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 1))
 	spans := make([]*oSpan, 600)

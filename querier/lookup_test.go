@@ -14,10 +14,10 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// TestLookupCost looks for traces in many blocks in a bucket, with nothing in memory. Of
-// no block more than two things are read, and where it does not have the trace one, of at
-// most 100 kB, unless its filter is wrong. Most blocks have normal and out-of-window traces among
-// the same IDs, some of them thousands of processes.
+// TestLookupCost looks up traces in many blocks on object storage with cold caches. A block costs at most
+// two requests. A block without the trace costs one request of at most 100 kB, unless its bloom filter
+// gives a false positive. Most blocks have normal and out-of-window traces in the same ID range, and some
+// have thousands of processes.
 func TestLookupCost(t *testing.T) {
 	seed := testseed.New(t)
 	rng := rand.New(rand.NewPCG(seed, 0))
@@ -33,7 +33,7 @@ func TestLookupCost(t *testing.T) {
 		for k := range traces {
 			s := &oSpan{trace: [16]byte{0: byte(rng.IntN(256)), 1: byte(n), 2: byte(k), 3: byte(k >> 8), 15: 1}, id: [8]byte{byte(n), byte(k), 1},
 				service: "a", name: "get", scope: "lib", start: base, end: base + 1}
-			if k < 4 { // so that the ranges of IDs have all that are looked up
+			if k < 4 { // so that every block's ID range covers the IDs that are looked up
 				s.trace[0] = byte(k % 2 * 255)
 			}
 			if k == 4 && n%3 == 0 {
@@ -86,7 +86,7 @@ func TestLookupCost(t *testing.T) {
 	}
 }
 
-// mayHold asks the filters of a block.
+// mayHold checks the bloom filters of a block.
 func mayHold(t *testing.T, blocks *memoryBlocks, e *manifest.Entry, id trace.ID) bool {
 	t.Helper()
 	for n := range e.Blooms {
@@ -102,8 +102,7 @@ func mayHold(t *testing.T, blocks *memoryBlocks, e *manifest.Entry, id trace.ID)
 	return false
 }
 
-// mistaken returns an ID that no trace has, and that the filter of a block takes for one
-// of its own.
+// mistaken returns an unused trace ID that is a false positive of a block's bloom filter.
 func mistaken(t *testing.T, rng *rand.Rand, blocks *memoryBlocks, e *manifest.Entry) (id trace.ID, ok bool) {
 	t.Helper()
 	for range 20_000 {

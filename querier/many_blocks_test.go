@@ -13,10 +13,9 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// TestManyBlocks asks for few traces among a thousand blocks, each with a minute of
-// spans: answers are right. What they cost does not grow with the list, but for one filter of
-// each block while no compactor has noted which blocks have which traces; TestResumedTrace has
-// searches after that.
+// TestManyBlocks asks for a few traces among a thousand one-minute blocks. The cost must not grow with the
+// number of blocks, except for one bloom filter per block while there is no trace index. TestResumedTrace
+// covers searches with a trace index.
 func TestManyBlocks(t *testing.T) {
 	count := shorter(1000, 300)
 	seed := testseed.New(t)
@@ -27,7 +26,7 @@ func TestManyBlocks(t *testing.T) {
 	}
 	defer cache.Close()
 	blocks := newMemoryBlocks(cache)
-	blocks.read = cache.Wait // it takes a moment to have what was read, which a busy machine makes long
+	blocks.read = cache.Wait // the cache admits entries asynchronously, which is slow on a busy machine
 	var spans []*oSpan
 	at := func(n int) uint64 { return base + uint64(n)*uint64(time.Minute) }
 	for n := range count {
@@ -58,7 +57,7 @@ func TestManyBlocks(t *testing.T) {
 		if want := oracleSearch(spans, query, limit); err != nil || !c.Complete() || fmt.Sprint(got) != fmt.Sprint(want) {
 			t.Fatalf("%+v limit %d: %v\ngot  %+v\nwant %+v", *query, limit, err, got, want)
 		}
-		// Filters of all; of those read, index and columns.
+		// The bloom filters of all blocks, plus the index and columns of the blocks that are read.
 		if c.Gets > int64(count)+500 {
 			t.Errorf("%+v limit %d: %d reads: %+v", *query, limit, c.Gets, c)
 		}

@@ -16,10 +16,10 @@ import (
 	"github.com/clewtrace/clew/storage/trace/tracetest"
 )
 
-// nth tells whose of the tenants a, b and c something is.
+// nth returns which of the tenants a, b and c is meant.
 func nth(id tenant.ID, n int) bool { return id == tenant.ID('a'+rune(n%3)) }
 
-// setsOfMany are sets that several tenants have.
+// setsOfMany holds the live columns of several tenants.
 type setsOfMany sets
 
 func (s setsOfMany) Recent(ctx context.Context, id tenant.ID, version uint64) (r storage.Recent, newer uint64) {
@@ -49,7 +49,7 @@ func (s blocksOfMany) Open(id tenant.ID, e *manifest.Entry) (*block.Block, error
 	return s.memoryBlocks.Open(tenant.Single, e)
 }
 
-// TestManyTenants holds answers over several tenants to those for one that has all of their
+// TestManyTenants compares queries over several tenants with queries over one tenant that has all their
 // spans.
 func TestManyTenants(t *testing.T) {
 	seed := testseed.New(t)

@@ -13,8 +13,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// TestMergedMeanwhile merges blocks and deletes their objects between any two reads
-// of a query: the answer is as if nothing had happened.
+// TestMergedMeanwhile merges blocks and deletes their objects between any two reads of a query. The answer
+// must not change.
 func TestMergedMeanwhile(t *testing.T) {
 	seed := testseed.New(t)
 	merges := 0
@@ -53,7 +53,7 @@ func TestMergedMeanwhile(t *testing.T) {
 	}
 }
 
-// shorter is full, or short with -short.
+// shorter returns full, or short with -short.
 func shorter(full, short int) int {
 	if testing.Short() {
 		return short
@@ -70,8 +70,7 @@ func countSpans(spans []*oSpan, id trace.ID) (n int) {
 	return n
 }
 
-// TestLostObjects: a block of the list without objects is named, and never taken for
-// an empty one.
+// TestLostObjects checks that a listed block without objects is reported as missing, not treated as empty.
 func TestLostObjects(t *testing.T) {
 	rng := rand.New(rand.NewPCG(3, 4))
 	spans := randomSpans(rng)
@@ -89,8 +88,8 @@ func TestLostObjects(t *testing.T) {
 	}
 }
 
-// TestDeletedTraces: from the moment that the list has a mark, its traces are in no
-// answer, wherever they lie.
+// TestDeletedTraces checks that once the manifest has a tombstone, its traces appear in no answer from any
+// source.
 func TestDeletedTraces(t *testing.T) {
 	seed := testseed.New(t)
 	for round := range 20 {

@@ -20,7 +20,7 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// oddShapes are what faulty clients send. Each changes span i, which is in a trace of ten.
+// oddShapes are mistakes of faulty clients. Each changes span i of a trace of ten spans.
 var oddShapes = map[string]func(s *oSpan, i int){
 	"one ID": func(s *oSpan, _ int) { s.trace, s.id, s.parent = [16]byte{1}, [8]byte{1}, [8]byte{1} },
 	"one ID and start": func(s *oSpan, i int) {
@@ -34,7 +34,7 @@ var oddShapes = map[string]func(s *oSpan, i int){
 	"IDs in keys of resources": func(s *oSpan, i int) { s.resource = append(s.resource, oAttr{strconv.Itoa(i), true}) },
 }
 
-// oddQuery returns how many spans there are, -1 if it does not count them.
+// oddQuery returns the number of spans, or -1 if the query does not count spans.
 type oddQuery func(t *testing.T, q *querier.Querier) (spans int, err error)
 
 var oddQueries = map[string]oddQuery{
@@ -69,9 +69,9 @@ func countOf(t *testing.T, q *querier.Querier, query string) (int, error) {
 	return int(m.Series[0].Points[0].Value), nil
 }
 
-// TestOddShapesCostNoSquare asks about few and many spans, of which a third are in a block, a third live,
-// and a third in both.
-func TestOddShapesCostNoSquare(t *testing.T) {
+// TestOddShapesAreNotQuadratic compares the time per span for small and large inputs. A third of the spans
+// is in a block, a third is live, and a third is in both.
+func TestOddShapesAreNotQuadratic(t *testing.T) {
 	const few, times = 1000, 16
 	if testing.Short() {
 		t.Skip("it measures CPU")

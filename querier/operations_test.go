@@ -10,8 +10,8 @@ import (
 	"github.com/clewtrace/clew/storage/testseed"
 )
 
-// TestNamesLookback has operations of four days in blocks that are cut here or there. Those of the
-// last three are listed, whatever else their block has.
+// TestNamesLookback spreads four days of operations over blocks with random boundaries. Exactly the
+// operations of the last three days must be listed.
 func TestNamesLookback(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
 	const hours = 96

@@ -22,8 +22,8 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// The oracle: spans as plain values, and answers by looping over all of them.
-// It shares no code with what it judges.
+// The oracle holds spans as plain values and answers by looping over all of them. It shares no code with
+// the querier.
 
 type oSpan struct {
 	trace         [16]byte
@@ -38,7 +38,7 @@ type oSpan struct {
 	event         []oAttr // attributes of one event; nil = no event
 }
 
-// over is when the span was over: an end before the start says nothing.
+// over returns the span's end time, or its start if the end is earlier.
 func (s *oSpan) over() uint64 { return max(s.start, s.end) }
 
 type oAttr struct {
@@ -46,7 +46,7 @@ type oAttr struct {
 	value any // string, bool, int64, float64, or a list of them
 }
 
-// fits says whether a search for a text finds the attribute.
+// fits reports whether a search for a text matches the attribute.
 func (a oAttr) fits(text string) bool {
 	list, ok := a.value.([]any)
 	if !ok {
@@ -167,9 +167,8 @@ func oracleSearch(spans []*oSpan, q *storage.Query, limit int) []storage.Summary
 	return out[:min(limit, len(out))]
 }
 
-// TestOracle compares answers with the oracle's, wherever the spans lie: live,
-// in one block, in several, partly in blocks, after a restart of each, and with
-// the fragments of traces spread over many sources, sets and blocks.
+// TestOracle compares answers with the oracle's for every placement of the spans: live, in one block, in
+// several, partly flushed, after a restart, and with traces split over many sources.
 func TestOracle(t *testing.T) {
 	seed := testseed.New(t)
 	rounds, cases := 16, 0

@@ -19,9 +19,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// TestHangingBlocks makes reads of some blocks, or of all, hang for ever: before the
-// time of the query is over there is an answer from what can be read, and it names
-// what cannot.
+// TestHangingBlocks makes the reads of some or all blocks hang. Before the timeout, the query must answer
+// from the readable blocks and report the others.
 func TestHangingBlocks(t *testing.T) {
 	const timeout = 30 * time.Second
 	for _, hanging := range []int{1, 20, 40} {
@@ -74,8 +73,8 @@ func TestHangingBlocks(t *testing.T) {
 	}
 }
 
-// TestHangingMidway has a block hang after each of its reads: there is an answer in time, and
-// it is whole or names the block. Some traces lie in two blocks.
+// TestHangingMidway makes a block hang after each of its reads in turn. The answer must arrive in time,
+// and be complete or report the block. Some traces are split over two blocks.
 func TestHangingMidway(t *testing.T) {
 	blocks := newMemoryBlocks(nil)
 	rng := rand.New(rand.NewPCG(7, 8))
@@ -94,7 +93,7 @@ func TestHangingMidway(t *testing.T) {
 			bad.hang.Store(true)
 		}
 	}
-	q := newForgetful(sets{}, blocks)
+	q := newUncached(sets{}, blocks)
 	for _, text := range []string{`{ name = "get" } | select(span.user)`, `{ name = "get" } | count() > 1 | select(span.user)`, `{ } | rate() by (span.user)`} {
 		query, err := traceql.Parse(text)
 		if err != nil {
@@ -143,10 +142,10 @@ func TestHangingMidway(t *testing.T) {
 	}
 }
 
-// unlisted are memoryBlocks whose list cannot be read.
+// unlisted is a memoryBlocks whose manifest cannot be read.
 type unlisted struct {
 	*memoryBlocks
-	known bool // an old version is
+	known bool // whether an earlier version is cached
 }
 
 func (u unlisted) View(ctx context.Context, id tenant.ID, atLeast uint64) (*manifest.State, error) {
@@ -170,9 +169,9 @@ func (m movedRecent) Recent(ctx context.Context, id tenant.ID, version uint64) (
 	return m.sets.Recent(ctx, id, version)
 }
 
-// TestUnreadableList answers from what is live, and from the blocks of the last
-// version of the list if there is one.
-func TestUnreadableList(t *testing.T) {
+// TestUnreadableManifest expects an answer from live spans and, if there is one, from the last known
+// manifest.
+func TestUnreadableManifest(t *testing.T) {
 	rng, blocks := rand.New(rand.NewPCG(5, 6)), newMemoryBlocks(nil)
 	old := &oSpan{trace: [16]byte{1}, id: [8]byte{1}, name: "old", start: base, end: base}
 	now := &oSpan{trace: [16]byte{2}, id: [8]byte{1}, name: "new", start: base + 9, end: base + 9}
@@ -189,7 +188,7 @@ func TestUnreadableList(t *testing.T) {
 // slowRecent are ingesters that take time to answer.
 type slowRecent struct {
 	sets
-	took  []time.Duration // by question; the last one for all that follow
+	took  []time.Duration // per call; the last entry also applies to all later calls
 	asked int
 }
 
@@ -199,8 +198,8 @@ func (s *slowRecent) Recent(ctx context.Context, id tenant.ID, version uint64) (
 	return s.sets.Recent(ctx, id, version)
 }
 
-// TestOldPlans has ingesters answer so late that the list of blocks may lack what they
-// dropped meanwhile: the query is planned again, or says so.
+// TestOldPlans makes ingesters answer so late that the manifest may lack blocks that they flushed
+// meanwhile. The query must be planned again or report it.
 func TestOldPlans(t *testing.T) {
 	for _, c := range []struct {
 		took   []time.Duration

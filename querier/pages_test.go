@@ -11,8 +11,8 @@ import (
 	"github.com/clewtrace/clew/storage/testseed"
 )
 
-// TestPagesWhileMerging goes through answers page by page, while blocks are merged and
-// deleted between any two reads: together the pages are the whole answer.
+// TestPagesWhileMerging pages through results while blocks are merged and deleted between any two reads.
+// Together the pages must be the complete result.
 func TestPagesWhileMerging(t *testing.T) {
 	seed := testseed.New(t)
 	var merges, pages int

@@ -41,7 +41,7 @@ type remoteRecent struct {
 	*remotetest.Far
 }
 
-// overGRPC reads live by column or, if evaluate is not nil, has it evaluated where it is.
+// overGRPC serves live over gRPC, by column or, if evaluate is not nil, with pushdown.
 func overGRPC(t testing.TB, live querier.Recent, evaluate remote.Evaluate) querier.Recent {
 	return remoteRecent{live, remotetest.New(t, evaluate)}
 }
@@ -52,8 +52,8 @@ func (f remoteRecent) Recent(ctx context.Context, id tenant.ID, version uint64) 
 	return r, newer
 }
 
-// inIngester opens an ingester on fs, waits for its replay, and pushes; between
-// some pushes it moves everything into blocks.
+// inIngester opens an ingester on fs, waits for the WAL replay, and pushes. It flushes between some
+// pushes.
 func inIngester(t *testing.T, fs vfs.FS, pushes [][]byte, flush func() bool) *ingestertest.Instance {
 	t.Helper()
 	in := ingestertest.Open(t, fs, "data", ingester.DefaultConfig())
@@ -76,7 +76,7 @@ func never() bool { return false }
 
 func always() bool { return true }
 
-// pushesOf cuts the spans anywhere; some pushes are repeated.
+// pushesOf divides the spans into pushes at random points, and repeats some pushes.
 func pushesOf(t testing.TB, rng *rand.Rand, spans []*oSpan) (pushes [][]byte) {
 	t.Helper()
 	shuffled := slices.Clone(spans)

@@ -11,9 +11,8 @@ import (
 	"github.com/clewtrace/clew/storage/testwait"
 )
 
-// TestProgress reads blocks from a slow disk, which serves one read at a time: meanwhile the
-// client is told how many of them were read, and which traces were found, also if there are
-// fewer than are wanted.
+// TestProgress reads blocks from a slow disk that serves one read at a time. Meanwhile the client must be
+// told how many blocks were read and which traces were found, even if they are fewer than the limit.
 func TestProgress(t *testing.T) {
 	rng, blocks := rand.New(rand.NewPCG(1, 2)), newMemoryBlocks(nil)
 	readTime := time.Duration(0)
@@ -36,7 +35,7 @@ func TestProgress(t *testing.T) {
 	search := &traceql.SearchRequest{Query: parse(t, `{ name = "get" }`), Limit: 1000}
 	metrics := &traceql.MetricsRequest{Query: parse(t, `{ name = "get" } | count_over_time() by (name)`), Start: base - 1e9, End: base + 100*3600e9, Step: 3600e9}
 
-	if _, err := q.SearchTraceQL(t.Context(), tenant.Single, search); err != nil { // what all blocks share is made outside of the bubbles below
+	if _, err := q.SearchTraceQL(t.Context(), tenant.Single, search); err != nil { // creates shared state outside the synctest bubbles below
 		t.Fatal(err)
 	}
 
@@ -69,7 +68,7 @@ func TestProgress(t *testing.T) {
 		}
 	})
 
-	finished := 0.0 // spans at points that change no more
+	finished := 0.0 // spans in points that are final
 	metrics.Progress = func(a *traceql.MetricsAnswer) {
 		note(&a.Completeness, len(a.Series))
 		for _, s := range a.Series {

@@ -46,7 +46,7 @@ func randomSpans(rng *rand.Rand) []*oSpan {
 			s := &oSpan{trace: tid, id: [8]byte{7: byte(i + 1)}, service: pick(rng, "a", "b", "c", ""), name: pick(rng, "get", "put", ""),
 				scope: pick(rng, "lib", "other"), kind: rng.IntN(6), status: rng.IntN(3), start: start + uint64(rng.IntN(4))*uint64(time.Millisecond),
 				attrs: randomAttrs(rng), resource: resources[rng.IntN(3)]}
-			s.start -= min(s.start, uint64(rng.IntN(3))*uint64(pause)) // back: what lies ahead has clocks that are far off
+			s.start -= min(s.start, uint64(rng.IntN(3))*uint64(pause)) // backwards, since a start in the future would count as a wrong clock
 			s.end = s.start + uint64(rng.IntN(5))*uint64(time.Millisecond)
 			if rng.IntN(20) == 0 && s.start > 1e9 {
 				s.end = pick(rng, s.start-1e6, 0) // inverted, or never ended

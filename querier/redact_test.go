@@ -16,7 +16,7 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// redacted is what a reader of some namespaces sees of a span.
+// redacted returns what a namespace-restricted user sees of a span.
 func (s *oSpan) redacted(namespaces ...string) *oSpan {
 	out := &oSpan{trace: s.trace, id: s.id, parent: s.parent, service: s.service, name: s.name, kind: s.kind, status: s.status, start: s.start, end: s.end}
 	for _, a := range s.resource {
@@ -30,8 +30,8 @@ func (s *oSpan) redacted(namespaces ...string) *oSpan {
 	return out
 }
 
-// checkLimited asks as a reader limited to a namespace. Answers must be those about spans
-// that never had more.
+// checkLimited queries as a namespace-restricted user. The answers must equal those for spans that were
+// stored already redacted.
 func checkLimited(t *testing.T, rng *rand.Rand, where string, q *querier.Querier, all []*oSpan) {
 	t.Helper()
 	ctx := redact.NewContext(t.Context(), redact.Parse("n1"))
@@ -69,7 +69,7 @@ func checkLimited(t *testing.T, rng *rand.Rand, where string, q *querier.Querier
 	}
 }
 
-// linesOf says all of each span, sorted.
+// linesOf formats each span in full, sorted.
 func linesOf(t *trace.Trace) (out []string) {
 	for _, rs := range t.Data().ResourceSpans().All() {
 		for _, ss := range rs.ScopeSpans().All() {

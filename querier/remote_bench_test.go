@@ -13,7 +13,7 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// cpu is the time that this process has computed, in nanoseconds.
+// cpu returns the CPU time of this process in nanoseconds.
 func cpu(b testing.TB) float64 {
 	var u unix.Rusage
 	if err := unix.Getrusage(unix.RUSAGE_SELF, &u); err != nil {
@@ -22,8 +22,8 @@ func cpu(b testing.TB) float64 {
 	return float64(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// BenchmarkRemote asks a million live spans, in this process and over gRPC. The time of
-// both sides counts.
+// BenchmarkRemote queries a million live spans, in process and over gRPC. It counts the time of both
+// sides.
 func BenchmarkRemote(b *testing.B) {
 	live := sets{traceqltest.ManySpans(b, 1_000_000, base)}
 	columns, evaluated := overGRPC(b, live, nil).(remoteRecent), overGRPC(b, live, pushdown.Evaluate).(remoteRecent)

@@ -16,8 +16,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// TestFailuresAreReported reads a damaged block again and again: each answer
-// says so and counts right, the metric counts them, and the log has one line.
+// TestFailuresAreReported reads a damaged block repeatedly. Each answer must report it and count
+// correctly, the metric must count each failure, and the log must have one line.
 func TestFailuresAreReported(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	spans := randomSpans(rng)

@@ -19,8 +19,7 @@ import (
 
 const twoWeeks = 14 * 24 // blocks of an hour
 
-// fortnight are memoryBlocks with a block for each hour of two weeks, and what is in them. extra
-// adds spans to those of an hour.
+// fortnight returns one block per hour for two weeks, and their spans. extra adds spans to an hour.
 func fortnight(t *testing.T, extra func(hour int, at uint64) []*oSpan) (blocks *memoryBlocks, spans []*oSpan) {
 	t.Helper()
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
@@ -44,7 +43,7 @@ func fortnight(t *testing.T, extra func(hour int, at uint64) []*oSpan) (blocks *
 	return blocks, spans
 }
 
-// asks is what answers about a trace that pauses must agree in.
+// asks runs the queries that must agree about a trace with pauses.
 func asks(t *testing.T, q *querier.Querier, spans []*oSpan, service string) (gets int64) {
 	t.Helper()
 	query := &storage.Query{Service: service}
@@ -69,9 +68,9 @@ func asks(t *testing.T, q *querier.Querier, spans []*oSpan, service string) (get
 	return c.Gets
 }
 
-// TestResumedTrace has one trace in three of 336 blocks. It is whole in every answer, and
-// where it is noted which blocks have which traces, no others are asked for it: also after
-// merges, when it goes on, and when its first block expires.
+// TestResumedTrace has one trace in three of 336 blocks. The trace must be complete in every answer, and
+// with a trace index no other block may be read for it. That also holds after merges, after the trace
+// continues, and after its first block expires.
 func TestResumedTrace(t *testing.T) {
 	span := func(id byte, at uint64) *oSpan {
 		return &oSpan{trace: [16]byte{1, 2, 3}, id: [8]byte{id}, service: "paused", name: "step", scope: "lib", start: at, end: at + 1e9}
@@ -126,8 +125,8 @@ func TestConstantID(t *testing.T) {
 	asks(t, newQuerier(sets(nil), blocks), spans, "constant")
 }
 
-// TestEndlessTrace has a trace with more spans than a query may hold: it is judged on those
-// near the match, or counted without looking for copies, and the answer names it.
+// TestEndlessTrace has a trace with more spans than a query may hold. It is evaluated on the spans near
+// the match, or counted without deduplication, and the answer reports it.
 func TestEndlessTrace(t *testing.T) {
 	rng, blocks := rand.New(rand.NewPCG(1, 1)), newMemoryBlocks(nil)
 	const each = 3000

@@ -13,8 +13,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// TestOrderOfManyTraces pages through more traces than a query has memory for. The longest ones and those with most
-// errors are short and sound in each of their two blocks.
+// TestOrderOfManyTraces pages through more traces than fit in a query's memory. The longest traces and
+// those with the most errors are split over two blocks, and look unremarkable in each.
 func TestOrderOfManyTraces(t *testing.T) {
 	const blocks, each, split = 3, 5000, 7
 	rng, stored := rand.New(rand.NewPCG(testseed.New(t), 0)), newMemoryBlocks(nil)

@@ -25,12 +25,16 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// BenchmarkStore asks what `make bench` asks of a day, of the data directory in CLEW_BENCH_DATA,
-// which has one tenant. "first" is a querier that knows which spans its blocks share, and has
-// nothing of them in its cache; "indexed" has their indexes there; "again" has just given the same
-// answer, and "moved" that of a window that began a minute earlier.
-// "plain-" is without exemplars, so that indexes may answer.
-// The checksum of the answer tells whether a change has changed it.
+// BenchmarkStore runs the one-day queries of `make bench` on the single-tenant data directory in
+// CLEW_BENCH_DATA. The variants are:
+//
+//	first    duplicates are known, the block cache is cold
+//	indexed  the block indexes are cached
+//	again    the same query has just run
+//	moved    the same query has just run on a window one minute earlier
+//	plain-   without exemplars
+//
+// A checksum of each answer shows whether a code change altered it.
 func BenchmarkStore(b *testing.B) {
 	dir := os.Getenv("CLEW_BENCH_DATA")
 	if dir == "" {

@@ -8,8 +8,8 @@ import (
 	"github.com/clewtrace/clew/storage/testseed"
 )
 
-// TestTraceQLFailingBlocks makes the reads of some blocks fail: an answer that does not
-// say so is the whole truth.
+// TestTraceQLFailingBlocks makes the reads of some blocks fail. An answer that does not report a failure
+// must be exact.
 func TestTraceQLFailingBlocks(t *testing.T) {
 	seed := testseed.New(t)
 	whole, partial := 0, 0

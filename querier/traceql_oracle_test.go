@@ -12,9 +12,8 @@ import (
 	"github.com/clewtrace/clew/storage/testseed"
 )
 
-// TestTraceQLOracle compares answers to TraceQL with those of an evaluator that loops
-// over plain spans, wherever the spans lie: live, in one block, spread over sets and
-// blocks with the fragments of traces apart, and after merges.
+// TestTraceQLOracle compares TraceQL answers with a brute-force evaluator for every placement of the
+// spans: live, in one block, split over live columns and blocks, and after merges.
 func TestTraceQLOracle(t *testing.T) {
 	rounds := 12
 	if testing.Short() {
@@ -29,9 +28,9 @@ func TestTraceQLOracle(t *testing.T) {
 	traceqltest.Run(t, testseed.New(t), rounds, everywhere()...)
 }
 
-// TestLimitedOracle is TestTraceQLOracle for readers limited to namespaces: no answer may
-// differ from one about spans that never said more than the reader sees.
-func TestLimitedOracle(t *testing.T) {
+// TestRestrictedOracle is TestTraceQLOracle for namespace-restricted users. The answers must equal those
+// for spans that were stored already redacted.
+func TestRestrictedOracle(t *testing.T) {
 	rounds := 5
 	if testing.Short() {
 		rounds = 2
@@ -45,7 +44,7 @@ func TestLimitedOracle(t *testing.T) {
 	traceqltest.RunLimited(t, testseed.New(t), rounds, everywhere()...)
 }
 
-// everywhere is all ways in which spans can lie.
+// everywhere returns all placements of spans.
 func everywhere() []traceqltest.Place {
 	one := func(t testing.TB, pushes [][]byte) *columns.Set {
 		set := columns.New("set", columns.DefaultOptions())

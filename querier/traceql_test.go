@@ -13,8 +13,7 @@ import (
 	"github.com/clewtrace/clew/storage/testseed"
 )
 
-// TestSearchTraceQL asks the same by TraceQL and by conditions, over spans that lie
-// anywhere.
+// TestSearchTraceQL runs the same search as TraceQL and as conditions, for every placement of the spans.
 func TestSearchTraceQL(t *testing.T) {
 	seed := testseed.New(t)
 	for round := range shorter(20, 6) {
@@ -119,10 +118,9 @@ func TestTags(t *testing.T) {
 	}
 }
 
-// TestFarFragments has a trace whose fragments lie far apart, and that matches only with
-// both. If one of them cannot be read, it takes no place in the answer from a trace that
-// does match.
-func TestFarFragments(t *testing.T) {
+// TestDistantFragments has a trace that matches only with both of its fragments, which are far apart in
+// time. If one is unreadable, the trace must not displace a matching trace from the result.
+func TestDistantFragments(t *testing.T) {
 	span := func(id, span byte, after time.Duration) *oSpan {
 		start := base + uint64(after)
 		return &oSpan{trace: [16]byte{15: id}, id: [8]byte{7: span}, name: "get", start: start, end: start + 1e6}
@@ -143,8 +141,8 @@ func TestFarFragments(t *testing.T) {
 	}
 }
 
-// TestNewestFirstStopsEarly asks for few of many traces, each in a block of its own: blocks
-// that cannot have a newer one are not read.
+// TestNewestFirstStopsEarly asks for a few of many traces, each in its own block. Blocks that cannot hold
+// a newer trace must not be read.
 func TestNewestFirstStopsEarly(t *testing.T) {
 	rng, blocks := rand.New(rand.NewPCG(1, 2)), newMemoryBlocks(nil)
 	const traces = 40
@@ -168,8 +166,8 @@ func TestNewestFirstStopsEarly(t *testing.T) {
 	}
 }
 
-// TestKnownValues asks for names of spans and services, with nothing in memory: a block is
-// not read for them but for one short list.
+// TestKnownValues asks for span and service names with cold caches. Each block may cost only the read of
+// one short list.
 func TestKnownValues(t *testing.T) {
 	const each = 6000
 	rng, blocks := rand.New(rand.NewPCG(1, 2)), newMemoryBlocks(nil)

@@ -13,8 +13,8 @@ import (
 	"github.com/clewtrace/clew/storage/testseed"
 )
 
-// TestWideBlocks: each block has the spans of some minutes, one that is older than all and one that is newer.
-// A query reads those that have a span in its minutes, and no others.
+// TestWideBlocks gives each block the spans of a few minutes, plus one very old and one very new span. A
+// query must read exactly the blocks that have a span in its minutes.
 func TestWideBlocks(t *testing.T) {
 	const count, minute = 12, uint64(time.Minute)
 	rng, blocks := rand.New(rand.NewPCG(testseed.New(t), 1)), newMemoryBlocks(nil)
@@ -70,7 +70,7 @@ func TestWideBlocks(t *testing.T) {
 	}
 }
 
-// TestSearchOfWideBlocksStops: newer spans behind the time of a search do not have all blocks read.
+// TestSearchOfWideBlocksStops checks that spans after the search range do not cause all blocks to be read.
 func TestSearchOfWideBlocksStops(t *testing.T) {
 	const count = 16
 	rng, blocks := rand.New(rand.NewPCG(testseed.New(t), 1)), newMemoryBlocks(nil)
@@ -89,8 +89,8 @@ func TestSearchOfWideBlocksStops(t *testing.T) {
 	}
 }
 
-// wideFleet has blocks of 20 minutes, whose traces go on in others. Each has a span from before all, and one from
-// behind them; with strays also some of any time.
+// wideFleet returns 20-minute blocks whose traces continue in other blocks. Each has one very old and one
+// very new span, and with strays also spans at random times.
 func wideFleet(t *testing.T, rng *rand.Rand, blocks *memoryBlocks, count int, strays bool) {
 	fleet := &pausingFleet{rng: rng}
 	for n := range count {
@@ -110,14 +110,15 @@ func wideFleet(t *testing.T, rng *rand.Rand, blocks *memoryBlocks, count int, st
 	}
 }
 
-// TestRefreshedWideBlocks compares answers over times that move and jump with those of a querier that remembers nothing.
+// TestRefreshedWideBlocks compares answers for moving and jumping ranges with those of a querier without a
+// cache.
 func TestRefreshedWideBlocks(t *testing.T) {
 	seed := testseed.New(t)
 	queries := append([]string{`{ } | count_over_time()`, `{ duration > 1ns } | rate() by (name)`, `{ } | compare({ name = "get" })`}, wholeTracePanels...)
 	for round := range shorter(2*len(queries), 4) {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		d := &dashboard{t: t, rng: rng, live: new(changingSets), blocks: newMemoryBlocks(newCache(t, rng))}
-		d.remembers, d.forgetful = newQuerier(d.live, d.blocks), newForgetful(d.live, d.blocks)
+		d.remembers, d.uncached = newQuerier(d.live, d.blocks), newUncached(d.live, d.blocks)
 		wideFleet(t, rng, d.blocks, 8, true)
 		req := traceql.MetricsRequest{Query: parse(t, queries[round%len(queries)]), Step: uint64(pick(rng, 4*time.Minute, time.Hour)), Instant: round/len(queries) != 1, Explain: true}
 		for range 25 {
@@ -126,7 +127,7 @@ func TestRefreshedWideBlocks(t *testing.T) {
 				req.Start = req.End - uint64(10+rng.IntN(240))*60e9
 			}
 			req.Start, req.End = req.Start+50e9, req.End+50e9
-			want, _ := d.text(t.Context(), d.forgetful, &req)
+			want, _ := d.text(t.Context(), d.uncached, &req)
 			if got, complete := d.text(t.Context(), d.remembers, &req); got != want || !complete {
 				t.Fatalf("%s from %d to %d by %v, instant: %v:\n%s\nwant\n%s", req.Query, req.Start, req.End, time.Duration(req.Step), req.Instant, got, want)
 			}
@@ -134,7 +135,8 @@ func TestRefreshedWideBlocks(t *testing.T) {
 	}
 }
 
-// TestRefreshOfWideBlocksCountsNone: a few spans before and behind the time of a query do not put a block at its ends.
+// TestRefreshOfWideBlocksCountsNone checks that a few spans before and after the query's range do not
+// prevent a block's result from being cached.
 func TestRefreshOfWideBlocksCountsNone(t *testing.T) {
 	const count = 8
 	for _, query := range wholeTracePanels {

@@ -32,13 +32,13 @@ func newQuerier(recent querier.Recent, blocks querier.Blocks) *querier.Querier {
 	return querier.New(cfg, recent, blocks, querier.Options{ProgressEvery: time.Nanosecond})
 }
 
-// objects is a block in memory: what is written to it can be read.
+// objects holds the objects of a block in memory.
 type objects struct {
-	refuse atomic.Pointer[func() bool] // says of each read whether it fails
+	refuse atomic.Pointer[func() bool] // decides for each read whether it fails
 
 	data   map[string]*bytes.Buffer
 	local  bool
-	cached func(off, length int64) bool // what is on the local disk; nil: there is no such cache
+	cached func(off, length int64) bool // reports what is in the disk cache; nil means no disk cache
 	fail   atomic.Bool                  // reads fail
 	gone   atomic.Bool                  // there are no objects
 	hang   atomic.Bool                  // reads wait for the end of their context
@@ -77,7 +77,7 @@ func (o *objects) ReadRange(ctx context.Context, name string, off, length int64)
 	return b[off : off+length], nil
 }
 
-// ReadRanges has local blocks read into buffers that are used again, as files are.
+// ReadRanges reads local blocks into reused buffers, as for files.
 func (o *objects) ReadRanges(ctx context.Context, name string, ranges []block.Range) error {
 	for _, r := range ranges {
 		b, err := o.ReadRange(ctx, name, r.Off, int64(len(r.Into)))
@@ -89,7 +89,7 @@ func (o *objects) ReadRanges(ctx context.Context, name string, ranges []block.Ra
 	return nil
 }
 
-// cachedObjects are far ones with a cache on the local disk.
+// cachedObjects are remote objects with a disk cache.
 type cachedObjects struct{ *objects }
 
 func (o cachedObjects) Cached(_ context.Context, _ string, off, length int64) bool {
@@ -98,16 +98,16 @@ func (o cachedObjects) Cached(_ context.Context, _ string, off, length int64) bo
 
 func (o *objects) Local() bool { return o.local }
 
-// memoryBlocks is a Blocks over blocks in memory. Its list changes as a manifest does, and
-// blocks are opened from its entries.
+// memoryBlocks is a Blocks over in-memory blocks. Its state changes as a manifest does, and blocks are
+// opened from its entries.
 type memoryBlocks struct {
 	cache *block.Cache
-	read  func() // of the objects of new blocks
+	read  func() // the read hook for new blocks
 
 	table       atomic.Pointer[traceindex.Table] // nil: none
 	copies      atomic.Pointer[copies.Table]
 	copiesStore backendtest.Memory
-	notes       notes // nil: nobody asks for any
+	notes       notes // nil means that corrections are not used
 
 	mu    sync.Mutex
 	state *manifest.State // its Blocks are replaced, never written to
@@ -149,16 +149,16 @@ func (s *memoryBlocks) list() []*manifest.Entry {
 func (s *memoryBlocks) create(rng *rand.Rand) (ulid.ULID, *objects) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	n := len(s.files) + 1 // to a table of traces, 0 is no block
+	n := len(s.files) + 1 // the trace index reserves 0 for no block
 	id := ulid.ULID{14: byte(n >> 8), 15: byte(n)}
 	s.files[id] = &objects{data: map[string]*bytes.Buffer{}, local: rng.IntN(2) == 0, read: s.read}
-	if n%3 > 0 { // answers do not fit together, as where parts come and go
+	if n%3 > 0 { // makes successive answers inconsistent, as when parts come and go
 		s.files[id].cached = func(off, length int64) bool { return (off+length)%5 > 0 }
 	}
 	return id, s.files[id]
 }
 
-// replace makes a new version of the list.
+// replace makes a new version of the manifest.
 func (s *memoryBlocks) replace(old []*manifest.Entry, metas ...*block.Meta) []*manifest.Entry {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -175,13 +175,13 @@ func (s *memoryBlocks) replace(old []*manifest.Entry, metas ...*block.Meta) []*m
 	return added
 }
 
-// write seals a set and makes it a block of the list, with tiny row groups.
+// write seals live columns and adds them to the manifest as a block with tiny row groups.
 func (s *memoryBlocks) write(t testing.TB, rng *rand.Rand, set *columns.Set) *manifest.Entry {
 	t.Helper()
 	return s.writeGroups(t, rng, set, 1+rng.IntN(20), 1+rng.IntN(10))
 }
 
-// writeGroups is write with row groups and pages of so many rows; 0: as they are by default.
+// writeGroups is write with the given rows per row group and page; 0 means the default.
 func (s *memoryBlocks) writeGroups(t testing.TB, rng *rand.Rand, set *columns.Set, group, page int) *manifest.Entry {
 	t.Helper()
 	set.Seal()
@@ -194,8 +194,8 @@ func (s *memoryBlocks) writeGroups(t testing.TB, rng *rand.Rand, set *columns.Se
 	return s.replace(nil, m)[0]
 }
 
-// merge puts other blocks in the place of some: one, or several that divide the
-// traces by ID. The objects of the inputs are gone.
+// merge replaces some blocks by one block, or by several that divide the traces by ID. It deletes the
+// objects of the inputs.
 func (s *memoryBlocks) merge(t testing.TB, rng *rand.Rand) {
 	list := slices.Clone(s.list())
 	if len(list) == 0 {
@@ -227,7 +227,7 @@ func (s *memoryBlocks) merge(t testing.TB, rng *rand.Rand) {
 	}
 }
 
-// buildTraceTable makes a table of the traces that the blocks have now, and one of their copies.
+// buildTraceTable builds the trace index and the duplicates table for the current blocks.
 func (s *memoryBlocks) buildTraceTable(t testing.TB) *backendtest.Memory {
 	t.Helper()
 	store := new(backendtest.Memory)
@@ -247,13 +247,13 @@ func (s *memoryBlocks) buildTraceTable(t testing.TB) *backendtest.Memory {
 	return store
 }
 
-// updateCopiesTable compares the blocks that have come since the last time.
+// updateCopiesTable compares the blocks that were added since the last call.
 func (s *memoryBlocks) updateCopiesTable(t testing.TB) {
 	t.Helper()
 	u := copies.Update{Store: &s.copiesStore, Tenant: tenant.Single, List: s.list(), Time: time.Hour, Open: func(e *manifest.Entry) (*block.Block, error) {
 		return block.Open(t.Context(), s.objects(e.ID), e.Meta(tenant.Single), nil)
 	}}
-	for range 2 { // the second time it is as the store has it
+	for range 2 { // the second round uses the table as read back from the store
 		done, err := u.Run(t.Context())
 		if err != nil {
 			t.Fatal(err)
@@ -269,7 +269,7 @@ func (s *memoryBlocks) CopiesTable(_ context.Context, id tenant.ID, _ []*manifes
 	return s.copies.Load()
 }
 
-// TraceIndex is that of blocklist.List.
+// TraceIndex implements the method of blocklist.List.
 func (s *memoryBlocks) TraceIndex(_ context.Context, id tenant.ID) *traceindex.Table {
 	if id != tenant.Single {
 		return nil
@@ -277,7 +277,7 @@ func (s *memoryBlocks) TraceIndex(_ context.Context, id tenant.ID) *traceindex.T
 	return s.table.Load()
 }
 
-// markDeleted adds a deletion mark.
+// markDeleted adds a tombstone.
 func (s *memoryBlocks) markDeleted(ids ...trace.ID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

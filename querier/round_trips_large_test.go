@@ -19,18 +19,18 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// TestDistanceOfLargeBlocks: no kind of query waits for a far store once for each row group, whoever asks.
-// A merged block has a hundred.
-func TestDistanceOfLargeBlocks(t *testing.T) {
+// TestRoundTripsOfLargeBlocks checks that no kind of query waits for object storage once per row group,
+// for any user. A compacted block has about a hundred row groups.
+func TestRoundTripsOfLargeBlocks(t *testing.T) {
 	const few, many = 2, 60
 	inSimulatedTime(t, func(t *testing.T) {
-		small, large, questions := farTraces(t, few), farTraces(t, many), farQuestions(t)
+		small, large, questions := remoteTraces(t, few), remoteTraces(t, many), farQuestions(t)
 		for _, name := range slices.Sorted(maps.Keys(questions)) {
 			for _, reader := range []*redact.Reader{nil, redact.Parse("team")} {
 				ctx := redact.NewContext(t.Context(), reader)
 				before, after := coldWaits(ctx, t, small, questions[name]), coldWaits(ctx, t, large, questions[name])
 				report, more := t.Logf, (many-few)/2
-				if strings.Contains(name, "by errors") { // it sums up all split traces, of 32 row groups at a time
+				if strings.Contains(name, "by errors") { // it summarizes all split traces, 32 row groups at a time
 					more *= 2
 				}
 				if after-before > more {
@@ -59,9 +59,9 @@ func coldWaits(ctx context.Context, t *testing.T, store *memoryBlocks, ask farQu
 
 const farMinutes = 8
 
-// farTraces are blocks of a minute each. Of their traces a third goes on in the next block, some with a span
-// that was pushed twice. The compactor has looked at them.
-func farTraces(t *testing.T, groups int) *memoryBlocks {
+// remoteTraces returns blocks of one minute each that the compactor has indexed. A third of the traces
+// continue in the next block, some with a duplicate span.
+func remoteTraces(t *testing.T, groups int) *memoryBlocks {
 	const traces, spansOfTrace = 240, 5
 	rng, store := rand.New(rand.NewPCG(1, 1)), newMemoryBlocks(nil)
 	var late []*oSpan

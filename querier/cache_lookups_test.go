@@ -9,9 +9,9 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// TestFailureIsNotRemembered: a trace goes on in a block that the table of traces does not know yet, and that cannot
-// be read for a while. After that the trace is whole.
-func TestFailureIsNotRemembered(t *testing.T) {
+// TestFailureIsNotCached continues a trace in a block that is not in the trace index yet and is unreadable
+// for a while. Afterwards the trace must be complete.
+func TestFailureIsNotCached(t *testing.T) {
 	rng, blocks := rand.New(rand.NewPCG(1, 1)), newMemoryBlocks(nil)
 	span := func(trace, id byte) *oSpan {
 		return &oSpan{trace: [16]byte{15: trace}, id: [8]byte{7: id}, name: "get", start: base + uint64(id)*1e9, end: base + uint64(id)*1e9}
@@ -21,7 +21,7 @@ func TestFailureIsNotRemembered(t *testing.T) {
 	later := blocks.objects(blocks.write(t, rng, setOf(t, encode(t, []*oSpan{span(1, 2)}))).ID)
 	req := &traceql.MetricsRequest{Query: parse(t, `{ } | count() > 1 | count_over_time()`), Start: base, End: base + 10e9, Instant: true}
 	for good := int64(0); ; good++ { // reads before it fails
-		q, from := newForgetful(sets(nil), blocks), later.gets.Load()
+		q, from := newUncached(sets(nil), blocks), later.gets.Load()
 		later.read = func() { later.fail.Store(later.gets.Load()-from >= good) }
 		a, err := q.QueryMetrics(t.Context(), tenant.Single, req)
 		if err != nil {
@@ -38,8 +38,9 @@ func TestFailureIsNotRemembered(t *testing.T) {
 	}
 }
 
-// TestNewerBlocksAreComparedOnce has blocks that the table of traces lacks. Asked again, a query reads nothing of
-// them; and it follows when a trace goes on in another block or in what is live, and when a block leaves.
+// TestNewerBlocksAreComparedOnce uses blocks that are not in the trace index. A repeated query must not
+// read them. It must notice when a trace continues in another block or in live columns, and when a block
+// is removed.
 func TestNewerBlocksAreComparedOnce(t *testing.T) {
 	rng, blocks, live := rand.New(rand.NewPCG(1, 1)), newMemoryBlocks(nil), make(sets, 1)
 	spansOf := func(id byte, traces ...byte) []byte {

@@ -25,7 +25,7 @@ type place struct {
 	spans map[*oSpan]bool
 }
 
-// placement is spans in several places, some in more than one.
+// placement holds spans in several places, some of them duplicated.
 type placement struct {
 	t      *testing.T
 	rng    *rand.Rand
@@ -35,7 +35,7 @@ type placement struct {
 	query  string // the last one
 }
 
-// push sends some spans, which may have been pushed before, to one place or two.
+// push sends new or repeated spans to one or two places.
 func (p *placement) push() {
 	chunk := make([]*oSpan, 1+p.rng.IntN(20))
 	for i := range chunk {
@@ -60,7 +60,7 @@ func (p *placement) push() {
 	}
 }
 
-// step changes a place: it becomes a block, or expires.
+// step flushes a place as a block, or lets it expire.
 func (p *placement) step() {
 	if len(p.places) == 0 {
 		return
@@ -84,8 +84,7 @@ func (p *placement) live() (out sets) {
 	return out
 }
 
-// count returns how many spans there are with a name, without those that are only in a place
-// that cannot be read.
+// count returns the number of spans with a name, leaving out those that exist only in an unreadable place.
 func (p *placement) count(name string, without *place) (n int) {
 	for _, s := range p.spans {
 		if s.name == name && slices.ContainsFunc(p.places, func(o *place) bool { return o != without && o.spans[s] }) {
@@ -95,7 +94,7 @@ func (p *placement) count(name string, without *place) (n int) {
 	return n
 }
 
-// ask counts the spans with a name: each alone, or as spans of whole traces.
+// ask counts the spans with a name, with a query on single spans or on whole traces.
 func (p *placement) ask(q *querier.Querier, name string) (n int, complete bool) {
 	p.t.Helper()
 	p.query = `{ name = "` + name + `"` + pick(p.rng, "", " && trace:duration >= 0s") + ` } | count_over_time()`
@@ -110,10 +109,10 @@ func (p *placement) ask(q *querier.Querier, name string) (n int, complete bool) 
 	return n, m.Complete()
 }
 
-// TestCopies pushes spans several times to places that grow, become blocks and expire, and
-// counts them each time with the same querier, which remembers what it compared. Each span
-// counts once, as long as it is anywhere; also when a block fails while it is read.
-func TestCopies(t *testing.T) {
+// TestDuplicates pushes spans several times to places that grow, are flushed and expire. It counts them
+// after each step with the same querier, whose cache holds earlier comparisons. Each span must count once
+// for as long as it exists anywhere, also when a block fails during a read.
+func TestDuplicates(t *testing.T) {
 	seed := testseed.New(t)
 	for round := range shorter(12, 2) {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
@@ -146,7 +145,7 @@ func TestCopies(t *testing.T) {
 	}
 }
 
-// failWhileRead has a block fail from some read on. Spans that are elsewhere too still count.
+// failWhileRead makes a block fail after some reads. Spans that also exist elsewhere must still count.
 func (p *placement) failWhileRead(q *querier.Querier, name string) {
 	p.t.Helper()
 	i := slices.IndexFunc(p.places, func(o *place) bool { return o.block != nil })
@@ -154,7 +153,7 @@ func (p *placement) failWhileRead(q *querier.Querier, name string) {
 		return
 	}
 	o := p.blocks.objects(p.places[i].block.ID)
-	var reads atomic.Int64 // some are ahead of the query
+	var reads atomic.Int64 // includes prefetches
 	reads.Store(int64(p.rng.IntN(12)))
 	o.read = func() {
 		if reads.Add(-1) < 0 {
@@ -177,9 +176,9 @@ func (c *changingSets) Recent(ctx context.Context, id tenant.ID, version uint64)
 	return c.sets.Recent(ctx, id, version)
 }
 
-// TestCopiesCost compares what the second query reads: of two blocks with the same spans, and of two
-// with different ones. Nothing is in memory then but what the querier remembers.
-func TestCopiesCost(t *testing.T) {
+// TestDuplicatesCost compares what a second query reads from two blocks with the same spans and from two
+// blocks with different spans. Only the result cache is warm.
+func TestDuplicatesCost(t *testing.T) {
 	const each = 4000
 	read := func(query string, copied bool) int64 {
 		rng, blocks := rand.New(rand.NewPCG(1, 1)), newMemoryBlocks(nil)
@@ -220,9 +219,9 @@ func TestCopiesCost(t *testing.T) {
 	}
 }
 
-// TestCopiesInShards counts spans that lie in two blocks, in parts of all traces and then whole, with
-// the same querier.
-func TestCopiesInShards(t *testing.T) {
+// TestDuplicatesInShards counts spans that are in two blocks, first shard by shard and then unsharded,
+// with the same querier.
+func TestDuplicatesInShards(t *testing.T) {
 	const count = 200
 	rng, blocks := rand.New(rand.NewPCG(1, 1)), newMemoryBlocks(nil)
 	spans := make([]*oSpan, count)

@@ -21,8 +21,8 @@ import (
 	"github.com/clewtrace/clew/storage/testseed"
 )
 
-// newForgetful returns a Querier that scans all spans for each query.
-func newForgetful(recent querier.Recent, blocks querier.Blocks) *querier.Querier {
+// newUncached returns a Querier that scans all spans for each query.
+func newUncached(recent querier.Recent, blocks querier.Blocks) *querier.Querier {
 	cfg := querier.DefaultConfig()
 	cfg.MaxMetricsRange, cfg.MaxBy = 100*365*24*time.Hour, 100
 	return querier.New(cfg, recent, blocks, querier.Options{ProgressEvery: time.Nanosecond, WithoutRules: []string{plan.CacheRule, plan.RollupRule}})
@@ -39,13 +39,13 @@ func newWithin(budget *memory.Budget, recent querier.Recent, blocks querier.Bloc
 	return querier.New(cfg, recent, blocks, querier.Options{ProgressEvery: time.Nanosecond, Memory: budget})
 }
 
-// dashboard is panels that are refreshed while spans come, and move into blocks that are merged.
+// dashboard is a set of panels that are refreshed while spans arrive, are flushed and are compacted.
 type dashboard struct {
 	t                    *testing.T
 	rng                  *rand.Rand
 	live                 *changingSets
 	blocks               *memoryBlocks
-	remembers, forgetful *querier.Querier
+	remembers, uncached *querier.Querier
 	recalled             int // sources
 }
 
@@ -78,7 +78,7 @@ func (d *dashboard) request() *traceql.MetricsRequest {
 	}
 }
 
-// text is an answer without what it took.
+// text formats an answer without its statistics.
 func (d *dashboard) text(ctx context.Context, q *querier.Querier, req *traceql.MetricsRequest) (text string, complete bool) {
 	d.t.Helper()
 	a, err := q.QueryMetrics(ctx, tenant.Single, req)
@@ -98,24 +98,25 @@ func (d *dashboard) text(ctx context.Context, q *querier.Querier, req *traceql.M
 	return fmt.Sprintf("%+v", a), complete
 }
 
-// refresh compares an answer with that of a querier that remembers nothing.
+// refresh compares an answer with that of a querier without a cache.
 func (d *dashboard) refresh() {
 	d.t.Helper()
 	ctx, req := d.t.Context(), d.request()
 	if d.rng.IntN(4) == 0 {
 		ctx = redact.NewContext(ctx, redact.Parse(pick(d.rng, "", "n1", "n1,n2")))
 	}
-	want, _ := d.text(ctx, d.forgetful, req)
+	want, _ := d.text(ctx, d.uncached, req)
 	for range 1 + d.rng.IntN(3) {
 		if got, complete := d.text(ctx, d.remembers, req); got != want || !complete {
 			d.t.Fatalf("%s from %d to %d by %v, instant: %v, exemplars: %d, %+v:\n%s\nwant\n%s", req.Query, req.Start, req.End, time.Duration(req.Step), req.Instant, req.Exemplars, req.Shard, got, want)
 		}
 		req.Start, req.End = req.Start+req.Step, req.End+req.Step
-		want, _ = d.text(ctx, d.forgetful, req)
+		want, _ = d.text(ctx, d.uncached, req)
 	}
 }
 
-// refreshWhileBlockFails has a block fail from some read on. An answer that lacks nothing is right.
+// refreshWhileBlockFails makes a block fail after some reads. An answer that claims to be complete must be
+// right.
 func (d *dashboard) refreshWhileBlockFails() {
 	d.t.Helper()
 	list := d.blocks.list()
@@ -123,7 +124,7 @@ func (d *dashboard) refreshWhileBlockFails() {
 		return
 	}
 	req := d.request()
-	want, _ := d.text(d.t.Context(), d.forgetful, req)
+	want, _ := d.text(d.t.Context(), d.uncached, req)
 	o := d.blocks.objects(list[d.rng.IntN(len(list))].ID)
 	var reads atomic.Int64
 	reads.Store(int64(d.rng.IntN(12)))
@@ -135,12 +136,12 @@ func (d *dashboard) refreshWhileBlockFails() {
 	got, complete := d.text(d.t.Context(), d.remembers, req)
 	o.read = nil
 	o.fail.Store(false)
-	if complete && got != want && req.Exemplars == 0 { // those that cannot be read are left out
+	if complete && got != want && req.Exemplars == 0 { // unreadable exemplars are left out
 		d.t.Fatalf("%s: the answer while a block fails says that it is complete, and is\n%s\nwant\n%s", req.Query, got, want)
 	}
 }
 
-// change pushes spans, some again, or has sets become blocks, or merges blocks.
+// change pushes new and repeated spans, flushes live columns, or merges blocks.
 func (d *dashboard) change(spans []*oSpan) {
 	switch n := len(d.live.sets); {
 	case n == 0 || d.rng.IntN(4) == 0:
@@ -164,15 +165,15 @@ func (d *dashboard) change(spans []*oSpan) {
 	}
 }
 
-// TestRefreshedDashboards compares answers of a querier that remembers what blocks contribute with
-// those of one that counts all spans each time: series, exemplars, and what was looked at.
+// TestRefreshedDashboards compares a querier that caches the result of each block with one that always
+// scans. Series, exemplars and inspected counts must be equal.
 func TestRefreshedDashboards(t *testing.T) {
 	seed, recalled := testseed.New(t), 0
 	for round := range shorter(10, 5) {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		d := &dashboard{t: t, rng: rng, live: new(changingSets), blocks: newMemoryBlocks(newCache(t, rng))}
 		room := pick[setting.Bytes](rng, 64<<20, 64<<20, 100<<10, 10<<10)
-		d.remembers, d.forgetful = newWithin(anyBudget(rng), d.live, d.blocks, room), newForgetful(d.live, d.blocks)
+		d.remembers, d.uncached = newWithin(anyBudget(rng), d.live, d.blocks, room), newUncached(d.live, d.blocks)
 		spans := randomSpans(rng)
 		for range 40 {
 			for range rng.IntN(4) {
@@ -190,8 +191,8 @@ func TestRefreshedDashboards(t *testing.T) {
 	}
 }
 
-// TestRefreshReadsNewBlocks counts the reads of blocks of which nothing stays in memory: the same
-// question reads none, and one that comes later only what is new, and spans to show.
+// TestRefreshReadsNewBlocks counts block reads with only the result cache warm. A repeated query reads
+// nothing. A later one reads only new blocks and exemplars.
 func TestRefreshReadsNewBlocks(t *testing.T) {
 	rng, blocks := rand.New(rand.NewPCG(1, 1)), newMemoryBlocks(nil)
 	add := func(minute int) *objects {

@@ -31,7 +31,7 @@ func TestExemplarSearchIsBounded(t *testing.T) {
 	}
 	spans[2*rows+5].service, spans[len(spans)-1].service = "early", "late"
 	blocks.writeGroups(t, rand.New(rand.NewPCG(1, 0)), setOf(t, encode(t, spans)), rows, 0)
-	scan, last := newForgetful(sets(nil), blocks), int64(0)
+	scan, last := newUncached(sets(nil), blocks), int64(0)
 	for _, c := range []struct {
 		service   string
 		exemplars bool

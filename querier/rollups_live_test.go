@@ -23,7 +23,7 @@ import (
 	"github.com/clewtrace/clew/storage/testseed"
 )
 
-// moment is live columns as a query has found them.
+// moment is a snapshot of live columns as one query saw them.
 type moment struct {
 	sources []storage.Source
 	traces  minutestest.Traces
@@ -57,9 +57,9 @@ func allMinutes(s minutes.Subject) *minutes.Request {
 	return &minutes.Request{Subject: s, From: from, To: from + 300, Step: 1, By: minutes.ByAll, Durations: true, Explain: true}
 }
 
-// TestMinutesOfGrowingColumns has spans come one by one, some twice, and queries overtake each other. Each
-// gets the answer for the moment that it sees, and a repeated query counts nothing.
-func TestMinutesOfGrowingColumns(t *testing.T) {
+// TestRollupsOfGrowingColumns adds spans one by one, some twice, while queries overtake each other. Each
+// query must get the answer for its own snapshot, and a repeated query must count nothing again.
+func TestRollupsOfGrowingColumns(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
 	f, seen := newFleet(t, rng), new(moment)
 	q, set := newRemembering(seen, f.blocks, 64<<20), f.live.sets[0]
@@ -102,8 +102,8 @@ func TestMinutesOfGrowingColumns(t *testing.T) {
 	}
 }
 
-// callsOfMinute returns traces of 40 spans that begin in a minute, or one late span for each of them. Their
-// clients name more peers than a counter remembers.
+// callsOfMinute returns traces of 40 spans that start in one minute, or one late span for each of them.
+// Their clients name more peers than a counter caches.
 func callsOfMinute(t *testing.T, minute, traces int, late bool) []byte {
 	td := ptrace.NewTraces()
 	for n, service := range []string{"shop", "stock"} {
@@ -134,10 +134,11 @@ func callsOfMinute(t *testing.T, minute, traces int, late bool) []byte {
 	return raw
 }
 
-// TestMinutesLeaveNewerTraces has live columns of several batches. Those that begin after the time of a
-// request are not counted for it, and later ones find them, with what has come to them meanwhile.
-func TestMinutesLeaveNewerTraces(t *testing.T) {
-	const traces, spans = 420, 420 * 40 // of a minute: a batch
+// TestRollupsSkipNewerTraces uses live columns with several batches. Batches that start after the
+// requested range must be skipped. Later requests must count them, including spans that were added
+// meanwhile.
+func TestRollupsSkipNewerTraces(t *testing.T) {
+	const traces, spans = 420, 420 * 40 // per minute, which is one batch
 	f, seen := newFleet(t, rand.New(rand.NewPCG(testseed.New(t), 0))), new(moment)
 	q, set := newRemembering(seen, f.blocks, 64<<20), f.live.sets[0]
 	push := func(minute, traces int, late bool) {
@@ -181,7 +182,7 @@ func TestMinutesLeaveNewerTraces(t *testing.T) {
 	}
 	after := momentOf(f, set)
 	ask(after, 1, spans, 2*spans)
-	ask(before, 3, spans, 3*spans) // which the later one has overtaken
+	ask(before, 3, spans, 3*spans) // the later request has overtaken this one
 	ask(after, 4, spans, 3*spans+20)
 	ask(after, 2, 0, 0)
 	push(3, 9, true)
@@ -191,9 +192,9 @@ func TestMinutesLeaveNewerTraces(t *testing.T) {
 	ask(last, 4, 0, 0)
 }
 
-// TestMinutesOfOddLiveSpans has a producer share its ID with a span that a link leads to instead, and spans of
-// one operation at both ends of time.
-func TestMinutesOfOddLiveSpans(t *testing.T) {
+// TestRollupsOfOddLiveSpans has a producer that shares its ID with the real target of a link, and spans of
+// one operation at the smallest and largest timestamps.
+func TestRollupsOfOddLiveSpans(t *testing.T) {
 	f := newFleet(t, rand.New(rand.NewPCG(testseed.New(t), 0)))
 	td := ptrace.NewTraces()
 	for i, s := range []struct {
@@ -244,8 +245,8 @@ func TestMinutesOfOddLiveSpans(t *testing.T) {
 	}
 }
 
-// TestQueuesFromIndex has the index alone tell of queues, and of peers under their newer name. A call
-// without a queue has the consumers read.
+// TestQueuesFromIndex checks that the block index alone gives queues, and peers under the newer attribute
+// name. The consumer spans are read only for a call without a queue.
 func TestQueuesFromIndex(t *testing.T) {
 	if steps := stepsForQueue(t, "events"); steps["count"] || steps["count consumers"] {
 		t.Errorf("spans were read: %v", steps)
@@ -255,7 +256,8 @@ func TestQueuesFromIndex(t *testing.T) {
 	}
 }
 
-// stepsForQueue returns those that it takes to count the edges of a block, given what one consumer names.
+// stepsForQueue returns the steps needed to count the edges of a block, given the attributes of one
+// consumer.
 func stepsForQueue(t *testing.T, queue string) map[string]bool {
 	f := newFleet(t, rand.New(rand.NewPCG(testseed.New(t), 0)))
 	td := ptrace.NewTraces()
@@ -321,9 +323,10 @@ func callOfTrace(t *testing.T, id byte, server bool, start, lasts time.Duration)
 	return encode(t, []*oSpan{&s})
 }
 
-// TestMinutesLeaveLateSpansOfOtherTimes has two calls whose clients are in a block, and whose servers are live
-// among spans of other minutes. They are put together for the minutes that they have spans of, and no others.
-func TestMinutesLeaveLateSpansOfOtherTimes(t *testing.T) {
+// TestRollupsSkipLateSpansOfOtherTimes has two calls with the clients in a block and the servers in live
+// columns, among spans of other minutes. Each call must be joined only for the minutes in which it has
+// spans.
+func TestRollupsSkipLateSpansOfOtherTimes(t *testing.T) {
 	f := newFleet(t, rand.New(rand.NewPCG(testseed.New(t), 0)))
 	f.inBlock[nil] = [][]byte{callOfTrace(t, 1, false, 0, time.Second), callOfTrace(t, 2, false, 0, time.Second)}
 	f.blocks.writeGroups(t, f.rng, setOf(t, slices.Concat(f.inBlock[nil]...)), 100, 0)
@@ -348,7 +351,7 @@ func TestMinutesLeaveLateSpansOfOtherTimes(t *testing.T) {
 	}
 }
 
-// endlessBatch is one of an ingester of the first release, whose spans have no ends.
+// endlessBatch is a batch from an ingester of the first release, which does not send end times.
 type endlessBatch struct{ storage.Batch }
 
 func (b endlessBatch) Traces(ctx context.Context) (*storage.TraceRows, error) {
@@ -361,7 +364,7 @@ func (b endlessBatch) Traces(ctx context.Context) (*storage.TraceRows, error) {
 	return &told, nil
 }
 
-// TestLateSpansWithoutEnds has a server come late to an ingester that cannot tell when its trace is over.
+// TestLateSpansWithoutEnds sends a late server span to an ingester that cannot tell when its trace ends.
 func TestLateSpansWithoutEnds(t *testing.T) {
 	f := newFleet(t, rand.New(rand.NewPCG(testseed.New(t), 0)))
 	f.inBlock[nil], f.inLive[0] = [][]byte{callOfTrace(t, 1, false, 0, time.Second)}, [][]byte{callOfTrace(t, 1, true, time.Minute, 0)}
@@ -379,8 +382,8 @@ func TestLateSpansWithoutEnds(t *testing.T) {
 	}
 }
 
-// TestLiveBatchesAreOneWave has traces of a block go on in more live batches than sources are read at once.
-// The block is read for all of them together.
+// TestLiveBatchesAreOneWave continues a block's traces in more live batches than are read concurrently.
+// The block must be read once for all of them.
 func TestLiveBatchesAreOneWave(t *testing.T) {
 	f := newFleet(t, rand.New(rand.NewPCG(testseed.New(t), 0)))
 	for minute := range 3 {

@@ -13,10 +13,10 @@ import (
 	"github.com/clewtrace/clew/storage/testseed"
 )
 
-const repeating, repeated = 4, 9 // blocks, and spans of each that the next one has too
+const repeating, repeated = 4, 9 // blocks, and spans of each block that the next one duplicates
 
-// writeRepeating writes blocks of a minute and a half each, with a service that is rare and trace IDs that begin
-// alike. It returns how many spans of its own each has.
+// writeRepeating writes blocks of 90 seconds each, with one rare service and with trace IDs that share a
+// prefix. It returns the number of unique spans per block.
 func writeRepeating(t *testing.T, rng *rand.Rand, blocks *memoryBlocks, traces int) (own []int) {
 	var last []*oSpan
 	for n := range repeating {
@@ -49,9 +49,9 @@ func inMinutes(t *testing.T, query string, from uint64, exemplars int) *traceql.
 	return &traceql.MetricsRequest{Query: parse(t, query), Start: first + from*60e9, End: first + 8*60e9, Step: 60e9, Exemplars: exemplars, Explain: true}
 }
 
-// TestIndexesWithCopiesAndExemplars: rollups give the numbers of a scan, and read few spans. The blocks
+// TestRollupsWithDuplicatesAndExemplars: rollups give the numbers of a scan, and read few spans. The blocks
 // are small enough to be searched whole, so the exemplars are the same too.
-func TestIndexesWithCopiesAndExemplars(t *testing.T) {
+func TestRollupsWithDuplicatesAndExemplars(t *testing.T) {
 	rng, blocks := rand.New(rand.NewPCG(testseed.New(t), 0)), newMemoryBlocks(nil)
 	writeRepeating(t, rng, blocks, 3000)
 	for _, c := range []struct {
@@ -70,14 +70,14 @@ func TestIndexesWithCopiesAndExemplars(t *testing.T) {
 	} {
 		for _, reader := range []*redact.Reader{nil, redact.Parse("n1")} {
 			ctx, req := redact.NewContext(t.Context(), reader), inMinutes(t, c.query, uint64(rng.IntN(3)), c.exemplars)
-			var answers [3]*traceql.MetricsAnswer // from spans, by indexes, from memory
+			var answers [3]*traceql.MetricsAnswer // from a scan, from rollups, from the cache
 			var read [3]block.Usage
-			q := newForgetful(sets(nil), blocks)
+			q := newUncached(sets(nil), blocks)
 			for i := range answers {
 				if i == 1 {
 					q = newRemembering(sets(nil), blocks, 8<<20)
 				}
-				_, err := q.QueryMetrics(ctx, tenant.Single, inMinutes(t, `{ } | min_over_time(duration)`, 0, 0)) // finds the copies
+				_, err := q.QueryMetrics(ctx, tenant.Single, inMinutes(t, `{ } | min_over_time(duration)`, 0, 0)) // finds the duplicates
 				if err == nil {
 					answers[i], err = q.QueryMetrics(block.WithUsage(ctx, &read[i]), tenant.Single, req)
 				}
@@ -105,9 +105,9 @@ func TestIndexesWithCopiesAndExemplars(t *testing.T) {
 	}
 }
 
-// TestIndexOfFailingBlock has a block fail from any read on. It counts whole, or is named and its spans count
-// where the next block has them too. Nothing wrong is remembered.
-func TestIndexOfFailingBlock(t *testing.T) {
+// TestRollupOfFailingBlock makes a block fail after any number of reads. Either the block counts in full,
+// or it is reported and its duplicates in the next block count. No wrong result may be cached.
+func TestRollupOfFailingBlock(t *testing.T) {
 	rng, blocks := rand.New(rand.NewPCG(testseed.New(t), 0)), newMemoryBlocks(nil)
 	own, all := writeRepeating(t, rng, blocks, 200), 0
 	for _, n := range own {

@@ -15,8 +15,8 @@ import (
 	"github.com/clewtrace/clew/storage/testwait"
 )
 
-// alone is set in the process of its own that a test runs in: decoders that other tests have left
-// cannot be used where time is simulated.
+// alone is set when a test runs in its own process. Decoders that other tests left in pools cannot be used
+// with simulated time.
 const alone = "CLEW_TEST_DISTANCE"
 
 func inSimulatedTime(t *testing.T, test func(*testing.T)) {
@@ -32,16 +32,16 @@ func inSimulatedTime(t *testing.T, test func(*testing.T)) {
 	}
 }
 
-// away is how long each read of a block takes.
+// away is the latency of each block read.
 const away = 30 * time.Millisecond
 
-// TestDistance counts how often a query waits for a far store. Nothing else takes time here, so that
-// it is the time of the answer divided by that of a read.
-func TestDistance(t *testing.T) {
+// TestRoundTrips counts how often a query waits for object storage. Only reads take simulated time, so the
+// count is the query's duration divided by the read latency.
+func TestRoundTrips(t *testing.T) {
 	inSimulatedTime(t, func(t *testing.T) {
 		for _, c := range []struct {
 			query        string
-			most, shared int // where blocks have nothing in common, and where each shares traces with others. Most queries wait less; a busy machine adds a few
+			most, shared int // for blocks without and with shared traces; most queries wait less, and a busy machine adds a few waits
 		}{
 			{`{ resource.service.name = "a" && name = "get" }`, 9, 18},
 			{`{ } | rate() by (resource.service.name)`, 7, 20},
@@ -60,7 +60,7 @@ func TestDistance(t *testing.T) {
 	})
 }
 
-// waitsFor asks a query of blocks that were never read, and again.
+// waitsFor runs a query on cold blocks and then repeats it.
 func waitsFor(t *testing.T, query *traceql.Query, shared bool) (first, again int) {
 	const blocks = 12
 	cache, err := block.NewCache(64<<20, nil)
@@ -68,7 +68,7 @@ func waitsFor(t *testing.T, query *traceql.Query, shared bool) (first, again int
 		t.Fatal(err)
 	}
 	defer cache.Close()
-	store := farBlocks(t, cache, blocks, shared)
+	store := remoteBlocks(t, cache, blocks, shared)
 	q := newQuerier(sets(nil), store)
 	var waits [2]int
 	for n := range waits {
@@ -80,8 +80,9 @@ func waitsFor(t *testing.T, query *traceql.Query, shared bool) (first, again int
 	return waits[0], waits[1]
 }
 
-// farBlocks are blocks of a minute each, or of a little more and with traces in common, with several row groups, of which each read takes its time.
-func farBlocks(t *testing.T, cache *block.Cache, blocks int, shared bool) *memoryBlocks {
+// remoteBlocks returns blocks with several row groups and a latency for each read. They cover one minute
+// each, or overlap and share traces.
+func remoteBlocks(t *testing.T, cache *block.Cache, blocks int, shared bool) *memoryBlocks {
 	const spansOfBlock, groups = 1200, 10
 	rng := rand.New(rand.NewPCG(1, 1))
 	store := newMemoryBlocks(cache)
@@ -103,7 +104,7 @@ func farBlocks(t *testing.T, cache *block.Cache, blocks int, shared bool) *memor
 	return store
 }
 
-// askAll asks for the time of some blocks, of a minute each.
+// askAll queries the time range of some one-minute blocks.
 func askAll(t *testing.T, q *querier.Querier, query *traceql.Query, minutes int) {
 	t.Helper()
 	end := base + uint64(minutes)*60e9

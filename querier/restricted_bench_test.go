@@ -12,9 +12,9 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// BenchmarkLimited asks a million spans in a block, in memory, for somebody who sees all of
-// them whole, one in four, and none.
-func BenchmarkLimited(b *testing.B) {
+// BenchmarkRestricted queries a million spans in one in-memory block, for users who may see all, a
+// quarter, and none of them in full.
+func BenchmarkRestricted(b *testing.B) {
 	cache, err := block.NewCache(1<<30, nil)
 	if err != nil {
 		b.Fatal(err)

@@ -20,7 +20,7 @@ import (
 	"github.com/clewtrace/clew/storage/testwait"
 )
 
-// refusedBy returns the key that an error names; "" if there is none.
+// refusedBy returns the configuration key that an error names, or "".
 func refusedBy(t *testing.T, err error) string {
 	t.Helper()
 	if err == nil {
@@ -35,8 +35,8 @@ func refusedBy(t *testing.T, err error) string {
 	return key
 }
 
-// TestRangeOfMinutes asks for two weeks where metrics queries may ask for a day.
-func TestRangeOfMinutes(t *testing.T) {
+// TestRangeOfRollups asks for two weeks of rollups while metrics queries are limited to a day.
+func TestRangeOfRollups(t *testing.T) {
 	hour := limits.DefaultConfig()
 	hour.Query.MaxMetricsRange = time.Hour
 	own, err := limits.New(hour, limits.Options{})
@@ -70,8 +70,8 @@ func TestRangeOfMinutes(t *testing.T) {
 	}
 }
 
-// TestManyOperations has as many names as spans. They are too much for a small memory only where they are
-// asked for.
+// TestManyOperations gives each span its own name. With little memory, only queries that need the names
+// are refused.
 func TestManyOperations(t *testing.T) {
 	spans := make([]*oSpan, 5000)
 	for i := range spans {
@@ -88,8 +88,8 @@ func TestManyOperations(t *testing.T) {
 	}
 }
 
-// TestOperationsOfManyBatches has more of them in live columns than one batch leaves to the next. Those of
-// the later batches count for their own services.
+// TestOperationsOfManyBatches has more operations in live columns than one batch passes on to the next.
+// Operations of later batches must count for their own services.
 func TestOperationsOfManyBatches(t *testing.T) {
 	spans := make([]*oSpan, 60_000)
 	for i := range spans {
@@ -107,8 +107,8 @@ func TestOperationsOfManyBatches(t *testing.T) {
 	}
 }
 
-// TestCallInManyBlocks has one call pushed into ever more blocks, past those of which each pair is looked up.
-// Counting operations finds the copies, which edges then go by.
+// TestCallInManyBlocks pushes one call into more and more blocks, beyond the number up to which blocks are
+// compared in pairs. Counting operations finds the duplicates, and edges then use that result.
 func TestCallInManyBlocks(t *testing.T) {
 	f := newFleet(t, rand.New(rand.NewPCG(testseed.New(t), 0)))
 	q, call := newRemembering(sets{}, f.blocks, 64<<20), slices.Concat(callOfTrace(t, 1, false, 0, time.Second), callOfTrace(t, 1, true, 0, time.Second))
@@ -128,8 +128,8 @@ func TestCallInManyBlocks(t *testing.T) {
 	}
 }
 
-// TestMinutesAgain asks a second time: no block is read, though none is in memory.
-func TestMinutesAgain(t *testing.T) {
+// TestRollupsAreCached repeats a query with a cold block cache. No block may be read.
+func TestRollupsAreCached(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
 	f := newFleet(t, rng)
 	f.blocks = newMemoryBlocks(nil)
@@ -149,9 +149,9 @@ func TestMinutesAgain(t *testing.T) {
 	}
 }
 
-// TestMinutesOfSlowBlocks has more to read than there is time for. Each answer comes in time and says
-// that it lacks something, until one is whole: what was read is not read again.
-func TestMinutesOfSlowBlocks(t *testing.T) {
+// TestRollupsOfSlowBlocks needs more reads than fit in the timeout. Each answer must arrive in time and
+// report what is missing. Finished blocks are cached, so a later answer is complete.
+func TestRollupsOfSlowBlocks(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
 	blocks, slow := newMemoryBlocks(nil), false
 	blocks.read = func() {

@@ -31,15 +31,15 @@ var wholeTracePanels = []string{
 	`({ } > { status = error } | rate()) / ({ trace:duration > 1s } | rate())`,
 }
 
-// pausingFleet makes the spans of one minute after another. Traces go on in any later one.
+// pausingFleet generates spans minute by minute. A trace may continue in any later minute.
 type pausingFleet struct {
 	rng    *rand.Rand
-	alike  bool // a table of traces takes many of them for one
+	alike  bool // many trace IDs collide in the trace index
 	minute int
 	sent   []*oSpan
 }
 
-// spans returns n of the current minute, of which one in so many continues an earlier trace.
+// spans returns n spans of the current minute, some of which continue earlier traces.
 func (f *pausingFleet) spans(n, resumedOneIn int) []*oSpan {
 	from := len(f.sent)
 	for range n {
@@ -63,7 +63,8 @@ func (f *pausingFleet) spans(n, resumedOneIn int) []*oSpan {
 	return slices.Clone(f.sent[from:])
 }
 
-// hashedLike changes the first half of an ID so that its hash is that of another, but for the last 16 bits.
+// hashedLike changes the first half of an ID so that its hash equals another ID's hash except for the last
+// 16 bits.
 func hashedLike(id, other trace.ID, last int) trace.ID {
 	const factor = 0xD6E8FEB86659FD93 // of traceindex.Hash, which this undoes
 	inverse := uint64(factor)
@@ -78,20 +79,21 @@ func hashedLike(id, other trace.ID, last int) trace.ID {
 	return id
 }
 
-// retried returns again all that was sent of some traces.
+// retried returns duplicates of all spans of some traces.
 func (f *pausingFleet) retried() []*oSpan {
 	a, b := pick(f.rng, f.sent...).trace, pick(f.rng, f.sent...).trace
 	return slices.DeleteFunc(slices.Clone(f.sent), func(s *oSpan) bool { return s.trace != a && s.trace != b })
 }
 
-// TestRefreshedWholeTraces refreshes panels whose windows move, while traces go on and are pushed again, and blocks
-// come, fail, are merged and expire. Each answer is that of a querier that remembers nothing.
+// TestRefreshedWholeTraces refreshes panels with moving windows while traces continue and are pushed
+// again, and blocks are added, fail, merge and expire. Each answer must equal that of a querier without a
+// cache.
 func TestRefreshedWholeTraces(t *testing.T) {
 	seed := testseed.New(t)
 	for round := range shorter(18, 5) {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		d := &dashboard{t: t, rng: rng, live: new(changingSets), blocks: newMemoryBlocks(newCache(t, rng))}
-		d.remembers, d.forgetful = newWithin(anyBudget(rng), d.live, d.blocks, pick[setting.Bytes](rng, 64<<20, 64<<20, 64<<20, 30<<10)), newForgetful(d.live, d.blocks)
+		d.remembers, d.uncached = newWithin(anyBudget(rng), d.live, d.blocks, pick[setting.Bytes](rng, 64<<20, 64<<20, 64<<20, 30<<10)), newUncached(d.live, d.blocks)
 		ctx, fleet, minutes := t.Context(), &pausingFleet{rng: rng, alike: rng.IntN(2) == 0}, uint64(2+rng.IntN(8))
 		if rng.IntN(4) == 0 {
 			ctx = redact.NewContext(ctx, redact.Parse("n1"))
@@ -109,7 +111,7 @@ func TestRefreshedWholeTraces(t *testing.T) {
 	}
 }
 
-// goOn has spans come, and blocks change.
+// goOn adds spans and changes blocks.
 func (d *dashboard) goOn(fleet *pausingFleet) {
 	spans := fleet.spans(1+d.rng.IntN(12), 5)
 	if d.rng.IntN(4) == 0 {
@@ -133,10 +135,10 @@ func (d *dashboard) goOn(fleet *pausingFleet) {
 	}
 }
 
-// compareRefresh asks both queriers, at times after a refresh in which a block could not be read.
+// compareRefresh compares both queriers, sometimes after a refresh in which a block was unreadable.
 func (d *dashboard) compareRefresh(ctx context.Context, req *traceql.MetricsRequest) {
 	d.t.Helper()
-	want, _ := d.text(ctx, d.forgetful, req)
+	want, _ := d.text(ctx, d.uncached, req)
 	if list := d.blocks.list(); len(list) > 0 && d.rng.IntN(4) == 0 {
 		o := d.blocks.objects(pick(d.rng, list...).ID)
 		o.fail.Store(true)
@@ -150,8 +152,8 @@ func (d *dashboard) compareRefresh(ctx context.Context, req *traceql.MetricsRequ
 	}
 }
 
-// TestRefreshJoinsNewTraces: the same question about whole traces reads nothing again. When a trace goes on, the
-// blocks that have it are counted, and few traces are put together.
+// TestRefreshJoinsNewTraces checks that a repeated query on whole traces reads nothing. When a trace
+// continues, only its blocks are counted again and few traces are joined.
 func TestRefreshJoinsNewTraces(t *testing.T) {
 	const minutes = 32
 	for _, query := range wholeTracePanels {
@@ -191,9 +193,10 @@ func TestRefreshJoinsNewTraces(t *testing.T) {
 	}
 }
 
-// TestRememberedCopiesOfFailingBlock: a trace counts in the earlier of two blocks that have it. If that cannot be
-// read, it counts in the later one, though it is remembered that this passes over it.
-func TestRememberedCopiesOfFailingBlock(t *testing.T) {
+// TestCachedDuplicatesOfFailingBlock has a trace in two blocks, which counts in the earlier one. If that
+// block is unreadable, the trace must count in the later one, although the cache holds a result that
+// excludes it.
+func TestCachedDuplicatesOfFailingBlock(t *testing.T) {
 	rng, blocks := rand.New(rand.NewPCG(1, 1)), newMemoryBlocks(nil)
 	span := func(n byte, second uint64) *oSpan {
 		return &oSpan{trace: [16]byte{15: n}, id: [8]byte{7: 1}, name: "get", start: base + second*1e9, end: base + second*1e9}
@@ -212,14 +215,15 @@ func TestRememberedCopiesOfFailingBlock(t *testing.T) {
 		t.Fatalf("%v spans, complete: %v", n, complete)
 	}
 	blocks.objects(earlier.ID).fail.Store(true)
-	if n, complete := count(50); n != 2 || complete { // which begins within the earlier block, so that this is read
+	if n, complete := count(50); n != 2 || complete { // the range starts within the earlier block, so that block must be read
 		t.Errorf("%v spans while the earlier block fails, complete: %v", n, complete)
 	}
 }
 
-// TestTracesHashedAlikeGoOn: a block has two traces that a table of traces takes for one. The first goes on in a
-// block that the table lacks, then the second too. What is remembered of the block must not have the second as whole.
-func TestTracesHashedAlikeGoOn(t *testing.T) {
+// TestCollidingTracesContinue has a block with two traces that collide in the trace index. First one and
+// then the other continues in a block that is not indexed. The cached result of the block must not treat
+// the second trace as complete.
+func TestCollidingTracesContinue(t *testing.T) {
 	rng, blocks := rand.New(rand.NewPCG(1, 1)), newMemoryBlocks(nil)
 	first := trace.ID{15: 1}
 	second := hashedLike(trace.ID{15: 2}, first, 2)

@@ -32,8 +32,8 @@ func rootedSpans(rng *rand.Rand, shared bool) (spans []*oSpan) {
 	return spans
 }
 
-// TestRootsOfSplitTraces asks about roots while spans come and move into blocks. Answers are those about one set
-// of live columns, where every trace is whole.
+// TestRootsOfSplitTraces queries roots while spans arrive and are flushed. The answers must equal those
+// from a single set of live columns, where no trace is split.
 func TestRootsOfSplitTraces(t *testing.T) {
 	seed, remembered := testseed.New(t), 0
 	for round := range shorter(150, 30) {

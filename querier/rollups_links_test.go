@@ -16,7 +16,7 @@ import (
 	"github.com/clewtrace/clew/storage/testseed"
 )
 
-// linkingSpan returns the only span of a trace that has ID 1, with links to those of other traces.
+// linkingSpan returns a one-span trace with span ID 1 and links to the spans of other traces.
 func linkingSpan(t *testing.T, service string, id byte, second uint64, to ...byte) []byte {
 	td := ptrace.NewTraces()
 	rs := td.ResourceSpans().AppendEmpty()
@@ -38,9 +38,9 @@ func linkingSpan(t *testing.T, service string, id byte, second uint64, to ...byt
 	return raw
 }
 
-// TestMinutesOfLinksToLiveSpans has spans come that change what the links of a block lead to, and the other
-// way round. The links of the block are read once.
-func TestMinutesOfLinksToLiveSpans(t *testing.T) {
+// TestRollupsOfLinksToLiveSpans adds live spans that change the targets of a block's links, and the
+// reverse. The block's links must be read only once.
+func TestRollupsOfLinksToLiveSpans(t *testing.T) {
 	f := newFleet(t, rand.New(rand.NewPCG(testseed.New(t), 0)))
 	q := newRemembering(f.live, f.blocks, 64<<20)
 	f.inBlock[nil] = [][]byte{linkingSpan(t, "mail", 1, 30, 2, 3, 4), linkingSpan(t, "shop", 2, 20), linkingSpan(t, "stock", 3, 20), linkingSpan(t, "first", 5, 10)}
@@ -77,7 +77,8 @@ func TestMinutesOfLinksToLiveSpans(t *testing.T) {
 	}
 }
 
-// Links to producers are followed by the index. Others take a read more of each row group that they lead to.
+// Links to producers are resolved from the block index. Other links cost one more read per target row
+// group.
 func TestCostOfLinks(t *testing.T) {
 	const groups, tracesInGroup = 50, 10
 	readsOf := func(kind ptrace.SpanKind) int64 {
@@ -119,8 +120,8 @@ func TestCostOfLinks(t *testing.T) {
 	}
 }
 
-// TestLinksToOneID has a client that always makes the same IDs, in spans that link and in those that they
-// lead to. It guards against hanging.
+// TestLinksToOneID simulates a client that always generates the same IDs, in linking spans and in their
+// targets. The query must not hang.
 func TestLinksToOneID(t *testing.T) {
 	n := shorter(150_000, 2000)
 	td := ptrace.NewTraces()

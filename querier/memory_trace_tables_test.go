@@ -17,8 +17,8 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// anyBudget is none, or one with room for everything, of which others hold so much that a query keeps nothing
-// which it can read again.
+// anyBudget returns either no budget, or a large one that is so full that a query releases everything that
+// it can read again.
 func anyBudget(rng *rand.Rand) *memory.Budget {
 	if rng.IntN(2) == 0 {
 		return nil
@@ -29,8 +29,8 @@ func anyBudget(rng *rand.Rand) *memory.Budget {
 	return b
 }
 
-// chainOfBlocks has a block of short traces for each minute. A few go on in the next one, which has a copy of their
-// first spans too.
+// chainOfBlocks returns one block of short traces per minute. A few traces continue in the next block,
+// which also has duplicates of their first spans.
 func chainOfBlocks(t *testing.T, n, traces int) *memoryBlocks {
 	cache, err := block.NewCache(64<<10, nil)
 	if err != nil {
@@ -56,7 +56,7 @@ func chainOfBlocks(t *testing.T, n, traces int) *memoryBlocks {
 	return blocks
 }
 
-// wholeAnswers asks what takes every block, and returns the answers by query.
+// wholeAnswers runs queries that need every block, and returns the answers by query.
 func wholeAnswers(t *testing.T, q *querier.Querier) map[string]string {
 	t.Helper()
 	out := map[string]string{}
@@ -93,8 +93,8 @@ func wholeAnswers(t *testing.T, q *querier.Querier) map[string]string {
 	return out
 }
 
-// TestTraceTablesOutgrowTheBudget has blocks whose trace tables take several times what queries may hold. Answers are
-// whole, and what the querier remembers of them keeps no block in memory.
+// TestTraceTablesOutgrowTheBudget uses blocks whose trace tables are several times the memory budget. The
+// answers must be complete, and cached results must not keep a block in memory.
 func TestTraceTablesOutgrowTheBudget(t *testing.T) {
 	blocks := chainOfBlocks(t, 40, 5000)
 	want := wholeAnswers(t, newQuerier(sets{}, blocks))
@@ -113,7 +113,7 @@ func TestTraceTablesOutgrowTheBudget(t *testing.T) {
 	}
 	with := inUse()
 	runtime.KeepAlive(q)
-	const hashBytes = 20 // of a trace, by which copies are found
+	const hashBytes = 20 // per trace, for finding duplicates
 	if kept := with - inUse(); kept > 40*5000*hashBytes+1<<20 {
 		t.Errorf("the querier keeps %d bytes", kept)
 	}

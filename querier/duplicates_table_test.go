@@ -8,10 +8,10 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// TestCopiesOfTheCompactor has queriers that have just started count spans of which some were pushed twice. With
-// the table of the compactor the answer is the same, for a part of the reading.
-func TestCopiesOfTheCompactor(t *testing.T) {
-	store := farTraces(t, 4)
+// TestDuplicatesTableOfTheCompactor counts duplicated spans with cold queriers. With the compactor's table
+// the answer must be the same and need fewer reads.
+func TestDuplicatesTableOfTheCompactor(t *testing.T) {
+	store := remoteTraces(t, 4)
 	for _, o := range store.files {
 		o.local, o.read = true, nil
 	}

@@ -36,11 +36,11 @@ func (p fetchedPart) Fragment(ctx context.Context, dst []byte, id trace.ID) ([]b
 	return p.Scanner.Fragment(ctx, dst, id)
 }
 
-// TestCopiesInIngesters counts spans that are in a block of the list, and again in blocks and live
-// columns of another process, as after an ingester was killed. Like the first release, that process tells no
-// identities, so each trace is fetched to compare them. This is done twice at most while the columns grow: which of
-// two has the copies may change.
-func TestCopiesInIngesters(t *testing.T) {
+// TestDuplicatesInIngesters counts spans that are in a listed block and also in the blocks and live
+// columns of an ingester, as after a crash. Like the first release, this ingester does not send span
+// identities, so traces are fetched for the comparison. While the columns grow, a trace is fetched at most
+// twice, because the source that holds the duplicates may change.
+func TestDuplicatesInIngesters(t *testing.T) {
 	const each = 60
 	rng := rand.New(rand.NewPCG(1, 1))
 	spans := make([]*oSpan, 2*each)
@@ -62,7 +62,7 @@ func TestCopiesInIngesters(t *testing.T) {
 	q := newQuerier(overGRPC(t, staged, nil), listed)
 	var first int64
 	for n := range 12 {
-		// A new trace; at last one with copies gets a span too.
+		// Add a new trace. In the last round, a trace with duplicates gets a new span too.
 		more := []*oSpan{{trace: [16]byte{0: byte(n), 15: 2}, id: [8]byte{7: 1}, service: "a", name: "get", start: base, end: base + 10}}
 		if n == 11 {
 			more = append(more, &oSpan{trace: spans[each/4].trace, id: [8]byte{7: 2}, service: "a", name: "get", start: base, end: base + 10})
@@ -87,8 +87,8 @@ func TestCopiesInIngesters(t *testing.T) {
 	}
 }
 
-// TestIngestersIdentifySpans: a block has client spans, and another process the same again, and servers with the
-// same IDs. No trace is fetched to count them, or to put them together.
+// TestIngestersIdentifySpans puts client spans in a block, and their duplicates and servers with the same
+// IDs in an ingester. Counting and joining them must not fetch any trace.
 func TestIngestersIdentifySpans(t *testing.T) {
 	const traces = 50
 	var clients, servers []*oSpan

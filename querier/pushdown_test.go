@@ -19,9 +19,10 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// TestFarCounts has an ingester count more batches than one request covers. Each has traces whose root is in a
-// block, and copies of a block's spans. Answers are those of one process, and no columns of the batches are sent.
-func TestFarCounts(t *testing.T) {
+// TestPushdown pushes a query down to an ingester that has more batches than one request covers. Each
+// batch has duplicates of a block's spans, and traces whose root is in a block. The answers must equal
+// those of a single process, and no columns may be sent.
+func TestPushdown(t *testing.T) {
 	const batches, traces = 34, 420
 	var live, stored [][]byte
 	for minute := range batches {
@@ -65,8 +66,9 @@ func TestFarCounts(t *testing.T) {
 	}
 }
 
-// TestFarCountsInLittleMemory has an ingester without memory for what it is to count. The querier does, from columns.
-func TestFarCountsInLittleMemory(t *testing.T) {
+// TestPushdownInLittleMemory gives the ingester too little memory for the query. The querier must fall
+// back to reading its columns.
+func TestPushdownInLittleMemory(t *testing.T) {
 	const traces = 100
 	here, none := sets{setOf(t, callsOfMinute(t, 0, traces, false))}, newMemoryBlocks(nil)
 	req := &traceql.MetricsRequest{Query: parse(t, `{ } | count_over_time() by (span.peer.service)`), Start: base - 60e9, End: base + 60e9, Instant: true}

@@ -23,7 +23,7 @@ import (
 	"github.com/clewtrace/clew/storage/testseed"
 )
 
-// notes are corrections in memory. Old ones stay, so that a query that takes one for another is found out.
+// notes holds corrections in memory. Outdated corrections stay, to catch a query that uses the wrong ones.
 type notes map[corrections.Name][]byte
 
 func (n notes) Wants(_ *manifest.Entry, name corrections.Name) bool {
@@ -43,7 +43,7 @@ func (s *memoryBlocks) Correction(_ context.Context, _ tenant.ID, n corrections.
 	return counts, ok
 }
 
-// noteCorrections does what the compactor has done, while no query runs.
+// noteCorrections stores corrections as the compactor does. No query may run meanwhile.
 func (s *memoryBlocks) noteCorrections(ctx context.Context) (more bool, err error) {
 	if s.notes == nil {
 		s.notes = notes{}
@@ -63,9 +63,9 @@ func readsSpans(plan []traceql.PlanStep) bool {
 	})
 }
 
-// TestNotedCorrectionsOracle has corrections noted now and then while spans come, and asks queriers that have just
-// started. Right after the noting they need not make any, unless spans are live.
-func TestNotedCorrectionsOracle(t *testing.T) {
+// TestStoredCorrectionsOracle stores corrections now and then while spans arrive, and queries with cold
+// queriers. Right after storing, a querier must not compute any corrections unless there are live spans.
+func TestStoredCorrectionsOracle(t *testing.T) {
 	seed, spared := testseed.New(t), 0
 	for round := range minutesRounds() {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
@@ -105,7 +105,8 @@ func TestNotedCorrectionsOracle(t *testing.T) {
 	}
 }
 
-// callsBetweenBlocks has two clients in a block each, and their servers and a span that links to one in a third.
+// callsBetweenBlocks has two client spans in one block each. A third block has their servers and a span
+// that links to one of them.
 func callsBetweenBlocks(t *testing.T) *fleet {
 	f := newFleet(t, rand.New(rand.NewPCG(1, 0)))
 	for _, spans := range [][][]byte{
@@ -119,8 +120,8 @@ func callsBetweenBlocks(t *testing.T) *fleet {
 	return f
 }
 
-// notedVersion1 are the corrections of callsBetweenBlocks. If other names or counts are made of the same blocks, that
-// is a new version of the format.
+// notedVersion1 holds the corrections of callsBetweenBlocks. Any change of their names or counts needs a
+// new format version.
 var notedVersion1 = notes{
 	{Block: ulid.ULID{15: 1}, Kind: "links", Digest: 0xd1f5438279b6701c}: nil,
 	{Block: ulid.ULID{15: 2}, Kind: "links", Digest: 0x7f98b5d7d0f986b6}: nil,
@@ -137,8 +138,8 @@ func fromHex(s string) []byte {
 	return b
 }
 
-// TestCorrectionsVersion1: they answer for each minute, also for those in which the block that has them has no span.
-// Counts that cannot be read are made anew.
+// TestCorrectionsVersion1 checks that stored corrections serve every minute, including minutes in which
+// their block has no span. Unreadable corrections are computed again.
 func TestCorrectionsVersion1(t *testing.T) {
 	f := callsBetweenBlocks(t)
 	f.note()
@@ -170,7 +171,8 @@ func TestCorrectionsVersion1(t *testing.T) {
 	}
 }
 
-// TestCorrectionsNearLiveSpans: the store is not asked for links that may lead to live spans. It would be at each refresh.
+// TestCorrectionsNearLiveSpans checks that corrections are not requested for links that may point to live
+// spans. Each refresh would repeat that request.
 func TestCorrectionsNearLiveSpans(t *testing.T) {
 	f := callsBetweenBlocks(t)
 	f.note()
@@ -189,7 +191,8 @@ func TestCorrectionsNearLiveSpans(t *testing.T) {
 	}
 }
 
-// TestCorrectionsOfFailingBlock has a block fail after any number of reads: it is named, and nothing wrong is noted.
+// TestCorrectionsOfFailingBlock makes a block fail after any number of reads. The block must be reported,
+// and no wrong correction may be stored.
 func TestCorrectionsOfFailingBlock(t *testing.T) {
 	for reads, failed := int64(0), true; failed; reads++ {
 		f := callsBetweenBlocks(t)

@@ -28,8 +28,8 @@ func longTraces(rng *rand.Rand) (spans []*oSpan) {
 	return spans
 }
 
-// TestPauses spreads the spans of long traces over blocks of their own: whatever range is
-// searched, each trace is summed up whole, however long it was silent.
+// TestPauses spreads the spans of long traces over separate blocks. For any search range, each summary
+// must cover the whole trace, however long its pauses.
 func TestPauses(t *testing.T) {
 	seed := testseed.New(t)
 	for round := range shorter(60, 8) {
@@ -64,7 +64,7 @@ func TestPauses(t *testing.T) {
 	}
 }
 
-// TestTimeOfTrace: who says when a trace was is told what lies near, and costs less.
+// TestTimeOfTrace checks that a lookup with a time range returns the nearby spans and reads less.
 func TestTimeOfTrace(t *testing.T) {
 	rng, blocks := rand.New(rand.NewPCG(1, 1)), newMemoryBlocks(nil)
 	id := trace.ID{1}

@@ -28,7 +28,7 @@ import (
 
 var minutesBegin = time.Unix(0, int64(base)).Truncate(time.Minute)
 
-// fleet is spans on their way through live columns and blocks, and a querier that has seen all of it.
+// fleet moves spans through live columns and blocks, and keeps one querier across all steps.
 type fleet struct {
 	t       *testing.T
 	rng     *rand.Rand
@@ -40,7 +40,7 @@ type fleet struct {
 
 	pushed  [][]byte
 	inLive  [2][][]byte
-	inBlock map[*manifest.Entry][][]byte // where it is known
+	inBlock map[*manifest.Entry][][]byte // only for blocks whose spans are known
 	deleted []trace.ID
 }
 
@@ -62,7 +62,7 @@ func newFleet(t *testing.T, rng *rand.Rand) *fleet {
 	return f
 }
 
-// push gives an ingester new spans, and some that came before.
+// push sends new spans and some duplicates to an ingester.
 func (f *fleet) push() {
 	n := min(len(f.spans), 1+f.rng.IntN(30))
 	some := slices.Clone(f.spans[:n])
@@ -77,7 +77,7 @@ func (f *fleet) push() {
 	f.inLive[to] = append(f.inLive[to], some...)
 }
 
-// cut makes a block of what an ingester has, in any format.
+// cut flushes an ingester's spans as a block of a random format.
 func (f *fleet) cut() {
 	from, all := f.rng.IntN(2), f.live.sets
 	if len(f.inLive[from]) == 0 {
@@ -94,7 +94,7 @@ func (f *fleet) cut() {
 	f.inBlock[f.blocks.replace(nil, m)[0]], f.inLive[from], all[from] = f.inLive[from], nil, setOf(f.t, nil)
 }
 
-// merge merges some blocks. What each has is not known from then on.
+// merge merges some blocks. The spans of the output blocks are not tracked.
 func (f *fleet) merge() {
 	before := f.blocks.list()
 	f.blocks.merge(f.t, f.rng)
@@ -108,7 +108,7 @@ func (f *fleet) merge() {
 	f.inBlock[nil] = append(f.inBlock[nil], together...)
 }
 
-// someBlock returns one of which it is known what it has; nil if there is none.
+// someBlock returns a block whose spans are known, or nil.
 func (f *fleet) someBlock() *manifest.Entry {
 	known := slices.DeleteFunc(slices.Clone(f.blocks.list()), func(e *manifest.Entry) bool { return f.inBlock[e] == nil })
 	if len(known) == 0 {
@@ -140,7 +140,7 @@ func (f *fleet) change() {
 	}
 }
 
-// traces returns all that there are, without the spans of a block.
+// traces returns all traces, leaving out the spans of one block.
 func (f *fleet) traces(without *manifest.Entry) minutestest.Traces {
 	spans := slices.Concat(f.inLive[:]...)
 	for e, list := range f.inBlock {
@@ -155,7 +155,7 @@ func (f *fleet) traces(without *manifest.Entry) minutestest.Traces {
 	return slices.DeleteFunc(all, func(t *trace.Trace) bool { return slices.Contains(f.deleted, t.ID) })
 }
 
-// differs says how the answer of the querier differs from that of brute force; "": not at all.
+// differs describes how the querier's answer differs from brute force, or returns "".
 func (f *fleet) differs(ctx context.Context, req *minutes.Request, got *minutes.Answer, all minutestest.Traces) string {
 	want, err := all.Minutes(ctx, tenant.Single, req)
 	if err != nil {
@@ -189,9 +189,9 @@ func minutesRounds() int {
 	return 20
 }
 
-// TestMinutesOracle asks one querier again and again while spans come late and twice, move into blocks of
-// every format, are merged, expire and are deleted. So what it remembers must be forgotten in time.
-func TestMinutesOracle(t *testing.T) {
+// TestRollupsOracle queries one querier repeatedly while spans arrive late and twice, are flushed in every
+// block format, merged, expired and deleted. The cache must never serve an outdated result.
+func TestRollupsOracle(t *testing.T) {
 	seed, steps := testseed.New(t), map[string]int{}
 	for round := range minutesRounds() {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
@@ -229,9 +229,9 @@ func TestMinutesOracle(t *testing.T) {
 	}
 }
 
-// TestMinutesOfFailingBlocks has a block fail after any number of reads. The answer names it and is exactly
-// that without it, and nothing of that is remembered once the block is back.
-func TestMinutesOfFailingBlocks(t *testing.T) {
+// TestRollupsOfFailingBlocks makes a block fail after any number of reads. The answer must report the
+// block and be exact without it. Once the block is readable, no partial result may come from the cache.
+func TestRollupsOfFailingBlocks(t *testing.T) {
 	seed, named := testseed.New(t), 0
 	for round := 0; round < minutesRounds()*2 || named == 0 && round < 200; round++ {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))

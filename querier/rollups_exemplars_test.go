@@ -12,9 +12,9 @@ import (
 	"github.com/clewtrace/clew/storage/testseed"
 )
 
-// TestMinutesExemplars wants the longest span of each operation, wherever it lies, and of no more operations
-// than were asked for.
-func TestMinutesExemplars(t *testing.T) {
+// TestRollupExemplars expects the longest span of each operation from any source, for no more operations
+// than were requested.
+func TestRollupExemplars(t *testing.T) {
 	seed, found := testseed.New(t), 0
 	for round := range 6 {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))

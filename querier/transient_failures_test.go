@@ -17,14 +17,14 @@ import (
 	"github.com/clewtrace/clew/storage/testseed"
 )
 
-// question asks a querier, and returns the answer without what it took.
+// question runs a query and returns the answer without its statistics.
 type question struct {
 	name      string
-	exemplars bool // those that cannot be read are left out of an answer that is complete
+	exemplars bool // unreadable exemplars are left out, even from a complete answer
 	ask       func(context.Context, *querier.Querier) (answer any, c storage.Completeness, err error)
 }
 
-// randomQuestion returns one of any kind about the spans of a fleet.
+// randomQuestion returns a query of any kind about the spans of a fleet.
 func randomQuestion(f *fleet) question {
 	rng := f.rng
 	start := uint64(minutesBegin.Add(pick(rng, -time.Hour, 0, 2*time.Minute)).UnixNano())
@@ -81,8 +81,8 @@ func randomQuestion(f *fleet) question {
 	}}
 }
 
-// disturb has something go wrong after some reads of blocks and ingesters: one read fails, all of one of these, or the
-// client leaves. It ends when calm is called.
+// disturb injects a fault after some reads of blocks and ingesters: one read fails, all reads of one
+// source fail, or the client cancels. Calling calm ends the fault.
 func disturb(ctx context.Context, f *fleet) (_ context.Context, how string, calm func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var left atomic.Int64
@@ -116,9 +116,9 @@ func disturb(ctx context.Context, f *fleet) (_ context.Context, how string, calm
 	}
 }
 
-// TestFailuresPass disturbs queries of every kind. An answer that says it is complete is that of a new querier that
-// nothing has disturbed, and so are all later ones: nothing wrong is remembered.
-func TestFailuresPass(t *testing.T) {
+// TestTransientFailures injects faults into queries of every kind. An answer that claims to be complete,
+// and every later answer, must equal that of a new, undisturbed querier. So no wrong result is cached.
+func TestTransientFailures(t *testing.T) {
 	seed, disturbed := testseed.New(t), 0
 	for round := range minutesRounds() {
 		f := newFleet(t, rand.New(rand.NewPCG(seed, uint64(round))))
@@ -141,7 +141,7 @@ func TestFailuresPass(t *testing.T) {
 			if !sure {
 				disturbed++
 			}
-			fresh := newForgetful(f.live, f.blocks)
+			fresh := newUncached(f.live, f.blocks)
 			for n, q := range usual {
 				want, _, err := q.ask(ctx, fresh)
 				if err != nil {

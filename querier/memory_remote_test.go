@@ -14,9 +14,10 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// TestFarSpansInLittleMemory has an ingester with more live spans than the querier has memory for their columns.
-// Each batch has some traces that go on in a block. Answers are whole, and to join these takes their rows alone.
-func TestFarSpansInLittleMemory(t *testing.T) {
+// TestRemoteSpansInLittleMemory gives an ingester more live spans than fit in the querier's memory. Each
+// batch has some traces that continue in a block. The answers must be complete, and the join must load
+// only the rows of those traces.
+func TestRemoteSpansInLittleMemory(t *testing.T) {
 	const batches, traces, split = 12, 420, 10
 	var live, late [][]byte
 	for minute := range batches {

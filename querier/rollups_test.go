@@ -12,9 +12,9 @@ import (
 	"github.com/clewtrace/clew/storage/testseed"
 )
 
-// TestCountsOfIndexes asks what indexes know of blocks, one of which has copies of spans of another,
-// and of spans that are live. It compares with a querier that reads all spans.
-func TestCountsOfIndexes(t *testing.T) {
+// TestCountsFromRollups compares rollups with a scan, over live spans and blocks of which one duplicates
+// spans of another.
+func TestCountsFromRollups(t *testing.T) {
 	rng, blocks := rand.New(rand.NewPCG(testseed.New(t), 0)), newMemoryBlocks(newCache(t, rand.New(rand.NewPCG(1, 1))))
 	var last []*oSpan
 	for minute := range 6 {
@@ -35,7 +35,7 @@ func TestCountsOfIndexes(t *testing.T) {
 	live := sets{setOf(t, encode(t, last))}
 	again := setOf(t, encode(t, last[300:]))
 	blocks.writeGroups(t, rng, again, 100, 0)
-	q, forgetful := newRemembering(live, blocks, 1<<20), newForgetful(live, blocks)
+	q, uncached := newRemembering(live, blocks, 1<<20), newUncached(live, blocks)
 	for _, query := range []string{`{ } | rate() by (resource.service.name)`, `{ status = error && name = "get" } | count_over_time()`, `{ } | quantile_over_time(duration, .9) by (name)`} {
 		for _, reader := range []string{"", "all"} {
 			req := &traceql.MetricsRequest{Query: parse(t, query), Start: base/60e9*60e9 - 60e9, End: base/60e9*60e9 + 8*60e9, Step: 120e9, Explain: true}
@@ -43,7 +43,7 @@ func TestCountsOfIndexes(t *testing.T) {
 			if reader == "" {
 				ctx = redact.NewContext(ctx, redact.Parse("n1"))
 			}
-			want, err := forgetful.QueryMetrics(ctx, tenant.Single, req)
+			want, err := uncached.QueryMetrics(ctx, tenant.Single, req)
 			if err != nil {
 				t.Fatal(err)
 			}
