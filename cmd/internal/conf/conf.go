@@ -1,9 +1,7 @@
-// Package conf reads configuration into a struct whose fields package setting
-// knows: from YAML and from assignments of single keys. It is strict: a key that
-// does not exist, one that is there twice and a value of another type are
-// errors that name the key and the place, and all of them are reported at once.
-// It prints such a struct, too, as YAML with comments and as JSON, and never
-// shows a secret.
+// Package conf loads configuration from YAML and from single-key assignments into a struct that follows
+// the conventions of package setting. It is strict: unknown keys, duplicate keys and values of the wrong
+// type are errors. All errors are reported together, each with its key and location. The package also
+// prints such a struct as commented YAML or as JSON, with secrets hidden.
 package conf
 
 import (
@@ -25,11 +23,10 @@ const maxFile = 1 << 20
 // Lookup gives environment variables, as os.LookupEnv does.
 type Lookup func(name string) (value string, ok bool)
 
-// Origins says where values come from, by key; keys that have their default are
-// not in it.
+// Origins maps each key to the location that set it. Keys with default values are absent.
 type Origins map[string]string
 
-// Load is Decode of a file.
+// Load reads a file and decodes it with Decode.
 func Load(dst any, file string, env Lookup) (Origins, error) {
 	f, err := os.Open(file)
 	if err != nil {
@@ -43,10 +40,9 @@ func Load(dst any, file string, env Lookup) (Origins, error) {
 	return Decode(dst, file, doc, env)
 }
 
-// Decode reads a YAML document into dst, a pointer to a struct. Keys that the
-// document does not have keep what dst had. Variables in values are expanded:
-// ${NAME}, ${NAME:-default}; see expand. name is that of the file, for errors.
-// After an error dst may be half changed.
+// Decode reads a YAML document into dst, a pointer to a struct. Keys that are not in the document keep
+// their values. ${NAME} and ${NAME:-default} are expanded in values; see expand. name is the file name,
+// for errors. After an error, dst may be partly modified.
 func Decode(dst any, name string, doc []byte, env Lookup) (Origins, error) {
 	if len(doc) > maxFile {
 		return nil, fmt.Errorf("configuration %s has more than %s", name, setting.Bytes(maxFile))
@@ -63,9 +59,8 @@ func Decode(dst any, name string, doc []byte, env Lookup) (Origins, error) {
 	return d.origins, errors.Join(d.errs...)
 }
 
-// Set applies an assignment path.to.key=value and returns the key. The value of
-// a list or a map is YAML; every other is taken as it stands, and nothing is
-// expanded.
+// Set applies an assignment of the form path.to.key=value and returns the key. Lists and maps are parsed
+// as YAML, and other values are taken literally. Variables are not expanded.
 func Set(dst any, assignment string) (key string, err error) {
 	key, value, ok := cutAssignment(assignment)
 	if !ok {

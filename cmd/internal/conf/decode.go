@@ -14,7 +14,7 @@ import (
 type decoder struct {
 	fields  []setting.Field
 	keys    map[string]*setting.Field
-	file    string // empty: the nodes are of an assignment
+	file    string // empty for a --set assignment
 	env     Lookup // nil: variables are not expanded
 	origins Origins
 	errs    []error
@@ -34,7 +34,7 @@ func cutAssignment(s string) (key, value string, ok bool) {
 	return key, value, ok && key != ""
 }
 
-// place is where a node stands.
+// place returns a node's location, for errors and Origins.
 func (d *decoder) place(n *yaml.Node) string {
 	if d.file == "" {
 		return "--set"
@@ -63,7 +63,7 @@ func (d *decoder) unknown(key string, n *yaml.Node) error {
 	return fmt.Errorf("%w; the keys there are %s", err, strings.Join(d.names(section), ", "))
 }
 
-// names are the names of the keys of a section, given as a prefix.
+// names returns the names of the keys in the section with the given prefix.
 func (d *decoder) names(prefix string) (out []string) {
 	for _, f := range d.fields {
 		if name, ok := strings.CutPrefix(f.Key, prefix); ok && !strings.Contains(name, ".") {
@@ -73,7 +73,7 @@ func (d *decoder) names(prefix string) (out []string) {
 	return out
 }
 
-// example is a key in a section.
+// example returns one key of a section, for error messages.
 func (d *decoder) example(section string) string {
 	for _, f := range d.fields {
 		if !f.Section && strings.HasPrefix(f.Key, section+".") {
@@ -83,8 +83,8 @@ func (d *decoder) example(section string) string {
 	return section
 }
 
-// resolve follows an alias. What it stands for is decoded as if it stood there;
-// that ends, since the struct does.
+// resolve follows an alias, so that its target is decoded in its place. Decoding terminates because the
+// struct has finite depth.
 func resolve(n *yaml.Node) *yaml.Node {
 	if n.Kind == yaml.AliasNode {
 		return n.Alias
@@ -155,7 +155,7 @@ func (d *decoder) value(f *setting.Field, n *yaml.Node) {
 	}
 }
 
-// list reads a list; nothing is one without elements.
+// list decodes a list. Null is an empty list.
 func (d *decoder) list(f *setting.Field, n *yaml.Node) {
 	if n.Kind != yaml.SequenceNode && !null(n) {
 		d.fail(f.Key, n, "want %s such as [a, b], not %s", article(f.Type()), describe(n))
@@ -168,7 +168,7 @@ func (d *decoder) list(f *setting.Field, n *yaml.Node) {
 	f.Value.Set(out)
 }
 
-// dict reads a map; nothing is an empty one.
+// dict decodes a map. Null is an empty map.
 func (d *decoder) dict(f *setting.Field, n *yaml.Node) {
 	if n.Kind != yaml.MappingNode && !null(n) {
 		d.fail(f.Key, n, "want %s such as {name: value}, not %s", article(f.Type()), describe(n))
@@ -193,8 +193,8 @@ func (d *decoder) dict(f *setting.Field, n *yaml.Node) {
 	f.Value.Set(out)
 }
 
-// scalar reads one value. What its text means depends on the type wanted alone,
-// never on how YAML would take it: "no" is a string where one is wanted.
+// scalar decodes one value. Only the target type determines how the text is parsed, never YAML's own
+// typing, so "no" stays a string in a string field.
 func (d *decoder) scalar(f *setting.Field, v reflect.Value, n *yaml.Node) {
 	if n.Kind != yaml.ScalarNode {
 		d.fail(f.Key, n, "want %s, not %s", article(setting.TypeOf(v.Type())), describe(n))
@@ -234,7 +234,7 @@ func describe(n *yaml.Node) string {
 	return fmt.Sprintf("%.80q", n.Value)
 }
 
-// article puts a or an before the words for a type, but for bytes.
+// article prefixes a type name with "a" or "an", except for "bytes".
 func article(words string) string {
 	switch {
 	case words == "bytes":

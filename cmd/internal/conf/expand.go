@@ -6,10 +6,9 @@ import (
 	"strings"
 )
 
-// expand replaces ${NAME} by the environment variable NAME, and
-// ${NAME:-default} by the default where that is not set or empty. $${ stands
-// for ${ itself, and any other $ for itself. What a variable holds is not
-// expanded again. A variable that is not set, without a default, is an error.
+// expand replaces ${NAME} with the environment variable NAME. ${NAME:-default} gives the default if NAME
+// is unset or empty. $${ gives a literal ${, and any other $ is literal. Variables' values are not
+// expanded again. An unset variable without a default is an error.
 func expand(s string, env Lookup) (string, error) {
 	var out strings.Builder
 	for {

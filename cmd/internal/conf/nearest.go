@@ -6,9 +6,8 @@ import (
 	"github.com/clewtrace/clew/storage/setting"
 )
 
-// nearest returns the key that is most likely meant by one that does not exist:
-// one of the same section with a name like it, else one with this very name
-// elsewhere, else any key like it. It is empty if there is none.
+// nearest suggests a key for an unknown one. It prefers a similar name in the same section, then the same
+// name in another section, then any similar key. It returns "" if none is close.
 func nearest(key string, fields []setting.Field) string {
 	section, name := key[:strings.LastIndexByte(key, '.')+1], key[strings.LastIndexByte(key, '.')+1:]
 	best, least := "", max(len(name)/3+1, 2)
@@ -47,8 +46,8 @@ func nearest(key string, fields []setting.Field) string {
 	return best
 }
 
-// distance is how many letters must be put in, left out, changed or swapped
-// with the next to make b of a; atLeast or more if it is not below that.
+// distance returns the edit distance between a and b, counting insertions, deletions, substitutions and
+// adjacent transpositions. If the distance is at least atLeast, it may return atLeast instead.
 func distance(a, b string, atLeast int) int {
 	if d := len(a) - len(b); d >= atLeast || -d >= atLeast {
 		return atLeast

@@ -13,9 +13,9 @@ import (
 	"github.com/clewtrace/clew/storage/setting"
 )
 
-// YAML prints cfg, a pointer to a struct, as a document that Decode reads as
-// the same, but for secrets, which are hidden and refused. comments are put
-// above their keys, each of their lines on lines of its own.
+// YAML formats cfg, a pointer to a struct, as a document that Decode reads back unchanged. The exception
+// is secrets, which are printed as a placeholder that Decode rejects. Each comment is printed above its
+// key, with its line breaks preserved.
 func YAML(cfg any, comments map[string]string) []byte {
 	var out bytes.Buffer
 	fields := setting.Fields(cfg)
@@ -60,7 +60,7 @@ func wrap(text string, width int) (lines []string) {
 func Text(v reflect.Value) string {
 	b, err := yaml.Marshal(node(v))
 	if err != nil {
-		panic(fmt.Sprintf("conf: print %s: %v", v.Type(), err)) // nodes of strings
+		panic(fmt.Sprintf("conf: print %s: %v", v.Type(), err)) // cannot happen: the nodes hold only strings
 	}
 	return strings.TrimSuffix(string(b), "\n")
 }
@@ -87,7 +87,7 @@ func node(v reflect.Value) *yaml.Node {
 	return &yaml.Node{Kind: yaml.ScalarNode, Value: setting.Text(v)}
 }
 
-// text is a string that YAML takes for nothing else, in one line.
+// text returns a single-line node that YAML always parses as a string.
 func text(s string) *yaml.Node {
 	s = strings.ToValidUTF8(s, "\uFFFD")
 	n := &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: s}
@@ -117,7 +117,7 @@ func object(out *bytes.Buffer, v reflect.Value) {
 	for i := range fields {
 		f := &fields[i]
 		if strings.Contains(f.Key, ".") {
-			continue // of a section
+			continue // a key inside a section
 		}
 		if !first {
 			out.WriteByte(',')
@@ -137,7 +137,7 @@ func object(out *bytes.Buffer, v reflect.Value) {
 	out.WriteByte('}')
 }
 
-// plain is what encoding/json prints as we want it.
+// plain converts v to a value that encoding/json prints in the format that JSON documents.
 func plain(v reflect.Value) any {
 	switch v.Kind() {
 	case reflect.Slice:
