@@ -1,5 +1,5 @@
-// Package fromtempo says with Clew's keys what a configuration of Tempo 2 or 3 says, and names
-// what has no counterpart.
+// Package fromtempo converts a Tempo 2 or 3 configuration to Clew's keys, and reports the settings that
+// have no counterpart.
 package fromtempo
 
 import (
@@ -19,7 +19,7 @@ import (
 // maxFile is the largest configuration that is read.
 const maxFile = 1 << 20
 
-// Result is what became of a configuration.
+// Result is a converted configuration.
 type Result struct {
 	// Settings are by Clew's key.
 	Settings map[string]Setting
@@ -27,16 +27,15 @@ type Result struct {
 	Notes []Note
 }
 
-// Setting is the value of one key of Clew's. Variables of the environment, such as
-// ${NAME}, stand in it as they did for Tempo.
+// Setting is the value of one Clew key. Environment variables such as ${NAME} are left unexpanded.
 type Setting struct {
 	From string   // Tempo's key
-	Text string   // of a scalar
-	List []string // of a list; nil: it is none
+	Text string   // the value of a scalar
+	List []string // the value of a list; nil for a scalar
 }
 
-// Note is a key of Tempo's that does not mean the same here, and what to do about it. It
-// has no value in it, as that may be a secret.
+// Note explains a Tempo key that has no exact equivalent, and what to do about it. It never contains the
+// key's value, which may be a secret.
 type Note struct {
 	Key  string `json:"key"`
 	Text string `json:"text"`
@@ -72,8 +71,7 @@ func Convert(doc []byte) (*Result, error) {
 	return &c.result, errors.Join(c.errs...)
 }
 
-// Tenants reads the file of per_tenant_override_config: what it says of single tenants, by
-// their names.
+// Tenants converts the file named by per_tenant_override_config. It returns the results by tenant name.
 func Tenants(doc []byte) (map[string]*Result, error) {
 	var file struct {
 		Overrides map[string]map[string]any `yaml:"overrides"`
@@ -108,14 +106,14 @@ func Tenants(doc []byte) (map[string]*Result, error) {
 
 type converter struct {
 	result Result
-	newer  bool // it is of Tempo 3
-	// tempo has texts that are looked at together when all has been read, by Tempo's key.
+	newer  bool // the configuration is for Tempo 3
+	// tempo holds values, by Tempo key, that are converted together after the whole file is read.
 	tempo map[string]string
-	// ports are what distributor.receivers has; nil: nothing was said.
+	// receiverSettings is the content of distributor.receivers, or nil if it is not set.
 	receiverSettings map[string]any
-	// members are those of memberlist.join_members.
+	// members is the content of memberlist.join_members.
 	members []string
-	errs    []error // what cannot be taken over, and would lose data
+	errs    []error // settings that cannot be converted and would cause data loss
 }
 
 func (c *converter) set(key, from, text string) {
@@ -124,7 +122,7 @@ func (c *converter) set(key, from, text string) {
 
 func (c *converter) note(key, text string) { c.result.Notes = append(c.result.Notes, Note{key, text}) }
 
-// section looks at the keys of a map, whose own key is path.
+// section converts the keys of m, which is the map at path.
 func (c *converter) section(path string, m map[string]any) {
 	for _, name := range slices.Sorted(maps.Keys(m)) {
 		key, v := strings.TrimPrefix(path+"."+name, "."), m[name]
@@ -141,7 +139,7 @@ func (c *converter) section(path string, m map[string]any) {
 	}
 }
 
-// empty reports whether a value says nothing.
+// empty reports whether v is null, an empty string or list, or a map of only empty values.
 func empty(v any) bool {
 	switch v := v.(type) {
 	case nil:
@@ -161,7 +159,7 @@ func empty(v any) bool {
 	return false
 }
 
-// deeper reports whether there is something to say of keys below a key.
+// deeper reports whether any key below key has a rule or a reason.
 func deeper(key string) bool {
 	below := func(k string) bool { return strings.HasPrefix(k, key+".") }
 	for k := range rules {
@@ -177,7 +175,7 @@ func deeper(key string) bool {
 	return false
 }
 
-// reason is what reasons has for a key, or for the nearest section that it is in.
+// reason returns the entry in reasons for a key, or for its nearest enclosing section.
 func reason(key string) string {
 	for k := key; k != ""; k = k[:max(0, strings.LastIndexByte(k, '.'))] {
 		if r := reasons[k]; r != "" {
@@ -187,7 +185,7 @@ func reason(key string) string {
 	return "is no key of Tempo 2 or 3 that Clew knows"
 }
 
-// text is a scalar as it would stand in a file.
+// text formats a scalar as it would appear in a file.
 func text(v any) (string, bool) {
 	switch v := v.(type) {
 	case string:
@@ -211,7 +209,7 @@ func isTrue(text string) (b bool) {
 	return setting.SetText(reflect.ValueOf(&b).Elem(), text) == nil && b
 }
 
-// texts is a list of scalars, or a single one.
+// texts formats a list of scalars, or a single scalar, as a list of strings.
 func texts(v any) (out []string, ok bool) {
 	list, isList := v.([]any)
 	if !isList {

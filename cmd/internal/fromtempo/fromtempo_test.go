@@ -44,12 +44,12 @@ func FuzzConvert(f *testing.F) {
 
 func TestSpan(t *testing.T) {
 	for in, want := range map[string]time.Duration{"336h": 336 * time.Hour, "336h0m0s": 336 * time.Hour, "2w": 336 * time.Hour, "1d": 24 * time.Hour, "1000000000": time.Second, "0": 0} {
-		if got, ok := span(in); !ok || got != want {
+		if got, ok := parseDuration(in); !ok || got != want {
 			t.Errorf("%s: %s, %t", in, got, ok)
 		}
 	}
 	for _, in := range []string{"", "soon", "-1h", "-5", "d", "9999999y", "1x"} {
-		if got, ok := span(in); ok {
+		if got, ok := parseDuration(in); ok {
 			t.Errorf("%q is %s", in, got)
 		}
 	}

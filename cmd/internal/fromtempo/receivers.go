@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// listen opens the ports for those who could reach Tempo's.
+// listen makes Clew listen on the same address as Tempo.
 func (c *converter) listen() {
 	const key = "server.http_listen_address"
 	c.set("listen_host", key, cmp.Or(c.tempo[key], "0.0.0.0")) // Tempo's default
@@ -16,10 +16,10 @@ func (c *converter) listen() {
 
 const receivers = "distributor.receivers"
 
-// receiverPort is a receiver of Tempo's, and the port that is the same here.
+// receiverPort pairs a Tempo receiver with the equivalent Clew port.
 type receiverPort struct{ receiver, port string }
 
-// receiverPorts are those that Clew can leave closed, but for OTLP's.
+// receiverPorts lists the supported receivers. Clew can disable all of these ports except OTLP's.
 var receiverPorts = []receiverPort{
 	{"otlp.protocols.grpc", "ports.otlp_grpc"},
 	{"otlp.protocols.http", "ports.otlp_http"},
@@ -30,8 +30,8 @@ var receiverPorts = []receiverPort{
 	{"zipkin", "ports.zipkin"},
 }
 
-// receivers opens the ports for spans that Tempo had open, and no others. Without a word
-// about them Tempo has all, as Clew does.
+// receivers enables exactly the receiver ports that Tempo had enabled. If none are configured, both Tempo
+// and Clew enable all of them.
 func (c *converter) receivers() {
 	if c.receiverSettings == nil {
 		return
@@ -56,7 +56,7 @@ func (c *converter) receivers() {
 	}
 }
 
-// find goes down to a path; a key without a value is there.
+// find returns the map at a dotted path. A key without a value counts as present.
 func find(m map[string]any, path string) (settings map[string]any, ok bool) {
 	for name := range strings.SplitSeq(path, ".") {
 		v, there := m[name]
@@ -68,7 +68,7 @@ func find(m map[string]any, path string) (settings map[string]any, ok bool) {
 	return m, true
 }
 
-// open takes over what is said of one receiver.
+// open converts the settings of one receiver.
 func (c *converter) open(d receiverPort, settings map[string]any) {
 	at := receivers + "." + d.receiver
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
@@ -105,7 +105,7 @@ func (c *converter) endpoint(d receiverPort, key string, v any) {
 	}
 }
 
-// plainHost is a host to listen on, with one name for what has several.
+// plainHost normalizes a listen address, so that equivalent spellings compare equal.
 func plainHost(host string) string {
 	switch host {
 	case "", "::":

@@ -8,8 +8,8 @@ import (
 	"github.com/clewtrace/clew/storage/backend/stores"
 )
 
-// members takes over who is asked for the others. Clew asks the name of a host for all of
-// its addresses, as Tempo does where it has the prefix dns+.
+// members converts the gossip seed list. Clew always resolves a host name to all of its addresses, as
+// Tempo does with the prefix dns+.
 func members(c *converter, key string, v any) {
 	list, ok := texts(v)
 	if !ok {
@@ -26,8 +26,8 @@ func members(c *converter, key string, v any) {
 	}
 }
 
-// join makes the process a member of a cluster if Tempo's was, and leaves out what is of
-// no meaning without one.
+// join enables the ring if Tempo ran as a cluster member. Otherwise it removes the settings that apply
+// only to a cluster.
 func (c *converter) join() {
 	const factor, port, label = "ingester.lifecycler.ring.replication_factor", "memberlist.bind_port", "memberlist.cluster_label"
 	if c.members == nil && c.tempo["target"] == "" {

@@ -10,13 +10,13 @@ import (
 	"github.com/clewtrace/clew/storage/setting"
 )
 
-// rule does with the value of a key what is to be done.
+// rule converts the value of one Tempo key.
 type rule func(c *converter, key string, v any)
 
-// rules are by Tempo's key. What is in none of them is named, with one of reasons.
+// rules maps Tempo's keys to their rules. A key without a rule gets a note from reasons.
 var rules map[string]rule
 
-func init() { // since rules of sections lead back to the map
+func init() { // in init, because some rules refer back to the map
 	rules = map[string]rule{
 		"target":               target,
 		"multitenancy_enabled": to("multitenancy"),
@@ -60,7 +60,7 @@ func init() { // since rules of sections lead back to the map
 		"storage.trace.s3.sse.type":                 keep,
 		"storage.trace.s3.sse.kms_key_id":           keep,
 		"storage.trace.s3.sse.encryption_key":       keep,
-		"storage.trace.s3.native_aws_auth_enabled":  ignore, // so it is without keys
+		"storage.trace.s3.native_aws_auth_enabled":  ignore, // this is Clew's behavior when no keys are set
 		"storage.trace.s3.tls_insecure_skip_verify": unless("Clew trusts no server that it cannot check: name its authority in storage.s3.ca_file", "false"),
 		"storage.trace.gcs.bucket_name":             keep,
 		"storage.trace.gcs.prefix":                  keep,
@@ -68,7 +68,8 @@ func init() { // since rules of sections lead back to the map
 		"compactor.compaction.block_retention":           retention,
 		"compactor.compaction.compacted_block_retention": duration("compactor.grace"),
 
-		// Tempo 3 has these in two places, and no ingesters but live stores behind Kafka.
+		// Tempo 3 has these settings in two places, and replaces ingesters with live stores that read from
+		// Kafka.
 		"backend_scheduler.provider.compaction.compaction.block_retention":           retention,
 		"backend_scheduler.provider.compaction.compaction.compacted_block_retention": duration("compactor.grace"),
 		"backend_worker.compaction.block_retention":                                  retention,
@@ -100,7 +101,7 @@ func init() { // since rules of sections lead back to the map
 	}
 }
 
-// tenantRules are for what can be said of single tenants.
+// tenantRules are the rules for settings that can be overridden per tenant.
 var tenantRules = map[string]rule{
 	"ingestion.rate_strategy":       to("limits.ingest.rate_strategy"),
 	"ingestion.rate_limit_bytes":    positive("limits.ingest.rate_bytes"),
@@ -116,7 +117,7 @@ var tenantRules = map[string]rule{
 	},
 }
 
-// olderNames are those of the first releases of Tempo 2, which had no sections.
+// olderNames maps the flat override names of early Tempo 2 releases to the current names.
 var olderNames = map[string]string{
 	"ingestion_rate_strategy":       "ingestion.rate_strategy",
 	"ingestion_rate_limit_bytes":    "ingestion.rate_limit_bytes",
@@ -131,8 +132,8 @@ var olderNames = map[string]string{
 
 const noGenerator = "span metrics and service graphs need no generator: Clew answers PromQL below /prometheus. Dimensions are limits.metrics.attributes, and remote_write.file names receivers"
 
-// reasons say of keys, and of all below them that have no rule, why they are not taken
-// over, and what to do.
+// reasons explains why a key is not converted and what to do instead. An entry also covers the keys below
+// it that have no rule.
 var reasons = map[string]string{
 	"memory":                                "memory_limit_bytes, or GOMEMLIMIT, or the limit of the container",
 	"live_store":                            "Clew finds spans at once, and cuts blocks by limits of its own: ingester.block",
@@ -191,7 +192,7 @@ var reasons = map[string]string{
 	"enable_go_runtime_metrics":                               "they are always at /metrics",
 }
 
-// to takes a value over as it stands.
+// to returns a rule that copies a value unchanged to a Clew key.
 func to(clew string) rule {
 	return func(c *converter, key string, v any) {
 		if s, ok := text(v); ok {
@@ -202,7 +203,7 @@ func to(clew string) rule {
 	}
 }
 
-// keep is for keys that are looked at together with others.
+// keep saves a value that is converted later, together with other keys.
 func keep(c *converter, key string, v any) {
 	if s, ok := text(v); ok {
 		c.tempo[key] = s
@@ -213,7 +214,7 @@ func keep(c *converter, key string, v any) {
 
 func ignore(*converter, string, any) {}
 
-// unless says why a value is not taken over, but for those that change nothing.
+// unless returns a rule that adds the note why, unless the value is in same and so needs no conversion.
 func unless(why string, same ...string) rule {
 	return func(c *converter, key string, v any) {
 		if s, ok := text(v); !ok || !slices.Contains(same, s) {
@@ -222,7 +223,7 @@ func unless(why string, same ...string) rule {
 	}
 }
 
-// positive takes a number over, where 0 stands for no limit here and there.
+// positive returns a rule that copies a number. It skips 0, which means unlimited in both Tempo and Clew.
 func positive(clew string) rule {
 	return func(c *converter, key string, v any) {
 		if s, _ := text(v); s != "0" {
@@ -231,34 +232,34 @@ func positive(clew string) rule {
 	}
 }
 
-// retention takes over how long blocks are kept: the longest time, if there are several. One
-// that cannot be read is an error, as data would be lost by the default.
+// retention converts the block retention, using the longest if several keys set it. An invalid value is an
+// error, because falling back to the default could delete data.
 func retention(c *converter, key string, v any) {
 	const to = "compactor.retention"
 	old, there := c.result.Settings[to]
 	retentionOfAll(c, key, v)
-	if was, ok := span(old.Text); there && ok {
-		if now, ok := span(c.result.Settings[to].Text); ok && now < was {
+	if was, ok := parseDuration(old.Text); there && ok {
+		if now, ok := parseDuration(c.result.Settings[to].Text); ok && now < was {
 			c.result.Settings[to] = old
 		}
 	}
 }
 
-// retentionOfAll is the same for one that counts whatever others say.
+// retentionOfAll is like retention, but replaces any earlier value.
 func retentionOfAll(c *converter, key string, v any) {
 	s, _ := text(v)
-	if _, ok := span(s); !ok && !strings.Contains(s, "${") {
+	if _, ok := parseDuration(s); !ok && !strings.Contains(s, "${") {
 		c.errs = append(c.errs, fmt.Errorf("%s: %.40q is no duration: Clew would delete blocks after 14 days instead", key, s))
 		return
 	}
 	duration("compactor.retention")(c, key, v)
 }
 
-// duration takes over a time, where 0 stands for what is said elsewhere.
+// duration returns a rule that converts a duration. It skips 0, which means that another setting applies.
 func duration(clew string) rule {
 	return func(c *converter, key string, v any) {
 		s, ok := text(v)
-		d, plain := span(s)
+		d, plain := parseDuration(s)
 		switch {
 		case !ok || !plain && !strings.Contains(s, "${"):
 			c.note(key, "is no duration")
@@ -271,8 +272,8 @@ func duration(clew string) rule {
 	}
 }
 
-// span reads a duration as Tempo does: with days, weeks and years, or in nanoseconds.
-func span(s string) (time.Duration, bool) {
+// parseDuration parses a duration as Tempo does: with days, weeks and years, or as nanoseconds.
+func parseDuration(s string) (time.Duration, bool) {
 	if n, err := strconv.ParseInt(s, 10, 64); err == nil {
 		return time.Duration(n), n >= 0
 	}
@@ -284,7 +285,7 @@ func span(s string) (time.Duration, bool) {
 	return d, err == nil && d >= 0
 }
 
-// short is a duration without units that are 0.
+// short formats a duration without trailing zero units.
 func short(d time.Duration) string {
 	s := d.String()
 	if strings.HasSuffix(s, "m0s") {
@@ -296,13 +297,13 @@ func short(d time.Duration) string {
 	return s
 }
 
-// target names the parts that Tempo's target is.
+// target converts Tempo's target to the corresponding Clew component.
 func target(c *converter, key string, v any) {
 	s, _ := text(v)
 	switch s {
 	case "all":
 	case "scalable-single-binary":
-		c.tempo[key] = s // all, in a ring
+		c.tempo[key] = s // all components, in a ring
 	case "distributor", "ingester", "querier", "compactor":
 		c.set("target", key, s)
 		c.tempo[key] = s

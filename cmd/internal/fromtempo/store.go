@@ -7,11 +7,11 @@ import (
 	"strings"
 )
 
-// amazon are the endpoints that follow from the region.
+// amazon matches the AWS endpoints that Clew derives from the region.
 var amazon = regexp.MustCompile(`^s3(?:[.-]([a-z]+(?:-[a-z]+)+-[0-9]+))?\.amazonaws\.com$`)
 
-// storage says where blocks are kept. What Tempo has stored is not read: Clew gets a place
-// of its own beside it.
+// storage converts the storage settings. Clew does not read Tempo's blocks, so it gets its own location
+// next to them.
 func (c *converter) storage() {
 	const trace = "storage.trace."
 	for _, key := range []string{trace + "wal.path", "live_store.wal.path", trace + "local.path"} {
@@ -36,7 +36,7 @@ func (c *converter) storage() {
 	}
 }
 
-// bucket names the bucket, and a folder in it that is Clew's alone.
+// bucket sets the bucket and a separate prefix for Clew.
 func (c *converter) bucket(name, prefix string) {
 	c.set("storage.backend", "storage.trace.backend", "s3")
 	c.set("storage.s3.bucket", name, c.tempo[name])
@@ -59,7 +59,7 @@ func (c *converter) s3() {
 			c.set("storage.s3."+to, s3+from, v)
 		}
 	}
-	if d, ok := span(c.tempo[s3+"hedge_requests_at"]); ok && d > 0 {
+	if d, ok := parseDuration(c.tempo[s3+"hedge_requests_at"]); ok && d > 0 {
 		c.set("storage.s3.hedge_after", s3+"hedge_requests_at", short(d))
 	}
 	endpoint := c.tempo[s3+"endpoint"]
