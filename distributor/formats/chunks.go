@@ -10,12 +10,12 @@ import (
 	"github.com/clewtrace/clew/distributor/lenient"
 )
 
-// chunkBytes is how much JSON is decoded at a time. Spans take many times their size in
-// between, and much less as OTLP.
+// chunkBytes is how much JSON is decoded at a time. Decoded spans take many times their JSON size until
+// they are encoded as OTLP, which is much smaller.
 const chunkBytes = 256 << 10
 
-// inChunks reads a long list in JSON piece by piece. Requests in protobuf, one after the
-// other, are one with the spans of all.
+// inChunks makes read process a long JSON list in chunks. Concatenated protobuf requests form one request
+// with all of their spans.
 func inChunks(read Translator) Translator {
 	return func(req []byte, report *lenient.Report) ([]byte, error) {
 		if len(req) <= chunkBytes {
@@ -34,8 +34,8 @@ func inChunks(read Translator) Translator {
 	}
 }
 
-// chunks calls each with lists that have all elements of a longer one. They are valid until
-// it returns.
+// chunks splits a JSON list into shorter lists and passes them to each. A list is valid only until each
+// returns.
 func chunks(list []byte, each func([]byte) error) error {
 	d := json.NewDecoder(bytes.NewReader(list))
 	next := func() (json.Token, error) {
@@ -48,7 +48,7 @@ func chunks(list []byte, each func([]byte) error) error {
 	if t, err := next(); err != nil {
 		return err
 	} else if t != json.Delim('[') {
-		return errors.New("read a list in JSON: it is none")
+		return errors.New("read a list in JSON: the body is not a list")
 	}
 	chunk := []byte("[")
 	for d.More() {

@@ -19,9 +19,8 @@ import (
 	"github.com/clewtrace/clew/storage/reasons"
 )
 
-// The translators know newer names for some tags. With these switched off they add them,
-// and leave what the client has sent where it looks for it: http.status_code is there as
-// such, and as http.response.status_code.
+// The translators rename some tags to newer conventions. With these feature gates off, they add the new
+// name and keep the client's original, so a span has both http.status_code and http.response.status_code.
 func init() {
 	for _, gate := range []string{
 		"pkg.translator.jaeger.DontEmitV0HttpConventions",
@@ -29,7 +28,7 @@ func init() {
 		"pkg.translator.zipkin.DontEmitV0CloudResourceConventions",
 	} {
 		if err := featuregate.GlobalRegistry().Set(gate, false); err != nil {
-			panic(err) // of a version of the translators that this package was not made for
+			panic(err) // the translators' version is incompatible with this package
 		}
 	}
 }
@@ -37,8 +36,8 @@ func init() {
 // Translator reads requests of one format. It adds to report the fields that it cannot interpret.
 type Translator func(req []byte, report *lenient.Report) (otlp []byte, err error)
 
-// translator makes a Translator of a function that may panic on odd input, as those of the
-// Collector do.
+// translator wraps read as a Translator. It recovers from panics, which the Collector's translators raise
+// on some malformed input.
 func translator(format string, read func([]byte, *lenient.Report) (ptrace.Traces, error)) Translator {
 	return func(req []byte, report *lenient.Report) (otlp []byte, err error) {
 		defer func() {

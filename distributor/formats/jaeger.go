@@ -50,7 +50,7 @@ var (
 	})
 )
 
-// postSpans are the messages in a PostSpansRequest.
+// postSpans describes the nested messages of a PostSpansRequest.
 var postSpans = func() message {
 	tags, references := message{}, message{}
 	process := message{2: tags}
@@ -58,14 +58,14 @@ var postSpans = func() message {
 	return message{1: {1: span, 2: process}}
 }()
 
-// thriftTransport lets thrift read b, and refuse sizes beyond its end.
+// thriftTransport returns a transport over b that rejects sizes larger than b.
 func thriftTransport(b []byte) (thrift.TTransport, *thrift.TConfiguration) {
 	size := int32(min(len(b), 1<<30))
 	return &thrift.TMemoryBuffer{Buffer: bytes.NewBuffer(b)}, &thrift.TConfiguration{MaxMessageSize: size, MaxFrameSize: size}
 }
 
-// readPacket reads a call of the agent. A packet is too small to take much memory, whatever
-// is in it.
+// readPacket decodes an emitBatch call to the agent. A packet is too small to use much memory, whatever it
+// contains.
 func readPacket(p thrift.TProtocol, report *lenient.Report) (ptrace.Traces, error) {
 	ctx := context.Background()
 	method, _, _, err := p.ReadMessageBegin(ctx)

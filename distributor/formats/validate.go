@@ -8,26 +8,26 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// A structure takes hundreds of bytes once it is decoded, and as few as one on the wire if
-// nothing is in it. No client sends such, so what has many of them is refused before
-// anything is allocated. These are the fewest bytes that structures have on average.
+// An empty structure takes as little as one byte on the wire, but hundreds once decoded. Real clients do
+// not send many of them, so such requests are rejected before anything is allocated. minProto and
+// minThrift are the minimum average bytes per structure.
 const (
 	minProto  = 8
 	minThrift = 16
-	someSmall = 64 // structures that may be smaller
+	someSmall = 64 // extra structures that are exempt from the minimum
 )
 
 var errMalformed = errors.New("malformed")
 
 func tooMany(n, size int) error {
-	return fmt.Errorf("%d structures in %d bytes are more than spans have", n, size)
+	return fmt.Errorf("%d structures in %d bytes are too many for real spans", n, size)
 }
 
 // message says which fields of a protobuf message are messages.
 type message map[protowire.Number]message
 
-// check refuses what has more messages than can have anything in them. What is malformed
-// is left to the decoder.
+// check rejects a request that has implausibly many messages for its size. It leaves malformed input to
+// the decoder.
 func (m message) check(b []byte) error {
 	if n := m.count(b); n*minProto > len(b)+someSmall*minProto {
 		return tooMany(n, len(b))
@@ -54,20 +54,20 @@ func (m message) count(b []byte) (n int) {
 	return n
 }
 
-// thriftWalk goes over thrift's binary protocol.
+// thriftWalk walks data in Thrift's binary protocol.
 type thriftWalk struct {
 	rest    []byte
 	structs int
 }
 
-// The types of thrift that values have on the wire.
+// These constants are Thrift's wire types.
 const (
 	thriftBool, thriftByte, thriftDouble, thriftI16, thriftI32, thriftI64 = 2, 3, 4, 6, 8, 10
 	thriftString, thriftStruct, thriftMap, thriftSet, thriftList          = 11, 12, 13, 14, 15
 )
 
-// checkThrift refuses what is no value of a type in thrift's binary protocol, is nested
-// deeper than spans are, or has more structures than can have anything in them.
+// checkThrift rejects data that is not a valid value of the given type in Thrift's binary protocol, is
+// nested deeper than spans are, or has implausibly many structures for its size.
 func checkThrift(b []byte, kind byte) error {
 	w := thriftWalk{rest: b}
 	if !w.value(kind, 12) {
@@ -120,7 +120,7 @@ func (w *thriftWalk) value(kind byte, depth int) bool {
 	return false
 }
 
-// elements goes over a list, a set, or a map, of which each element has two values.
+// elements walks a list or set (values is 1) or a map (values is 2).
 func (w *thriftWalk) elements(values, depth int) bool {
 	if len(w.rest) < values {
 		return false
@@ -128,7 +128,7 @@ func (w *thriftWalk) elements(values, depth int) bool {
 	kinds := w.rest[:values]
 	w.rest = w.rest[values:]
 	n, ok := w.length()
-	for ; ok && n > 0; n-- { // an element has a byte at least, so this ends
+	for ; ok && n > 0; n-- { // each element takes at least one byte, so the loop is bounded
 		for _, kind := range kinds {
 			ok = ok && w.value(kind, depth-1)
 		}

@@ -38,11 +38,11 @@ var (
 	})
 )
 
-// listOfSpans are the messages in a ListOfSpans.
+// listOfSpans describes the nested messages of a ListOfSpans.
 var listOfSpans = message{1: {8: {}, 9: {}, 10: {}, 11: {}}}
 
-// withLongIDs makes the trace IDs of 8 bytes, which Zipkin allows and its Go library does
-// not, 16 bytes long. It returns nil if there are none.
+// withLongIDs pads 8-byte trace IDs to 16 bytes, because Zipkin allows them but its Go library does not.
+// It returns nil if there are none.
 func withLongIDs(req []byte) []byte {
 	var list zipkin_proto3.ListOfSpans
 	if err := proto.Unmarshal(req, &list); err != nil {
@@ -134,8 +134,8 @@ func respell(s *zipkin.SpanModel, report *lenient.Report) {
 	}
 }
 
-// wouldBeCut reports whether the translator would silently drop text of a span: what follows
-// the only | of an annotation, or a tag that is named like a link and is none.
+// wouldBeCut reports whether the translator would silently drop text from a span: the text after an
+// annotation's only |, or a tag that is named like a link but is not one.
 func wouldBeCut(s *zipkin.SpanModel) bool {
 	link, ok := s.Tags["otlp.link.0"]
 	return ok && strings.Count(link, "|") < 4 ||
@@ -145,8 +145,8 @@ func wouldBeCut(s *zipkin.SpanModel) bool {
 // noStart marks spans that came without a time, as the Collector does.
 const noStart = "otel.zipkin.absentField.startTime"
 
-// startOf gives a span without a time that of its first annotation, or now. Zipkin allows
-// such spans; at the time 0 nobody would find them.
+// startOf sets a missing start time to the time of the span's earliest annotation, or to now. Zipkin
+// allows spans without a time, but no search would find them at time 0.
 func startOf(s *zipkin.SpanModel, now time.Time) {
 	s.Timestamp = now
 	for _, a := range s.Annotations {
@@ -160,8 +160,8 @@ func startOf(s *zipkin.SpanModel, now time.Time) {
 	s.Tags[noStart] = "true"
 }
 
-// bySource puts spans together whose tags say the same of where they come from. The
-// translator takes such tags from the first span of a service, and drops those of others.
+// bySource groups spans that have equal resource and scope tags. The translator takes these tags from a
+// service's first span and drops them from the others.
 func bySource(spans []*zipkin.SpanModel) [][]*zipkin.SpanModel {
 	var out [][]*zipkin.SpanModel
 	groups := map[string]int{}
@@ -177,7 +177,7 @@ func bySource(spans []*zipkin.SpanModel) [][]*zipkin.SpanModel {
 	return out
 }
 
-// sources are what the names of tags begin with that may be of a resource or a scope.
+// sources are the prefixes of tags that may belong to a resource or a scope.
 var sources = []string{"aws.", "cloud.", "container.", "deployment.", "device.", "faas.", "host.", "k8s.", "opencensus.", "os.",
 	"otel.library.", "otel.scope.", "otlp.service.", "process.", "service.", "telemetry.", "webengine."}
 
@@ -202,9 +202,9 @@ func sourceOf(tags map[string]string) string {
 	return b.String()
 }
 
-// withEscapedTags translates a span that the translator may refuse: it takes annotations with
-// several | for events of the Collector's Zipkin exporter, and tags named otlp.link for its
-// links. What is neither stays the text that it is.
+// withEscapedTags translates a span that the translator may reject. The translator parses annotations with
+// several | as events from the Collector's Zipkin exporter, and otlp.link tags as its links. If that fails
+// or loses text, they are kept as plain text.
 func withEscapedTags(s *zipkin.SpanModel) (ptrace.Traces, error) {
 	translate := func() (ptrace.Traces, error) {
 		return new(zipkinv2.ToTranslator).ToTraces([]*zipkin.SpanModel{s})

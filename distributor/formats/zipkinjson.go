@@ -20,8 +20,8 @@ import (
 	"github.com/clewtrace/clew/storage/reasons"
 )
 
-// decodeZipkin reads spans in JSON: of API v1 if they have its fields, whatever path they came
-// to, else of v2.
+// decodeZipkin decodes JSON spans as API v1 if they have v1 fields, and as v2 otherwise, regardless of the
+// request path.
 func decodeZipkin(list []byte, report *lenient.Report) (ptrace.Traces, error) {
 	if isV1(list) {
 		return decodeV1(list, report)
@@ -33,8 +33,8 @@ func decodeZipkin(list []byte, report *lenient.Report) (ptrace.Traces, error) {
 	return fromZipkin(spans, report)
 }
 
-// isV1 reports whether spans have fields that only API v1 has. An empty list, and spans with
-// fields of neither, are of v2, which has all that they have.
+// isV1 reports whether any span has a field that only API v1 has. Other lists, including empty ones, are
+// treated as v2, which has all the remaining fields.
 func isV1(list []byte) bool {
 	if !bytes.Contains(list, []byte(`"binaryAnnotations"`)) && !bytes.Contains(list, []byte(`"endpoint"`)) {
 		return false
@@ -45,7 +45,7 @@ func isV1(list []byte) bool {
 			Endpoint json.RawMessage `json:"endpoint"`
 		} `json:"annotations"`
 	}
-	_ = json.Unmarshal(list, &spans) // what is odd in it says whoever reads all of it
+	_ = json.Unmarshal(list, &spans) // the full decoder reports any error
 	for _, s := range spans {
 		if len(s.BinaryAnnotations) > 0 {
 			return true
@@ -142,7 +142,7 @@ func (s *spanV2) model(report *lenient.Report) (*zipkin.SpanModel, error) {
 	if out.ID = zipkin.ID(id); err != nil || id == 0 {
 		return nil, fmt.Errorf("id %.40q: want 1 to 16 hexadecimal digits, not all zero", s.ID)
 	}
-	if s.TraceID != "" { // without one, the span is refused alone later
+	if s.TraceID != "" { // a span without one is rejected individually later
 		if out.TraceID, err = zipkin.TraceIDFromHex(s.TraceID); err != nil {
 			return nil, fmt.Errorf("traceId %.40q: want 1 to 32 hexadecimal digits", s.TraceID)
 		}
@@ -228,8 +228,8 @@ func dropNulls(o map[string]any) {
 	}
 }
 
-// toIntegers makes whole numbers of fields that have one, however it is written: "5", 5.0, 5e3.
-// Negative ones become 0, as in Zipkin.
+// toIntegers converts the named fields to integers from any notation, such as "5", 5.0 or 5e3. Negative
+// values become 0, as in Zipkin.
 func toIntegers(o map[string]any, report *lenient.Report, names ...string) {
 	for _, name := range names {
 		text := ""
