@@ -18,13 +18,13 @@ import (
 )
 
 const (
-	// maxElapsedTime is how long a request is tried: as long as the Collector does by default.
+	// maxElapsedTime is how long a request is retried. It matches the Collector's default.
 	maxElapsedTime = 5 * time.Minute
-	// firstRetry and lastRetry are the shortest and the longest time between two tries.
+	// firstRetry and lastRetry are the minimum and maximum backoff between retries.
 	firstRetry, lastRetry = time.Second, 30 * time.Second
 )
 
-// client returns what sends the spans of a tenant to t.
+// client returns an OTLP client that sends a tenant's spans to t.
 func (t *Target) client(of tenant.ID, multitenancy bool) (otlptrace.Client, error) {
 	secure, err := t.TLS.config()
 	if err != nil {
@@ -63,8 +63,8 @@ func (t *Target) client(of tenant.ID, multitenancy bool) (otlptrace.Client, erro
 	), nil
 }
 
-// unreachableAs503 answers 503 for a server that cannot be reached. The client tries again then,
-// which it does not after every error of the network.
+// unreachableAs503 turns network errors into 503 responses. The OTLP client retries a 503, but not every
+// network error.
 type unreachableAs503 struct{ *http.Transport }
 
 func (a unreachableAs503) RoundTrip(r *http.Request) (*http.Response, error) {

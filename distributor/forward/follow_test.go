@@ -96,7 +96,7 @@ func TestFollow(t *testing.T) {
 
 	write(file, target(s2.URL+"/v1/traces"))
 	testwait.Until(t, "another target", func() bool {
-		return log.count("targets for copies of spans read") == 2 && testutil.ToFloat64(f.m.stale) == 0
+		return log.count("forwarding targets loaded") == 2 && testutil.ToFloat64(f.m.stale) == 0
 	})
 	send("c") // its certificate is not known
 	write(ca, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s2.Certificate().Raw})))
@@ -104,7 +104,7 @@ func TestFollow(t *testing.T) {
 	answered(8)
 
 	write(file, target("http://"+nobody+"/v1/traces"))
-	testwait.Until(t, "one that is away", func() bool { return log.count("targets for copies of spans read") == 4 })
+	testwait.Until(t, "one that is away", func() bool { return log.count("forwarding targets loaded") == 4 })
 	for range 6 {
 		send("d")
 	}

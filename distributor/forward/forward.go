@@ -13,12 +13,12 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// sendersPerQueue is how many requests of a tenant are on their way to a target at a time.
+// sendersPerQueue is the number of concurrent requests per tenant and target.
 const sendersPerQueue = 4
 
-// Options are what a Forwarder is built from beside its targets.
+// Options configure a Forwarder.
 type Options struct {
-	// QueueBytes bounds what waits for one target, of one tenant.
+	// QueueBytes limits the queued bytes per tenant and target.
 	QueueBytes   int64
 	Multitenancy bool
 	Logger       *slog.Logger
@@ -52,10 +52,10 @@ type metrics struct {
 func newMetrics(reg prometheus.Registerer) metrics {
 	f := promauto.With(reg)
 	return metrics{
-		sent:    f.NewCounterVec(prometheus.CounterOpts{Name: "clew_distributor_forwarded_spans_total", Help: "Copies of spans that another backend has taken."}, []string{"target", "tenant"}),
-		dropped: f.NewCounterVec(prometheus.CounterOpts{Name: "clew_distributor_forward_dropped_spans_total", Help: "Copies of spans that another backend did not get, by reason."}, []string{"target", "tenant", "reason"}),
-		waiting: f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_distributor_forward_queue_bytes", Help: "Bytes of copies that wait for another backend."}, []string{"target", "tenant"}),
-		stale:   f.NewGauge(prometheus.GaugeOpts{Name: "clew_distributor_forward_stale_file", Help: "1 if distributor.forward_file cannot be used as it is now, and what it said before is in force."}),
+		sent:    f.NewCounterVec(prometheus.CounterOpts{Name: "clew_distributor_forwarded_spans_total", Help: "Forwarded spans that the target accepted."}, []string{"target", "tenant"}),
+		dropped: f.NewCounterVec(prometheus.CounterOpts{Name: "clew_distributor_forward_dropped_spans_total", Help: "Spans that could not be forwarded to the target, by reason."}, []string{"target", "tenant", "reason"}),
+		waiting: f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_distributor_forward_queue_bytes", Help: "Bytes of spans that are queued for forwarding to the target."}, []string{"target", "tenant"}),
+		stale:   f.NewGauge(prometheus.GaugeOpts{Name: "clew_distributor_forward_stale_file", Help: "1 if distributor.forward_file failed to load, so its last valid version stays in effect."}),
 	}
 }
 
@@ -70,31 +70,30 @@ func New(targets []Target, o Options) (*Forwarder, error) {
 	return f, nil
 }
 
-// Update has other targets from now on, and reports whether any are. What waits for a target
-// that has changed goes the new way; for one that is gone it is dropped. After an error all
-// is as it was.
+// Update replaces the targets and reports whether any changed. Queued requests move to a changed target's
+// new settings, and are dropped for a removed target. After an error, nothing has changed.
 func (f *Forwarder) Update(targets []Target) (changed bool, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.closed {
 		return false, nil
 	}
-	type way struct {
+	type queueKey struct {
 		target string
 		tenant tenant.ID
 	}
-	old := map[way]*queue{}
+	old := map[queueKey]*queue{}
 	for _, queues := range f.queues {
 		for _, p := range queues {
-			old[way{p.to.Name, p.tenant}] = p
+			old[queueKey{p.to.Name, p.tenant}] = p
 		}
 	}
 	next := map[tenant.ID][]*queue{}
 	var begun []*queue
 	for _, t := range targets {
 		for _, id := range t.Tenants {
-			p := old[way{t.Name, id}]
-			if p == nil || !p.to.sameWay(&t) {
+			p := old[queueKey{t.Name, id}]
+			if p == nil || !p.to.sameSettings(&t) {
 				if p, err = f.newQueue(t, id); err != nil {
 					for _, p := range begun {
 						p.end()
@@ -103,7 +102,7 @@ func (f *Forwarder) Update(targets []Target) (changed bool, err error) {
 				}
 				begun = append(begun, p)
 			} else {
-				delete(old, way{t.Name, id})
+				delete(old, queueKey{t.Name, id})
 			}
 			next[id] = append(next[id], p)
 		}
@@ -111,9 +110,9 @@ func (f *Forwarder) Update(targets []Target) (changed bool, err error) {
 	f.queues = next
 	for _, p := range begun {
 		p.start()
-		if was := old[way{p.to.Name, p.tenant}]; was != nil {
+		if was := old[queueKey{p.to.Name, p.tenant}]; was != nil {
 			was.replaceBy(p)
-			delete(old, way{p.to.Name, p.tenant})
+			delete(old, queueKey{p.to.Name, p.tenant})
 		}
 	}
 	for _, p := range old {
@@ -122,8 +121,8 @@ func (f *Forwarder) Update(targets []Target) (changed bool, err error) {
 	return len(begun)+len(old) > 0, nil
 }
 
-// Forward takes a copy of an ExportTraceServiceRequest in protobuf for each target of the
-// tenant. It never waits: without room in the queue the copy is dropped, and counted.
+// Forward queues a copy of a protobuf ExportTraceServiceRequest for each of the tenant's targets. It never
+// blocks: if a queue is full, the request is dropped and counted.
 func (f *Forwarder) Forward(id tenant.ID, req []byte, spans int) {
 	if f == nil || spans == 0 {
 		return
@@ -139,7 +138,7 @@ func (f *Forwarder) Forward(id tenant.ID, req []byte, spans int) {
 	}
 }
 
-// Close sends what waits for so long, and drops the rest.
+// Close sends queued requests until the timeout, and drops the rest.
 func (f *Forwarder) Close(timeout time.Duration) {
 	if f == nil {
 		return

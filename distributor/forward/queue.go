@@ -13,13 +13,13 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// queue is the way of one tenant's spans to one target.
+// queue buffers and sends one tenant's spans to one target.
 type queue struct {
 	f      *Forwarder
 	to     Target
 	tenant tenant.ID
 	client otlptrace.Client
-	ctx    context.Context // ends when the target is no longer this one
+	ctx    context.Context // ends when the target is changed or removed
 	cancel context.CancelFunc
 
 	mu      sync.Mutex // guards all below
@@ -27,11 +27,11 @@ type queue struct {
 	waiting []request
 	bytes   int64
 	closed  bool
-	next    *queue // takes what this one has not sent
+	next    *queue // the replacement queue, which takes over unsent requests
 	logged  time.Time
 }
 
-// newQueue returns a queue that does nothing before start.
+// newQueue returns a queue that is idle until start is called.
 func (f *Forwarder) newQueue(to Target, of tenant.ID) (*queue, error) {
 	c, err := to.client(of, f.o.Multitenancy)
 	if err != nil {
@@ -57,13 +57,13 @@ func (p *queue) start() {
 	})
 }
 
-// end lets go of the connection. Nothing is under way.
+// end closes the connection. No request may be in flight.
 func (p *queue) end() {
 	_ = p.client.Stop(context.WithoutCancel(p.ctx))
 	p.cancel()
 }
 
-// replaceBy ends a queue. What it has not sent goes to next, or is dropped.
+// replaceBy closes the queue. Unsent requests move to next, or are dropped if next is nil.
 func (p *queue) replaceBy(next *queue) {
 	p.mu.Lock()
 	left := p.waiting
@@ -79,7 +79,7 @@ func (p *queue) replaceBy(next *queue) {
 	}
 }
 
-// requeue does what is left to do with a copy that goes this way no longer.
+// requeue moves a request from a closed queue to its replacement, or drops it.
 func (p *queue) requeue(r request) {
 	p.mu.Lock()
 	next := p.next
@@ -88,7 +88,7 @@ func (p *queue) requeue(r request) {
 	case next != nil:
 		next.enqueue(r)
 	case p.ctx.Err() != nil && p.f.ctx.Err() == nil:
-		p.drop(r, reasons.CopyTargetGone, "distributor.forward_file has the target no longer")
+		p.drop(r, reasons.CopyTargetGone, "the target was removed from distributor.forward_file")
 	default:
 		p.drop(r, reasons.CopyStopping, "the process ends")
 	}
@@ -106,13 +106,13 @@ func (p *queue) enqueue(r request) {
 	case closed:
 		p.requeue(r)
 	case full:
-		p.drop(r, reasons.CopyQueueFull, "spans come faster than the target takes them (distributor.forward_queue_bytes)")
+		p.drop(r, reasons.CopyQueueFull, "spans arrive faster than the target accepts them (distributor.forward_queue_bytes)")
 	default:
 		p.arrived.Signal()
 	}
 }
 
-// addBytes counts bytes that wait or are under way. mu is held.
+// addBytes adjusts the count of queued and in-flight bytes. mu must be held.
 func (p *queue) addBytes(n int64) {
 	p.bytes += n
 	p.f.m.waiting.WithLabelValues(p.to.Name, string(p.tenant)).Add(float64(n))
@@ -146,7 +146,7 @@ func (p *queue) send(r request) {
 	}
 	var m collectortrace.ExportTraceServiceRequest
 	if err := proto.Unmarshal(r.wire, &m); err != nil {
-		p.drop(r, reasons.CopyUnreadable, err.Error()) // odd text that Clew keeps as it came
+		p.drop(r, reasons.CopyUnreadable, err.Error()) // invalid text, which Clew stores as received
 		return
 	}
 	ctx, cancel := context.WithTimeout(p.ctx, maxElapsedTime)
@@ -162,7 +162,7 @@ func (p *queue) send(r request) {
 	}
 }
 
-// drop counts, and logs at most once a minute.
+// drop counts a dropped request, and logs at most once a minute.
 func (p *queue) drop(r request, reason, detail string) {
 	p.f.m.dropped.WithLabelValues(p.to.Name, string(p.tenant), reason).Add(float64(r.spans))
 	p.mu.Lock()

@@ -1,5 +1,5 @@
-// Package forward sends copies of accepted spans to other backends over OTLP, such as an old
-// one that Clew runs beside for a while.
+// Package forward sends copies of accepted spans to other backends over OTLP, for example to the old
+// backend during a migration.
 package forward
 
 import (
@@ -21,39 +21,37 @@ import (
 
 // Target is a backend that gets copies.
 type Target struct {
-	// Name is that in metrics and logs.
+	// Name identifies the target in metrics and logs.
 	Name string `yaml:"name"`
 	// Endpoint is grpc://host:port or grpcs://host:port for OTLP over gRPC, or the whole
 	// URL for OTLP over HTTP, such as https://host:4318/v1/traces.
 	Endpoint string `yaml:"endpoint"`
-	// Tenants are those whose spans it gets. Without multitenancy there is one, which has no
-	// name.
+	// Tenants lists the tenants whose spans are forwarded. It must be omitted without multitenancy.
 	Tenants []tenant.ID `yaml:"tenants"`
-	// Headers go with every request. Without an X-Scope-OrgID among them, that has the
-	// tenant, if there is multitenancy.
+	// Headers are sent with every request. With multitenancy, X-Scope-OrgID defaults to the tenant.
 	Headers map[string]setting.Secret `yaml:"headers"`
 	TLS     TLS                       `yaml:"tls"`
 }
 
-// TLS is that of a target whose endpoint is https or grpcs.
+// TLS configures TLS for an https or grpcs endpoint.
 type TLS struct {
-	CAFile   string `yaml:"ca_file"`   // who signs its certificate; empty: who the system trusts
-	CertFile string `yaml:"cert_file"` // of this client, with its key
+	CAFile   string `yaml:"ca_file"`   // the CA for the target's certificate; empty means the system roots
+	CertFile string `yaml:"cert_file"` // the client certificate, whose key is in KeyFile
 	KeyFile  string `yaml:"key_file"`
-	// ServerName is what the certificate has to name. Empty: the host of the endpoint.
+	// ServerName is the name to verify in the certificate. The default is the endpoint's host.
 	ServerName string `yaml:"server_name"`
 
-	files string // what they say, since config
+	files string // the files' contents at the last call of config, to detect changes
 }
 
-// sameWay reports whether spans of one tenant go to both in the same way.
-func (t *Target) sameWay(as *Target) bool {
+// sameSettings reports whether two targets are equal apart from their tenants.
+func (t *Target) sameSettings(as *Target) bool {
 	a, b := *t, *as
 	a.Tenants, b.Tenants = nil, nil
 	return reflect.DeepEqual(a, b)
 }
 
-// Read reads a file of targets. The error names all that cannot be used.
+// Read loads a targets file. The error lists every invalid target.
 func Read(file string, multitenancy bool) ([]Target, error) {
 	doc, err := os.ReadFile(file)
 	if err != nil {
@@ -114,7 +112,7 @@ func (t *Target) check() error {
 		return fmt.Errorf("endpoint %q has no host", t.Endpoint)
 	}
 	if len(t.Tenants) == 0 {
-		return errors.New("has no tenants: name those whose spans it gets")
+		return errors.New("has no tenants: list the tenants whose spans it receives")
 	}
 	for _, id := range t.Tenants {
 		if _, err := tenant.Parse(string(id)); err != nil {
@@ -166,8 +164,8 @@ func (c *TLS) config() (*tls.Config, error) {
 	return out, nil
 }
 
-// Follow reads the file of targets again when it or the certificates that it names have
-// changed, until ctx ends. If it cannot be used, the old targets stay.
+// Follow reloads the targets file when it or its certificates change, until ctx ends. If the file is
+// invalid, the previous targets stay in effect.
 func (f *Forwarder) Follow(ctx context.Context, file string, every time.Duration) {
 	tick := time.NewTicker(every)
 	defer tick.Stop()
@@ -192,7 +190,7 @@ func (f *Forwarder) Follow(ctx context.Context, file string, every time.Duration
 			f.o.Logger.Error("targets for copies of spans cannot be used; the old ones stay", "err", err)
 		}
 		if changed {
-			f.o.Logger.Info("targets for copies of spans read", "targets", len(list))
+			f.o.Logger.Info("forwarding targets loaded", "targets", len(list))
 		}
 	}
 }
