@@ -18,11 +18,11 @@ var foreign = strings.Fields(`annotations attributes context description duratio
 type Fields struct {
 	in     string
 	byFold map[string]string
-	// Closed makes every unknown field worth a report if the object has no known one.
+	// Closed makes Rename report every unknown field of an object that has no known field.
 	Closed bool
 }
 
-// NewFields returns the fields of the object that reports call in.
+// NewFields returns the Fields for one type of object. in is the object's name in reports.
 func NewFields(in string, names ...string) *Fields {
 	f := &Fields{in: in, byFold: map[string]string{}}
 	for _, name := range names {
