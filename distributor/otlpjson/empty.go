@@ -9,8 +9,7 @@ import (
 	"github.com/clewtrace/clew/distributor/lenient"
 )
 
-// whyEmpty says why there is no span in a request that seems to have something else; empty
-// if nothing was sent.
+// whyEmpty explains why a request with content has no spans. It returns "" if the request is simply empty.
 func whyEmpty(body []byte) string {
 	doc, err := objectOf(body)
 	if err != nil || len(doc) == 0 {
@@ -54,7 +53,7 @@ func (o object) children(f *lenient.Fields, lists ...string) (out []object) {
 	return out
 }
 
-// unknown returns the name of a field that o must not have, or nothing.
+// unknown returns the name of an unknown field in o, or "".
 func (o object) unknown(f *lenient.Fields) string {
 	for _, name := range slices.Sorted(maps.Keys(o)) {
 		if !f.Has(name) {

@@ -19,23 +19,22 @@ import (
 	"github.com/clewtrace/clew/storage/reasons"
 )
 
-// Request is what was read.
+// Request is a decoded request.
 type Request struct {
 	OTLP    []byte         // an ExportTraceServiceRequest in protobuf
 	Dropped map[string]int // spans that were left out since they cannot be read, by reason
-	// Warning says what the sender should change although no span was refused; else it is
-	// empty.
+	// Warning, if not empty, says what the sender should change even though no span was rejected.
 	Warning string
-	// WhyDropped is what is wrong with the first span in Dropped.
+	// WhyDropped is the error for the first span in Dropped.
 	WhyDropped error
-	// Unread has the fields of the other spans that could not be interpreted.
+	// Unread reports the fields of accepted spans that could not be interpreted.
 	Unread lenient.Report
 }
 
 const timeUnit = "nanoseconds"
 
-// Read reads a request. A span that cannot be read is left out alone. What cannot be read
-// around the spans is an error, and so is a request of which no span can be read.
+// Read decodes a request. It drops unreadable spans individually. It returns an error if the structure
+// around the spans is unreadable, or if every span is.
 func Read(body []byte) (Request, error) {
 	body = bytes.TrimPrefix(body, []byte("\ufeff"))
 	if td, err := decodeWithCollector(body); err == nil && !mayBeSeveral(body) {
@@ -53,7 +52,7 @@ func Read(body []byte) (Request, error) {
 
 func decodeWithCollector(body []byte) (td ptrace.Traces, err error) {
 	defer func() {
-		if p := recover(); p != nil { // the decoder's, on odd input
+		if p := recover(); p != nil { // the decoder panics on some malformed input
 			err = errors.New("cannot be decoded")
 		}
 	}()

@@ -18,7 +18,7 @@ import (
 	"github.com/clewtrace/clew/distributor/lenient"
 )
 
-// object is a JSON object of which the values are not read yet.
+// object is a JSON object whose values are not decoded yet.
 type object map[string]json.RawMessage
 
 // The fields of the objects around the spans. OTLP had the instrumentationLibrary names until 2022.
@@ -63,7 +63,7 @@ func read(body []byte) (Request, error) {
 		return Request{}, r.WhyDropped // the fault is in how all spans are written
 	case r.kept == 0:
 		if r.Warning = whyEmpty(body); r.Warning != "" {
-			r.Unread = lenient.Report{} // the warning says it better
+			r.Unread = lenient.Report{} // the warning explains the problem better
 		}
 	case r.oldNames:
 		r.Warning = oldScopeSpans + " is called scopeSpans since OTLP 0.15: its spans were taken, but other backends drop them; update the SDK"
