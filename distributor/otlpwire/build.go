@@ -1,14 +1,14 @@
 package otlpwire
 
-// builder makes the message of one group: the envelopes of the request with the spans of
-// that group. What becomes empty is left out.
+// builder builds the message for one group: the request's envelopes with only that group's spans. It omits
+// empty envelopes.
 type builder struct {
 	out             []byte
-	resource, scope int // where the lengths of open messages are; 0: none is open
+	resource, scope int // offsets of the open messages' lengths; 0 means not open
 }
 
-// lengthBytes is how much a length takes that is written when the message is complete:
-// all that a large one needs. A varint may be longer than it must.
+// lengthBytes is the space reserved for a length that is filled in when its message is complete. It fits
+// the largest length, and smaller ones are padded, which varints allow.
 const lengthBytes = 5
 
 // open begins a message in field num, unless it is open already.
@@ -20,7 +20,7 @@ func (b *builder) open(at *int, num byte) {
 	}
 }
 
-// close ends a message with what else is in it, if it is open.
+// close appends the remaining fields to a message and fills in its length, if the message is open.
 func (b *builder) close(at *int, rest []byte) {
 	if *at == 0 {
 		return
@@ -36,8 +36,7 @@ func (b *builder) close(at *int, rest []byte) {
 	*at = 0
 }
 
-// build makes the payloads of all groups in one walk over the request, which Split has
-// found to be sound.
+// build builds the payloads of all groups in one pass over a request that Split has validated.
 func (s *Splitter) build(req []byte) {
 	for len(s.made) < len(s.parts) {
 		s.made = append(s.made, builder{})
@@ -78,8 +77,8 @@ func (s *Splitter) build(req []byte) {
 	}
 }
 
-// buildScope gives each group its spans of one scope. span is the number of the first
-// one, next that behind the last.
+// buildScope distributes the spans of one scope to their groups. span is the index of the scope's first
+// span, and next is the index after its last.
 func (s *Splitter) buildScope(made []builder, ss []byte, span int) (next int) {
 	s.scope = s.scope[:0]
 	for k := 0; k < len(ss); {

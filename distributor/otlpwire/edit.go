@@ -10,7 +10,7 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// TruncatedKey is the attribute that names those whose values were cut.
+// TruncatedKey is the attribute that lists the attributes whose values were truncated.
 const TruncatedKey = "clew.truncated"
 
 // Edits counts what an Editor has changed.
@@ -19,20 +19,20 @@ type Edits struct {
 	DroppedAttributes, HashedAttributes, CutAttributes int            // attributes
 }
 
-// Editor changes requests as the limits of a tenant want it. The zero Editor is ready. Not
-// for concurrent use.
+// Editor applies a tenant's limits to requests. The zero Editor is ready to use. It is not safe for
+// concurrent use.
 type Editor struct {
 	rules  *limits.Rules
 	out    []byte
-	cut    [][]byte // keys of the attributes that were cut, of what is under way
+	cut    [][]byte // keys of the truncated attributes in the messages being written
 	edits  Edits
-	oldest uint64 // end of a span; 0: any
-	newest uint64 // start
+	oldest uint64 // the earliest allowed span end; 0 means unlimited
+	newest uint64 // the latest allowed span start; 0 means unlimited
 }
 
-// Edit returns an ExportTraceServiceRequest without the spans and attributes that rules do
-// not want, valid until the next Edit. What it cannot read it leaves as it is, for Split to
-// refuse. Attributes of equal requests become equal, so that one that is pushed again counts once.
+// Edit applies rules to the spans and attributes of an ExportTraceServiceRequest. The result is valid
+// until the next Edit. Malformed parts are left unchanged for Split to reject. Equal requests get equal
+// attributes, so a retried push is still recognized as a duplicate.
 func (e *Editor) Edit(req []byte, rules *limits.Rules, now time.Time) ([]byte, Edits) {
 	*e = Editor{rules: rules, out: e.out[:0], cut: e.cut[:0]}
 	if rules.MaxAge > 0 {
@@ -47,8 +47,8 @@ func (e *Editor) Edit(req []byte, rules *limits.Rules, now time.Time) ([]byte, E
 	return e.out, e.edits
 }
 
-// each walks a message. What edit takes no care of is copied, and so is the rest once a
-// field cannot be read.
+// each walks a message and copies the fields that edit does not handle. From the first malformed field on,
+// it copies the rest unchanged.
 func (e *Editor) each(b []byte, edit func(trace.Field) bool) {
 	for i := 0; i < len(b); {
 		f, next := trace.NextField(b, i)
@@ -71,7 +71,8 @@ func (e *Editor) inside(num byte, b []byte, write func([]byte)) bool {
 	return true
 }
 
-// open begins a message in field num, with a length of one byte; close makes room for more.
+// open starts a message in field num and reserves one byte for its length. close widens the length if
+// needed.
 func (e *Editor) open(num byte) (at int) {
 	e.out = append(e.out, num<<3|2, 0)
 	return len(e.out)
@@ -85,7 +86,7 @@ func (e *Editor) close(at int) {
 	}
 	var length [binary.MaxVarintLen64]byte
 	size := binary.PutUvarint(length[:], uint64(n))
-	e.out = append(e.out, length[1:size]...) // for their number; what they are comes next
+	e.out = append(e.out, length[1:size]...) // only to grow the slice; the copies below set the content
 	copy(e.out[at-1+size:], e.out[at:at+n])
 	copy(e.out[at-1:], length[:size])
 }
@@ -114,7 +115,7 @@ func (e *Editor) scopeSpans(b []byte) {
 	})
 }
 
-// dropsSpan reports whether the times of a span are not wanted.
+// dropsSpan reports whether a span is too old or too far in the future, and counts it if so.
 func (e *Editor) dropsSpan(span []byte) bool {
 	if e.oldest == 0 && e.newest == 0 {
 		return false
@@ -148,11 +149,11 @@ func (e *Editor) dropsSpan(span []byte) bool {
 	return true
 }
 
-// attributes writes a message that has attributes in field num. One whose values were cut
-// says so.
+// attributes writes a message whose attributes are in field num. If it truncates any values, it adds
+// TruncatedKey.
 func (e *Editor) attributes(b []byte, num uint32, scope limits.Scope) {
 	if most := e.rules.MaxBytes; (most == 0 || len(b) <= most) && !e.rules.Names(scope) {
-		e.out = append(e.out, b...) // nothing in it can be meant
+		e.out = append(e.out, b...) // no rule can apply
 		return
 	}
 	before := len(e.cut)
@@ -191,7 +192,8 @@ func (e *Editor) text(num byte, s string) {
 	e.close(at)
 }
 
-// attribute reports whether it has taken care of a KeyValue: else that stays as it is.
+// attribute applies the rules to a KeyValue. It returns false if the caller must copy the attribute
+// unchanged.
 func (e *Editor) attribute(kv []byte, num byte, scope limits.Scope) bool {
 	var key, value []byte
 	for i := 0; i < len(kv); {
@@ -230,16 +232,17 @@ func (e *Editor) attribute(kv []byte, num byte, scope limits.Scope) bool {
 	e.text(1, string(key))
 	e.inside(2, value, func(b []byte) { e.value(b, 0) })
 	e.close(at)
-	if e.edits.CutAttributes == was { // long because it has many parts
+	if e.edits.CutAttributes == was { // it has many elements, but none is too long
 		e.out = e.out[:start]
 		return false
 	}
-	e.edits.CutAttributes = was + 1 // however many parts of it
+	e.edits.CutAttributes = was + 1 // count the attribute once, however many elements were truncated
 	e.cut = append(e.cut, key)
 	return true
 }
 
-// plain is what is hashed of an AnyValue: a text itself, of others the wire form.
+// plain returns the bytes to hash for an AnyValue: the content of a string, or the wire form of any other
+// type.
 func plain(value []byte) []byte {
 	if len(value) > 0 {
 		if f, next := trace.NextField(value, 0); next == len(value) && f.Num == 1 && f.Wire == 2 {
@@ -249,11 +252,11 @@ func plain(value []byte) []byte {
 	return value
 }
 
-// maxDepth is where values in one another are not looked into any more. Those that are
-// deeper are refused later.
+// maxDepth is the nesting depth at which the Editor stops inspecting values. Deeper values are rejected
+// later.
 const maxDepth = 64
 
-// value writes an AnyValue whose texts are cut.
+// value writes an AnyValue with its long strings and byte arrays truncated.
 func (e *Editor) value(b []byte, depth int) {
 	if depth > maxDepth {
 		e.out = append(e.out, b...)

@@ -1,10 +1,10 @@
-// Package otlpwire checks, edits and splits OTLP trace requests on the wire, for the distributor.
-// It walks the protobuf down to the IDs of each span and leaves everything else as it came:
-// attributes are neither decoded nor copied one by one.
+// Package otlpwire validates, edits and splits OTLP trace requests in their protobuf encoding, for the
+// distributor. It parses only as far as each span's IDs and leaves the rest unchanged, so attributes are
+// neither decoded nor copied individually.
 //
-//	Editor.Edit    ─► without the spans and attributes that the limits of a tenant do not allow
-//	Splitter.Split ─► without spans whose IDs are unsound; one payload for each list of owners
-//	Usage          ─► bytes and spans by the values of a resource attribute
+//	Editor.Edit    ─► removes the spans and attributes that a tenant's limits do not allow
+//	Splitter.Split ─► removes spans with invalid IDs, and builds one payload per list of owners
+//	Usage          ─► counts bytes and spans by the value of a resource attribute
 package otlpwire
 
 import (
@@ -16,14 +16,14 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// ErrMalformed reports a request whose envelope above the spans cannot be
-// walked; nothing of it can be told apart.
+// ErrMalformed reports that the structure around the spans cannot be parsed, so no part of the request is
+// usable.
 var ErrMalformed = errors.New("malformed OTLP request")
 
-// Part is what one group of owners gets.
+// Part is the share of a request for one group of owners.
 type Part struct {
-	// Payload is OTLP TracesData. It is the request itself if that is one group
-	// without refused spans, else newly made.
+	// Payload is OTLP TracesData. It aliases the request if all spans are accepted and belong to this
+	// group.
 	Payload []byte
 	Spans   int
 }
@@ -37,21 +37,21 @@ type Result struct {
 	Dropped map[string]int
 }
 
-// Splitter holds the scratch space of Split, and what it makes. The zero Splitter
-// is ready. Not for concurrent use.
+// Splitter holds the scratch space and the output buffers of Split. The zero Splitter is ready to use. It
+// is not safe for concurrent use.
 type Splitter struct {
 	group []int32 // by span, in order; -1 = refused
 	parts []Part
 	made  []builder // by group
-	// What an envelope has beside its spans, or beside its scopes.
+	// scope and resource hold the fields of the current envelopes other than their children.
 	scope, resource []byte
 }
 
-// Split divides the spans of an ExportTraceServiceRequest over groups, which
-// groupOf numbers from 0; nil puts all into one. A span with a bad ID is refused
-// alone. The result is valid until the next Split.
+// Split divides the spans of an ExportTraceServiceRequest into groups, which groupOf numbers from 0. If
+// groupOf is nil, there is one group. Spans with invalid IDs are rejected individually. The result is
+// valid until the next Split.
 //
-// Of one request, spans of the same group keep their order, resource and scope.
+// Within a group, spans keep their order, resource and scope.
 func (s *Splitter) Split(req []byte, groupOf func(trace.ID) int) (Result, error) {
 	var res Result
 	s.group = s.group[:0]
@@ -108,8 +108,8 @@ func (s *Splitter) Split(req []byte, groupOf func(trace.ID) int) (Result, error)
 	return res, nil
 }
 
-// message reads the field at b[i:], i < len(b), and returns the offset behind
-// it. m is nil unless it is the sub-message num; num is at most 15.
+// message decodes the field at b[i:], where i < len(b), and returns the offset after it. m is nil unless
+// the field is sub-message num, which must be at most 15.
 func message(b []byte, i int, num uint32, name string) (m []byte, next int, err error) {
 	if rest := b[i:]; len(rest) > 3 && rest[0] == byte(num<<3|2) {
 		l, j := int(rest[1]), 2
@@ -133,9 +133,9 @@ func message(b []byte, i int, num uint32, name string) (m []byte, next int, err 
 	return f.Data, n, nil
 }
 
-// checkSpan reads the IDs of a span; reason says why it cannot be taken. This is where IDs are
-// checked: what comes later relies on it. What encoders usually write is recognised by its
-// bytes; trace.NextField reads all else.
+// checkSpan validates a span's IDs and returns its trace ID, or the reason for rejecting it. Later stages
+// rely on this validation. A fast path recognizes the bytes that encoders usually write, and
+// trace.NextField decodes everything else.
 func checkSpan(b []byte) (id trace.ID, reason string) {
 	var haveTrace, haveSpan bool
 	i := 0
@@ -206,8 +206,8 @@ func checkSpan(b []byte) (id trace.ID, reason string) {
 	return id, ""
 }
 
-// skipUsual returns the place of the first field from b[i] on that has to be looked at: an ID of
-// the span or its trace, or what is rare or unsound.
+// skipUsual skips common fields from b[i] on. It returns the offset of the first field that needs
+// inspection: a trace or span ID, or a rare or malformed field.
 func skipUsual(b []byte, i int) int {
 	for uint(i+1) < uint(len(b)) {
 		tag, n := b[i], int(b[i+1])

@@ -6,8 +6,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Usage calls yield with each ResourceSpans of a request that Split took: the value of an
-// attribute of its resource as text, empty if it has none, its size and its spans.
+// Usage calls yield for each ResourceSpans in a request that Split accepted. It passes the value of the
+// resource attribute key as text (empty if missing), the size in bytes and the number of spans.
 func Usage(req []byte, key string, yield func(value string, bytes, spans int)) {
 	for i := 0; i < len(req); {
 		rs, next, err := message(req, i, 1, "")
@@ -49,7 +49,7 @@ func countSpans(rs []byte) (n int) {
 	return n
 }
 
-// textOf is an AnyValue with one part as text, or empty.
+// textOf formats a string, boolean or integer AnyValue. It returns "" for other types.
 func textOf(v []byte) string {
 	if len(v) == 0 {
 		return ""
