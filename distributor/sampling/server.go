@@ -25,11 +25,11 @@ type Server struct {
 	log     *slog.Logger
 	current atomic.Pointer[strategies]
 
-	doc []byte // that now was read from; of Run alone
+	doc []byte // the file content that current was parsed from; only Run uses it after New
 }
 
-// New reads a file of strategies. Without one every service is told to send one trace in a
-// thousand, as by Jaeger.
+// New loads a strategies file. Without a file, every service samples one trace in a thousand, as with
+// Jaeger.
 func New(file string, log *slog.Logger) (*Server, error) {
 	s := &Server{file: file, log: log}
 	s.current.Store(&strategies{other: probabilistic(defaultRate)})
@@ -57,8 +57,8 @@ func (s *Server) load() error {
 	return nil
 }
 
-// Run reads the file again when it has changed, until ctx ends. If it cannot be used, the
-// old strategies stay.
+// Run reloads the file when it changes, until ctx ends. If the file is invalid, the previous strategies
+// stay in effect.
 func (s *Server) Run(ctx context.Context, every time.Duration) {
 	if s.file == "" {
 		return
@@ -116,9 +116,9 @@ func (s *Server) Register(to *grpc.Server) {
 	}, s)
 }
 
-// answer does without a codec for Jaeger's messages, which are of another kind than those of
-// gRPC: a StringValue looks on the wire as the request does, and the answer is the unknown
-// fields of an empty message.
+// answer avoids a custom codec for Jaeger's messages, which gRPC's default codec does not support. The
+// request has the same wire form as a StringValue, and the response is sent as the unknown fields of an
+// empty message.
 func (s *Server) answer(decode func(any) error) (any, error) {
 	var service wrapperspb.StringValue
 	if err := decode(&service); err != nil {

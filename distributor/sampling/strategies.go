@@ -1,5 +1,5 @@
-// Package sampling tells clients of Jaeger what share of their traces to send: the static
-// strategies of Jaeger's collector, from the same file.
+// Package sampling serves remote sampling strategies to Jaeger clients. It supports the static strategies
+// of Jaeger's collector, in the same file format.
 package sampling
 
 import (
@@ -15,48 +15,48 @@ import (
 	"github.com/clewtrace/clew/storage/configfile"
 )
 
-// Strategy is what one service is told. Its JSON is that of Jaeger's API.
+// Strategy is the sampling strategy for one service. Its JSON matches Jaeger's API.
 type Strategy struct {
 	Type          string         `json:"strategyType"` // PROBABILISTIC, RATE_LIMITING
 	Probabilistic *Probabilistic `json:"probabilisticSampling,omitempty"`
 	RateLimiting  *RateLimiting  `json:"rateLimitingSampling,omitempty"`
-	// Operations, if there are any, come before the others.
+	// Operations, if set, takes precedence over the other fields.
 	Operations *Operations `json:"operationSampling,omitempty"`
 }
 
-// Probabilistic sampling takes a share of all traces.
+// Probabilistic samples a fraction of all traces.
 type Probabilistic struct {
 	Rate float64 `json:"samplingRate"` // from 0 to 1
 }
 
-// RateLimiting takes so many traces a second from each process.
+// RateLimiting samples up to a number of traces per second in each process.
 type RateLimiting struct {
 	MaxPerSecond int32 `json:"maxTracesPerSecond"`
 }
 
-// Operations have a share each, by the name of the first span.
+// Operations holds sampling rates by the name of a trace's first span.
 type Operations struct {
 	Default       float64     `json:"defaultSamplingProbability"`
 	LeastPerSec   float64     `json:"defaultLowerBoundTracesPerSecond"`
 	PerOperations []Operation `json:"perOperationStrategies"`
 }
 
-// Operation is one of them.
+// Operation is the sampling rate for one operation.
 type Operation struct {
 	Name          string        `json:"operation"`
 	Probabilistic Probabilistic `json:"probabilisticSampling"`
 }
 
-// defaultRate is the share that Jaeger has clients send unless told otherwise.
+// defaultRate is Jaeger's default sampling rate.
 const defaultRate = 0.001
 
 func probabilistic(rate float64) *Strategy {
 	return &Strategy{Type: "PROBABILISTIC", Probabilistic: &Probabilistic{rate}}
 }
 
-// strategies are those of a file.
+// strategies holds the parsed content of a strategies file.
 type strategies struct {
-	other     *Strategy // of services that are not named
+	other     *Strategy // for services that are not listed
 	byService map[string]*Strategy
 }
 
@@ -112,8 +112,8 @@ func (r rule) incomplete() bool {
 	return r.Param == "" || slices.ContainsFunc(r.Operations, rule.incomplete)
 }
 
-// parse reads a file of strategies. What Jaeger would replace by a default is an error
-// here: nobody wants a misspelt strategy.
+// parse parses a strategies file. Values that Jaeger would silently replace with a default are errors
+// here, so that a misspelt strategy is noticed.
 func parse(doc []byte) (*strategies, error) {
 	doc, err := configfile.JSON(doc)
 	if err != nil {
