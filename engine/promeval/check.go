@@ -21,9 +21,9 @@ type Describer interface {
 	Describe(matchers []*labels.Matcher) []Shape
 }
 
-// Check finds the parts of an expression that cannot do what their author meant, whatever spans there are: a
-// metric, label or bucket that does not exist, or an operator whose sides never match. It returns a warning for
-// each, up to a number, and the Shape of the result. extra may be nil.
+// Check finds mistakes in an expression that do not depend on the stored spans: a metric, label or bucket
+// that does not exist, or an operator whose sides never match. It returns the Shape of the result and a
+// warning for each mistake, up to maxNotes. extra may be nil.
 func Check(expr parser.Expr, m *limits.Metrics, extra Describer) (Shape, []string) {
 	c := &checker{catalog: catalogOf(m), extra: extra}
 	return c.check(expr), c.warnings
@@ -37,7 +37,7 @@ type checker struct {
 
 func (c *checker) warn(format string, args ...any) string {
 	text := fmt.Sprintf(format, args...)
-	note(&c.warnings, text)
+	addNote(&c.warnings, text)
 	return text
 }
 
@@ -67,7 +67,8 @@ func (c *checker) check(e parser.Expr) Shape {
 	return Shape{}
 }
 
-// grafanaLabels are those by which Grafana's service graph groups whether or not a backend has them.
+// grafanaLabels are the labels that Grafana's service graph groups by, whether or not the backend has
+// them.
 var grafanaLabels = []string{"client_service_namespace", "server_service_namespace"}
 
 func (c *checker) aggregation(e *parser.AggregateExpr) Shape {

@@ -33,9 +33,9 @@ func (q *query) fetch(ctx context.Context) error {
 			return err
 		}
 	}
-	// Each value may become a series, for which the engine makes room at every step.
+	// In count_values each value may become a series, for which the engine allocates every step.
 	for _, steps := range q.countedSteps {
-		if err := q.hold(0, max(1, q.series)*steps*steps); err != nil {
+		if err := q.reserve(0, max(1, q.series)*steps*steps); err != nil {
 			return err
 		}
 	}
@@ -108,9 +108,9 @@ func (q *query) ask(ctx context.Context, req *minutes.Request) (*minutes.Answer,
 	return a, err
 }
 
-// split divides a run of one step into runs of at most limit minutes, which is all that a querier scans for
-// one request; 0 is no limit. The run may reach back to 1970, so a request without attributes, which the
-// rollups answer, first finds the periods that have spans.
+// split divides a single-step run into runs of at most limit minutes, the most that a querier scans for
+// one request. A limit of 0 means unlimited. The run may reach back to 1970, so split first finds the
+// periods that have spans, with a request without attributes that the rollups can answer.
 func (q *query) split(ctx context.Context, parts []*part, r run, limit uint32) (runs []run, err error) {
 	step := minutes.Minute(limit)
 	if limit == 0 || r.to-r.from <= step {
@@ -125,7 +125,7 @@ func (q *query) split(ctx context.Context, parts []*part, r run, limit uint32) (
 	if err != nil {
 		return nil, err
 	}
-	for _, s := range a.Series { // one at most
+	for _, s := range a.Series { // at most one series
 		for _, p := range s.Points {
 			if from, to := max(p.Minute, r.from), min(p.Minute+step, r.to); from < to {
 				runs = append(runs, run{from, to, uint32(to - from), r.purpose})
@@ -153,7 +153,7 @@ func (q *query) request(parts []*part, r run) *minutes.Request {
 	return req
 }
 
-// take adds an answer to the tables of a part.
+// take adds a response to the tables of a part.
 func (q *query) take(ctx context.Context, p *part, r run, a *minutes.Answer) error {
 	var b labels.ScratchBuilder
 	var key []byte
@@ -174,7 +174,7 @@ func (q *query) take(ctx context.Context, p *part, r run, a *minutes.Answer) err
 		for j := range s.Points {
 			point := &s.Points[j]
 			if point.Minute < r.from || point.Minute >= r.to {
-				return fmt.Errorf("minute %d is in the answer for those from %d to %d", point.Minute, r.from, r.to)
+				return fmt.Errorf("the response has minute %d, outside the requested range from %d to %d", point.Minute, r.from, r.to)
 			}
 			segment, alive := -1, p.alive.segmentOf(point.Minute, r.step)
 			if r.purpose == forValues {
@@ -184,7 +184,7 @@ func (q *query) take(ctx context.Context, p *part, r run, a *minutes.Answer) err
 				continue
 			}
 			if t == nil {
-				if err := q.hold(p.size()); err != nil {
+				if err := q.reserve(p.size()); err != nil {
 					return err
 				}
 				t = p.newTable(set)
@@ -213,7 +213,7 @@ func (s *selection) finish() error {
 			if p.perBucket() {
 				key += boundLabel
 			}
-			if first := seen[key]; first != nil { // the function drops the names
+			if first := seen[key]; first != nil { // the function drops the metric names
 				return errorf(http.StatusUnprocessableEntity, "vector cannot contain metrics with the same labelset: %s and %s both have %s", first.name, p.name, t.labels)
 			}
 			seen[key] = t

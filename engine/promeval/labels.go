@@ -14,9 +14,9 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Listing asks about the series that have calls in some time.
+// Listing selects the series that have calls in a time range.
 type Listing struct {
-	// Match has selectors of which a series must match one; none: all do.
+	// Match holds selectors, of which a series must match at least one. If it is empty, all series match.
 	Match [][]*labels.Matcher
 	// Without a Start the listing covers limits.query.max_range, or the whole retention. Without an End
 	// it ends now.
@@ -43,7 +43,7 @@ func (e *Engine) Series(ctx context.Context, id tenant.ID, l Listing) ([]labels.
 	return slices.CompactFunc(all, labels.Equal), q.notes, err
 }
 
-// LabelNames returns the names of labels that series of the metrics which match may have, sorted.
+// LabelNames returns the sorted label names that series of the matching metrics can have.
 func (e *Engine) LabelNames(ctx context.Context, id tenant.ID, l Listing) ([]string, Notes, error) {
 	q := e.newQuery(ctx, id)
 	var all []string
@@ -101,7 +101,8 @@ func (e *Engine) LabelValues(ctx context.Context, id tenant.ID, name string, l L
 	return slices.Sorted(maps.Keys(all)), q.notes, err
 }
 
-// list makes a selection of each selector, and calls extra for those that extra series may match.
+// list creates and fills a selection for each selector. It also calls extra for each selector that may
+// match extra series.
 func (q *query) list(ctx context.Context, l Listing, keep func(string) bool, extra func(promstorage.Querier, *promstorage.SelectHints, []*labels.Matcher) error) error {
 	if len(l.Match) == 0 {
 		l.Match = [][]*labels.Matcher{{labels.MustNewMatcher(labels.MatchNotEqual, nameLabel, "")}}

@@ -23,20 +23,21 @@ type Naming struct {
 	Calls, Duration string
 	// Service is the label with the name of the service.
 	Service string
-	// Unit is that of durations, and Nanos its length in nanoseconds.
+	// Unit is the unit of durations, and Nanos is its length in nanoseconds.
 	Unit  string
 	Nanos float64
 }
 
-// namings are Tempo's, which Clew always has, and then those of the OpenTelemetry Collector's spanmetrics
-// connector, whose unit is a setting.
+// namings lists Tempo's names, which are always available, followed by the names of the OpenTelemetry
+// Collector's spanmetrics connector, whose unit is configurable.
 var namings = []Naming{
 	{minutes.MetricCalls, minutes.MetricLatency, "service", "seconds", 1e9},
 	{"traces_span_metrics_calls_total", "traces_span_metrics_duration_milliseconds", "service_name", "milliseconds", 1e6},
 	{"", "traces_span_metrics_duration_seconds", "service_name", "seconds", 1e9},
 }
 
-// Namings returns those that a tenant has, Tempo's first. Do not write.
+// Namings returns the namings that are enabled for a tenant, Tempo's first. The caller must not modify the
+// result.
 func Namings(m *limits.Metrics) []Naming {
 	if m.CollectorNames {
 		return namings
@@ -69,23 +70,23 @@ func Families(m *limits.Metrics) []Family {
 	return all
 }
 
-// metric is a name of series, and what they count.
+// metric describes a metric name and what its series count.
 type metric struct {
 	name    string
 	subject minutes.Subject
 	fields  []minutes.Label // its labels, without attributes and le
-	// One of the two is set.
+	// Exactly one of value and histogram is set.
 	value     func(*minutes.Point) float64
 	histogram func(*minutes.Point) *minutes.Histogram
-	// durations says that these need Request.Durations.
+	// durations reports whether the metric needs Request.Durations.
 	durations bool
 	// The upper bounds of the buckets of a histogram, and the values of their label.
 	bounds     []float64
 	boundTexts []string
 }
 
-// hasAttribute reports whether the metric has the label of an attribute. It does not if it has a label of that
-// name anyway, as the Collector's metrics have for resource.service.name.
+// hasAttribute reports whether the metric gets a label from an attribute. A built-in label of the same
+// name takes precedence, as service_name does over resource.service.name in the Collector's metrics.
 func (m *metric) hasAttribute(label string) bool {
 	return m.subject == minutes.Operations && !slices.ContainsFunc(m.fields, func(l minutes.Label) bool { return l.Name == label })
 }
@@ -133,7 +134,7 @@ func edgeMetrics() []*metric {
 }
 
 var (
-	// metrics are those that every tenant has.
+	// metrics lists the metrics that every tenant has.
 	metrics          = slices.Concat(namings[0].spanMetrics(), edgeMetrics())
 	collectorMetrics = slices.Concat(namings[1].spanMetrics(), namings[2].spanMetrics())
 	allMetrics       = slices.Concat(metrics, collectorMetrics)
@@ -159,10 +160,10 @@ func hasName(list []*metric, name string) bool {
 	return slices.ContainsFunc(list, func(m *metric) bool { return m.name == name })
 }
 
-// IsOwn reports whether a name is that of a metric which every tenant has.
+// IsOwn reports whether name is a built-in metric that every tenant has.
 func IsOwn(name string) bool { return hasName(metrics, name) }
 
-// IsAlias reports whether a name is one of the Collector's that a tenant has turned on.
+// IsAlias reports whether name is one of the Collector's metric names and the tenant has enabled them.
 func IsAlias(m *limits.Metrics, name string) bool {
 	return m.CollectorNames && hasName(collectorMetrics, name)
 }
@@ -174,7 +175,7 @@ func (c *catalog) namesOwn(matchers []*labels.Matcher) bool {
 	})
 }
 
-// accepts reports whether the matchers of one label take a value.
+// accepts reports whether value satisfies all matchers for the named label.
 func accepts(matchers []*labels.Matcher, name, value string) bool {
 	for _, m := range matchers {
 		if m.Name == name && !m.Matches(value) {

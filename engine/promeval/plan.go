@@ -11,7 +11,7 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 )
 
-// grid is times in milliseconds: n of them, one every step.
+// grid is a sequence of n evenly spaced times, in milliseconds.
 type grid struct {
 	first, step int64
 	n           int
@@ -20,14 +20,14 @@ type grid struct {
 func (g grid) at(i int) int64 { return g.first + int64(i)*g.step }
 func (g grid) last() int64    { return g.at(g.n - 1) }
 
-// length is the time from the first to the last.
+// length returns the duration from the first time to the last.
 func (g grid) length() time.Duration { return millis(g.last() - g.first) }
 
 func millis(ms int64) time.Duration {
 	return time.Duration(min(ms, math.MaxInt64/int64(time.Millisecond))) * time.Millisecond
 }
 
-// shifted returns the times that a selector or a subquery is about, with its @ and its offset.
+// shifted applies the @ modifier and the offset of a selector or subquery to the grid.
 func (g grid) shifted(at *int64, offset time.Duration) grid {
 	if at != nil {
 		g.first, g.n = min(max(*at, -maxMillis), maxMillis), 1
@@ -36,13 +36,14 @@ func (g grid) shifted(at *int64, offset time.Duration) grid {
 	return g
 }
 
-// maxMillis is far beyond every span, and leaves room to calculate.
+// maxMillis is later than any span, and small enough that arithmetic on it does not overflow.
 const maxMillis = 1 << 50
 
-// maxSteps bounds those of a query or a subquery, for each of which something is kept even without series.
+// maxSteps limits the steps of a query or subquery. Each step uses memory even if there are no series.
 const maxSteps = 500_000
 
-// within returns the multiples of step that lie in a range before one of the times, or between these.
+// within returns the multiples of step that are later than g's first time minus before, and no later than
+// g's last time.
 func (g grid) within(before time.Duration, step int64) grid {
 	first := (floorDiv(g.first-before.Milliseconds(), step) + 1) * step
 	return grid{first, step, int(min(max(0, floorDiv(g.last()-first, step)+1), maxSteps+1))}
@@ -62,8 +63,8 @@ func (q *query) checkSteps(g grid) error {
 	return q.account.Charge(int64(g.n) * 64)
 }
 
-// plan makes a selection for each part of the statement that reads series of spans, and changes the
-// statement to take their values.
+// plan creates a selection for each part of the statement that reads series derived from spans, and
+// rewrites the statement to use their values.
 func (q *query) plan(s *parser.EvalStmt) error {
 	g := grid{s.Start.UnixMilli(), max(1, s.Interval.Milliseconds()), 1}
 	g.n += int(min((s.End.UnixMilli()-g.first)/g.step, maxSteps))
@@ -130,7 +131,7 @@ func (q *query) walk(at *parser.Expr, g grid) error {
 		children = append(children, &e.Expr)
 	case *parser.UnaryExpr:
 		children = append(children, &e.Expr)
-	case *parser.StepInvariantExpr: // all below it has an @
+	case *parser.StepInvariantExpr: // every selector below it has an @ modifier
 		children = append(children, &e.Expr)
 	}
 	for _, c := range children {
@@ -141,7 +142,7 @@ func (q *query) walk(at *parser.Expr, g grid) error {
 	return nil
 }
 
-// bare returns an expression without what is around it and changes nothing.
+// bare strips the wrappers that do not change an expression's value, such as parentheses.
 func bare(e parser.Expr) parser.Expr {
 	for {
 		switch outer := e.(type) {
@@ -177,7 +178,7 @@ func (q *query) planSelector(e parser.Expr, g grid, f function, keep func(string
 	v, instant := e.(*parser.VectorSelector)
 	if instant {
 		g = g.shifted(v.Timestamp, v.OriginalOffset)
-	} else { // one sample at the end of each minute that is over
+	} else { // one sample at the end of each completed minute
 		m := e.(*parser.MatrixSelector)
 		v = m.VectorSelector.(*parser.VectorSelector)
 		g = g.shifted(v.Timestamp, v.OriginalOffset).within(m.Range, minuteMillis)
@@ -196,8 +197,8 @@ func (q *query) add(s *selection, key *labels.Matcher) {
 	q.selections, q.byMatcher[key] = append(q.selections, s), s
 }
 
-// planRate puts a selector for their values in the place of rate, increase or irate, together with a sum
-// and a histogram_quantile around them. done is false for other expressions.
+// planRate replaces a call of rate, increase or irate with a selector for its values. An enclosing sum and
+// histogram_quantile are pushed down with it. done is false for other expressions.
 func (q *query) planRate(at *parser.Expr, g grid) (done bool, err error) {
 	e := *at
 	var quantile *parser.NumberLiteral
@@ -226,7 +227,7 @@ func (q *query) planRate(at *parser.Expr, g grid) (done bool, err error) {
 	}
 	extra := q.mayBeExtra(v.LabelMatchers)
 	if c != *at && (extra || len(s.parts) > 1) || quantile != nil && (len(s.parts[0].buckets) < numBuckets || !keep(boundLabel)) {
-		return false, nil // the engine does what is around the call
+		return false, nil // the engine evaluates the enclosing expression
 	}
 	s.function, s.over, s.times = functions[c.Func.Name], m.Range, g.shifted(v.Timestamp, v.OriginalOffset)
 	s.insideAbsent = q.isInsideAbsent(v.LabelMatchers)
@@ -234,14 +235,15 @@ func (q *query) planRate(at *parser.Expr, g grid) (done bool, err error) {
 		s.quantile = &quantile.Val
 	}
 	if s.function == increase && m.Range%time.Minute != 0 {
-		note(&q.notes.Infos, fmt.Sprintf("spans are counted by the minute: increase over %s is that over %dm, scaled", m.Range, s.minutes()))
+		addNote(&q.notes.Infos, fmt.Sprintf("spans are counted by the minute: increase over %s is that over %dm, scaled", m.Range, s.minutes()))
 	}
 	key := labels.MustNewMatcher(labels.MatchEqual, nameLabel, c.Func.Name)
 	q.add(s, key)
-	// In parentheses, since timestamp and absent look into a selector that is their argument.
+	// The parentheses are needed because timestamp and absent inspect a selector that is their direct
+	// argument.
 	*at = &parser.ParenExpr{PosRange: (*at).PositionRange(), Expr: &parser.VectorSelector{
 		LabelMatchers: []*labels.Matcher{key}, Timestamp: v.Timestamp, OriginalOffset: v.OriginalOffset, PosRange: v.PosRange}}
-	if extra { // the call stays for these
+	if extra { // keep the original call for the extra series
 		*at = &parser.BinaryExpr{Op: parser.LOR, LHS: *at, RHS: c, VectorMatching: &parser.VectorMatching{Card: parser.CardManyToMany}}
 	}
 	return true, q.checkRange(max(s.times.length(), m.Range))

@@ -1,16 +1,16 @@
-// Package promeval evaluates PromQL over a minutes.Source, with Prometheus's own engine. No series are
-// stored: those that a query selects are made for it, and only as fine as it needs them.
+// Package promeval evaluates PromQL over a minutes.Source with Prometheus's engine. It stores no series.
+// It builds the series that a query selects on demand, and only at the resolution that the query needs.
 //
-//	check    warns of metrics, labels and buckets that do not exist
-//	plan     finds the selectors, the times at which each is asked, and what is summed over anyway
-//	windows  which minutes give the value at each of those times, and which keep a series alive
-//	fetch    asks the Source, once for selectors that need the same minutes
-//	table    adds the answers up, and is the series that the engine gets
+//	check    warns about metrics, labels and buckets that do not exist
+//	plan     finds the selectors, their evaluation times, and the sums that can be pushed down
+//	windows  finds the minutes that give each value, and the minutes that keep a series alive
+//	fetch    queries the Source, once for all selectors that need the same minutes
+//	table    adds up the responses and presents them to the engine as series
 //
-// The engine's rate and increase guess what happened between samples. Here that is known, so plan puts
-// their values in the place of these calls. docs/prometheus.md says what users see of it.
+// The engine's rate and increase extrapolate from samples. Clew has the exact counts, so plan replaces
+// these calls with their values. docs/prometheus.md describes the effect for users.
 //
-// Series that are stored, such as those of rules, come in by Options.Extra.
+// Stored series, such as the results of rules, are supplied by Options.Extra.
 package promeval
 
 import (
@@ -34,36 +34,38 @@ import (
 
 // Config bounds one query.
 type Config struct {
-	// MaxSeries is how many series a query in PromQL may select, after what sum adds up.
-	// Each bucket of a histogram is one.
+	// MaxSeries is how many series a PromQL query may select, counted after sum is pushed down. Each
+	// histogram bucket counts as one series.
 	MaxSeries int `yaml:"max_series" min:"1"`
-	// MaxSamples is how many values it may hold at once: series times steps.
+	// MaxSamples is how many samples (series times steps) a PromQL query may hold in memory at once.
 	MaxSamples int `yaml:"max_samples" min:"1"`
 }
 
-// DefaultConfig allows what takes about 250 MB.
+// DefaultConfig returns limits that allow a query to use about 250 MB.
 func DefaultConfig() Config { return Config{MaxSeries: 200_000, MaxSamples: 10_000_000} }
 
-// Options are what an Engine gets from the process. All but Source may be nil.
+// Options are the dependencies of an Engine. Only Source is required.
 type Options struct {
 	Source minutes.Source
-	// Limits have the attributes that are labels, and limits.query.max_range.
+	// Limits supplies the attributes that are labels, and limits.query.max_range.
 	Limits *limits.Source
-	// MaxMetricsRange is querier.max_metrics_range, for tenants without their own; 0: none.
+	// MaxMetricsRange is querier.max_metrics_range, the default for tenants without their own limit. 0
+	// means unlimited.
 	MaxMetricsRange time.Duration
-	// Extra returns more series of a tenant, or nil. They are evaluated as in Prometheus, and must not
-	// have names that IsOwn knows. The ID may be that of several tenants. It is not asked for readers
-	// who are limited to namespaces, and only by queries that may select such series.
+	// Extra returns a tenant's additional series, or nil. They are evaluated as in Prometheus, and must
+	// not use a name for which IsOwn is true. The ID may name several tenants. Extra is called only for
+	// queries that may select such series, and never for namespace-restricted users.
 	Extra func(context.Context, tenant.ID) promstorage.Queryable
-	// SkipCheck leaves out the warnings of Check, for queries that were checked before.
+	// SkipCheck omits the warnings of Check, for queries that were already checked.
 	SkipCheck bool
 	Logger    *slog.Logger
-	// Now says which minute is not over. Answers for whole minutes do not depend on it.
+	// Now returns the time that determines the current, incomplete minute. Results for whole minutes do
+	// not depend on it.
 	Now func() time.Time
 }
 
-// Engine answers queries. It is safe for concurrent use, and keeps no goroutine. A query ends with its
-// context, and charges what it holds to the memory.Account there, if there is one.
+// Engine evaluates queries. It is safe for concurrent use and runs no background goroutines. A query stops
+// when its context ends, and charges its memory to the context's memory.Account, if there is one.
 type Engine struct {
 	cfg  Config
 	opts Options
@@ -73,7 +75,7 @@ type Engine struct {
 // Parser reads PromQL as an Engine does.
 var Parser = parser.NewParser(parser.Options{})
 
-// subqueryStep is that of subqueries that name none.
+// subqueryStep is the default step of a subquery.
 const subqueryStep = time.Minute
 
 // New returns an Engine. cfg must be valid.
@@ -88,23 +90,25 @@ func New(cfg Config, o Options) *Engine {
 	})}
 }
 
-// Notes are what an answer says beside its data.
+// Notes are the metadata that accompany a result.
 type Notes struct {
-	// Completeness is that of all that the Source answered. Warnings do not repeat it.
+	// Completeness combines the completeness of all responses from the Source. Warnings does not repeat
+	// it.
 	Completeness    storage.Completeness
 	Warnings, Infos []string
 }
 
 // Result is the answer to a query. It belongs to the caller.
 type Result struct {
-	// Value is a promql.Vector, Scalar, Matrix or String; of Range a Matrix.
+	// Value is a promql.Vector, Scalar, Matrix or String. Range always returns a Matrix.
 	Value parser.Value
 	Notes
 }
 
-// Error is one of the query, not of Clew. Errors of the Source are returned as they are.
+// Error is an error caused by the query rather than by Clew. Errors from the Source are returned
+// unwrapped.
 type Error struct {
-	// Status is 400 for what cannot be asked, and 422 for what could not be evaluated.
+	// Status is 400 for an invalid query, and 422 for a query that could not be evaluated.
 	Status int
 	Err    error
 }
@@ -117,17 +121,18 @@ func (e *Error) Unwrap() error { return e.Err }
 // HTTPStatus is Status.
 func (e *Error) HTTPStatus() int { return e.Status }
 
-// ErrRange is in the Error for more time than a tenant may ask for.
+// ErrRange is wrapped by the Error for a time range that exceeds the tenant's limit.
 var ErrRange = errors.New("ask for less time")
 
 func errorf(status int, format string, args ...any) error {
 	return &Error{status, fmt.Errorf(format, args...)}
 }
 
-// maxOperators bounds operators and parentheses. Parser takes the square of their depth in time, and no context ends it.
+// maxOperators limits the number of operators and parentheses. Parsing takes time quadratic in their depth
+// and cannot be canceled.
 const maxOperators = 2000
 
-// CheckSize returns an *Error for a query that is too much to be parsed. An Engine calls it.
+// CheckSize returns an *Error if a query is too large to parse. Engine calls it for every query.
 func CheckSize(text string) error {
 	var item parser.Item
 	for l, n := parser.Lex(text), 0; item.Typ != parser.EOF && item.Typ != parser.ERROR; {
@@ -163,10 +168,11 @@ func (e *Engine) Range(ctx context.Context, id tenant.ID, text string, start, en
 	return q.run(ctx, parsed, err)
 }
 
-// maxNotes bounds warnings, and infos.
+// maxNotes limits the number of warnings and, separately, of infos.
 const maxNotes = 10
 
-// run never closes the engine's query, which would take the result back.
+// run evaluates a parsed query. It never closes the engine's query, because that would recycle the
+// result's memory.
 func (q *query) run(ctx context.Context, parsed promql.Query, err error) (*Result, error) {
 	if err != nil {
 		return nil, &Error{http.StatusBadRequest, fmt.Errorf("parameter query: %w", err)}

@@ -19,27 +19,29 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// query is one that is being answered, and the storage that the engine sees for it.
+// query is the state of a running query. It is also the storage that the engine reads from.
 type query struct {
 	*Engine
 	id  tenant.ID
 	now time.Time
-	// How much time it may be about, and of how much spans may be read; 0: any.
+	// maxRange limits the query's time range, and maxSpansRange the range for which spans are scanned. 0
+	// means unlimited.
 	maxRange, maxSpansRange time.Duration
 	catalog
-	extra func() promstorage.Queryable // nil if the reader has none; may return nil
+	extra func() promstorage.Queryable // nil if the user may not see extra series; may return nil
 
 	selections []*selection
-	// byMatcher finds a selection by the first matcher of its selector, as the engine passes no more.
+	// byMatcher finds a selection by its selector's first matcher, because the engine passes only the
+	// matchers to Select.
 	byMatcher map[*labels.Matcher]*selection
-	// inAbsent has the first matcher of each selector inside absent or absent_over_time. allInAbsent says
-	// that the whole query is a recording rule which another query reads there.
+	// inAbsent holds the first matcher of each selector inside absent or absent_over_time. allInAbsent is
+	// set if this query is a recording rule that another query reads inside one of these functions.
 	inAbsent    map[*labels.Matcher]bool
 	allInAbsent bool
 
 	account         *memory.Account
-	series, samples int   // that were selected
-	countedSteps    []int // of each count_values that has several
+	series, samples int   // selected so far
+	countedSteps    []int // the number of steps of each count_values that has more than one
 	notes           Notes
 }
 
@@ -49,7 +51,7 @@ func (e *Engine) newQuery(ctx context.Context, id tenant.ID) *query {
 	q.inAbsent, q.allInAbsent = map[*labels.Matcher]bool{}, ctx.Value(absentKey{}) != nil
 	q.maxSpansRange = cmp.Or(of.Query.MaxMetricsRange, e.opts.MaxMetricsRange)
 	q.catalog = catalogOf(&of.Metrics)
-	if e.opts.Extra != nil && redact.FromContext(ctx) == nil { // they were made of all namespaces
+	if e.opts.Extra != nil && redact.FromContext(ctx) == nil { // extra series are computed from all namespaces
 		q.extra = sync.OnceValue(func() promstorage.Queryable { return e.opts.Extra(ctx, id) })
 	}
 	return q
@@ -80,14 +82,15 @@ func (q *query) Describe(matchers []*labels.Matcher) []Shape {
 }
 
 const (
-	// bytesPerSeries is about what labels, maps and iterators take.
+	// bytesPerSeries estimates the memory for a series' labels, map entries and iterators.
 	bytesPerSeries = 512
-	// bytesPerSample is for a value in a table, and its copy with a time in the engine.
+	// bytesPerSample covers a value in a table and its timestamped copy in the engine.
 	bytesPerSample = 24
 )
 
-// hold counts series and their values, before they are made.
-func (q *query) hold(series, samples int) error {
+// reserve checks series and samples against the limits and charges their memory, before they are
+// allocated.
+func (q *query) reserve(series, samples int) error {
 	q.series, q.samples = q.series+series, q.samples+samples
 	switch {
 	case q.series > q.cfg.MaxSeries:
@@ -102,7 +105,7 @@ func (q *query) tooManySamples() error {
 	return errorf(http.StatusUnprocessableEntity, "the query would hold more than %d samples (frontend.promql.max_samples): take a longer step, less time or fewer series", q.cfg.MaxSamples)
 }
 
-// checkRange refuses more time than the tenant may ask for.
+// checkRange rejects a time range that exceeds the tenant's limit.
 func (q *query) checkRange(asked time.Duration) error {
 	if q.maxRange == 0 || asked <= q.maxRange {
 		return nil
@@ -110,9 +113,9 @@ func (q *query) checkRange(asked time.Duration) error {
 	return errorf(http.StatusBadRequest, "the query is about %s, and tenant %s may ask for %s at once (limits.query.max_range): %w", asked.Round(time.Second), q.id, q.maxRange, ErrRange)
 }
 
-// checkSpansRange applies querier.max_metrics_range to the time range that a query names, since the Source
-// sees only a part of it at once. The idle hour and the history of a counter do not count towards it, and
-// it does not apply where a query only asks which series exist, as listings and the variables of dashboards do.
+// checkSpansRange applies querier.max_metrics_range to the query's whole time range, because the Source
+// sees only one part of it at a time. The idle hour and a counter's history do not count towards the
+// limit. Queries that only ask which series exist, such as listings and dashboard variables, are exempt.
 func (q *query) checkSpansRange(s *selection) error {
 	if !s.readsSpans() || s.function == present {
 		return nil
@@ -128,14 +131,14 @@ func (q *query) checkSpansRange(s *selection) error {
 		strings.Join(q.attributeNames, ", "), q.maxSpansRange, asked)
 }
 
-// note adds a text to warnings or infos, once.
-func note(to *[]string, text string) {
+// addNote appends text to a list of warnings or infos, unless the list is full or already contains it.
+func addNote(to *[]string, text string) {
 	if len(*to) < maxNotes && !slices.Contains(*to, text) {
 		*to = append(*to, text)
 	}
 }
 
-// addCompleteness adds an answer of the Source to what the query's rests on.
+// addCompleteness merges the completeness of a response from the Source into the query's.
 func (q *query) addCompleteness(o *storage.Completeness) {
 	c := &q.notes.Completeness
 	c.SourcesPlanned, c.SourcesRead, c.SourcesPruned = c.SourcesPlanned+o.SourcesPlanned, c.SourcesRead+o.SourcesRead, c.SourcesPruned+o.SourcesPruned
@@ -153,9 +156,9 @@ func (q *query) Querier(mint, maxt int64) (promstorage.Querier, error) {
 	return &querier{Querier: promstorage.NoopQuerier(), query: q, mint: mint, maxt: maxt}, nil
 }
 
-// querier gives the engine the series of selections, and extra ones.
+// querier supplies the engine with the series of the selections and with extra series.
 type querier struct {
-	promstorage.Querier // of the extra series, once some were selected
+	promstorage.Querier // for extra series; set when they are first selected
 	query               *query
 	mint, maxt          int64
 	open                bool
@@ -185,7 +188,7 @@ func (r *querier) Select(ctx context.Context, _ bool, hints *promstorage.SelectH
 	return set
 }
 
-// seriesSet has some series, and then those of another set.
+// seriesSet yields the series in own, followed by the series in rest.
 type seriesSet struct {
 	own  []promstorage.Series
 	rest promstorage.SeriesSet

@@ -22,12 +22,12 @@ const (
 	irate
 )
 
-// isCall reports whether the values stand for a call of the function, and not for a selector.
+// isCall reports whether the values replace a function call rather than a plain selector.
 func (f function) isCall() bool { return f >= rate }
 
 var functions = map[string]function{"rate": rate, "increase": increase, "irate": irate}
 
-// selection is the series that a selector stands for, added up where their labels are not kept.
+// selection holds the series that a selector matches, summed over the labels that are not kept.
 type selection struct {
 	matchers []*labels.Matcher
 	keep     func(label string) bool
@@ -35,24 +35,24 @@ type selection struct {
 
 	function function
 	over     time.Duration // the range of the function
-	quantile *float64      // if not nil, that of the buckets is wanted, and not they
+	quantile *float64      // if not nil, the values are this quantile of the buckets
 	times    grid
 	// insideAbsent says that a rate exists only where its own window has spans.
 	insideAbsent bool
 
-	// windows are the minutes that a value counts; nil for present. A span in alive makes the series
-	// exist; for a rate, so does one in windows.
+	// windows holds the minutes that each value counts, and is nil for present. A series exists at a time
+	// if it has a span in alive or, for a rate, in windows.
 	windows, alive *windows
 }
 
-// part is what a selection has of one metric.
+// part is the share of a selection that belongs to one metric.
 type part struct {
 	*selection
 	*metric
-	buckets []int // those that match, of a metric that has some
-	// What the Source has to keep apart, for labels that are kept or matched.
+	buckets []int // the matching buckets, for a histogram
+	// by and attributes are what the Source must group by: the labels that are kept or matched.
 	by         minutes.Fields
-	attributes []int // among the tenant's
+	attributes []int // indexes into the tenant's attributes
 	services   []string
 
 	tables map[string]*table // by labels
@@ -111,7 +111,7 @@ func (q *query) newPart(s *selection, m *metric) *part {
 	return p
 }
 
-// onlyValues returns texts of which a label must be one, or nil if the matchers do not say so.
+// onlyValues returns the values to which the matchers restrict a label, or nil if they give no such list.
 func onlyValues(matchers []*labels.Matcher, name string) []string {
 	for _, m := range matchers {
 		var values []string
@@ -122,7 +122,7 @@ func onlyValues(matchers []*labels.Matcher, name string) []string {
 		case m.Type == labels.MatchRegexp:
 			values = m.SetMatches()
 		}
-		// The rune stands for other bytes in spans, see labelValue.
+		// U+FFFD replaces invalid bytes in spans, so it cannot be matched literally. See labelValue.
 		if len(values) > 0 && !slices.ContainsFunc(values, func(v string) bool { return v == "" || strings.ContainsRune(v, utf8.RuneError) }) {
 			return values
 		}
@@ -130,7 +130,7 @@ func onlyValues(matchers []*labels.Matcher, name string) []string {
 	return nil
 }
 
-// labelValue returns a text of a span as Prometheus's clients can read it.
+// labelValue converts text from a span to valid UTF-8, which Prometheus clients require.
 func labelValue(text string) string { return strings.ToValidUTF8(text, string(utf8.RuneError)) }
 
 // minutes returns the length of the window of rate, increase or irate.
@@ -163,7 +163,8 @@ func (s *selection) readsSpans() bool {
 	return slices.ContainsFunc(s.parts, func(p *part) bool { return len(p.attributes) > 0 })
 }
 
-// labelsOf returns the labels that are kept of a key, but for name and bound; ok is false if it does not match.
+// labelsOf returns the kept labels of a key, without __name__ and le. ok is false if the key does not
+// match the selector.
 func (p *part) labelsOf(k *minutes.Key, attributeNames []string, b *labels.ScratchBuilder) (_ labels.Labels, ok bool) {
 	b.Reset()
 	add := func(name, value string) bool {

@@ -9,13 +9,13 @@ import (
 	"github.com/clewtrace/clew/engine/minutes"
 )
 
-// Shape describes the series that an expression can return, whatever spans there are. The zero value is a
-// series without labels. A Shape is immutable.
+// Shape describes the series that an expression can return, independently of the stored spans. The zero
+// value is a series without labels. A Shape is immutable.
 type Shape struct {
 	labels map[string]labelShape
 	// open says that the series may have any other label too.
 	open bool
-	// empty is the reason why there never is a series, if that is so.
+	// empty, if set, explains why the expression never returns a series.
 	empty string
 	// subject is what the metric of a selector counts; nil for other series.
 	subject *minutes.Subject
@@ -26,8 +26,9 @@ type Shape struct {
 // labelShape describes a label that series may have.
 type labelShape struct {
 	always bool     // every series has it
-	values []string // those that it can have, with "" for none; nil: any
-	// defined are all values that Clew ever gives the label, whatever a query selects; nil: any.
+	values []string // the possible values, with "" for absent; nil means any
+	// defined lists every value that Clew can give the label, before any matcher applies. Nil means any
+	// value.
 	defined []string
 }
 
@@ -60,7 +61,7 @@ func (s Shape) mayHave(label string) bool {
 	return ok || s.open
 }
 
-// valuesOf returns those that a label can have; nil: any.
+// valuesOf returns the possible values of a label, or nil if any value is possible.
 func (s Shape) valuesOf(label string) []string {
 	if !s.mayHave(label) {
 		return []string{""}
@@ -95,7 +96,7 @@ func (s Shape) without(list ...string) Shape {
 	return s.only(func(name string) bool { return name != nameLabel && !slices.Contains(list, name) })
 }
 
-// union returns the Shape of the series of both.
+// union returns a Shape that covers the series of both a and b.
 func union(a, b Shape) Shape {
 	if a.empty != "" || b.empty != "" {
 		if b.empty == "" {
@@ -128,10 +129,10 @@ func union(a, b Shape) Shape {
 	return out
 }
 
-// maxValues bounds the values that are tracked of a label.
+// maxValues limits how many possible values are tracked per label.
 const maxValues = 100
 
-// shapeOf returns that of a metric.
+// shapeOf returns the Shape of a metric.
 func (c *catalog) shapeOf(m *metric) Shape {
 	s := Shape{subject: &m.subject, labels: map[string]labelShape{nameLabel: {always: true, values: []string{m.name}}}}
 	for _, l := range m.fields {
@@ -151,7 +152,7 @@ func (c *catalog) shapeOf(m *metric) Shape {
 
 // definedValues returns the values of a label that is an enumeration, and nil for others.
 func definedValues(l minutes.Label) (values []string) {
-	const kinds, statuses = 6, 3 // that OTLP defines
+	const kinds, statuses = 6, 3 // the numbers of values that OTLP defines
 	switch l.Field {
 	case minutes.ByKind:
 		for n := range int32(kinds) {

@@ -14,16 +14,17 @@ import (
 	"github.com/clewtrace/clew/engine/minutes"
 )
 
-// table has the numbers of one set of labels.
+// table holds the values for one label set.
 type table struct {
 	*part
-	labels labels.Labels // without name and bound
-	// sums has a row for each cut, with all before it, and a last one for the minute before. A row has one
-	// column, or one for each bucket.
+	labels labels.Labels // without __name__ and le
+	// sums has one row per cut, with the running total up to that cut, and a final row for windows.before.
+	// A row has one column, or one column per bucket.
 	sums  []float64
 	width int
-	// Which segments have spans: those of windows, with a last entry for the minute before, and those of
-	// alive. A sum of 0 does not tell, because a metric may count only some of the spans.
+	// spans records which segments of windows contain spans, with a final entry for windows.before.
+	// aliveSpans does the same for alive. A sum of 0 does not imply no spans, because a metric may count
+	// only some of them.
 	spans, aliveSpans []bool
 	exists            []bool // by time; finish sets it
 }
@@ -38,7 +39,8 @@ func (p *part) columns() int {
 	return 1
 }
 
-// size returns how many series and samples a table stands for. A value of the table alone takes a third of a sample.
+// size returns how many series and samples to charge for a table. A value that is stored only in the table
+// counts as a third of a sample.
 func (p *part) size() (series, samples int) {
 	series = 1
 	if p.perBucket() {
@@ -63,7 +65,7 @@ func (p *part) newTable(set labels.Labels) *table {
 
 func (t *table) row(i int) []float64 { return t.sums[i*t.width : (i+1)*t.width] }
 
-// add counts a point of a segment, or with -1 of the minute before.
+// add adds a point to a segment, or to windows.before if segment is -1.
 func (t *table) add(segment int, p *minutes.Point) {
 	i := len(t.windows.cuts)
 	if segment >= 0 {
@@ -95,7 +97,7 @@ func (t *table) finish() {
 	if !t.function.isCall() {
 		return
 	}
-	clear(t.exists[w.future:]) // nobody knows yet that a future rate is 0
+	clear(t.exists[w.future:]) // a future rate is unknown, not 0
 	w.withSpans(t.spans, t.exists)
 	for i := w.openFrom; i < w.openTo && t.spans[len(w.needed)]; i++ {
 		t.exists[i] = true
@@ -116,7 +118,7 @@ func (t *table) accumulate() {
 	}
 }
 
-// sum returns that of a column in the window of a time.
+// sum returns the sum of a column over the window of a time.
 func (t *table) sum(time, column int) float64 {
 	w := t.windows
 	v := t.sums[int(w.to[time])*t.width+column] - t.sums[int(w.from[time])*t.width+column]
@@ -126,7 +128,7 @@ func (t *table) sum(time, column int) float64 {
 	return v
 }
 
-// series returns those of a selection, sorted by their labels.
+// series returns the selection's series, sorted by labels.
 func (s *selection) series() (all []promstorage.Series) {
 	for _, p := range s.parts {
 		for _, t := range p.tables {
@@ -165,10 +167,11 @@ type series struct {
 
 func (s *series) Labels() labels.Labels { return s.labels }
 
-// absent is the value of a series that is not there at a time.
+// absent is the staleness marker, the value of a series at a time when it does not exist.
 var absent = math.Float64frombits(value.StaleNaN)
 
-// aroundQuantile appends the buckets that the quantile of a time depends on: its own, the one before, and the last.
+// aroundQuantile appends the buckets that determine the quantile at a time: the bucket that contains it,
+// the previous bucket and the last bucket.
 func (t *table) aroundQuantile(to promql.Buckets, time int) promql.Buckets {
 	const last = numBuckets - 1
 	all := t.sum(time, last)
@@ -179,7 +182,7 @@ func (t *table) aroundQuantile(to promql.Buckets, time int) promql.Buckets {
 	return append(to, promql.Bucket{UpperBound: t.bounds[last], Count: all})
 }
 
-// Iterator has a sample at each time of the selection.
+// Iterator yields one sample for each time of the selection.
 func (s *series) Iterator(reuse chunkenc.Iterator) chunkenc.Iterator {
 	t := s.table
 	points, divisor := make([]promql.FPoint, 0, t.times.n), t.divisor()

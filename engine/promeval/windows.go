@@ -36,7 +36,8 @@ type windows struct {
 	future int // the first time after the current minute
 }
 
-// newWindows returns the windows for the times of g. Their bounds must not decrease with time.
+// newWindows returns the windows for the times of g. The bounds that window returns must not decrease with
+// time.
 func newWindows(g grid, window func(ms int64) (from, to int64)) *windows {
 	w := &windows{from: make([]int32, g.n), to: make([]int32, g.n), cuts: make([]minutes.Minute, 0, 2*g.n)}
 	for i := range g.n {
@@ -101,7 +102,7 @@ func (w *windows) markCurrentMinute(g grid, now time.Time) {
 // isOpen reports whether the window of a time extends into the minute before it.
 func (w *windows) isOpen(time int) bool { return time >= w.openFrom && time < w.openTo }
 
-// same reports whether two need the same requests. Either may be nil.
+// same reports whether w and o need the same requests. Either may be nil.
 func (w *windows) same(o *windows) bool {
 	if w == nil || o == nil {
 		return w == o
@@ -124,7 +125,7 @@ func (w *windows) segmentOf(from minutes.Minute, step uint32) int {
 	return i
 }
 
-// withSpans sets the times whose window has a segment with spans.
+// withSpans sets byTime[i] for each time whose window contains a segment with spans.
 func (w *windows) withSpans(bySegment, byTime []bool) {
 	next := 0 // the first segment with spans that is not before the window
 	for i := range byTime {
@@ -155,8 +156,8 @@ const (
 // maxPoints bounds the steps of a request, and so the memory for its answer.
 const maxPoints = 2048
 
-// runs returns few requests with long steps that cover the wanted segments. If most is above 0, only a
-// request for a single segment is longer than that many minutes.
+// runs covers the wanted segments with few requests that have long steps. If most is positive, no request
+// is longer than most minutes, unless it is for a single segment.
 func (w *windows) runs(wanted []bool, most uint32, p purpose) (runs []run) {
 	for i := 0; i < len(wanted); {
 		if !wanted[i] {
@@ -179,7 +180,8 @@ func (w *windows) runs(wanted []bool, most uint32, p purpose) (runs []run) {
 	return runs
 }
 
-// uncovered returns the needed segments that do not consist of whole steps of some ascending runs.
+// uncovered returns the needed segments that are not made up of whole steps of the given runs, which must
+// be in ascending order.
 func (w *windows) uncovered(runs []run) []bool {
 	rest := slices.Clone(w.needed)
 	for i := range rest {
@@ -197,14 +199,14 @@ func (w *windows) uncovered(runs []run) []bool {
 	return rest
 }
 
-// runs returns the requests of a selection. The answers for the values of a rate mostly show which series
-// are alive too, so that only the hour before the first window needs a request of its own.
+// runs returns the requests for a selection. The responses for a rate's values also show which series are
+// alive, so usually only the hour before the first window needs an extra request.
 func (s *selection) runs(most uint32) (runs []run) {
 	w := s.windows
 	switch s.function {
 	case present:
 		return s.alive.runs(s.alive.needed, most, forAlive)
-	case counter: // in this order, so that series which have ended get no table
+	case counter: // liveness first, so that ended series get no table
 		return append(s.alive.runs(s.alive.needed, most, forAlive), w.runs(w.needed, most, forValues)...)
 	}
 	runs = w.runs(w.needed, most, forValues)
