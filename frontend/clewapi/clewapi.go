@@ -1,12 +1,12 @@
-// Package clewapi serves Clew's own API below /api/clew/: the questions of somebody on call, which the
-// APIs of Tempo and Jaeger do not have. The web app, alerts and language models (package mcpapi) ask it.
+// Package clewapi serves Clew's own API under /api/clew/. It answers on-call questions that Tempo's and
+// Jaeger's APIs do not cover. The web app, alerts and language models (package mcpapi) use it.
 //
-// Answers are JSON with camelCase names. Times are milliseconds since 1970, durations are seconds, IDs are
-// hexadecimal. An error is {"error": "what to do"}. An answer that lacks something says so in the header
-// Clew-Completeness, and in its field "incomplete".
+// Responses are JSON with camelCase names. Times are Unix milliseconds, durations are seconds, and IDs are
+// hexadecimal. An error is {"error": "what to do"}. An incomplete response says what is missing in the
+// Clew-Completeness header and in its "incomplete" field.
 //
-// Everything is made of the queries of frontend.FullQuerier, so limits, tenants and what a reader may
-// not see hold here as they do there.
+// All endpoints are built on frontend.FullQuerier, so its limits, tenant isolation and redaction apply
+// here too.
 package clewapi
 
 import (
@@ -20,7 +20,7 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Prefix stands before every route.
+// Prefix is the path prefix of every route.
 const Prefix = "/api/clew"
 
 type api struct {
@@ -31,7 +31,8 @@ type api struct {
 	now func() time.Time
 }
 
-// endpoint answers a request of a tenant with a value for encoding/json, which embeds answer.
+// endpoint handles a tenant's request. It returns a value that embeds answer and is encoded with
+// encoding/json.
 type endpoint func(a *api, r *http.Request, t tenant.ID) (answerer, error)
 
 // routes are the endpoints by their patterns for http.ServeMux.
@@ -49,10 +50,10 @@ var routes = map[string]endpoint{
 	"GET /api/clew/versions":    (*api).versions,
 }
 
-// Route is a route that needs more than queries: the process brings its handler.
-// What it returns is answered as for an endpoint.
+// Route is an additional route that needs more than queries, so the process supplies its handler. Its
+// result is encoded like that of an endpoint.
 type Route struct {
-	// Pattern is one of http.ServeMux, with Prefix.
+	// Pattern is an http.ServeMux pattern that includes Prefix.
 	Pattern string
 	Answer  func(*http.Request, tenant.ID) (any, error)
 }
@@ -101,7 +102,7 @@ func (a *api) serve(w http.ResponseWriter, r *http.Request, route Route) {
 	_, _ = w.Write(append(body, '\n')) // the client is gone
 }
 
-// answer is what all answers have: what they rest on.
+// answer is embedded in every response and tracks its completeness.
 type answer struct {
 	Incomplete   string `json:"incomplete,omitempty"`
 	completeness storage.Completeness
@@ -112,7 +113,7 @@ type answerer interface{ base() *answer }
 
 func (a *answer) base() *answer { return a }
 
-// addCompleteness adds a query to those that the answer is made of.
+// addCompleteness merges the completeness of one query into the response's.
 func (a *answer) addCompleteness(c *storage.Completeness) {
 	a.completeness = frontend.MergeCompleteness(&a.completeness, c)
 }

@@ -25,11 +25,12 @@ const (
 type compareAnswer struct {
 	answer
 	*tracediff.Diff
-	// Typical says how B was chosen, if the request names none.
+	// Typical explains how trace B was chosen, if the request did not name it.
 	Typical *tracediff.Typical `json:"typical,omitempty"`
 }
 
-// compareRequest has A first, then B. Zero IDs were not given.
+// compareRequest holds trace A at index 0 and trace B at index 1. A zero ID means that the parameter was
+// not given.
 type compareRequest struct {
 	traces [2][]trace.ID // what each pasted text may name
 	spans  [2]trace.SpanID
@@ -106,7 +107,8 @@ func (a *api) compareTraces(r *http.Request, t tenant.ID) (answerer, error) {
 	return out, nil
 }
 
-// treeOf reads the first of some traces that is stored, and returns all of it or what is below a span.
+// treeOf reads the first stored trace among ids. It returns the whole tree, or the subtree of span if that
+// is not zero.
 func (a *api) treeOf(ctx context.Context, t tenant.ID, ids []trace.ID, span trace.SpanID, out *answer) (*tracediff.Tree, error) {
 	var read answer
 	found, err := a.firstStored(ctx, t, ids, &read)
@@ -134,7 +136,8 @@ func (a *api) treeOf(ctx context.Context, t tenant.ID, ids []trace.ID, span trac
 	return tree, nil
 }
 
-// notCompared is 404, or 503 if what was looked for may be in what could not be read.
+// notCompared returns a 404 error, or a 503 error if the missing data may be in a source that could not be
+// read.
 func notCompared(what string, c *storage.Completeness) error {
 	if c.Complete() {
 		return &frontend.Error{Code: http.StatusNotFound, Msg: what}

@@ -14,32 +14,33 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// How many attributes an answer has.
+// These constants are the default and the maximum number of attributes in a response.
 const (
 	defaultDifferences = 20
 	mostDifferences    = 1000
 )
 
 type differencesAnswer struct {
-	notedAnswer
+	partialAnswer
 	*findings.Differences
-	// More counts the attributes that differ, and that limit left out.
+	// More counts the differing attributes that the limit omitted.
 	More int `json:"more,omitempty"`
 }
 
-// notedAnswer is an answer that may lack something for reasons of its own, beside sources that could not be read.
-type notedAnswer struct {
+// partialAnswer is a response that can be incomplete for reasons other than unreadable sources.
+type partialAnswer struct {
 	answer
-	Incomplete string `json:"incomplete,omitempty"` // hides that of answer
+	Incomplete string `json:"incomplete,omitempty"` // shadows answer.Incomplete
 }
 
-// note is called last.
-func (a *notedAnswer) note(lacks ...string) {
+// setIncomplete sets Incomplete from the completeness and the given reasons. Call it after the last
+// addCompleteness.
+func (a *partialAnswer) setIncomplete(lacks ...string) {
 	lacks = append([]string{frontend.IncompleteMessage(&a.completeness)}, lacks...)
 	a.Incomplete = strings.Join(slices.DeleteFunc(lacks, func(s string) bool { return s == "" }), "; ")
 }
 
-// differences ranks attributes by how far a selection of the spans of q differs from their rest.
+// differences ranks attributes by how much the selected spans differ from the other spans that match q.
 func (a *api) differences(r *http.Request, t tenant.ID) (answerer, error) {
 	v := r.URL.Query()
 	c, err := a.comparisonOf(v)
@@ -57,7 +58,7 @@ func (a *api) differences(r *http.Request, t tenant.ID) (answerer, error) {
 	out := &differencesAnswer{Differences: d, More: max(len(d.Attributes)-limit, 0)}
 	d.Attributes = d.Attributes[:len(d.Attributes)-out.More]
 	out.addCompleteness(&d.Completeness.Completeness)
-	out.note(d.Completeness.Truncated)
+	out.setIncomplete(d.Completeness.Truncated)
 	return out, nil
 }
 
@@ -95,7 +96,7 @@ func (a *api) comparisonOf(v url.Values) (*findings.Comparison, error) {
 	return c, nil
 }
 
-// comparedSpans reads a parameter that selects spans; all, if it is missing.
+// comparedSpans parses a parameter that selects spans. A missing parameter selects all spans.
 func comparedSpans(v url.Values, name string) (*traceql.Pipeline, error) {
 	q, err := traceql.Parse(cmp.Or(strings.TrimSpace(v.Get(name)), "{}"))
 	if err != nil {
@@ -104,7 +105,7 @@ func comparedSpans(v url.Values, name string) (*traceql.Pipeline, error) {
 	if q.Pipeline == nil {
 		return nil, frontend.BadParam(name, "want spans, such as { kind = server }, without a function of metrics")
 	}
-	// The order of a search means nothing to counting.
+	// Ordering does not affect counts.
 	q.Pipeline.Stages = slices.DeleteFunc(q.Pipeline.Stages, func(s traceql.Stage) bool { _, ok := s.(*traceql.OrderBy); return ok })
 	if len(q.Pipeline.Stages) == 0 {
 		return nil, frontend.BadParam(name, "want spans, such as { kind = server }")

@@ -18,7 +18,7 @@ type errorsAnswer struct {
 	*errorgroups.Answer
 }
 
-// errorGroups answers with the exceptions and failed spans of a time, grouped by what they are.
+// errorGroups returns the exceptions and failed spans in a time range, grouped by kind.
 func (a *api) errorGroups(r *http.Request, t tenant.ID) (answerer, error) {
 	v := r.URL.Query()
 	req := errorgroups.Request{Service: v.Get("service"), Group: strings.ToLower(strings.TrimSpace(v.Get("group")))}

@@ -11,22 +11,23 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// maxPastedBytes leaves room for an address of Grafana's, or a line of a log.
+// maxPastedBytes is large enough for a Grafana URL or a log line.
 const maxPastedBytes = 8 << 10
 
-// findAnswer is the traces that have what was pasted.
+// findAnswer lists the traces that match pasted text.
 type findAnswer struct {
 	traceList
-	// Value is what they were found by, or what was looked for first if there are none.
+	// Value is the value that found the traces or, if there are none, the first value that was tried.
 	Value string `json:"value"`
-	// Query finds the same in TraceQL.
+	// Query is the equivalent TraceQL query.
 	Query string `json:"query"`
-	// TraceID is there if the text names a trace that is stored, of any time. It is the first in Traces.
+	// TraceID is set if the text names a stored trace, in any time range. That trace comes first in
+	// Traces.
 	TraceID string `json:"traceId,omitempty"`
 }
 
-// find looks for whatever a text stands for. A trace is looked up by its ID; all else is searched in
-// the time range, by one reading after the other until one finds something.
+// find searches for pasted text. It looks up a trace ID directly. Otherwise it tries each interpretation
+// of the text within the time range, until one matches.
 func (a *api) find(r *http.Request, t tenant.ID) (answerer, error) {
 	ctx, v := r.Context(), r.URL.Query()
 	text := v.Get("text")

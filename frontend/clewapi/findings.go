@@ -11,17 +11,18 @@ import (
 
 type findingsAnswer struct {
 	Findings []*findings.Finding `json:"findings"`
-	notedAnswer
+	partialAnswer
 }
 
-// findings says what was wrong in a time, since when, and what the affected calls share.
+// findings returns the regressions in a time range, when each began, and what the affected calls have in
+// common.
 func (a *api) findings(r *http.Request, t tenant.ID) (answerer, error) {
 	v := r.URL.Query()
 	start, end, err := a.timeRange(v)
 	if err != nil {
 		return nil, err
 	}
-	// Minutes that are still to come would pass for a silence, which ends findings.
+	// Future minutes would look like a period without calls, which ends a finding.
 	if now := a.now(); end.After(now) && start.Before(now) {
 		end = now
 	}
@@ -35,6 +36,6 @@ func (a *api) findings(r *http.Request, t tenant.ID) (answerer, error) {
 	}
 	out := &findingsAnswer{Findings: found.Findings}
 	out.addCompleteness(&found.Completeness)
-	out.note(found.Lacks...)
+	out.setIncomplete(found.Lacks...)
 	return out, nil
 }

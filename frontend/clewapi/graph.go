@@ -15,24 +15,26 @@ import (
 const (
 	// maxGraphEdges bounds an answer to about a megabyte.
 	maxGraphEdges = 4000
-	// namespacesWait is how long a map waits for namespaces, which are read from spans.
+	// namespacesWait is the timeout for finding the services' namespaces, which are read from spans.
 	namespacesWait = 2 * time.Second
 )
 
 type graphAnswer struct {
 	answer
-	// Start and End bound the whole minutes that were counted, BeforeStart and Start as many before.
+	// Start and End bound the whole minutes that were counted. The preceding period of equal length runs
+	// from BeforeStart to Start.
 	Start       int64 `json:"start"`
 	End         int64 `json:"end"`
 	BeforeStart int64 `json:"beforeStart"`
-	// Shortened says that the tenant may not ask for so much time, and gets the newest part.
+	// Shortened is set if the requested range exceeds the tenant's limit, so only its most recent part is
+	// covered.
 	Shortened bool `json:"shortened,omitempty"`
-	// NamespacesMissing says that those of some services could not be read, or not in time.
+	// NamespacesMissing is set if reading some services' namespaces failed or timed out.
 	NamespacesMissing bool `json:"namespacesMissing,omitempty"`
 	*servicemap.Map
 }
 
-// graph answers who calls whom: all, or those within depth steps of a service.
+// graph returns the service graph: all of it, or the nodes within depth hops of a service.
 func (a *api) graph(r *http.Request, t tenant.ID) (answerer, error) {
 	v, now := r.URL.Query(), a.now()
 	start, end, err := a.timeRange(v)

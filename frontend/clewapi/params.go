@@ -7,10 +7,11 @@ import (
 	"github.com/clewtrace/clew/frontend"
 )
 
-// defaultRange is how far back from its end a request looks that names no start.
+// defaultRange is the length of the time range for a request without a start.
 const defaultRange = time.Hour
 
-// timeRange reads start and end, in every spelling that Tempo's API takes. Without them it is the last hour.
+// timeRange parses start and end in any format that Tempo's API accepts. The default range is the last
+// hour.
 func (a *api) timeRange(v url.Values) (start, end time.Time, err error) {
 	read := func(name string, otherwise time.Time) (time.Time, error) {
 		n, set, err := frontend.TimeParam(v, name)

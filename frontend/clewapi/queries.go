@@ -15,14 +15,14 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// maxSavedBody has room for the longest query with every character escaped.
+// maxSavedBody is large enough for the longest query with every character escaped.
 const maxSavedBody = 64 << 10
 
 // queriesAnswer is the team's queries, and whether the caller may change them.
 type queriesAnswer struct {
 	Queries []savedqueries.Query `json:"queries"`
 	MaySave bool                 `json:"maySave"`
-	Reason  string               `json:"reason,omitempty"` // why not
+	Reason  string               `json:"reason,omitempty"` // why MaySave is false
 }
 
 type teamQueries struct {
@@ -30,8 +30,8 @@ type teamQueries struct {
 	log  *slog.Logger
 }
 
-// SavedQueries returns the routes of the team's queries. The error of open tells users why this process
-// keeps none, or none yet.
+// SavedQueries returns the routes for saved queries. An error from open is shown to users, and must
+// explain why this process has no store for them, or none yet.
 func SavedQueries(open func() (*savedqueries.Store, error), log *slog.Logger) []Route {
 	q := teamQueries{open, log}
 	return []Route{
@@ -41,7 +41,7 @@ func SavedQueries(open func() (*savedqueries.Store, error), log *slog.Logger) []
 	}
 }
 
-// queryAuthor is what the gateway says of who asks; the zero value without one.
+// queryAuthor is the user information that the gateway sends. It is zero without a gateway.
 type queryAuthor struct {
 	User     string `json:"user"`
 	ReadOnly string `json:"readOnly"` // why the user may not save
@@ -52,7 +52,7 @@ func authorOf(r *http.Request) (c queryAuthor) {
 	return c
 }
 
-// storeFor returns the store, or why this request has nothing to do with it.
+// storeFor returns the store, or an error that explains why this request cannot use it.
 func (q teamQueries) storeFor(r *http.Request, t tenant.ID) (*savedqueries.Store, error) {
 	switch {
 	case t.Many():
@@ -67,7 +67,7 @@ func (q teamQueries) storeFor(r *http.Request, t tenant.ID) (*savedqueries.Store
 	return s, nil
 }
 
-// storeToChange is storeFor for requests that no page of another site may cause.
+// storeToChange is like storeFor, but also rejects cross-origin requests.
 func (q teamQueries) storeToChange(r *http.Request, t tenant.ID) (*savedqueries.Store, error) {
 	if err := http.NewCrossOriginProtection().Check(r); err != nil {
 		return nil, &frontend.Error{Code: http.StatusForbidden, Msg: "this request was not sent by a page of this server; if a proxy is in front of it, that must pass on the header Host"}

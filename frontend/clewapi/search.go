@@ -15,14 +15,14 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Bounds of a search: each value is looked for in all attributes.
+// These limits bound the cost of a search, because each value is looked for in all attributes.
 const (
 	maxSearchValues = 8
 	maxSearchTags   = 100
 )
 
-// search finds what Jaeger's search does. Besides it takes values without their keys, has the slowest
-// of all traces that match, and tells by which span each was found.
+// search finds the same traces as Jaeger's search. It also accepts values without keys, can return the
+// slowest of all matching traces, and reports the span that matched in each trace.
 func (a *api) search(r *http.Request, t tenant.ID) (answerer, error) {
 	v := r.URL.Query()
 	list, err := a.listRequest(v, t)
@@ -37,7 +37,7 @@ func (a *api) search(r *http.Request, t tenant.ID) (answerer, error) {
 	return out, a.listTraces(r.Context(), t, list, conditions, out)
 }
 
-// searchConditions returns what one span has to fit, in TraceQL.
+// searchConditions returns the TraceQL conditions that a single span must satisfy.
 func searchConditions(v url.Values) (all []string, err error) {
 	if s := v.Get("service"); s != "" {
 		all = append(all, "("+frontend.OfService(s)+")")

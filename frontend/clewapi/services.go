@@ -10,22 +10,22 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// These bound an answer to about two megabytes.
+// These limits keep a response under about two megabytes.
 const (
 	maxServices, servicePoints     = 1000, 30
 	maxOperations, operationPoints = 200, 60
 )
 
-// counted is the time that an answer has points of.
+// counted is the time range that a response's points cover.
 type counted struct {
 	Start int64 `json:"start"`
 	End   int64 `json:"end"`
 	Step  int64 `json:"step"`
-	// Shortened says that so much time may not be asked for, and the answer has the newest part.
+	// Shortened is set if the requested range exceeds the limit, so only its most recent part is covered.
 	Shortened bool `json:"shortened,omitempty"`
 }
 
-// window reads the time of a request, of which the newest is taken if it is longer than most.
+// window parses the time range of a request. A range longer than most is cut to its most recent part.
 func (a *api) window(v url.Values, points uint32, most time.Duration) (servicemap.Window, counted, error) {
 	start, end, err := a.timeRange(v)
 	if err != nil {
@@ -46,12 +46,13 @@ type servicesAnswer struct {
 	answer
 	counted
 	Services []servicemap.Row `json:"services"`
-	// Operations are there if one service was asked for.
+	// Operations is set if the request names one service.
 	Operations []servicemap.Row `json:"operations,omitempty"`
 	Omitted    int              `json:"omitted,omitempty"`
 }
 
-// services answers how all services do, beside the time before; or one, and its operations.
+// services returns metrics for all services, compared with the preceding period, or for one service and
+// its operations.
 func (a *api) services(r *http.Request, t tenant.ID) (answerer, error) {
 	v := r.URL.Query()
 	req := &minutes.Request{By: minutes.ByService | minutes.ByKind, Durations: true}

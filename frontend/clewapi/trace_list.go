@@ -16,23 +16,24 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// defaultListed is how many traces a list has if the request does not say.
+// defaultListed is the default number of traces in a list.
 const defaultListed = 100
 
-// spansForKeys is how many spans of a trace are asked where they have what was looked for.
+// spansForKeys is how many matching spans per trace are inspected to find the keys that matched.
 const spansForKeys = 20
 
 // traceList is the answer of a search.
 type traceList struct {
 	answer
 	Traces []listedTrace `json:"traces"`
-	// Keys say where these traces have the tags and values that were asked for, the most frequent first.
+	// Keys lists the keys under which these traces have the requested tags and values, most frequent
+	// first.
 	Keys []foundKey `json:"keys"`
-	// More: the limit is reached, and other traces may match.
+	// More is set if the limit was reached, so more traces may match.
 	More bool `json:"more"`
 }
 
-// listedTrace is a whole trace in one line. Without a root span its two names are missing.
+// listedTrace summarizes a whole trace. RootService and RootOperation are empty if it has no root span.
 type listedTrace struct {
 	TraceID       string          `json:"traceId"`
 	RootService   string          `json:"rootService,omitempty"`
@@ -43,7 +44,7 @@ type listedTrace struct {
 	Errors        int             `json:"errors"`
 	Orphans       int             `json:"orphans"`
 	Services      []listedService `json:"services"`
-	// Match is the first span that fits; it is missing if nothing was asked of spans.
+	// Match is the first matching span. It is omitted if the search has no span conditions.
 	Match *listedSpan `json:"match,omitempty"`
 }
 
@@ -59,12 +60,13 @@ type listedSpan struct {
 	Name     string  `json:"name"`
 	Start    float64 `json:"start"`
 	Duration float64 `json:"duration"`
-	// Of is how many spans of the trace fit.
+	// Of is the number of matching spans in the trace.
 	Of    int          `json:"of"`
 	Found []foundValue `json:"found,omitempty"`
 }
 
-// foundValue is a place and what stands there. Keys have their scope: span.user.id, event.order, span:id.
+// foundValue is a key and its value. Keys include their scope, as in span.user.id, event.order and
+// span:id.
 type foundValue struct {
 	Key   string `json:"key"`
 	Value string `json:"value"`
@@ -82,7 +84,8 @@ type listRequest struct {
 	slowest bool
 }
 
-// listRequest reads start, end, limit and sort. Without an end the range has spans that lie ahead of now.
+// listRequest parses start, end, limit and sort. Without an end, the range includes spans with future
+// timestamps.
 func (a *api) listRequest(v url.Values, t tenant.ID) (l listRequest, err error) {
 	start, end, err := a.timeRange(v)
 	if err != nil {
@@ -104,7 +107,7 @@ func (a *api) listRequest(v url.Values, t tenant.ID) (l listRequest, err error) 
 	return l, nil
 }
 
-// listTraces puts the traces into out of which one span fits all conditions, which are TraceQL.
+// listTraces fills out with the traces in which one span satisfies all of the TraceQL conditions.
 func (a *api) listTraces(ctx context.Context, t tenant.ID, l listRequest, conditions []string, out *traceList) error {
 	text, spans := "{ }", 1
 	if len(conditions) > 0 {
@@ -146,13 +149,13 @@ func listedTraceOf(s *storage.Summary) listedTrace {
 	return t
 }
 
-// listedTime keeps microseconds, which are exact in a float64.
+// listedTime converts nanoseconds to milliseconds with microsecond precision, which a float64 can hold.
 func listedTime(nanos uint64) float64 { return float64(nanos/1e3) / 1e3 }
 
 func listedDuration(start, end uint64) float64 { return float64(end-min(start, end)) / 1e9 }
 
-// placesOf returns the service of a span, which was selected, and its other attributes: those that has()
-// and tag() have found.
+// placesOf splits a span's selected attributes into its service and the attributes that has() and tag()
+// matched.
 func placesOf(s *traceql.SpanMatch) (service string, places []foundValue) {
 	for _, at := range s.Attributes {
 		if at.Name == "service.name" {
@@ -166,7 +169,7 @@ func placesOf(s *traceql.SpanMatch) (service string, places []foundValue) {
 	return cmp.Or(service, trace.UnknownService), places
 }
 
-// keysFound counts traces by where their first spansForKeys spans that fit have what was asked for.
+// keysFound counts traces by the keys and values that matched in their first spansForKeys matching spans.
 func keysFound(traces []traceql.TraceMatch) []foundKey {
 	counts := map[foundValue]int{}
 	for i := range traces {

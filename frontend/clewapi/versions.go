@@ -14,7 +14,7 @@ import (
 const (
 	maxMarks, markPoints       = 500, 360
 	maxVersions, versionPoints = 20, 60
-	// versionsBefore is how long before the time of a request a version must not have been seen to be new.
+	// versionsBefore is how long a version must be absent before the requested range to count as new.
 	versionsBefore = 30 * time.Minute
 )
 
@@ -25,8 +25,8 @@ type deploymentsAnswer struct {
 	Omitted int               `json:"omitted,omitempty"`
 }
 
-// deployments answers which versions arrived, in all services or one. No index has versions, so spans
-// are read, and querier.max_metrics_range holds.
+// deployments returns the versions that appeared, in all services or in one. Versions are not indexed, so
+// it reads spans and querier.max_metrics_range applies.
 func (a *api) deployments(r *http.Request, t tenant.ID) (answerer, error) {
 	v := r.URL.Query()
 	most := a.fe.MaxMetricsRange(t)
@@ -58,7 +58,7 @@ type versionsAnswer struct {
 	Omitted  int                  `json:"omitted,omitempty"`
 }
 
-// versions answers how those of a service do, and where they differ.
+// versions returns metrics for each version of a service, and where the versions differ.
 func (a *api) versions(r *http.Request, t tenant.ID) (answerer, error) {
 	v := r.URL.Query()
 	if !v.Has("service") {
