@@ -8,26 +8,26 @@ import (
 
 // Config says how queries are divided among queriers.
 type Config struct {
-	// ShardSpans is how many spans one querier looks at for a query. For more, several
-	// work on it.
+	// ShardSpans is the target number of spans per shard. A query over more spans is split among several
+	// queriers.
 	ShardSpans int `yaml:"shard_spans" min:"1"`
-	// MaxShards is how many may work on one query.
+	// MaxShards is the maximum number of queriers that work on one query.
 	MaxShards int `yaml:"max_shards" min:"1" max:"1024"`
-	// Concurrency is how many parts of queries a querier gets from one frontend at the
-	// same time. Others wait; those of each tenant take turns.
+	// Concurrency is how many shards one frontend runs at a time per querier. Further shards wait in a
+	// queue, in which tenants take turns.
 	Concurrency int `yaml:"concurrency" min:"1" max:"10000"`
-	// TenantConcurrency is how many parts of the queries of one tenant may be under way. 0:
-	// as many as there is room for.
+	// TenantConcurrency is how many shards of one tenant's queries may run at a time. 0 means no limit
+	// beyond Concurrency.
 	TenantConcurrency int `yaml:"tenant_concurrency" min:"0"`
-	// HedgeAfter is when another querier is asked too because the first one has not
-	// answered. 0: never. No more than one part in twenty is asked twice.
+	// HedgeAfter is how long to wait for a querier before sending the shard to a second one too. At most
+	// one shard in twenty is hedged. 0 disables hedging.
 	HedgeAfter time.Duration `yaml:"hedge_after" min:"0s"`
-	// MaxAnswerBytes bounds what one querier may answer.
+	// MaxAnswerBytes limits the size of one querier's response.
 	MaxAnswerBytes setting.Bytes `yaml:"max_answer_bytes" min:"1MiB" max:"16GiB"`
 }
 
-// DefaultConfig is 8 million spans a querier, 64 queriers a query, 16 parts at a time, 2 s
-// until another one is asked, and 1 GiB for an answer.
+// DefaultConfig returns the defaults: 8 million spans per shard, 64 shards per query, 16 concurrent shards
+// per querier, hedging after 2 s, and responses of up to 1 GiB.
 func DefaultConfig() Config {
 	return Config{ShardSpans: 8_000_000, MaxShards: 64, Concurrency: 16, HedgeAfter: 2 * time.Second, MaxAnswerBytes: 1 << 30}
 }

@@ -1,12 +1,10 @@
-// Package dispatch answers queries with queriers in other processes. It divides a large
-// query among several: each takes some of all traces, wherever their spans lie, and so
-// answers for them exactly as one process would for all. What they answer is put together
-// here.
+// Package dispatch runs queries on queriers in other processes. It splits a large query into shards and
+// merges their results. Each shard covers a subset of the traces, with all of their spans in every source,
+// so its result for these traces is exact.
 //
-// Traces are divided by ranges of their IDs (storage.Shard), and blocks are sorted by ID:
-// each querier reads other row groups. The same part of a tenant's traces goes to the same
-// querier as long as that is there and not too busy, so that what it has in memory is of use
-// again.
+// A shard is a range of trace IDs (storage.Shard). Blocks are sorted by ID, so each querier reads
+// different row groups. A tenant's shard always goes to the same querier, as long as that querier is
+// available and not overloaded, which keeps its caches useful.
 package dispatch
 
 import (
@@ -31,17 +29,17 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Worker is a querier with the name that it keeps.
+// Worker is a querier with a stable name.
 type Worker struct {
 	Name string
 	querygrpc.Querier
 }
 
-// Options are what a Dispatcher gets from the process.
+// Options are the dependencies of a Dispatcher.
 type Options struct {
-	// Metrics are the limits of metrics queries, the same as those of the queriers.
+	// Metrics holds the limits for metrics queries, which match the queriers' limits.
 	Metrics enginemetrics.Options
-	// MaxMemoryBytes is what the spans of an answer may take, from all queriers; 0: any.
+	// MaxMemoryBytes limits the memory for a result's spans, summed over all queriers. 0 means unlimited.
 	MaxMemoryBytes setting.Bytes
 	Logger         *slog.Logger
 	Registerer     prometheus.Registerer // may be nil
@@ -54,27 +52,27 @@ type Dispatcher struct {
 	opts    Options
 	workers func() []Worker
 	queue   *fairqueue.Queue
-	turns   *memory.Turns // of whole traces
+	turns   *memory.Turns // for whole-trace lookups
 	metrics *metrics
 
 	mu           sync.Mutex
 	running      map[string]int // jobs by worker
-	recentJobs   float64        // of late; and how many of them were hedged
+	recentJobs   float64        // decaying counts of recent jobs and of hedged requests
 	recentHedges float64
 }
 
-// New returns a Dispatcher. workers returns the queriers that are there now.
+// New returns a Dispatcher. workers returns the currently available queriers.
 func New(cfg Config, workers func() []Worker, o Options) *Dispatcher {
 	d := &Dispatcher{cfg: cfg, opts: o, workers: workers, turns: memory.NewTurns(), running: map[string]int{}, metrics: newMetrics(o.Registerer)}
 	d.queue = fairqueue.New(func() int { return cfg.Concurrency * len(workers()) }, func(tenant.ID) int { return cfg.TenantConcurrency })
 	return d
 }
 
-// freeJobs is how many jobs a querier may always have, however few the others have.
+// freeJobs is how many jobs a querier may always run, regardless of the load on the others.
 const freeJobs = 4
 
-// pick chooses a querier that was not tried, and counts a job for it: the one that the key
-// falls to, unless it has a quarter more to do than the others have on average.
+// pick chooses an untried querier and counts a job for it. It uses rendezvous hashing on key, and skips a
+// querier whose load is 25% above the average.
 func (d *Dispatcher) pick(key uint64, tried []string) (w Worker, ok bool) {
 	all := slices.Clone(d.workers())
 	rank := make(map[string]uint64, len(all))
@@ -122,7 +120,7 @@ func (d *Dispatcher) done(worker string) {
 	}
 }
 
-// mayHedge reports whether another part may be asked twice.
+// mayHedge reports whether the hedging budget allows another request, and counts it if so.
 func (d *Dispatcher) mayHedge() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -136,12 +134,12 @@ func (d *Dispatcher) mayHedge() bool {
 	return true
 }
 
-// affinityKey is what goes to the same querier.
+// affinityKey returns the hash that routes a tenant's shard to the same querier each time.
 func affinityKey(id tenant.ID, s storage.Shard) uint64 {
 	return xxhash.Sum64String(fmt.Sprintf("%s/%d/%d", id, s.N, s.Of))
 }
 
-// shards returns the parts that a query over a time is divided into.
+// shards splits a query over a time range into shards.
 func (d *Dispatcher) shards(ctx context.Context, id tenant.ID, within storage.TimeRange) ([]storage.Shard, error) {
 	n := min(len(d.workers()), d.cfg.MaxShards)
 	if n > 1 {
@@ -163,14 +161,14 @@ func (d *Dispatcher) shards(ctx context.Context, id tenant.ID, within storage.Ti
 	return out, nil
 }
 
-// part is what one querier is asked of a query.
+// part is the shard of a query that one querier runs.
 type part struct {
-	n     int // its number among all parts
+	n     int // the shard's index
 	shard storage.Shard
-	first bool // no other querier was asked for it before
+	first bool // this is the first attempt for the shard
 }
 
-// runShards has all parts of a query answered, at the same time.
+// runShards splits a query into shards and runs them concurrently.
 func runShards[A any](ctx context.Context, d *Dispatcher, id tenant.ID, within storage.TimeRange, do func(ctx context.Context, q querygrpc.Querier, p part) (A, error)) ([]A, error) {
 	shards, err := d.shards(ctx, id, within)
 	if err != nil {
@@ -179,7 +177,7 @@ func runShards[A any](ctx context.Context, d *Dispatcher, id tenant.ID, within s
 	return runParts(ctx, d, id, shards, do)
 }
 
-// runParts is runShards for parts that are known.
+// runParts is like runShards, for shards that are already chosen.
 func runParts[A any](ctx context.Context, d *Dispatcher, id tenant.ID, shards []storage.Shard, do func(ctx context.Context, q querygrpc.Querier, p part) (A, error)) ([]A, error) {
 	d.metrics.shards.Observe(float64(len(shards)))
 	out := make([]A, len(shards))

@@ -2,7 +2,7 @@ package dispatch
 
 import "sync"
 
-// interimAnswers are what parts of a query have answered so far, for its client.
+// interimAnswers collects the partial results of a query's shards, to stream them to the client.
 type interimAnswers[A any] struct {
 	mu     sync.Mutex
 	of     map[int]*A
@@ -10,26 +10,26 @@ type interimAnswers[A any] struct {
 	ended  bool
 }
 
-func newInterimAnswers[A any](tell func([]*A)) *interimAnswers[A] {
-	return &interimAnswers[A]{of: map[int]*A{}, notify: tell}
+func newInterimAnswers[A any](notify func([]*A)) *interimAnswers[A] {
+	return &interimAnswers[A]{of: map[int]*A{}, notify: notify}
 }
 
-// end keeps a querier whose answer is not needed any more from telling the client.
+// end stops further updates, so that a querier whose result is no longer needed cannot send to the client.
 func (i *interimAnswers[A]) end() {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	i.ended = true
 }
 
-// note keeps the last answer of part n for what is told next.
-func (i *interimAnswers[A]) note(n int, a *A) {
+// record stores the final result of shard n, to be included in the next update.
+func (i *interimAnswers[A]) record(n int, a *A) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	i.of[n] = a
 }
 
-// progress returns what a part calls with its answers so far. nil: the client does not want
-// them, or another querier may send them too.
+// progress returns the callback for a shard's partial results. It returns nil if the client does not want
+// them, or if another querier may be sending them too.
 func (i *interimAnswers[A]) progress(p part, wanted bool) func(*A) {
 	if !wanted || !p.first {
 		return nil

@@ -9,8 +9,9 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// runJob has one part of a query answered. The same key goes to the same querier if possible.
-// first is false where another one may be answering too.
+// runJob runs one shard of a query on a querier. Jobs with the same key go to the same querier if
+// possible. first is false for a retry or a hedged request, when another querier may be running the job
+// too.
 func runJob[A any](ctx context.Context, d *Dispatcher, id tenant.ID, key uint64, do func(ctx context.Context, q querygrpc.Querier, first bool) (A, error)) (out A, err error) {
 	began := time.Now()
 	leave, err := d.queue.Enter(ctx, id)
@@ -28,7 +29,7 @@ func runJob[A any](ctx context.Context, d *Dispatcher, id tenant.ID, key uint64,
 	return a.wait(ctx)
 }
 
-// attempts are the queriers that are asked for one part of a query.
+// attempts tracks the requests to queriers for one shard.
 type attempts[A any] struct {
 	dispatcher *Dispatcher
 	key        uint64
@@ -43,7 +44,7 @@ type result[A any] struct {
 	err    error
 }
 
-// start asks one more querier, if there is one and they were not too many.
+// start sends the job to another querier, unless none is left or maxAttempts is reached.
 func (a *attempts[A]) start(ctx context.Context) bool {
 	if len(a.tried) == maxAttempts {
 		return false
@@ -63,7 +64,7 @@ func (a *attempts[A]) start(ctx context.Context) bool {
 	return true
 }
 
-// wait returns the first answer. It asks another querier if one is gone, or slow.
+// wait returns the first result. It tries another querier if one is unavailable or slow.
 func (a *attempts[A]) wait(ctx context.Context) (out A, err error) {
 	d := a.dispatcher
 	var slow <-chan time.Time
@@ -97,7 +98,7 @@ func (a *attempts[A]) wait(ctx context.Context) (out A, err error) {
 	}
 }
 
-// unansweredError is an error after which the same query may succeed.
+// unansweredError is a retryable error: no querier answered.
 type unansweredError struct{ error }
 
 // HTTPStatus is 503.
@@ -106,16 +107,16 @@ func (*unansweredError) HTTPStatus() int { return 503 }
 // Unwrap returns the reason.
 func (e *unansweredError) Unwrap() error { return e.error }
 
-// maxAttempts is how many queriers are asked at most for one part.
+// maxAttempts is the maximum number of queriers that are tried for one shard.
 const maxAttempts = 3
 
 type noQuerierError struct{}
 
 func (*noQuerierError) Error() string {
-	return "no querier is there: start one (--target=querier), and look at /status/ring"
+	return "no querier is available: start one (--target=querier), and look at /status/ring"
 }
 
-// HTTPStatus is 503: later there may be one.
+// HTTPStatus is 503, because a querier may become available later.
 func (*noQuerierError) HTTPStatus() int { return 503 }
 
 // errNoQueriers reports that there is no querier at all.

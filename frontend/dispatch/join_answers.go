@@ -11,7 +11,7 @@ import (
 	"github.com/clewtrace/clew/storage/ctxsort"
 )
 
-// joinCompleteness says what an answer rests on that is put together from several.
+// joinCompleteness merges the completeness of several shards' results.
 func joinCompleteness(of []traceql.Completeness) traceql.Completeness {
 	if len(of) == 1 {
 		return of[0]
@@ -21,7 +21,7 @@ func joinCompleteness(of []traceql.Completeness) traceql.Completeness {
 		out.SourcesPlanned += c.SourcesPlanned
 		out.SourcesRead += c.SourcesRead
 		out.SourcesPruned += c.SourcesPruned
-		out.BlockBytes = max(out.BlockBytes, c.BlockBytes) // each has planned the same blocks
+		out.BlockBytes = max(out.BlockBytes, c.BlockBytes) // every shard plans the same blocks
 		out.Horizon = max(out.Horizon, c.Horizon)
 		out.Ahead = max(out.Ahead, c.Ahead)
 		out.Gets += c.Gets
@@ -43,8 +43,8 @@ func joinCompleteness(of []traceql.Completeness) traceql.Completeness {
 	return out
 }
 
-// joinSearch puts the answers for several shards together as one querier would have
-// answered. If the context ends, it is worth nothing.
+// joinSearch merges the results of several shards into the result that a single querier would return. The
+// result is invalid if ctx has ended.
 func joinSearch(ctx context.Context, req *traceql.SearchRequest, parts []*traceql.SearchAnswer) *traceql.SearchAnswer {
 	if len(parts) == 1 {
 		return parts[0]
@@ -52,7 +52,7 @@ func joinSearch(ctx context.Context, req *traceql.SearchRequest, parts []*traceq
 	out := &traceql.SearchAnswer{}
 	var completeness []traceql.Completeness
 	by := req.Query.Pipeline.Order()
-	sure := uint64(0) // an answer that was cut short knows of no older trace
+	sure := uint64(0) // a truncated result says nothing about older traces
 	more := false
 	for _, p := range parts {
 		completeness = append(completeness, p.Completeness)

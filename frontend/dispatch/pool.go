@@ -10,7 +10,7 @@ import (
 	"github.com/clewtrace/clew/storage/rpc"
 )
 
-// Pool keeps a connection to each querier that is there.
+// Pool keeps a connection to each available querier.
 type Pool struct {
 	addresses      func() map[string]string // addresses by name
 	died           func(name string) bool
@@ -27,17 +27,17 @@ type connection struct {
 	*grpc.ClientConn
 }
 
-// NewPool returns a Pool of the queriers at some addresses, host:port, by name. died reports of
-// one that has no address any more whether it ended without saying so before.
+// NewPool returns a Pool. addresses returns each querier's host:port by name. died reports whether a
+// querier that has lost its address ended without announcing its shutdown.
 func NewPool(cfg Config, net *rpc.Net, addresses func() map[string]string, died func(name string) bool) *Pool {
 	return &Pool{addresses: addresses, died: died, maxAnswerBytes: int(cfg.MaxAnswerBytes), net: net, conns: map[string]*connection{}}
 }
 
-// drainTime is how long a querier that stops has at most for what it was asked before.
+// drainTime is how long a querier that is shutting down may take to finish its requests.
 const drainTime = 10 * time.Second
 
-// Workers returns the queriers that are there now. Do not write. What a querier that died was
-// asked ends with an error; one that stops answers it.
+// Workers returns the available queriers. The caller must not modify the result. Pending requests to a
+// querier that died fail, while a querier that shuts down gracefully completes them.
 func (p *Pool) Workers() []Worker {
 	now := p.addresses()
 	p.mu.Lock()
@@ -63,7 +63,7 @@ func (p *Pool) Workers() []Worker {
 		if c == nil {
 			conn, err := p.net.Dial(address)
 			if err != nil {
-				continue // no address: the ring checks them
+				continue // invalid address; the ring validates addresses
 			}
 			c = &connection{address, conn}
 			p.conns[name] = c

@@ -13,17 +13,17 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// lookupShards is how many parts look-ups by ID are spread over, so that a querier has the
-// filters of its IDs in memory.
+// lookupShards is the number of ID ranges that trace lookups are routed by, so that each querier caches
+// the Bloom filters for its own IDs.
 const lookupShards = 64
 
-// listed is a list with what it rests on.
+// listed is a list with its completeness.
 type listed[T any] struct {
 	list []T
 	storage.Completeness
 }
 
-// runUnsharded has a query answered by one querier.
+// runUnsharded runs a query on a single querier.
 func runUnsharded[T any](ctx context.Context, d *Dispatcher, id tenant.ID, key uint64, do func(ctx context.Context, q querygrpc.Querier) ([]T, storage.Completeness, error)) ([]T, storage.Completeness, error) {
 	a, err := runJob(ctx, d, id, key, func(ctx context.Context, q querygrpc.Querier, _ bool) (a listed[T], err error) {
 		a.list, a.Completeness, err = do(ctx, q)
@@ -41,7 +41,8 @@ func (d *Dispatcher) Trace(ctx context.Context, id tenant.ID, tid trace.ID, with
 	return out[0], c, nil
 }
 
-// Traces implements frontend.Querier. If there is no room for them, it asks again when there is.
+// Traces implements frontend.Querier. If the memory budget is exhausted, it retries when memory is
+// available.
 func (d *Dispatcher) Traces(ctx context.Context, id tenant.ID, ids []trace.ID, within storage.TimeRange) (out []*trace.Trace, c storage.Completeness, err error) {
 	part := storage.Shard{Of: lookupShards}
 	for len(ids) > 0 && !part.Has(&ids[0]) {
@@ -77,8 +78,8 @@ func (d *Dispatcher) Operations(ctx context.Context, id tenant.ID, service strin
 	})
 }
 
-// Minutes implements minutes.Source. It is not divided: the index of a block counts all of its traces,
-// and the querier that is asked remembers what each contributes.
+// Minutes implements minutes.Source. The request is not sharded, because a block's rollups cover all of
+// its traces, and the querier caches each block's partial aggregate.
 func (d *Dispatcher) Minutes(ctx context.Context, id tenant.ID, req *minutes.Request) (*minutes.Answer, error) {
 	return runJob(ctx, d, id, affinityKey(id, storage.Shard{}), func(ctx context.Context, q querygrpc.Querier, _ bool) (*minutes.Answer, error) {
 		return q.Minutes(ctx, id, req)
@@ -128,7 +129,7 @@ func (d *Dispatcher) TagNames(ctx context.Context, id tenant.ID, req *traceql.Ta
 		own.Shard, own.Progress = p.shard, soFar.progress(p, req.Progress != nil)
 		return q.TagNames(ctx, id, &own)
 	}
-	if req.Filter == nil && redact.FromContext(ctx) == nil { // no spans are read for it
+	if req.Filter == nil && redact.FromContext(ctx) == nil { // this query reads no spans
 		return runJob(ctx, d, id, affinityKey(id, storage.Shard{}), func(ctx context.Context, q querygrpc.Querier, first bool) (*traceql.TagNamesAnswer, error) {
 			return ask(ctx, q, part{first: first})
 		})

@@ -13,8 +13,8 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// QueryMetrics implements frontend.TraceQL. The queriers count; what stands behind that, like
-// averages and topk(), is computed here.
+// QueryMetrics implements frontend.TraceQL. The queriers compute partial aggregates, and the later stages,
+// such as averages and topk(), run here.
 func (d *Dispatcher) QueryMetrics(ctx context.Context, id tenant.ID, req *traceql.MetricsRequest) (*traceql.MetricsAnswer, error) {
 	m, err := enginemetrics.New(req, d.opts.Metrics)
 	if err != nil {
@@ -26,10 +26,10 @@ func (d *Dispatcher) QueryMetrics(ctx context.Context, id tenant.ID, req *traceq
 			return nil, err
 		}
 	}
-	ctx, done := memory.Step(ctx) // of the parts; the caller charges for the answer
+	ctx, done := memory.Step(ctx) // for the partial aggregates; the caller charges for the result
 	defer done()
 	soFar := newInterimAnswers(func(all []*wire.MetricsCount) {
-		if a, err := joinMetrics(ctx, m, all, finishedPoints(m, all, len(shards))); err == nil { // else the last answer will say so
+		if a, err := joinMetrics(ctx, m, all, finishedPoints(m, all, len(shards))); err == nil { // the final result reports any error
 			req.Progress(a)
 		}
 	})
@@ -42,7 +42,7 @@ func (d *Dispatcher) QueryMetrics(ctx context.Context, id tenant.ID, req *traceq
 			err = memory.Of(ctx).Charge(count.Part.MemoryUsed())
 		}
 		if err == nil {
-			soFar.note(p.n, count)
+			soFar.record(p.n, count)
 		}
 		return count, err
 	})
@@ -52,8 +52,8 @@ func (d *Dispatcher) QueryMetrics(ctx context.Context, id tenant.ID, req *traceq
 	return joinMetrics(ctx, m, parts, nil)
 }
 
-// joinMetrics makes one answer of what the queriers have counted. finished is the points at
-// which all of them have counted everything; nil: these are all points.
+// joinMetrics merges the queriers' partial aggregates into one result. finished marks the points that all
+// queriers have completed. Nil means all points.
 func joinMetrics(ctx context.Context, m *enginemetrics.Aggregator, parts []*wire.MetricsCount, finished storage.Bitmap) (out *traceql.MetricsAnswer, err error) {
 	total := m.Fork()
 	held := memory.NewMeter(ctx)
@@ -85,18 +85,18 @@ func joinMetrics(ctx context.Context, m *enginemetrics.Aggregator, parts []*wire
 	return out, nil
 }
 
-// finishedPoints are those at which all parts of a query have counted everything.
+// finishedPoints returns the points that every shard of a query has completed.
 func finishedPoints(m *enginemetrics.Aggregator, parts []*wire.MetricsCount, shards int) storage.Bitmap {
 	finished := m.AllPoints()
 	if len(parts) < shards {
-		clear(finished) // nothing is known of the others
+		clear(finished) // some shards have not reported yet
 	}
 	for _, p := range parts {
 		for i := range finished {
 			if i < len(p.Finished) {
 				finished[i] &= p.Finished[i]
 			} else {
-				finished[i] = 0 // a querier of the release before does not say
+				finished[i] = 0 // queriers of the previous release do not report this
 			}
 		}
 	}
