@@ -16,7 +16,7 @@ type Cause struct {
 
 	// kinds and messages identify all root causes: their types and places, and their messages.
 	kinds, messages string
-	// typeIs and is are conditions of TraceQL: for Type alone, and for Type and Message.
+	// typeIs is the TraceQL condition for Type, and is is the condition for Type and Message.
 	typeIs, is string
 }
 
@@ -75,7 +75,7 @@ func distinct(roots []root) []root {
 	return roots[:min(len(roots), maxCauses)]
 }
 
-// causeOf sums up distinct root causes that were found in a field of TraceQL.
+// causeOf summarizes distinct root causes that were found in the given TraceQL field.
 func causeOf(roots []root, field string) Cause {
 	first := roots[0]
 	c := Cause{Type: first.typ, Message: first.message, More: len(roots) - 1}
@@ -95,7 +95,7 @@ func causeOf(roots []root, field string) Cause {
 	return c
 }
 
-// contains returns the condition of TraceQL that a field has some texts, in their order.
+// contains returns a TraceQL condition that matches a field containing the texts in order.
 func contains(field string, texts ...string) string {
 	pattern := Gap + strings.Join(texts, Gap) + Gap
 	for strings.Contains(pattern, Gap+Gap) {

@@ -8,10 +8,11 @@ import (
 // link is one of the exceptions that a stack trace prints.
 type link struct {
 	typ, message string
-	frame        frame // the innermost of the application
+	frame        frame // the innermost application frame
 	wrapper      *link // nil for the outermost
-	wraps        bool  // it has a cause, so it is no root cause
-	// handled: the wrapper was raised while this one was handled, and does not call it its cause.
+	wraps        bool  // it has a cause, so it is not a root cause
+	// handled is set if the wrapper was raised while this exception was being handled, and does not name
+	// it as its cause.
 	handled bool
 	// typeLast: the stack trace prints the message before the type.
 	typeLast bool
@@ -42,7 +43,7 @@ func (c *chain) wrap(l, cause *link) *link {
 
 // readChain reads a stack trace of Java, Go, Python, Node, .NET, Ruby, PHP or Rust.
 func readChain(stack string) chain {
-	if _, below, ok := strings.Cut(stack, "\npanic("); ok { // above it is who recovered
+	if _, below, ok := strings.Cut(stack, "\npanic("); ok { // the frames above belong to the code that recovered
 		stack = below
 	}
 	if isPython(stack) {

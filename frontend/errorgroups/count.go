@@ -11,28 +11,30 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// pageBytes is what a page is meant to take: the next one has as many traces as fit by the last.
+// pageBytes is the target memory size of a page. The previous page's bytes per trace determine how many
+// traces the next page requests.
 const pageBytes = 32 << 20
 
-// counter counts the errors of a request's time.
+// counter counts the errors in the requested time range.
 type counter struct {
 	*finder
 	table *table
-	// until is when counting has to end, so that there is time for the rest; zero: never.
+	// until is the deadline for counting, which leaves time for the rest of the request. Zero means no
+	// deadline.
 	until time.Time
-	// pageOf has the page in which a trace was counted, of those since the time was last narrowed: a span that
-	// arrives meanwhile can move it to a later one.
+	// pageOf records the page in which each trace was counted since the range was last narrowed. A span
+	// that arrives meanwhile can move a trace to a later page, where it must not count again.
 	pageOf map[trace.ID]int
 	pages  int
 
 	skipped, guessed, ungrouped int
 }
 
-// count reads the errors of the request's time into t, the newest first.
+// count reads the errors in the requested range into t, newest first.
 //
-// A search that continues behind a key looks at all traces before that again. So the time is narrowed
-// instead: once a page has ended at a trace that starts at some moment, the spans from that moment on are
-// counted to the end, which are the few of older traces, and the next search ends there.
+// A search that continues from a key scans all earlier results again, so count narrows the time range
+// instead. When a page ends at a trace that starts at time T, count finishes the spans from T onwards,
+// which are the few late spans of older traces. The next search then ends at T.
 func (f *finder) count(ctx context.Context, t *table) error {
 	c := &counter{finder: f, table: t, pageOf: map[trace.ID]int{}}
 	if deadline, ok := ctx.Deadline(); ok {
@@ -66,13 +68,13 @@ func (f *finder) count(ctx context.Context, t *table) error {
 			clear(c.pageOf)
 		}
 	}
-	f.cut(c.skipped, "%d spans with errors were not counted: of one trace the first %d are.", f.spansOfTrace)
-	f.cut(c.guessed, "%d spans have several exceptions, of which some lack type, message or stack trace. These may be in the wrong groups.")
-	f.cut(c.ungrouped, "%d errors are in no group: one answer tells %d kinds apart. Ask for less time, or for one service.", f.groups)
+	f.reportLimit(c.skipped, "%d spans with errors were not counted: of one trace the first %d are.", f.spansOfTrace)
+	f.reportLimit(c.guessed, "%d spans have several exceptions, of which some lack type, message or stack trace. These may be in the wrong groups.")
+	f.reportLimit(c.ungrouped, "%d errors are in no group: one answer tells %d kinds apart. Ask for less time, or for one service.", f.groups)
 	return nil
 }
 
-// exhausted says why no more is counted; empty: there is room and time.
+// exhausted returns why counting must stop, or "" if it can continue.
 func (c *counter) exhausted() string {
 	switch {
 	case c.out.Spans >= c.spans:

@@ -1,9 +1,10 @@
-// Package errorgroups groups exceptions and failed spans by what they are: type, message without its
-// numbers and IDs, root cause, and place in the code.
+// Package errorgroups groups exceptions and failed spans by type, message (without numbers and IDs), root
+// cause and code location.
 //
-// Nothing is kept for it. The errors of a time are read with searches in TraceQL, the newest first and a page
-// at a time, and counted one by one: so the cost goes with the number of errors, not of their messages. Then
-// the time before is searched for the groups that were found, each until it is met.
+// It needs no index. It reads the errors in a time range with TraceQL searches, newest first and one page
+// at a time, and counts them individually. The cost therefore grows with the number of errors, not with
+// the number of distinct messages. It then searches the lookback period before the range for an earlier
+// occurrence of each group.
 package errorgroups
 
 import (
@@ -23,7 +24,7 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Querier is what groups are made of.
+// Querier is the source of the spans to group.
 type Querier interface {
 	SearchTraceQL(context.Context, tenant.ID, *traceql.SearchRequest) (*traceql.SearchAnswer, error)
 	Trace(context.Context, tenant.ID, trace.ID, storage.TimeRange) (*trace.Trace, storage.Completeness, error)
@@ -32,33 +33,34 @@ type Querier interface {
 // Request asks for the errors of spans that start in [Start, End).
 type Request struct {
 	Start, End time.Time
-	// Before is how far back from Start a group is looked for until it is New; 0: not at all.
+	// Before is the length of the lookback period before Start. A group that does not occur in it is New.
+	// 0 disables the lookback.
 	Before time.Duration
-	// Service and Group, an ID, narrow the answer if they are not empty.
+	// Service and Group (a group ID) filter the result if they are not empty.
 	Service, Group string
 	// Stacks asks for the stack traces of examples.
 	Stacks bool
-	// MaxTraces is how many one search may return; 0: any number.
+	// MaxTraces limits the traces that one search returns. 0 means unlimited.
 	MaxTraces int
 }
 
-// Answer is the groups: those that are new or have returned, then the others, the most frequent first. Times are
-// milliseconds since 1970.
+// Answer lists the groups: new and returned groups first, and by descending frequency within each class.
+// Times are Unix milliseconds.
 type Answer struct {
 	Groups []*Group `json:"groups"`
-	// Spans counts those with an error that were read.
+	// Spans is the number of spans with errors that were read.
 	Spans int `json:"spans"`
-	// Point i of a group counts from Start + i·Step, which is seconds.
+	// Point i of a group starts at Start + i·Step. Step is in seconds.
 	Start int64   `json:"start"`
 	End   int64   `json:"end"`
 	Step  float64 `json:"step"`
-	// BeforeStart begins the time before, which ends at Start.
+	// BeforeStart is the start of the lookback period, which ends at Start.
 	BeforeStart int64 `json:"beforeStart"`
-	// CountedFrom is set if counting ended there: of the time before it, little or nothing was counted.
+	// CountedFrom is set if counting stopped early. Few or no errors before this time were counted.
 	CountedFrom int64 `json:"countedFrom,omitempty"`
-	// NothingBefore: the time before has no spans, with or without errors.
+	// NothingBefore is set if the lookback period has no spans at all.
 	NothingBefore bool `json:"nothingBefore,omitempty"`
-	// Cut has a sentence for each bound that was reached. Without any, counts and states are exact.
+	// Cut has one sentence for each limit that was reached. If it is empty, counts and states are exact.
 	Cut []string `json:"cut,omitempty"`
 
 	Completeness storage.Completeness `json:"-"`
@@ -66,22 +68,22 @@ type Answer struct {
 
 // bounds limit the work and the memory of a request.
 type bounds struct {
-	spans        int // that are counted
-	firstPage    int // traces of the first search
-	largestPage  int // and of those that follow
+	spans        int // spans counted
+	firstPage    int // traces in the first search
+	largestPage  int // traces in each later search
 	spansOfTrace int
-	wholeTraces  int // that are read for span.unpaired
-	groups       int // in memory
-	messages     int // groups that differ in nothing else
-	listed       int // groups of an answer
-	rounds       int // searches of the time before
+	wholeTraces  int // full traces read to resolve span.unpaired
+	groups       int // groups held in memory
+	messages     int // groups that differ only in their messages
+	listed       int // groups in the result
+	rounds       int // searches of the lookback period
 }
 
 var defaultBounds = bounds{spans: 200_000, firstPage: 5000, largestPage: 20_000, spansOfTrace: 2000, wholeTraces: 200, groups: 3000, messages: 200, listed: 300, rounds: 20}
 
 const maxPoints = 60
 
-// finder is a request under way.
+// finder is the state of a running request.
 type finder struct {
 	Request
 	bounds
@@ -90,13 +92,14 @@ type finder struct {
 	out    Answer
 }
 
-// Find answers a request. Where ctx has a deadline, it answers a part in time, and says so.
+// Find groups the errors for a request. If the deadline of ctx is too close, it returns a partial result
+// and says so in Answer.Cut.
 func Find(ctx context.Context, q Querier, t tenant.ID, r Request) (*Answer, error) {
 	return (&finder{Request: r, bounds: defaultBounds, q: q, tenant: t}).find(ctx)
 }
 
 func (f *finder) find(ctx context.Context) (*Answer, error) {
-	f.Before = max(min(f.Before, time.Duration(f.Start.UnixNano()-1)), 0) // to a querier 0 is no start
+	f.Before = max(min(f.Before, time.Duration(f.Start.UnixNano()-1)), 0) // a querier treats a start of 0 as unbounded
 	f.out = Answer{Start: f.Start.UnixMilli(), End: f.End.UnixMilli(), Step: f.step().Seconds(), BeforeStart: f.Start.Add(-f.Before).UnixMilli()}
 	t := &table{map[Kind]*Group{}, map[Kind]int{}}
 	if err := f.count(ctx, t); err != nil {
@@ -120,7 +123,7 @@ func (f *finder) find(ctx context.Context) (*Answer, error) {
 	return &f.out, nil
 }
 
-// step is whole milliseconds.
+// step returns the interval between points, in whole milliseconds.
 func (f *finder) step() time.Duration {
 	return ((f.End.Sub(f.Start)-1)/maxPoints/time.Millisecond + 1) * time.Millisecond
 }
@@ -138,20 +141,20 @@ func (f *finder) addCompleteness(c *storage.Completeness) {
 	f.out.Completeness = frontend.MergeCompleteness(&f.out.Completeness, c)
 }
 
-// cut notes a bound if it was reached by some; format has their number first.
-func (f *finder) cut(some int, format string, args ...any) {
+// reportLimit adds a sentence to Answer.Cut if some is positive. The first verb of format receives some.
+func (f *finder) reportLimit(some int, format string, args ...any) {
 	if some > 0 {
 		f.out.Cut = append(f.out.Cut, fmt.Sprintf(format, append([]any{some}, args...)...))
 	}
 }
 
-// list returns the groups that the answer has, the most frequent first.
+// list returns the groups to include in the result, most frequent first.
 func (f *finder) list(t *table) []*Group {
 	groups := slices.AppendSeq([]*Group{}, maps.Values(t.groups))
 	groups = slices.DeleteFunc(groups, func(g *Group) bool { return f.Group != "" && g.ID != f.Group })
 	slices.SortFunc(groups, func(a, b *Group) int {
 		return cmp.Or(b.Count-a.Count, cmp.Compare(b.Last, a.Last), strings.Compare(a.ID, b.ID))
 	})
-	f.cut(len(groups)-f.listed, "%d groups are left out: one answer has the %d most frequent. Ask for less time, or for one service.", f.listed)
+	f.reportLimit(len(groups)-f.listed, "%d groups are left out: one answer has the %d most frequent. Ask for less time, or for one service.", f.listed)
 	return groups[:min(len(groups), f.listed)]
 }

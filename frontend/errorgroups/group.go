@@ -7,35 +7,36 @@ import (
 	"strings"
 )
 
-// Group is the errors of one kind. Times are milliseconds since 1970, of the starts of spans.
+// Group holds the errors of one Kind. Times are span start times in Unix milliseconds.
 type Group struct {
 	ID string `json:"id"`
 	Kind
-	// Count is of spans: one that has the same exception twice counts once. Points has it by steps.
+	// Count is the number of spans. A span with the same exception twice counts once. Points breaks Count
+	// down by step.
 	Count  int   `json:"count"`
 	Points []int `json:"points"`
 	First  int64 `json:"first"`
 	Last   int64 `json:"last"`
 
 	State State `json:"state"`
-	// Since is when it began, came back, or else First.
+	// Since is when the group began or returned. Otherwise it equals First.
 	Since int64 `json:"since"`
-	// LastBefore is when it was last seen before Since; 0: it was not.
+	// LastBefore is the last occurrence before Since, or 0 if there is none.
 	LastBefore int64 `json:"lastBefore,omitempty"`
 
-	// Each of these has the most frequent first. Where there are more than maxShares, or spans have no
-	// version, they add up to less than Count.
+	// Services, Operations and Versions are sorted by descending count. They add up to less than Count if
+	// there are more than maxShares entries, or if spans have no version.
 	Services   []Share `json:"services"`
 	Operations []Share `json:"operations"`
 	Versions   []Share `json:"versions"`
 
-	// Example is the newest.
+	// Example is the newest error.
 	Example Example `json:"example"`
-	// Query is a spanset of TraceQL that finds all of them. It may find errors that look alike, too.
+	// Query is a TraceQL spanset that finds all errors of the group. It may also find similar errors.
 	Query string `json:"query"`
 }
 
-// Share is the errors of a group in a service, or in an operation or a version of one.
+// Share counts a group's errors in one service, or in one operation or version of a service.
 type Share struct {
 	Service string `json:"service"`
 	Name    string `json:"name,omitempty"`
@@ -54,7 +55,7 @@ type Example struct {
 
 const (
 	maxShares = 50
-	// Bytes of an example.
+	// These constants limit the bytes of an example's message and stack trace.
 	maxMessage, maxStack = 1000, 8 << 10
 )
 
@@ -104,7 +105,7 @@ func addShare(all []Share, s Share) []Share {
 	return append(all, s)
 }
 
-// absorb adds the errors of another group, which no span has in common with g.
+// absorb adds the errors of o to g. The two groups must have no span in common.
 func (g *Group) absorb(o *Group) {
 	if o.Last > g.Last {
 		g.Last, g.Example = o.Last, o.Example
@@ -128,13 +129,13 @@ func (g *Group) sortShares() {
 	}
 }
 
-// table has the groups while errors are counted. A group that is there has all errors of its kind.
+// table holds the groups during counting. A group in the table includes every error of its Kind.
 type table struct {
 	groups   map[Kind]*Group
 	messages map[Kind]int // how many groups a family has
 }
 
-// groupOf returns the group for an error, nil if there is no room for it.
+// groupOf returns the group for an error, or nil if the table is full.
 func (t *table) groupOf(k Kind, b *bounds, points int) *Group {
 	if g := t.groups[k]; g != nil {
 		return g
@@ -153,8 +154,8 @@ func (t *table) groupOf(k Kind, b *bounds, points int) *Group {
 	return g
 }
 
-// fold moves the messages that came once to the mixed group of their family, if it has one: they have
-// groups only since they were the first to be read.
+// fold merges each message that occurred only once into its family's mixed group, if there is one. Such
+// messages have their own groups only because they were read first.
 func (t *table) fold() {
 	for k, g := range t.groups {
 		if mixed := t.groups[k.family()]; mixed != nil && k.hasMessage() && g.Count == 1 {

@@ -11,26 +11,26 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 )
 
-// Kind is what the errors of a group have in common. Texts may have a Gap.
+// Kind is what the errors of a group have in common. Its strings may contain Gap.
 type Kind struct {
-	// Exception is false for spans that failed without one.
+	// Exception is false for spans that failed without an exception.
 	Exception bool `json:"exception"`
-	// Type is exception.type, or error.type; Message exception.message, or the message of the status.
+	// Type is exception.type or error.type. Message is exception.message or the status message.
 	Type    string `json:"type,omitempty"`
 	Message string `json:"message,omitempty"`
-	// Place is that of the root cause, if there is one.
+	// Place is the code location of the error, or of its root cause if it has one.
 	Place Place `json:"place,omitzero"`
 	Cause Cause `json:"cause,omitzero"`
 	// Service and Operation tell apart failed spans that have neither type nor message.
 	Service   string `json:"service,omitempty"`
 	Operation string `json:"operation,omitempty"`
-	// Mixed: the errors have too many different messages for a group of each.
+	// Mixed is set if the errors have too many distinct messages to give each its own group.
 	Mixed bool `json:"mixed,omitempty"`
 
-	typeIs string // condition of TraceQL
+	typeIs string // the TraceQL condition for Type
 }
 
-// id is the same in every process, and for every time.
+// id returns the group ID, which does not depend on the process or the time range.
 func (k Kind) id() string {
 	text := fmt.Appendf(nil, "%t %q %q %q %q %q %q %t", k.Exception, k.typeIs, k.Message, k.Place.where, k.Place.File, k.Service, k.Operation, k.Mixed)
 	sum := sha256.Sum256(append(text, k.Cause.kinds+k.Cause.messages...))
@@ -48,8 +48,8 @@ func (k Kind) family() Kind {
 // hasMessage reports whether a message sets k apart within its family.
 func (k Kind) hasMessage() bool { return k.Message != "" || k.Cause.messages != "" }
 
-// where returns a condition of TraceQL that holds for all errors of the kind. It can hold for others too:
-// a Gap stands for anything, and a frame may be anywhere in the stack.
+// where returns a TraceQL condition that matches all errors of this Kind. It may match others too, because
+// a Gap matches anything and a frame may be anywhere in the stack.
 func (k Kind) where() string {
 	message := ""
 	if k.Exception {
@@ -89,8 +89,8 @@ func and(conditions ...string) string {
 	return strings.Join(slices.DeleteFunc(conditions, func(c string) bool { return c == "" }), " && ")
 }
 
-// kinds finds out of which kind errors are. It remembers the stack traces that it has read.
-type kinds map[string]Kind // with Place and Cause alone
+// kinds classifies errors. It caches the result for each stack trace that it parses.
+type kinds map[string]Kind // only Place and Cause are set
 
 func (read kinds) ofException(s *span, e *exception) Kind {
 	k, known := read[e.stack]
@@ -122,7 +122,7 @@ func ofFailure(s *span) Kind {
 	case traceql.String:
 		k.Type = clip(t.S, maxText)
 		k.typeIs = matches("span.error.type", k.Type)
-	case traceql.Int: // a status of HTTP, against the conventions
+	case traceql.Int: // an HTTP status, although the conventions require a string
 		k.Type = t.String()
 		k.typeIs = "span.error.type = " + k.Type
 	default:
@@ -133,7 +133,7 @@ func ofFailure(s *span) Kind {
 	return k
 }
 
-// place is what the attributes code.* say, in today's names or in those before.
+// place returns the location given by the code.* attributes, under their current or their older names.
 func (s *span) place() (p Place) {
 	var conditions []string
 	add := func(name, text string) string {

@@ -5,10 +5,10 @@ import (
 	"strings"
 )
 
-// What tells the frames of runtimes and libraries from those of the application. A library that is missing
-// here is taken for the application: its errors are then one group, whoever called it.
+// These lists distinguish runtime and library frames from application frames. A library that is not listed
+// is treated as application code, so its errors form one group regardless of the caller.
 var (
-	// libraryNamespaces begin the methods of Java and .NET.
+	// libraryNamespaces are prefixes of Java and .NET method names.
 	libraryNamespaces = strings.Fields(`java. javax. jakarta. jdk. sun. com.sun. kotlin. kotlinx. scala. groovy. clojure. android.
 		akka. ch.qos. feign. graphql. okhttp3. okio. oracle. reactor. redis. retrofit2.
 		com.amazonaws. com.azure. com.datastax. com.fasterxml. com.google. com.microsoft. com.mongodb. com.mysql. com.netflix.
@@ -20,14 +20,14 @@ var (
 		System. Microsoft. Amazon. Azure. Confluent. Dapper. Google. Grpc. MassTransit. MediatR. MongoDB. MySqlConnector.
 		Newtonsoft. Npgsql. OpenTelemetry. Polly. RabbitMQ. StackExchange.`)
 
-	// These are parts of paths.
+	// These lists hold substrings of file paths.
 	pythonLibraries = []string{"site-packages", "dist-packages", "/lib/python", "/lib64/python", `\Lib\`}
 	rubyLibraries   = []string{"/gems/", "/lib/ruby/", "<internal:"}
 	phpLibraries    = []string{"/vendor/", `\vendor\`}
 	rustLibraries   = []string{"/rustc/", ".cargo", ".rustup", "library/std/", "library/core/"}
 	goLibraries     = []string{"/pkg/mod/", "vendor/", "@v"}
 
-	// goStandard begin the packages of Go's standard library.
+	// goStandard holds the first path elements of Go's standard library packages.
 	goStandard = setOf("archive bufio bytes compress container context crypto database encoding errors fmt hash html internal io " +
 		"iter log maps math mime net os path reflect regexp runtime slices sort strconv strings sync syscall testing text time")
 )

@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 )
 
-// Gap stands in a text for what differs from one time to the next, or was cut off.
+// Gap is the placeholder for text that varies between occurrences or was truncated.
 const Gap = "<*>"
 
 const (
@@ -16,7 +16,7 @@ const (
 	maxScanned = 4096 // bytes of a message that are looked at
 )
 
-// terms have digits, and are no IDs.
+// terms are words that contain digits but are not IDs.
 var terms = setOf("utf8 utf16 utf8mb4 http2 http3 h2 h2c ipv4 ipv6 tcp4 tcp6 s3 ec2 k8s base64 sha1 sha256 md5 x509 oauth2 " +
 	"int8 int16 int32 int64 uint8 uint16 uint32 uint64 float32 float64 sqlite3 psycopg2 urllib3")
 
@@ -28,9 +28,9 @@ func setOf(words string) map[string]bool {
 	return set
 }
 
-// template returns the first line of a message with a Gap for each number, ID and address, and for the rest.
-// Status codes stay.
-// The message is always the template with something, or nothing, in the place of each Gap.
+// template returns the first line of a message, with a Gap for each number, ID and address and for the
+// remaining text. Status codes are kept. The message always matches the template, with each Gap standing
+// for any text or none.
 func template(message string) string {
 	text, _ := templateOf(message)
 	return text
@@ -78,7 +78,7 @@ func templateOf(message string) (string, int) {
 	return string(out), at
 }
 
-// joins reports whether two gaps with this between them are one: parts of an address, a time, a list.
+// joins reports whether two gaps separated by between should merge, as in an address, a time or a list.
 func joins(between []byte) bool {
 	if s := string(between); s == "\u00a0" || s == "\u202f" { // between thousands, in French and Russian
 		return true
@@ -86,8 +86,8 @@ func joins(between []byte) bool {
 	return len(between) <= 2 && strings.Trim(string(between), "-+.:/, ") == ""
 }
 
-// nextToken returns the length of the word or the sign that s begins with, and whether it varies.
-// suffix: it stands behind a Gap and a dash.
+// nextToken returns the length of the word or symbol at the start of s, and whether it varies between
+// occurrences. suffix is true if s follows a Gap and a dash.
 func nextToken(s string, suffix bool) (n int, varies bool) {
 	n = wordLength(s)
 	if n == 0 {
@@ -101,13 +101,14 @@ func nextToken(s string, suffix bool) (n int, varies bool) {
 		return address, true
 	}
 	word := s[:n]
-	return n, n > maxWord || isID(word) || suffix && n == 5 && !strings.ContainsAny(word, "aeiouAEIOU") // as Kubernetes ends the names of pods
+	return n, n > maxWord || isID(word) || suffix && n == 5 && !strings.ContainsAny(word, "aeiouAEIOU") // the random suffix of a Kubernetes pod name
 }
 
-// maxWord is the length from which a word is data.
+// maxWord is the length above which a word is treated as variable data.
 const maxWord = 80
 
-// wordLength counts ASCII alone: where a script has no spaces, a number must not take the sentence with it.
+// wordLength returns the length of the word at the start of s. It counts only ASCII, so that in a script
+// without spaces a number does not absorb the whole sentence.
 func wordLength(s string) (n int) {
 	for n < len(s) && (isDigit(s[n]) || s[n]|0x20 >= 'a' && s[n]|0x20 <= 'z' || s[n] == '_') {
 		n++
@@ -126,7 +127,7 @@ func isUUID(s string) bool {
 	return len(s) >= 36 && s[8] == '-' && s[13] == '-' && s[18] == '-' && s[23] == '-' && isHex(strings.ReplaceAll(s[:36], "-", ""))
 }
 
-// emailLength returns the length of the address that s begins with; 0: none.
+// emailLength returns the length of the email address at the start of s, or 0.
 func emailLength(s string) int {
 	name := func(s string) int {
 		n := 0
@@ -151,7 +152,8 @@ func emailLength(s string) int {
 	return 0
 }
 
-// isID reports whether a word has digits, or is hexadecimal or of random letters and has none by chance.
+// isID reports whether a word looks like an ID: it contains digits, or it is a hexadecimal or random
+// string that happens to have none.
 func isID(word string) bool {
 	if strings.ContainsAny(word, "0123456789") {
 		return !terms[strings.ToLower(word)]
@@ -166,7 +168,7 @@ func isID(word string) bool {
 	return len(word) >= 6 && isHex(word) || len(word) >= 12 && upper < len(word) && 5*upper >= 2*len(word)
 }
 
-// clip returns a copy of a name that is valid UTF-8, and ends in a Gap after most bytes.
+// clip returns a copy of s as valid UTF-8. If s is longer than most bytes, the rest is replaced by a Gap.
 func clip(s string, most int) string {
 	if len(s) <= most {
 		return strings.Clone(strings.ToValidUTF8(s, Gap))
@@ -174,7 +176,7 @@ func clip(s string, most int) string {
 	return strings.TrimSuffix(strings.ToValidUTF8(s[:most], Gap), Gap) + Gap
 }
 
-// matches returns the condition of TraceQL that a field is a text, with anything in its gaps.
+// matches returns a TraceQL condition that compares a field with text, where each Gap matches anything.
 func matches(field, text string) string {
 	if !strings.Contains(text, Gap) {
 		return field + " = " + strconv.Quote(text)

@@ -15,15 +15,15 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// anyError holds for the spans that are grouped.
+// anyError is the TraceQL condition for the spans to group.
 const anyError = "status = error || " + hasException
 
-// selected are the fields of a span. Answers name them without their scope.
+// selected lists the span fields to select. Search results name them without their scope.
 const selected = `status, statusMessage, span.error.type, resource.service.name, resource.service.version,
 	event:name, event.exception.type, event.exception.message, event.exception.stacktrace,
 	span.code.function.name, span.code.function, span.code.namespace, span.code.file.path, span.code.filepath`
 
-// span is one that has failed, or has exceptions. Its texts lie in the memory of the query.
+// span is a span that failed or has exceptions. Its strings point into the query's memory.
 type span struct {
 	trace                                                 trace.ID
 	id                                                    trace.SpanID
@@ -33,7 +33,8 @@ type span struct {
 	errorType                                             traceql.Value
 	failed                                                bool
 	exceptions                                            []exception
-	// unpaired: some of the exceptions lack a field that others have. An answer does not say which.
+	// unpaired is set if some exceptions lack a field that others have. A search result does not show
+	// which exception each value belongs to.
 	unpaired bool
 }
 
@@ -90,32 +91,34 @@ func spanOf(id trace.ID, m *traceql.SpanMatch) span {
 	return s
 }
 
-// occurrence is an error of a span.
+// occurrence is one error in a span.
 type occurrence struct {
 	*span
 	kind           Kind
 	message, stack string
 }
 
-// attributeBytes is about what a field of a span takes beside its text, in the answer and here.
+// attributeBytes estimates the memory of a span field, excluding its text, in the search result and in
+// this package.
 const attributeBytes = 200
 
-// page is the errors of some traces.
+// page holds the errors from one search.
 type page struct {
 	errors []occurrence
 	spans  int
-	// bytes is about what they take, traces how many they are of.
+	// bytes estimates the page's memory, and traces is its number of traces.
 	bytes, traces int
-	// next continues behind them; nil: there are no more.
+	// next is the key at which the next page starts, or nil on the last page.
 	next *traceql.Key
-	// truncated says which limit of queries ended the page.
+	// truncated names the query limit that ended the page, if any.
 	truncated string
-	// skipped are spans beyond bounds.spansOfTrace, guessed those beyond bounds.wholeTraces.
+	// skipped counts the spans beyond bounds.spansOfTrace. guessed counts the spans left unpaired because
+	// of bounds.wholeTraces.
 	skipped, guessed int
 }
 
-// read returns the errors of the newest traces behind after that have spans for which where holds. A span has one
-// for each kind of its exceptions.
+// read returns the errors of the newest traces that follow the key after and have spans that match where.
+// A span yields one error for each distinct Kind among its exceptions.
 func (f *finder) read(ctx context.Context, where string, within storage.TimeRange, after *traceql.Key, traces int) (*page, error) {
 	found, err := f.search(ctx, fmt.Sprintf("{ %s } | select(%s)", f.narrowed("("+where+")"), selected), within, after, traces)
 	if err != nil {
@@ -158,7 +161,7 @@ func (f *finder) read(ctx context.Context, where string, within storage.TimeRang
 	return p, nil
 }
 
-// search asks for fewer traces where their spans are too many for one answer.
+// search runs a TraceQL search. If the result exceeds the memory limit, it retries with fewer traces.
 func (f *finder) search(ctx context.Context, text string, within storage.TimeRange, after *traceql.Key, traces int) (*traceql.SearchAnswer, error) {
 	query, err := traceql.Parse(text)
 	if err != nil {
@@ -178,18 +181,18 @@ func (f *finder) search(ctx context.Context, text string, within storage.TimeRan
 	}
 }
 
-// pair reads the exceptions of unpaired spans out of their traces, one trace at a time.
+// pair reads the exceptions of unpaired spans from their full traces, one trace at a time.
 func (f *finder) pair(ctx context.Context, spans []span) error {
 	var whole *trace.Trace
-	letGo := func() {} // of whole
-	defer func() { letGo() }()
+	release := func() {} // releases the memory of whole
+	defer func() { release() }()
 	for i := range spans {
 		s := &spans[i]
 		if s.unpaired && (whole == nil || whole.ID != s.trace) && f.wholeTraces > 0 {
 			f.wholeTraces--
-			letGo()
+			release()
 			step, done := memory.Step(ctx)
-			letGo = done
+			release = done
 			t, c, err := f.q.Trace(step, f.tenant, s.trace, storage.TimeRange{})
 			if err != nil {
 				return err
@@ -212,7 +215,7 @@ func (s *span) pairBy(t *trace.Trace) {
 	one := trace.Trace{Resources: []trace.Resource{{End: 1}}, Scopes: []trace.Scope{{End: 1}}, Spans: t.Spans[at : at+1]}
 	data, err := (&ptrace.ProtoUnmarshaler{}).UnmarshalTraces(one.Wire())
 	if err != nil {
-		return // it stays unpaired, which the answer says
+		return // the span stays unpaired, and the response reports that
 	}
 	s.exceptions, s.unpaired = nil, false
 	for _, event := range data.ResourceSpans().At(0).ScopeSpans().At(0).Spans().At(0).Events().All() {

@@ -5,11 +5,11 @@ import (
 	"strings"
 )
 
-// Place is where in the code an error arose, without the line: that moves from one version to the next.
+// Place is the code location of an error. It omits the line number, which changes between versions.
 type Place struct {
 	Function string `json:"function,omitempty"`
 	File     string `json:"file,omitempty"` // without folders
-	// where is the condition of TraceQL for it.
+	// where is the TraceQL condition for this location.
 	where string
 }
 
@@ -17,7 +17,7 @@ type Place struct {
 type frame struct {
 	function, path string
 	library        bool
-	// pathFirst: the line names the file before the function.
+	// pathFirst is set if the line names the file before the function.
 	pathFirst bool
 }
 
@@ -56,9 +56,9 @@ func translatedFrame(line string, indent int) (frame, bool) {
 }
 
 var (
-	// generated are the numbers that compilers give to closures: lambda$run$0, func1.2, d__12.
+	// generated matches the numbers that compilers give to closures: lambda$run$0, func1.2, d__12.
 	generated = regexp.MustCompile(`(\$|\.func|\.gowrap|__|DisplayClass)\d+([._]\d+)*`)
-	// hashed is what bundlers put into the names of files.
+	// hashed matches the content hashes that bundlers put into file names.
 	hashed = regexp.MustCompile(`([.-])[0-9a-f]{8,}\.`)
 )
 
@@ -97,7 +97,7 @@ func withoutLine(s string) (path string, ok bool) {
 
 // pythonFrame reads: File "/app/cart.py", line 12, in add
 func pythonFrame(line string) (frame, bool) {
-	rest, ok := strings.CutPrefix(strings.TrimLeft(line, "| "), `File "`) // groups of exceptions have a margin
+	rest, ok := strings.CutPrefix(strings.TrimLeft(line, "| "), `File "`) // exception groups have a margin
 	if !ok {
 		return frame{}, false
 	}

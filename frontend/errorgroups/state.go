@@ -12,19 +12,19 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// State says how a group stands to the time before.
+// State says how a group compares with the lookback period.
 type State string
 
 // States.
 const (
-	// New is a group that the time before does not have.
+	// New means that the group does not occur in the lookback period.
 	New State = "new"
-	// Returned is one that was away for an hour or more, and for ten times as long as there now is
-	// between two of its errors.
+	// Returned means that the group was absent for at least an hour, and for at least ten times the
+	// current average interval between its errors.
 	Returned State = "returned"
-	// Ongoing is any other that the time before has.
+	// Ongoing means that the group occurs in the lookback period and is not Returned.
 	Ongoing State = "ongoing"
-	// Unknown is one of which that cannot be said: the time before has no spans, or was not read.
+	// Unknown means that the lookback period has no spans or was not read.
 	Unknown State = "unknown"
 )
 
@@ -36,15 +36,16 @@ func (s State) rank() int {
 }
 
 const (
-	// minAbsence is how long a group must have been away to return.
+	// minAbsence is how long a group must be absent to count as Returned.
 	minAbsence = time.Hour
-	// minLead is how long after other errors one must begin to be new, where there is no time before.
+	// minLead is how long after other errors a group must begin to count as New, if the lookback period
+	// has no spans.
 	minLead = 5 * time.Minute
-	// pageBefore is the traces of one search of the time before.
-	pageBefore = 500
+	// lookbackPage is the number of traces in one search of the lookback period.
+	lookbackPage = 500
 )
 
-// classify sets the states of groups. oldest is the time of the first error of all.
+// classify sets the state of each group. oldest is the time of the earliest error in any group.
 func (f *finder) classify(ctx context.Context, groups []*Group, t *table, oldest int64) error {
 	open := map[Kind]*Group{}
 	for _, g := range groups {
@@ -57,10 +58,10 @@ func (f *finder) classify(ctx context.Context, groups []*Group, t *table, oldest
 			return err
 		}
 		if !whole {
-			f.cut(len(open), "Of %d groups it is not known whether they are new: the time before could not be searched to its end.")
+			f.reportLimit(len(open), "Of %d groups it is not known whether they are new: the time before could not be searched to its end.")
 		}
 	}
-	counted := f.out.CountedFrom == 0 // else First may be late
+	counted := f.out.CountedFrom == 0 // otherwise First may be later than the true first error
 	for _, g := range groups {
 		switch {
 		case open[g.Kind] == nil:
@@ -78,13 +79,13 @@ func (f *finder) classify(ctx context.Context, groups []*Group, t *table, oldest
 	return nil
 }
 
-// missed reports whether a silence from one time to another is at least so long, and so long that ten errors
-// would have come in it at the rate of the count since.
+// missed reports whether the silence between from and to lasted at least least, and long enough for ten
+// errors at the rate of count errors since to.
 func (f *finder) missed(from, to int64, count int, least time.Duration) bool {
 	return to-from >= least.Milliseconds() && float64(to-from)*float64(count) >= 10*float64(f.out.End-to)
 }
 
-// findReturn looks for the latest return within the request's time, to a step.
+// findReturn finds the group's latest return within the requested range, to the precision of one step.
 func (f *finder) findReturn(g *Group) {
 	step := f.step().Milliseconds()
 	count, later := 0, 0
@@ -101,8 +102,9 @@ func (f *finder) findReturn(g *Group) {
 	}
 }
 
-// lookBack takes the groups out of open that the time before has, and sets their LastBefore. whole reports
-// that it does not have the others. That the time before is too much to read is no error.
+// lookBack searches the lookback period. It removes the groups that it finds from open and sets their
+// LastBefore. whole is true if the remaining groups definitely do not occur there. A period that is too
+// large to read is not an error.
 func (f *finder) lookBack(parent context.Context, open map[Kind]*Group, t *table) (whole bool, err error) {
 	ctx := parent
 	if deadline, ok := parent.Deadline(); ok {
@@ -117,14 +119,14 @@ func (f *finder) lookBack(parent context.Context, open map[Kind]*Group, t *table
 	return whole && f.out.Completeness.Complete(), err
 }
 
-// searchBefore goes back through the time before. The first page has any errors, and so the frequent groups;
-// each further one only what looks like a group that is still open.
+// searchBefore pages backwards through the lookback period. The first page matches any error, which finds
+// the frequent groups. Later pages match only errors that resemble a group that is still in open.
 func (f *finder) searchBefore(ctx context.Context, open map[Kind]*Group, t *table) (whole bool, err error) {
 	within := storage.TimeRange{Start: uint64(f.Start.Add(-f.Before).UnixNano()), End: uint64(f.Start.UnixNano())}
 	where, skipped := anyError, 0
 	var after *traceql.Key
 	for round := range f.rounds {
-		p, err := f.read(ctx, where, within, after, min(f.firstPage, pageBefore))
+		p, err := f.read(ctx, where, within, after, min(f.firstPage, lookbackPage))
 		if err != nil {
 			return false, err
 		}
@@ -139,7 +141,7 @@ func (f *finder) searchBefore(ctx context.Context, open map[Kind]*Group, t *tabl
 		}
 		maps.DeleteFunc(open, func(_ Kind, g *Group) bool { return g.LastBefore > 0 })
 		if round == 0 && p.spans == 0 {
-			some, err := f.search(ctx, "{ }", within, nil, 1) // a service that was not there is new with all its errors
+			some, err := f.search(ctx, "{ }", within, nil, 1) // if the tenant has other spans, a new service's errors are all new
 			f.out.NothingBefore = err == nil && len(some.Traces) == 0
 			return err == nil, err
 		}
@@ -156,7 +158,7 @@ func (f *finder) searchBefore(ctx context.Context, open map[Kind]*Group, t *tabl
 	return false, nil
 }
 
-// anyOf joins conditions as a balanced tree: a query has only so many levels.
+// anyOf joins conditions with || as a balanced tree, because a query's depth is limited.
 func anyOf(conditions []string) string {
 	if len(conditions) <= 8 {
 		return "(" + strings.Join(conditions, ") || (") + ")"

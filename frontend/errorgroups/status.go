@@ -15,7 +15,7 @@ var (
 	statusWords = setOf("status statuscode status_code httpstatus http_status httpcode http_code httpstatuscode http_status_code " +
 		"responsecode response_code grpc grpc_status grpc_code grpccode http https httperror " +
 		"statut estado stato статус статусом состояния")
-	// statusSuffixes do so in scripts without spaces between words.
+	// statusSuffixes announce a status code in scripts that have no spaces between words.
 	statusSuffixes = []string{"状态码", "状态", "狀態碼", "ステータス", "ステータスコード", "ステータス コード", "상태 코드"}
 	// outcomeWords often come before a status code, but also before a count: "returned 500 rows".
 	outcomeWords = setOf("error err errorcode error_code failed failure occurred got received returned returns responded replied answered response with")
@@ -93,7 +93,7 @@ func announces(word, before string) bool {
 	return false
 }
 
-// isQualified reports whether the text before "code" leaves it a status code.
+// isQualified reports whether "code", given the text before it, can mean a status code.
 func isQualified(before string) bool {
 	word, _ := lastWord(before)
 	return word == "" || codeQualifiers[word] || !strings.HasSuffix(strings.ToLower(tail(before, len(word)+1)), word+" ")
