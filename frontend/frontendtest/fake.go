@@ -1,6 +1,5 @@
-// Package frontendtest helps to test the query APIs: a Querier over a handful
-// of traces that answers by looking at every span, and traces that hold every
-// kind of thing OTLP can say.
+// Package frontendtest provides fakes and fixtures for testing the query APIs: a Querier that scans a few
+// traces in memory, and traces that use every feature of OTLP.
 package frontendtest
 
 import (
@@ -26,12 +25,12 @@ type Querier struct {
 	Stored []*trace.Trace
 	// Completeness is part of every answer.
 	Completeness storage.Completeness
-	// Err, if set, is the answer to everything. Wait makes every method wait
-	// for the end of its context first, Panic makes it panic.
+	// Err, if set, is returned by every method. Wait makes every method block until its context ends.
+	// Panic makes every method panic.
 	Err         error
 	Wait, Panic bool
-	// LastQuery and LastLimit are those of the last Search, LastWithin that of the
-	// last Trace or Traces.
+	// LastQuery and LastLimit are the arguments of the last Search. LastWithin is the range of the last
+	// Trace or Traces.
 	LastQuery  storage.Query
 	LastLimit  int
 	LastWithin storage.TimeRange
@@ -51,7 +50,7 @@ func (q *Querier) begin(ctx context.Context, t tenant.ID) ([]*trace.Trace, error
 	return q.Stored, q.Err
 }
 
-// Trace is frontend.Querier's.
+// Trace implements frontend.Querier.
 func (q *Querier) Trace(ctx context.Context, t tenant.ID, id trace.ID, within storage.TimeRange) (*trace.Trace, storage.Completeness, error) {
 	q.LastWithin = within
 	all, err := q.begin(ctx, t)
@@ -63,7 +62,7 @@ func (q *Querier) Trace(ctx context.Context, t tenant.ID, id trace.ID, within st
 	return nil, q.Completeness, err
 }
 
-// Traces is frontend.Querier's.
+// Traces implements frontend.Querier.
 func (q *Querier) Traces(ctx context.Context, t tenant.ID, ids []trace.ID, within storage.TimeRange) ([]*trace.Trace, storage.Completeness, error) {
 	out := make([]*trace.Trace, len(ids))
 	for i, id := range ids {
@@ -76,7 +75,7 @@ func (q *Querier) Traces(ctx context.Context, t tenant.ID, ids []trace.ID, withi
 	return out, q.Completeness, nil
 }
 
-// Search is frontend.Querier's.
+// Search implements frontend.Querier.
 func (q *Querier) Search(ctx context.Context, t tenant.ID, query *storage.Query, limit int) ([]storage.Summary, storage.Completeness, error) {
 	q.LastQuery, q.LastLimit = *query, limit
 	all, err := q.begin(ctx, t)
@@ -128,7 +127,7 @@ func holds(tag storage.Tag, s ptrace.Span, resource pcommon.Map) bool {
 	return false
 }
 
-// Services is frontend.Querier's.
+// Services implements frontend.Querier.
 func (q *Querier) Services(ctx context.Context, t tenant.ID) ([]string, storage.Completeness, error) {
 	all, err := q.begin(ctx, t)
 	var out []string
@@ -141,7 +140,7 @@ func (q *Querier) Services(ctx context.Context, t tenant.ID) ([]string, storage.
 	return slices.Compact(out), q.Completeness, err
 }
 
-// Operations is frontend.Querier's.
+// Operations implements frontend.Querier.
 func (q *Querier) Operations(ctx context.Context, t tenant.ID, service string) ([]storage.Operation, storage.Completeness, error) {
 	all, err := q.begin(ctx, t)
 	var out []storage.Operation

@@ -14,7 +14,7 @@ import (
 
 var update = flag.Bool("update", false, "write the golden files in testdata anew")
 
-// Get asks h for target; headers come in pairs.
+// Get sends a GET request for target to h. headers alternates names and values.
 func Get(h http.Handler, target string, headers ...string) *httptest.ResponseRecorder {
 	r := httptest.NewRequest(http.MethodGet, "/", nil)
 	u, err := url.Parse(target)

@@ -11,23 +11,23 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// TraceQL gives the same answers to all queries in TraceQL: one with everything that
-// answers can have.
+// TraceQL is a fake that returns fixed results for all TraceQL queries. The results use every field.
 type TraceQL struct {
-	// Err, if set, is the answer to everything. Wait makes every method wait for the end
-	// of its context first, Panic makes it panic.
+	// Err, if set, is returned by every method. Wait makes every method block until its context ends.
+	// Panic makes every method panic.
 	Err         error
 	Wait, Panic bool
-	// SendProgress is how often Progress is called, with the answer as far as it is then.
+	// SendProgress, if set, controls a search's progress reports. Each call of its argument sends a
+	// partial result.
 	SendProgress func(call func())
-	// The requests that came last, and whose they were.
+	// These fields record the last tenant and the last request of each type.
 	Tenant  tenant.ID
 	Search  *traceql.SearchRequest
 	Metrics *traceql.MetricsRequest
 	Names   *traceql.TagNamesRequest
 	Values  *traceql.TagValuesRequest
 	Counts  *minutes.Request
-	// Counted are the traces of which Minutes tells.
+	// Counted holds the traces that Minutes counts.
 	Counted minutestest.Traces
 }
 
@@ -52,7 +52,7 @@ func (q *TraceQL) begin(ctx context.Context, t tenant.ID) error {
 	return q.Err
 }
 
-// Partial is what the answers rest on: a part of what there is.
+// Partial returns the completeness of the sample results, which are incomplete.
 func Partial() traceql.Completeness {
 	return traceql.Completeness{
 		Completeness: storage.Completeness{
@@ -69,7 +69,7 @@ func attribute(name string, v traceql.Value) traceql.Attribute {
 
 func text(s string) traceql.Value { return traceql.Value{Type: traceql.String, S: s} }
 
-// Values are one of each type, and some that are hard to write.
+// Values returns a value of each type, and some that are hard to encode.
 func Values() []traceql.Value {
 	return []traceql.Value{
 		{Type: traceql.Int, N: -1 << 63}, {Type: traceql.Int}, {Type: traceql.Float, F: 0.5}, text(""), text("a\n\"b\"<c>"),
@@ -119,7 +119,7 @@ func SampleMetrics() *traceql.MetricsAnswer {
 	}
 }
 
-// SearchTraceQL is frontend.TraceQL's.
+// SearchTraceQL implements frontend.TraceQL.
 func (q *TraceQL) SearchTraceQL(ctx context.Context, t tenant.ID, r *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
 	q.Search = r
 	if err := q.begin(ctx, t); err != nil {
@@ -138,7 +138,7 @@ func (q *TraceQL) SearchTraceQL(ctx context.Context, t tenant.ID, r *traceql.Sea
 	return a, nil
 }
 
-// QueryMetrics is frontend.TraceQL's.
+// QueryMetrics implements frontend.TraceQL.
 func (q *TraceQL) QueryMetrics(ctx context.Context, t tenant.ID, r *traceql.MetricsRequest) (*traceql.MetricsAnswer, error) {
 	q.Metrics = r
 	if _, err := r.Steps(10_000); err != nil {
@@ -147,7 +147,7 @@ func (q *TraceQL) QueryMetrics(ctx context.Context, t tenant.ID, r *traceql.Metr
 	return SampleMetrics(), q.begin(ctx, t)
 }
 
-// TagNames is frontend.TraceQL's.
+// TagNames implements frontend.TraceQL.
 func (q *TraceQL) TagNames(ctx context.Context, t tenant.ID, r *traceql.TagNamesRequest) (*traceql.TagNamesAnswer, error) {
 	q.Names = r
 	return &traceql.TagNamesAnswer{Scopes: []traceql.ScopeNames{
@@ -156,7 +156,7 @@ func (q *TraceQL) TagNames(ctx context.Context, t tenant.ID, r *traceql.TagNames
 	}, Completeness: Partial()}, q.begin(ctx, t)
 }
 
-// TagValues is frontend.TraceQL's.
+// TagValues implements frontend.TraceQL.
 func (q *TraceQL) TagValues(ctx context.Context, t tenant.ID, r *traceql.TagValuesRequest) (*traceql.TagValuesAnswer, error) {
 	q.Values = r
 	return &traceql.TagValuesAnswer{Values: Values()[:11], Completeness: Partial()}, q.begin(ctx, t)

@@ -62,7 +62,7 @@ func Shop() *trace.Trace {
 	link := root.Links().AppendEmpty()
 	link.SetTraceID(pcommon.TraceID(ZipkinID))
 	link.SetSpanID(pcommon.SpanID{7: 9})
-	root.Links().AppendEmpty() // leads nowhere
+	root.Links().AppendEmpty() // a link without IDs
 
 	ss = rs.ScopeSpans().AppendEmpty()
 	ss.Scope().SetName("grpc")
@@ -87,7 +87,7 @@ func Zipkin() *trace.Trace {
 	return assemble(td)
 }
 
-// Orphan is one span of no service whose parent is not there.
+// Orphan is a trace with one span, which has no service name and whose parent is missing.
 func Orphan() *trace.Trace {
 	td := ptrace.NewTraces()
 	rs := td.ResourceSpans().AppendEmpty()
