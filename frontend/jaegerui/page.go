@@ -23,17 +23,17 @@ var (
 	basePlaceholder    = regexp.MustCompile(`<base +href="/" +data-inject-target="BASE_URL" */?>`)
 )
 
-// defaultConfig hides what Clew does not answer.
+// defaultConfig hides the UI features that Clew does not support.
 const defaultConfig = `{"archiveEnabled":false,"dependencies":{"menuEnabled":true},"monitor":{"menuEnabled":true}}`
 
-// capabilities are what the backend can do, as the UI asks.
+// capabilities tells the UI which features the backend supports.
 const capabilities = `{"archiveStorage":false,"metricsStorage":true,"searchWithoutServiceName":true,"aiAssistant":false}`
 
-// page is the UI's page with everything in it but its base.
+// page is the UI's index page with every placeholder replaced except the base URL.
 type page struct{ html []byte }
 
-// newPage puts configuration and version into a page. file is the name of the
-// configuration, config its content; an empty name means none.
+// newPage inserts the configuration and the version into the index page. file is the name of the
+// configuration file, or empty if there is none, and config is its content.
 func newPage(index []byte, file string, config []byte, version string) (*page, error) {
 	if !configPlaceholder.Match(index) && !scriptPlaceholder.Match(index) && !versionPlaceholder.Match(index) {
 		return nil, errors.New("ui.path: index.html has none of the marks of the Jaeger UI: is it a build of packages/jaeger-ui?")
@@ -66,7 +66,7 @@ func newPage(index []byte, file string, config []byte, version string) (*page, e
 	return &page{index}, nil
 }
 
-// scriptJSON returns a JSON object in a form that may stand within a script.
+// scriptJSON escapes a JSON object for embedding in a script element.
 func scriptJSON(b []byte) (string, error) {
 	b, err := configfile.JSON(b)
 	if err == nil {
@@ -80,7 +80,8 @@ func scriptJSON(b []byte) (string, error) {
 	return out.String(), nil
 }
 
-// withBase returns the page for a path: older builds have the base in a tag, newer ones find it themselves.
+// withBase returns the page for a base path. Older UI builds read the base from a tag, and newer builds
+// detect it.
 func (p *page) withBase(href string) []byte {
 	tag := []byte(`<base href="` + html.EscapeString(href) + `" />`)
 	return basePlaceholder.ReplaceAllFunc(p.html, func([]byte) []byte { return tag })
