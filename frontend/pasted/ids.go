@@ -16,12 +16,12 @@ import (
 const (
 	// maxIDs bounds the traces and the spans that one text may name. Each trace costs a lookup.
 	maxIDs = 8
-	// longID is the number of digits from which it is no accident that a trace has an ID. Old
-	// clients leave out the leading zeros of their 16 digits.
+	// longID is the number of digits at which a match with a stored trace ID cannot be a coincidence. It
+	// is below 16 because old clients omit leading zeros.
 	longID = 13
 )
 
-// The patterns match text in any case. In forms, the group named trace or span has the ID.
+// The patterns are case-insensitive. In forms, the groups named trace and span capture the IDs.
 const (
 	hex16  = `[0-9a-f]{16}`
 	hex32  = `[0-9a-f]{32}`
@@ -37,7 +37,7 @@ var (
 	// whole matches a text that is an ID and nothing else.
 	whole = form(`^(?:(?:0x)?[0-9a-f]{1,32}|` + anyID + `|[0-9a-f]{2,8}(?:[-: ][0-9a-f]{2,8}){1,15})$`)
 
-	// forms say which of their parts is a trace ID. The most specific come first.
+	// forms match text that marks a part of itself as a trace ID. The most specific come first.
 	forms = []*regexp.Regexp{
 		form(`\broot\s*=\s*(?P<trace>` + xray + `)\b`), // X-Amzn-Trace-Id
 		// Fields of logs, headers and URLs, but not parent_trace_id or linkedTraceId.
@@ -156,8 +156,8 @@ func appendNew[ID comparable](all []ID, id ID) []ID {
 	return append(all, id)
 }
 
-// IsHalf reports whether an ID has 64 bits, and so may be the lower half of a longer one.
-// Datadog's log fields and older B3 propagators keep only that half.
+// IsHalf reports whether an ID has only 64 bits, and so may be the lower half of a longer one. Datadog's
+// log fields and older B3 propagators keep only that half.
 func IsHalf(id trace.ID) bool { return [8]byte(id[:8]) == [8]byte{} }
 
 func isDecimal(text string) bool { return strings.Trim(text, "0123456789") == "" }
@@ -174,7 +174,7 @@ func hexDigits(text string) string {
 	return text
 }
 
-// values returns the IDs of some size that a text may spell, the most likely first.
+// values returns the IDs of size bytes that text may represent, most likely first.
 func values(text string, size int) (out [][]byte) {
 	add := func(digits string, base int) {
 		n, ok := new(big.Int).SetString(digits, base)

@@ -14,17 +14,18 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Readings are what a text may stand for.
+// Readings are the possible interpretations of a text.
 type Readings struct {
-	// Traces are the traces that it may name, the most likely first. Digits alone can be decimal
-	// or hexadecimal, and a log line can have several IDs: the trace that exists decides.
+	// Traces are the trace IDs that the text may name, most likely first. There can be several, because
+	// digits may be decimal or hexadecimal and a log line may contain several IDs. The caller picks the
+	// trace that exists.
 	Traces []trace.ID
-	// Spans are the spans that it may name within such a trace.
+	// Spans are the span IDs that the text may name within such a trace.
 	Spans []trace.SpanID
-	// Unsure says that the text may be something else even if there is such a trace: the ID is
-	// short, or nothing in the text calls it a trace ID.
+	// Unsure is set if the text may mean something else even when such a trace exists, because the ID is
+	// short or the text does not label it as a trace ID.
 	Unsure bool
-	// Conditions are what spans may have, the most likely first. There are none for an empty text.
+	// Conditions are the span conditions to search for, most likely first. An empty text has none.
 	Conditions []traceql.Has
 }
 
@@ -34,7 +35,7 @@ var pair = regexp.MustCompile(`(?s)^(?:"([^"]+)"\s*[=:]|([\pL_][\pL\pN_.\-/@ ]*?
 // Read says what a text may stand for.
 func Read(text string) Readings {
 	var r Readings
-	written := strings.TrimFunc(text, unseen)
+	written := strings.TrimFunc(text, isInvisible)
 	if written == "" {
 		return r
 	}
@@ -62,7 +63,7 @@ func Read(text string) Readings {
 	r.Conditions = append(r.Conditions, traceql.Has{Key: &key, Value: value})
 	add(id)
 	add(bare)
-	add(value) // logs and tickets have other words for a key than spans
+	add(value) // logs and tickets may name a key differently than spans do
 	add(decimalSpan(value))
 	return r
 }
@@ -76,16 +77,17 @@ func decimalSpan(text string) string {
 	return fmt.Sprintf("%016x", n)
 }
 
-// unseen is true of blanks, and of marks that take no room: those of byte order and of direction.
-func unseen(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) }
+// isInvisible reports whether r is white space or a zero-width character, such as a byte order mark or a
+// direction mark.
+func isInvisible(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) }
 
-// wrappers are what stands before and behind an ID in a sentence.
+// wrappers are the pairs of strings that may surround an ID in a sentence.
 var wrappers = [][2]string{{`"`, `"`}, {"'", "'"}, {"`", "`"}, {"“", "”"}, {"„", "“"}, {"‘", "’"}, {"«", "»"}, {"<", ">"}, {"(", ")"}, {"[", "]"}, {"**", "**"}, {"#", ""}, {"", ","}, {"", ";"}, {"", "."}}
 
-// unwrap takes blanks, quotes, brackets and the end of a sentence away.
+// unwrap strips white space, quotes, brackets and trailing punctuation.
 func unwrap(text string) string {
 	for before := ""; text != before; {
-		before, text = text, strings.TrimFunc(text, unseen)
+		before, text = text, strings.TrimFunc(text, isInvisible)
 		for _, w := range wrappers {
 			if len(text) > len(w[0])+len(w[1]) && strings.HasPrefix(text, w[0]) && strings.HasSuffix(text, w[1]) {
 				text = text[len(w[0]) : len(text)-len(w[1])]
