@@ -14,7 +14,7 @@ import (
 	"github.com/clewtrace/clew/frontend/jsonenc"
 )
 
-// answer is one with the status success.
+// answer is a successful response.
 type answer struct {
 	promeval.Notes
 	data func(*jsonenc.Encoder)
@@ -50,7 +50,7 @@ func (a *answer) write(w http.ResponseWriter) {
 	e.Close()
 }
 
-// errorTypes are Prometheus's, by status.
+// errorTypes maps HTTP statuses to Prometheus's error types.
 var errorTypes = map[int]string{
 	http.StatusBadRequest: "bad_data", http.StatusUnsupportedMediaType: "bad_data", http.StatusUnprocessableEntity: "execution",
 	http.StatusGatewayTimeout: "timeout", frontend.StatusClientGone: "canceled",
@@ -67,7 +67,7 @@ func writeError(w http.ResponseWriter, code int, msg string) {
 	e.Close()
 }
 
-// writeTexts writes an object, from keys and their values.
+// writeTexts writes an object from alternating keys and string values.
 func writeTexts(e *jsonenc.Encoder, pairs ...string) {
 	e.Object()
 	for i := 0; i < len(pairs); i += 2 {
@@ -94,7 +94,7 @@ func writeLabels(e *jsonenc.Encoder, set labels.Labels) {
 	e.EndObject()
 }
 
-// writeValue writes the result of a query. resultType comes first, for clients that read as it arrives.
+// writeValue writes a query result. resultType comes first, for clients with streaming parsers.
 func writeValue(e *jsonenc.Encoder, v parser.Value) {
 	var b []byte
 	point := func(e *jsonenc.Encoder, p promql.FPoint) {

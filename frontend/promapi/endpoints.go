@@ -70,10 +70,10 @@ func evaluate(r *request, run func(text string) (*promeval.Result, error)) (*ans
 	return &answer{res.Notes, func(e *jsonenc.Encoder) { writeValue(e, res.Value) }}, nil
 }
 
-// queryParam returns the query, without the mark that editors put before a file.
+// queryParam returns the query without a leading byte order mark.
 func queryParam(r *request) string { return strings.TrimPrefix(r.params.Get("query"), "\ufeff") }
 
-// truncate leaves at most limit results, and says so in Prometheus's words.
+// truncate keeps at most limit results. If it drops any, it adds the same warning as Prometheus.
 func truncate[T any](list []T, limit int, n *promeval.Notes) []T {
 	if limit == 0 || len(list) <= limit {
 		return list
@@ -82,7 +82,7 @@ func truncate[T any](list []T, limit int, n *promeval.Notes) []T {
 	return list[:limit]
 }
 
-// listOf is the answer that has a list.
+// listOf returns a response whose data is a list.
 func listOf[T any](list []T, limit int, n promeval.Notes, write func(*jsonenc.Encoder, T)) *answer {
 	list = truncate(list, limit, &n)
 	return &answer{n, func(e *jsonenc.Encoder) { writeList(e, list, write) }}
@@ -115,7 +115,7 @@ func (a *api) labelValues(ctx context.Context, r *request) (*answer, error) {
 		return nil, err
 	}
 	name := r.label
-	if strings.HasPrefix(name, "U__") { // how clients write names with other characters
+	if strings.HasPrefix(name, "U__") { // clients escape names with special characters this way
 		name = model.UnescapeName(name, model.ValueEncodingEscaping)
 	}
 	list, notes, err := a.engine.LabelValues(ctx, r.tenant, name, l)
@@ -125,7 +125,7 @@ func (a *api) labelValues(ctx context.Context, r *request) (*answer, error) {
 func (a *api) metadata(_ context.Context, r *request) (*answer, error) {
 	families := promeval.Families(&a.limits.Of(r.tenant).Metrics)
 	limit := len(families)
-	if s := r.params.Get("limit"); s != "" { // here all is below 0, as in Prometheus
+	if s := r.params.Get("limit"); s != "" { // as in Prometheus, a negative limit means unlimited here
 		var err error
 		if limit, err = strconv.Atoi(s); err != nil {
 			return nil, frontend.BadParam("limit", "%.40q: want a number", s)
@@ -146,17 +146,17 @@ func (a *api) metadata(_ context.Context, r *request) (*answer, error) {
 	}}, nil
 }
 
-// noneOf answers with an empty list of that name.
+// noneOf returns an endpoint that responds with an empty list under the given name.
 func noneOf(name string) endpoint {
 	return func(context.Context, *request) (*answer, error) {
 		return &answer{data: func(e *jsonenc.Encoder) { e.Raw([]byte(`{"` + name + `":[]}`)) }}, nil
 	}
 }
 
-// prometheusVersion is that of the engine. Clients choose by it what they ask.
+// prometheusVersion is the version of the PromQL engine. Clients use it to choose which APIs to call.
 const prometheusVersion = "3.16.0"
 
-// buildInfo has no features: Grafana would take Clew for Mimir.
+// buildInfo omits the features field, which would make Grafana mistake Clew for Mimir.
 func (a *api) buildInfo(w http.ResponseWriter, _ *http.Request) {
 	version := prometheusVersion + "+clew"
 	if own := strings.Map(inVersion, a.fe.Version()); own != "" {
@@ -168,7 +168,7 @@ func (a *api) buildInfo(w http.ResponseWriter, _ *http.Request) {
 	}}).write(w)
 }
 
-// inVersion returns a character that may stand behind the plus sign of a semantic version.
+// inVersion replaces a character that is not allowed in semantic version build metadata with a dash.
 func inVersion(r rune) rune {
 	if r >= '0' && r <= '9' || r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r == '.' {
 		return r

@@ -19,7 +19,8 @@ const nameLabel = "__name__"
 // maxBy is the default of querier.max_by.
 const maxBy = 5
 
-// spans is the query in TraceQL that finds exemplars of a metric. It may select more than the matchers do.
+// spans is the TraceQL query that finds a metric's exemplars. It may select more spans than the matchers
+// do.
 type spans struct {
 	metric, query string
 	naming        *promeval.Naming
@@ -70,7 +71,8 @@ func spansOf(matchers []*labels.Matcher, metrics *limits.Metrics) (all []*spans)
 				}
 			}
 		}
-		// Exemplars name their service and their span anyway. By these too, rare ones get some.
+		// Exemplars always carry their service and span name. Grouping by these fields only ensures that
+		// rare ones get exemplars, so they are dropped if there are too many fields.
 		for _, field := range []string{"name", "resource.service.name"} {
 			if len(s.by) > maxBy {
 				s.by = slices.DeleteFunc(s.by, func(f string) bool { return f == field })
@@ -92,7 +94,8 @@ func (s *spans) group(label, field string) {
 	}
 }
 
-// text adds a label that is a field which every span has. Both languages have the same operators for it.
+// text adds a label for a string field that every span has. PromQL and TraceQL use the same operators for
+// it.
 func (s *spans) text(matchers []*labels.Matcher, label, field string) {
 	s.group(label, field)
 	for _, m := range matchers {
@@ -102,7 +105,7 @@ func (s *spans) text(matchers []*labels.Matcher, label, field string) {
 	}
 }
 
-// oneOf adds a label that has n values.
+// oneOf adds a label for an enumeration with n values.
 func (s *spans) oneOf(matchers []*labels.Matcher, label, field string, of traceql.Type, n int64) {
 	s.group(label, field)
 	for i := range n {
@@ -131,7 +134,7 @@ func (s *spans) attribute(matchers []*labels.Matcher, label string, f storage.Fi
 	}
 }
 
-// labelValue returns a value of by() as series have it.
+// labelValue formats a value from by() as a label value.
 func labelValue(v traceql.Value) string {
 	k, by := minutes.Key{Kind: int32(v.N), Status: int32(v.N)}, minutes.ByKind
 	switch v.Type {

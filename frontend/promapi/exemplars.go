@@ -22,10 +22,10 @@ import (
 )
 
 const (
-	// maxExemplars is how many a selector has of each metric, and exemplarPoints over how many parts of the time
-	// they are spread.
+	// maxExemplars limits the exemplars per selector and metric. They are spread over exemplarPoints time
+	// intervals.
 	maxExemplars, exemplarPoints = 100, 50
-	// maxExemplarQueries bounds how often spans are read for one request.
+	// maxExemplarQueries limits the TraceQL queries for one request.
 	maxExemplarQueries = 10
 )
 
@@ -70,7 +70,8 @@ func (a *api) exemplars(ctx context.Context, r *request) (*answer, error) {
 	return listOf(list, 0, notes, writeExemplars), nil
 }
 
-// exemplarRange returns the time in which spans are read. A graph may be longer than that can be.
+// exemplarRange returns the time range to read spans from. It is shortened if the graph's range exceeds
+// the limit for reading spans.
 func (a *api) exemplarRange(r *request, notes *promeval.Notes) (start, end time.Time, err error) {
 	if start, end, err = boundsParams(r.params); err != nil {
 		return start, end, err
@@ -102,11 +103,11 @@ func (a *api) askExemplars(ctx context.Context, r *request, text string, start, 
 	return a.ql.QueryMetrics(ctx, r.tenant, &traceql.MetricsRequest{Query: query, Start: uint64(from), End: uint64(to), Step: uint64(step), Exemplars: maxExemplars, Partial: true})
 }
 
-// collect adds the exemplars of an answer to the series that they belong to, if these match.
+// collect adds the exemplars in list to their series in to, if the series satisfy the matchers.
 func (s *spans) collect(to map[string]*exemplarSeries, list []traceql.Series, matchers []*labels.Matcher, start, end time.Time) {
 	for _, one := range list {
 		for _, x := range one.Exemplars {
-			if x.Time < start.UnixMilli() || x.Time > end.UnixMilli() { // steps begin earlier
+			if x.Time < start.UnixMilli() || x.Time > end.UnixMilli() { // the first step may start before the range
 				continue
 			}
 			b := labels.NewBuilder(labels.EmptyLabels()).Set(nameLabel, s.metric)
@@ -136,7 +137,7 @@ func (s *spans) collect(to map[string]*exemplarSeries, list []traceql.Series, ma
 	}
 }
 
-// boundOf returns the first bucket that has a duration.
+// boundOf returns the le value of the smallest bucket that contains a duration.
 func boundOf(n *promeval.Naming, seconds float64) string {
 	if e := minutes.BucketOf(int64(math.Round(min(seconds, 1e6) * 1e9))); e <= minutes.LastBound {
 		return n.Bound(max(e, minutes.FirstBound))

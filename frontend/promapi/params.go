@@ -21,8 +21,8 @@ import (
 
 type formErrorKey struct{}
 
-// formInURL moves the parameters of a form before those of the URL. There they have the same limit, and are
-// in the log of slow queries and on the page of running ones.
+// formInURL moves the parameters of a POST form into the URL, in front of the URL's own. They are then
+// subject to the same size limit, and appear in the slow query log and on the running queries page.
 func formInURL(h http.Handler, most int64) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodPost {
@@ -39,9 +39,9 @@ func formInURL(h http.Handler, most int64) http.Handler {
 		}
 		r = r.Clone(context.WithValue(r.Context(), formErrorKey{}, err))
 		if err == nil {
-			text := strings.TrimRight(strings.TrimPrefix(string(form), "\ufeff"), "\r\n") // of a file
+			text := strings.TrimRight(strings.TrimPrefix(string(form), "\ufeff"), "\r\n") // the form may come from a file
 			if int64(len(form)) > most {
-				text = string(form) // too long, whatever it ends with
+				text = string(form) // keep it untrimmed, so that it still exceeds the limit
 			}
 			r.URL.RawQuery = strings.Trim(text+"&"+r.URL.RawQuery, "&")
 		}
@@ -60,10 +60,11 @@ func paramsOf(r *http.Request) (url.Values, error) {
 	return params, nil
 }
 
-// maxSeconds is about the last time that nanoseconds since 1970 can say, in the year 2255.
+// maxSeconds is roughly the latest time that Unix nanoseconds can represent, in the year 2255.
 const maxSeconds = 9e9
 
-// parseTime reads seconds since the Unix epoch or RFC 3339. beyond is -1 or 1 for what lies too far from 1970.
+// parseTime parses Unix seconds or RFC 3339. beyond is -1 for a time too far in the past, and 1 for a time
+// too far in the future.
 func parseTime(name, s string) (t time.Time, beyond int, err error) {
 	seconds, err := strconv.ParseFloat(s, 64)
 	if err != nil {
@@ -100,7 +101,7 @@ func timeParam(v url.Values, name string, otherwise time.Time) (time.Time, error
 	return t, err
 }
 
-// boundsParams reads start and end. What is not there, or bounds nothing, is zero.
+// boundsParams parses start and end. A missing or unbounded value is returned as the zero time.
 func boundsParams(v url.Values) (start, end time.Time, err error) {
 	bound := func(name string, open int) (time.Time, error) {
 		if v.Get(name) == "" {
@@ -120,7 +121,7 @@ func boundsParams(v url.Values) (start, end time.Time, err error) {
 	return start, end, err
 }
 
-// durationParam reads seconds or a duration of PromQL; 0 if it is not there.
+// durationParam parses seconds or a PromQL duration. It returns 0 if the parameter is missing.
 func durationParam(v url.Values, name string) (time.Duration, error) {
 	s := v.Get(name)
 	if s == "" {
@@ -136,7 +137,7 @@ func durationParam(v url.Values, name string) (time.Duration, error) {
 	return time.Duration(d), nil
 }
 
-// limitParam reads how many results there may be; 0: any number.
+// limitParam parses the maximum number of results. 0 means unlimited.
 func limitParam(v url.Values) (int, error) {
 	s := v.Get("limit")
 	if s == "" {
@@ -157,7 +158,7 @@ func listingParams(v url.Values) (l promeval.Listing, limit int, err error) {
 			return l, 0, frontend.BadParam("match[]", "%v", err)
 		}
 		if !slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return !m.Matches("") }) {
-			return l, 0, frontend.BadParam("match[]", "%.80q: want a matcher that an empty value does not fit", text)
+			return l, 0, frontend.BadParam("match[]", "%.80q: want at least one matcher that does not match the empty string", text)
 		}
 		l.Match = append(l.Match, matchers)
 	}

@@ -1,7 +1,8 @@
-// Package promapi serves Prometheus's query API below /prometheus/. Package promeval evaluates; this one reads
-// parameters (params.go), writes answers (answer.go), and finds exemplars with TraceQL (exemplars.go).
+// Package promapi serves Prometheus's query API under /prometheus/. It parses parameters (params.go),
+// writes responses (answer.go) and finds exemplars with TraceQL (exemplars.go). Package promeval evaluates
+// the queries.
 //
-// Whoever has more to show, as rules do, adds series by Options.Extra and routes by Options.Routes.
+// Other components, such as the ruler, add series through Options.Extra and routes through Options.Routes.
 package promapi
 
 import (
@@ -23,22 +24,22 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Prefix stands before all paths of the API.
+// Prefix is the path prefix of the API.
 const Prefix = "/prometheus"
 
-// Querier is what the API asks.
+// Querier is the data source of the API.
 type Querier interface {
 	minutes.Source
 	frontend.TraceQL
 }
 
-// Options are what the API gets beside frontend.Options. All may be nil.
+// Options supplement frontend.Options. All fields may be nil.
 type Options struct {
 	// Extra is promeval.Options.Extra.
 	Extra func(context.Context, tenant.ID) promstorage.Queryable
-	// Routes are more handlers by pattern, such as "GET /prometheus/api/v1/rules", or others in place of
-	// those here. Their context has the tenant, and the reader's namespaces (package redact), to which
-	// they have to hold their answers. The gateway passes on every GET for whoever may read.
+	// Routes adds or replaces handlers, by patterns such as "GET /prometheus/api/v1/rules". The request
+	// context carries the tenant and the user's namespaces (package redact). Handlers must restrict their
+	// responses accordingly, because the gateway forwards every GET from a user with read permission.
 	Routes map[string]http.HandlerFunc
 	// Now is the clock.
 	Now func() time.Time
@@ -64,12 +65,12 @@ func New(cfg frontend.Config, q Querier, shared frontend.Options, o Options) htt
 	return a.handler()
 }
 
-// request is one of a tenant.
+// request is a parsed request from a tenant.
 type request struct {
 	tenant tenant.ID
 	params url.Values
 	now    time.Time
-	label  string // in the path
+	label  string // the label name in the path
 }
 
 type endpoint func(context.Context, *request) (*answer, error)
@@ -89,7 +90,7 @@ func (a *api) handler() http.Handler {
 	}
 	for pattern, e := range map[string]endpoint{
 		"GET /prometheus/api/v1/metadata": a.metadata,
-		// Grafana asks every source for these.
+		// Grafana requests these routes from every data source.
 		"GET /prometheus/api/v1/rules":  noneOf("groups"),
 		"GET /prometheus/api/v1/alerts": noneOf("alerts"),
 	} {
@@ -108,7 +109,7 @@ func (a *api) handler() http.Handler {
 	return formInURL(a.fe.Wrap("prometheus", mux), int64(a.cfg.MaxURLBytes))
 }
 
-// serve answers with what an endpoint returns.
+// serve adapts an endpoint to an HTTP handler.
 func (a *api) serve(e endpoint) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		id, err := tenant.FromContext(r.Context())
