@@ -14,7 +14,7 @@ type readableTenant struct {
 	URL  string `json:"at"`
 }
 
-// readableTenants returns where a browser gets in without another login.
+// readableTenants returns the tenants that the browser can read without logging in again.
 func (g *Gateway) readableTenants(r *http.Request, p *access.Grant) (out []readableTenant) {
 	for _, name := range g.access.Readable(r, p) {
 		out = append(out, readableTenant{name, g.base + tenantPrefix + name + startPage})
@@ -22,13 +22,13 @@ func (g *Gateway) readableTenants(r *http.Request, p *access.Grant) (out []reada
 	return out
 }
 
-// accountJSON returns tenant.AccountHeader, from which the web app makes its menu: the user, the tenants
-// and the logout.
+// accountJSON returns the value of tenant.AccountHeader, from which the web app builds its menu: the user,
+// the tenants and the logout URL.
 func (g *Gateway) accountJSON(r *http.Request, p *access.Grant) string {
 	a := struct {
 		User    string           `json:"user"`
 		Tenant  string           `json:"tenant"`
-		Tenants []readableTenant `json:"tenants"`          // where the user may go, this one included
+		Tenants []readableTenant `json:"tenants"`          // the tenants that the user may read, including this one
 		Logout  string           `json:"logout,omitempty"` // empty: there is no session to end
 	}{User: p.Caller.Subject, Tenant: p.Tenant.Name, Tenants: g.readableTenants(r, p)}
 	if l := p.Tenant.Login(p.Caller.By); l != nil {
@@ -37,8 +37,8 @@ func (g *Gateway) accountJSON(r *http.Request, p *access.Grant) string {
 	return headerJSON(a)
 }
 
-// saverJSON returns tenant.AccountHeader for the team's queries: the name that is kept with them, and for a
-// reader who may not change them the reason.
+// saverJSON returns tenant.AccountHeader for saved queries. It holds the user name to store with a query
+// and, if the user may not change queries, the reason.
 func saverJSON(r *http.Request, p *access.Grant, granted authz.Permission) string {
 	a := struct {
 		User     string `json:"user"`
@@ -54,7 +54,7 @@ func saverJSON(r *http.Request, p *access.Grant, granted authz.Permission) strin
 func headerJSON(v any) string {
 	b, err := json.Marshal(v)
 	if err != nil {
-		return "" // texts never fail
+		return "" // cannot happen for strings
 	}
 	out := make([]byte, 0, len(b))
 	for _, c := range string(b) {

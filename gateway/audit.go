@@ -60,7 +60,7 @@ func grpcMessageText(r *http.Request) string {
 		if err != nil {
 			return "(compressed)"
 		}
-		message, _ = io.ReadAll(io.LimitReader(plain, maxAuditedMessage)) // what there is
+		message, _ = io.ReadAll(io.LimitReader(plain, maxAuditedMessage)) // use whatever could be decompressed
 	}
 	text, _ := protoText(message, 0)
 	return truncate(text)

@@ -15,62 +15,62 @@ import (
 
 // Config of the gateway.
 type Config struct {
-	// TenantsFile says who the tenants are and how their users prove who they are: a
-	// tenants.yaml as Observatorium's gateway has it. It is read again when it changes.
-	// Empty: there is no gateway, and no login.
+	// TenantsFile is the path of a tenants.yaml in Observatorium's format, which lists the tenants and how
+	// their users authenticate. It is reloaded when it changes. Empty disables the gateway, and with it
+	// all authentication.
 	TenantsFile string `yaml:"tenants_file" path:"file"`
-	// RBACFile says who may read and write the spans of which tenant, likewise: an
-	// rbac.yaml. Who is in no role may do nothing, unless the tenant asks a hook.
+	// RBACFile is the path of an rbac.yaml in Observatorium's format, which says who may read and write
+	// each tenant's spans. It is reloaded when it changes. A user without a role has no access, unless the
+	// tenant uses an authorization hook.
 	RBACFile string `yaml:"rbac_file" path:"file"`
-	// QueryRBAC lets readers see whole only the spans of the Kubernetes namespaces that
-	// the hook of their tenant names, or that they see in OpenShift. Of other spans they
-	// see that they are there. Roles of rbac_file have their own namespaces.
+	// QueryRBAC restricts readers to the Kubernetes namespaces that their tenant's authorization hook
+	// returns, or that they can see in OpenShift. Spans of other namespaces are redacted. Roles in
+	// rbac_file list their own namespaces.
 	QueryRBAC bool `yaml:"query_rbac"`
-	// ListenHost is the address on which the gateway's ports are open. Empty: listen_host.
+	// ListenHost is the address that the gateway's ports listen on. Empty means the top-level listen_host.
 	ListenHost string `yaml:"listen_host"`
-	// BasePath is what stands before the gateway's paths where clients see it, such as /clew,
-	// because a proxy maps that path to it. The proxy may leave it in the path or take it
-	// away. Empty: nothing.
+	// BasePath is the path prefix under which a proxy exposes the gateway, such as /clew. The proxy may
+	// keep or strip the prefix. Empty means no prefix.
 	BasePath string `yaml:"base_path"`
-	// MaxBodyBytes bounds the body of a request as it comes, before it is decompressed. Without
-	// a value it rises to distributor.max_request_bytes and frontend.max_upload_bytes.
+	// MaxBodyBytes limits the size of a request body before decompression. If it is not set, it is raised
+	// to match distributor.max_request_bytes and frontend.max_upload_bytes.
 	MaxBodyBytes setting.Bytes `yaml:"max_body_bytes" min:"1KiB" max:"1GiB"`
-	// TLS is that of the ports for clients. Without it, put something in front that has it.
+	// TLS configures TLS on the client-facing ports. Without it, terminate TLS in front of the gateway.
 	TLS TLSConfig `yaml:"tls"`
-	// Peers are the internal ports (ports.gateway_internal) of all gateways that share the
-	// work, as host:port. A host may stand for several. One of them renews the session of a
-	// browser for all. Empty: each gateway renews what comes to it, which ends sessions where
-	// there are several and the issuer takes a refresh token once.
+	// Peers lists the internal ports (ports.gateway_internal) of all gateway replicas, as host:port. A
+	// host may resolve to several addresses. The peers choose one gateway to renew each browser session.
+	// If it is empty, each gateway renews sessions itself, which logs users out when there are several
+	// gateways and refresh tokens are single-use.
 	Peers []string `yaml:"peers"`
-	// Upstreams are where requests go that a gateway of its own process lets through.
+	// Upstreams are the components to which a standalone gateway forwards authorized requests.
 	Upstreams UpstreamsConfig `yaml:"upstreams"`
 }
 
-// TLSConfig is that of ports for clients.
+// TLSConfig configures TLS on the client-facing ports.
 type TLSConfig struct {
-	// CertFile has the certificate with its chain, in PEM; it is read again when it
-	// changes. Empty: no TLS.
+	// CertFile is the PEM file with the certificate and its chain. It is reloaded when it changes. Empty
+	// disables TLS.
 	CertFile string `yaml:"cert_file" path:"file"`
-	// KeyFile has its key.
+	// KeyFile is the file with the certificate's private key.
 	KeyFile string `yaml:"key_file" path:"file"`
-	// MinVersion is the oldest version of TLS that clients may speak.
+	// MinVersion is the oldest TLS version that clients may use.
 	MinVersion string `yaml:"min_version" oneof:"1.2 1.3"`
 }
 
-// UpstreamsConfig is where the other components are, each as host:port. A name may stand
-// for several. What is in the same process needs none.
+// UpstreamsConfig holds the host:port addresses of the other components. A host may resolve to several
+// addresses. Components in the same process need no address.
 type UpstreamsConfig struct {
-	// OTLPGRPC is port otlp_grpc of the distributors.
+	// OTLPGRPC is the address of the distributors' otlp_grpc port.
 	OTLPGRPC string `yaml:"otlp_grpc"`
-	// OTLPHTTP is port otlp_http of the distributors.
+	// OTLPHTTP is the address of the distributors' otlp_http port.
 	OTLPHTTP string `yaml:"otlp_http"`
-	// Jaeger is port jaeger of the frontends.
+	// Jaeger is the address of the frontends' jaeger port.
 	Jaeger string `yaml:"jaeger"`
-	// Tempo is port tempo of the frontends.
+	// Tempo is the address of the frontends' tempo port.
 	Tempo string `yaml:"tempo"`
 }
 
-// DefaultConfig is no gateway.
+// DefaultConfig returns a configuration with the gateway disabled.
 func DefaultConfig() Config {
 	return Config{MaxBodyBytes: 64 << 20, TLS: TLSConfig{MinVersion: "1.2"}}
 }
@@ -83,8 +83,8 @@ func (c *Config) access() access.Config {
 	return access.Config{TenantsFile: c.TenantsFile, RBACFile: c.RBACFile, QueryRBAC: c.QueryRBAC, BasePath: c.base()}
 }
 
-// CheckFiles reports what is wrong with the files that the configuration names, by key. It makes no
-// requests, and passes over what only a pod has.
+// CheckFiles validates the configured files and reports errors by key. It makes no requests, and skips
+// settings that work only inside a pod.
 func (c *Config) CheckFiles() error {
 	if !c.Enabled() {
 		return nil
@@ -107,17 +107,17 @@ func (c *Config) basePathProblem() string {
 	}
 	for _, own := range []string{tenantPrefix, "/oidc/", "/openshift/", "/password/"} {
 		if base != "" && (strings.HasPrefix(own, base+"/") || strings.HasPrefix(base+"/", own)) {
-			return fmt.Sprintf("%.80q cannot be told from %s, which is a path of the gateway's own", c.BasePath, own)
+			return fmt.Sprintf("%.80q conflicts with the gateway's own path %s", c.BasePath, own)
 		}
 	}
 	return ""
 }
 
-// Check reports the values that are within their limits and cannot work.
+// Check reports invalid values that the struct tags do not catch.
 func (c *Config) Check() (out []*setting.Violation) {
 	wrong := func(key, problem string) { out = append(out, &setting.Violation{Key: key, Problem: problem}) }
 	if (c.TLS.CertFile == "") != (c.TLS.KeyFile == "") {
-		wrong("tls.cert_file", "wants tls.key_file too, and the other way round")
+		wrong("tls.cert_file", "must be set together with tls.key_file")
 	}
 	if problem := c.basePathProblem(); problem != "" {
 		wrong("base_path", problem)

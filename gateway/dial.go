@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// DialOTLP returns the Dial function of package relay. It connects to a random one of the distributors
-// that DNS has for the address, so that connections spread.
+// DialOTLP returns the Dial function for package relay. It connects to a random distributor among those
+// that the address resolves to, which spreads the connections.
 func (c *UpstreamsConfig) DialOTLP(secure *tls.Config) func(context.Context) (net.Conn, error) {
 	d := net.Dialer{Timeout: 5 * time.Second, KeepAlive: 15 * time.Second}
 	return func(ctx context.Context) (net.Conn, error) {

@@ -1,20 +1,20 @@
-// Package gateway authenticates and authorizes requests of clients, and forwards them to the component
-// that answers: distributor or frontend. Those trust the headers that it sets, see
-// setIdentityHeaders, and must not be reachable otherwise. cmd/clew starts it, in the process of the
-// components or in one of its own.
+// Package gateway authenticates and authorizes client requests and forwards them to the distributor or the
+// frontend. These components trust the headers that the gateway sets (see setIdentityHeaders), so they
+// must not be reachable in any other way. cmd/clew runs the gateway in the components' process or
+// standalone.
 //
-// What a request over HTTP meets, in this order:
+// An HTTP request passes through these steps:
 //
-//	base path    a proxy may have left it in the path (stripBase)
-//	route        which component, and read or write? (routes.go)
-//	access       tenant, credentials, rate limits, decision (package access)
-//	audit log    who has read what
-//	forward      the component gets tenant and namespaces in place of the credentials
+//	base path    strip it, if a proxy has not (stripBase)
+//	route        choose the component and the required permission (routes.go)
+//	access       check tenant, credentials, rate limits and permission (package access)
+//	audit log    record who read what
+//	forward      replace the credentials with the tenant and namespaces
 //
-// A request that is refused gets a page, a redirect to the login, JSON or a status of gRPC
-// (refusal.go), whichever the client understands. Spans over gRPC come in on a port of their own, and
-// pass through package relay if the distributor is another process.
+// A refused request gets a page, a redirect to the login, JSON or a gRPC status (refusal.go), depending on
+// the client. Spans sent over gRPC arrive on a separate port, and pass through package relay if the
+// distributor is in another process.
 //
-// The addresses are those of Observatorium's gateway (github.com/observatorium/api), so that its
-// clients work here.
+// The URLs match those of Observatorium's gateway (github.com/observatorium/api), so its clients work
+// unchanged.
 package gateway

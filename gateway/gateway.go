@@ -17,7 +17,7 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Options are what New takes beside the Config.
+// Options are the dependencies of a Gateway.
 type Options struct {
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer // may be nil
@@ -30,7 +30,7 @@ type Options struct {
 // Gateway is safe for concurrent use.
 type Gateway struct {
 	cfg       Config
-	base      string // before all paths that browsers see
+	base      string // the path prefix that browsers see
 	log       *slog.Logger
 	access    *access.Control
 	upstreams *Upstreams
@@ -38,15 +38,15 @@ type Gateway struct {
 	seconds   *prometheus.HistogramVec // by route
 }
 
-// New returns a Gateway. An error says what cannot be used in the files of tenants and roles. Run
-// reads them again when they change.
+// New returns a Gateway, or an error if the tenants or RBAC file is invalid. Run reloads them when they
+// change.
 func New(cfg Config, o Options) (*Gateway, error) {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
 	g := &Gateway{cfg: cfg, base: cfg.base(), log: o.Logger, upstreams: o.Upstreams}
 	g.seconds = promauto.With(o.Registerer).NewHistogramVec(prometheus.HistogramOpts{
-		Name: "clew_gateway_request_seconds", Help: "Time that components took for requests that came over HTTP and were let through, by route.",
+		Name: "clew_gateway_request_seconds", Help: "Time that upstream components took to answer authorized HTTP requests, by route.",
 		Buckets: prometheus.ExponentialBuckets(0.001, 2, 16),
 	}, []string{"route"})
 	var err error
@@ -60,18 +60,18 @@ func New(cfg Config, o Options) (*Gateway, error) {
 // Run reads the files of tenants and roles again when they have changed, until ctx ends.
 func (g *Gateway) Run(ctx context.Context) { g.access.Run(ctx) }
 
-// identityHeaders are those that components trust, and Connection, with which a client could have the
-// reverse proxy remove them. Those of a client are dropped.
+// identityHeaders lists the headers that are removed from client requests. Components trust them, except
+// for Connection, which a client could use to make the reverse proxy drop the others.
 var identityHeaders = []string{tenant.Header, tenant.NamespacesHeader, tenant.AccountHeader, "X-Forwarded-Prefix", "X-Tenant", "Connection"}
 
 func isIdentityHeader(name string) bool {
 	return slices.ContainsFunc(identityHeaders, func(t string) bool { return strings.EqualFold(t, name) })
 }
 
-// setIdentityHeaders replaces what a client says of itself by what the gateway has found out. It
-// removes the credentials, which no component needs.
+// setIdentityHeaders replaces client-supplied identity headers with the verified identity. It also removes
+// the credentials, which no component needs.
 func setIdentityHeaders(h http.Header, g *access.Grant) {
-	for name := range h { // other spellings are other keys, and components take them too
+	for name := range h { // non-canonical spellings are separate map keys, and components accept them too
 		if isIdentityHeader(name) {
 			delete(h, name)
 		}

@@ -25,8 +25,8 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// AuthorizeExport decides on a push over gRPC to a distributor of the same process. That reads the tenant
-// from the metadata of the returned context. Errors have a status.
+// AuthorizeExport authorizes a gRPC push to a distributor in the same process. The distributor reads the
+// tenant from the metadata of the returned context. Errors carry a gRPC status.
 func (g *Gateway) AuthorizeExport(ctx context.Context) (context.Context, error) {
 	md, _ := metadata.FromIncomingContext(ctx)
 	var state *tls.ConnectionState
@@ -42,7 +42,7 @@ func (g *Gateway) AuthorizeExport(ctx context.Context) (context.Context, error) 
 	return metadata.NewIncomingContext(ctx, metadata.Pairs(tenant.MetadataKey, string(p.Tenant.ID))), nil
 }
 
-// AuthorizeRelayedExport decides on a push over gRPC to a distributor of another process. It implements
+// AuthorizeRelayedExport authorizes a gRPC push to a distributor in another process. It implements
 // relay.Options.Authorize.
 func (g *Gateway) AuthorizeRelayedExport(ctx context.Context, c *relay.Call) ([]hpack.HeaderField, error) {
 	md := metadata.MD{}
@@ -50,7 +50,7 @@ func (g *Gateway) AuthorizeRelayedExport(ctx context.Context, c *relay.Call) ([]
 		md.Append(f.Name, f.Value)
 	}
 	if got := md.Get(":path"); len(got) != 1 || got[0] != exportMethod {
-		return nil, status.Errorf(codes.Unimplemented, "this port takes spans alone: %s", exportMethod)
+		return nil, status.Errorf(codes.Unimplemented, "this port only accepts spans: %s", exportMethod)
 	}
 	p, err := g.authorizePush(ctx, md, c.TLS)
 	if err != nil {
@@ -71,7 +71,7 @@ func (g *Gateway) AuthorizeRelayedExport(ctx context.Context, c *relay.Call) ([]
 func (g *Gateway) authorizePush(ctx context.Context, md metadata.MD, state *tls.ConnectionState) (*access.Grant, error) {
 	names := md.Get(tenant.MetadataKey)
 	if len(names) != 1 {
-		return nil, status.Error(codes.InvalidArgument, tenant.MetadataKey+": wants the name of one tenant")
+		return nil, status.Error(codes.InvalidArgument, tenant.MetadataKey+": must name exactly one tenant")
 	}
 	a := access.Request{Tenant: names[0], Route: "otlp_grpc", Permission: authz.Write, Path: exportMethod}
 	a.Credentials.Header = http.Header{}

@@ -54,7 +54,7 @@ func (g *Gateway) serveTenant(w http.ResponseWriter, r *http.Request) {
 		g.refusePath(w, r, name, http.StatusBadRequest, "the path names no tenant, or leads through . or ..")
 		return
 	}
-	if rest == "" && r.Method == http.MethodGet { // Jaeger's UI would take /trace… in this path for its page of a trace
+	if rest == "" && r.Method == http.MethodGet { // Jaeger's UI would mistake /trace… in this path for its trace page
 		http.Redirect(w, r, (&url.URL{Path: g.base + at + startPage}).EscapedPath(), http.StatusFound) // the name may be anything
 		return
 	}
@@ -64,7 +64,7 @@ func (g *Gateway) serveTenant(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	a := &access.Request{Tenant: name, Route: to.name, Permission: to.permission, Path: r.URL.Path, Query: queryText(r), Credentials: credentialsOf(r)}
-	if to.permission == authz.Save && http.NewCrossOriginProtection().Check(r) != nil { // the browser would add its login
+	if to.permission == authz.Save && http.NewCrossOriginProtection().Check(r) != nil { // CSRF protection: the browser would attach its session
 		g.writeRefusal(w, r, g.access.Refuse("", a, &access.Refusal{Code: http.StatusForbidden, Reason: reasons.GatewayDenied,
 			Msg: "this request was not sent by a page of this server; if a proxy is in front of it, that must pass on the header Host"}))
 		return
@@ -107,8 +107,8 @@ func setRenewedCookies(w http.ResponseWriter, r *http.Request, renewed []*http.C
 	}
 }
 
-// forward passes an allowed request on to its component. at is the path of the tenant, which the
-// component does not see. account is tenant.AccountHeader, for the web app and saved queries.
+// forward proxies an authorized request to its component. at is the tenant's path prefix, which is
+// stripped. account is the value of tenant.AccountHeader, for the web app and saved queries.
 func (g *Gateway) forward(w http.ResponseWriter, r *http.Request, p *access.Grant, to route, at, account string) {
 	h := to.upstream(g.upstreams)
 	if h == nil {
@@ -128,7 +128,7 @@ func (g *Gateway) forward(w http.ResponseWriter, r *http.Request, p *access.Gran
 	}
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	began := time.Now()
-	defer func() { g.seconds.WithLabelValues(to.name).Observe(time.Since(began).Seconds()) }() // also if the proxy panics, since the client is gone
+	defer func() { g.seconds.WithLabelValues(to.name).Observe(time.Since(began).Seconds()) }() // deferred, because the proxy panics when the client disconnects
 	h.ServeHTTP(w, out)
 }
 
@@ -173,7 +173,7 @@ func (g *Gateway) serveGRPC(w http.ResponseWriter, r *http.Request) {
 		writeError(w, r, http.StatusNotFound, "unknown service "+service)
 		return
 	case len(names) != 1:
-		writeError(w, r, http.StatusBadRequest, tenant.MetadataKey+": wants the name of one tenant")
+		writeError(w, r, http.StatusBadRequest, tenant.MetadataKey+": must name exactly one tenant")
 		return
 	}
 	a := &access.Request{Tenant: names[0], Route: to.name, Permission: to.permission, Path: r.URL.Path, Credentials: credentialsOf(r)}

@@ -13,8 +13,8 @@ import (
 	"github.com/clewtrace/clew/gateway/loginpage"
 )
 
-// logout ends the session that a browser has with a tenant, or with the parameter all those with all
-// tenants, and shows which ones are left. Only pages of this server can send the request.
+// logout ends a browser's session with a tenant, or with all tenants if the query parameter "all" is set,
+// and shows the remaining sessions. It rejects cross-origin requests.
 func (g *Gateway) logout(w http.ResponseWriter, r *http.Request, t *access.TenantAuth, l authn.Login) {
 	if r.Method != http.MethodPost {
 		w.Header().Set("Allow", http.MethodPost)
@@ -30,7 +30,7 @@ func (g *Gateway) logout(w http.ResponseWriter, r *http.Request, t *access.Tenan
 	from, realm := []authn.Login{l}, t.Realm(l.Kind())
 	for _, s := range g.access.Sessions(r.Header) {
 		what := fmt.Sprintf("%s (as %s)", s.Tenant, s.Caller.Subject)
-		if !all && s.Login != l && (realm == "" || s.Realm != realm) { // one of the same realm would still be valid here
+		if !all && s.Login != l && (realm == "" || s.Realm != realm) { // a session in the same realm would stay valid for this tenant, so it ends too
 			left = append(left, what)
 			continue
 		}

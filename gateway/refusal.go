@@ -16,8 +16,8 @@ import (
 	"github.com/clewtrace/clew/storage/reasons"
 )
 
-// writeRefusal answers a request with an access.Refusal: a browser is redirected to the login, or gets a
-// page; others get writeError.
+// writeRefusal responds with an access.Refusal. A browser gets a redirect to the login or an error page,
+// and other clients get writeError.
 func (g *Gateway) writeRefusal(w http.ResponseWriter, r *http.Request, err error) {
 	var refusal *access.Refusal
 	if !errors.As(err, &refusal) {
@@ -39,7 +39,7 @@ func (g *Gateway) writeRefusal(w http.ResponseWriter, r *http.Request, err error
 		}
 	}
 	if refusal.ClientCerts && r.TLS != nil && len(r.TLS.PeerCertificates) == 0 {
-		w.Header().Set("Connection", "close") // the server may have asked for no certificate when it was opened, see ServerTLS
+		w.Header().Set("Connection", "close") // the connection's handshake may not have requested a certificate; see ServerTLS
 	}
 	if people {
 		g.refusalPage(r, refusal).Write(w, refusal.Code)
@@ -75,8 +75,9 @@ const (
 	maxTenantsShown = 4
 )
 
-// deniedPage is for people who are logged in and have no permission. It shows their name and groups, since
-// mostly these are not what the roles expect, and links to tenants that they may read.
+// deniedPage is the page for a logged-in user without permission. It shows the user's name and groups,
+// because the usual cause is that they differ from what the roles expect. It also links to the tenants
+// that the user may read.
 func (g *Gateway) deniedPage(r *http.Request, refusal *access.Refusal) *loginpage.Page {
 	who, t := refusal.Denied.Caller, refusal.Denied.Tenant
 	groups := "none"

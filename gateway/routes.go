@@ -10,13 +10,13 @@ import (
 	"github.com/clewtrace/clew/gateway/authz"
 )
 
-// tenantPrefix stands before the name of the tenant in paths.
+// tenantPrefix precedes the tenant name in paths.
 const tenantPrefix = "/api/traces/v1/"
 
-// queriesPath is where the team's saved queries are, and queriesRoute the name of their route.
+// queriesPath is the path of saved queries, and queriesRoute is the name of their route.
 const queriesPath, queriesRoute = "/api/clew/queries", "queries"
 
-// startPage is where people come to in a tenant. Where Jaeger's UI is served, it leads on to the search.
+// startPage is a tenant's landing page. With Jaeger's UI, it redirects to the search page.
 const startPage = "/services"
 
 // route says what a request needs and where it goes.
@@ -71,7 +71,7 @@ func routeOf(method, p string) (route, bool) {
 	return route{}, false
 }
 
-// isPromQuery reports whether a path of Prometheus's API only reads, also with POST.
+// isPromQuery reports whether a Prometheus API path is read-only even with POST.
 func isPromQuery(p string) bool {
 	name, ok := strings.CutPrefix(p, "/prometheus/api/v1/")
 	return ok && (slices.Contains([]string{"query", "query_range", "query_exemplars", "series", "labels"}, name) ||

@@ -12,7 +12,8 @@ import (
 	"time"
 )
 
-// Upstreams are the components, of the same process or behind Remote; nil: there is none.
+// Upstreams are the handlers of the components, either in this process or proxied by Remote. A nil handler
+// means that the component is not available.
 type Upstreams struct {
 	OTLPHTTP   http.Handler // POST /v1/traces
 	OTLPGRPC   http.Handler // the trace service of OTLP, over HTTP/2
@@ -21,8 +22,7 @@ type Upstreams struct {
 	Tempo      http.Handler // Tempo's API below /api/, and its streams over HTTP/2
 }
 
-// Remote returns reverse proxies for the components of the configuration. secure is nil for requests
-// without TLS.
+// Remote returns reverse proxies for the configured components. secure is nil for plaintext connections.
 func (c *UpstreamsConfig) Remote(secure *tls.Config, log *slog.Logger) *Upstreams {
 	remote := func(address string, http2 bool) http.Handler {
 		if address == "" {
@@ -36,8 +36,8 @@ func (c *UpstreamsConfig) Remote(secure *tls.Config, log *slog.Logger) *Upstream
 	}
 }
 
-// remote returns a reverse proxy for host:port. Bodies stay compressed as they are. With http2 it is for
-// gRPC too.
+// remote returns a reverse proxy for host:port. It does not decompress bodies. With http2 set, it also
+// supports gRPC.
 func remote(address string, http2 bool, secure *tls.Config, log *slog.Logger) http.Handler {
 	protocols, scheme := new(http.Protocols), "http"
 	protocols.SetHTTP1(!http2)
@@ -50,7 +50,7 @@ func remote(address string, http2 bool, secure *tls.Config, log *slog.Logger) ht
 	t := &http.Transport{
 		Protocols: protocols, TLSClientConfig: secure.Clone(), // a transport writes its protocols into it
 		DialContext: (&net.Dialer{Timeout: 5 * time.Second, KeepAlive: 15 * time.Second}).DialContext,
-		// Enough for all concurrent requests: connections are not opened anew for each push.
+		// Keep enough idle connections for all concurrent requests, so that pushes reuse them.
 		MaxIdleConnsPerHost: 256, IdleConnTimeout: time.Minute, DisableCompression: true,
 		ReadBufferSize: 64 << 10, WriteBufferSize: 64 << 10,
 		HTTP2: &http.HTTP2Config{SendPingTimeout: 10 * time.Second, PingTimeout: 5 * time.Second, MaxReceiveBufferPerStream: 4 << 20, MaxReceiveBufferPerConnection: 16 << 20},
@@ -68,19 +68,19 @@ func remote(address string, http2 bool, secure *tls.Config, log *slog.Logger) ht
 			var tooLarge *http.MaxBytesError
 			switch {
 			case errors.Is(err, context.Canceled):
-				writeError(w, r, statusClientClosedRequest, "the client has left")
+				writeError(w, r, statusClientClosedRequest, "the client disconnected")
 			case errors.As(err, &tooLarge):
 				writeError(w, r, http.StatusRequestEntityTooLarge, "the body is larger than gateway.max_body_bytes")
 			default:
 				log.Warn("an upstream does not answer", "address", address, "err", err)
-				w.Header().Set("Retry-After", "1") // the request itself may be right
-				writeError(w, r, http.StatusServiceUnavailable, "the component that answers this is away: try again")
+				w.Header().Set("Retry-After", "1") // the request may be valid, so invite a retry
+				writeError(w, r, http.StatusServiceUnavailable, "the upstream component is unavailable: try again")
 			}
 		},
 	}
 }
 
-// statusClientClosedRequest is nginx' status for a client that has gone.
+// statusClientClosedRequest is nginx's status for a client that has disconnected.
 const statusClientClosedRequest = 499
 
 // bufferPool reuses the buffers of httputil.ReverseProxy.
