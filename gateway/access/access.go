@@ -1,16 +1,16 @@
-// Package access decides who may do what in a gateway, by the files tenants.yaml and rbac.yaml.
-// It knows neither routes nor pages: package gateway asks it for each request, and says the answer
-// in the form that the client understands.
+// Package access authenticates and authorizes the gateway's requests, as configured in tenants.yaml and
+// rbac.yaml. It knows nothing about routes or pages. Package gateway calls it for each request and
+// translates the result for the client.
 //
-// Authorize takes a request through these steps. The first that fails gives a Refusal:
+// Authorize runs these steps. The first that fails returns a Refusal:
 //
-//	tenant       is there one of that name?                        404
-//	credentials  who is it? (package authn; a login at another     401
-//	             tenant counts if both have the same provider)
+//	tenant       does the tenant exist?                            404
+//	credentials  who is the caller? (package authn; a session of   401
+//	             another tenant counts if the provider is the same)
 //	rate limits  are there too many requests to this path?         429
 //	decision     may the caller do this? (package authz)           403
 //
-// If whoever checks credentials or decides cannot be reached, it is 503, and clients try again.
+// If the identity provider or the authorizer is unreachable, the status is 503 and clients retry.
 package access
 
 import (
@@ -40,8 +40,7 @@ type Control struct {
 	problem  string // the last error of Reload, which alone uses it
 }
 
-// New returns a Control. An error says what cannot be used in the files. Run reads them again when
-// they change.
+// New returns a Control, or an error if the files are invalid. Run reloads them when they change.
 func New(cfg Config, log *slog.Logger, reg prometheus.Registerer, peers *authn.Peers) (*Control, error) {
 	c := &Control{cfg: cfg, log: log, metrics: newMetrics(reg)}
 	c.logins = authn.LoginOptions{Log: log, Base: cfg.BasePath, Peers: peers, Renewals: c.metrics.renewals, Logins: c.metrics.logins}
@@ -71,13 +70,13 @@ type Refusal struct {
 	Reason     string // in metrics
 	Msg        string // for the client
 	RetryAfter int    // seconds; 0: another try would not help
-	// Login is where a person can log in; nil: nowhere.
+	// Login is the login to redirect a browser to. It may be nil.
 	Login authn.Login
-	// BasicAuth and ClientCerts are what programs may send in place of a token.
+	// BasicAuth and ClientCerts report which alternatives to a token the tenant accepts.
 	BasicAuth, ClientCerts bool
-	// Denied has the caller, if it is known and has no permission.
+	// Denied identifies the caller, if the caller is authenticated but lacks the permission.
 	Denied *Grant
-	// Renewed are cookies that the client gets all the same, see authn.Caller.
+	// Renewed holds session cookies that must be set despite the refusal. See authn.Caller.
 	Renewed []*http.Cookie
 }
 
@@ -108,9 +107,9 @@ func (c *Control) Authorize(ctx context.Context, a *Request) (*Grant, error) {
 	g.Decision, err = t.decide(ctx, caller, a.Permission, a.Path)
 	if err != nil {
 		if c.logLimit.Allow(t.Name + " authorize") {
-			c.log.Warn("access cannot be decided", "tenant", t.Name, "err", err)
+			c.log.Warn("authorization check failed", "tenant", t.Name, "err", err)
 		}
-		return nil, refuse(&Refusal{Code: http.StatusServiceUnavailable, Reason: reasons.GatewayAway, Msg: "what decides on access does not answer: try again", RetryAfter: 5})
+		return nil, refuse(&Refusal{Code: http.StatusServiceUnavailable, Reason: reasons.GatewayAway, Msg: "the authorizer is unavailable: try again", RetryAfter: 5})
 	}
 	if !g.Allowed {
 		c.Audit("denied", a, caller)
@@ -136,11 +135,11 @@ func (c *Control) refuseCredentials(t *TenantAuth, a *Request, err error) error 
 	if c.logLimit.Allow(t.Name + " authenticate") {
 		c.log.Warn("credentials cannot be checked", "tenant", t.Name, "err", err)
 	}
-	return c.Refuse(t.Name, a, &Refusal{Code: http.StatusServiceUnavailable, Reason: reasons.GatewayAway, Msg: "what checks credentials does not answer: try again", RetryAfter: 5})
+	return c.Refuse(t.Name, a, &Refusal{Code: http.StatusServiceUnavailable, Reason: reasons.GatewayAway, Msg: "the identity provider is unavailable: try again", RetryAfter: 5})
 }
 
-// Refuse counts and logs a refusal, and returns it. tenant is its name in metrics, empty if there is
-// none of the requested name.
+// Refuse counts, logs and returns a refusal. tenant is the metric label, which is empty if the requested
+// tenant does not exist.
 func (c *Control) Refuse(tenant string, a *Request, r *Refusal) *Refusal {
 	c.metrics.refused.WithLabelValues(tenant, r.Reason).Inc()
 	level := slog.LevelDebug // denied requests are in the audit log, and one without credentials is normal
@@ -159,5 +158,5 @@ func (c *Control) Audit(outcome string, a *Request, who *authn.Caller) {
 // Tenant returns the tenant of a name, nil if there is none.
 func (c *Control) Tenant(name string) *TenantAuth { return c.current.Load().tenants[name] }
 
-// TakesClientCerts reports whether some tenant knows its callers by certificates.
+// TakesClientCerts reports whether any tenant accepts client certificates.
 func (c *Control) TakesClientCerts() bool { return c.current.Load().clientCerts }

@@ -8,8 +8,8 @@ import (
 	"github.com/clewtrace/clew/gateway/authz"
 )
 
-// decide asks the tenant's authorizer. To save, a caller must be allowed to read as well, and keeps the
-// namespaces of that: the answer to a change has the queries of others.
+// decide calls the tenant's authorizer. Save also requires Read and inherits its namespace restriction,
+// because the response to a change contains other users' queries.
 func (t *TenantAuth) decide(ctx context.Context, who *authn.Caller, p authz.Permission, path string) (authz.Decision, error) {
 	ask := func(p authz.Permission) (authz.Decision, error) {
 		return t.authorizer.Authorize(ctx, &authz.Request{Caller: who, Permission: p, Tenant: t.Name, TenantID: t.ID, Path: path})
@@ -29,7 +29,7 @@ func (t *TenantAuth) denied(who *authn.Caller, p authz.Permission) string {
 	return fmt.Sprintf("%s %q to %s here", t.Denial(), who.Subject, p)
 }
 
-// WhyNotSave says why the caller may not change the team's queries; empty: the caller may.
+// WhyNotSave explains why the caller may not change saved queries. It returns "" if the caller may.
 func (g *Grant) WhyNotSave(ctx context.Context) string {
 	if g.Tenant.ID.Many() {
 		return "only queries may name several tenants"

@@ -13,13 +13,13 @@ import (
 	"github.com/clewtrace/clew/storage/setting"
 )
 
-// Config says which files decide, and how.
+// Config names the access control files and sets how they apply.
 type Config struct {
 	// TenantsFile is tenants.yaml. RBACFile is rbac.yaml; empty: there are no roles.
 	TenantsFile, RBACFile string
-	// QueryRBAC limits readers to the namespaces that hooks and OpenShift name.
+	// QueryRBAC restricts readers to the namespaces that authorization hooks and OpenShift return.
 	QueryRBAC bool
-	// BasePath stands before the paths of the gateway, as browsers see them.
+	// BasePath is the gateway's path prefix as browsers see it.
 	BasePath string
 }
 
@@ -102,8 +102,8 @@ func referencedFiles(t *tenants.Tenant) (out []string) {
 	return out
 }
 
-// Check reports what is wrong with the files, by the keys of the gateway's configuration. It makes no
-// requests, and passes over what only a pod has.
+// Check validates the files and reports errors by configuration key. It makes no requests, and skips
+// settings that work only inside a pod.
 func (c *Config) Check() error {
 	d, err := c.read()
 	if err != nil {
@@ -118,7 +118,7 @@ func (c *Config) Check() error {
 	return errors.Join(errs...)
 }
 
-// tenantError says in which file, and of whom, something is wrong.
+// tenantError adds the file name and the tenant to err.
 func (c *Config) tenantError(name string, err error) error {
 	return fmt.Errorf("gateway.tenants_file: %s: tenant %q: %w", c.TenantsFile, name, err)
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// authorizeMany is Authorize for a query that asks several tenants, with | between their names.
-// The caller must be allowed to read each of them, with the same namespaces.
+// authorizeMany authorizes a multi-tenant query, whose tenant names are separated by |. The caller must be
+// allowed to read every tenant, with the same namespaces.
 func (c *Control) authorizeMany(ctx context.Context, a *Request) (*Grant, error) {
 	names, err := tenant.ParseMany(a.Tenant)
 	if err == nil && a.Permission != authz.Read {
@@ -31,7 +31,7 @@ func (c *Control) authorizeMany(ctx context.Context, a *Request) (*Grant, error)
 		p, err := c.Authorize(ctx, &one)
 		var refusal *Refusal
 		if errors.As(err, &refusal) {
-			refusal.Login, refusal.Denied = nil, nil // a login at one tenant would lead back here, to the login at the next
+			refusal.Login, refusal.Denied = nil, nil // no redirect: logging in at one tenant would only lead to the next tenant's login
 			refusal.Renewed = append(renewed, refusal.Renewed...)
 		}
 		if err != nil {
@@ -41,7 +41,7 @@ func (c *Control) authorizeMany(ctx context.Context, a *Request) (*Grant, error)
 		if all == nil {
 			all = p
 		} else if (all.Namespaces == nil) != (p.Namespaces == nil) || !slices.Equal(all.Namespaces, p.Namespaces) {
-			return nil, c.Refuse("", a, &Refusal{Code: http.StatusForbidden, Reason: reasons.GatewayDenied, Msg: "you may see other namespaces of one of these tenants than of another: ask them one by one"})
+			return nil, c.Refuse("", a, &Refusal{Code: http.StatusForbidden, Reason: reasons.GatewayDenied, Msg: "you have different namespace restrictions in these tenants: query them one by one"})
 		}
 	}
 	joined, err := tenant.ParseMany(strings.Join(ids, "|"))

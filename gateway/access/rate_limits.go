@@ -26,8 +26,8 @@ func newRateLimits(of []tenants.RateLimit) (out rateLimits) {
 	return out
 }
 
-// take counts a request. If it is one too many, it returns the seconds after which the client may try
-// again, else 0.
+// take counts a request. It returns the Retry-After value in seconds if the request exceeds a limit, and 0
+// otherwise.
 func (all rateLimits) take(path string) (wait int) {
 	for _, l := range all {
 		if !l.path.MatchString(path) {

@@ -65,13 +65,13 @@ func (c *Control) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-			_ = c.Reload() // which logs it
+			_ = c.Reload() // Reload logs the error
 		}
 	}
 }
 
-// Reload reads the files now, and returns what is wrong with them. It logs a problem once. Only one
-// goroutine may call it, and not beside Run.
+// Reload reloads the files and returns any error in them. It logs a repeated error only once. It must not
+// run concurrently with itself or with Run.
 func (c *Control) Reload() error {
 	before := c.current.Load()
 	err := c.load()

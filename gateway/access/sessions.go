@@ -13,9 +13,9 @@ import (
 	"github.com/clewtrace/clew/gateway/tenants"
 )
 
-// realmOf returns a key for the provider, client and claims of a tenant's login. Tenants with the same
-// realm would get the same name and groups for everybody, so a session of one is valid for all. Empty:
-// sessions are valid for this tenant only.
+// realmOf returns a key that identifies the provider, client and claims of a tenant's login. Tenants in
+// the same realm would give every user the same name and groups, so they accept each other's sessions. An
+// empty key means that sessions are valid only for this tenant.
 func realmOf(t *tenants.Tenant, kind string) string {
 	switch {
 	case kind == "oidc" && t.OIDC != nil:
@@ -45,8 +45,8 @@ func (s *snapshot) indexRealms() {
 	}
 }
 
-// authenticate returns who sends a request to a tenant. Without credentials for that, a session at
-// another tenant of the same realm counts.
+// authenticate identifies the sender of a request. If the request has no credentials for this tenant, it
+// accepts a session of another tenant in the same realm.
 func (s *snapshot) authenticate(ctx context.Context, t *TenantAuth, c *authn.Credentials) (*authn.Caller, error) {
 	caller, err := t.Authenticator.Authenticate(ctx, c)
 	if !errors.Is(err, authn.ErrNone) || c.Header.Get("Cookie") == "" || c.Header.Get("Authorization") != "" || c.Bearer() != "" {
@@ -67,7 +67,7 @@ func (s *snapshot) authenticate(ctx context.Context, t *TenantAuth, c *authn.Cre
 	return nil, err
 }
 
-// Session is one that a browser has with a tenant.
+// Session is a browser's session with a tenant.
 type Session struct {
 	Tenant string
 	Login  authn.Login
@@ -90,7 +90,8 @@ func (s *snapshot) sessionsOf(h http.Header) (out []Session) {
 	return out
 }
 
-// callerIn returns the caller for this tenant among the sessions of a browser; nil: it must log in.
+// callerIn returns the caller for this tenant from a browser's sessions, or nil if the browser must log
+// in.
 func (t *TenantAuth) callerIn(sessions []Session) *authn.Caller {
 	for _, s := range sessions {
 		if s.Tenant == t.Name {
@@ -105,8 +106,8 @@ func (t *TenantAuth) callerIn(sessions []Session) *authn.Caller {
 	return nil
 }
 
-// Readable returns the names of the tenants that a browser may read without another login. That of
-// the grant is one of them.
+// Readable returns the names of the tenants that a browser may read without logging in again, including
+// the tenant of g.
 func (c *Control) Readable(r *http.Request, g *Grant) (names []string) {
 	now := c.current.Load()
 	sessions := now.sessionsOf(r.Header)
@@ -128,5 +129,5 @@ func (t *TenantAuth) mayRead(ctx context.Context, who *authn.Caller) bool {
 	return err == nil && d.Allowed
 }
 
-// Realm returns Session.Realm for logins of a kind at this tenant.
+// Realm returns the Session.Realm for this tenant's login of the given kind.
 func (t *TenantAuth) Realm(kind string) string { return realmOf(&t.Tenant, kind) }

@@ -26,8 +26,8 @@ type TenantAuth struct {
 	openShiftAPI *kube.Server // nil: the tenant does not use OpenShift
 }
 
-// newTenantAuth returns the TenantAuth of a tenant. If nothing has changed since the old snapshot, it keeps
-// rate limits, cached keys and renewed sessions.
+// newTenantAuth returns the TenantAuth for a tenant. If the tenant is unchanged since the old snapshot, it
+// keeps its rate limiters, cached keys and renewed sessions.
 func newTenantAuth(t tenants.Tenant, fileSum [sha256.Size]byte, old *snapshot, namespaces bool, o authn.LoginOptions) (*TenantAuth, error) {
 	if old != nil {
 		if was := old.tenants[t.Name]; was != nil && was.fileSum == fileSum && reflect.DeepEqual(was.Tenant, t) {
@@ -45,7 +45,7 @@ func newTenantAuth(t tenants.Tenant, fileSum [sha256.Size]byte, old *snapshot, n
 	return p, p.buildAuthorizer(namespaces)
 }
 
-// buildAuthenticator sets up the ways to log in that the tenant has.
+// buildAuthenticator sets up the tenant's authentication methods.
 func (p *TenantAuth) buildAuthenticator(o authn.LoginOptions) error {
 	var ways authn.Any
 	var errs []error
