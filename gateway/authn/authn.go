@@ -1,14 +1,14 @@
-// Package authn authenticates requests. Package access calls it with the credentials of a request,
-// and gets a Caller.
+// Package authn authenticates requests. Package access passes it a request's credentials and gets back a
+// Caller.
 //
-// A tenant has one Authenticator for each way to log in that tenants.yaml gives it: tokens and users
-// of a list, OpenID Connect, client certificates, Kubernetes and OpenShift. Any asks them in turn.
-// Some are a Login too, which serves the pages on which people log in with a browser, and keeps
-// their sessions in sealed cookies:
+// A tenant has one Authenticator for each method in tenants.yaml: static tokens, static users, OpenID
+// Connect, client certificates, Kubernetes and OpenShift. Any tries them in turn. Some are also a Login,
+// which serves the browser login pages and stores sessions in encrypted (sealed) cookies:
 //
 //	/{kind}/{tenant}/login ─ provider ─ /{kind}/{tenant}/callback ─ cookies ─ Authenticate
 //
-// A session that has expired is renewed while a request waits, by one gateway for all (Peers).
+// An expired session is renewed while the request waits. One gateway renews it on behalf of all replicas
+// (see Peers).
 package authn
 
 import (
@@ -24,42 +24,42 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Caller is who a request is from.
+// Caller is the authenticated sender of a request.
 type Caller struct {
 	Subject string
 	Groups  []string
-	// Token is the bearer token that the caller came with, for hooks that decide with it.
-	// It is never logged or sent elsewhere.
+	// Token is the caller's bearer token, for authorizers that need it. It is never logged or sent
+	// anywhere else.
 	Token string
-	// By is the way to log in, such as oidc.
+	// By is the authentication method, such as oidc.
 	By string
 	// Renewed are cookies with a renewed session, which the response must set.
 	Renewed []*http.Cookie
 }
 
-// Credentials are those of a request over HTTP or gRPC.
+// Credentials are the credentials of an HTTP or gRPC request.
 type Credentials struct {
-	// Header has Authorization, Cookie and X-Forwarded-Access-Token. Do not write.
+	// Header holds Authorization, Cookie and X-Forwarded-Access-Token. It must not be modified.
 	Header http.Header
-	// Certificates are the client's chain, its own first. TLS has verified only that the client
-	// has the key.
+	// Certificates is the client's chain, leaf first. TLS has verified only that the client holds the key.
 	Certificates []*x509.Certificate
 }
 
-// Authenticator is one way to log in. It is safe for concurrent use.
+// Authenticator is one authentication method. It is safe for concurrent use.
 type Authenticator interface {
-	// Authenticate returns who sent a request. Errors: ErrNone if it has no credentials of
-	// this kind, *Refused if they are wrong, others if they cannot be checked now.
+	// Authenticate identifies the sender of a request. It returns ErrNone if the request has no
+	// credentials of this kind, *Refused if they are invalid, and another error if they cannot be checked
+	// at the moment.
 	Authenticate(ctx context.Context, c *Credentials) (*Caller, error)
 }
 
 // ErrNone says that a request has no credentials of a kind.
 var ErrNone = errors.New("no credentials")
 
-// Refused are credentials that are wrong.
+// Refused is the error for invalid credentials.
 type Refused struct {
 	By     string // the kind of credentials
-	Reason string // for the client too: it quotes no secret
+	Reason string // shown to the client, so it contains no secret
 	Cause  error  // may be nil
 }
 
@@ -71,11 +71,11 @@ func refuse(by, format string, args ...any) error {
 	return &Refused{By: by, Reason: fmt.Sprintf(format, args...)}
 }
 
-// Any tries several Authenticators until one knows the caller. Tokens do not say of which kind they
-// are, so one that is refused may be valid for the next.
+// Any tries several Authenticators until one succeeds. A token does not reveal its kind, so a token that
+// one method refuses may be valid for the next.
 type Any []Authenticator
 
-// Authenticate implements Authenticator. If no way knows the caller, a temporary error is returned rather than a
+// Authenticate implements Authenticator. If all methods fail, a temporary error takes precedence over a
 // refusal.
 func (a Any) Authenticate(ctx context.Context, c *Credentials) (*Caller, error) {
 	no := ErrNone
@@ -97,33 +97,31 @@ func (a Any) Authenticate(ctx context.Context, c *Credentials) (*Caller, error) 
 // Login is an Authenticator at which people can log in with a browser.
 type Login interface {
 	Authenticator
-	// ServeHTTP answers the pages of the login: those under /{kind}/{tenant}/, of which it
-	// sees what follows.
+	// ServeHTTP serves the login pages under /{kind}/{tenant}/, with that prefix stripped.
 	http.Handler
-	// Kind is the first part of their path, such as oidc.
+	// Kind is the first element of the login pages' path, such as oidc.
 	Kind() string
-	// SessionCaller returns who is logged in here with a browser, by the headers of a request; nil:
-	// nobody. The session may have to be renewed.
+	// SessionCaller returns the user of the session in the request headers, or nil if there is none. The
+	// session may need renewal.
 	SessionCaller(http.Header) *Caller
-	// EndSession ends that session.
+	// EndSession ends the browser's session.
 	EndSession(http.ResponseWriter, *http.Request)
-	// Provider is the name of the identity provider, which keeps a session of its own; empty: there
-	// is none.
+	// Provider returns the name of the identity provider, which keeps its own session, or "" if there is
+	// none.
 	Provider() string
-	// LogoutHint returns what ProviderLogout needs after the session here has ended, by the headers
-	// of a request that still has it. It is sealed for tenants with the same provider and client, and
-	// may be empty.
+	// LogoutHint extracts from the request's session what ProviderLogout needs once that session has
+	// ended. The hint is encrypted for tenants with the same provider and client, and may be empty.
 	LogoutHint(http.Header) string
-	// ProviderLogout returns the address that ends the provider's session, for a browser that has a
-	// session here, or a hint; empty: there is none.
+	// ProviderLogout returns the URL that ends the provider's session, or "" if there is none. It uses the
+	// request's session or, failing that, the hint.
 	ProviderLogout(r *http.Request, hint string) string
 }
 
 // Renewer is a Login whose provider renews sessions.
 type Renewer interface {
 	Login
-	// ServeRenewal renews a session, which is the body, for another gateway, and answers
-	// with the new one.
+	// ServeRenewal renews the session in the request body on behalf of another gateway, and responds with
+	// the new session.
 	ServeRenewal(http.ResponseWriter, *http.Request)
 }
 
@@ -133,15 +131,13 @@ const RenewalPath = "/sessions/"
 // LoginOptions are common to all logins of a gateway.
 type LoginOptions struct {
 	Log *slog.Logger
-	// Base is what stands before all paths of the gateway, as browsers see them, such as
-	// /clew. Empty: nothing.
+	// Base is the gateway's path prefix as browsers see it, such as /clew. It may be empty.
 	Base string
-	// Peers are the gateways among which requests are balanced; nil: there is only this one.
+	// Peers are the gateways behind the same load balancer, or nil if this is the only one.
 	Peers *Peers
 	// Renewals counts renewed sessions by outcome: renewed, refused, away. It may be nil.
 	Renewals *prometheus.CounterVec
-	// Logins counts those of people by tenant, way to log in and outcome: ok, failed. It may
-	// be nil.
+	// Logins counts browser logins by tenant, method and outcome (ok, failed). It may be nil.
 	Logins *prometheus.CounterVec
 }
 
@@ -151,12 +147,12 @@ func (c *LoginOptions) countLogin(tenant, by, outcome string) {
 	}
 }
 
-// maxToken is the size of the longest token that is looked at: one with 500 groups of 60
-// characters. Ports for gRPC take 64 KiB of headers, in which it has to fit.
+// maxToken is the maximum token size, enough for 500 groups of 60 characters. It must fit in the 64 KiB
+// header limit of the gRPC ports.
 const maxToken = 48 << 10
 
-// Bearer returns the token of a request: Authorization, or what a proxy of OpenShift
-// passes on. It is empty if there is none, or if it is too long.
+// Bearer returns the request's token, from Authorization or from the header that OpenShift's proxy sets.
+// It returns "" if the token is missing or too long.
 func (c *Credentials) Bearer() string {
 	if token := c.bearer(); len(token) <= maxToken {
 		return token

@@ -23,7 +23,7 @@ type identityProvider interface {
 	// newSession makes a session from a token: that of a login, which has a nonce, or that of a
 	// renewal, which has an old session.
 	newSession(ctx context.Context, t *oauth2.Token, nonce string, old *session) (*session, error)
-	// name is the one that people are shown.
+	// name returns the provider's display name.
 	name() string
 }
 
@@ -72,7 +72,7 @@ const sessionTime = 7 * 24 * time.Hour
 // ServeHTTP implements Login.
 func (b *browserLogin) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
-	w.Header().Set("Referrer-Policy", "no-referrer") // codes stand in addresses
+	w.Header().Set("Referrer-Policy", "no-referrer") // the URLs contain authorization codes
 	switch r.URL.Path {
 	case "/login":
 		b.redirectToProvider(w, r)
@@ -83,8 +83,8 @@ func (b *browserLogin) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// redirectToProvider begins a login. With the parameter again the provider asks people who they are,
-// even if it has a session of theirs.
+// redirectToProvider starts a login. The query parameter "again" makes the provider prompt the user even
+// if it has a session.
 func (b *browserLogin) redirectToProvider(w http.ResponseWriter, r *http.Request) {
 	to := localURL(r.URL.Query().Get("rd"))
 	cfg, _, err := b.provider.oauthConfig(r.Context())
@@ -104,18 +104,18 @@ func (b *browserLogin) redirectToProvider(w http.ResponseWriter, r *http.Request
 	http.Redirect(w, r, at, http.StatusFound)
 }
 
-// withPrompt adds to the address of a login that the provider must ask.
+// withPrompt adds the parameter that forces a login prompt to an authorization URL.
 func (b *browserLogin) withPrompt(at string) string {
 	u, err := url.Parse(at)
 	if err != nil { // the provider decides whether it asks
 		return at
 	}
 	prompt := "login"
-	if b.provider.name() == "accounts.google.com" { // which does not know that
+	if b.provider.name() == "accounts.google.com" { // Google does not support prompt=login
 		prompt = "select_account"
 	}
 	q := u.Query()
-	q.Set("prompt", strings.TrimSpace(q.Get("prompt")+" "+prompt)) // once: it may be configured
+	q.Set("prompt", strings.TrimSpace(q.Get("prompt")+" "+prompt)) // merge with a configured prompt, so the parameter appears once
 	u.RawQuery = q.Encode()
 	return u.String()
 }
@@ -171,7 +171,8 @@ func (b *browserLogin) exchangeCode(r *http.Request, l *pendingLogin) (*session,
 	return b.provider.newSession(ctx, t, l.nonce(), nil)
 }
 
-// CheckSameOrigin reports whether a form was sent by a page of this server. It answers other requests.
+// CheckSameOrigin reports whether a form was submitted from this server's origin. If not, it writes an
+// error response.
 func CheckSameOrigin(w http.ResponseWriter, r *http.Request) bool {
 	err := http.NewCrossOriginProtection().Check(r)
 	if err != nil {
@@ -197,7 +198,7 @@ func (b *browserLogin) EndSession(w http.ResponseWriter, r *http.Request) {
 // Provider implements Login.
 func (b *browserLogin) Provider() string { return b.provider.name() }
 
-// OverTLS reports whether a browser speaks TLS with this server, or with a proxy before it.
+// OverTLS reports whether the browser uses TLS, either to this server or to a proxy in front of it.
 func OverTLS(r *http.Request) bool {
 	return r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https" // a client that forges it only affects its own cookies
 }
@@ -222,11 +223,11 @@ func (b *browserLogin) Authenticate(ctx context.Context, c *Credentials) (*Calle
 		return nil, ErrNone // log in again
 	}
 	next, err := b.renew(ctx, &s)
-	var gone *unavailable
+	var outage *unavailable
 	switch {
-	case errors.As(err, &gone) && now().Sub(s.Expiry) < outageGrace:
+	case errors.As(err, &outage) && now().Sub(s.Expiry) < outageGrace:
 		return s.caller(b.kind), nil
-	case errors.As(err, &gone):
+	case errors.As(err, &outage):
 		return nil, err
 	case err != nil:
 		return nil, ErrNone

@@ -8,18 +8,18 @@ import (
 	"golang.org/x/sync/singleflight"
 )
 
-// cached is a document of an issuer, such as its keys. Only callers of refresh wait for a new one.
+// cached caches a document from an issuer, such as its keys. Only refresh blocks on a fetch.
 type cached[T any] struct {
 	fetch func(ctx context.Context, last *T) (*T, error) // last is nil at first
 
 	flight    singleflight.Group
 	mu        sync.Mutex
 	value     *T
-	fetchedAt time.Time // also if that failed
+	fetchedAt time.Time // set even if the fetch failed
 	err       error     // of the last fetch
 }
 
-// minRefetch is the least time between two fetches: anybody can cause one with a forged token.
+// minRefetch is the minimum interval between fetches, because anyone can trigger one with a forged token.
 const minRefetch = 10 * time.Second
 
 // get returns the last document, nil if there is none yet, and when it was fetched.
@@ -29,8 +29,8 @@ func (a *cached[T]) get() (*T, time.Time) {
 	return a.value, a.fetchedAt
 }
 
-// refresh fetches the document, unless that was done within minRefetch. With an error it returns the
-// last one.
+// refresh fetches the document, unless it was fetched within minRefetch. If the fetch fails, it returns
+// the previous document with the error.
 func (a *cached[T]) refresh(ctx context.Context, when time.Time) (*T, error) {
 	done := a.flight.DoChan("", func() (any, error) {
 		last, at := a.get()

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// claimOf returns a claim by its name, or by the way to it with dots between the names, such
-// as realm_access.roles; nil: there is none. Names may have dots too, as addresses do.
+// claimOf returns a claim by name or by dotted path, such as realm_access.roles, or nil if it is missing.
+// A name may itself contain dots, as URLs do.
 func claimOf(claims map[string]any, name string) any {
 	if v := claims[name]; v != nil {
 		return v
@@ -25,8 +25,8 @@ func claimOf(claims map[string]any, name string) any {
 	return nil
 }
 
-// groupsOf reads a claim with groups: a name, a list of them, or an object that has another
-// one for each name, as Zitadel writes roles. It is false if the claim is none of these.
+// groupsOf parses a groups claim: a name, a list of names, or an object that maps names to objects, as
+// Zitadel encodes roles. ok is false for any other value.
 func groupsOf(claim any) (groups []string, ok bool) {
 	switch g := claim.(type) {
 	case string:
@@ -49,8 +49,8 @@ func groupsOf(claim any) (groups []string, ok bool) {
 	return nil, false
 }
 
-// isDistributedClaim reports whether claims say that one of them is to be had from another server
-// (OpenID Connect Core, 5.6.2). Entra ID does so with the groups of those who have many.
+// isDistributedClaim reports whether a claim must be fetched from another server (OpenID Connect Core,
+// 5.6.2). Entra ID does this for users with many groups.
 func isDistributedClaim(claims map[string]any, name string) bool {
 	names, _ := claims["_claim_names"].(map[string]any)
 	first, _, _ := strings.Cut(name, ".")

@@ -14,8 +14,8 @@ import (
 	"github.com/clewtrace/clew/gateway/kube"
 )
 
-// certPool returns the authorities in a PEM, given in base64 or as a file; nil, which stands for those
-// of the system, if neither is given.
+// certPool returns the CA certificates from base64-encoded PEM or from a PEM file. If neither is given it
+// returns nil, which means the system roots.
 func certPool(text, file string) (*x509.CertPool, error) {
 	var pem []byte
 	var err error

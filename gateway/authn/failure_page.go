@@ -29,8 +29,8 @@ func (m missingClaim) Error() string { return "there is no " + string(m) }
 // errUnknownLogin is the error for a callback to which no pendingLogin belongs.
 var errUnknownLogin = errors.New("the login was begun too long ago, with another secret, or in another browser")
 
-// failurePage explains an error to the person who wanted to log in, and to whoever that person asks for
-// help. No error here quotes a code or a token.
+// failurePage explains a failed login to the user and to their administrator. The errors never contain an
+// authorization code or a token.
 func (b *browserLogin) failurePage(err error) (int, *loginpage.Page) {
 	at := b.provider.name()
 	say := func(code int, title string, text ...string) (int, *loginpage.Page) {
@@ -109,8 +109,8 @@ func plain(text string) string {
 	return string(out)
 }
 
-// writeFailure answers with failurePage, and logs the error with a mark that is on the page too. to is
-// where the person wanted to go.
+// writeFailure responds with failurePage and logs the error with a reference ID that the page also shows.
+// to is the URL that the user requested.
 func (b *browserLogin) writeFailure(w http.ResponseWriter, err error, to string) {
 	code, p := b.failurePage(err)
 	mark, level := newMark(), slog.LevelWarn

@@ -12,16 +12,16 @@ import (
 	"github.com/go-jose/go-jose/v4"
 )
 
-// keys are the JSON Web Key Set of an issuer (RFC 7517). It is fetched again for a token that is signed
-// with another key.
+// keys caches an issuer's JSON Web Key Set (RFC 7517). It is fetched again when a token is signed with an
+// unknown key.
 type keys struct{ cached[[]jose.JSONWebKey] }
 
-// signatures are the asymmetric algorithms. HMAC and none are not among them: others than the issuer
-// could make such tokens.
+// signatures lists the accepted algorithms, all asymmetric. HMAC and none are excluded because parties
+// other than the issuer could create such tokens.
 var signatures = []jose.SignatureAlgorithm{jose.RS256, jose.RS384, jose.RS512, jose.ES256, jose.ES384, jose.ES512, jose.PS256, jose.PS384, jose.PS512, jose.EdDSA}
 
-// unavailableKey is the context key of an *error in which VerifySignature reports that keys could not be
-// fetched: go-oidc, which calls it, does not wrap errors.
+// unavailableKey is the context key of an *error through which VerifySignature reports a failure to fetch
+// the keys. This is needed because its caller, go-oidc, does not wrap errors.
 type unavailableKey struct{}
 
 // VerifySignature implements oidc.KeySet.

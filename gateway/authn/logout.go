@@ -14,7 +14,7 @@ import (
 // refresh token when it is needed. By then the session here may have ended: the page that offers to
 // log out everywhere has the refresh token in a form field, sealed.
 
-// maxHintInURL is the length of the longest ID token that is sent: servers limit the length of addresses.
+// maxHintInURL is the length of the longest ID token to send as a hint, because servers limit URL lengths.
 const maxHintInURL = 6000
 
 // LogoutHint implements Login.
@@ -39,8 +39,8 @@ func (o *OIDC) ProviderLogout(r *http.Request, hint string) string {
 	return o.endSessionURL(r.Context(), s.Refresh)
 }
 
-// endSessionURL returns the end_session_endpoint with what it needs, of which the refresh token may be
-// missing; empty: there is none, or it would show an error.
+// endSessionURL returns the end_session_endpoint with its parameters. refresh may be empty. It returns ""
+// if the issuer has no such endpoint, or if the endpoint would show an error.
 func (o *OIDC) endSessionURL(ctx context.Context, refresh string) string {
 	p, err := o.discover(ctx)
 	if err != nil || p.EndSession == "" {
@@ -67,7 +67,7 @@ func needsHint(path string) bool {
 	return strings.HasSuffix(path, "/v1/logout") || strings.HasSuffix(path, "/connect/endSession")
 }
 
-// freshIDToken gets an ID token with a refresh token; empty: the issuer gives none.
+// freshIDToken obtains an ID token with a refresh token. It returns "" if the issuer does not provide one.
 func (o *OIDC) freshIDToken(ctx context.Context, p *providerInfo, refresh string) string {
 	if refresh == "" {
 		return ""

@@ -12,12 +12,12 @@ import (
 // certificates authenticates by the authority of a client's certificate.
 type certificates struct{ pool *x509.CertPool }
 
-// MTLS authenticates by client certificates of a tenant's authority. The subject is the first
-// email address, URI, DNS name or IP address; its organisational units are the groups.
+// MTLS authenticates client certificates signed by a tenant's CA. The subject is the certificate's first
+// email address, URI, DNS name or IP address. Its organizational units are the groups.
 func MTLS(cfg tenants.MTLS) (Authenticator, error) {
 	pool, err := certPool(cfg.CA, cfg.CAPath)
 	if err == nil && pool == nil {
-		err = errors.New("ca or caPath is missing: any certificate would do")
+		err = errors.New("ca or caPath is missing: it names the CA that signs client certificates")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("mTLS: %w", err)
@@ -48,7 +48,7 @@ func (c certificates) Authenticate(_ context.Context, from *Credentials) (*Calle
 	case len(own.IPAddresses) > 0:
 		name = own.IPAddresses[0].String()
 	default:
-		return nil, refuse("mtls", "the certificate has no subject alternative name, which says whose it is")
+		return nil, refuse("mtls", "the certificate has no subject alternative name to identify the caller")
 	}
 	return &Caller{Subject: name, Groups: own.Subject.OrganizationalUnit, By: "mtls"}, nil
 }

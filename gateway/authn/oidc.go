@@ -19,8 +19,8 @@ import (
 	"github.com/clewtrace/clew/gateway/tenants"
 )
 
-// OIDC authenticates by an issuer of OpenID Connect: programs with a bearer token, people with the
-// session of a login there.
+// OIDC authenticates through an OpenID Connect issuer. Programs send a bearer token, and users log in with
+// a browser.
 type OIDC struct {
 	*browserLogin
 	cfg        tenants.OIDC
@@ -34,7 +34,7 @@ type OIDC struct {
 // providerInfo is what OpenID Connect Discovery says of an issuer.
 type providerInfo struct {
 	metadata
-	login *oauth2.Config // kept while metadata stay the same: it learns how the issuer wants the client secret
+	login *oauth2.Config // reused while the metadata is unchanged, because it caches how to send the client secret
 }
 
 // metadata are the fields of the discovery document that are used.
@@ -47,16 +47,16 @@ type metadata struct {
 	Scopes     []string `json:"scopes_supported"`
 }
 
-// metadataTTL is the age from which they are fetched again, in the background.
+// metadataTTL is the age at which the metadata is refreshed in the background.
 const metadataTTL = time.Minute
 
 // NewOIDC returns the Login of one tenant. It makes no requests yet.
 func NewOIDC(tenant string, cfg tenants.OIDC, with LoginOptions) (*OIDC, error) {
 	if cfg.ClientID == "" {
-		return nil, errors.New("oidc.clientID: is missing: tokens for others would be let in")
+		return nil, errors.New("oidc.clientID: is missing: without it, tokens meant for others would be accepted")
 	}
 	if slices.Contains(cfg.Audiences, "") {
-		return nil, errors.New("oidc.audiences: one is empty: tokens for nobody would be let in")
+		return nil, errors.New("oidc.audiences: one is empty: tokens with an empty audience would be accepted")
 	}
 	if u, err := url.Parse(cfg.IssuerURL); err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" {
 		return nil, fmt.Errorf("oidc.issuerURL: %q is not an address of http or https", cfg.IssuerURL)
@@ -96,7 +96,7 @@ func (o *OIDC) fetchMetadata(ctx context.Context, last *providerInfo) (*provider
 	case errors.As(err, &other):
 		return nil, fmt.Errorf("issuer %s calls itself %s: set oidc.issuerURL to that", o.cfg.IssuerURL, other.Discovered)
 	case err != nil:
-		return nil, fmt.Errorf("ask issuer %s what it is: %w", o.cfg.IssuerURL, err)
+		return nil, fmt.Errorf("fetch the discovery document of issuer %s: %w", o.cfg.IssuerURL, err)
 	}
 	p := &providerInfo{}
 	if err := said.Claims(&p.metadata); err != nil {
@@ -130,7 +130,7 @@ func (o *OIDC) loginPage(m *metadata) (string, error) {
 	return at.String(), nil
 }
 
-// scopes returns those to request: the configured ones, or else the useful ones that the issuer
+// scopes returns the scopes to request: the configured ones, or else the default scopes that the issuer
 // supports. An issuer that does not list its scopes ignores unknown ones (Core, 3.1.2.1).
 func scopes(configured, known []string) []string {
 	out := []string{oidc.ScopeOpenID}
@@ -148,7 +148,7 @@ func scopes(configured, known []string) []string {
 	return out
 }
 
-// discover returns the metadata. After the first time nobody waits for them.
+// discover returns the cached metadata. Only the first fetch blocks.
 func (o *OIDC) discover(ctx context.Context) (*providerInfo, error) {
 	p, at := o.discovered.get()
 	when := now()
@@ -186,12 +186,12 @@ func (o *OIDC) Authenticate(ctx context.Context, c *Credentials) (*Caller, error
 
 // verify checks the signature, times and issuer of a token, and that it is for one of the audiences.
 func (o *OIDC) verify(ctx context.Context, raw string, audiences []string) (*oidc.IDToken, map[string]any, error) {
-	var gone error
-	t, err := o.verifier.Verify(context.WithValue(ctx, unavailableKey{}, &gone), raw)
+	var outage error
+	t, err := o.verifier.Verify(context.WithValue(ctx, unavailableKey{}, &outage), raw)
 	var late *oidc.TokenExpiredError
 	switch {
-	case gone != nil:
-		return nil, nil, &unavailable{gone}
+	case outage != nil:
+		return nil, nil, &unavailable{outage}
 	case errors.As(err, &late):
 		return nil, nil, &Refused{By: "oidc", Reason: "the token has expired", Cause: late}
 	case err != nil:
@@ -206,7 +206,8 @@ func (o *OIDC) verify(ctx context.Context, raw string, audiences []string) (*oid
 	return t, claims, nil
 }
 
-// readUser sets the name and the groups of a session from claims. What the claims do not have stays.
+// readUser sets a session's user name and groups from the claims. Missing claims leave the session's
+// values unchanged.
 func (o *OIDC) readUser(claims map[string]any, s *session) error {
 	if name := o.cfg.UsernameClaim; name != "" {
 		s.Subject, _ = claimOf(claims, name).(string)
@@ -247,7 +248,7 @@ func (o *OIDC) newSession(ctx context.Context, t *oauth2.Token, nonce string, ol
 		case err != nil:
 			return nil, fmt.Errorf("the issuer's ID token: %w", err)
 		case old == nil && id.Nonce != nonce:
-			return nil, refuse("oidc", "the token is of another login")
+			return nil, refuse("oidc", "the token belongs to another login")
 		case old != nil && old.ID != "" && old.ID != id.Subject:
 			return nil, refuse("oidc", "the issuer renewed the session with a token of another user")
 		}

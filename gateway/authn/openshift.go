@@ -16,8 +16,8 @@ import (
 	"github.com/clewtrace/clew/gateway/tenants"
 )
 
-// OpenShift authenticates by the API server of OpenShift: programs with a bearer token, people with the
-// session of a login there. The OAuth client is a service account.
+// OpenShift authenticates through the OpenShift API server. Programs send a bearer token, and users log in
+// with a browser. The OAuth client is a service account.
 type OpenShift struct {
 	*browserLogin
 	*tokenReviewer
@@ -35,7 +35,7 @@ const accountFolder = "/var/run/secrets/kubernetes.io/serviceaccount/"
 // NewOpenShift returns the Login of one tenant.
 func NewOpenShift(tenant string, cfg tenants.OpenShift, s *kube.Server, with LoginOptions) (*OpenShift, error) {
 	if cfg.RedirectURL != "" && cfg.ServiceAccount == "" {
-		return nil, errors.New("openshift.serviceAccount: is missing: people log in by it")
+		return nil, errors.New("openshift.serviceAccount: is missing: browser login uses it as the OAuth client")
 	}
 	o := &OpenShift{tokenReviewer: newTokenReviewer(s, nil, "openshift"), server: s, account: cfg.ServiceAccount, folder: accountFolder, redirect: cfg.RedirectURL}
 	var err error
@@ -88,7 +88,7 @@ func (o *OpenShift) discover(ctx context.Context) (*oauth2.Endpoint, error) {
 		return nil, errors.New("this cluster has no login of OpenShift: use bearer tokens, or oidc")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("ask OpenShift where people log in: %w", err)
+		return nil, fmt.Errorf("discover OpenShift's OAuth endpoints: %w", err)
 	}
 	o.endpoint = &oauth2.Endpoint{AuthURL: at.Authorization, TokenURL: at.Token, AuthStyle: oauth2.AuthStyleInParams}
 	return o.endpoint, nil
@@ -101,7 +101,7 @@ func (o *OpenShift) newSession(ctx context.Context, t *oauth2.Token, _ string, _
 		return nil, &unavailable{err}
 	}
 	if !who.Known {
-		return nil, errors.New("OpenShift does not know its own token")
+		return nil, errors.New("OpenShift rejected the token that it just issued")
 	}
 	s := &session{Subject: who.User, Groups: who.Groups, Token: t.AccessToken, Refresh: t.RefreshToken, Expiry: t.Expiry}
 	if s.Expiry.IsZero() {

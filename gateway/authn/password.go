@@ -17,8 +17,8 @@ import (
 	"github.com/clewtrace/clew/storage/loglimit"
 )
 
-// Passwords authenticates by a list of users with passwords: programs by Basic authentication, people by
-// a form and a session.
+// Passwords authenticates a static list of users. Programs use Basic authentication, and browsers use a
+// login form and a session.
 type Passwords struct {
 	*users
 	tenant   string
@@ -28,8 +28,8 @@ type Passwords struct {
 	logLimit loglimit.Limiter
 }
 
-// ownSecret seals sessions of tenants without a secret. They end with the process, not with each change
-// of tenants.yaml.
+// ownSecret encrypts the sessions of tenants that have no secret. These sessions survive a reload of
+// tenants.yaml, but not a restart.
 var ownSecret = sync.OnceValue(rand.Text)
 
 // NewPasswords returns the Login of one tenant. Gateways with the same secret accept each other's
@@ -57,7 +57,7 @@ func (p *Passwords) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, p.returnURL(r), http.StatusSeeOther)
 	default:
 		if p.with.Peers != nil && p.unreadable(r) && p.logLimit.Allow("session") {
-			p.with.Log.Warn("a browser has a session that this gateway cannot read: if there are several gateways, a tenant with users wants a cookieSecret", "tenant", p.tenant)
+			p.with.Log.Warn("a browser has a session that this gateway cannot read: if there are several gateways, a tenant with users needs a cookieSecret", "tenant", p.tenant)
 		}
 		p.form(r, "", "").Write(w, http.StatusOK)
 	}
@@ -69,7 +69,7 @@ func (p *Passwords) unreadable(r *http.Request) bool {
 	return err == nil && p.sessions.open(r.Header, new(session)) != nil
 }
 
-// form returns the page that asks for a password. Its address has where the person wants to go.
+// form returns the login form. Its URL carries the page to return to.
 func (p *Passwords) form(r *http.Request, user, wrong string) *loginpage.Page {
 	q := url.Values{"rd": {p.returnURL(r)}}
 	if r.URL.Query().Has("again") {
@@ -106,7 +106,7 @@ func (p *Passwords) submit(w http.ResponseWriter, r *http.Request) {
 			known = name
 		}
 		p.with.countLogin(p.tenant, p.Kind(), "failed")
-		if p.logLimit.Allow("failed " + known) { // anybody can try
+		if p.logLimit.Allow("failed " + known) { // rate-limited, because anyone can attempt a login
 			p.with.Log.Warn("login failed", "by", p.Kind(), "tenant", p.tenant, "subject", known, "err", err)
 		}
 		wrong, code := "The name or the password is wrong.", http.StatusForbidden
@@ -116,7 +116,7 @@ func (p *Passwords) submit(w http.ResponseWriter, r *http.Request) {
 		p.form(r, name, wrong).Write(w, code)
 		return
 	}
-	for _, other := range p.others { // else those sessions would still count
+	for _, other := range p.others { // otherwise their sessions would remain valid
 		other.EndSession(w, r)
 	}
 	setCookies(w, r, cookies)
@@ -131,7 +131,7 @@ func (p *Passwords) returnURL(r *http.Request) string {
 	return cmp.Or(localURL(r.URL.Query().Get("rd")), p.with.Base+"/"+url.PathEscape(p.tenant))
 }
 
-// seal returns cookies with a session of a user, which ends early if the password changes.
+// seal returns the session cookies for a user. The session becomes invalid if the password changes.
 func (p *Passwords) seal(u *tenants.User) ([]*http.Cookie, error) {
 	return p.sessions.seal(&session{Subject: u.Name, ID: passwordID(u), Expiry: now().Add(sessionTime)}, sessionTime)
 }
@@ -163,7 +163,8 @@ func (p *Passwords) Authenticate(ctx context.Context, c *Credentials) (*Caller, 
 	return caller, nil
 }
 
-// sessionUser returns who is logged in with a browser, and how long the session lasts; nil: nobody.
+// sessionUser returns the logged-in user and the remaining lifetime of the session, or nil if there is no
+// valid session.
 func (p *Passwords) sessionUser(h http.Header) (*tenants.User, time.Duration) {
 	var s session
 	if h.Get("Cookie") == "" || p.sessions.open(h, &s) != nil {

@@ -32,8 +32,8 @@ type Peers struct {
 	logLimit  loglimit.Limiter
 }
 
-// NewPeers returns the Peers at some addresses, host:port of their internal ports, nil if there are
-// none. A host may have several IP addresses. secure is nil for requests without TLS.
+// NewPeers returns the Peers for the host:port addresses of the gateways' internal ports, or nil if there
+// are none. A host may resolve to several IP addresses. secure is nil for plaintext connections.
 func NewPeers(addresses []string, secure *tls.Config, log *slog.Logger) *Peers {
 	if len(addresses) == 0 {
 		return nil
@@ -57,8 +57,8 @@ const (
 // errNoPeer is the error if no gateway has answered.
 var errNoPeer = errors.New("no gateway of gateway.peers renews sessions")
 
-// renew has the first gateway of the ranking renew a session, and returns its answer. If that does not
-// answer, the next one is asked.
+// renew asks the highest-ranked gateway to renew a session and returns its response. If that gateway is
+// unavailable, it tries the next.
 func (p *Peers) renew(ctx context.Context, path string, of [sha256.Size]byte, sealed string) (string, error) {
 	all, err := p.ranked(ctx, of)
 	if err != nil {
@@ -71,14 +71,14 @@ func (p *Peers) renew(ctx context.Context, path string, of [sha256.Size]byte, se
 			return answer, err
 		}
 		if p.logLimit.Allow(at) {
-			p.log.Warn("a gateway does not renew a session: the next one tries", "address", at, "err", err)
+			p.log.Warn("peer gateway failed to renew a session; trying the next peer", "address", at, "err", err)
 		}
 	}
 	return "", errNoPeer
 }
 
-// ranked returns the addresses of all gateways in the order of their hashes with the session. It is the
-// same at each of them, and most sessions keep their first when a gateway comes or goes.
+// ranked returns the addresses of all gateways in rendezvous hash order for a session. Every gateway
+// computes the same order, and most sessions keep their first choice when a gateway joins or leaves.
 func (p *Peers) ranked(ctx context.Context, of [sha256.Size]byte) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()

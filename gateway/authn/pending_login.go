@@ -11,9 +11,9 @@ import (
 	"time"
 )
 
-// pendingLogin is a login between redirectToProvider and callback. Gateways keep nothing: it is sealed in
-// the parameter state, which the provider returns, and in a cookie, which proves that the browser is the
-// same. Each has its own cookie, so that several tabs can log in at once.
+// pendingLogin is the state of a login between redirectToProvider and callback. Gateways do not store it.
+// It is encrypted in the state parameter, which the provider returns, and in a cookie, which proves that
+// the browser is the same. Each login has its own cookie, so that several tabs can log in at once.
 type pendingLogin struct {
 	ID     string `json:"i"`
 	Return string `json:"r,omitempty"` // the address to come back to
@@ -22,14 +22,14 @@ type pendingLogin struct {
 const (
 	// loginTimeout is how long people may take to log in.
 	loginTimeout = 15 * time.Minute
-	// maxReturnInState bounds Return in the parameter state, whose length providers limit. A longer
-	// one is in the cookie.
+	// maxReturnInState limits the length of Return in the state parameter, because providers limit that
+	// parameter. A longer URL goes into the cookie.
 	maxReturnInState = 1500
-	// maxPendingLogins bounds the cookies of logins that were never finished: proxies limit headers.
+	// maxPendingLogins limits the cookies left by unfinished logins, because proxies limit header sizes.
 	maxPendingLogins = 30
 )
 
-// derive returns a secret that follows from the ID.
+// derive derives a secret from the login's ID.
 func (l *pendingLogin) derive(what string) string {
 	sum := sha256.Sum256([]byte(what + " " + l.ID))
 	return base64.RawURLEncoding.EncodeToString(sum[:])
@@ -82,8 +82,8 @@ func (j *cookieSealer) expiredWithPrefix(r *http.Request, prefix string) (out []
 	return out
 }
 
-// finishLogin returns the login of a callback, and deletes its cookie. With errUnknownLogin the cookie is
-// missing or of another login; of the result only Return may be set.
+// finishLogin returns the pending login for a callback and deletes its cookie. It returns errUnknownLogin
+// if the cookie is missing or belongs to another login. Only Return is then usable in the result.
 func (b *browserLogin) finishLogin(w http.ResponseWriter, r *http.Request) (*pendingLogin, error) {
 	l, kept := &pendingLogin{}, pendingLogin{}
 	if b.logins.openText(r.URL.Query().Get("state"), l) != nil || len(l.ID) < 8 {
@@ -98,5 +98,5 @@ func (b *browserLogin) finishLogin(w http.ResponseWriter, r *http.Request) (*pen
 	return l, nil
 }
 
-// newMark returns a short random text, which is on a page and in the log of the same event.
+// newMark returns a short random ID that links an error page to its log line.
 func newMark() string { return rand.Text()[:8] }

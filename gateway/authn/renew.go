@@ -16,13 +16,13 @@ import (
 	"github.com/clewtrace/clew/storage/loglimit"
 )
 
-// renewals has the state of renewing sessions with refresh tokens.
+// renewals holds the state for renewing sessions with refresh tokens.
 type renewals struct {
 	peers    *Peers                 // nil: this gateway renews all sessions itself
 	count    *prometheus.CounterVec // by outcome; may be nil
 	logLimit loglimit.Limiter
 
-	viaPeers, direct singleflight.Group // by the refresh token; two, since a gateway may be its own peer
+	viaPeers, direct singleflight.Group // keyed by refresh token; separate groups, because a gateway may be its own peer
 
 	mu         sync.Mutex
 	recent     map[[sha256.Size]byte]renewedSession // by the old refresh token
@@ -36,15 +36,15 @@ type renewedSession struct {
 }
 
 const (
-	// renewedTTL is how long a new session is kept for requests that still have the old one:
-	// browsers send several at a time, and cancel some.
+	// renewedTTL is how long a renewed session is cached for requests that still carry the old one.
+	// Browsers send several requests at a time and cancel some.
 	renewedTTL = time.Minute
 	maxRenewed = 10_000
 	// outageGrace is how long expired sessions stay valid while the issuer cannot be reached.
 	outageGrace = time.Hour
 )
 
-// errNotRenewed is the error of a peer for a session that the issuer does not renew.
+// errNotRenewed is a peer's error when the issuer refuses to renew a session.
 var errNotRenewed = errors.New("the issuer does not renew the session")
 
 // unavailable is the error of an issuer that cannot be reached now.
@@ -52,8 +52,8 @@ type unavailable struct{ error }
 
 func (a *unavailable) Unwrap() error { return a.error }
 
-// renew returns a new session for an old one, through the gateway that renews it for all. The error is
-// *unavailable if another try may succeed.
+// renew renews a session through the peer that is responsible for it. The error is *unavailable if a retry
+// may succeed.
 func (b *browserLogin) renew(ctx context.Context, old *session) (*session, error) {
 	if b.peers == nil {
 		return b.renewDirectly(ctx, old)
@@ -123,7 +123,7 @@ func (b *browserLogin) refreshToken(ctx context.Context, old *session) (*session
 	return s, err
 }
 
-// isTemporary reports whether the error of a token request says nothing of the token.
+// isTemporary reports whether a token request failed for a reason other than an invalid token.
 func isTemporary(err error) bool {
 	var no *oauth2.RetrieveError
 	if !errors.As(err, &no) {
@@ -132,13 +132,13 @@ func isTemporary(err error) bool {
 	return isTemporaryStatus(no.Response.StatusCode)
 }
 
-// isTemporaryStatus reports whether a status is no refusal: OAuth refuses with 400, 401 and 403.
+// isTemporaryStatus reports whether an error status is not a refusal. OAuth refuses with 400, 401 and 403.
 func isTemporaryStatus(code int) bool {
 	return code >= 300 && code != http.StatusBadRequest && code != http.StatusUnauthorized && code != http.StatusForbidden
 }
 
-// recentRenewal returns the session that a refresh token got within renewedTTL, or the error of an
-// issuer that did not answer within minRefetch, or nil for both.
+// recentRenewal returns the session that a refresh token obtained within renewedTTL, or the error if the
+// issuer was unavailable within minRefetch. Otherwise both results are nil.
 func (b *browserLogin) recentRenewal(key [sha256.Size]byte, refresh string) (*session, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -161,7 +161,7 @@ func (b *browserLogin) recordRenewal(key [sha256.Size]byte, s *session, err erro
 	case errors.As(err, &b.outage):
 		b.outageSeen, outcome = now(), "away"
 		if was == nil {
-			b.log.Warn("the issuer does not answer: sessions go on for an hour without being renewed", "by", b.kind, "tenant", b.tenant, "err", err)
+			b.log.Warn("the issuer does not answer: expired sessions stay valid for an hour without renewal", "by", b.kind, "tenant", b.tenant, "err", err)
 		}
 	case err != nil:
 		outcome = "refused"

@@ -16,15 +16,16 @@ import (
 	"time"
 )
 
-// session is a person who is logged in. It is kept in the cookies of the browser, so that any of several
-// gateways can answer.
+// session is a logged-in user. It is stored in the browser's cookies, so that any gateway replica can
+// serve the user.
 type session struct {
 	Subject string    `json:"s"`
 	Groups  []string  `json:"g,omitempty"`
 	Expiry  time.Time `json:"e"`
-	// ID is the claim sub, which does not change with the name; empty in sessions of old versions.
+	// ID is the sub claim, which stays the same when the user name changes. It is empty in sessions from
+	// older versions.
 	ID string `json:"i,omitempty"`
-	// Refresh is the refresh token; empty: people log in again when the session expires.
+	// Refresh is the refresh token. Without one, the user must log in again when the session expires.
 	Refresh string `json:"r,omitempty"`
 	// Token is the access token, for authorizers that need it.
 	Token string `json:"t,omitempty"`
@@ -39,8 +40,8 @@ type cookieSealer struct {
 	path   string
 }
 
-// newCookieSealer derives the key from a secret and the name. Without a secret the key is random, so the
-// cookies end with the process.
+// newCookieSealer derives the key from the secret and the name. Without a secret the key is random, so the
+// cookies become invalid when the process exits.
 func newCookieSealer(name, secret string, secure bool) (*cookieSealer, error) {
 	if secret == "" {
 		secret = rand.Text()
@@ -90,7 +91,8 @@ func (j *cookieSealer) sealText(v any) (string, error) {
 	return text, nil
 }
 
-// seal returns cookies with v that last for age, and others that delete what a longer value has left.
+// seal returns cookies that hold v and expire after age. It also returns cookies that delete the leftover
+// chunks of a longer value.
 func (j *cookieSealer) seal(v any, age time.Duration) ([]*http.Cookie, error) {
 	text, err := j.sealText(v)
 	if err != nil {
@@ -127,9 +129,9 @@ func (j *cookieSealer) chunkName(i int) string {
 
 var errNoCookie = errors.New("no cookie")
 
-// open reads into v what seal has put into the cookies of a request.
+// open decrypts the request's cookies, as written by seal, into v.
 func (j *cookieSealer) open(h http.Header, v any) error {
-	if !slices.ContainsFunc(h["Cookie"], func(all string) bool { return strings.Contains(all, j.name+"=") }) { // quick, since it is asked for every tenant
+	if !slices.ContainsFunc(h["Cookie"], func(all string) bool { return strings.Contains(all, j.name+"=") }) { // fast path, because this runs for every tenant
 		return errNoCookie
 	}
 	var text strings.Builder
@@ -144,7 +146,7 @@ func (j *cookieSealer) open(h http.Header, v any) error {
 	return j.openText(text.String(), v)
 }
 
-// openText reads into v what sealText has made.
+// openText decrypts the output of sealText into v.
 func (j *cookieSealer) openText(text string, v any) error {
 	sealed, err := base64.RawURLEncoding.DecodeString(text)
 	if err != nil || len(sealed) == 0 {

@@ -16,7 +16,7 @@ import (
 	"github.com/clewtrace/clew/gateway/tenants"
 )
 
-// tokens are the hashes of those in tenants.yaml.
+// tokens holds the hashes of the static tokens in tenants.yaml.
 type tokens []knownToken
 
 type knownToken struct {
@@ -37,8 +37,8 @@ func Tokens(list []tenants.Token) (Authenticator, error) {
 	return out, nil
 }
 
-// Authenticate implements Authenticator. A token that is not in the list may be one of
-// another kind, so it is not refused here.
+// Authenticate implements Authenticator. It does not refuse an unlisted token, because another method may
+// accept it.
 func (l tokens) Authenticate(_ context.Context, c *Credentials) (*Caller, error) {
 	token := c.Bearer()
 	if token == "" {
@@ -46,7 +46,7 @@ func (l tokens) Authenticate(_ context.Context, c *Credentials) (*Caller, error)
 	}
 	hash := sha256.Sum256([]byte(token))
 	found := -1
-	for i := range l { // all of them, against timing attacks
+	for i := range l { // compare all entries, to prevent timing attacks
 		if subtle.ConstantTimeCompare(hash[:], l[i].hash[:]) == 1 {
 			found = i
 		}
@@ -59,8 +59,8 @@ func (l tokens) Authenticate(_ context.Context, c *Credentials) (*Caller, error)
 	return &caller, nil
 }
 
-// users checks passwords. bcrypt takes a tenth of a second on purpose, so passwords that were right are
-// kept as keyed hashes.
+// users checks passwords. bcrypt deliberately takes about 100 ms, so verified passwords are cached as
+// keyed hashes.
 type users struct {
 	byName      map[string]*tenants.User
 	dummy       []byte // a hash that is compared for unknown users, against timing attacks

@@ -11,8 +11,8 @@ import (
 	"golang.org/x/oauth2"
 )
 
-// addUserInfo adds to the claims of an ID token the name and the groups of its user, if they are only in
-// UserInfo (OpenID Connect Core, 5.3 and 5.4).
+// addUserInfo fetches the user name and groups from the UserInfo endpoint if the ID token's claims lack
+// them (OpenID Connect Core, 5.3 and 5.4).
 func (o *OIDC) addUserInfo(ctx context.Context, p *providerInfo, t *oauth2.Token, sub string, claims map[string]any) error {
 	var missing []string
 	for _, name := range []string{o.cfg.UsernameClaim, o.cfg.GroupClaim} {
@@ -41,7 +41,7 @@ func (o *OIDC) addUserInfo(ctx context.Context, p *providerInfo, t *oauth2.Token
 	return nil
 }
 
-// fetchUserInfo returns the claims of UserInfo for an access token; nil: the issuer refuses them.
+// fetchUserInfo returns the UserInfo claims for an access token, or nil if the issuer refuses the request.
 func (o *OIDC) fetchUserInfo(ctx context.Context, url string, t *oauth2.Token) (map[string]any, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
@@ -50,18 +50,18 @@ func (o *OIDC) fetchUserInfo(ctx context.Context, url string, t *oauth2.Token) (
 	req.Header.Set("Authorization", "Bearer "+t.AccessToken)
 	resp, err := o.client.Do(req)
 	if err != nil {
-		return nil, &unavailable{fmt.Errorf("ask the issuer about a user: %w", err)}
+		return nil, &unavailable{fmt.Errorf("fetch UserInfo from the issuer: %w", err)}
 	}
 	defer resp.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
 	switch {
 	case err != nil:
-		return nil, &unavailable{fmt.Errorf("ask the issuer about a user: %w", err)}
+		return nil, &unavailable{fmt.Errorf("fetch UserInfo from the issuer: %w", err)}
 	case isTemporaryStatus(resp.StatusCode):
-		return nil, &unavailable{fmt.Errorf("ask the issuer about a user: %s answers %s", url, resp.Status)}
+		return nil, &unavailable{fmt.Errorf("fetch UserInfo from the issuer: %s answers %s", url, resp.Status)}
 	case resp.StatusCode != http.StatusOK:
 		if o.logLimit.Allow("userinfo") {
-			o.log.Warn("the issuer does not say what the ID token lacks of a user", "tenant", o.tenant, "address", url, "status", resp.Status)
+			o.log.Warn("the issuer refused the UserInfo request for claims that the ID token lacks", "tenant", o.tenant, "address", url, "status", resp.Status)
 		}
 		return nil, nil
 	}
@@ -72,7 +72,7 @@ func (o *OIDC) fetchUserInfo(ctx context.Context, url string, t *oauth2.Token) (
 	}
 	var claims map[string]any
 	if err := json.Unmarshal(body, &claims); err != nil {
-		return nil, fmt.Errorf("the issuer's UserInfo is no JSON: %w", err)
+		return nil, fmt.Errorf("the issuer's UserInfo is not JSON: %w", err)
 	}
 	return claims, nil
 }
