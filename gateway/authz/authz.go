@@ -1,6 +1,6 @@
-// Package authz decides what a caller may do. Package access calls it after package authn has found out
-// who the caller is. A tenant has one Authorizer: a hook (OPA), the roles of OpenShift, or those of
-// rbac.yaml.
+// Package authz decides what a caller may do. Package access calls it after package authn has identified
+// the caller. Each tenant has one Authorizer: an authorization hook (OPA), OpenShift's roles, or the roles
+// in rbac.yaml.
 package authz
 
 import (
@@ -17,7 +17,7 @@ type Permission string
 const (
 	Read  Permission = "read"
 	Write Permission = "write"
-	// Save is to change the queries that the readers of a tenant share. It counts only beside Read.
+	// Save allows changing a tenant's saved queries. It requires Read as well.
 	Save Permission = "save"
 )
 
@@ -25,23 +25,23 @@ const (
 type Request struct {
 	Caller     *authn.Caller
 	Permission Permission
-	// Tenant is its name, and TenantID what its spans are kept under.
+	// Tenant is the tenant's name. TenantID is the ID under which its spans are stored.
 	Tenant   string
 	TenantID tenant.ID
-	// Path is that of an HTTP request, below the tenant; or the method of a gRPC call.
+	// Path is the path of an HTTP request, or the method of a gRPC call.
 	Path string
 }
 
 // Decision is the result. The zero Decision allows nothing.
 type Decision struct {
 	Allowed bool
-	// Namespaces, if not nil, are the Kubernetes namespaces whose spans the caller sees whole. Of
-	// other spans it sees that they are there.
+	// Namespaces, if not nil, restricts the caller to these Kubernetes namespaces. Spans of other
+	// namespaces are redacted.
 	Namespaces []string
 }
 
 // Authorizer is safe for concurrent use.
 type Authorizer interface {
-	// Authorize decides. An error means that it cannot be decided now.
+	// Authorize decides on a request. An error means that no decision is possible at the moment.
 	Authorize(ctx context.Context, r *Request) (Decision, error)
 }

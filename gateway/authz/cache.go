@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// cachedAuthorizer keeps the decisions of another server for a while: exporters send several requests a
+// cachedAuthorizer caches the decisions of a remote server, because exporters send several requests a
 // second.
 type cachedAuthorizer struct {
 	Authorizer
@@ -30,7 +30,8 @@ func newCached(a Authorizer) Authorizer {
 	return &cachedAuthorizer{Authorizer: a, decisions: map[[sha256.Size]byte]cachedDecision{}}
 }
 
-// Authorize implements Authorizer. The path is not part of the key: no server is sent it.
+// Authorize implements Authorizer. The path is not part of the cache key, because it is not sent to the
+// server.
 func (m *cachedAuthorizer) Authorize(ctx context.Context, r *Request) (Decision, error) {
 	what, err := json.Marshal([]any{r.Caller.Subject, r.Caller.Groups, r.Caller.Token, r.Permission, r.Tenant, r.TenantID})
 	if err != nil {

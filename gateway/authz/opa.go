@@ -17,7 +17,7 @@ import (
 	"github.com/clewtrace/clew/gateway/tenants"
 )
 
-// opaHook asks an Open Policy Agent, or a server with the same data API. The input is that of
+// opaHook queries an Open Policy Agent, or a server with the same data API. It sends the same input as
 // Observatorium's gateway.
 type opaHook struct {
 	url             string
@@ -31,8 +31,8 @@ const (
 	maxDecision = 1 << 20
 )
 
-// OPA returns an Authorizer that asks a server. With namespaces, the answer names those whose spans a
-// reader sees whole.
+// OPA returns an Authorizer that calls an authorization hook. If namespaces is set, readers are restricted
+// to the namespaces in the hook's response.
 func OPA(cfg tenants.OPA, namespaces bool) (Authorizer, error) {
 	if cfg.Query != "" || len(cfg.Paths) > 0 {
 		return nil, errors.New("opa.query, opa.paths: Clew evaluates no policies itself: run an OPA, and set opa.url")
@@ -72,7 +72,7 @@ func (h *opaHook) Authorize(ctx context.Context, r *Request) (d Decision, err er
 	}
 	resp, err := h.client.Do(req)
 	if err != nil {
-		return d, fmt.Errorf("ask the hook of the tenant: %w", err)
+		return d, fmt.Errorf("call the tenant's authorization hook: %w", err)
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode == http.StatusUnauthorized || resp.StatusCode == http.StatusForbidden {
@@ -80,7 +80,7 @@ func (h *opaHook) Authorize(ctx context.Context, r *Request) (d Decision, err er
 	}
 	var answer struct{ Result json.RawMessage }
 	if resp.StatusCode != http.StatusOK {
-		return d, fmt.Errorf("ask the hook of the tenant: %s answers %s", h.url, resp.Status)
+		return d, fmt.Errorf("call the tenant's authorization hook: %s answers %s", h.url, resp.Status)
 	}
 	if err := json.NewDecoder(io.LimitReader(resp.Body, maxDecision)).Decode(&answer); err != nil {
 		return d, fmt.Errorf("read the answer of the tenant's hook %s: %w", h.url, err)
@@ -88,14 +88,14 @@ func (h *opaHook) Authorize(ctx context.Context, r *Request) (d Decision, err er
 	return h.parseResult(answer.Result)
 }
 
-// parseResult understands true, and {"allowed": "true", "data": "…"}. No result means no.
+// parseResult accepts a boolean or {"allowed": "true", "data": "…"}. A missing result denies the request.
 func (h *opaHook) parseResult(result json.RawMessage) (d Decision, err error) {
 	if len(result) == 0 || string(result) == "null" {
 		return d, nil
 	}
 	if json.Unmarshal(result, &d.Allowed) == nil {
 		if h.readsNamespaces && d.Allowed {
-			d.Namespaces = []string{} // none is named, so none is seen whole
+			d.Namespaces = []string{} // no namespace is listed, so all spans are redacted
 		}
 		return d, nil
 	}
@@ -116,8 +116,8 @@ func (h *opaHook) parseResult(result json.RawMessage) (d Decision, err error) {
 	return d, err
 }
 
-// namespacesOf reads the matchers that opa-openshift sends (github.com/observatorium/
-// opa-openshift): names with | between them.
+// namespacesOf parses the matchers that opa-openshift sends (github.com/observatorium/opa-openshift),
+// whose values are names separated by |.
 func namespacesOf(data string) ([]string, error) {
 	out := []string{}
 	if data == "" {

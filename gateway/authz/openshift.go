@@ -7,19 +7,19 @@ import (
 	"github.com/clewtrace/clew/gateway/kube"
 )
 
-// openShift asks the API server of OpenShift what the caller may do there, in the terms of
-// the Tempo operator: a role allows get or create on the resource of the tenant's name.
+// openShift authorizes callers through the OpenShift API server, as the Tempo operator does: a role allows
+// get or create on the resource that is named after the tenant.
 type openShift struct {
 	server          *kube.Server
 	limitNamespaces bool
 }
 
-// verbs are the permissions in the words of Kubernetes. It has no verb save of its own, so a role has that
-// only if it names it, or *.
+// verbs maps permissions to Kubernetes verbs. Save is not a built-in verb, so a role grants it only by
+// listing it or *.
 var verbs = map[Permission]string{Read: "get", Write: "create", Save: "save"}
 
-// OpenShift has the roles of OpenShift decide. With namespaces, readers see whole only the
-// spans of the projects that they see there.
+// OpenShift returns an Authorizer that uses OpenShift's roles. If namespaces is set, readers are
+// restricted to the projects that they can list.
 func OpenShift(s *kube.Server, namespaces bool) Authorizer {
 	return newCached(&openShift{s, namespaces})
 }
@@ -41,7 +41,7 @@ func (o *openShift) Authorize(ctx context.Context, r *Request) (d Decision, err 
 		} `json:"items"`
 	}
 	if err := o.server.Get(ctx, "/apis/project.openshift.io/v1/projects", r.Caller.Token, &projects); err != nil {
-		return Decision{}, fmt.Errorf("ask OpenShift for somebody's projects: %w", err)
+		return Decision{}, fmt.Errorf("list the user's OpenShift projects: %w", err)
 	}
 	d.Namespaces = []string{}
 	for _, p := range projects.Items {

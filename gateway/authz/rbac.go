@@ -7,7 +7,7 @@ import (
 	"github.com/clewtrace/clew/gateway/tenants"
 )
 
-// resource is the one of which roles count here; others are for logs and metrics.
+// resource is the only role resource that Clew uses. The others are logs and metrics.
 const resource = "traces"
 
 // rule is what a subject may do in a tenant.
@@ -17,7 +17,7 @@ type rule struct {
 	subject    tenants.Subject
 }
 
-// rbac has the namespaces to which each rule is limited; nil: it is not limited.
+// rbac maps each rule to the namespaces that it is restricted to. A nil value means unrestricted.
 type rbac map[rule][]string
 
 // RBAC decides by roles.
@@ -45,7 +45,7 @@ func RBAC(f *tenants.RBAC) Authorizer {
 	return out
 }
 
-// add merges a rule with the same one of another role. One without a limit lifts that of others.
+// add merges a rule with the same rule from other roles. An unrestricted rule overrides restricted ones.
 func (r rbac) add(g rule, namespaces []string) {
 	have, ok := r[g]
 	switch {
