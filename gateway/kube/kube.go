@@ -1,5 +1,5 @@
-// Package kube is a small client for the API server of Kubernetes. Packages authn and authz ask it whose
-// a token is and what its owner may do, and a process that stops whether its pod is started again.
+// Package kube is a small client for the Kubernetes API server. Packages authn and authz use it for token
+// and access reviews. A process that is shutting down uses it to learn whether its pod will be restarted.
 package kube
 
 import (
@@ -41,7 +41,7 @@ const (
 	maxReason = 16 << 10
 )
 
-// File is what Open reads: a kubeconfig, or the authority of the pod's server.
+// File returns the file that Open reads: the kubeconfig, or else the pod's CA certificate.
 func File(kubeconfig string) string { return cmp.Or(kubeconfig, serviceAccountDir+"ca.crt") }
 
 // Open returns the server that a kubeconfig names; without one, that of the pod in which
@@ -93,7 +93,7 @@ func (s *Server) ownToken() (string, error) {
 	return strings.TrimSpace(string(b)), err
 }
 
-// Status is an answer that is an error.
+// Status is an error response from the server.
 type Status struct {
 	Code int
 	Text string
@@ -132,7 +132,7 @@ func (s *Server) do(ctx context.Context, method, path, token string, body io.Rea
 	defer resp.Body.Close()
 	if resp.StatusCode/100 != 2 {
 		var why struct{ Message string }
-		_ = json.NewDecoder(io.LimitReader(resp.Body, maxReason)).Decode(&why) // a proxy says nothing that counts
+		_ = json.NewDecoder(io.LimitReader(resp.Body, maxReason)).Decode(&why) // ignore bodies that are not Kubernetes errors, such as a proxy's
 		return &Status{resp.StatusCode, strings.TrimSuffix(fmt.Sprintf("%s %s%s: %s: %s", method, s.Address, path, resp.Status, why.Message), ": ")}
 	}
 	return json.NewDecoder(io.LimitReader(resp.Body, maxAnswer)).Decode(answer)

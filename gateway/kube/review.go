@@ -8,18 +8,18 @@ import (
 	"slices"
 )
 
-// Review is what a server says of a token.
+// Review is the result of a TokenReview.
 type Review struct {
 	Known  bool
 	User   string
 	Groups []string
-	// WrongAudience says of a token that is not Known that it is a good one, for another audience.
+	// WrongAudience reports that the token is valid, but for another audience. Known is then false.
 	WrongAudience bool
 }
 
-// ReviewToken asks who a token belongs to, by a TokenReview. The token must be for one of the
-// audiences; none: for the server. A server that does not know audiences passes over them
-// and answers for itself, so what it has compared is looked at.
+// ReviewToken identifies a token's owner with a TokenReview. The token must be for one of the audiences,
+// or for the API server if none is given. A server without audience support ignores the list, so
+// ReviewToken also checks the audiences in the response.
 func (s *Server) ReviewToken(ctx context.Context, token string, audiences []string) (*Review, error) {
 	type status struct {
 		Authenticated bool `json:"authenticated"`
@@ -40,7 +40,7 @@ func (s *Server) ReviewToken(ctx context.Context, token string, audiences []stri
 		"apiVersion": "authentication.k8s.io/v1", "kind": "TokenReview", "spec": map[string]any{"token": token, "audiences": audiences},
 	}, &got)
 	if err != nil {
-		return nil, fmt.Errorf("ask Kubernetes whose a token is: %w", err)
+		return nil, fmt.Errorf("review a token with Kubernetes: %w", err)
 	}
 	st := &got.Status
 	if !st.Authenticated || st.User.Username == "" {
@@ -52,7 +52,7 @@ func (s *Server) ReviewToken(ctx context.Context, token string, audiences []stri
 	return &Review{Known: true, User: st.User.Username, Groups: st.User.Groups}, nil
 }
 
-// Access is something that may be done or not.
+// Access describes an action to authorize.
 type Access struct {
 	Group     string `json:"group"`
 	Resource  string `json:"resource"`
@@ -73,10 +73,10 @@ func (s *Server) CheckAccess(ctx context.Context, token string, a Access) (bool,
 	}, &got)
 	var answer *Status
 	if errors.As(err, &answer) && (answer.Code == http.StatusUnauthorized || answer.Code == http.StatusForbidden) {
-		return false, nil // the token is good for nothing
+		return false, nil // the server rejects the token itself
 	}
 	if err != nil {
-		return false, fmt.Errorf("ask Kubernetes whether somebody may %s %s: %w", a.Verb, a.Resource, err)
+		return false, fmt.Errorf("check with Kubernetes whether the caller may %s %s: %w", a.Verb, a.Resource, err)
 	}
 	return got.Status.Allowed, nil
 }

@@ -22,7 +22,7 @@ func Namespace() (string, error) {
 func (s *Server) PodReturns(ctx context.Context, namespace, set, pod string) (bool, error) {
 	ordinal, err := strconv.Atoi(strings.TrimPrefix(pod, set+"-"))
 	if err != nil {
-		return false, fmt.Errorf("%s is no pod of the StatefulSet %s", pod, set)
+		return false, fmt.Errorf("%s is not a pod of the StatefulSet %s", pod, set)
 	}
 	var got struct {
 		Metadata struct {
