@@ -10,8 +10,8 @@ import (
 	"golang.org/x/net/http2/hpack"
 )
 
-// call is one gRPC call: a stream of the client's and, once it is authorized, one at the server.
-// What the client sends before that is held here.
+// call is one gRPC call. It consists of a client stream and, once authorized, a server stream. Data that
+// arrives before authorization is buffered here.
 type call struct {
 	clientID      uint32       // stream ID on the client's connection
 	openSides     atomic.Int32 // how many of client and server have not sent END_STREAM
@@ -27,11 +27,11 @@ type call struct {
 }
 
 const (
-	// decisionGrace is how long a decision may take before another goroutine goes on reading the
-	// client. Most take less.
+	// decisionGrace is how long an authorization may take before another goroutine takes over reading from
+	// the client. Most take less.
 	decisionGrace = time.Millisecond
-	// maxUndecided bounds the calls of a connection that wait for a decision. It is more than
-	// distributors allow streams.
+	// maxUndecided limits the calls per connection that wait for authorization. It exceeds the
+	// distributors' stream limit.
 	maxUndecided = 256
 )
 
@@ -39,10 +39,9 @@ const (
 // reads the client now.
 var errReaderReplaced = errors.New("another goroutine reads the client")
 
-// beginCall authorizes a new call on the goroutine that reads the client. If that takes longer than
-// decisionGrace, or another call waits already, a new goroutine goes on reading, and this one ends
-// with errReaderReplaced. So most calls need no goroutine of their own, whose stack would grow anew
-// each time.
+// beginCall authorizes a new call on the goroutine that reads from the client. If that takes longer than
+// decisionGrace, or another call is already waiting, a new goroutine takes over reading and this one ends
+// with errReaderReplaced. Most calls therefore avoid the cost of growing a new goroutine's stack.
 func (c *conn) beginCall(id uint32, fields []hpack.HeaderField, ended bool) error {
 	ctx, cancel := context.WithCancel(c.ctx)
 	defer cancel()
@@ -113,11 +112,11 @@ func (c *conn) openServerStream(k *call, fields []hpack.HeaderField) error {
 	return err
 }
 
-// holdData keeps data of a call without a decision. server.mu is held.
+// holdData buffers the data of a call that is not authorized yet. server.mu must be held.
 func (c *conn) holdData(k *call, b []byte) error {
 	k.heldData = append(k.heldData, b...)
 	if c.srv.heldBytes.Add(int64(len(b))) > c.srv.MaxHeld {
-		return c.refuseCall(k, unavailable("the gateway holds as many spans as it may: try again"))
+		return c.refuseCall(k, unavailable("the gateway's buffer for calls that await authorization is full: try again"))
 	}
 	return nil
 }

@@ -105,8 +105,8 @@ func (c *conn) handleClientFrame(f http2.Frame) error {
 	return c.server.forwardConnFrame(f)
 }
 
-// handleWindowUpdate lets the server send more. For a call without a decision the window is kept
-// until its stream opens.
+// handleWindowUpdate forwards a window update to the server. For a call that awaits authorization, the
+// increment is saved until its stream opens.
 func (c *conn) handleWindowUpdate(stream, more uint32) error {
 	c.server.mu.Lock()
 	defer c.server.mu.Unlock()

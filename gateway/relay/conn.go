@@ -18,16 +18,15 @@ const (
 	initialWindow    = 65535 // of every connection (RFC 9113, 6.9.2)
 )
 
-// conn is a client's connection with the connection to the server that belongs to it.
+// conn pairs a client's connection with its own connection to the server.
 //
-// Stream IDs differ: the server's are given out in the order in which calls are authorized.
-// Flow control of streams is end to end, between client and server. That of connections is hop
-// by hop, between the relay and each side, since data that is held for a call without a decision
-// must not stop the other calls.
+// The two sides have different stream IDs, because server streams are opened in the order in which calls
+// are authorized. Stream flow control is end to end, between client and server. Connection flow control is
+// hop by hop, so that data buffered for a call that awaits authorization cannot block other calls.
 //
-// Two goroutines forward frames: readClient writes to the server, forwardFromServer to the
-// client. The latter never writes to the server: if both sides waited for the other to read,
-// neither would.
+// Two goroutines forward frames: readClient writes to the server, and forwardFromServer writes to the
+// client. forwardFromServer never writes to the server, because that could deadlock with both sides
+// waiting for the other to read.
 type conn struct {
 	srv            *Server
 	ctx            context.Context // ends with the connection
@@ -37,14 +36,14 @@ type conn struct {
 	window         *sendWindow    // of the connection to the server
 	unacknowledged uint32         // bytes of data for which the client has got no WINDOW_UPDATE yet
 	clientDone     chan error     // gets the error with which reading the client ended
-	background     sync.WaitGroup // the goroutines beside the two that forward frames
+	background     sync.WaitGroup // goroutines other than the two that forward frames
 	undecided      atomic.Int32   // calls that wait for Options.Authorize
 
 	byClientID, byServerID sync.Map      // *call by the stream ID on either side
 	lastClientID           atomic.Uint32 // the highest stream ID that the client has used
 	nextServerID           uint32        // the next stream ID at the server; server.mu guards it
 	draining               atomic.Bool   // the server has sent GOAWAY and takes no new streams
-	lastAccepted           uint32        // lastClientID when it did
+	lastAccepted           uint32        // lastClientID at the time of that GOAWAY
 }
 
 func (c *conn) close() {

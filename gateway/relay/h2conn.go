@@ -57,7 +57,7 @@ func (h *h2Conn) nextFrameIncomplete() bool {
 	return n < frameHeaderSize+int(b[0])<<16|int(b[1])<<8|int(b[2])
 }
 
-// writeAndFlush has frames write some, and flushes them.
+// writeAndFlush calls frames with mu held, and flushes what it wrote.
 func (h *h2Conn) writeAndFlush(frames func() error) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -104,8 +104,8 @@ func (h *h2Conn) writeHeaderFields(stream uint32, fields []hpack.HeaderField, en
 	return err
 }
 
-// endToEndSettings returns the settings that the other side has to see. Those of HPACK's table and of
-// the size of frames are between each side and the relay.
+// endToEndSettings returns the settings to forward to the other side. The HPACK table size and the frame
+// size are negotiated per hop.
 func endToEndSettings(f *http2.SettingsFrame) (others []http2.Setting, err error) {
 	err = f.ForeachSetting(func(s http2.Setting) error {
 		if s.ID != http2.SettingHeaderTableSize && s.ID != http2.SettingMaxFrameSize {

@@ -27,7 +27,7 @@ import (
 	"golang.org/x/net/http2/hpack"
 )
 
-// Call is what Options.Authorize gets to know of a call.
+// Call describes a call to Options.Authorize.
 type Call struct {
 	// Fields are the header fields, pseudo-headers such as :path included.
 	Fields []hpack.HeaderField
@@ -39,11 +39,11 @@ type Call struct {
 type Options struct {
 	// Dial connects to the server behind the relay, ready for the preface of HTTP/2.
 	Dial func(context.Context) (net.Conn, error)
-	// Authorize returns the header fields with which a call is forwarded. If it returns an error,
-	// which has a gRPC status, the client gets that and the server sees nothing of the call.
+	// Authorize returns the header fields to forward a call with. If it returns an error, the client
+	// receives the error's gRPC status and the server never sees the call.
 	Authorize func(context.Context, *Call) ([]hpack.HeaderField, error)
-	// MaxHeld bounds the bytes of data of all calls that wait for Authorize. Calls above it are
-	// answered with UNAVAILABLE.
+	// MaxHeld limits the total bytes buffered for calls that wait for Authorize. Calls beyond the limit
+	// fail with UNAVAILABLE.
 	MaxHeld    int64
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer // nil: none
@@ -70,8 +70,8 @@ func New(o Options) *Server {
 	f := promauto.With(o.Registerer)
 	s := &Server{Options: o, fallback: newUnavailableServer(), conns: map[*conn]struct{}{}}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
-	s.dialFailures = f.NewCounter(prometheus.CounterOpts{Name: "clew_gateway_distributor_away_total", Help: "Connections for spans over gRPC that have found no distributor, in a gateway that is a process of its own."})
-	f.NewGaugeFunc(prometheus.GaugeOpts{Name: "clew_gateway_held_bytes", Help: "Bytes of spans that came over gRPC and wait for a decision, in a gateway that is a process of its own."},
+	s.dialFailures = f.NewCounter(prometheus.CounterOpts{Name: "clew_gateway_distributor_away_total", Help: "OTLP gRPC connections for which a standalone gateway could not reach a distributor."})
+	f.NewGaugeFunc(prometheus.GaugeOpts{Name: "clew_gateway_held_bytes", Help: "Bytes of OTLP gRPC requests that a standalone gateway buffers while they wait for authorization."},
 		func() float64 { return float64(s.heldBytes.Load()) })
 	return s
 }

@@ -40,7 +40,7 @@ func (c *conn) handleServerFrame(f http2.Frame) error {
 	if k, ok := c.byServerID.Load(stream); ok {
 		return c.forwardResponse(k.(*call), f)
 	}
-	if n := f.Header().Length; f.Header().Type == http2.FrameData && n > 0 { // of a call that has ended: the client does not get it, and will not open the window again
+	if n := f.Header().Length; f.Header().Type == http2.FrameData && n > 0 { // the call has ended, so the client will neither see this data nor replenish the window
 		c.background.Go(func() {
 			_ = c.server.writeAndFlush(func() error { return c.server.WriteWindowUpdate(0, n) })
 		})
@@ -82,11 +82,11 @@ func padding(f *http2.DataFrame) []byte {
 	return make([]byte, int(f.Length)-len(f.Data())-1)
 }
 
-// drain forwards a GOAWAY of the server, which is shutting down. A server of gRPC sends a first one
-// with a PING, and still answers the streams that open before the client's PING ACK. That may
-// overtake calls that wait for a decision here, so no stream opens after the first GOAWAY. Calls
-// that the server will not answer get REFUSED_STREAM, on which clients retry them on another
-// connection. client.mu is held.
+// drain forwards a GOAWAY from a server that is shutting down. A gRPC server sends its first GOAWAY with a
+// PING, and still serves streams that open before the client's PING ACK. That ACK may overtake calls that
+// are waiting for authorization here, so the relay opens no stream after the first GOAWAY. Calls that the
+// server will not serve get REFUSED_STREAM, which makes clients retry on another connection. client.mu
+// must be held.
 func (c *conn) drain(f *http2.GoAwayFrame) (err error) {
 	if !c.draining.Swap(true) {
 		c.lastAccepted = c.lastClientID.Load()

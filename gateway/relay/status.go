@@ -29,7 +29,7 @@ func errorHeaders(err error) []hpack.HeaderField {
 	return out
 }
 
-// unavailable is a status that has exporters send the same call again after a second.
+// unavailable returns a status that makes exporters retry after one second.
 func unavailable(why string) error {
 	st := status.New(codes.Unavailable, why)
 	if with, err := st.WithDetails(&errdetails.RetryInfo{RetryDelay: durationpb.New(time.Second)}); err == nil {
