@@ -14,20 +14,20 @@ type RBAC struct {
 	RoleBindings []RoleBinding `yaml:"roleBindings"`
 }
 
-// Role is what may be done.
+// Role is a set of permissions on some tenants.
 type Role struct {
 	Name string `yaml:"name"`
-	// Resources are logs, metrics and traces. Only traces mean something here.
+	// Resources lists logs, metrics or traces. Clew uses only traces.
 	Resources []string `yaml:"resources"`
-	// Tenants are names.
+	// Tenants lists tenant names.
 	Tenants     []string `yaml:"tenants"`
 	Permissions []string `yaml:"permissions"` // read, write, save
-	// Namespaces, if there are any, are those whose spans readers see whole. Of others
-	// they see that they are there.
+	// Namespaces, if not empty, restricts readers to these namespaces. Spans of other namespaces are
+	// redacted.
 	Namespaces []string `yaml:"namespaces"`
 }
 
-// RoleBinding says who has roles.
+// RoleBinding grants roles to subjects.
 type RoleBinding struct {
 	Name     string    `yaml:"name"`
 	Roles    []string  `yaml:"roles"`
@@ -51,7 +51,7 @@ func ParseRBAC(doc []byte) (*RBAC, error) {
 	roles := map[string]bool{}
 	for _, r := range f.Roles {
 		if r.Name == "" || roles[r.Name] {
-			wrong("role %q: wants a name that no other has", r.Name)
+			wrong("role %q: needs a name that no other role has", r.Name)
 		}
 		roles[r.Name] = true
 		for _, p := range r.Permissions {
@@ -61,7 +61,7 @@ func ParseRBAC(doc []byte) (*RBAC, error) {
 		}
 		for _, ns := range r.Namespaces {
 			if ns == "" || strings.ContainsAny(ns, ", ") {
-				wrong("role %q: %q is no name of a namespace", r.Name, ns)
+				wrong("role %q: %q is not a valid namespace name", r.Name, ns)
 			}
 		}
 	}

@@ -1,6 +1,6 @@
-// Package tenants reads who the tenants of a gateway are, how their users prove who they
-// are, and who may do what: the files tenants.yaml and rbac.yaml of Observatorium's
-// gateway (github.com/observatorium/api), with some more keys of Clew's own.
+// Package tenants parses tenants.yaml and rbac.yaml, which define a gateway's tenants, their
+// authentication methods and their roles. The format is that of Observatorium's gateway
+// (github.com/observatorium/api), with additional keys.
 package tenants
 
 import (
@@ -21,25 +21,24 @@ type File struct {
 	Tenants []Tenant `yaml:"tenants"`
 }
 
-// Tenant is one of those whose spans are kept apart. Its users prove who they are in any
-// of the ways that it has.
+// Tenant is an isolated set of traces. Its users may authenticate with any of the configured methods.
 type Tenant struct {
-	// Name stands in addresses, and in what clients call their tenant.
+	// Name identifies the tenant in URLs and in clients' requests.
 	Name string `yaml:"name"`
-	// ID is what the spans are kept under. It may differ from Name, which can change.
+	// ID is the ID under which spans are stored. It may differ from Name, which can change.
 	ID tenant.ID `yaml:"id"`
 
 	Tokens []Token `yaml:"tokens"`
 	Users  []User  `yaml:"users"`
-	// CookieSecret seals the sessions of Users in their browsers. Empty: those of another way
-	// to log in do it, or one that ends with the process.
+	// CookieSecret encrypts the browser sessions of Users. If it is empty, the secret of another login
+	// method is used, or else a random secret that lasts until the process exits.
 	CookieSecret setting.Secret `yaml:"cookieSecret"`
 
 	OIDC        *OIDC        `yaml:"oidc"`
 	MTLS        *MTLS        `yaml:"mTLS"`
 	TokenReview *TokenReview `yaml:"tokenReview"`
 	OpenShift   *OpenShift   `yaml:"openshift"`
-	// Authenticator is how Observatorium names one of the above.
+	// Authenticator is Observatorium's alternative syntax for one of the methods above.
 	Authenticator *Authenticator `yaml:"authenticator"`
 
 	OPA        *OPA        `yaml:"opa"`
@@ -68,18 +67,17 @@ type OIDC struct {
 	ClientSecret setting.Secret `yaml:"clientSecret"`
 	IssuerURL    string         `yaml:"issuerURL"`
 	RedirectURL  string         `yaml:"redirectURL"`
-	// UsernameClaim has the name of the user; empty: sub. Claims in others have dots between
-	// the names: realm_access.roles.
+	// UsernameClaim is the claim with the user name, sub by default. Nested claims use dots, as in
+	// realm_access.roles.
 	UsernameClaim string `yaml:"usernameClaim"`
 	GroupClaim    string `yaml:"groupClaim"`
-	// Scopes are asked for at a login, with openid. Missing: those of email, profile, groups
-	// and offline_access that the issuer says it knows.
+	// Scopes are requested at login, in addition to openid. The default is email, profile, groups and
+	// offline_access, as far as the issuer supports them.
 	Scopes []string `yaml:"scopes"`
-	// Prompt is what the issuer asks people at a login, such as consent. Empty: what it
-	// finds right.
+	// Prompt is the OIDC prompt parameter, such as consent. If it is empty, the issuer decides.
 	Prompt string `yaml:"prompt"`
-	// Audiences are those of bearer tokens that are let in beside ClientID: access tokens are
-	// for an API, which has a name of its own. Every client of the issuer may get them.
+	// Audiences are accepted in bearer tokens in addition to ClientID, because an access token names an
+	// API as its audience. Any client of the issuer may obtain such tokens.
 	Audiences []string `yaml:"audiences"`
 	// IssuerCA is a certificate in PEM, in base64; IssuerCAPath is a file with one.
 	IssuerCA     string `yaml:"issuerCA"`
@@ -95,7 +93,8 @@ type MTLS struct {
 
 // TokenReview authenticates by tokens of a Kubernetes API server.
 type TokenReview struct {
-	// Kubeconfig is how the server is reached; empty: as a pod does.
+	// Kubeconfig is the path of a kubeconfig file. If it is empty, the pod's in-cluster configuration is
+	// used.
 	Kubeconfig string   `yaml:"kubeconfig"`
 	Audiences  []string `yaml:"audiences"`
 }
@@ -108,7 +107,7 @@ type OpenShift struct {
 	CookieSecret   setting.Secret `yaml:"cookieSecret"`
 }
 
-// Authenticator is the form in which Observatorium names a way to log in.
+// Authenticator is Observatorium's syntax for an authentication method.
 type Authenticator struct {
 	Type   string         `yaml:"type"`
 	Config map[string]any `yaml:"config"`
@@ -128,7 +127,7 @@ type RateLimit struct {
 	Endpoint string        `yaml:"endpoint"`
 	Limit    int           `yaml:"limit"`
 	Window   time.Duration `yaml:"window"`
-	// FailOpen is for limits that are counted elsewhere. Clew counts itself.
+	// FailOpen applies to external rate limiters. Clew ignores it because it counts requests itself.
 	FailOpen      bool          `yaml:"failOpen"`
 	RetryAfterMin time.Duration `yaml:"retryAfterMin"`
 	RetryAfterMax time.Duration `yaml:"retryAfterMax"`
@@ -165,7 +164,7 @@ func Parse(doc []byte) (*File, error) {
 	return &f, errors.Join(errs...)
 }
 
-// resolve brings Authenticator into the form of Clew's own keys.
+// resolve converts Authenticator to Clew's own keys.
 func (t *Tenant) resolve() error {
 	if t.Authenticator == nil {
 		return nil
