@@ -9,12 +9,11 @@ import (
 	"github.com/clewtrace/clew/storage/setting"
 )
 
-// Metrics are about the series that are made of a tenant's spans.
+// Metrics configures a tenant's span metrics.
 type Metrics struct {
-	// Attributes are up to 10 that are labels of traces_spanmetrics_calls_total and
-	// traces_spanmetrics_latency, such as span.http.route (http_route) or
-	// resource.k8s.namespace.name (k8s_namespace_name). Spans are read for queries that
-	// need them.
+	// Attributes lists up to 10 attributes that become labels of traces_spanmetrics_calls_total and
+	// traces_spanmetrics_latency, such as span.http.route (http_route) or resource.k8s.namespace.name
+	// (k8s_namespace_name). Queries that use these labels have to read spans.
 	Attributes []string `yaml:"attributes"`
 	// CollectorNames makes the span metrics available in PromQL under the names of the
 	// OpenTelemetry Collector too: traces_span_metrics_calls_total and
@@ -30,14 +29,14 @@ func (m *Metrics) Equal(o *Metrics) bool {
 // maxDimensions is minutes.MaxAttributes.
 const maxDimensions = 10
 
-// ownLabels are those that series have without attributes. As in Tempo, an attribute that would
-// get one of these names has two underscores before it.
+// ownLabels are the built-in labels. As in Tempo, an attribute whose label would collide with one gets the
+// prefix __.
 var ownLabels = []string{"service", "span_name", "span_kind", "status_code", "le"}
 
 // Dimensions returns the fields of Attributes and the names of their labels, in the same order.
 // The names differ from each other and from those that series have anyway.
 func (m *Metrics) Dimensions() (fields []storage.Field, labels []string) {
-	fields, labels, _ = m.dimensions() // a Source has no limits that are wrong
+	fields, labels, _ = m.dimensions() // a Source returns only valid limits
 	return fields, labels
 }
 
@@ -82,7 +81,7 @@ func labelName(key string) string {
 	}, key)
 }
 
-// shared leaves the attributes and names that another tenant has too.
+// shared keeps only the attributes and metric names that o also has.
 func (m *Metrics) shared(o *Metrics) {
 	m.CollectorNames = m.CollectorNames && o.CollectorNames
 	m.Attributes = slices.DeleteFunc(slices.Clone(m.Attributes), func(a string) bool { return !slices.Contains(o.Attributes, a) })

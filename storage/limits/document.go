@@ -13,8 +13,8 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// document has some keys of Limits, as YAML, of which JSON is a part. Others stay what they
-// are for everyone.
+// document holds overrides for some keys of Limits, parsed from YAML or JSON. Other keys keep their
+// defaults.
 type document = *yaml.Node
 
 // parse reads one document.
@@ -47,7 +47,7 @@ func parseFile(b []byte) (map[tenant.ID]document, error) {
 
 func null(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.Tag == "!!null" }
 
-// apply puts what a document says over l. It names everything that is wrong, by key.
+// apply applies a document's overrides to l. It reports every error, by key.
 func apply(l *Limits, n document) error {
 	if n == nil {
 		return nil

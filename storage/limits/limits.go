@@ -1,10 +1,9 @@
-// Package limits says what each tenant may do: how fast it may send, how large its traces
-// and attributes may be, how much a query may ask for, and which attributes are not kept.
+// Package limits provides per-tenant limits: the ingest rate, the size of traces and attributes, the size
+// of queries, and which attributes are dropped.
 //
-// What holds for all comes from the configuration. A file may say otherwise of single
-// tenants, and an object in the store, which an API changes, otherwise than the file. Both
-// are read again while the process runs. Components ask a Source on every request: that
-// takes no lock.
+// The configuration sets the defaults. A file overrides them per tenant, and an object in the store,
+// written through an API, overrides the file. Both are reloaded at run time. Components consult a Source
+// on every request, which takes no lock.
 package limits
 
 import (
@@ -15,95 +14,92 @@ import (
 
 // Limits are those of one tenant. Do not write to what a Source returns.
 type Limits struct {
-	// Ingest is about the spans that come in.
+	// Ingest limits incoming spans.
 	Ingest Ingest `yaml:"ingest"`
-	// Query is about what is asked.
+	// Query limits queries.
 	Query Query `yaml:"query"`
-	// Metrics is about the series that are made of spans.
+	// Metrics configures span metrics.
 	Metrics Metrics `yaml:"metrics"`
-	// Links lead from the web app to other tools.
+	// Links are links from the web app to other tools.
 	Links Links `yaml:"links"`
 
-	rules *Rules // what Ingest says of single spans; nil: nothing
+	rules *Rules // compiled from Ingest; nil if there are no rules
 }
 
 // Ingest are limits for the spans that a tenant sends.
 type Ingest struct {
-	// RateBytes is how much a tenant may send in a second, decompressed. Above it pushes
-	// are refused and may be retried. 0: any amount.
+	// RateBytes is how many decompressed bytes a tenant may send per second. Pushes above the rate fail
+	// with a retryable error. 0 means unlimited.
 	RateBytes setting.Bytes `yaml:"rate_bytes" min:"0"`
-	// BurstBytes is how much of it a tenant that was quiet may send at once. 0: what
-	// RateBytes allows in a second.
+	// BurstBytes is how many bytes a tenant may send at once after being idle. 0 means one second's worth
+	// of RateBytes.
 	BurstBytes setting.Bytes `yaml:"burst_bytes" min:"0"`
-	// RateStrategy says whom RateBytes is for: local, each distributor, or global, all of
-	// them together, where each gets the same share.
+	// RateStrategy sets how RateBytes applies: local applies it to each distributor, and global divides it
+	// equally among all distributors.
 	RateStrategy string `yaml:"rate_strategy" oneof:"local global"`
-	// MaxLiveBytes bounds the memory that one ingester has for spans of a tenant that are
-	// in no block yet. Above it pushes are refused and may be retried. 0: no bound but that
-	// of all tenants, ingester.max_live_bytes.
+	// MaxLiveBytes limits the memory that one ingester uses for a tenant's live spans, which are not in a
+	// block yet. Pushes above the limit fail with a retryable error. 0 leaves only the limit for all
+	// tenants, ingester.max_live_bytes.
 	MaxLiveBytes setting.Bytes `yaml:"max_live_bytes" min:"0"`
-	// MaxTraceBytes is how large a trace may be before it counts as large. It is kept all
-	// the same; answers that have it say so. 0: none is large.
+	// MaxTraceBytes is the size above which a trace is reported as large in query results. The trace is
+	// still stored. 0 disables the report.
 	MaxTraceBytes setting.Bytes `yaml:"max_trace_bytes" min:"0"`
-	// MaxAttributeBytes is the longest text that an attribute may have. What is longer is
-	// cut, and the span names the attribute in clew.truncated. 0: any length.
+	// MaxAttributeBytes is the maximum length of an attribute value. Longer values are truncated, and the
+	// span lists the attribute in clew.truncated. 0 means unlimited.
 	MaxAttributeBytes setting.Bytes `yaml:"max_attribute_bytes" min:"0"`
-	// MaxSpanAge is how long ago a span may have ended; older ones are refused. 0: any time.
+	// MaxSpanAge rejects spans that ended longer ago than this. 0 means unlimited.
 	MaxSpanAge time.Duration `yaml:"max_span_age" min:"0s"`
-	// MaxSpanAhead is how far in the future a span may start; others are refused. 0: any
-	// time.
+	// MaxSpanAhead rejects spans that start further in the future than this. 0 means unlimited.
 	MaxSpanAhead time.Duration `yaml:"max_span_ahead" min:"0s"`
-	// DropAttributes are attributes that are not kept, such as span.http.request.body. A *
-	// stands for the end of a key, and without a scope it is meant wherever it stands.
+	// DropAttributes lists attributes that are not stored, such as span.http.request.body. A trailing *
+	// matches the rest of a key. A key without a scope matches in every scope.
 	DropAttributes []string `yaml:"drop_attributes"`
-	// HashAttributes are attributes of which a hash is kept in place of the value: equal
-	// values stay equal, and nobody reads them. It needs limits.hash_key.
+	// HashAttributes lists attributes whose values are replaced by a hash, so that they can be compared
+	// but not read. It requires limits.hash_key.
 	HashAttributes []string `yaml:"hash_attributes"`
-	// KeepAttributes are the only attributes that are kept, of each scope for which some are
-	// named. The service.name of resources always stays.
+	// KeepAttributes is an allowlist: in each scope that it mentions, other attributes are dropped. The
+	// resource attribute service.name is always kept.
 	KeepAttributes []string `yaml:"keep_attributes"`
-	// UsageAttribute is an attribute of resources, such as k8s.namespace.name, by whose
-	// values clew_distributor_usage_bytes_total counts. Empty: it counts nothing.
+	// UsageAttribute is the resource attribute, such as k8s.namespace.name, by which
+	// clew_distributor_usage_bytes_total is broken down. Empty disables that metric.
 	UsageAttribute string `yaml:"usage_attribute"`
 }
 
-// Query are limits for what a tenant asks.
+// Query holds the limits on a tenant's queries.
 type Query struct {
-	// MaxRange is the longest time that a query may ask for. One that names no time gets
-	// the newest so much. 0: any.
+	// MaxRange is the longest time range of a query. A query without a range covers the most recent period
+	// of this length. 0 means unlimited.
 	MaxRange time.Duration `yaml:"max_range" min:"0s"`
-	// MaxMetricsRange is the same for metrics queries, in place of
-	// querier.max_metrics_range. 0: that one.
+	// MaxMetricsRange is the longest time range of a metrics query. 0 means querier.max_metrics_range.
 	MaxMetricsRange time.Duration `yaml:"max_metrics_range" min:"0s"`
 	// MaxResults is the most traces that a search returns. 0: frontend.max_results and
 	// frontend.max_traceql_results.
 	MaxResults int `yaml:"max_results" min:"0"`
-	// MaxReadBytes is how much of blocks a query may read, in place of
-	// querier.max_read_bytes. 0: that one.
+	// MaxReadBytes is how many bytes a query may read from blocks. 0 means querier.max_read_bytes.
 	MaxReadBytes setting.Bytes `yaml:"max_read_bytes" min:"0"`
-	// Concurrency is how many queries of a tenant a frontend answers at the same time.
-	// Others wait, and are refused if that takes half of frontend.query_timeout. 0: any
-	// number.
+	// Concurrency is how many of a tenant's queries one frontend runs at a time. Further queries wait, and
+	// fail after half of frontend.query_timeout. 0 means unlimited.
 	Concurrency int `yaml:"concurrency" min:"0"`
 }
 
-// Config says which limits hold for whom.
+// Config holds the default limits and says where overrides come from.
 type Config struct {
-	// File has the limits of single tenants: a map from their names to what differs from
-	// the limits here. It is read again when it changes. Empty: there is none.
+	// File is the path of the overrides file, which maps tenant names to the limits that differ from these
+	// defaults. It is reloaded when it changes. Empty means no file.
 	File string `yaml:"file" path:"file"`
-	// Reload is how often the file is looked at, and what was set over HTTP where nobody tells.
+	// Reload is how often the file is checked for changes. Overrides set over HTTP are polled at the same
+	// interval if other processes do not announce their changes.
 	Reload time.Duration `yaml:"reload" min:"100ms" max:"1h"`
-	// HashKey is the secret with which attributes are hashed. All distributors need the same;
-	// with another one, equal values do not stay equal.
+	// HashKey is the secret for hashing attributes. All distributors need the same key, because a
+	// different key gives different hashes for equal values.
 	HashKey setting.Secret `yaml:"hash_key"`
-	// Ingest is about the spans that come in, for tenants of which nothing else is said.
+	// Ingest holds the default limits on incoming spans.
 	Ingest Ingest `yaml:"ingest"`
-	// Query is about what is asked.
+	// Query holds the default limits on queries.
 	Query Query `yaml:"query"`
-	// Metrics is about the series that are made of spans.
+	// Metrics configures span metrics.
 	Metrics Metrics `yaml:"metrics"`
-	// Links lead from the web app to other tools.
+	// Links are links from the web app to other tools.
 	Links Links `yaml:"links"`
 }
 
@@ -112,7 +108,7 @@ func DefaultConfig() Config {
 	return Config{Reload: 10 * time.Second, Ingest: Ingest{RateStrategy: "local"}}
 }
 
-// Check reports what struct tags cannot say: by key, what cannot work.
+// Check reports, by key, the invalid values that struct tags cannot detect.
 func (c *Config) Check() (out []*setting.Violation) {
 	if _, err := newRules(&c.Ingest, c.HashKey); err != nil {
 		out = append(out, err)
@@ -126,8 +122,7 @@ func (c *Config) Check() (out []*setting.Violation) {
 	return out
 }
 
-// Rate returns what one of n distributors may take of a tenant in a second, and at once;
-// 0: any amount.
+// Rate returns a tenant's rate and burst, in bytes, for one of n distributors. 0 means unlimited.
 func (i *Ingest) Rate(n int) (perSecond, burst float64) {
 	perSecond, burst = float64(i.RateBytes), float64(i.BurstBytes)
 	if burst == 0 {
@@ -139,10 +134,10 @@ func (i *Ingest) Rate(n int) (perSecond, burst float64) {
 	return perSecond, burst
 }
 
-// Rules says what becomes of single spans and attributes, nil if they stay as they are.
+// Rules returns the rules for individual spans and attributes, or nil if there are none.
 func (l *Limits) Rules() *Rules { return l.rules }
 
-// strictest makes of l what holds for a query that asks another tenant too.
+// strictest sets l to the stricter of l and o, for a multi-tenant query.
 func (l *Limits) strictest(o *Limits) {
 	q, r := &l.Query, &o.Query
 	q.MaxRange, q.MaxMetricsRange = least(q.MaxRange, r.MaxRange), least(q.MaxMetricsRange, r.MaxMetricsRange)

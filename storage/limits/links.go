@@ -8,13 +8,13 @@ import (
 	"github.com/clewtrace/clew/storage/setting"
 )
 
-// Links lead from the web app to other tools: logs, metrics, code.
+// Links are links from the web app to other tools, such as logs, metrics and code.
 type Links struct {
-	// Trace are up to 50 links above a trace, each a text and then an address, such as
-	// "Logs https://logs.example.com/?q=#{traceID}".
+	// Trace lists up to 50 links to show above a trace. Each is a label followed by a URL, such as "Logs
+	// https://logs.example.com/?q=#{traceID}".
 	Trace []string `yaml:"trace"`
-	// Span are up to 50 links of spans, in the same form. #{k8s.pod.name} stands for that
-	// attribute; a span has the links for which it has all values.
+	// Span lists up to 50 links to show on spans, in the same form. A placeholder such as #{k8s.pod.name}
+	// is replaced by that attribute. A span shows a link only if it has a value for every placeholder.
 	Span []string `yaml:"span"`
 }
 
@@ -23,7 +23,7 @@ const maxLinks = 50
 
 // Patterns returns the links as they were read, in their order.
 func (l *Links) Patterns() (trace, span []linkpattern.Pattern) {
-	trace, _ = parseLinks("links.trace", l.Trace) // a Source has no limits that are wrong
+	trace, _ = parseLinks("links.trace", l.Trace) // a Source returns only valid limits
 	span, _ = parseLinks("links.span", l.Span)
 	return trace, span
 }
@@ -43,14 +43,15 @@ func parseLinks(key string, list []string) ([]linkpattern.Pattern, *setting.Viol
 	out := make([]linkpattern.Pattern, len(list))
 	for i, text := range list {
 		var err error
-		if out[i], err = linkpattern.Parse(text); err != nil { // not with its text, which may hold a password
+		if out[i], err = linkpattern.Parse(text); err != nil { // omit the link's text, which may contain a password
 			return nil, &setting.Violation{Key: key, Problem: fmt.Sprintf("link %d: %v", i+1, err)}
 		}
 	}
 	return out, nil
 }
 
-// shared leaves the links that another tenant has too: values of one tenant do not go to the tools of another.
+// shared keeps only the links that o also has, so that one tenant's values are never sent to another
+// tenant's tools.
 func (l *Links) shared(o *Links) {
 	both := func(a, b []string) []string {
 		return slices.DeleteFunc(slices.Clone(a), func(s string) bool { return !slices.Contains(b, s) })

@@ -19,7 +19,7 @@ type metrics struct {
 func newMetrics(reg prometheus.Registerer) *metrics {
 	f := promauto.With(reg)
 	return &metrics{
-		reloads: f.NewCounterVec(prometheus.CounterOpts{Name: "clew_storage_limits_reloads_total", Help: "Changes of limits that were found, by where (file, store) and outcome (ok, error)."}, []string{"from", "outcome"}),
-		stale:   f.NewGauge(prometheus.GaugeOpts{Name: "clew_storage_limits_stale", Help: "Files and objects with limits that cannot be read now; what they said before stays in force."}),
+		reloads: f.NewCounterVec(prometheus.CounterOpts{Name: "clew_storage_limits_reloads_total", Help: "Reloads of changed limits, by source (file, store) and outcome (ok, error)."}, []string{"from", "outcome"}),
+		stale:   f.NewGauge(prometheus.GaugeOpts{Name: "clew_storage_limits_stale", Help: "Overrides files and objects that failed to load. Their last valid version stays in effect."}),
 	}
 }

@@ -15,23 +15,23 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Object is the name of the object of a tenant with what the API has changed. It has some
-// keys of Limits, in JSON. One with none is as good as none.
+// Object is the name of the per-tenant object with the overrides set through the API. It holds some keys
+// of Limits as JSON. An object without keys is equivalent to a missing object.
 const Object = "overrides.json"
 
-// empty is what the object has once everything was taken back.
+// empty is the object's content after all overrides are removed.
 const empty = "{}"
 
 var (
-	// ErrNone reports that nothing was changed for a tenant.
+	// ErrNone reports that a tenant has no stored overrides.
 	ErrNone = errors.New("no limits were set for this tenant")
-	// ErrChanged reports that they are others than the caller knows.
+	// ErrChanged reports that the overrides have changed since the caller read them.
 	ErrChanged = errors.New("the limits were changed meanwhile: read them again")
 	// ErrNoStore reports a Source that cannot change anything.
 	ErrNoStore = errors.New("this process has no store for limits")
 )
 
-// Unusable is the error for limits that cannot be set.
+// Unusable is the error for invalid overrides.
 type Unusable struct{ Err error }
 
 func (e *Unusable) Error() string { return e.Err.Error() }
@@ -57,7 +57,7 @@ func (s *Source) fetch(ctx context.Context, id tenant.ID, known backend.Tag) ([]
 	return doc, tag, err
 }
 
-// take puts into force what the store has, unless something newer is.
+// take applies overrides read from the store, unless newer ones are already in effect.
 func (s *Source) take(e *entry, doc []byte, tag, known backend.Tag) error {
 	d, err := s.parse(doc)
 	if err != nil {
@@ -72,7 +72,7 @@ func (s *Source) take(e *entry, doc []byte, tag, known backend.Tag) error {
 	return nil
 }
 
-// parse reads what is, or is to be, in the store, and tries whether it can be used.
+// parse parses and validates overrides in their stored form.
 func (s *Source) parse(doc []byte) (document, error) {
 	d, err := parse(doc)
 	if err == nil {
@@ -81,8 +81,8 @@ func (s *Source) parse(doc []byte) (document, error) {
 	return d, err
 }
 
-// Stored returns what was set for a tenant, in JSON, and its state. It is ErrNone if that
-// is nothing.
+// Stored returns a tenant's stored overrides as JSON, with their version tag. It returns ErrNone if there
+// are none.
 func (s *Source) Stored(ctx context.Context, id tenant.ID) ([]byte, backend.Tag, error) {
 	if s.opts.Store == nil {
 		return nil, "", ErrNoStore
@@ -97,7 +97,7 @@ func (s *Source) Stored(ctx context.Context, id tenant.ID) ([]byte, backend.Tag,
 	return doc, tag, err
 }
 
-// reloadIfChanged has the limits of a tenant read if the store has others than those in force.
+// reloadIfChanged marks a tenant's limits as stale if tag is not the version in effect.
 func (s *Source) reloadIfChanged(id tenant.ID, tag backend.Tag) {
 	e := s.entry(id)
 	s.mu.Lock()
@@ -107,9 +107,9 @@ func (s *Source) reloadIfChanged(id tenant.ID, tag backend.Tag) {
 	}
 }
 
-// Replace sets the limits of a tenant to some keys of Limits, in JSON; nil takes back what
-// was set. They replace those with the state old, or with the zero Tag none: else it is
-// ErrChanged.
+// Replace sets a tenant's overrides to doc, which holds some keys of Limits as JSON. A nil doc removes
+// them. old must be the current version tag, or the zero Tag if there are no overrides. Otherwise Replace
+// returns ErrChanged.
 func (s *Source) Replace(ctx context.Context, id tenant.ID, doc []byte, old backend.Tag) (backend.Tag, error) {
 	doc, err := s.normal(doc)
 	if err != nil {
@@ -126,8 +126,8 @@ func (s *Source) Replace(ctx context.Context, id tenant.ID, doc []byte, old back
 	return s.swap(ctx, id, doc, tag)
 }
 
-// Patch changes some of what was set for a tenant: a JSON merge patch, in which null takes
-// a key back. It returns all that is set then.
+// Patch applies a JSON merge patch to a tenant's overrides, in which null removes a key. It returns the
+// resulting overrides.
 func (s *Source) Patch(ctx context.Context, id tenant.ID, patch []byte) ([]byte, backend.Tag, error) {
 	var change any
 	if err := decodeJSON(patch, &change); err != nil {
@@ -184,12 +184,12 @@ func decodeJSON(b []byte, v any) error {
 		return &Unusable{fmt.Errorf("no JSON: %w", err)}
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return &Unusable{errors.New("there is more behind the JSON")}
+		return &Unusable{errors.New("unexpected data after the JSON")}
 	}
 	return nil
 }
 
-// normal checks what is to be set.
+// normal validates overrides and returns them as compact JSON.
 func (s *Source) normal(doc []byte) ([]byte, error) {
 	if doc == nil {
 		return []byte(empty), nil
@@ -212,13 +212,13 @@ func (s *Source) normal(doc []byte) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-// swap writes the object, puts it into force here, and has the other processes told.
+// swap writes the object, applies it in this process and notifies the other processes.
 func (s *Source) swap(ctx context.Context, id tenant.ID, doc []byte, old backend.Tag) (backend.Tag, error) {
 	tag, err := s.opts.Store.Swap(ctx, objectKey(id), seal(doc), old)
 	if errors.Is(err, backend.ErrNoConditions) {
-		return "", fmt.Errorf("%w: say it in limits.file", err)
+		return "", fmt.Errorf("%w: set the limits in limits.file instead", err)
 	}
-	if err != nil { // what became of it only the object can tell
+	if err != nil { // the write may have succeeded, so read the object back
 		now, is, rerr := s.fetch(ctx, id, "")
 		switch {
 		case rerr == nil && bytes.Equal(now, doc):
@@ -267,7 +267,7 @@ func (l *Limits) JSON() []byte {
 	}
 	b, err := json.Marshal(out)
 	if err != nil {
-		panic(err) // texts, numbers, lists
+		panic(err) // cannot happen for strings, numbers and lists
 	}
 	return b
 }

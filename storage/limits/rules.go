@@ -28,7 +28,7 @@ const (
 // scopeNames are those of TraceQL.
 var scopeNames = [scopes]string{"span", "resource", "event", "link", "instrumentation"}
 
-// Action is what becomes of an attribute.
+// Action is what the distributor does with an attribute.
 type Action uint8
 
 // Actions.
@@ -38,9 +38,9 @@ const (
 	Hash
 )
 
-// Rules are what a tenant's limits say of single spans and attributes.
+// Rules are a tenant's limits on individual spans and attributes.
 type Rules struct {
-	// MaxBytes is the longest text or run of bytes in a value; 0: any.
+	// MaxBytes is the maximum length of a string or bytes value. 0 means unlimited.
 	MaxBytes int
 	// MaxAge and MaxAhead bound the times of spans; 0: they do not.
 	MaxAge, MaxAhead time.Duration
@@ -51,7 +51,7 @@ type Rules struct {
 
 type patterns []pattern
 
-// pattern is a key, or how keys begin.
+// pattern is a key or a key prefix.
 type pattern struct {
 	text   string
 	prefix bool
@@ -69,7 +69,7 @@ func (list patterns) match(key []byte) bool {
 
 var errHashKey = errors.New("needs a secret: set limits.hash_key to a long random text, the same for all distributors")
 
-// newRules returns nil if there are none. A problem is named by its key.
+// newRules compiles the rules in l. It returns nil if there are none. A Violation names the invalid key.
 func newRules(l *Ingest, key setting.Secret) (*Rules, *setting.Violation) {
 	r := &Rules{MaxBytes: int(l.MaxAttributeBytes), MaxAge: l.MaxSpanAge, MaxAhead: l.MaxSpanAhead}
 	for _, of := range []struct {
@@ -118,8 +118,7 @@ func add(to *[scopes]patterns, text string) error {
 	return nil
 }
 
-// Of says what becomes of an attribute. What is dropped is dropped, whatever else is said
-// of it.
+// Of returns the action for an attribute. Drop takes precedence over all other rules.
 func (r *Rules) Of(s Scope, key []byte) Action {
 	switch {
 	case r.drop[s].match(key):
@@ -144,8 +143,7 @@ func (r *Rules) Names(s Scope) bool {
 // HashSize is the length of a hash.
 const HashSize = 32
 
-// Hash appends the hash of a value, in hexadecimal. Without the secret nobody can try
-// values out.
+// Hash appends the hexadecimal HMAC of a value. The secret key prevents guessing values by brute force.
 func (r *Rules) Hash(dst, value []byte) []byte {
 	h := hmac.New(sha256.New, r.key)
 	h.Write(value)

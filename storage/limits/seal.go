@@ -9,9 +9,9 @@ import (
 // sumLength is how many characters the checksum of an object has, one for each bit.
 const sumLength = 32
 
-// seal returns a document with its CRC-32C behind it, as white space: a space for 0 and a new
-// line for 1, from the lowest bit on. That says nothing in JSON, so releases that know of no
-// checksum read the object too; a key that they do not know they would refuse.
+// seal appends a document's CRC-32C as white space: a space for 0 and a newline for 1, lowest bit first.
+// JSON ignores white space, so releases without checksums can still read the object. They would reject an
+// unknown key.
 func seal(doc []byte) []byte {
 	sum := crc32.Checksum(doc, crc32.MakeTable(crc32.Castagnoli))
 	out := append(make([]byte, 0, len(doc)+sumLength), doc...)
@@ -21,9 +21,9 @@ func seal(doc []byte) []byte {
 	return out
 }
 
-var errDamaged = errors.New("it is damaged: its checksum does not fit")
+var errDamaged = errors.New("it is damaged: its checksum does not match")
 
-// unseal returns the document that seal was given, or one that has no checksum.
+// unseal verifies and strips the checksum. It accepts a document without a checksum.
 func unseal(raw []byte) ([]byte, error) {
 	doc := bytes.TrimRight(raw, " \n")
 	if len(raw)-len(doc) == sumLength && !bytes.Equal(raw, seal(doc)) {

@@ -16,13 +16,13 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Options are what a Source is built from beside its Config.
+// Options are the dependencies of a Source.
 type Options struct {
-	// Store has what the API changed; nil: nothing was.
+	// Store holds the overrides that were set through the API. It may be nil.
 	Store backend.Store
-	// AllPeersNotify reports whether all other processes that can change limits tell this one when
-	// they do, by Changed. While it is false, the store is asked for each tenant in use; nil:
-	// there are no others. It may be called at any time.
+	// AllPeersNotify reports whether every other process that can change limits notifies this one through
+	// Changed. While it returns false, the Source polls the store for each active tenant. Nil means that
+	// there are no other processes. It may be called at any time.
 	AllPeersNotify func() bool
 	// Notify tells the other processes that the limits of a tenant were changed; it may be
 	// nil, and does not block.
@@ -38,14 +38,14 @@ type Source struct {
 	opts Options
 	m    *metrics
 
-	tenants   sync.Map    // *entry by tenant.ID: those that somebody asked for of late
-	storeDown atomic.Bool // it did not answer when it was last asked
-	polling   bool        // not all changes are told, so Run asks for all tenants in use
+	tenants   sync.Map    // tenant.ID to *entry, for recently used tenants
+	storeDown atomic.Bool // the last request to the store failed
+	polling   bool        // notifications are incomplete, so Run polls for all active tenants
 
 	mu         sync.Mutex // held while limits change
 	file       map[tenant.ID]document
 	sum        [sha256.Size]byte // of the file
-	lastErrors map[string]string // what the log has said to be wrong, by file or key
+	lastErrors map[string]string // the last logged error, by file or object key
 }
 
 // entry is a tenant that is in use.
@@ -59,15 +59,15 @@ type entry struct {
 	changes       atomic.Uint64 // counts notifications of changes in the store
 	loadedChanges atomic.Uint64 // changes when the store was last asked
 	failed        atomic.Bool   // to read the store
-	loading       chan struct{} // holds one for who reads the store
+	loading       chan struct{} // a lock, held while reading the store
 
 	// What the store has, guarded by Source.mu.
 	tag    backend.Tag
 	stored document
 }
 
-// New returns a Source. An error says what cannot be used in the file. Run reads it again,
-// and what is in the store.
+// New returns a Source, or an error if the overrides file is invalid. Run reloads the file and the stored
+// overrides.
 func New(cfg Config, o Options) (*Source, error) {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
@@ -84,8 +84,8 @@ func New(cfg Config, o Options) (*Source, error) {
 
 var none = &Limits{Ingest: Ingest{RateStrategy: "local"}}
 
-// Of returns the limits of a tenant, or for a query of several the strictest of each. If they
-// may have changed since the tenant was last in use, it waits for the store, a second at most.
+// Of returns a tenant's limits. For a multi-tenant ID it returns the strictest value of each limit. If the
+// limits may have changed since the tenant was last active, it waits up to one second for the store.
 func (s *Source) Of(id tenant.ID) *Limits {
 	if s == nil {
 		return none
@@ -103,7 +103,7 @@ func (s *Source) Of(id tenant.ID) *Limits {
 	return e.limits.Load()
 }
 
-// Known returns the limits of a tenant as they are known, without waiting for the store.
+// Known returns a tenant's cached limits without waiting for the store.
 func (s *Source) Known(id tenant.ID) *Limits {
 	if s == nil {
 		return none
@@ -140,7 +140,7 @@ func (s *Source) addEntry(id tenant.ID) *entry {
 // compute puts the limits of a tenant together. The caller holds mu.
 func (s *Source) compute(e *entry) {
 	l, err := s.merged(s.file[e.id], e.stored)
-	if err != nil { // each was tried alone before it was taken
+	if err != nil { // each document was validated on its own when it was loaded
 		s.opts.Logger.Error("limits of a tenant cannot be used together; the old ones stay in force", "tenant", e.id, "err", err)
 		if e.limits.Load() != nil {
 			return
@@ -150,7 +150,7 @@ func (s *Source) compute(e *entry) {
 	e.limits.Store(l)
 }
 
-// merged returns the limits for everyone with the changes of some documents, the last one last.
+// merged returns the default limits with the documents applied in order.
 func (s *Source) merged(documents ...document) (*Limits, error) {
 	l := &Limits{Ingest: s.cfg.Ingest, Query: s.cfg.Query, Metrics: s.cfg.Metrics, Links: s.cfg.Links}
 	for _, d := range documents {
@@ -172,7 +172,7 @@ func (s *Source) merged(documents ...document) (*Limits, error) {
 	return l, nil
 }
 
-// readFile takes a changed file into force, if all of it can be used.
+// readFile applies the overrides file if it has changed and is entirely valid.
 func (s *Source) readFile() (changed bool, err error) {
 	if s.cfg.File == "" {
 		return false, nil
@@ -202,7 +202,7 @@ func (s *Source) readFile() (changed bool, err error) {
 	return true, nil
 }
 
-// report counts and logs how reading a file or an object went; the same error once.
+// report counts and logs the result of reading a file or an object. It reports a repeated error only once.
 func (s *Source) report(from, name string, changed bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -12,20 +12,18 @@ import (
 )
 
 const (
-	// forgetAfter is when the limits of a tenant that nobody asks for are dropped. The store is
-	// asked when it comes back.
+	// forgetAfter is how long an unused tenant's limits stay cached. They are read from the store again on
+	// the next use.
 	forgetAfter = 5 * time.Minute
 	// maxParallelReads is how many objects are read at the same time.
 	maxParallelReads = 8
-	// storeTimeout is how long a request waits for the store before it takes the limits that are
-	// known.
+	// storeTimeout is how long a request waits for the store before it uses the cached limits.
 	storeTimeout = time.Second
 )
 
-// Run reads the file again and again until ctx ends, and from the store what may have
-// changed.
+// Run periodically reloads the file, and the stored overrides that may have changed, until ctx ends.
 func (s *Source) Run(ctx context.Context) {
-	tick := time.NewTicker(s.cfg.Reload * 9 / 10) // the rest is for reading
+	tick := time.NewTicker(s.cfg.Reload * 9 / 10) // leave the remaining tenth for the reads
 	defer tick.Stop()
 	for {
 		select {
@@ -43,18 +41,18 @@ func (s *Source) Run(ctx context.Context) {
 		for _, e := range s.dueForReload(time.Now()) {
 			g.Go(func() error { s.refresh(ctx, e, func() bool { return true }); return nil })
 		}
-		_ = g.Wait() // what is wrong was said
+		_ = g.Wait() // errors are already logged
 	}
 }
 
-// dueForReload returns the tenants for which the store is to be asked now. They are in use: for
-// the others it is asked when they are again, if there may be changes. Where all others notify
-// this process, that is one tenant at a time, in case a notification was lost.
+// dueForReload returns the active tenants whose overrides must be read from the store now. An idle
+// tenant's overrides are read on its next use, if they may have changed. If all peers send notifications,
+// only one tenant is polled per round, in case a notification was lost.
 func (s *Source) dueForReload(now time.Time) (due []*entry) {
 	polling := s.opts.Store.Local() || s.opts.AllPeersNotify != nil && !s.opts.AllPeersNotify()
-	all := polling || s.polling // once more in the end: the last change may not have been told
+	all := polling || s.polling // poll once more when polling ends: the last change may not have been announced
 	if polling != s.polling && !s.opts.Store.Local() {
-		s.opts.Logger.Info("whether other processes tell of all limits that they set has changed", "ask_for_each_tenant_in_use", polling)
+		s.opts.Logger.Info("polling mode for limit overrides changed", "ask_for_each_tenant_in_use", polling)
 	}
 	s.polling = polling
 	var longest *entry
@@ -95,8 +93,8 @@ func (s *Source) Changed(id tenant.ID) {
 // stale reports whether the store may have changes that were not read.
 func (e *entry) stale() bool { return e.changes.Load() != e.loadedChanges.Load() }
 
-// refreshIfStale asks the store before a request takes the limits of a tenant, if there may be
-// changes. A store that does not answer holds up one request, not each.
+// refreshIfStale reads a tenant's overrides before a request uses them, if they may have changed. An
+// unresponsive store delays only one request, not every request.
 func (s *Source) refreshIfStale(e *entry) {
 	if s.opts.Store == nil || s.storeDown.Load() || !e.stale() {
 		return
@@ -106,8 +104,8 @@ func (s *Source) refreshIfStale(e *entry) {
 	s.refresh(ctx, e, e.stale)
 }
 
-// refresh reads what the store has of a tenant. If somebody else does, it waits until that is
-// done, and goes on if there is still a reason to.
+// refresh reads a tenant's overrides from the store. If another goroutine is reading them, refresh waits
+// for it and then reads only if needed still returns true.
 func (s *Source) refresh(ctx context.Context, e *entry, needed func() bool) {
 	select {
 	case e.loading <- struct{}{}:
@@ -118,13 +116,12 @@ func (s *Source) refresh(ctx context.Context, e *entry, needed func() bool) {
 	if !needed() {
 		return
 	}
-	news := e.changes.Load()
+	changes := e.changes.Load()
 	e.failed.Store(!s.reload(ctx, e))
-	e.loadedChanges.Store(news) // Run tries again what has failed
+	e.loadedChanges.Store(changes) // Run tries again what has failed
 }
 
-// reload reads what the store has of a tenant, if that has changed. It reports whether that
-// could be used.
+// reload reads a tenant's overrides if they have changed, and reports whether it succeeded.
 func (s *Source) reload(ctx context.Context, e *entry) bool {
 	s.mu.Lock()
 	known := e.tag
