@@ -6,11 +6,11 @@
 // test fails where a reason is given as a text in place of its name here.
 package reasons
 
-// Reason is one of them.
+// Reason describes one reason.
 type Reason struct {
 	Name  string // in metrics, errors and logs
 	Means string
-	Do    string // who sends, asks or runs Clew
+	Do    string // advice for the client or the operator
 }
 
 // Group is the reasons of one kind.
@@ -22,7 +22,7 @@ type Group struct {
 
 // Groups are all reasons, in the order of their declaration.
 func Groups() []*Group {
-	return []*Group{pushes, spans, fields, packets, copies, queries, logins}
+	return []*Group{pushes, spans, fields, packets, forwarded, queries, logins}
 }
 
 // add declares a reason, and returns its name.
@@ -36,7 +36,7 @@ var pushes = &Group{
 	Metrics: []string{"clew_distributor_requests_refused_total", "clew_ingester_pushes_refused_total", "clew_ingester_log_refused_total"},
 }
 
-// Reasons of a portion.Refusal.
+// Reasons for a portion.Refusal.
 var (
 	InFlightBytes   = pushes.add("in_flight_bytes", "the requests in flight exceed the distributor's memory budget, or the disk is slow", "send smaller batches or fewer at once, or raise `distributor.max_in_flight_bytes`; check the fsync times at `/status/log`")
 	RateBytes       = pushes.add("rate_bytes", "the tenant sends more than `limits.ingest.rate_bytes`", "send less, or raise the limit; see `/status/tenants`")
@@ -59,7 +59,7 @@ var spans = &Group{
 	Metrics: []string{"clew_distributor_spans_rejected_total", "clew_ingester_spans_rejected_total"},
 }
 
-// Reasons of single spans.
+// Reasons for rejecting an individual span.
 var (
 	InvalidTraceID      = spans.add("invalid_trace_id", "the trace ID is missing, has the wrong length or is all zeros", "fix the sender")
 	InvalidSpanID       = spans.add("invalid_span_id", "the span ID is missing, has the wrong length or is all zeros", "fix the sender")
@@ -94,7 +94,7 @@ var packets = &Group{
 	Metrics: []string{"clew_distributor_packets_lost_total"},
 }
 
-// Reasons of packets.
+// Reasons for losing a UDP packet.
 var (
 	PacketQueueFull = packets.add("queue_full", "packets arrive faster than they can be stored", "send over OTLP, which retries")
 	PacketMalformed = packets.add("malformed", "the packet is not in the Jaeger format that this port expects", "fix the sender")
@@ -102,18 +102,18 @@ var (
 	PacketBug       = packets.add("bug", "the packet triggered a bug in Clew", "report the error from the log")
 )
 
-var copies = &Group{
+var forwarded = &Group{
 	What:    "a forwarded span",
 	Metrics: []string{"clew_distributor_forward_dropped_spans_total"},
 }
 
-// Reasons of copies.
+// Reasons for dropping a forwarded span.
 var (
-	CopyQueueFull  = copies.add("queue_full", "spans arrive faster than the other backend accepts them", "raise `distributor.forward_queue_bytes`, or check that backend")
-	CopyRefused    = copies.add("refused", "the other backend rejects the spans or does not answer", "check that backend")
-	CopyUnreadable = copies.add("unreadable", "the spans have invalid text that Clew stores as received but the other backend's protocol forbids", "fix the sender")
-	CopyTargetGone = copies.add("target_gone", "the target was removed from `distributor.forward_file`", "nothing")
-	CopyStopping   = copies.add("stopping", "the process stopped before the spans were sent", "nothing")
+	CopyQueueFull  = forwarded.add("queue_full", "spans arrive faster than the other backend accepts them", "raise `distributor.forward_queue_bytes`, or check that backend")
+	CopyRefused    = forwarded.add("refused", "the other backend rejects the spans or does not answer", "check that backend")
+	CopyUnreadable = forwarded.add("unreadable", "the spans have invalid text that Clew stores as received but the other backend's protocol forbids", "fix the sender")
+	CopyTargetGone = forwarded.add("target_gone", "the target was removed from `distributor.forward_file`", "nothing")
+	CopyStopping   = forwarded.add("stopping", "the process stopped before the spans were sent", "nothing")
 )
 
 var queries = &Group{
@@ -121,7 +121,7 @@ var queries = &Group{
 	Metrics: []string{"clew_frontend_queries_refused_total", "clew_querier_queries_limited_total"},
 }
 
-// Reasons of queries.
+// Reasons for refusing or limiting a query.
 var (
 	QueryRange        = queries.add("range", "its time range exceeds `limits.query.max_range`", "shorten the range, or raise the limit")
 	QueryResults      = queries.add("results", "it asks for more traces than `limits.query.max_results`", "ask for fewer, or raise the limit")
@@ -137,7 +137,7 @@ var logins = &Group{
 	Metrics: []string{"clew_gateway_refused_total"},
 }
 
-// Reasons of the gateway.
+// Reasons for which the gateway refuses a request.
 var (
 	GatewayRoute       = logins.add("route", "no route matches this path and method", "fix the URL")
 	GatewayTenant      = logins.add("tenant", "the tenant does not exist, or this request may not name several tenants", "fix the URL")
