@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Violation is a value that cannot work.
+// Violation is the error for an invalid configuration value.
 type Violation struct {
 	Key     string
 	Problem string // names the value and the limit
@@ -155,7 +155,7 @@ func (l *limit) compare(v reflect.Value) int {
 	return 0
 }
 
-// against is the limit in an error.
+// against formats the limit for an error message.
 func (l *limit) against() string {
 	switch {
 	case l.key == "":
@@ -166,7 +166,7 @@ func (l *limit) against() string {
 	return fmt.Sprintf("%s (%s)", l.key, Text(l.value))
 }
 
-// words is the limit in a reference.
+// words formats the limit for the configuration reference.
 func (l *limit) words() string {
 	switch l.tag {
 	case "notempty":

@@ -8,9 +8,9 @@ import (
 	"strings"
 )
 
-// Locate returns where a file is that another one names, or a configuration, or a flag if from
-// is empty. ~ is the home folder. A relative name counts from the folder of the file that has
-// it, unless the working folder has such a file; an empty one stays so.
+// Locate resolves a file name that appears in the file from, or in a flag if from is empty. ~ is the home
+// directory. A relative name is resolved against the directory of from, unless the file exists in the
+// working directory. An empty name stays empty.
 func Locate(name, from string) (string, error) {
 	if name == "~" || strings.HasPrefix(name, "~/") {
 		home, err := os.UserHomeDir()
@@ -31,7 +31,7 @@ func Locate(name, from string) (string, error) {
 	return filepath.Join(filepath.Dir(from), name), nil
 }
 
-// LocateAll does so for several names.
+// LocateAll applies Locate to several names in place.
 func LocateAll(from string, names ...*string) error {
 	for _, name := range names {
 		at, err := Locate(*name, from)

@@ -9,10 +9,9 @@ import (
 // hidden is what is shown of a secret.
 const hidden = "<hidden>"
 
-// Secret is a string that is not shown: fmt, JSON, YAML and slog say <hidden>.
-// An empty one is shown as such. Converting it to a string gives the secret.
-// Like all methods, these do not work on unexported fields that fmt is given
-// with the struct around them: keep secrets in exported ones.
+// Secret is a string that fmt, JSON, YAML and slog print as <hidden>. An empty Secret prints as empty.
+// Convert it to a string to get the value. fmt does not call methods on unexported struct fields, so keep
+// secrets in exported fields.
 type Secret string
 
 // String hides the secret.

@@ -113,9 +113,8 @@ func TypeOf(t reflect.Type) string {
 // booleans are the ways to write one, in lower case.
 var booleans = map[string]bool{"true": true, "yes": true, "on": true, "false": false, "no": false, "off": false}
 
-// Set sets the field, or an element of it, to the value that text stands for, as SetText does.
-// Of a few values that it may have, upper and lower case are the same; a name of a file is
-// that which Locate returns for one in the file from.
+// Set parses text into the field, or into one of its elements, as SetText does. Values of a oneof tag are
+// case-insensitive. File names are resolved by Locate, relative to the file from.
 func (f *Field) Set(v reflect.Value, text, from string) error {
 	if options, ok := f.tag.Lookup("oneof"); ok {
 		for _, o := range strings.Fields(options) {
@@ -132,7 +131,7 @@ func (f *Field) Set(v reflect.Value, text, from string) error {
 			return err
 		}
 		text = at
-	case "made": // by whoever needs it, so it counts from the working folder
+	case "made": // created on demand, so it is relative to the working directory
 		at, err := Locate(text, "")
 		if err != nil {
 			return err
@@ -142,8 +141,8 @@ func (f *Field) Set(v reflect.Value, text, from string) error {
 	return SetText(v, text)
 }
 
-// SetText sets v, a scalar, to the value that text stands for. The error says
-// what is wanted, and does not repeat the text.
+// SetText parses text into the scalar v. The error says what format is expected, and does not quote the
+// text.
 func SetText(v reflect.Value, text string) error {
 	switch v.Type() {
 	case typeDuration:
@@ -195,8 +194,7 @@ func SetText(v reflect.Value, text string) error {
 	return nil
 }
 
-// Text is the form of a scalar that SetText reads back, but for secrets, which
-// are hidden.
+// Text formats a scalar so that SetText can parse it. Secrets are hidden.
 func Text(v reflect.Value) string {
 	switch v.Type() {
 	case typeDuration:
@@ -217,7 +215,7 @@ func Text(v reflect.Value) string {
 	return v.String()
 }
 
-// durationText is 5m where Duration.String says 5m0s.
+// durationText formats a duration without trailing zero units: 5m instead of 5m0s.
 func durationText(d time.Duration) string {
 	s := d.String()
 	if strings.HasSuffix(s, "m0s") {
