@@ -26,9 +26,9 @@ func Assemble(fragments ...[]byte) (*Trace, error) {
 	return AssembleFor(context.Background(), fragments...)
 }
 
-// AssembleFor is Assemble for a client that may leave meanwhile: it ends soon after ctx,
-// with its error. A million spans take a second or more. What the trace takes beside its fragments
-// is charged to the account of ctx.
+// AssembleFor is Assemble with cancellation, because a million spans take a second or more. It returns the
+// error of ctx soon after ctx ends. The trace's memory, excluding the fragments, is charged to the memory
+// account of ctx.
 func AssembleFor(ctx context.Context, fragments ...[]byte) (*Trace, error) {
 	a := assembly{ctx: ctx}
 	if err := a.addAll(fragments); err != nil {
@@ -60,15 +60,15 @@ func AssembleAll(fragments ...[]byte) ([]*Trace, error) {
 	if err := a.addAll(fragments); err != nil {
 		return nil, fmt.Errorf("assemble traces: %w", err)
 	}
-	pieces := pointers(a.spans)
-	slices.SortFunc(pieces, func(x, y *piece) int { return bytes.Compare(x.trace[:], y.trace[:]) })
+	pending := pointers(a.spans)
+	slices.SortFunc(pending, func(x, y *pendingSpan) int { return bytes.Compare(x.trace[:], y.trace[:]) })
 	var traces []*Trace
-	for from := 0; from < len(pieces); {
+	for from := 0; from < len(pending); {
 		to := from + 1
-		for to < len(pieces) && pieces[to].trace == pieces[from].trace {
+		for to < len(pending) && pending[to].trace == pending[from].trace {
 			to++
 		}
-		t, err := a.assemble(pieces[from:to])
+		t, err := a.assemble(pending[from:to])
 		if err != nil {
 			return nil, err
 		}
@@ -77,8 +77,8 @@ func AssembleAll(fragments ...[]byte) ([]*Trace, error) {
 	return traces, nil
 }
 
-// piece is a span on its way into a Trace.
-type piece struct {
+// pendingSpan is a span that is being assembled into a Trace.
+type pendingSpan struct {
 	Span
 	trace ID
 	// resource and scope index the distinct envelopes of the assembly.
@@ -86,11 +86,11 @@ type piece struct {
 	group           *scopeGroup
 }
 
-// pointers returns pointers to pieces: they are sorted more than once, and big.
-func pointers(pieces []piece) []*piece {
-	out := make([]*piece, len(pieces))
-	for i := range pieces {
-		out[i] = &pieces[i]
+// pointers returns pointers to the spans, which are large and are sorted more than once.
+func pointers(pending []pendingSpan) []*pendingSpan {
+	out := make([]*pendingSpan, len(pending))
+	for i := range pending {
+		out[i] = &pending[i]
 	}
 	return out
 }
@@ -98,23 +98,25 @@ func pointers(pieces []piece) []*piece {
 // envelope is a distinct byte form of a resource or scope.
 type envelope struct {
 	raw []byte
-	// hash stands for the content: of equal content it is equal.
+	// hash is equal for envelopes with equal content.
 	hash  [32]byte
-	shown []byte // shownResource of a resource
+	shown []byte // for a resource, the result of shownResource
 }
 
 // assembly collects spans and the envelopes around them.
 type assembly struct {
 	ctx               context.Context
-	spans             []piece
+	spans             []pendingSpan
 	resources, scopes envelopes
 	charged           int64
 }
 
 const (
-	// spanBytes is what a span takes beside its wire form: as a Span, and as a piece or while it is written.
+	// spanBytes is the memory of a span in addition to its wire form: the Span, plus the pendingSpan or
+	// the cost of writing it.
 	spanBytes = 256
-	// usualEnvelopes is how many distinct resources, and scopes, take too little to be counted.
+	// usualEnvelopes is how many distinct resources, and how many scopes, are not charged because their
+	// memory is negligible.
 	usualEnvelopes = 64
 	// An envelope takes envelopeBytes, and envelopeFactor times its wire form: here, or decoded.
 	envelopeBytes, envelopeFactor = 512, 3
@@ -165,7 +167,7 @@ func (a *assembly) addAll(fragments [][]byte) error {
 	if err := a.charge(spans * spanBytes); err != nil {
 		return err
 	}
-	a.spans = make([]piece, 0, spans)
+	a.spans = make([]pendingSpan, 0, spans)
 	for i, b := range fragments {
 		if err := a.add(b); err != nil {
 			return fmt.Errorf("fragment %d of %d bytes: %w", i, len(b), err)
@@ -174,12 +176,12 @@ func (a *assembly) addAll(fragments [][]byte) error {
 	return nil
 }
 
-// countNested counts the messages at a path of field numbers, as far as b is sound.
+// countNested counts the messages at a path of field numbers, up to the first malformed field.
 func countNested(b []byte, path ...int) (n int) {
 	if len(path) == 0 {
 		return 1
 	}
-	_ = eachField(b, func(f Field) error { // damage is named when it is read
+	_ = eachField(b, func(f Field) error { // errors are reported when the message is decoded
 		if int(f.Num) == path[0] && f.Wire == 2 {
 			n += countNested(f.Data, path[1:]...)
 		}
@@ -213,19 +215,19 @@ func (a *assembly) add(tracesData []byte) error {
 						return err
 					}
 				}
-				p := piece{resource: resource, scope: scope}
+				p := pendingSpan{resource: resource, scope: scope}
 				if err := p.read(h.Data); err != nil {
 					return err
 				}
 				a.spans = append(a.spans, p)
-				return a.look(len(a.spans))
+				return a.checkCanceled(len(a.spans))
 			})
 		})
 	})
 }
 
-// look returns the error of the context, now and then while n counts up.
-func (a *assembly) look(n int) error {
+// checkCanceled returns the context's error when n is a multiple of 16,384, and nil otherwise.
+func (a *assembly) checkCanceled(n int) error {
 	if n&(1<<14-1) != 0 {
 		return nil
 	}
@@ -249,8 +251,8 @@ func eachField(b []byte, yield func(f Field) error) error {
 	return nil
 }
 
-// withoutChildren returns b, which is sound, without its fields 2; where the
-// others are contiguous it aliases b.
+// withoutChildren returns the well-formed message b without field 2. The result aliases b if the other
+// fields are contiguous.
 func withoutChildren(b []byte) []byte {
 	var out []byte
 	start, end := 0, 0
@@ -287,8 +289,8 @@ func withEnvelope(b []byte) []byte {
 	return appendMessageField(b[:len(b):len(b)], 1, nil)
 }
 
-// read takes the fields that assembling needs out of a span.
-func (p *piece) read(b []byte) error {
+// read extracts the fields that assembly needs from an encoded span.
+func (p *pendingSpan) read(b []byte) error {
 	p.Raw = b
 	var traceID, spanID, parent []byte
 	hasStatus := false
@@ -347,7 +349,7 @@ func (p *piece) read(b []byte) error {
 	return nil
 }
 
-// withTraceID returns a copy of the span b, which is sound, with another trace ID.
+// withTraceID returns a copy of the well-formed span b with another trace ID.
 func withTraceID(b []byte, id ID) []byte {
 	out := appendMessageField(make([]byte, 0, len(b)+10), 1, id[:])
 	for i := 0; i < len(b); {

@@ -7,8 +7,8 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 )
 
-// UndecodedAttribute marks, in Data, a span, scope or resource of which a part
-// is no OTLP; its value says what was left out.
+// UndecodedAttribute marks a span, scope or resource in Data that is partly invalid OTLP. Its value says
+// what was omitted.
 const UndecodedAttribute = "clew.undecoded"
 
 // Data returns the trace decoded: resources, scopes and spans in the order of the Trace. That takes
@@ -60,7 +60,8 @@ func (t *Trace) DecodeScope(s int) ptrace.ScopeSpans {
 	return ss
 }
 
-// DecodeScopes yields the scopes of t.Resources[r], each without its spans and beside them.
+// DecodeScopes yields each scope of t.Resources[r], without spans, together with an iterator over its
+// spans.
 func (t *Trace) DecodeScopes(r int) iter.Seq2[ptrace.ScopeSpans, iter.Seq[ptrace.Span]] {
 	return func(yield func(ptrace.ScopeSpans, iter.Seq[ptrace.Span]) bool) {
 		for s := t.Resources[r].First; s < t.Resources[r].End; s++ {
@@ -88,8 +89,8 @@ func (t *Trace) spansOf(scope *Scope) iter.Seq[ptrace.Span] {
 // decodedAtOnce is about how many bytes of spans DecodeSpans decodes together.
 const decodedAtOnce = 64 << 10
 
-// DecodeSpans yields the spans at some places of t.Spans as Data has them, with their places. It decodes a few
-// at a time, so a trace of any size takes little memory.
+// DecodeSpans decodes the spans at the given indexes of t.Spans as Data does, and yields each with its
+// index. It decodes a few at a time, so it needs little memory for a trace of any size.
 func (t *Trace) DecodeSpans(places []int32) iter.Seq2[int, ptrace.Span] {
 	return func(yield func(int, ptrace.Span) bool) {
 		for rest := places; len(rest) > 0; {
@@ -125,7 +126,7 @@ func (t *Trace) decodeTogether(places []int32) (spans ptrace.SpanSlice, ok bool)
 	return rs.ScopeSpans().At(0).Spans(), true
 }
 
-// decodeAlone decodes a span, or returns what is known of it without that.
+// decodeAlone decodes one span. If that fails, it returns only the fields that Span holds.
 func (t *Trace) decodeAlone(i int32) ptrace.Span {
 	if one, ok := t.decodeTogether([]int32{i}); ok {
 		return one.At(0)
@@ -143,7 +144,7 @@ func (t *Trace) decodeAlone(i int32) ptrace.Span {
 	return out
 }
 
-// inScope begins a TracesData that has nothing but a ScopeSpans of so many bytes.
+// inScope returns the header of a TracesData that contains only one ScopeSpans of the given size.
 func inScope(size int) []byte {
 	return appendHeader(appendHeader(make([]byte, 0, fieldSize(fieldSize(size))), 1, fieldSize(size)), 2, size)
 }

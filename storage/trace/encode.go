@@ -41,7 +41,8 @@ func (t *Trace) WireSize() (size int) {
 	return size
 }
 
-// encode appends the trace to dst. After each span it goes on with what drain leaves of that.
+// encode appends the trace to dst. After each span it calls drain and continues with the buffer that drain
+// returns.
 func (t *Trace) encode(dst []byte, drain func([]byte) []byte) []byte {
 	for r, res := range t.Resources {
 		dst = append(appendHeader(dst, 1, t.resourceSize(r)), res.Raw...)

@@ -1,6 +1,5 @@
-// Package trace holds what every part of Clew knows about traces: identifiers,
-// the identity of a span, how fragments become one whole trace, and how a
-// trace is summed up in one line.
+// Package trace defines the trace model that all of Clew shares: IDs, the identity of a span, the assembly
+// of fragments into a whole trace, and the span tree.
 package trace
 
 import (

@@ -2,19 +2,19 @@ package trace
 
 import "crypto/sha256"
 
-// Likeness says which spans have the same hash.
+// Likeness selects which spans get the same hash.
 type Likeness uint8
 
 const (
-	// SameMeaning is that of Identity.
+	// SameMeaning compares spans as Identity does.
 	SameMeaning Likeness = iota
-	// SameBytes is for spans that are written alike, with their resources and scopes, as those of a
-	// request that was sent again are. They mean the same, and it takes a tenth of the time to tell.
+	// SameBytes compares the encoded bytes of spans, resources and scopes, which is enough to detect a
+	// retried request. It implies SameMeaning and takes a tenth of the time.
 	SameBytes
 )
 
-// IdentityVersion stands for how the hashes of both kinds are computed. Processes compare theirs only if they have
-// the same, so it changes with that.
+// IdentityVersion identifies how both kinds of hashes are computed, and must change when the computation
+// does. Processes compare hashes only if their versions match.
 const IdentityVersion = 1
 
 // Identities computes the identities of many spans. It hashes each resource and each scope
@@ -27,8 +27,8 @@ type Identities struct {
 	hashed    []byte // scratch
 }
 
-// Of is Identity for a resource and a scope that have numbers: the same number always comes
-// with the same bytes.
+// Of is like Identity for a numbered resource and scope. The same number must always come with the same
+// bytes.
 func (s *Identities) Of(resource uint32, resourceRaw []byte, scope uint32, scopeRaw, span []byte) (id [32]byte, err error) {
 	if s.resources == nil {
 		s.resources, s.scopes = map[uint32]*envelope{}, map[uint32][32]byte{}

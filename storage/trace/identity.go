@@ -8,11 +8,11 @@ import (
 	"slices"
 )
 
-// fieldKind says how a field of a message enters the canonical form.
+// fieldKind says how a message field is encoded in the canonical form.
 type fieldKind uint8
 
 const (
-	unknown  fieldKind = iota // not of this message: enters by its bytes
+	unknown  fieldKind = iota // not a known field: included as raw bytes
 	skipped                   // children of an envelope
 	varint64                  // int64, uint64
 	varint32                  // int32, uint32, enums
@@ -73,8 +73,7 @@ var (
 
 func init() { anyValue.with(5, single, arrayValue).with(6, single, keyValueList) }
 
-// maxDepth is how many values may lie within each other; what is deeper enters
-// by its bytes.
+// maxDepth is the maximum nesting of values. Deeper values are hashed as raw bytes.
 const maxDepth = 64
 
 // Identity is the canonical identity of a span's content together with its
@@ -253,11 +252,11 @@ func appendSorted(dst, b []byte, num uint32, sub *message, depth int) []byte {
 	return append(dst[:base], dst[end:]...)
 }
 
-// opaque marks a message that enters by its bytes. It is no field number.
+// opaque marks a message that is hashed as raw bytes. It is not a valid field number here.
 const opaque = 0xff
 
-// appendMessage appends the canonical form of a nested message; its bytes, so
-// marked, if it is damaged or too deep.
+// appendMessage appends the canonical form of a nested message. A malformed or too deeply nested message
+// is appended as raw bytes, marked with opaque.
 func appendMessage(dst, b []byte, m *message, depth int) []byte {
 	if m == anyValue {
 		depth++

@@ -9,23 +9,23 @@ import (
 	"github.com/clewtrace/clew/storage/ctxsort"
 )
 
-// assemble makes a Trace of pieces, which are of one trace. It reorders them.
-func (a *assembly) assemble(pieces []*piece) (*Trace, error) {
-	if err := a.group(pieces); err != nil {
+// assemble builds a Trace from the spans of one trace. It reorders the slice.
+func (a *assembly) assemble(pending []*pendingSpan) (*Trace, error) {
+	if err := a.group(pending); err != nil {
 		return nil, err
 	}
-	kept, err := a.distinct(pieces)
+	kept, err := a.distinct(pending)
 	if err != nil {
 		return nil, err
 	}
-	if err := ctxsort.Func(a.ctx, kept, comparePieces); err != nil {
+	if err := ctxsort.Func(a.ctx, kept, comparePending); err != nil {
 		return nil, err
 	}
 
 	t := &Trace{ID: kept[0].trace, Spans: make([]Span, len(kept))}
 	var last *scopeGroup
 	for i := range kept {
-		if err := a.look(i); err != nil {
+		if err := a.checkCanceled(i); err != nil {
 			return nil, err
 		}
 		g := kept[i].group
@@ -62,16 +62,16 @@ type scopeGroup struct {
 	start    uint64
 }
 
-// group gives each piece its group.
-func (a *assembly) group(pieces []*piece) error {
+// group assigns each span to its scopeGroup.
+func (a *assembly) group(pending []*pendingSpan) error {
 	resources := map[[32]byte]*resourceGroup{}
 	scopes := map[[2][32]byte]*scopeGroup{}
 	seen := map[[2]int32]*scopeGroup{} // by envelopes, of which there are few
-	for i := range pieces {
-		if err := a.look(i); err != nil {
+	for i := range pending {
+		if err := a.checkCanceled(i); err != nil {
 			return err
 		}
-		p := pieces[i]
+		p := pending[i]
 		s := seen[[2]int32{p.resource, p.scope}]
 		if s == nil {
 			resource, scope := &a.resources.all[p.resource], &a.scopes.all[p.scope]
@@ -103,8 +103,8 @@ func smaller(a, b []byte) []byte {
 	return a
 }
 
-// comparePieces is the order of a Trace.
-func comparePieces(a, b *piece) int {
+// comparePending defines the order of spans in a Trace.
+func comparePending(a, b *pendingSpan) int {
 	if s, t := a.group, b.group; s != t {
 		if s.resource != t.resource {
 			return cmp.Or(cmp.Compare(s.resource.start, t.resource.start), bytes.Compare(s.resource.raw, t.resource.raw))
@@ -120,22 +120,21 @@ func comparePieces(a, b *piece) int {
 	return compareIdentity(&a.Span, &b.Span)
 }
 
-// distinct returns the pieces, equal spans once, with identities where several
-// share a span ID. It works in place.
-func (a *assembly) distinct(pieces []*piece) ([]*piece, error) {
-	if err := ctxsort.Func(a.ctx, pieces, func(a, b *piece) int { return cmp.Compare(idKey(a.ID), idKey(b.ID)) }); err != nil {
+// distinct removes duplicate spans in place, and computes identities for spans that share a span ID.
+func (a *assembly) distinct(pending []*pendingSpan) ([]*pendingSpan, error) {
+	if err := ctxsort.Func(a.ctx, pending, func(a, b *pendingSpan) int { return cmp.Compare(idKey(a.ID), idKey(b.ID)) }); err != nil {
 		return nil, err
 	}
-	kept := pieces[:0]
-	for from := 0; from < len(pieces); {
+	kept := pending[:0]
+	for from := 0; from < len(pending); {
 		to := from + 1
-		for to < len(pieces) && pieces[to].ID == pieces[from].ID {
+		for to < len(pending) && pending[to].ID == pending[from].ID {
 			to++
 		}
-		same := pieces[from:to]
+		same := pending[from:to]
 		from = to
 		if len(same) > 1 {
-			same = withoutCopies(same)
+			same = withoutDuplicates(same)
 		}
 		if len(same) > 1 {
 			for i := range same {
@@ -146,10 +145,10 @@ func (a *assembly) distinct(pieces []*piece) ([]*piece, error) {
 				}
 				p.identity = &id
 			}
-			slices.SortFunc(same, func(a, b *piece) int {
+			slices.SortFunc(same, func(a, b *pendingSpan) int {
 				return cmp.Or(compareIdentity(&a.Span, &b.Span), bytes.Compare(a.Raw, b.Raw))
 			})
-			same = slices.CompactFunc(same, func(a, b *piece) bool { return *a.identity == *b.identity })
+			same = slices.CompactFunc(same, func(a, b *pendingSpan) bool { return *a.identity == *b.identity })
 			if len(same) == 1 {
 				same[0].identity = nil
 			}
@@ -159,20 +158,20 @@ func (a *assembly) distinct(pieces []*piece) ([]*piece, error) {
 	return kept, nil
 }
 
-// withoutCopies drops pieces that are another's copy byte for byte, the usual
-// case of a push repeated: no identity is needed to tell.
-func withoutCopies(same []*piece) []*piece {
-	if len(same) > 8 { // sort first, lest many spans of one ID cost a square
-		slices.SortFunc(same, func(a, b *piece) int { return bytes.Compare(a.Raw, b.Raw) })
-		return slices.CompactFunc(same, isCopy)
+// withoutDuplicates drops byte-for-byte duplicates, which retried pushes usually produce. It needs no
+// identities to find them.
+func withoutDuplicates(same []*pendingSpan) []*pendingSpan {
+	if len(same) > 8 { // sort first, to avoid quadratic time when many spans share an ID
+		slices.SortFunc(same, func(a, b *pendingSpan) int { return bytes.Compare(a.Raw, b.Raw) })
+		return slices.CompactFunc(same, isDuplicate)
 	}
 	kept := same[:0]
 	for i := range same {
-		if !slices.ContainsFunc(kept, func(k *piece) bool { return isCopy(same[i], k) }) {
+		if !slices.ContainsFunc(kept, func(k *pendingSpan) bool { return isDuplicate(same[i], k) }) {
 			kept = append(kept, same[i])
 		}
 	}
 	return kept
 }
 
-func isCopy(a, b *piece) bool { return a.group == b.group && bytes.Equal(a.Raw, b.Raw) }
+func isDuplicate(a, b *pendingSpan) bool { return a.group == b.group && bytes.Equal(a.Raw, b.Raw) }

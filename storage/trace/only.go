@@ -4,9 +4,8 @@ import (
 	"slices"
 )
 
-// Only returns the trace with the spans for which keep is true, by their places in
-// t.Spans, in the order that they have there. Scopes and resources without a span are
-// left out. t itself does not change, and is returned if all spans are kept.
+// Only returns a trace with the spans t.Spans[i] for which keep[i] is true, in the same order. It omits
+// scopes and resources without spans. It does not modify t, and returns t if all spans are kept.
 func (t *Trace) Only(keep []bool) *Trace {
 	if !slices.Contains(keep, false) {
 		return t

@@ -4,9 +4,8 @@ import (
 	"iter"
 )
 
-// EachPart calls yield with the trace as one TracesData or, if that is longer than most
-// bytes, as several with some of the spans each. Only a part with a single span may be
-// longer.
+// EachPart calls yield with the trace as one TracesData or, if that exceeds most bytes, as several that
+// each hold some of the spans. Only a part with a single span may exceed the limit.
 func (t *Trace) EachPart(most int, yield func([]byte) error) error {
 	if t.WireSize() <= most {
 		return yield(t.Wire())
@@ -48,8 +47,8 @@ func (t *Trace) EachPart(most int, yield func([]byte) error) error {
 // partBytes is about how many bytes of spans one of Parts has.
 const partBytes = 1 << 20
 
-// Parts yields the trace in parts that can be decoded as a whole, in the order of its spans. Most traces
-// are one.
+// Parts yields the trace, in span order, in parts that are small enough to decode at once. Most traces
+// have one part.
 func (t *Trace) Parts() iter.Seq[*Trace] {
 	return func(yield func(*Trace) bool) {
 		for from, to := 0, 0; from < len(t.Spans); from = to {

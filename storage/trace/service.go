@@ -2,7 +2,7 @@ package trace
 
 import "go.opentelemetry.io/collector/pdata/pcommon"
 
-// UnknownService stands where service.name is missing, empty or not a string.
+// UnknownService is the service name used when service.name is missing, empty or not a string.
 const UnknownService = "unknown-service"
 
 const serviceNameKey = "service.name"

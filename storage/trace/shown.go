@@ -6,18 +6,17 @@ import (
 	"slices"
 )
 
-// shownSize is how many bytes of an identity follow from what every reader sees of a span.
+// shownSize is the length of the identity prefix that depends only on fields that are never redacted.
 const shownSize = 12
 
-// WholeOrder has identities without that beginning, as releases up to 0.1 had them. It is for tests
-// that compare with blocks of those; other processes never see identities.
+// WholeOrder disables that prefix, as in releases up to 0.1. It is for tests that compare against blocks
+// from those releases. Other processes never see identities.
 var WholeOrder bool
 
-// shownKeys are the attributes of a resource that every reader sees (storage/redact).
+// shownKeys are the resource attributes that are never redacted (storage/redact).
 var shownKeys = [...]string{"k8s.namespace.name", serviceNameKey}
 
-// shownResource appends the canonical form of what every reader sees of a resource, whose wire
-// bytes are a ResourceSpans message.
+// shownResource appends the canonical form of the unredacted attributes of a ResourceSpans message.
 func shownResource(dst, resourceSpans []byte) []byte {
 	var shown []byte // as a Resource
 	EachOccurrence(resourceSpans, 1, func(resource []byte) {
@@ -50,11 +49,11 @@ func keyOf(keyValue []byte) (key []byte) {
 	return key
 }
 
-// shownHash is the beginning of an identity: a hash of what every reader sees of a span and its
-// resource, given by shownResource. span is sound.
+// shownHash returns the prefix of an identity: a hash of the unredacted fields of a span and of its
+// resource, as returned by shownResource. span must be well-formed.
 //
-// Identities put spans that share an ID in order. Were they hashes of all that a span has, that
-// order would tell those who see a part whether two hidden values are equal, or have changed.
+// Identities order spans that share an ID. If that order depended on the whole span, it would reveal to a
+// namespace-restricted user whether two hidden values are equal or have changed.
 func shownHash(resource, span []byte) (out [shownSize]byte) {
 	var parent, name []byte
 	var numbers [4]uint64 // kind, start, end, status

@@ -1,13 +1,11 @@
 package trace
 
-// Trace is one whole trace: every distinct span once, in an order that is a
-// function of the set of spans alone. It is made by Assemble and never changes;
-// it may be read by many goroutines at once.
+// Trace is a whole trace. It holds each distinct span once, in an order that depends only on the set of
+// spans. Assemble creates it. It is immutable and safe for concurrent use.
 //
-// The spans stay on the wire, so that nothing a client sent is lost, and are
-// decoded only for whoever asks. Resources, scopes and states
-// of spans that nobody sent are there, empty, which means the same: Tempo and Jaeger
-// write them always, and clients such as Grafana read them unchecked.
+// Spans stay in their protobuf encoding, so that nothing a client sent is lost, and are decoded on demand.
+// A missing resource, scope or span status is added as an empty message, which is equivalent. Tempo and
+// Jaeger always write them, and clients such as Grafana read them without checking.
 type Trace struct {
 	ID ID
 	// Resources are ordered by (smallest start of their spans, bytes), Scopes
@@ -20,7 +18,8 @@ type Trace struct {
 	bytes int64
 }
 
-// Bytes is about how much memory a trace of AssembleFor takes with its fragments, also while it is written.
+// Bytes estimates the memory of a trace from AssembleFor, including its fragments and the cost of writing
+// it.
 func (t *Trace) Bytes() int64 { return t.bytes }
 
 // Resource is a resource with its schema URL.

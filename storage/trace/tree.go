@@ -128,8 +128,9 @@ func (l *Linker) parentOf(nodes []Node, i int32, less func(i, j int32) bool) int
 	return l.best(nodes, g, anyKind, i, less)
 }
 
-// best is the first of group by less among those of some kinds that are not self. The first two are
-// remembered: a client that always makes the same ID has all of its spans ask about all.
+// best returns the first node of group, ordered by less, that has one of the given kinds and is not self.
+// The first two candidates are cached, because a client that gives all spans the same ID would otherwise
+// cause quadratic work.
 func (l *Linker) best(nodes []Node, group []int32, of kinds, self int32, less func(i, j int32) bool) int32 {
 	among := choice{l.key[group[0]], of}
 	first, ok := l.firsts[among]
@@ -160,7 +161,8 @@ func (l *Linker) cut(nodes []Node, less func(i, j int32) bool) {
 	l.mark = grow(l.mark, len(nodes))
 	clear(l.mark)
 	for i := range nodes {
-		// walk up with a mark of one's own; meeting it again is a cycle
+		// Walk up, marking nodes with a number unique to this walk. Meeting that number again means a
+		// cycle.
 		walk := uint32(i) + 1
 		at := int32(i)
 		for at != NoParent && l.mark[at] == 0 {

@@ -83,7 +83,7 @@ func freshID(identity *[32]byte, used map[SpanID]bool) SpanID {
 	}
 }
 
-// withSpanIDs returns a copy of the span b, which is sound, with other IDs.
+// withSpanIDs returns a copy of the well-formed span b with other IDs.
 func withSpanIDs(b []byte, id, parent SpanID) []byte {
 	out := appendMessageField(make([]byte, 0, len(b)+10), 2, id[:])
 	if !parent.IsZero() {

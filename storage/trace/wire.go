@@ -11,8 +11,8 @@ type Field struct {
 	Data []byte
 }
 
-// NextField reads the field at b[i:], i < len(b), and returns the offset behind
-// it; next is -1 if there is no sound field. Groups are not sound: OTLP has none.
+// NextField decodes the field at b[i:], where i < len(b), and returns the offset after it. next is -1 if
+// the field is malformed. Groups count as malformed because OTLP has none.
 func NextField(b []byte, i int) (f Field, next int) {
 	var tag uint64
 	if c := b[i]; c < 0x80 {
@@ -73,10 +73,8 @@ func NextField(b []byte, i int) (f Field, next int) {
 	return f, -1
 }
 
-// EachAttribute walks message b down to its sub-messages in field outer and
-// calls yield with the key and the AnyValue bytes of each KeyValue in their
-// field attrs, until yield says no or the bytes end. Damaged parts are passed
-// over in silence.
+// EachAttribute calls yield with the key and the AnyValue bytes of each KeyValue in field attrs of the
+// sub-messages in field outer of b. It stops when yield returns false, and silently skips malformed parts.
 func EachAttribute(b []byte, outer, attrs uint32, yield func(key, value []byte) bool) {
 	for i := 0; i < len(b); {
 		f, n := NextField(b, i)
