@@ -1,5 +1,5 @@
-// Package loginpage renders the HTML pages of the gateway: login, logout, and why a request was refused. They
-// look like the web app, and are whole in one response, since the web app may be in another process.
+// Package loginpage renders the gateway's HTML pages for login, logout and refused requests. They look
+// like the web app but are self-contained, because the web app may run in another process.
 package loginpage
 
 import (
@@ -19,22 +19,22 @@ type Page struct {
 	// Password is a login form; nil: there is none.
 	Password *Password
 	Actions  []Action
-	// Facts are for whoever the person asks for help.
+	// Facts are details for the administrator whom the user asks for help.
 	Facts []Fact
 }
 
 // Password is a form for a name and a password.
 type Password struct {
 	URL   string // the address that takes the fields user and password
-	User  string // as it was typed before
-	Error string // what is wrong with that; empty: nothing was typed yet
+	User  string // the previously entered user name
+	Error string // why the previous attempt failed; empty before the first attempt
 }
 
 // Action is a button.
 type Action struct {
 	Label, URL string
-	Post       bool // a form, for what changes something
-	Primary    bool // it stands out
+	Post       bool // submit a form, for actions that change state
+	Primary    bool // highlight the button
 	// Hint is the form field hint, with Post.
 	Hint string
 }
