@@ -1,7 +1,6 @@
-// Package tracetest makes OTLP for tests: everything that the protocol can carry
-// and servers must give back, with the oddities of real clients. It writes the
-// wire form itself, because client libraries cannot express some of it
-// (duplicate keys, 8-byte trace IDs, fields out of order, unknown fields).
+// Package tracetest generates OTLP for tests. It covers everything that the protocol can carry and servers
+// must return, including the oddities of real clients. It encodes the protobuf itself, because client
+// libraries cannot express duplicate keys, 8-byte trace IDs, out-of-order fields or unknown fields.
 package tracetest
 
 import (
