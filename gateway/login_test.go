@@ -110,7 +110,7 @@ func TestPasswordsOfPeople(t *testing.T) {
 		t.Fatalf("with a session: %d, the web app gets %v", w.Code, s.last)
 	}
 
-	if err := testutil.GatherAndCompare(reg, strings.NewReader(`# HELP clew_gateway_logins_total Logins of people with a browser, by tenant, way to log in and outcome: ok, failed.
+	if err := testutil.GatherAndCompare(reg, strings.NewReader(`# HELP clew_gateway_logins_total Browser logins, by tenant, authentication method and outcome: ok, failed.
 # TYPE clew_gateway_logins_total counter
 clew_gateway_logins_total{by="password",outcome="failed",tenant="a"} 4
 clew_gateway_logins_total{by="password",outcome="ok",tenant="a"} 1

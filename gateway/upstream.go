@@ -72,7 +72,7 @@ func remote(address string, http2 bool, secure *tls.Config, log *slog.Logger) ht
 			case errors.As(err, &tooLarge):
 				writeError(w, r, http.StatusRequestEntityTooLarge, "the body is larger than gateway.max_body_bytes")
 			default:
-				log.Warn("an upstream does not answer", "address", address, "err", err)
+				log.Warn("upstream is unavailable", "address", address, "err", err)
 				w.Header().Set("Retry-After", "1") // the request may be valid, so invite a retry
 				writeError(w, r, http.StatusServiceUnavailable, "the upstream component is unavailable: try again")
 			}

@@ -172,6 +172,6 @@ func (p *queue) drop(r request, reason, detail string) {
 	}
 	p.mu.Unlock()
 	if due {
-		p.f.o.Logger.Warn("copies of spans dropped", "target", p.to.Name, "tenant", p.tenant, "reason", reason, "spans", r.spans, "detail", detail)
+		p.f.o.Logger.Warn("forwarded spans dropped", "target", p.to.Name, "tenant", p.tenant, "reason", reason, "spans", r.spans, "detail", detail)
 	}
 }

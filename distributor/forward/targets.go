@@ -187,7 +187,7 @@ func (f *Forwarder) Follow(ctx context.Context, file string, every time.Duration
 		case err.Error() != last:
 			f.m.stale.Set(1)
 			last = err.Error()
-			f.o.Logger.Error("targets for copies of spans cannot be used; the old ones stay", "err", err)
+			f.o.Logger.Error("cannot reload forwarding targets; the previous ones stay in effect", "err", err)
 		}
 		if changed {
 			f.o.Logger.Info("forwarding targets loaded", "targets", len(list))

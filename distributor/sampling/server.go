@@ -74,7 +74,7 @@ func (s *Server) Run(ctx context.Context, every time.Duration) {
 		said := ""
 		if err := s.load(); err != nil {
 			if said = err.Error(); said != last {
-				s.log.Error("sampling strategies cannot be used; the old ones stay", "err", err)
+				s.log.Error("cannot reload sampling strategies; the previous ones stay in effect", "err", err)
 			}
 		}
 		last = said

@@ -78,7 +78,7 @@ func (c *Control) Reload() error {
 	if err != nil {
 		if err.Error() != c.problem {
 			c.metrics.reloads.WithLabelValues("error").Inc()
-			c.log.Error("the files of tenants and roles cannot be used; the old ones stay in force", "err", err)
+			c.log.Error("cannot reload the tenants and RBAC files; the last valid version stays in effect", "err", err)
 		}
 		c.problem = err.Error()
 		c.metrics.stale.Set(1)

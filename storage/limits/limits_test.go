@@ -186,7 +186,7 @@ func TestRefused(t *testing.T) {
 		`{"ingest":{"hash_attributes":["span.a"]}}`:   "limits.hash_key",
 		`{"query":[]}`:                                "want a map",
 		`[1]`:                                         "no JSON",
-		`{"query":{}} {}`:                             "more behind",
+		`{"query":{}} {}`:                             "data after the JSON",
 		`{`:                                           "no JSON",
 		`{"ingest":{"max_span_age":"a year"}}`:        "want a duration",
 		`{"ingest":{"usage_attribute":{"a":1}}}`:      "want a value",

@@ -141,7 +141,7 @@ func (s *Source) addEntry(id tenant.ID) *entry {
 func (s *Source) compute(e *entry) {
 	l, err := s.merged(s.file[e.id], e.stored)
 	if err != nil { // each document was validated on its own when it was loaded
-		s.opts.Logger.Error("limits of a tenant cannot be used together; the old ones stay in force", "tenant", e.id, "err", err)
+		s.opts.Logger.Error("a tenant's overrides are invalid in combination; the previous limits stay in effect", "tenant", e.id, "err", err)
 		if e.limits.Load() != nil {
 			return
 		}
@@ -210,7 +210,7 @@ func (s *Source) report(from, name string, changed bool, err error) {
 	case err != nil && s.lastErrors[name] != err.Error():
 		s.lastErrors[name] = err.Error()
 		s.m.reloads.WithLabelValues(from, "error").Inc()
-		s.opts.Logger.Error("limits cannot be read; the old ones stay in force", "from", name, "err", err)
+		s.opts.Logger.Error("cannot reload limits; the previous limits stay in effect", "from", name, "err", err)
 	case err == nil:
 		delete(s.lastErrors, name)
 		if changed {
