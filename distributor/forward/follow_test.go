@@ -86,7 +86,9 @@ func TestFollow(t *testing.T) {
 	first.wait(t, strings.TrimSuffix(strings.Repeat("a  , ", 6), ", "))
 
 	write(file, "targets: [{name: old}]")
-	testwait.Until(t, "the log says what is wrong", func() bool { return log.count("cannot reload forwarding targets") > 0 && testutil.ToFloat64(f.m.stale) == 1 })
+	testwait.Until(t, "the log says what is wrong", func() bool {
+		return log.count("cannot reload forwarding targets") > 0 && testutil.ToFloat64(f.m.stale) == 1
+	})
 	send("b")
 	first.wait(t, strings.Repeat("a  , ", 6)+"b  ")
 	answered(7)

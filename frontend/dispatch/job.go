@@ -113,7 +113,7 @@ const maxAttempts = 3
 type noQuerierError struct{}
 
 func (*noQuerierError) Error() string {
-	return "no querier is available: start one (--target=querier), and look at /status/ring"
+	return "no querier is there: start one (--target=querier), and look at /status/ring"
 }
 
 // HTTPStatus is 503, because a querier may become available later.
