@@ -28,7 +28,7 @@ func newUncached(recent querier.Recent, blocks querier.Blocks) *querier.Querier 
 	return querier.New(cfg, recent, blocks, querier.Options{ProgressEvery: time.Nanosecond, WithoutRules: []string{plan.CacheRule, plan.RollupRule}})
 }
 
-func newRemembering(recent querier.Recent, blocks querier.Blocks, bytes setting.Bytes) *querier.Querier {
+func newCaching(recent querier.Recent, blocks querier.Blocks, bytes setting.Bytes) *querier.Querier {
 	return newWithin(nil, recent, blocks, bytes)
 }
 

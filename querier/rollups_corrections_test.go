@@ -85,7 +85,7 @@ func TestStoredCorrectionsOracle(t *testing.T) {
 				if rng.IntN(5) == 0 {
 					ctx = redact.NewContext(ctx, redact.Parse("n1"))
 				}
-				got, err := pick(rng, f.querier, newRemembering(f.live, f.blocks, 1<<20)).Minutes(ctx, tenant.Single, req)
+				got, err := pick(rng, f.querier, newCaching(f.live, f.blocks, 1<<20)).Minutes(ctx, tenant.Single, req)
 				if err != nil || !got.Completeness.Complete() {
 					t.Fatalf("round %d, change %d: %v, %+v", round, change, err, got)
 				}
@@ -157,7 +157,7 @@ func TestCorrectionsVersion1(t *testing.T) {
 			req := allMinutes(minutes.Edges)
 			req.From += minute
 			req.To = req.From + 1
-			got, err := newRemembering(f.live, f.blocks, 1<<20).Minutes(t.Context(), tenant.Single, req)
+			got, err := newCaching(f.live, f.blocks, 1<<20).Minutes(t.Context(), tenant.Single, req)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -176,7 +176,7 @@ func TestCorrectionsVersion1(t *testing.T) {
 func TestCorrectionsNearLiveSpans(t *testing.T) {
 	f := callsBetweenBlocks(t)
 	f.note()
-	q := newRemembering(f.live, f.blocks, 1<<20)
+	q := newCaching(f.live, f.blocks, 1<<20)
 	for n, want := range []int{1, 0} { // the split traces
 		if _, err := f.live.sets[0].Append(linkingSpan(t, "other", byte(9+n), 0), base); err != nil {
 			t.Fatal(err)
@@ -206,7 +206,7 @@ func TestCorrectionsOfFailingBlock(t *testing.T) {
 		o.read = nil
 		o.fail.Store(false)
 		req := allMinutes(minutes.Edges)
-		got, err := newRemembering(f.live, f.blocks, 1<<20).Minutes(t.Context(), tenant.Single, req)
+		got, err := newCaching(f.live, f.blocks, 1<<20).Minutes(t.Context(), tenant.Single, req)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -95,7 +95,7 @@ func TestOperationsOfManyBatches(t *testing.T) {
 	for i := range spans {
 		spans[i] = &oSpan{trace: [16]byte{1, byte(i), byte(i >> 8)}, id: [8]byte{1}, service: fmt.Sprint("s", i/20_000), name: fmt.Sprint("GET /", i), start: base}
 	}
-	q := newRemembering(sets{setOf(t, encode(t, spans))}, newMemoryBlocks(nil), 64<<20)
+	q := newCaching(sets{setOf(t, encode(t, spans))}, newMemoryBlocks(nil), 64<<20)
 	got, err := q.Minutes(t.Context(), tenant.Single, &minutes.Request{From: minutes.Of(minutesBegin), To: minutes.Of(minutesBegin) + 1, Step: 1, By: minutes.ByService})
 	if err != nil || len(got.Series) != 3 {
 		t.Fatalf("%v, %+v", err, got)
@@ -111,7 +111,7 @@ func TestOperationsOfManyBatches(t *testing.T) {
 // compared in pairs. Counting operations finds the duplicates, and edges then use that result.
 func TestCallInManyBlocks(t *testing.T) {
 	f := newFleet(t, rand.New(rand.NewPCG(testseed.New(t), 0)))
-	q, call := newRemembering(sets{}, f.blocks, 64<<20), slices.Concat(callOfTrace(t, 1, false, 0, time.Second), callOfTrace(t, 1, true, 0, time.Second))
+	q, call := newCaching(sets{}, f.blocks, 64<<20), slices.Concat(callOfTrace(t, 1, false, 0, time.Second), callOfTrace(t, 1, true, 0, time.Second))
 	f.inBlock[nil] = [][]byte{call}
 	for blocks := 1; blocks <= 20; blocks++ {
 		f.blocks.writeGroups(t, f.rng, setOf(t, call), 100, 0)
@@ -137,7 +137,7 @@ func TestRollupsAreCached(t *testing.T) {
 		f.push()
 		f.cut()
 	}
-	q := newRemembering(sets{}, f.blocks, 64<<20)
+	q := newCaching(sets{}, f.blocks, 64<<20)
 	for _, subject := range []minutes.Subject{minutes.Operations, minutes.Edges} {
 		req := &minutes.Request{Subject: subject, To: 1 << 25, Step: 1, By: minutes.ByAll, Durations: true}
 		for _, again := range []bool{false, true} {

@@ -42,7 +42,7 @@ func linkingSpan(t *testing.T, service string, id byte, second uint64, to ...byt
 // reverse. The block's links must be read only once.
 func TestRollupsOfLinksToLiveSpans(t *testing.T) {
 	f := newFleet(t, rand.New(rand.NewPCG(testseed.New(t), 0)))
-	q := newRemembering(f.live, f.blocks, 64<<20)
+	q := newCaching(f.live, f.blocks, 64<<20)
 	f.inBlock[nil] = [][]byte{linkingSpan(t, "mail", 1, 30, 2, 3, 4), linkingSpan(t, "shop", 2, 20), linkingSpan(t, "stock", 3, 20), linkingSpan(t, "first", 5, 10)}
 	f.blocks.writeGroups(t, f.rng, setOf(t, slices.Concat(f.inBlock[nil]...)), 100, 0)
 	for n, step := range []struct {

@@ -62,7 +62,7 @@ func allMinutes(s minutes.Subject) *minutes.Request {
 func TestRollupsOfGrowingColumns(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
 	f, seen := newFleet(t, rng), new(moment)
-	q, set := newRemembering(seen, f.blocks, 64<<20), f.live.sets[0]
+	q, set := newCaching(seen, f.blocks, 64<<20), f.live.sets[0]
 	ask := func(m moment, s minutes.Subject) (read int64) {
 		*seen = m
 		req := allMinutes(s)
@@ -140,7 +140,7 @@ func callsOfMinute(t *testing.T, minute, traces int, late bool) []byte {
 func TestRollupsSkipNewerTraces(t *testing.T) {
 	const traces, spans = 420, 420 * 40 // per minute, which is one batch
 	f, seen := newFleet(t, rand.New(rand.NewPCG(testseed.New(t), 0))), new(moment)
-	q, set := newRemembering(seen, f.blocks, 64<<20), f.live.sets[0]
+	q, set := newCaching(seen, f.blocks, 64<<20), f.live.sets[0]
 	push := func(minute, traces int, late bool) {
 		raw := callsOfMinute(t, minute, traces, late)
 		if _, err := set.Append(raw, base); err != nil {
@@ -231,7 +231,7 @@ func TestRollupsOfOddLiveSpans(t *testing.T) {
 		t.Fatal(err)
 	}
 	f.inLive[0] = [][]byte{raw}
-	q := newRemembering(f.live, f.blocks, 0)
+	q := newCaching(f.live, f.blocks, 0)
 	for _, s := range []minutes.Subject{minutes.Operations, minutes.Edges} {
 		req := allMinutes(s)
 		req.From = 0
@@ -338,7 +338,7 @@ func TestRollupsSkipLateSpansOfOtherTimes(t *testing.T) {
 		req := allMinutes(minutes.Edges)
 		req.From += minutes.Minute(minute)
 		req.To = req.From + 1
-		got, err := newRemembering(f.live, f.blocks, 64<<20).Minutes(t.Context(), tenant.Single, req)
+		got, err := newCaching(f.live, f.blocks, 64<<20).Minutes(t.Context(), tenant.Single, req)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -373,7 +373,7 @@ func TestLateSpansWithoutEnds(t *testing.T) {
 	batches := now.sources[0].(*openedSource).batches
 	batches[0] = endlessBatch{batches[0]}
 	req.From++
-	got, err := newRemembering(&now, f.blocks, 64<<20).Minutes(t.Context(), tenant.Single, req)
+	got, err := newCaching(&now, f.blocks, 64<<20).Minutes(t.Context(), tenant.Single, req)
 	if err != nil {
 		t.Fatal(err)
 	}

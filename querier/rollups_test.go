@@ -35,7 +35,7 @@ func TestCountsFromRollups(t *testing.T) {
 	live := sets{setOf(t, encode(t, last))}
 	again := setOf(t, encode(t, last[300:]))
 	blocks.writeGroups(t, rng, again, 100, 0)
-	q, uncached := newRemembering(live, blocks, 1<<20), newUncached(live, blocks)
+	q, uncached := newCaching(live, blocks, 1<<20), newUncached(live, blocks)
 	for _, query := range []string{`{ } | rate() by (resource.service.name)`, `{ status = error && name = "get" } | count_over_time()`, `{ } | quantile_over_time(duration, .9) by (name)`} {
 		for _, reader := range []string{"", "all"} {
 			req := &traceql.MetricsRequest{Query: parse(t, query), Start: base/60e9*60e9 - 60e9, End: base/60e9*60e9 + 8*60e9, Step: 120e9, Explain: true}

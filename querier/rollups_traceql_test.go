@@ -75,7 +75,7 @@ func TestRollupsWithDuplicatesAndExemplars(t *testing.T) {
 			q := newUncached(sets(nil), blocks)
 			for i := range answers {
 				if i == 1 {
-					q = newRemembering(sets(nil), blocks, 8<<20)
+					q = newCaching(sets(nil), blocks, 8<<20)
 				}
 				_, err := q.QueryMetrics(ctx, tenant.Single, inMinutes(t, `{ } | min_over_time(duration)`, 0, 0)) // finds the duplicates
 				if err == nil {
@@ -116,7 +116,7 @@ func TestRollupOfFailingBlock(t *testing.T) {
 	second, left := blocks.files[blocks.state.Blocks[1].ID], new(atomic.Int64)
 	second.read = func() { second.fail.Store(left.Add(-1) < 0) }
 	for reads := int64(0); ; reads++ {
-		q := newRemembering(sets(nil), blocks, 8<<20)
+		q := newCaching(sets(nil), blocks, 8<<20)
 		for _, limit := range []int64{reads, 1 << 30} {
 			left.Store(limit)
 			got, err := q.QueryMetrics(t.Context(), tenant.Single, inMinutes(t, `{ } | count_over_time()`, 0, 100))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -141,8 +142,11 @@ func TestTransientFailures(t *testing.T) {
 			if !sure {
 				disturbed++
 			}
-			fresh := newUncached(f.live, f.blocks)
 			for n, q := range usual {
+				fresh := newUncached(f.live, f.blocks)
+				if strings.HasPrefix(q.name, "names") { // only the rollup also lists the part of a block that is out of range
+					fresh = newCaching(f.live, f.blocks, 1<<20)
+				}
 				want, _, err := q.ask(ctx, fresh)
 				if err != nil {
 					t.Fatal(err)

@@ -58,6 +58,10 @@ func TagValues(ctx context.Context, s *view.Set, req *traceql.TagValuesRequest, 
 func TagNames(ctx context.Context, s *view.Set, req *traceql.TagNamesRequest, empty *tags.Names) (_ *traceql.TagNamesAnswer, err error) {
 	j, within := newTagJob(s, empty), storage.TimeRange{Start: req.Start, End: req.End}
 	if req.Filter == nil && !s.Private {
+		// A source that is scanned, such as one with a deleted trace, is read whole, as its rollup would be.
+		if j.Empty, err = tags.NewNames(req.Scope, nil, storage.TimeRange{}); err != nil {
+			return nil, err
+		}
 		j.Sources, j.Needs.Rollups = s.InRange(within), plan.AttributeNames
 		j.Rollup = func(ctx context.Context, to *tags.Names, v view.View) (bool, error) {
 			names, err := v.AttributeNames(ctx)
