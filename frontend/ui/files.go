@@ -13,20 +13,20 @@ import (
 	"strings"
 )
 
-// assets is where names carry a hash of the content, so that they never change.
+// assets is the directory whose file names include a content hash, so its files are immutable.
 const assets = "/assets/"
 
-// minGzip is the size from which compressing is worth it.
+// minGzip is the minimum size of a file that is compressed.
 const minGzip = 1 << 10
 
 // file is one file of the app, ready to be sent.
 type file struct {
 	contentType, cacheControl, etag string
 	plain                           []byte
-	gzipped                         []byte // gzip; nil if it does not pay
+	gzipped                         []byte // nil if compression saves too little
 }
 
-// load reads all files and compresses them once, which is a few milliseconds.
+// load reads all files and compresses them once, which takes a few milliseconds.
 func load(dist fs.FS) (map[string]*file, error) {
 	files := map[string]*file{}
 	err := fs.WalkDir(dist, ".", func(name string, d fs.DirEntry, err error) error {
@@ -59,8 +59,8 @@ func newFile(name string, content []byte) *file {
 	return f
 }
 
-// contentType does not rest on the tables of the machine, which may say
-// text/plain of scripts.
+// contentType avoids the system's MIME tables for the app's file types, because those tables may map
+// scripts to text/plain.
 func contentType(name string) string {
 	switch path.Ext(name) {
 	case ".html":
@@ -90,7 +90,7 @@ func (f *file) compress() {
 		panic(err) // the level is a constant
 	}
 	if _, err := z.Write(f.plain); err != nil {
-		panic(err) // memory takes everything
+		panic(err) // writing to a bytes.Buffer cannot fail
 	}
 	if err := z.Close(); err != nil {
 		panic(err)
@@ -100,8 +100,7 @@ func (f *file) compress() {
 	}
 }
 
-// serve answers GET and HEAD. Each encoding has its own tag, because it is
-// other bytes.
+// serve handles GET and HEAD. Each encoding has its own ETag, because its bytes differ.
 func (f *file) serve(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
 	body, tag := f.plain, `"`+f.etag+`"`
@@ -126,8 +125,8 @@ func (f *file) serve(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// matches reports whether an If-None-Match names the tag. Proxies that compress
-// weaken tags, which makes no difference here.
+// matches reports whether an If-None-Match header contains the ETag. It also accepts weak ETags, which
+// compressing proxies produce.
 func matches(header, tag string) bool {
 	for t := range strings.SplitSeq(header, ",") {
 		t = strings.TrimPrefix(strings.TrimSpace(t), "W/")

@@ -1,6 +1,5 @@
-// Package ui is Clew's web app and the handler that serves it. The app's
-// sources are in src; dist is what `make ui` builds from them and is committed,
-// so that Go alone builds Clew.
+// Package ui contains Clew's web app and the handler that serves it. The app's sources are in src. `make
+// ui` builds them into dist, which is committed so that building Clew needs only Go.
 package ui
 
 import (
@@ -18,33 +17,32 @@ import (
 //go:embed all:dist
 var embedded embed.FS
 
-// Options are what Handler takes.
+// Options configures Handler.
 type Options struct {
-	// API answers the paths under /api/; nil answers them with 404.
+	// API serves the paths under /api/. If it is nil, they return 404.
 	API http.Handler
-	// BasePath is where the app appears to clients if the proxy before it
-	// leaves its prefix in the path, such as "/clew/ui". A proxy that takes its
-	// prefix away needs nothing here.
+	// BasePath is the app's path prefix, such as "/clew/ui", if the reverse proxy keeps the prefix in the
+	// path. It is not needed if the proxy strips the prefix.
 	BasePath string
-	// Version is that of the process, for programs that look for it in the page.
+	// Version is Clew's version, for programs that read it from the page.
 	Version string
 }
 
-// These are in the built page where the path of the app and the version go.
+// The handler replaces these placeholders in the built page with the app's base path and the version.
 const (
 	baseHref       = `<base href="/" />`
 	defaultVersion = "DEFAULT_VERSION"
 )
 
-// policy allows the page what comes from its own server and nothing else. The
-// app has no inline scripts or styles.
+// policy is the Content Security Policy. It allows only resources from the page's own origin. The app has
+// no inline scripts or styles.
 const policy = "default-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; " +
 	"base-uri 'self'; form-action 'self'; frame-ancestors 'self'; object-src 'none'"
 
 type handler struct {
 	api        http.Handler
 	files      map[string]*file
-	head, tail []byte // the page, before and after its base
+	head, tail []byte // index.html, before and after its <base> element
 }
 
 // Handler returns a handler with the app at / and the API at /api/. Every path
@@ -89,7 +87,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "method not allowed", http.StatusMethodNotAllowed)
 		return
 	}
-	if p == "" { // a prefix without its slash: relative links would miss
+	if p == "" { // without the trailing slash, relative links would resolve wrongly
 		frontend.RedirectBelow(w, r, "", http.StatusPermanentRedirect)
 		return
 	}
@@ -100,20 +98,20 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		f.serve(w, r)
 		return
 	}
-	if strings.HasPrefix(p, assets) { // of another version
+	if strings.HasPrefix(p, assets) { // an asset of another Clew version
 		http.NotFound(w, r)
 		return
 	}
 	h.servePage(w, r)
 }
 
-// servePage answers with the app.
+// servePage serves index.html with the base path and the user's account filled in.
 func (h *handler) servePage(w http.ResponseWriter, r *http.Request) {
 	base := `<base href="` + frontend.RelativeBase(r) + `" />`
-	if account := r.Header.Get(tenant.AccountHeader); account != "" { // of the gateway
+	if account := r.Header.Get(tenant.AccountHeader); account != "" { // set by the gateway
 		base += `<meta name="account" content="` + html.EscapeString(account) + `" />`
 	}
-	if some := r.Header.Values(tenant.NamespacesHeader); len(some) > 0 { // without it the reader sees all
+	if some := r.Header.Values(tenant.NamespacesHeader); len(some) > 0 { // absent if the user is not namespace-restricted
 		base += `<meta name="namespaces" content="` + html.EscapeString(some[0]) + `" />`
 	}
 	page := bytes.Join([][]byte{h.head, []byte(base), h.tail}, nil)

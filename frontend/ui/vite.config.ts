@@ -2,7 +2,7 @@ import { defineConfig } from 'vite';
 import { lazyIntl } from './scripts/lazy-intl';
 import { licences } from './scripts/licences';
 
-// Addresses in the output are relative: the server puts a <base> into the page
+// URLs in the output are relative: the server puts a <base> into the page
 // that fits the path it is served under. Names carry a hash of the content and
 // nothing else, so the same sources give the same bytes on every machine.
 export default defineConfig({

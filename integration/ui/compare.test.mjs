@@ -51,7 +51,7 @@ const param = (name) => new URL(page.url()).searchParams.get(name);
 
 test('a slow trace is compared with a normal one in one step', async () => {
   await page.goto(`${base}/trace/${slow.trace}`);
-  await page.getByRole('link', { name: 'Compare with a typical one' }).click();
+  await page.getByRole('link', { name: 'Compare with a typical trace' }).click();
   await says('A took 520 ms, 4 times as long as B (131 ms). It spent 360 ms more in “SELECT tax_rules” of rates, called 14 times instead of twice. There service.version is 2.0 in A and 1.0 in B.');
   await says('near the median of the 21 calls of this operation that did not fail in the hour before A');
   assert.equal(await page.getByLabel('ID of trace B').inputValue(), usual[10].trace);
@@ -114,7 +114,7 @@ test('by keyboard: paste another, swap, back to a typical one', async () => {
   await page.keyboard.press('x');
   await says('Only B fails');
   assert.deepEqual([param('a'), param('b')], [slow.trace, failed.trace]);
-  await page.getByRole('link', { name: 'Compare A with a typical one' }).press('Enter');
+  await page.getByRole('link', { name: 'Compare A with a typical trace' }).press('Enter');
   await says('B is typical');
 });
 
@@ -152,7 +152,7 @@ test('no typical one, unknown, loading, failed, incomplete', async () => {
   await page.keyboard.press('Enter');
   await page.getByRole('alert').getByText(/No spans of trace 0+abc are stored/).waitFor();
   await page.goto(`${base}/compare?a=${slow.trace}`);
-  await page.getByLabel('Typical of').selectOption('a day earlier');
+  await page.getByLabel('Typical trace from').selectOption('a day earlier');
   await page.getByRole('alert').getByText('name a trace to compare with').waitFor();
   assert.deepEqual(complaints, []);
 
@@ -166,6 +166,6 @@ test('no typical one, unknown, loading, failed, incomplete', async () => {
     await route.fulfill({ response, headers: { ...response.headers(), 'Clew-Completeness': 'incomplete; planned=5; failed=1' } });
   });
   await page.getByRole('button', { name: 'Try again' }).click();
-  await page.getByText('This answer is incomplete.').waitFor();
+  await page.getByText('This result is incomplete.').waitFor();
   await says('A took 520 ms');
 });

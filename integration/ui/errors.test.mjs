@@ -70,7 +70,7 @@ test('"errors went up": the new one is first, and two steps say what the failed 
   const first = rows().first();
   assert.match(await first.innerText(), /^New PriceFeedError feed \* refused the connection\s[^]*catalog/);
   const states = await rows().evaluateAll((all) => all.map((r) => r.querySelector('.error-state')?.textContent[0] ?? '-').join(''));
-  assert.match(states, /^[NB]+-+$/);
+  assert.match(states, /^[NR]+-+$/);
   await looksRight('list');
 
   await first.getByRole('link').click();
@@ -78,7 +78,7 @@ test('"errors went up": the new one is first, and two steps say what the failed 
   await page.getByText(/New since .*: not seen from/).waitFor();
   await page.locator('.error-chart canvas').waitFor();
   await picture('group');
-  await page.getByRole('link', { name: 'What do they share?' }).click();
+  await page.getByRole('link', { name: 'What do they have in common?' }).click();
   await page.locator('.different-list').getByText('us-east-1').first().waitFor();
   await picture('shared');
 });
@@ -103,7 +103,7 @@ test('by keyboard: the filter, a group that has come back, its example', async (
   await page.waitForFunction(() => document.querySelectorAll('.errors-list tbody tr').length === 1);
   await page.keyboard.press('Tab');
   await page.keyboard.press('Enter');
-  await heading('Back SMTPServerDisconnected');
+  await heading('Returned SMTPServerDisconnected');
   await page.reload(); // as a colleague who gets the address
   await heading('8 spans');
   assert.equal(await page.locator('.error-message').innerText(), 'closed after * mails to *');
@@ -125,7 +125,7 @@ test('odd names stay text, and their query finds them', async () => {
   await heading(/<b>Odd"LongLong/);
   assert.equal(await page.locator('.errors img, .errors h1 b').count(), 0);
   await looksRight('odd');
-  const q = new URL(await page.getByRole('link', { name: 'Find them' }).getAttribute('href')).searchParams.get('q');
+  const q = new URL(await page.getByRole('link', { name: 'Open in Explore' }).getAttribute('href')).searchParams.get('q');
   const found = await (await fetch(`${app}/tempo/api/search?${new URLSearchParams({ q })}`)).json();
   assert.equal(found.traces.length, 1);
   assert.deepEqual(complaints, []);
@@ -135,7 +135,7 @@ test('nothing, loading, failed, incomplete and cut answers say so', async () => 
   await page.goto(`${app}/errors?service=nobody`);
   await heading('No errors');
   await page.goto(`${app}/errors?service=postbox&group=gone`);
-  await heading('No errors of this group');
+  await heading('No errors in this group');
 
   let hold;
   const asked = new Promise((resolve) => { hold = resolve; });
@@ -149,7 +149,7 @@ test('nothing, loading, failed, incomplete and cut answers say so', async () => 
     await route.fulfill({ json, headers: { 'Clew-Completeness': 'incomplete; planned=2; read=1; pruned=0; failed=1' } });
   });
   await page.getByRole('button', { name: 'Try again' }).click();
-  await page.getByText('This answer is incomplete.').waitFor();
+  await page.getByText('This result is incomplete.').waitFor();
   await page.getByText(/Counts begin at .*Only the newest 8 spans/).waitFor();
   await page.getByRole('button', { name: 'Show all 1' }).click();
   await rows().waitFor();

@@ -105,7 +105,7 @@ test('checkout is slow since ten minutes: a box says what the slow ones share, a
 
 test('errors went up: one click says what the failed ones share', async (t) => {
   const page = await open(t, { q: '{ resource.service.name = "payment" && kind = server }' });
-  await button(page, 'The failed ones').click();
+  await button(page, 'Failed spans').click();
   assert.match((await ranking(page))[0], /^cloud\.region .*us-east-1/);
   await look(page, 'failed');
   assert.equal(await page.locator('.match-failed').count(), await page.locator('.match-span').count());
@@ -113,26 +113,26 @@ test('errors went up: one click says what the failed ones share', async (t) => {
 
 test('counts are exact, odd names stay text, and the list opens the span that matched', async (t) => {
   const page = await open(t, { q: lab });
-  await counted(page, '600 spans, all of them · 150 failed');
-  await button(page, 'The slowest').click();
+  await counted(page, '600 spans, all counted · 150 failed');
+  await button(page, 'Slowest spans').click();
   assert.match((await ranking(page)).join('\n'), /say "hi" \\ <b>x<\/b> 100 % of the selected, 0 % of the others/);
   await page.getByLabel('Group by any attribute').fill('odd');
   await page.getByRole('option', { name: /^span\."odd/ }).click();
   await page.locator('.explore-groups tbody').waitFor();
   await look(page, 'odd');
   const groups = await texts(page, '.explore-groups tbody tr');
-  assert.deepEqual(groups.map((g) => g.split(' 150 ')[0]).sort(), oddValues.map((v) => v ?? 'without it').sort());
+  assert.deepEqual(groups.map((g) => g.split(' 150 ')[0]).sort(), oddValues.map((v) => v ?? 'not set').sort());
   assert.match(groups.find((g) => g.startsWith('say')), / 150 100 % · 150 [5-9]\d\d ms /);
 
   // Those that lack the attribute are "without" the value too.
   await page.getByRole('button', { name: /^Without .*say "hi"/ }).click();
-  await counted(page, /^450 spans, all of them$/);
+  await counted(page, /^450 spans, all counted$/);
   await page.getByText('No matching span is in the selection.').waitFor();
-  await button(page, 'without it').click();
+  await button(page, 'not set').click();
   await counted(page, /^150 spans/);
 
   await page.goto(address({ q: '{ name = "enter" } > { }', by: 'ticket', diff: '{ duration > 300ms }' }));
-  await page.getByText('chips cannot show it').waitFor();
+  await page.getByText('Edit this query as text').waitFor();
   await page.getByText('150 selected').waitFor();
   await page.getByText('These are the 20 values with the most spans.').waitFor();
   await page.locator('.explore-groups tbody button').first().click();
@@ -246,6 +246,6 @@ test('nothing, then live; failed, loading, incomplete', async (t) => {
   const route = await asked;
   const response = await route.fetch();
   await route.fulfill({ response, headers: { ...response.headers(), 'clew-completeness': 'incomplete; planned=5; read=4; failed=1' } });
-  await page.getByText('This answer is incomplete.').waitFor();
+  await page.getByText('This result is incomplete.').waitFor();
   await counted(page, /^600 spans · 150 failed$/);
 });

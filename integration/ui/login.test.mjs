@@ -99,10 +99,10 @@ test('whose login ends while the page is open is led to a new one, and back', as
   await find.waitFor(); // all of the page is there
   await context.clearCookies();
   await find.click();
-  await page.getByText('Your login has ended.').waitFor();
+  await page.getByText('Your session has expired.').waitFor();
   await page.getByRole('button', { name: 'Log in again' }).click();
   await login();
   assert.equal(new URL(page.url()).pathname, new URL(href).pathname);
-  await page.getByText('Your login has ended.').waitFor({ state: 'detached' });
+  await page.getByText('Your session has expired.').waitFor({ state: 'detached' });
   await context.close();
 });

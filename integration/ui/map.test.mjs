@@ -50,7 +50,7 @@ async function looksRight(name) {
 
 test('who calls payment, whom does it call, and how does it do: one step', async () => {
   await page.goto(`${base}/map?${shopTime}`);
-  const troubled = page.getByRole('list', { name: 'In trouble' }).getByRole('link', { name: /^payment errors .+ → \d\d %/ });
+  const troubled = page.getByRole('list', { name: 'Unhealthy' }).getByRole('link', { name: /^payment errors .+ → \d\d %/ });
   await troubled.waitFor();
   await page.locator('.map-table tbody tr').nth(29).waitFor();
   await looksRight('shop');
@@ -99,7 +99,7 @@ test('200 services: by namespace, one namespace, only trouble, found, all', asyn
   const step = () => page.evaluate(() => performance.mark('step'));
   const rowsDrawn = () => page.locator('.map-table tbody tr').nth(29).waitFor();
   await page.goto(`${base}/map?${between(then - 7200e3, then - 3600e3)}`);
-  await page.getByText('No calls in this time.').waitFor();
+  await page.getByText('No calls in this time range.').waitFor();
   const { cpu } = await longestTasks(browser, page, async () => {
     await page.evaluate((to) => { history.pushState(null, '', to); dispatchEvent(new PopStateEvent('popstate')); }, `${base}/map?${fleetTime}`);
     await drawn(20);
@@ -126,14 +126,14 @@ test('200 services: by namespace, one namespace, only trouble, found, all', asyn
   await drawn(20);
   assert.deepEqual(await page.locator('.map-troubled .map-name').allTextContents(), ['ledger-3', 'search-5']);
   await picture('grouped');
-  await boxes().filter({ hasText: 'ledger1 in trouble' }).click();
+  await boxes().filter({ hasText: 'ledger1 unhealthy' }).click();
   await page.getByRole('heading', { name: 'Map of ledger' }).waitFor();
   await page.locator('.map-box.failing', { hasText: 'ledger-3' }).waitFor();
   await page.locator('.map-box.database', { hasText: 'pg-ledger-8' }).waitFor();
   await picture('namespace');
 
-  await page.getByRole('link', { name: 'Whole fleet' }).click();
-  await page.getByLabel('Hide the healthy').check();
+  await page.getByRole('link', { name: 'All services' }).click();
+  await page.getByLabel('Hide healthy').check();
   await drawn(6);
   assert.deepEqual(await namesIn(page), ['ledger-0', 'ledger-3', 'mail-0', oddNames[0], 'search-1', 'search-5']);
   await page.waitForFunction(() => document.querySelectorAll('.map-table tbody tr').length === 3);
@@ -167,7 +167,7 @@ test('zoom and pan are in the address', async () => {
 test('by keyboard alone, and with odd names', async () => {
   await page.goto(`${base}/map?${fleetTime}&healthy=hide`);
   await drawn(6);
-  await page.getByLabel('Hide the healthy').focus();
+  await page.getByLabel('Hide healthy').focus();
   await page.keyboard.press('Tab');
   const focused = () => page.evaluate(() => document.activeElement.textContent);
   assert.match(await focused(), /^ledger-3: failing; Calls 0.4\/s, Errors 50 %, p95 .*; before: /);
@@ -190,7 +190,7 @@ test('by keyboard alone, and with odd names', async () => {
 
 test('unknown, loading, failed, incomplete', async () => {
   await page.goto(`${base}/map?${shopTime}&service=Paym`);
-  await page.getByText('Nobody calls Paym in this time, and it calls nobody. Did you mean payment?').waitFor();
+  await page.getByText('Paym has no incoming or outgoing calls in this time range. Did you mean payment?').waitFor();
   assert.deepEqual(complaints, []);
 
   const held = new Promise((resolve) => { page.route('**/api/clew/graph?*', resolve, { times: 1 }); });
@@ -203,6 +203,6 @@ test('unknown, loading, failed, incomplete', async () => {
     await route.fulfill({ response, headers: { ...response.headers(), 'Clew-Completeness': 'incomplete; planned=5; failed=1' } });
   });
   await page.getByRole('button', { name: 'Try again' }).click();
-  await page.getByText('This answer is incomplete.').waitFor();
+  await page.getByText('This result is incomplete.').waitFor();
   await boxes().first().waitFor();
 });

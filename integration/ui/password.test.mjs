@@ -49,7 +49,7 @@ test('a person with a password is told that it is wrong, logs in, and logs out',
   await find.waitFor(); // its script takes a login too
   await context.clearCookies();
   await find.click();
-  await page.getByText('Your login has ended.').waitFor();
+  await page.getByText('Your session has expired.').waitFor();
   await page.getByRole('button', { name: 'Log in again' }).click();
   await fill(page, 'ann', 'open sesame');
   await page.locator('.account summary').click();

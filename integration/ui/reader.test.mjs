@@ -63,7 +63,7 @@ test('an empty tenant says how it gets spans, which is true', async (t) => {
   const settings = Object.fromEntries((await said.innerText()).trim().split('\n').map((l) => /^OTEL_EXPORTER_OTLP_TRACES_(\w+)=(.*)$/.exec(l).slice(1)));
   const [header, value] = settings.HEADERS.replace('TOKEN', 'hush').split('=');
   await send(settings.ENDPOINT, { [header]: decodeURIComponent(value) });
-  await page.getByRole('button', { name: 'Look again' }).click();
+  await page.getByRole('button', { name: 'Check again' }).click();
   await page.locator('.trace-row').first().waitFor();
 });
 
@@ -75,12 +75,12 @@ test('a reader of one namespace is told what is hidden', async (t) => {
   await details.getByText('secret').waitFor();
   assert.equal(await details.getByText('hidden from you').count(), 0);
   await page.locator('.row', { hasText: 'work of bank' }).click();
-  await details.getByText('Attributes, events and links are hidden from you. You see those of the namespace cart.').waitFor();
+  await details.getByText('Attributes, events and links are hidden from you. You have access only to the namespace cart.').waitFor();
   assert.equal(await details.getByText('secret').count(), 0);
   assert.deepEqual(await axe(page), []);
   await picture(page, 'hidden');
   await page.goto(`${gateway.base}/api/traces/v1/shop/search?tags=${encodeURIComponent('{"secret":"pin-of-bank"}')}`);
-  await page.getByText('Tags are hidden from you but for those of the namespace cart.').waitFor();
+  await page.getByText('You can search tags only in the namespace cart.').waitFor();
 });
 
 test('every page works behind the login and a prefix, and shows such a reader nothing more', async (t) => {

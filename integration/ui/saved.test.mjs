@@ -45,7 +45,7 @@ const picture = (what) => process.env.PICTURES && page.screenshot({ path: `${pro
 
 async function open() {
   await button('Saved').press('Enter');
-  await list('The team’s').getByText('Loading…').waitFor({ state: 'hidden' });
+  await list('Team').getByText('Loading…').waitFor({ state: 'hidden' });
 }
 
 /** Logs in anew in the same browser, and opens the saved queries. */
@@ -66,11 +66,11 @@ test('who may saves for the team, and for herself by keyboard', async () => {
   await list('Mine').getByText('only mine').waitFor();
   await page.keyboard.type(` ${name} `);
   await button('Save for the team').click();
-  await list('The team’s').getByText(name).waitFor();
+  await list('Team').getByText(name).waitFor();
   await page.keyboard.press('Escape');
   await page.reload();
   await open();
-  for (const title of ['Mine', 'The team’s', 'History']) await list(title).getByText(slow).waitFor();
+  for (const title of ['Mine', 'Team', 'History']) await list(title).getByText(slow).waitFor();
   await picture('may');
   assert.deepEqual(await axe(page), []);
 });
@@ -102,5 +102,5 @@ test('a query of the team is deleted after a second press', async () => {
   await visit('ann', 'shop');
   await button(`Delete ${name}`).click();
   await button('Delete for all').click();
-  await list('The team’s').getByText('None.').waitFor();
+  await list('Team').getByText('None.').waitFor();
 });

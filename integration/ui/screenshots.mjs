@@ -42,7 +42,7 @@ try {
     await next(null, '.finding canvas', 'services');
     await next('What is different?', '.different-list li', 'explore');
     await next('Map', '.map-box', 'map');
-    await next('Beside a normal one', '.compare-rows', 'compare');
+    await next('Compare with a normal trace', '.compare-rows', 'compare');
     await page.goto(`${clew.ui}/search?limit=400`);
     await page.locator('.trace-row .trace-duration').first().waitFor();
     await shoot('search');

@@ -108,7 +108,7 @@ test('it looks further back by itself, reads no time twice, and says so', async 
     await r.continue();
   });
   await page.goto(`${f.clew.ui}/search?find=ref-88`);
-  await page.locator('.looking', { hasText: 'Nothing in the range (last hour). Looking further: last 24 hours…' }).waitFor();
+  await page.locator('.looking', { hasText: 'Nothing in the range (last hour). Extending the search: last 24 hours…' }).waitFor();
   go();
   await onlyRows(old);
   assert.deepEqual(asked.map((p) => p.get('end')), [null, asked[0].get('start'), asked[1].get('start')]);
@@ -121,7 +121,7 @@ test('it looks further back by itself, reads no time twice, and says so', async 
   await page.getByText('Searched: last 30 days.').waitFor();
   await page.route(/api\/clew\/find.*end=/, (r) => r.fulfill({ status: 400, json: { error: 'ask for less time' } }));
   await paste('ref-88');
-  await page.getByText('Clew could not look further. Ask for less time.').waitFor();
+  await page.getByText('Clew could not extend the search. Ask for less time.').waitFor();
   assert.match(await words('.message'), /Searched: last hour\./);
   await picture('nothing');
   assert.deepEqual(f.complaints.splice(0).filter((c) => !/status of 400/.test(c)), []);
@@ -199,12 +199,12 @@ test('a Clew that has only its own traces says how to send some, until some come
   page = f.page;
   await page.getByText('No spans yet').waitFor();
   await clew.push(one(old, 'clew', { id: charge, name: 'GET /api/services', ago: 1000, ms: 2 }));
-  await page.getByRole('button', { name: 'Look again' }).click();
-  await page.getByRole('link', { name: 'Clew’s traces of itself' }).waitFor();
+  await page.getByRole('button', { name: 'Check again' }).click();
+  await page.getByRole('link', { name: 'Clew’s own traces' }).waitFor();
   await picture('no-spans');
   assert.deepEqual(await axe(page), []);
   await clew.push(one(order, 'till', { id: charge, name: 'POST /order', ago: 1000, ms: 2 }));
-  await page.getByRole('button', { name: 'Look again' }).click();
+  await page.getByRole('button', { name: 'Check again' }).click();
   await onlyRows(old, order);
   await f.leave();
 });

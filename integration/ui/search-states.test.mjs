@@ -25,7 +25,7 @@ describe('states', () => {
     const message = page.locator('.message');
     await message.waitFor();
     assert.match(await message.innerText(), /No traces found\s+Searched: service haystack, operation nothing, at least 1ms, last 15 minutes\./);
-    assert.deepEqual(await message.locator('a').allInnerTexts(), ['Search the last 24 hours', 'Of any duration', 'Any operation', 'All services']);
+    assert.deepEqual(await message.locator('a').allInnerTexts(), ['Search the last 24 hours', 'Any duration', 'Any operation', 'All services']);
     await page.getByRole('link', { name: 'Any operation' }).click();
     await page.locator('.trace-row').first().waitFor();
   });
@@ -37,7 +37,7 @@ describe('states', () => {
     await open('?service=haystack');
     const alert = page.getByRole('alert');
     await alert.waitFor();
-    assert.match(await alert.innerText(), /The search did not succeed\s+Too many searches at once/);
+    assert.match(await alert.innerText(), /The search failed\s+Too many searches at once/);
     assert.equal(await page.getByLabel('Service', { exact: true }).inputValue(), 'haystack');
     assert.deepEqual(await axe(page), []);
     fail = false;
@@ -45,7 +45,7 @@ describe('states', () => {
     await page.locator('.trace-row .trace-duration').first().waitFor();
     fail = true; // a list that is there stays when a refresh fails
     await page.getByRole('button', { name: 'Search again', exact: true }).click();
-    await page.getByText('The traces below are those of an earlier search.').waitFor();
+    await page.getByText('The traces below are from an earlier search.').waitFor();
     assert.equal(await page.locator('.trace-row').count(), 2);
     // The browser logs answers of 503, which were meant to be.
     assert.deepEqual(f.complaints.splice(0).filter((c) => !/status of 503/.test(c)), []);
@@ -59,7 +59,7 @@ describe('states', () => {
     });
     await open('?service=haystack');
     await page.locator('.banner').waitFor();
-    assert.match(await page.locator('.banner').innerText(), /This answer is incomplete\. 1 of 5 places where spans are kept could not be read\./);
+    assert.match(await page.locator('.banner').innerText(), /This result is incomplete\. 1 of 5 sources (blocks or ingesters) could not be read\./);
     assert.equal(await page.locator('.trace-row').count(), 2);
   });
 

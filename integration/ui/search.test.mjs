@@ -107,14 +107,14 @@ describe('form', () => {
     await field('Limit').fill('some');
     await field('Tags').press('Enter');
     const wrong = page.locator('.field.wrong');
-    assert.deepEqual(await wrong.locator('.field-message').allInnerTexts(), ['There is no key before =true: write key=value without spaces.', 'Add a unit: 5ms or 5s.', 'Write a whole number from 1.']);
+    assert.deepEqual(await wrong.locator('.field-message').allInnerTexts(), ['There is no key before =true: write key=value without spaces.', 'Add a unit: 5ms or 5s.', 'Enter a whole number, 1 or more.']);
     assert.equal(await focused(), 'tags');
     assert.equal(await field('Tags').getAttribute('aria-describedby'), 'tags-message');
     assert.equal(page.url(), before);
     await field('Tags').fill('error=true');
     assert.equal(await wrong.count(), 2);
     await page.goto(`${f.clew.ui}/search?service=cart&minDuration=fast`);
-    await page.getByText('Nothing was searched for').waitFor();
+    await page.getByText('The search is invalid').waitFor();
     assert.match(await wrong.locator('.field-message').innerText(), /such as 1\.2s/);
   });
 
@@ -139,7 +139,7 @@ describe('form', () => {
     await onlyRows(needle);
     await field('To').fill(await field('From').inputValue());
     await find();
-    assert.match(await page.locator('.field.wrong').innerText(), /The end is not after the start/);
+    assert.match(await page.locator('.field.wrong').innerText(), /The end must be after the start/);
   });
 });
 
@@ -230,7 +230,7 @@ describe('results', () => {
     assert.equal(asked, before + 1);
     await page.clock.install();
     await page.clock.pauseAt(Date.now() + 600_000);
-    await page.getByLabel('Search again by itself').selectOption('5');
+    await page.getByLabel('Auto-refresh').selectOption('5');
     await page.clock.runFor(4900);
     assert.equal(asked, before + 1);
     const again = page.waitForRequest(/api\/clew\/search/);

@@ -74,7 +74,7 @@ describe('services', () => {
     const slow = card(page, /checkout is .* slower since \d\d:\d\d/);
     await slow.getByText(/of the slow calls have service.version 5.2.0/).waitFor();
     assert.match(await slow.innerText(), /PlaceOrder/);
-    await slow.getByRole('img', { name: /checkout 5.2.0 arrived at/ }).waitFor();
+    await slow.getByRole('img', { name: /checkout 5.2.0 deployed at/ }).waitFor();
     await card(page, 'payment').getByText(/of the failed calls have cloud.region us-east-1/).waitFor();
     assert.equal(await page.locator('.finding').count(), 2);
 
@@ -141,7 +141,7 @@ describe('services', () => {
     await page.getByLabel('Time range').selectOption('custom');
     await page.getByRole('dialog').getByLabel('To', { exact: true }).fill('2001-01-01T00:00');
     await page.keyboard.press('Enter');
-    await page.getByText('The end is not after the start.').waitFor();
+    await page.getByText('The end must be after the start.').waitFor();
     await page.keyboard.press('Escape');
     await page.getByLabel('Time range').selectOption('3h');
     await page.getByLabel('Filter services').fill(' <B>');
@@ -166,9 +166,9 @@ describe('services', () => {
     await page.getByRole('alert').getByText('No querier answers.').waitFor();
     await page.route('**/api/clew/services?*', async (r) => r.fulfill({ response: await r.fetch(), headers: { 'Clew-Completeness': 'incomplete; planned=4; failed=1' } }), { times: 1 });
     await page.getByRole('button', { name: 'Try again' }).click();
-    await page.getByText('1 of 4 places').waitFor();
+    await page.getByText('1 of 4 sources').waitFor();
     await page.getByRole('button', { name: 'Try again' }).click();
-    await page.getByText('1 of 4 places').waitFor({ state: 'detached' });
+    await page.getByText('1 of 4 sources').waitFor({ state: 'detached' });
 
     await panel(page, 'Services').getByRole('link', { name: 'payment' }).click();
     await panel(page, 'Operations').waitFor();

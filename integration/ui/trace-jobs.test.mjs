@@ -147,8 +147,8 @@ test('a colleague who opens the address sees the same', async () => {
 
 test('one step leads to the comparison, and so does the address of Jaeger', async () => {
   await open(`/trace/${ids.order}?span=${spanID(2)}`);
-  assert.equal(await link('Compare with a typical one').getAttribute('href'), `${app}/compare?a=${ids.order}`);
-  assert.equal(await link('Compare this span with a typical one').getAttribute('href'), `${app}/compare?a=${ids.order}&span=${spanID(2)}`);
+  assert.equal(await link('Compare with a typical trace').getAttribute('href'), `${app}/compare?a=${ids.order}`);
+  assert.equal(await link('Compare with a typical span').getAttribute('href'), `${app}/compare?a=${ids.order}&span=${spanID(2)}`);
   await page.goto(`${app}/trace/${ids.order}...${ids.skew}?cohort=${ids.order}`);
   await page.waitForURL(`${app}/compare?a=${ids.order}&b=${ids.skew}`);
 });
@@ -159,11 +159,11 @@ test('clocks are aligned on request, with what was assumed', async () => {
   assert.match(await page.locator('.clock-note').innerText(), /about 1 h apart/);
   await button('Align clocks').press('Enter');
   await addressHas('clocks');
-  await page.getByRole('region', { name: 'Assumed about clocks' }).waitFor();
+  await page.getByRole('region', { name: 'Clock skew adjustments' }).waitFor();
   assert.equal(await page.evaluate(() => document.activeElement.textContent), 'Show times as sent');
   await open(`/trace/${ids.skew}?clocks=aligned&span=${spanID(3)}`);
   assert.equal(await duration(), '200 ms');
-  assert.match(await page.locator('.clock-note').innerText(), /clock of front is right[^]*back on back-7d9 is shown 1 h later: a request and its answer travel equally long \(± 15 ms\)/);
+  assert.match(await page.locator('.clock-note').innerText(), /clock of front is right[^]*back on back-7d9 is shown 1 h later: this assumes equal network latency in both directions \(± 15 ms\)/);
   assert.match(await page.locator('.detail').innerText(), /shown 1 h later than its clock said[^]*Starts at\s+\+35 ms/);
   await inspect('clocks');
   await button('Show times as sent').click();
@@ -186,7 +186,7 @@ test('SQL, JSON and stack traces are laid out, and attributes filtered', async (
   const [json, sql, stack] = await page.locator('.laid-out').allInnerTexts();
   assert.match(json, /^{\n {2}"order": 9223372036854775807,\n/);
   assert.match(sql, /\nLEFT JOIN stock s .*\nWHERE i.shop = \$1\n {2}AND s.state = 'on {2}hand'\n/);
-  assert.match(stack, /Items.java:42\)\n.*\n\t… 29 more lines of libraries\nCaused by: timeout$/);
+  assert.match(stack, /Items.java:42\)\n.*\n\t… 29 more lines of library frames\nCaused by: timeout$/);
   await inspect('details');
   await button('all of 33 lines').press('Enter');
   await button('less').waitFor();
@@ -259,7 +259,7 @@ test('several traces are dropped as lines, and the server learns nothing of them
   }, [...gzipSync(lines)]);
   await drop();
   await page.getByRole('heading', { name: '6 traces' }).waitFor();
-  assert.equal(await page.locator('.failed').innerText(), 'notes.txt: Line 1 is no JSON: it begins with “<b>no</b>”.');
+  assert.equal(await page.locator('.failed').innerText(), 'notes.txt: Line 1 is not JSON: it begins with “<b>no</b>”.');
   await inspect('upload');
   await link('shop POST /orders').press('Enter');
   await page.locator('#tab-related').click();
@@ -269,7 +269,7 @@ test('several traces are dropped as lines, and the server learns nothing of them
   assert.deepEqual([...new Set(asked)], [`GET ${app}/api/clew/links`]);
 
   await page.reload();
-  await page.getByText('files are not stored').waitFor();
+  await page.getByText('Files are not stored').waitFor();
   await drop();
   await page.locator('.detail h2', { hasText: 'read' }).waitFor();
 });

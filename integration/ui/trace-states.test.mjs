@@ -16,7 +16,7 @@ describe('states', () => {
     await f.open('/trace/nonsense');
     await f.page.getByRole('heading', { name: 'This is not a trace ID' }).waitFor();
     await f.open('/no/such/page');
-    await f.page.getByRole('heading', { name: 'There is no such page' }).waitFor();
+    await f.page.getByRole('heading', { name: 'Page not found' }).waitFor();
     assert.deepEqual(await axe(f.page), []);
   });
 
@@ -40,7 +40,7 @@ describe('states', () => {
     });
     await f.page.goto(`${f.clew.ui}/trace/${odd}`);
     await f.rows().first().waitFor();
-    assert.match(await f.page.locator('.banner').innerText(), /incomplete\. The server has just started .*; 2 of 5 places .* could not be read\./);
+    assert.match(await f.page.locator('.banner').innerText(), /incomplete\. The server has just started .*; 2 of 5 sources .* could not be read\./);
     assert.deepEqual(await axe(f.page), []);
   });
 });
@@ -53,7 +53,7 @@ describe('accessibility', () => {
       assert.deepEqual(await axe(f.page), [], 'timeline with matches');
       await f.page.keyboard.press('Enter');
       await f.page.locator('.detail').waitFor();
-      await f.page.getByTitle('Find them').click();
+      await f.page.getByTitle('Find the spans with errors').click();
       assert.deepEqual(await axe(f.page), [], 'details');
       for (const view of ['flame', 'table', 'json']) {
         await f.page.locator(`#tab-${view}`).click();
@@ -69,7 +69,7 @@ describe('accessibility', () => {
       assert.deepEqual(await axe(f.page), [], 'help');
       await f.open(`/trace/${odd}?span=${'3'.padStart(16, '0')}`, { colorScheme });
       await f.page.locator('.callout').waitFor();
-      await f.page.getByTitle('Show them').click();
+      await f.page.getByTitle('Show the warnings').click();
       assert.deepEqual(await axe(f.page), [], 'warnings');
     });
   }

@@ -44,7 +44,7 @@ describe('timeline', () => {
     assert.match(await f.selected().innerText(), /lost/);
     await f.page.keyboard.press('?');
     await f.page.locator('dialog[open]').waitFor();
-    assert.match(await f.page.locator('dialog').innerText(), /Fold, or go to the parent/);
+    assert.match(await f.page.locator('dialog').innerText(), /Collapse, or go to the parent/);
     await f.page.keyboard.press('Escape');
     await f.page.keyboard.press('t');
     assert.equal(await f.page.evaluate(() => document.documentElement.dataset.theme), 'dark');
@@ -207,7 +207,7 @@ describe('details', () => {
 
   test('warnings are said in words', async () => {
     await f.open(`/trace/${odd}`);
-    await f.page.getByTitle('Show them').click();
+    await f.page.getByTitle('Show the warnings').click();
     const text = await f.page.locator('.warning-list').innerText();
     assert.match(text, /starts 3 ms before its parent/);
     assert.match(text, /000000000000dead, is not in this trace/);
@@ -236,7 +236,7 @@ describe('other views', () => {
   test('tables', async () => {
     await f.open(`/trace/${big}?view=table`);
     await f.page.locator('.table-row').first().waitFor();
-    assert.equal(await f.page.getByRole('columnheader', { name: 'Own time' }).getAttribute('aria-sort'), 'descending');
+    assert.equal(await f.page.getByRole('columnheader', { name: 'Self time' }).getAttribute('aria-sort'), 'descending');
     await f.page.getByRole('button', { name: 'Spans', exact: true }).click();
     const counts = await f.page.locator('.stats [role=row] > :nth-child(3)').allInnerTexts();
     const numbers = counts.slice(1).map((s) => Number(s.replace(/\D/g, '')));

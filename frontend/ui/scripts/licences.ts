@@ -17,7 +17,7 @@ export function licences(): Plugin {
       const byText = new Map<string, string[]>();
       for (const name of [...folders.keys()].sort()) {
         const file = readdirSync(folders.get(name)!).find((f) => /^licen[cs]e/i.test(f));
-        if (!file) this.error(`${name} has no file with its licence`);
+        if (!file) this.error(`${name} has no licence file`);
         const text = readFileSync(join(folders.get(name)!, file), 'utf8').trim();
         byText.set(text, [...(byText.get(text) ?? []), name]);
       }

@@ -26,7 +26,7 @@ function check(what, names, budget) {
 
 const frame = [...scripts.keys()].find((name) => html.includes(name));
 if (scripts.get(frame).later.length === 0) throw new Error('no pages were found in the build');
-// The frame loads Services, Explore (whose script is named index) and Map ahead, whichever page is the first.
+// The shell prefetches Services, Explore (whose script is named index) and Map on every first visit.
 const ahead = scripts.get(frame).later.filter((name) => /^(services|index|map)-/.test(name));
 for (const page of scripts.get(frame).later) check(page, [frame, page, ...ahead], budgets.page);
 check('all pages and the editor', scripts.keys(), budgets.all);

@@ -1,9 +1,9 @@
 import { getJSON, type Answer } from './http';
 
-/** What was compared of a trace: all, or a span with those below it. Durations are seconds. */
+/** The compared part of a trace: the whole trace, or one span and its descendants. Durations are in seconds. */
 export interface Side {
   trace: string;
-  /** Of its root, as are service, name, start and duration. */
+  /** The ID of the root span. service, name, start and duration describe that span too. */
   span: string;
   service: string;
   name: string;
@@ -20,17 +20,17 @@ export interface Calls {
   count: number;
   errors?: number;
   total: number;
-  /** The time in which none of their children ran. */
+  /** Self time: the time during which none of the spans' children ran. */
   own: number;
-  /** Their part of the root's duration. */
+  /** The time that the spans spend on the root span's critical path. */
   critical: number;
-  /** Stands for them: the longest of those that failed, else of all. */
+  /** The representative span: the longest failed span, or the longest span if none failed. */
   span: string;
 }
 
 /** A call path. */
 export interface DiffRow {
-  /** The place of the nearest row above it, or -1; depth also counts those that are left out. */
+  /** The index of the nearest ancestor row, or -1. depth also counts omitted ancestors. */
   parent: number;
   depth: number;
   service: string;
@@ -38,7 +38,7 @@ export interface DiffRow {
   a?: Calls;
   b?: Calls;
   differs?: boolean;
-  /** The summary names it. */
+  /** True if the summary mentions this call path. */
   cause?: boolean;
 }
 
@@ -47,9 +47,9 @@ export interface DiffAttribute {
   key: string;
   a: string | null;
   b: string | null;
-  /** Places of rows, all of one service. */
+  /** Row indexes. The rows all belong to one service. */
   rows: number[];
-  /** It differs between any two traces: an ID, a time, a pod. */
+  /** True if the attribute differs between any two traces, such as an ID, a timestamp or a pod name. */
   incidental?: boolean;
 }
 
@@ -61,14 +61,14 @@ export interface Diff {
   omittedRows?: number;
   attributes: DiffAttribute[];
   omittedAttributes?: number;
-  /** How B was chosen, if nobody named it. */
+  /** How the server chose trace B, if the request did not name it. */
   typical?: { how: string; calls: number; start: number; end: number; query: string };
 }
 
-/** All but a may be empty. Without b it is a typical call of the hour before, or of ago earlier. */
+/** Only a is required. Without b, the server picks a typical call from the previous hour, or from `ago` earlier. */
 export type DiffRequest = Record<'a' | 'b' | 'span' | 'bSpan' | 'ago', string>;
 
-/** Without what is empty. */
+/** Returns the request's non-empty fields as query parameters. */
 export const diffQuery = (r: Partial<DiffRequest>): Record<string, string> => Object.fromEntries(Object.entries(r).filter(([, v]) => v));
 
 export const getDiff = (r: DiffRequest, signal?: AbortSignal): Promise<Answer<Diff>> => getJSON<Diff>('api/clew/compare', diffQuery(r), signal);

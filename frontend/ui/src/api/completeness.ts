@@ -1,13 +1,13 @@
-/** What an answer lacks, as the header Clew-Completeness says. */
+/** The parsed Clew-Completeness header, which says what a response is missing. */
 export interface Completeness {
   planned: number;
   failed: number;
-  /** The server has just started and still reads its log. */
+  /** The server has just started and is still replaying its WAL. */
   replaying: boolean;
 }
 
-/** Reads "incomplete; planned=5; read=4; pruned=0; failed=1; replaying"; null
- * without a header, which is a complete answer. */
+/** Parses "incomplete; planned=5; read=4; pruned=0; failed=1; replaying". Returns null without a header, which
+ * means that the response is complete. */
 export function parseCompleteness(header: string | null): Completeness | null {
   if (!header) return null;
   const parts = header.split(';').map((p) => p.trim());
@@ -18,11 +18,11 @@ export function parseCompleteness(header: string | null): Completeness | null {
   return { planned: count('planned'), failed: count('failed'), replaying: parts.includes('replaying') };
 }
 
-/** Says it to a person. */
+/** Describes the missing data for the user. */
 export function incompleteText(c: Completeness): string {
   const parts: string[] = [];
-  if (c.replaying) parts.push('the server has just started and is still reading its log, so recent spans may be missing');
-  if (c.failed > 0) parts.push(`${c.failed} of ${c.planned} places where spans are kept could not be read`);
+  if (c.replaying) parts.push('the server has just started and is still replaying its WAL, so recent spans may be missing');
+  if (c.failed > 0) parts.push(`${c.failed} of ${c.planned} sources (blocks or ingesters) could not be read`);
   if (parts.length === 0) parts.push('the server could not read everything');
   const text = parts.join('; ');
   return text[0].toUpperCase() + text.slice(1) + '.';

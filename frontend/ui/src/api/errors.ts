@@ -1,7 +1,7 @@
 import { rangeParams, type TimeRange } from '../model/time-range';
 import { getJSON, type Answer } from './http';
 
-/** The errors of a group in a service, or in an operation or a version of one. */
+/** An error group's count in one service, or in one operation or version of a service. */
 export interface ErrorShare {
   service: string;
   name?: string;
@@ -10,14 +10,14 @@ export interface ErrorShare {
   last: number;
 }
 
-/** Errors of one kind: Group of frontend/errorgroups. Texts have <*> for what varies. */
+/** An error group (Group in frontend/errorgroups). In its texts, <*> replaces the variable parts. */
 export interface ErrorGroup {
   id: string;
   exception: boolean;
   type?: string;
   message?: string;
   place?: { function?: string; file?: string };
-  /** The root cause of a wrapper exception; `more` counts the further ones of an aggregate. */
+  /** The root cause of a wrapper exception. `more` counts the other causes of an aggregate exception. */
   cause?: { type?: string; message?: string; more?: number };
   service?: string;
   operation?: string;
@@ -46,10 +46,10 @@ export interface ErrorGroups {
   beforeStart: number;
   countedFrom?: number;
   nothingBefore?: boolean;
-  /** The bounds that were reached, in sentences. */
+  /** A sentence for each limit that was reached. */
   cut?: string[];
 }
 
-/** An empty service or group is all. */
+/** Fetches the error groups. An empty service or group means no filter. */
 export const getErrors = (range: TimeRange, service: string, group: string, signal: AbortSignal): Promise<Answer<ErrorGroups>> =>
   getJSON('api/clew/errors', { ...rangeParams(range), service, group, stacks: 'true' }, signal);

@@ -1,13 +1,13 @@
 import { rangeParams } from '../model/time-range';
 import { getJSON, type Answer } from './http';
 
-/** What the affected calls share. */
+/** An attribute value that the affected calls have in common. */
 export interface Cause {
-  /** As TraceQL writes it. */
+  /** In TraceQL syntax. */
   attribute: string;
   value: string;
   condition: string;
-  /** The share of the affected calls that have it, and of the others. */
+  /** The fraction of the affected calls that have the value. `others` is the fraction of the other calls. */
   affected: number;
   others: number;
 }
@@ -17,7 +17,7 @@ export interface SpanRef {
   spanId: string;
 }
 
-/** Something that is wrong. Times are milliseconds since 1970, durations seconds. */
+/** A latency or error regression. Times are Unix milliseconds, and durations are seconds. */
 export interface Finding {
   id: string;
   kind: 'slow' | 'errors';
@@ -25,7 +25,7 @@ export interface Finding {
   operation?: string;
   dependency?: string;
   since: number;
-  /** Absent while it goes on. */
+  /** Absent while the regression is ongoing. */
   until?: number;
   title: string;
   measure: string;
@@ -35,9 +35,9 @@ export interface Finding {
   series: { start: number; step: number; values: (number | null)[] };
   causes?: Cause[];
   message?: string;
-  /** Callers that only suffer from it. */
+  /** Upstream callers that are affected but are not the cause. */
   suffering?: string[];
-  /** All calls in question, and the affected ones. */
+  /** TraceQL for all relevant calls. The next field selects the affected calls. */
   query: string;
   selection: string;
   example?: SpanRef;
@@ -48,6 +48,6 @@ export interface Findings {
   findings: Finding[];
 }
 
-/** Without causes no spans are read, and the answer is there at once. */
+/** Fetches the findings. Without causes, the server reads no spans and responds quickly. */
 export const getFindings = (range: { from: number; to: number }, causes: boolean, signal?: AbortSignal): Promise<Answer<Findings>> =>
   getJSON<Findings>('api/clew/findings', { ...rangeParams(range), causes: String(causes) }, signal);

@@ -3,11 +3,11 @@ import { getJSON, type Answer } from './http';
 
 export type NodeKind = 'service' | 'database' | 'cache' | 'queue' | 'external' | 'user';
 
-/** Of some calls. Durations are seconds, and 0 without calls. */
+/** RED metrics for a set of calls. Durations are in seconds, and are 0 if there are no calls. */
 export interface Figures {
   calls: number;
   errors: number;
-  /** Calls a second. */
+  /** Calls per second. */
   rate: number;
   mean: number;
   p50: number;
@@ -18,25 +18,26 @@ export type Trouble = 'failing' | 'slower' | 'gone';
 
 export interface Health {
   now: Figures;
-  /** Absent if the time before had no such calls. */
+  /** Absent if the previous period had no such calls. */
   before?: Figures;
-  /** Absent for the healthy. */
+  /** Absent if healthy. */
   trouble?: Trouble[];
-  /** The time before had other calls, but none of these. */
+  /** True if the previous period had other calls, but none of these. */
   new?: boolean;
 }
 
-/** Its figures are those of all calls to it, with the time that it took itself. */
+/** A service graph node. Its metrics cover all incoming calls, with the latency that the node itself measured. */
 export interface GraphNode extends Health {
-  /** That of no other node. */
+  /** Unique among the nodes. */
   name: string;
   kind: NodeKind;
-  /** What spans call it, if that is not its name. */
+  /** The name that spans use for the node, if it differs from name. */
   peer?: string;
   namespace?: string;
 }
 
-/** Its durations are the time that the caller waited. What had calls only before has 0 now. */
+/** A service graph edge. Latency is measured at the caller. An edge with calls only in the previous period has 0
+ * calls now. */
 export interface GraphEdge extends Health {
   from: string;
   to: string;
@@ -45,16 +46,16 @@ export interface GraphEdge extends Health {
 export interface Graph {
   nodes: GraphNode[];
   edges: GraphEdge[];
-  /** The whole minutes that were counted, in milliseconds since 1970; the time before ends at start. */
+  /** The whole minutes that were counted, in Unix milliseconds. The previous period ends at start. */
   start: number;
   end: number;
   beforeStart: number;
-  /** The tenant may not ask for so much time. */
+  /** True if the range was shortened to the tenant's limit. */
   shortened?: boolean;
   omittedEdges?: number;
   namespacesMissing?: boolean;
 }
 
-/** Who calls whom: all, or the callers and callees of a service. */
+/** Fetches the whole service graph, or only the callers and callees of one service. */
 export const getGraph = (range: { from: number; to: number }, service?: string, signal?: AbortSignal): Promise<Answer<Graph>> =>
   getJSON<Graph>('api/clew/graph', { ...rangeParams(range), ...(service ? { service } : {}) }, signal);

@@ -2,17 +2,17 @@ import { apiURL } from '../app/router';
 import { createStore } from '../app/store';
 import { parseCompleteness, type Completeness } from './completeness';
 
-/** An answer of the API, and what is missing from it. */
+/** An API response, with its completeness. */
 export interface Answer<T> {
   value: T;
-  /** null: nothing is missing. */
+  /** null if the response is complete. */
   incomplete: Completeness | null;
 }
 
-/** What went wrong with a request, in words for the page. */
+/** A failed request, with a message for the user. */
 export class APIError extends Error {
   constructor(
-    /** HTTP status; 0 if there was no answer. */
+    /** The HTTP status, or 0 if there was no response. */
     readonly status: number,
     message: string,
     readonly incomplete: Completeness | null = null,
@@ -21,15 +21,14 @@ export class APIError extends Error {
   }
 }
 
-/** The last answer was that nobody is logged in. */
+/** True if the last response said that the user is not logged in. */
 export const loggedOut = createStore(false);
 
-/** Gets a route ("api/v3/services") as text. Throws APIError, or the signal's
- * reason if it is aborted. */
+/** Fetches a route ("api/v3/services") as text. Throws APIError, or the signal's reason if it is aborted. */
 export const getText = (route: string, params: Record<string, string> | string[][], signal?: AbortSignal): Promise<Answer<string>> =>
   request(route, params, { signal, headers: { Accept: 'application/json' } });
 
-/** Sends a value as JSON, or nothing, and reads the JSON that comes back. */
+/** Sends a request with an optional JSON body, and parses the JSON response. */
 export async function sendJSON<T>(method: 'POST' | 'PUT' | 'DELETE', route: string, value?: unknown): Promise<T> {
   const headers = { Accept: 'application/json', 'Content-Type': 'application/json' };
   return parseJSON<T>((await request(route, {}, { method, headers, body: JSON.stringify(value) })).value);
@@ -45,7 +44,7 @@ async function request(route: string, params: Record<string, string> | string[][
     body = await res.text();
   } catch (err) {
     if (init.signal?.aborted) throw err;
-    throw new APIError(0, 'The server did not answer.');
+    throw new APIError(0, 'The server did not respond.');
   }
   loggedOut.set(res.status === 401);
   const incomplete = parseCompleteness(res.headers.get('Clew-Completeness'));
@@ -53,7 +52,7 @@ async function request(route: string, params: Record<string, string> | string[][
   return { value: body, incomplete };
 }
 
-/** Gets a route as JSON; the caller says what it holds. */
+/** Fetches a route as JSON. The caller asserts the type. */
 export async function getJSON<T>(route: string, params: Record<string, string>, signal?: AbortSignal): Promise<Answer<T>> {
   const { value, incomplete } = await getText(route, params, signal);
   return { value: parseJSON<T>(value), incomplete };
@@ -63,11 +62,11 @@ export function parseJSON<T>(text: string): T {
   try {
     return JSON.parse(text) as T;
   } catch {
-    throw new APIError(0, 'The answer is not the JSON of this API: is a proxy or a login page in between?');
+    throw new APIError(0, 'The response is not JSON from this API. A proxy or a login page may have intercepted the request.');
   }
 }
 
-/** The message in an error of the v3 API, of the older one, of the gateway, or in plain text. */
+/** Extracts the message from an error body of the v3 API, the legacy API or the gateway, or from plain text. */
 function errorText(body: string): string {
   try {
     const e = JSON.parse(body) as { error?: { message?: string } | string; errors?: { msg?: string }[] };

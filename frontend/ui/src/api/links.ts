@@ -8,7 +8,7 @@ import type { OTLPKeyValue } from './otlp';
 /** The tenant's links to other tools. */
 export const getLinkPatterns = (signal: AbortSignal): Promise<Answer<LinkPatterns>> => getJSON('api/clew/links', {}, signal);
 
-/** A trace at the other end of links. */
+/** A trace that is related to the current one by span links. */
 export interface RelatedTrace {
   id: string;
   service: string;
@@ -17,22 +17,22 @@ export interface RelatedTrace {
   start: bigint;
   /** Nanoseconds. */
   duration: number;
-  /** Its first span that links here. */
+  /** The first of its spans that links to the current trace. */
   span?: string;
-  /** The spans that it links to, of any trace. */
+  /** The IDs of the spans that it links to, in any trace. */
   targets: string[];
 }
 
-/** So many related traces are asked for. */
+/** The maximum number of related traces to fetch. */
 export const mostRelated = 50;
 
 type Range = { from: number; to: number };
 
-/** The newest traces of a time with a link to this one. */
+/** Fetches the newest traces in the range that link to the given trace. */
 export const getLinkingTraces = (id: string, range: Range, signal: AbortSignal): Promise<Answer<RelatedTrace[]>> =>
   search(`${spanset(`link:traceID = ${quote(id)}`, `trace:id != ${quote(id)}`)} | select(link:spanID)`, range, signal);
 
-/** Those of some traces that are stored in a time. */
+/** Fetches the traces with the given IDs that are stored in the range. */
 export const getTracesOf = async (ids: string[], range: Range, signal: AbortSignal): Promise<Answer<RelatedTrace[]>> =>
   ids.length === 0 ? { value: [], incomplete: null } : search(spanset(ids.map((id) => `trace:id = ${quote(id)}`).join(' || ')), range, signal);
 

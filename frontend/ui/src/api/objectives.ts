@@ -4,13 +4,14 @@ export interface Objective {
   name: string;
   service: string;
   operation?: string;
-  /** The share of calls that are to be good. */
+  /** The target fraction of good calls. */
   target: number;
   fasterThanSeconds?: number;
   /** "30d". */
   window: string;
   alerts: { state: string }[] | null;
-  /** 1: all; below 0: missed. Absent until it has been evaluated. */
+  /** The remaining error budget: 1 is all of it, and below 0 means that the SLO is missed. Absent until the first
+   * evaluation. */
   budgetLeft?: number;
   windows?: { window: string; burnRate: number }[];
 }

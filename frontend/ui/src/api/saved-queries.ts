@@ -1,6 +1,6 @@
 import { getJSON, sendJSON, type Answer } from './http';
 
-/** A query that the server keeps for all readers of the tenant. */
+/** A saved query that the server stores for all users of the tenant. */
 export interface TeamQuery {
   id: string;
   name: string;
@@ -13,7 +13,7 @@ export interface TeamQuery {
 export interface TeamQueries {
   queries: TeamQuery[];
   maySave: boolean;
-  /** Why not. */
+  /** Why the user cannot save queries. */
   reason?: string;
 }
 
@@ -21,7 +21,7 @@ const route = 'api/clew/queries';
 
 export const getTeamQueries = (signal: AbortSignal): Promise<Answer<TeamQueries>> => getJSON(route, {}, signal);
 
-/** Without replace, a name that another query has is refused with status 409. */
+/** Saves a team query. Unless replace is set, an existing name fails with status 409. */
 export const saveTeamQuery = (name: string, query: string, replace: boolean): Promise<TeamQueries> => sendJSON('PUT', route, { name, query, replace });
 
 export const deleteTeamQuery = (id: string): Promise<TeamQueries> => sendJSON('DELETE', `${route}/${id}`);

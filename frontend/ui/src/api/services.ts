@@ -5,7 +5,7 @@ import { getJSON, type Answer } from './http';
 /** A value for each point, null where there is none. */
 export type Line = (number | null)[];
 
-/** Calls a second, the share of errors, and durations in seconds. */
+/** Calls per second, error ratio, and durations in seconds. */
 export interface Lines {
   rate: Line;
   errors: Line;
@@ -13,7 +13,7 @@ export interface Lines {
   p95: Line;
 }
 
-/** A figure that surely differs from that of the time before. */
+/** A metric that differs significantly from the previous period. */
 export interface Change {
   of: 'errors' | 'p95' | 'mean' | 'rate';
   before: number;
@@ -24,9 +24,9 @@ export interface Change {
 /** A service, or one of its operations. */
 export interface Row extends Health {
   name: string;
-  /** Of an operation. */
+  /** The span kind. Only operations have one. */
   kind?: string;
-  /** Its calls are SERVER and CONSUMER spans. */
+  /** True if the calls are counted from SERVER and CONSUMER spans. */
   incoming: boolean;
   change?: Change;
   lines: Lines;
@@ -41,13 +41,13 @@ export interface Points {
 }
 
 export interface Overview extends Points {
-  /** What changed most comes first. */
+  /** Sorted by the size of the change, largest first. */
   services: Row[];
   operations?: Row[];
   omitted?: number;
   shortened?: boolean;
 }
 
-/** How all services do, or one and its operations. */
+/** Fetches the metrics of all services, or of one service and its operations. */
 export const getOverview = (range: { from: number; to: number }, service: string | undefined, signal?: AbortSignal): Promise<Answer<Overview>> =>
   getJSON<Overview>('api/clew/services', { ...rangeParams(range), ...(service === undefined ? {} : { service }) }, signal);

@@ -10,8 +10,8 @@ export interface SlowestQuery {
   limit: number;
 }
 
-/** The slowest of all traces that have a span of a service in a range, the slowest first. The match of
- * each is the first such span. */
+/** Fetches the slowest traces that have a span of the service in the range, slowest first. Each trace's match is
+ * the first such span. */
 export async function getSlowest({ from, to, ...rest }: SlowestQuery, signal?: AbortSignal): Promise<Answer<TraceSummary[]>> {
   const a = await getSummaries({ ...rest, startMin: from, startMax: to, sort: 'slowest' }, signal);
   return { ...a, value: a.value.traces };

@@ -4,36 +4,36 @@ import { rangeParams } from '../model/time-range';
 
 export interface DifferentValue {
   value: string;
-  /** TraceQL that selects the spans with it. */
+  /** TraceQL that selects the spans with this value. */
   condition: string;
-  /** Shares of 1. */
+  /** Fractions from 0 to 1. */
   selected: number;
   rest: number;
 }
 
 export interface Difference {
   attribute: string;
-  /** From 0, the same in the selection and the rest, to 1. */
+  /** From 0 (the same distribution in the selection and the other spans) to 1. */
   score: number;
-  /** It only says again what was selected by. */
+  /** True if the attribute only repeats the selection's condition. */
   restates: boolean;
-  /** From the most typical of the selection to the most typical of the rest. */
+  /** Sorted from the most typical of the selection to the most typical of the other spans. */
   values: DifferentValue[];
 }
 
 export interface Differences {
-  /** Spans. */
+  /** Span counts. */
   selected: number;
   rest: number;
   /** The most different first. */
   attributes: Difference[];
-  /** Attributes that differ less than all of these. */
+  /** The number of omitted attributes, which all have lower scores. */
   more?: number;
-  /** What it lacks, in words. */
+  /** A description of the missing data. */
   incomplete?: string;
 }
 
-/** How a selection of some spans differs from the rest of them. */
+/** Fetches how the selected spans differ from the other matching spans. */
 export async function getDifferences(spans: string, s: Selection, time: { from: number; to: number }, signal: AbortSignal): Promise<Answer<Differences>> {
   if ((s.from ?? 0) >= time.to || (s.to ?? Infinity) <= (s.from ?? time.from)) return { value: { selected: 0, rest: 0, attributes: [] }, incomplete: null };
   const params: Record<string, string> = { q: spans, selection: s.spanset, ...rangeParams(time), limit: '50' };

@@ -1,4 +1,4 @@
-// Names of fields and their values, over Tempo's API, for completion.
+// Fetches field names and values for autocomplete from the Tempo API.
 import { getJSON } from './http';
 import { rangeParams } from '../model/time-range';
 import { attribute, quote, spanset } from '../model/traceql';
@@ -18,7 +18,7 @@ export const intrinsicFields = [...first, ...last];
 
 export const mostValues = 500;
 
-// Each key that is pressed asks again, mostly for the same.
+// Caches requests, because each keystroke usually repeats the previous one.
 const asked = new Map<string, Promise<unknown>>();
 
 function once<T>(route: string, params: Record<string, string>): Promise<T> {
@@ -34,14 +34,15 @@ function once<T>(route: string, params: Record<string, string>): Promise<T> {
 
 const among = (spans: string, time: Time): Record<string, string> => ({ ...rangeParams(time), ...(spans === spanset() ? {} : { q: spans }) });
 
-/** The fields that some spans have, as TraceQL writes them; the most used come first. */
+/** Returns the fields of the given spans in TraceQL syntax, most used first. */
 export async function getFields(spans: string, time: Time): Promise<string[]> {
   const { scopes = [] } = await once<{ scopes?: { name: string; tags?: string[] }[] }>('tempo/api/v2/search/tags', { ...among(spans, time), limit: '2000' });
   const attributes = scopes.filter((s) => s.name !== 'intrinsic').flatMap((s) => (s.tags ?? []).map((name) => attribute(s.name, name)));
   return [...new Set([...first, ...attributes, ...last])];
 }
 
-/** The values of a field in some spans, as TraceQL writes them. Of very many, those that hold what is typed. */
+/** Returns a field's values in the given spans, in TraceQL syntax. If there are very many, returns only values that
+ * contain the typed text. */
 export async function getValues(field: string, spans: string, time: Time, typed = ''): Promise<string[]> {
   if (isDuration(field)) return typed ? [] : ['100ms', '500ms', '1s', '5s'];
   if (isKeyword(field)) return field.endsWith('status') ? statuses : kinds;

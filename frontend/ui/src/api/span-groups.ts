@@ -6,7 +6,7 @@ import { isDuration, isKeyword, narrow } from '../model/traceql-query';
 
 /** The spans that have one value of a field. */
 export interface Group {
-  /** null: they lack the field. */
+  /** null for spans that lack the field. */
   value: string | null;
   /** TraceQL that selects them. */
   condition: string;
@@ -15,13 +15,13 @@ export interface Group {
   /** Nanoseconds. */
   p50: number | null;
   p95: number | null;
-  /** Spans by column. */
+  /** The span count per column. */
   line: number[];
 }
 
 export interface Groups {
   groups: Group[];
-  /** There are values that fewer spans have. */
+  /** True if less frequent values were omitted. */
   more: boolean;
   cut: string;
 }
@@ -35,14 +35,15 @@ function conditionOf(field: string, v: WireValue | undefined): string {
   return `${field} = ${v.stringValue === undefined || isKeyword(field) || isDuration(field) ? valueText(v) : quote(v.stringValue)}`;
 }
 
-// Grouped by one field, Tempo's API gives spans that lack it the text "nil". Grouped by two it
-// leaves the label out, and only so are they told from spans that have this text.
+// When grouping by one field, the Tempo API labels spans that lack the field with the text "nil". When grouping by
+// two, it omits the label, which is the only way to distinguish them from spans whose value is "nil".
 const nil: WireValue = { stringValue: 'nil' };
 
 const same = (a: WireValue | undefined, b: WireValue | undefined): boolean => JSON.stringify(a) === JSON.stringify(b);
 const total = (list: Series[]): number => sum(list.flatMap((s) => s.values.map((n) => n ?? 0)));
 
-/** The most frequent values of a field. They are found first, so that an ID with a million of them costs no more to show than a region. */
+/** Fetches the groups for a field's most frequent values. It finds those values first, so that a high-cardinality
+ * ID costs no more to show than a region. */
 export async function getGroups(spans: string, field: string, c: Columns, signal: AbortSignal): Promise<Answer<Groups>> {
   const top = await getTotals(`${spans} | count_over_time() by (${field}) | topk(${mostGroups + 1})`, c, signal);
   const found = top.value.series.filter((s) => s.values[0]).map((s) => s.labels[0].value);

@@ -1,4 +1,4 @@
-// Searches in TraceQL, over Tempo's API.
+// TraceQL searches through the Tempo API.
 import { getJSON, type Answer } from './http';
 import { labelText, type Label } from './span-metrics';
 import { apiURL } from '../app/router';
@@ -18,9 +18,9 @@ export interface Match {
   duration: number;
   failed: boolean;
   message: string;
-  /** The service and the name of the root span; empty if it is not there. */
+  /** The root span's service and name. Empty if the root span is missing. */
   root: string;
-  /** Spans of the trace: those selected, and all. */
+  /** The number of matching spans in the trace. `spans` is the total. */
   matched: number;
   spans: number;
 }
@@ -33,7 +33,7 @@ interface Wire {
   serviceStats?: Record<string, { spanCount?: number }>;
 }
 
-/** The newest traces with such spans, unless tail is another order. */
+/** Fetches the newest traces with matching spans, unless tail specifies another order. */
 export async function getMatches(spans: string, tail: string, time: { from: number; to: number }, limit: number, signal: AbortSignal): Promise<Answer<Match[]>> {
   if (time.from >= time.to) return { value: [], incomplete: null };
   const q = `${spans} | select(resource.service.name, status, statusMessage) ${tail}`;
@@ -54,8 +54,9 @@ function match(t: Wire): Match[] {
   }];
 }
 
-/** Has the server read a query as it was typed, for a time without spans: the columns in its
- * answers to the queries made from it are of no use to a person. Any other failure is theirs to report. */
+/** Validates the query as typed, by running it over a time range without spans. Errors from derived queries have
+ * column numbers that do not match the user's text. Other failures are ignored here, because the derived queries
+ * report them. */
 export async function getMistake(q: string, metrics: boolean, signal: AbortSignal): Promise<Answer<Mistake | null>> {
   if (!q) return { value: null, incomplete: null };
   const url = apiURL(metrics ? 'tempo/api/metrics/query' : 'tempo/api/search');

@@ -1,4 +1,4 @@
-// Metrics queries in TraceQL, over Tempo's API.
+// TraceQL metrics queries through the Tempo API.
 import { getJSON, type Answer } from './http';
 import { heatOf, type Columns, type Heat } from '../model/heatmap';
 import { rangeParams } from '../model/time-range';
@@ -24,13 +24,13 @@ interface Wire {
 
 export interface Series {
   labels: Label[];
-  /** By column; null where there is none. An instant query has one. */
+  /** One value per column, or null if there is none. An instant query has a single value. */
   values: (number | null)[];
 }
 
 export interface Metrics {
   series: Series[];
-  /** Why a limit has cut the answer; empty if none has. */
+  /** Why a limit truncated the result. Empty if it is not truncated. */
   cut: string;
 }
 
@@ -39,12 +39,12 @@ export const valueText = (v: WireValue): string =>
 
 export const labelText = (labels: Label[], key: string): string => valueText(labels.find((l) => l.key === key)?.value ?? {});
 
-/** JSON of protobuf leaves out 0, and has what is no number as text. */
+/** Protobuf JSON omits 0, and encodes NaN and infinities as strings. */
 const finite = (v: number | string = 0): number | null => (typeof v === 'number' ? v : null);
 
 const cutOf = (a: Answer<Wire>): string => (a.value.status === 'PARTIAL' && !a.incomplete ? a.value.message ?? 'a limit was reached' : '');
 
-/** A value for each column. A point stands for the time that ends with it. */
+/** Runs a range query with one value per column. A point covers the interval that ends at its timestamp. */
 export async function getSeries(q: string, c: Columns, signal: AbortSignal): Promise<Answer<Metrics>> {
   const time = rangeParams({ from: c.count > 1 ? c.from + c.step : c.from, to: c.to });
   const a = await getJSON<Wire>('tempo/api/metrics/query_range', { q, ...time, step: `${c.step / 1000}s`, exemplars: '0' }, signal);
@@ -59,7 +59,7 @@ export async function getSeries(q: string, c: Columns, signal: AbortSignal): Pro
   return { ...a, value: { series, cut: cutOf(a) } };
 }
 
-/** One value for all columns together. */
+/** Runs an instant query with one value for the whole range. */
 export async function getTotals(q: string, c: Columns, signal: AbortSignal): Promise<Answer<Metrics>> {
   const a = await getJSON<Wire>('tempo/api/metrics/query', { q, ...rangeParams(c) }, signal);
   return { ...a, value: { series: (a.value.series ?? []).map((s) => ({ labels: s.labels ?? [], values: [finite(s.value)] })), cut: cutOf(a) } };

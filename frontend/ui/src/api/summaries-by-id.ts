@@ -1,8 +1,8 @@
 import { getText, parseJSON, type Answer } from './http';
 import type { TraceSummary } from './summaries';
 
-// The v3 API has no way to ask for several traces by ID, the older one has. It
-// gives whole traces, which are added up here as the server does for a search.
+// The v3 API cannot fetch several traces by ID, but the legacy API can. It returns whole traces, which this file
+// summarizes as the server does for a search.
 
 interface LegacySpan {
   spanID: string;
@@ -27,7 +27,7 @@ interface Envelope {
 
 export interface TracesByID {
   found: TraceSummary[];
-  /** IDs of which no span is stored. */
+  /** The requested IDs that have no stored spans. */
   missing: string[];
 }
 

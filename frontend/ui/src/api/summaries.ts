@@ -2,14 +2,14 @@ import { getText, parseJSON, type Answer } from './http';
 
 export type Sort = 'newest' | 'slowest';
 
-/** Which of the traces that match are wanted. */
+/** The time range, limit and order of a trace list. */
 export interface ListQuery {
   /** Milliseconds since 1970, both included. */
   startMin: number;
-  /** Undefined: no end, so that traces which lie ahead of now are there too. */
+  /** Undefined means no end, so that traces with future timestamps are included. */
   startMax?: number;
   limit: number;
-  /** The slowest are those of all traces in the range. */
+  /** "slowest" considers all traces in the range. */
   sort?: Sort;
 }
 
@@ -22,25 +22,25 @@ export interface SummaryQuery extends ListQuery {
   durationMax?: string;
   /** Values match by their text; error=true matches spans with an error. */
   attributes?: Record<string, string>;
-  /** Values under any key. */
+  /** Values to match under any key. */
   values?: string[];
 }
 
-/** Where a value stands: span.user.id, event.order, span:id. */
+/** The field in which a value was found, such as span.user.id, event.order or span:id. */
 export interface FoundValue {
   key: string;
   value: string;
 }
 
-/** The first span of a trace that fits what was asked. */
+/** The first span of a trace that matches the search. */
 export interface Match {
   spanId: string;
   service: string;
   name: string;
-  /** As those of the trace. */
+  /** In the same units as the trace's start and duration. */
   start: bigint;
   duration: number;
-  /** How many spans fit. */
+  /** The number of matching spans. */
   of: number;
   found?: FoundValue[];
 }
@@ -63,19 +63,19 @@ export interface TraceSummary {
 
 export interface Listing {
   traces: TraceSummary[];
-  /** Where these traces have what was asked for, the most frequent first. */
+  /** The fields in which these traces have the searched values, most frequent first. */
   keys: (FoundValue & { traces: number })[];
   /** The limit is reached, and others may match. */
   more: boolean;
 }
 
-/** What a pasted text has found. */
+/** The result of looking up pasted text. */
 export interface Pasted extends Listing {
-  /** What was looked for, without quotes and the like. */
+  /** The normalized value, without quotes or similar wrapping. */
   value: string;
-  /** The same in TraceQL. */
+  /** The equivalent TraceQL query. */
   query: string;
-  /** The trace that the text names, if that is stored. */
+  /** The trace that the text identifies, if it is stored. */
   traceId?: string;
 }
 
@@ -90,7 +90,7 @@ export function getSummaries(q: SummaryQuery, signal?: AbortSignal): Promise<Ans
   return getListing('api/clew/search', [...asked, ...(q.values ?? []).map((v) => ['value', v])], q, signal);
 }
 
-/** The traces that have what a text stands for: an ID of a trace or a span, or any value. */
+/** Looks up pasted text as a trace ID, a span ID or an attribute value. */
 export const getPasted = (text: string, q: ListQuery, signal?: AbortSignal): Promise<Answer<Pasted>> =>
   getListing('api/clew/find', [['text', text]], q, signal);
 

@@ -3,7 +3,7 @@ import type { OTLPTraces } from './otlp';
 
 export interface TraceAnswer {
   traces: OTLPTraces;
-  /** The answer as it came; exact where numbers are concerned. */
+  /** The raw response body, which keeps numbers exact. */
   text: string;
 }
 

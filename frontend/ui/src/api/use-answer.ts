@@ -6,20 +6,19 @@ export type Loaded<T> =
   | { state: 'failed'; error: APIError }
   | { state: 'loaded'; answer: Answer<T> };
 
-/** Runs a request when the component appears and whenever key changes, and
- * cancels it when it is no longer wanted. */
+/** Runs a request on mount and whenever key changes. It cancels the request on unmount or when key changes again. */
 export function useAnswer<T>(key: string, get: (signal: AbortSignal) => Promise<Answer<T>>): Loaded<T> & { again: () => void } {
   const [attempt, setAttempt] = useState(0);
   const [result, setResult] = useState<{ key: string; loaded: Loaded<T> } | null>(null);
   const wanted = `${attempt} ${key}`;
-  // Not useEffect, which would wait for a frame before it asks.
+  // useEffect would delay the request by a frame.
   useLayoutEffect(() => {
     const abort = new AbortController();
     get(abort.signal).then(
       (answer) => setResult({ key: wanted, loaded: { state: 'loaded', answer } }),
       (err: unknown) => {
         if (abort.signal.aborted) return;
-        const error = err instanceof APIError ? err : new APIError(0, `The page could not read the answer: ${String(err)}`);
+        const error = err instanceof APIError ? err : new APIError(0, `The page could not read the response: ${String(err)}`);
         setResult({ key: wanted, loaded: { state: 'failed', error } });
       },
     );

@@ -1,20 +1,20 @@
 import type { Answer } from './http';
 import { useAnswer, type Loaded } from './use-answer';
 
-/** So many answers are kept; the one used longest ago goes first. */
+/** The capacity of the LRU response cache. */
 const most = 60;
 
 const kept = new Map<string, { version: string; answer: Answer<unknown> }>();
 
 export type Kept<T> = Loaded<T> & {
-  /** An older answer is shown while the new one is fetched. */
+  /** True while an older response is shown and the new one is loading. */
   stale: boolean;
   again: () => void;
 };
 
-/** useAnswer with answers that stay between pages. key says what is asked, and
- * version when: an answer of the same version is not fetched again, one of
- * another is shown until the new one is there. */
+/** Like useAnswer, but caches responses across pages. key identifies the request, and version its freshness. A
+ * cached response with the same version is not fetched again. One with another version is shown until the new
+ * response arrives. */
 export function useKept<T>(key: string, version: string, get: (signal: AbortSignal) => Promise<Answer<T>>): Kept<T> {
   const fresh = useAnswer<T>(`${version} ${key}`, async (signal) => {
     const had = kept.get(key);

@@ -6,7 +6,7 @@ import { getJSON, type Answer } from './http';
 import type { Change } from './services';
 import { useKept } from './use-kept';
 
-/** The arrival of a version; at is in milliseconds since 1970. */
+/** A deployment of a new version. at is in Unix milliseconds. */
 export interface VersionMark {
   at: number;
   service: string;
@@ -15,8 +15,7 @@ export interface VersionMark {
 
 const none: VersionMark[] = [];
 
-/** The versions that arrived in the range, oldest first: none while they are
- * not known. All pages share one answer. */
+/** Returns the deployments in the range, oldest first, or none until they are loaded. All pages share one response. */
 export function useVersionMarks(range: ShownRange, service?: string): VersionMark[] {
   const got = useKept(`deployments ${range.name}`, range.version, (signal) =>
     getJSON<{ deployments: VersionMark[] }>('api/clew/deployments', rangeParams(range), signal));
@@ -25,11 +24,11 @@ export function useVersionMarks(range: ShownRange, service?: string): VersionMar
 }
 
 export interface Version extends Figures {
-  /** Empty for spans without one. */
+  /** Empty for spans without a version. */
   name: string;
   first: number;
   last: number;
-  /** The version that it is compared with; absent for that one. */
+  /** The baseline version. Absent for the baseline itself. */
   against?: string;
   differences: (Change & { name: string; kind: string })[];
 }

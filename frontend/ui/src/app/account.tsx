@@ -5,8 +5,7 @@ import { loggedOut } from '../api/http';
 import { Banner } from '../components/banner';
 import { Icon } from '../components/icon';
 
-/** The menu of who is logged in: other tenants, and the way out. There is none without a
- * gateway. */
+/** The account menu, with the user's other tenants and logout. It is shown only behind the gateway. */
 export function AccountMenu() {
   const menu = useRef<HTMLDetailsElement>(null);
   useEffect(() => {
@@ -39,10 +38,10 @@ export function AccountMenu() {
   );
 }
 
-/** Says that the login has ended while the page was open. The gateway asks for a new one when
- * the page is loaded, and leads back to it. */
+/** Tells the user that the session expired while the page was open. On reload, the gateway starts a new login and
+ * then returns to the page. */
 export function LoginEnded() {
   const ended = useStore(loggedOut);
   if (!account || !ended) return null;
-  return <Banner onRetry={() => location.reload()} retry="Log in again">Your login has ended.</Banner>;
+  return <Banner onRetry={() => location.reload()} retry="Log in again">Your session has expired.</Banner>;
 }

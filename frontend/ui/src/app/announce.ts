@@ -1,6 +1,6 @@
 import { createStore } from './store';
 
-/** The last thing said to screen readers; the shell holds the live region. */
+/** The latest announcement for screen readers. The shell renders the ARIA live region. */
 export const announcement = createStore('');
 
 export const announce = (text: string): void => announcement.set(text);

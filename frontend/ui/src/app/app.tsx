@@ -17,11 +17,11 @@ export function App() {
 
 const loaded = new Map<Route, ComponentType<PageProps>>();
 
-/** Fetches the pages that people go to first, once the browser has nothing to do. */
+/** Prefetches the most visited pages when the browser is idle. */
 function loadAhead(): void {
   const next = routes.find((r) => r.ahead && !loaded.has(r));
   if (!next) return;
-  const load = () => next.load().then((m) => { loaded.set(next, m.default); loadAhead(); }, () => undefined); // a visit says what is wrong
+  const load = () => next.load().then((m) => { loaded.set(next, m.default); loadAhead(); }, () => undefined); // a failure is reported when the page is opened
   if ('requestIdleCallback' in globalThis) requestIdleCallback(load);
   else setTimeout(load, 500);
 }
@@ -34,10 +34,10 @@ function Outlet() {
   const found = routes.map((route) => ({ route, params: match(route.pattern, path) })).find((m) => m.params);
   const route = found?.route;
   const Page = route && loaded.get(route);
-  useMemo(refreshIfStale, [path]); // before the page asks
+  useMemo(refreshIfStale, [path]); // before the page sends its requests
   useEffect(() => {
     if (path !== '/') return;
-    // Jaeger's UI had its search here.
+    // The Jaeger UI served its search at this path.
     const { query } = currentLocation();
     navigate(href([...query.keys()].every((name) => rangeNames.includes(name)) ? '/services' : '/search', query), { replace: true });
   }, [path]);
@@ -54,7 +54,7 @@ function Outlet() {
   if (path === '/') return null;
   if (!found) {
     return (
-      <Message title="There is no such page">
+      <Message title="Page not found">
         <a href={href('/search')}>Search for traces</a>
       </Message>
     );
@@ -63,8 +63,8 @@ function Outlet() {
   if (failed === found.route) {
     return (
       <Message title="This page did not load" tone="error">
-        The server did not answer, or Clew was upgraded since this tab was opened.{' '}
-        <a href={window.location.href} target="_self" onClick={(e) => { e.preventDefault(); window.location.reload(); }}>Load it again</a>
+        The server did not respond, or Clew was upgraded since this tab was opened.{' '}
+        <a href={window.location.href} target="_self" onClick={(e) => { e.preventDefault(); window.location.reload(); }}>Reload the page</a>
       </Message>
     );
   }

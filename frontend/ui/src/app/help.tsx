@@ -3,7 +3,7 @@ import { shortcutGroups } from './keyboard';
 import { useStore } from './store';
 import { IconButton } from '../components/icon-button';
 
-/** What each key does on the page that is open. */
+/** Lists the keyboard shortcuts of the current page. */
 export function Help({ close }: { close: () => void }) {
   const dialog = useRef<HTMLDialogElement>(null);
   useEffect(() => dialog.current!.showModal(), []);

@@ -2,12 +2,11 @@ import { useLayoutEffect, useRef } from 'preact/hooks';
 import { createStore } from './store';
 
 export interface Shortcut {
-  /** KeyboardEvent.key values, any of which will do; "Shift+N" and "g s" (one
-   * after the other) are understood. */
+  /** Alternative KeyboardEvent.key values. Also accepts "Shift+N" and key sequences such as "g s". */
   keys: string[];
   what: string;
   run: (key: string) => void;
-  /** Whether it is in force now; always, if not given. */
+  /** Reports whether the shortcut is active now. The default is always. */
   when?: () => boolean;
 }
 
@@ -16,15 +15,15 @@ export interface ShortcutGroup {
   list: Shortcut[];
 }
 
-/** The groups that are in force, for the help. They share no keys. */
+/** The active shortcut groups, for the help dialog. No two groups share a key. */
 export const shortcutGroups = createStore<ShortcutGroup[]>([]);
 
-/** Puts shortcuts in force while the component is shown. A key may be in one
- * group only, since groups come into force in no order. */
+/** Registers shortcuts while the component is mounted. A key may be in only one group, because groups register in
+ * no defined order. */
 export function useShortcuts(title: string, list: Shortcut[]): void {
   const latest = useRef(list);
   latest.current = list;
-  // Not useEffect: a key that comes before the next frame would go to the page before.
+  // With useEffect, a key pressed before the next frame would go to the previous page.
   useLayoutEffect(() => {
     const group: ShortcutGroup = {
       title,
@@ -37,18 +36,18 @@ export function useShortcuts(title: string, list: Shortcut[]): void {
   }, [title]);
 }
 
-/** Whether keys belong to what has the focus: text is being typed there. */
+/** Reports whether the element takes text input, so that keys are not shortcuts. */
 function takesText(el: EventTarget | null): boolean {
   if (!(el instanceof HTMLElement)) return false;
   if (el.isContentEditable || el instanceof HTMLTextAreaElement || el instanceof HTMLSelectElement) return true;
   return el instanceof HTMLInputElement && !/^(checkbox|radio|range|button|submit)$/.test(el.type);
 }
 
-/** Whether a key already means something where the focus is. */
+/** Reports whether the key activates the focused element. */
 const pressesButton = (e: KeyboardEvent): boolean =>
   (e.key === 'Enter' || e.key === ' ') && e.target instanceof Element && e.target.closest('button, a, summary, [role=slider]') !== null;
 
-let first = ''; // of two keys in a row
+let first = ''; // the first key of a sequence
 let firstAt = 0;
 
 document.addEventListener('keydown', (e) => {

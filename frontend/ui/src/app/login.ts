@@ -1,6 +1,6 @@
-// What the gateway says in the page of who is logged in. Without a gateway it says nothing.
+// Reads the login details that the gateway puts in the page's meta tags. They are absent without a gateway.
 
-/** Who is logged in. */
+/** The logged-in user. */
 export interface Account {
   user: string;
   tenant: string;
@@ -13,5 +13,5 @@ const metaContent = (name: string): string | undefined => document.querySelector
 const text = metaContent('account');
 export const account: Account | undefined = text ? JSON.parse(text) : undefined;
 
-/** The Kubernetes namespaces whose spans the reader sees whole; null: all spans. */
+/** The Kubernetes namespaces of a namespace-restricted user, or null if the user is not restricted. */
 export const namespaces: readonly string[] | null = metaContent('namespaces')?.split(',').filter(Boolean) ?? null;

@@ -3,14 +3,14 @@ import { currentLocation, href, navigate, useLocation } from './router';
 import { createStore, useStore } from './store';
 import { rangeNames, rangeQuery, readRange, type TimeRange } from '../model/time-range';
 
-// "Now" stands still while a person goes from page to page, so that all pages
-// speak of the same time and their answers can be kept.
+// "Now" stays fixed while the user navigates, so that all pages show the same range and their responses can be
+// cached.
 const now = createStore(Date.now());
 
-/** A page that is opened later than this asks for a new now. */
+/** A page that opens more than this many milliseconds after "now" refreshes it. */
 const stale = 30_000;
 
-/** Moves ranges that end now to this moment. */
+/** Advances relative time ranges to the current time. */
 export const refresh = (): void => now.set(Date.now());
 
 export function refreshIfStale(): void {
@@ -18,13 +18,13 @@ export function refreshIfStale(): void {
 }
 
 export interface ShownRange extends TimeRange {
-  /** The same for a range that has only moved with now: a key for useKept. */
+  /** A cache key for useKept. It stays the same when a relative range advances. */
   name: string;
-  /** Changes whenever the page is to ask again. */
+  /** Changes whenever the page must fetch its data again. */
   version: string;
 }
 
-/** The time range of the address. */
+/** Returns the time range in the URL. */
 export function useRange(): ShownRange {
   const { query } = useLocation();
   const at = useStore(now);
@@ -32,12 +32,12 @@ export function useRange(): ShownRange {
   return useMemo(() => ({ ...r, name: r.lookback || `${r.from}-${r.to}`, version: String(at) }), [r.from, r.to, r.lookback, at]);
 }
 
-/** An address inside the app that keeps the time range of this one, or has another. */
+/** Returns an app URL with the current time range, or with the given one. */
 export function rangeHref(path: string, query: Record<string, string> = {}, range?: TimeRange): string {
   return href(path, { ...query, ...rangeQuery(range ?? readRange(currentLocation().query, now.get())) });
 }
 
-/** Shows this page for another time. */
+/** Sets the time range of the current page. */
 export function setRange(r: TimeRange): void {
   const { path, query } = currentLocation();
   const rest = [...query].filter(([name]) => !rangeNames.includes(name));

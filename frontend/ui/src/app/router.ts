@@ -1,14 +1,14 @@
 import { createStore, useStore } from './store';
 
-// Where the app is mounted: the server's <base> says so, whether that is "/", a
-// prefix, or a tenant's path. Links inside the app are relative to it.
+// The app's base URL, from the <base> element that the server writes: "/", a prefix or a tenant's path. Links
+// inside the app are relative to it.
 const base = new URL('.', document.baseURI);
 
 export interface Location {
   /** Path below the base, beginning with a slash: "/trace/…". */
   path: string;
   query: URLSearchParams;
-  /** Whether it was reached with the browser's back or forward. */
+  /** True if the user got here with the browser's Back or Forward button. */
   walked: boolean;
 }
 
@@ -24,16 +24,16 @@ window.addEventListener('popstate', () => location.set(read(true)));
 export const useLocation = (): Location => useStore(location);
 export const currentLocation = (): Location => location.get();
 
-/** An address inside the app for use in links: path begins with a slash. */
+/** Returns an app URL for use in links. path begins with a slash. */
 export function href(path: string, query?: URLSearchParams | Record<string, string>): string {
   const q = new URLSearchParams(query).toString();
   return new URL(path.slice(1) + (q && '?' + q), base).href;
 }
 
-/** The address of an API route: "api/v3/services". */
+/** Returns the URL of an API route, such as "api/v3/services". */
 export const apiURL = (route: string): URL => new URL(route, base);
 
-/** Goes to an address made with href. */
+/** Navigates to a URL that href returned. */
 export function navigate(to: string, how?: { replace?: boolean }): void {
   if (how?.replace) history.replaceState(null, '', to);
   else history.pushState(null, '', to);
@@ -41,8 +41,7 @@ export function navigate(to: string, how?: { replace?: boolean }): void {
   if (!how?.replace) window.scrollTo(0, 0);
 }
 
-/** Changes parameters of the address without a new entry in the history; an
- * empty value removes one. */
+/** Updates query parameters without adding a history entry. An empty value removes the parameter. */
 export function setQuery(changes: Record<string, string>): void {
   const q = new URLSearchParams(window.location.search);
   const before = q.toString();

@@ -1,22 +1,22 @@
 import type { ComponentType } from 'preact';
 
-/** What a page is given: the parts of the path that its pattern names. */
+/** A page's props: the path parameters that its pattern names. */
 export interface PageProps {
   params: Record<string, string>;
 }
 
 export interface Route {
-  /** A path whose parts after a colon match anything: "/trace/:id". */
+  /** A path pattern, in which segments that start with a colon match anything: "/trace/:id". */
   pattern: string;
   /** Entry in the main navigation, if it has one. */
   nav?: string;
-  /** The entry in the navigation that it belongs to, if that is another's. */
+  /** The navigation entry to highlight, for a page that has none of its own. */
   within?: string;
-  /** The key that leads there after g. */
+  /** The key that opens the page when pressed after g. */
   key?: string;
-  /** Whether the frame has the choice of the time range above it. */
+  /** Whether the shell shows the time range picker. */
   timed?: boolean;
-  /** Whether it is loaded before it is opened. */
+  /** Whether the page is prefetched. */
   ahead?: boolean;
   /** Pages are loaded when they are first opened. */
   load: () => Promise<{ default: ComponentType<PageProps> }>;

@@ -3,17 +3,17 @@ import { slotOfName, distinctSlots } from '../model/colors';
 
 let apart: Map<string, number> | null = null;
 
-/** The slot of a service's colour. It follows from names alone, so that people who
- * look at the same page and speak of "the green one" mean the same service. */
+/** Returns a service's palette slot. It depends only on service names, so everyone who views the same page sees the
+ * same colours. */
 export const serviceSlot = (name: string): number => apart?.get(name) ?? slotOfName(name);
 
 /** A CSS colour that follows the theme. */
 export const serviceColor = (name: string): string => `var(--service-${serviceSlot(name)})`;
 
-/** Keeps the colours of some services apart while the component is shown: for
- * pages on which the colour alone says whose a bar is. */
+/** Gives the services distinct colours while the component is mounted. It is for pages where only the colour
+ * identifies a bar's service. */
 export function useDistinctColors(names: readonly string[]): void {
   const slots = useMemo(() => distinctSlots(names), [names]);
-  apart = slots; // before the children are drawn
+  apart = slots; // before the children render
   useLayoutEffect(() => () => { if (apart === slots) apart = null; }, [slots]);
 }

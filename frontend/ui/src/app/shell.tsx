@@ -14,7 +14,7 @@ import { Icon } from '../components/icon';
 import { IconButton } from '../components/icon-button';
 import { RangePicker } from '../components/range-picker';
 
-/** The frame of every page: navigation, time range, look-up, theme, help. */
+/** The layout around every page: navigation, time range, search box, theme and help. */
 export function Shell({ children }: { children: ComponentChildren }) {
   const { path } = useLocation();
   const theme = useTheme();
@@ -23,8 +23,8 @@ export function Shell({ children }: { children: ComponentChildren }) {
   useShortcuts('Everywhere', [
     ...routes.filter((r) => r.nav).map((r) => ({ keys: [`g ${r.key}`], what: `Go to ${r.nav}`, run: () => navigate(rangeHref(r.pattern)) })),
     { keys: ['g r'], what: 'Refresh', run: refresh, when: () => timed },
-    { keys: ['t'], what: 'Light or dark', run: toggleTheme },
-    { keys: ['?'], what: 'This help', run: () => setHelp(true) },
+    { keys: ['t'], what: 'Switch between the light and dark themes', run: toggleTheme },
+    { keys: ['?'], what: 'Show this help', run: () => setHelp(true) },
   ]);
   return (
     <>

@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
 
-/** A value that components can follow. */
+/** An observable value that components can subscribe to. */
 export interface Store<T> {
   get(): T;
   set(next: T): void;

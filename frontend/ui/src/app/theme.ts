@@ -2,7 +2,7 @@ import { createStore, useStore } from './store';
 
 export type Theme = 'light' | 'dark';
 
-// public/theme.js has put a remembered choice on the root element.
+// public/theme.js has already applied the saved theme to the root element.
 const system = matchMedia('(prefers-color-scheme: dark)');
 const current = (): Theme => {
   const chosen = document.documentElement.dataset.theme;
@@ -21,7 +21,7 @@ export function toggleTheme(): void {
   try {
     localStorage.setItem('clew.theme', next);
   } catch {
-    // Storage is forbidden: the choice lasts as long as the page.
+    // localStorage is blocked, so the choice lasts only until the page is closed.
   }
   theme.set(next);
 }

@@ -6,12 +6,12 @@ import { Loading } from './message';
 
 interface Props<T> {
   of: Loaded<T> & { again: () => void };
-  /** "services": what is loading, or did not load. */
+  /** Names the content in loading and error messages, such as "services". */
   what: string;
   children: (value: T) => ComponentChildren;
 }
 
-/** A part of a page in each state of its request: loading, failed, incomplete, there. */
+/** Renders the state of a request: loading, failed, incomplete or loaded. */
 export function Answered<T>({ of, what, children }: Props<T>) {
   if (of.state === 'loading') return <Loading what={what} />;
   if (of.state === 'failed') {

@@ -2,7 +2,7 @@ import type { ComponentChildren } from 'preact';
 import { incompleteText, type Completeness } from '../api/completeness';
 import { Icon } from './icon';
 
-/** A line above content that is shown but needs a word. */
+/** A notice above content that is shown but needs a caveat. */
 export function Banner({ children, onRetry, retry = 'Try again' }: { children: ComponentChildren; onRetry?: () => void; retry?: string }) {
   return (
     <div class="banner" role="status">
@@ -13,8 +13,8 @@ export function Banner({ children, onRetry, retry = 'Try again' }: { children: C
   );
 }
 
-/** Says that an answer is partial. Nothing for a complete one. */
+/** Warns that a result is incomplete. It renders nothing for a complete result. */
 export function IncompleteBanner({ of, onRetry }: { of: Completeness | null; onRetry?: () => void }) {
   if (!of) return null;
-  return <Banner onRetry={onRetry}><strong>This answer is incomplete.</strong> {incompleteText(of)}</Banner>;
+  return <Banner onRetry={onRetry}><strong>This result is incomplete.</strong> {incompleteText(of)}</Banner>;
 }

@@ -13,18 +13,18 @@ interface Props {
   /** What the empty value means: "All services". */
   empty: string;
   render?: (value: string) => ComponentChildren;
-  /** Said in place of choices: that they are loading, or why there are none. */
+  /** Shown instead of the choices, to say that they are loading or why there are none. */
   note?: string;
 }
 
-// More rows than anybody reads cost time to draw; typing brings the rest.
+// The maximum number of choices to render. Typing filters the list to reach the others.
 const most = 200;
 
-/** A text field that completes to one of many choices and takes any text. It
- * follows the combobox pattern of ARIA: the focus stays in the field. */
+/** A text field with autocomplete that also accepts free text. It follows the ARIA combobox pattern: the focus
+ * stays in the field. */
 export function Combobox({ control, value, choices, onChange, empty, render, note }: Props) {
   const [open, setOpen] = useState(false);
-  const [typed, setTyped] = useState(false); // since it was opened
+  const [typed, setTyped] = useState(false); // whether the user has typed since the list opened
   const [active, setActive] = useState(-1);
   const input = useRef<HTMLInputElement>(null);
   const list = useRef<HTMLUListElement>(null);
@@ -60,7 +60,7 @@ export function Combobox({ control, value, choices, onChange, empty, render, not
       case 'PageUp': if (!open) return; setActive(Math.max(0, active - 8)); break;
       case 'Escape': if (!open) return; hide(); break;
       case 'Enter':
-        // With nothing to complete, the form is sent.
+        // If there is nothing to complete, Enter submits the form.
         if (!open || !shown[active] || shown[active].value === value) return hide();
         pick(shown[active].value);
         break;
@@ -92,7 +92,7 @@ export function Combobox({ control, value, choices, onChange, empty, render, not
       </ul>
       {open && (found.length > most || note || found.length === 0) && (
         <p class="combobox-note" role="status">
-          {note ?? (found.length === 0 ? 'None of the known ones. It is searched for as written.' : `${found.length - most} more: type to find them.`)}
+          {note ?? (found.length === 0 ? 'No known name matches. The search uses the text as typed.' : `${found.length - most} more. Type to filter.`)}
         </p>
       )}
     </div>

@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact';
 
-/** What a control needs to belong to its field: spread it on the control. */
+/** The props that connect a control to its label and message. Spread them on the control. */
 export interface FieldControl {
   id: string;
   'aria-invalid'?: true;
@@ -11,14 +11,14 @@ interface Props {
   id: string;
   label: string;
   error?: string;
-  /** Said below the control when nothing is wrong. */
+  /** Shown below the control when there is no error. */
   hint?: ComponentChildren;
   /** Beside the label, at the end of its line. */
   aside?: ComponentChildren;
   children: (control: FieldControl) => ComponentChildren;
 }
 
-/** A control with its label, and below it what is wrong with it, in words. */
+/** A form control with its label and its error message. */
 export function Field({ id, label, error, hint, aside, children }: Props) {
   const message = error || hint;
   return (

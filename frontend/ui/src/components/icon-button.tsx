@@ -3,7 +3,7 @@ import { Icon, type IconName } from './icon';
 
 type Props = Omit<ButtonHTMLAttributes<HTMLButtonElement>, 'icon' | 'label' | 'title'> & {
   icon: IconName;
-  /** What it does; shown as a tip and read aloud. */
+  /** The tooltip and accessible name. */
   label: string;
 };
 

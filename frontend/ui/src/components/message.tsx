@@ -2,7 +2,7 @@ import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { Icon } from './icon';
 
-/** Takes the place of content that is not there: nothing found, an error. */
+/** An empty state or error that is shown instead of content. */
 export function Message({ title, tone, children }: { title: string; tone?: 'error'; children?: ComponentChildren }) {
   return (
     <section class={`message ${tone ?? ''}`} role={tone === 'error' ? 'alert' : undefined}>

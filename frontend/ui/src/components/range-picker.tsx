@@ -10,7 +10,7 @@ const lookbacks = ['5m', '15m', '30m', '1h', '3h', '6h', '12h', '24h', '2d', '7d
 
 const upper = (s: string): string => s[0].toUpperCase() + s.slice(1);
 
-/** The time range of all pages, in the frame. */
+/** The picker for the time range that all pages share. */
 export function RangePicker() {
   const range = useRange();
   const [custom, setCustom] = useState(false);
@@ -41,8 +41,8 @@ function CustomRange({ range, close }: { range: TimeRange; close: () => void }) 
   const submit = (e: Event) => {
     e.preventDefault();
     const [from, to] = moments.map(fromLocalInput);
-    if (from === null || to === null) return setError('Fill in both days and times.');
-    if (from >= to) return setError('The end is not after the start.');
+    if (from === null || to === null) return setError('Enter both dates and times.');
+    if (from >= to) return setError('The end must be after the start.');
     setRange(fixedRange(from / 1000, to / 1000));
     dialog.current!.close();
   };

@@ -5,7 +5,7 @@ interface Props<T extends string> {
   onChange: (value: T) => void;
 }
 
-/** A choice of a few, all of them in sight. */
+/** A segmented control: a few choices, all visible. */
 export function Segmented<T extends string>({ label, value, choices, onChange }: Props<T>) {
   return (
     <div class="segmented" role="group" aria-label={label}>

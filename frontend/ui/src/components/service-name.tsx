@@ -1,7 +1,7 @@
 import { serviceColor } from '../app/service-colors';
 
-/** A service in its colour, the same on every page. A name is cut where it has no
- * room, and one that is written from the right leaves its neighbours in their order. */
+/** A service name with its colour, which is the same on every page. A long name is truncated, and a right-to-left
+ * name is isolated so that it does not reorder the surrounding text. */
 export function ServiceName({ name }: { name: string }) {
   return (
     <span class="service-name" title={name}>

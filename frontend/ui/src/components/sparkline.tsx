@@ -2,21 +2,21 @@ import { highest, linePath } from '../model/line-path';
 
 interface Props {
   values: readonly (number | null)[];
-  /** The time before, drawn behind in grey. */
+  /** The previous period, drawn behind in grey. */
   before?: readonly (number | null)[];
   tone?: 'bad' | 'accent' | 'quiet';
-  /** What it shows, for those who do not see it; without one it is decoration. */
+  /** The accessible name. Without one, the sparkline is decorative. */
   label?: string;
-  /** Where versions arrived, from 0 to 1. */
+  /** The positions of deployments, from 0 to 1. */
   marks?: readonly number[];
-  /** The top is at least this, so that what is small looks small. */
+  /** The minimum for the top of the scale, so that small values look small. */
   least?: number;
 }
 
 const width = 100;
 const height = 20;
 
-/** A small line over time, from 0 up. */
+/** A small line chart whose scale starts at 0. */
 export function Sparkline({ values, before, tone = 'quiet', label, marks = [], least = 0 }: Props) {
   const top = Math.max(highest(values, before), least);
   return (

@@ -2,7 +2,7 @@ import { useRef } from 'preact/hooks';
 
 interface Props {
   label: string;
-  /** Width in pixels of what lies on the given side. */
+  /** The width in pixels of the pane on the given side. */
   value: number;
   min: number;
   max: number;
@@ -10,7 +10,7 @@ interface Props {
   onChange: (value: number) => void;
 }
 
-/** A line between two parts that can be moved, with the mouse or arrow keys. */
+/** A divider between two panes that the mouse or arrow keys can move. */
 export function Splitter({ label, value, min, max, side, onChange }: Props) {
   const from = useRef<{ x: number; value: number } | null>(null);
   const sign = side === 'left' ? 1 : -1;

@@ -19,22 +19,22 @@ export interface ChartLine {
 }
 
 interface Props {
-  /** What it shows. */
+  /** The accessible name. */
   label: string;
-  /** The first point, and the time from one to the next, in milliseconds. */
+  /** The time of the first point, and the step between points, in milliseconds. */
   start: number;
   step: number;
   lines: readonly ChartLine[];
   format: (value: number) => string;
   marks?: readonly VersionMark[];
-  /** The scale ends here at most, so that one outlier does not flatten the rest. */
+  /** The maximum for the top of the scale, so that one outlier does not flatten the rest. */
   top?: number;
   height?: number;
-  /** Without names and values under it. */
+  /** Hides the legend. */
   bare?: boolean;
 }
 
-/** Lines over time. The pointer or the arrow keys read a point; dragging shows the page for that time. */
+/** A time series chart. The pointer or the arrow keys select a point, and dragging sets the page's time range. */
 export function TimeChart({ label, start, step, lines, format, marks = [], top, height = 150, bare }: Props) {
   const box = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | null>(null);
@@ -42,14 +42,14 @@ export function TimeChart({ label, start, step, lines, format, marks = [], top, 
   const theme = useTheme();
   const [at, setAt] = useState<number | null>(null);
   const count = Math.max(0, ...lines.map((l) => l.values.length));
-  // Callers make their lines anew at each render.
+  // Callers create new line objects on every render, so compare by value.
   const drawn = JSON.stringify([start, step, lines, marks, top]);
 
   useEffect(() => {
     if (width === 0) return undefined;
-    // A task of its own for each chart: several together would hold the page up.
+    // Each chart is drawn in its own task, because several in one task would block the page.
     const timer = setTimeout(() => {
-      if (!box.current) return; // it has left the page, and effects end only after the next frame
+      if (!box.current) return; // already unmounted; effect cleanup runs only after the next frame
       const times = Array.from({ length: count }, (_, i) => start + i * step);
       plot.current = new uPlot(options(box.current, { width, height, step, lines, format, marks, top, onPoint: setAt }), [times, ...lines.map((l) => [...l.values])], box.current);
     });
@@ -70,7 +70,7 @@ export function TimeChart({ label, start, step, lines, format, marks = [], top, 
     const v = at === null ? undefined : l.values[at];
     return v === undefined ? '' : v === null ? '–' : format(v);
   };
-  const marked = marks.map((m) => `${m.service} ${m.version} arrived at ${clockTime(m.at)}`);
+  const marked = marks.map((m) => `${m.service} ${m.version} deployed at ${clockTime(m.at)}`);
   return (
     <figure class={`time-chart ${bare ? 'bare' : ''}`}>
       <div ref={box} class="plot" style={{ height: `${height}px` }} role="img" aria-label={[label, ...marked.slice(-5)].join('. ')} tabIndex={0}
@@ -95,7 +95,7 @@ interface Drawing extends Pick<Props, 'step' | 'lines' | 'format' | 'top'> {
 }
 
 function options(el: HTMLElement, d: Drawing): uPlot.Options {
-  // A canvas knows no variables.
+  // A canvas cannot use CSS variables.
   const style = getComputedStyle(el);
   const color = (c: string): string => c.replace(/var\((--[\w-]+)\)/, (_, name: string) => style.getPropertyValue(name).trim());
   const axis: uPlot.Axis = { stroke: color('var(--ink-3)'), font: `11px ${style.fontFamily}`, ticks: { show: false }, gap: 3 };
@@ -123,7 +123,7 @@ function options(el: HTMLElement, d: Drawing): uPlot.Options {
   };
 }
 
-/** A line for each version, newest first, with its name where there is room. */
+/** Draws a line for each deployment, newest first, with the version name where it fits. */
 function drawMarks(u: uPlot, marks: readonly VersionMark[], color: string, font: string): void {
   const { ctx, bbox } = u;
   const px = uPlot.pxRatio;

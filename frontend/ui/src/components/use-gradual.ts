@@ -2,7 +2,8 @@ import { createElement, Fragment, type VNode } from 'preact';
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { withMore } from '../model/gradual';
 
-/** Lists that have more to draw. One of them goes on after each frame, as a frame lays out what all have added. */
+/** The lists that have items left to render. Only one advances per frame, because a frame must lay out everything
+ * that was added. */
 const waiting = new Set<() => void>();
 let planned = false;
 
@@ -18,11 +19,11 @@ function scheduleNext(): void {
   }));
 }
 
-/** An item that draws nothing: with a step of 1, what follows it comes a frame later. */
+/** An empty item. With a step of 1, it delays the following items by a frame. */
 export const pause = (): VNode => createElement(Fragment, null);
 
-/** Draws step new items a frame, so that no task is long, and returns items itself once all are there.
- * They must be made once (useMemo): one that was drawn costs nothing. */
+/** Renders `step` new items per frame to avoid long tasks, and returns items itself once all are rendered. The
+ * items must be memoized (useMemo), so that those already rendered cost nothing. */
 export function useGradual(items: VNode[], step: number): VNode[] {
   const [turn, setTurn] = useState(0);
   const shown = useRef<VNode[]>([]);
@@ -30,7 +31,7 @@ export function useGradual(items: VNode[], step: number): VNode[] {
     shown.current = withMore(shown.current, items, step);
     return shown.current === items;
   }, [items, turn]);
-  // Not useEffect: on a slow machine that does not wait for the frame, which would then lay out several steps.
+  // On a slow machine, useEffect does not wait for the frame, which would then lay out several steps.
   useLayoutEffect(() => {
     if (all) return undefined;
     const goOn = (): void => setTurn(turn + 1);

@@ -1,7 +1,7 @@
 import { useEffect } from 'preact/hooks';
 import { refresh } from '../app/range';
 
-/** Moves the time range on to now at an interval, while the tab is in sight. 0: never. */
+/** Refreshes the time range at an interval while the tab is visible. 0 disables it. */
 export function useRefreshing(every: number): void {
   useEffect(() => {
     if (every === 0) return undefined;

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks';
 
-/** State that outlives the visit, for widths and the like. */
+/** Numeric state that persists in localStorage, such as a pane width. */
 export function useRemembered(name: string, initial: number): [number, (v: number) => void] {
   const key = 'clew.' + name;
   const [value, setValue] = useState(() => {
@@ -8,7 +8,7 @@ export function useRemembered(name: string, initial: number): [number, (v: numbe
       const v = Number(localStorage.getItem(key));
       return v > 0 ? v : initial;
     } catch {
-      return initial; // storage is forbidden
+      return initial; // localStorage is blocked
     }
   });
   const set = (v: number): void => {
@@ -16,7 +16,7 @@ export function useRemembered(name: string, initial: number): [number, (v: numbe
     try {
       localStorage.setItem(key, String(v));
     } catch {
-      // As above: it lasts as long as the page.
+      // localStorage is blocked, so the value lasts only until the page is closed.
     }
   };
   return [value, set];

@@ -1,8 +1,8 @@
 import type { RefObject } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 
-/** How many of so many rows to draw: a few at a time, while the element behind
- * them, which gets the reference, is near the window. A long table costs what is seen of it. */
+/** Returns how many rows to render, and a ref for a sentinel element after them. Rows are added a few at a time
+ * while the sentinel is near the viewport, so a long table costs only what is visible. */
 export function useRowsInSight(total: number, each = 8): [number, RefObject<HTMLDivElement>] {
   const [shown, setShown] = useState(each);
   const end = useRef<HTMLDivElement>(null!);

@@ -1,8 +1,8 @@
 import type { RefObject } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
 
-/** The size of an element's content, kept up to date. It is 0 until its first frame is drawn:
- * to ask sooner would lay the page out in the task that makes it. */
+/** Tracks an element's content size. The size is 0 until the first frame, because measuring earlier would force a
+ * synchronous layout. */
 export function useSize(ref: RefObject<HTMLElement | null>): { width: number; height: number } {
   const [size, setSize] = useState({ width: 0, height: 0 });
   useLayoutEffect(() => {

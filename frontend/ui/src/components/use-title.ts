@@ -1,6 +1,6 @@
 import { useEffect } from 'preact/hooks';
 
-/** Names the browser's tab while the page is shown. */
+/** Sets the document title while the page is mounted. */
 export function useTitle(title: string): void {
   useEffect(() => {
     document.title = `${title} · Clew`;

@@ -5,7 +5,7 @@ import { useSize } from './use-size';
 interface Props {
   count: number;
   rowHeight: number;
-  /** Makes a row, which must be placed at top. */
+  /** Renders a row, which must be positioned at top. */
   row: (index: number, top: number) => ComponentChild;
   label: string;
   class?: string;
@@ -13,8 +13,7 @@ interface Props {
   scroller?: RefObject<HTMLDivElement | null>;
 }
 
-/** A scrolling list of rows of one height, of which only those in sight are in
- * the document. */
+/** A virtualized list of equal-height rows. Only the visible rows are in the DOM. */
 export function VirtualList({ count, rowHeight, row, label, class: name, role = 'region', scroller }: Props) {
   const own = useRef<HTMLDivElement>(null);
   const ref = scroller ?? own;

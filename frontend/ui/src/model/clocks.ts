@@ -2,7 +2,7 @@ import type { OTLPTraces } from '../api/otlp';
 import { durationOf, kindOf, type Resource, type Trace } from './trace';
 import { textOf } from './values';
 
-/** The clock of a process that disagrees with those before it in the trace. */
+/** A process whose clock is skewed relative to the processes before it in the trace. */
 export interface Clock {
   service: string;
   /** Its pod, host or instance; empty if the spans do not say. */
@@ -11,9 +11,9 @@ export interface Clock {
   resources: number[];
   /** Nanoseconds to add to its times. */
   shift: number;
-  /** What the shift rests on. middle: calls take as long there as back, which is wrong by no
-   * more than doubt. start: only that nothing starts before its cause. conflict: it fits
-   * the most calls, as none fits all. */
+  /** How the shift was derived. middle assumes equal latency in both directions, and is off by at most doubt. start
+   * only ensures that no span starts before its parent. conflict means that no shift fits all calls, and this one
+   * fits the most. */
   basis: 'middle' | 'start' | 'conflict';
   doubt: number;
 }
@@ -22,21 +22,21 @@ const places = ['k8s.pod.name', 'host.name', 'service.instance.id', 'host.id', '
 
 const placesOf = (r: Resource): string[] => places.map((key) => textOf(r.attributes.find((a) => a.key === key)?.value));
 
-/** Whether the parent of span i waited for its end. A caller that failed may have given up. */
+/** Reports whether the parent of span i waited for it to end. A failed caller may have stopped waiting. */
 function waited(t: Trace, i: number): boolean {
   const p = t.parent[i];
   const call = kindOf(t, p) === 'client' ? kindOf(t, i) !== 'consumer' : kindOf(t, i) === 'server' && kindOf(t, p) !== 'producer';
   return call && !t.error[p] && durationOf(t, i) <= durationOf(t, p);
 }
 
-/** Finds the clocks that must be wrong, taking that of the first root as right. Each process
- * has one clock. It is left alone if its spans can be where they are; else it is moved so that
- * they start after their parents, and end before those that waited for them. */
+/** Finds skewed clocks, with the first root span's clock as the reference. Each process has one clock. A process is
+ * not shifted if its timestamps are plausible. Otherwise it is shifted so that its spans start after their
+ * parents, and end before the parents that waited for them. */
 export function wrongClocks(t: Trace): Clock[] {
   const numbers = new Map<string, number>();
   const clocks: Clock[] = [];
   const clockOf = new Int32Array(t.resources.length).fill(-1);
-  // The spans whose parent has another clock, by the later of the two.
+  // The spans whose parent has another clock, indexed by the later of the two clocks.
   const calls: number[][] = [];
   for (let i = 0; i < t.count; i++) {
     const r = t.resource[i];
@@ -58,7 +58,7 @@ export function wrongClocks(t: Trace): Clock[] {
   clocks.forEach((clock, c) => {
     const [least, most, fitting] = bestShifts(calls[c].map((i) => {
       const p = t.parent[i];
-      // The child's shift less the parent's lies between these.
+      // The child's shift minus the parent's shift must lie in this range.
       const from = t.begin[p] - t.begin[i];
       const to = waited(t, i) ? t.end[p] - t.end[i] : Infinity;
       const called = clockOf[t.resource[i]] === c;
@@ -74,7 +74,8 @@ export function wrongClocks(t: Trace): Clock[] {
   return clocks.filter((c) => c.shift !== 0);
 }
 
-/** The shifts that lie in the most of some ranges, and in how many; of several such the nearest to none. */
+/** Returns the interval of shifts that the most ranges contain, and the number of those ranges. Ties go to the
+ * interval closest to zero. */
 function bestShifts(ranges: [from: number, to: number][]): [least: number, most: number, fitting: number] {
   const [starts, ends] = [0, 1].map((side) => Float64Array.from(ranges, (r) => r[side]).sort());
   const distance = ([least, most]: number[]): number => Math.max(0, least, -most);
@@ -91,7 +92,8 @@ const given = (time: string | undefined): time is string => !!time && time !== '
 
 const timed = (t: Trace, i: number): boolean => given(t.spans[i].startTimeUnixNano) && given(t.spans[i].endTimeUnixNano);
 
-/** The same spans and events with their clocks put right. traces is what the clocks were found in, and stays as it is. */
+/** Returns a copy of traces with the clock skew of spans and events corrected. The clocks must have been found in
+ * the same traces. */
 export function alignClocks(traces: OTLPTraces, clocks: Clock[]): OTLPTraces {
   const resourceSpans = [...(traces.resourceSpans ?? [])];
   for (const { resources, shift } of clocks) {

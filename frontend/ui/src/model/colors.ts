@@ -1,7 +1,7 @@
-/** How many colours services share; styles/services.css defines them. */
+/** The size of the service palette, which styles/services.css defines. */
 export const serviceColors = 16;
 
-/** The slot of a name. It rests on the name alone. */
+/** Hashes a service name to a palette slot. */
 export function slotOfName(name: string): number {
   let h = 0x811c9dc5; // FNV-1a
   for (let i = 0; i < name.length; i++) h = Math.imul(h ^ name.charCodeAt(i), 0x01000193);
@@ -10,8 +10,8 @@ export function slotOfName(name: string): number {
   return ((h ^ (h >>> 13)) >>> 0) % serviceColors;
 }
 
-/** Slots for services that are seen together, whatever their order. The first name
- * that asks for a slot gets it; the others take free ones, while there are any. */
+/** Assigns distinct slots to services that are shown together, regardless of their input order. On a collision, the
+ * first name keeps the slot and the others take free slots while any remain. */
 export function distinctSlots(names: readonly string[]): Map<string, number> {
   const slots = new Map<string, number>();
   const taken = new Set<number>();
@@ -20,7 +20,7 @@ export function distinctSlots(names: readonly string[]): Map<string, number> {
     for (const name of sorted) {
       let slot = slotOfName(name);
       if (slots.has(name) || (!moves && taken.has(slot))) continue;
-      while (taken.has(slot) && taken.size < serviceColors) slot = (slot + 7) % serviceColors; // 7 steps visit all, far apart in hue
+      while (taken.has(slot) && taken.size < serviceColors) slot = (slot + 7) % serviceColors; // a step of 7 visits every slot, with distant hues
       taken.add(slot);
       slots.set(name, slot);
     }

@@ -1,12 +1,12 @@
-/** An entry that a field can be completed to. */
+/** An autocomplete choice. */
 export interface Choice {
   value: string;
-  /** Said beside it, in a quieter voice. */
+  /** Secondary text shown beside the value. */
   detail?: string;
 }
 
-/** The choices that fit what is typed: those that begin with it, then those with
- * a word that does, then those that hold it anywhere; each group in its order. */
+/** Returns the choices that match the typed text: prefix matches, then word-prefix matches, then substring matches.
+ * Each group keeps its order. */
 export function complete(list: Choice[], typed: string): Choice[] {
   const want = typed.trim().toLowerCase();
   if (!want) return list;

@@ -1,11 +1,11 @@
 import { childrenOf, type Trace } from './trace';
 
-/** The chain of work that decides how long the trace takes: to make the trace
- * shorter, one of these stretches must become shorter. */
+/** The chain of work that determines the trace's duration. The trace gets shorter only if one of these intervals
+ * does. */
 export interface CriticalPath {
-  /** From, to, from, to … by span, in order; only spans that are on the path. */
+  /** For each span on the path, its intervals in order, as from, to, from, to… */
   stretches: Map<number, number[]>;
-  /** How long each span is on it. */
+  /** Each span's time on the critical path. */
   time: Float64Array;
   total: number;
 }
@@ -14,27 +14,26 @@ interface Frame {
   span: number;
   /** Where the span begins, or its parent if that is later. */
   begin: number;
-  /** What lies after is explained. */
+  /** The cursor. The path after this time is already known. */
   now: number;
-  /** Children that began before the frame's end, the last to end first. */
+  /** The children that started before the frame's end, sorted by end time, latest first. */
   children: number[];
   next: number;
 }
 
-/** A call still counts as before the next if no more than this share of it lies after that one's
- * start: clocks are coarse, and spans are often ended after the next has begun. */
+/** A call still counts as preceding the next one if they overlap by at most this fraction of its duration. Clocks
+ * are coarse, and spans often end after the next has started. */
 const overlap = 0.25;
 
-/** Goes backwards from the end of each root: a span waited last for the child
- * that ended last before that moment; between children it was busy itself. A
- * child that outlives its parent counts up to the parent's end, since the parent
- * did not wait for the rest. Roots are taken as if one span were around them. */
+/** Computes the critical path by walking backwards from the end of each root. At any time, a span was last waiting
+ * for the child that ended most recently. Between children, the span itself was busy. A child that outlives its
+ * parent counts only up to the parent's end. Multiple roots are treated as children of one virtual span. */
 export function criticalPath(t: Trace): CriticalPath {
   const path: CriticalPath = { stretches: new Map(), time: new Float64Array(t.count), total: 0 };
   const add = (span: number, from: number, to: number): void => {
     if (to <= from || span < 0) return;
     const list = path.stretches.get(span);
-    if (list) list.push(to, from); // backwards, turned round below
+    if (list) list.push(to, from); // backwards; reversed below
     else path.stretches.set(span, [to, from]);
     path.time[span] += to - from;
     path.total += to - from;
@@ -48,8 +47,8 @@ export function criticalPath(t: Trace): CriticalPath {
   const stack = [enter(-1, 0, t.duration)];
   while (stack.length > 0) {
     const f = stack[stack.length - 1];
-    // At first every child that runs over the end is cut there; later, one that
-    // runs far over this moment ran beside what is on the path already.
+    // At first, any child that runs past the end is clipped to it. Later, a child that runs far past the cursor is
+    // skipped, because it ran in parallel with work that is already on the path.
     const fresh = f.next === 0;
     let child = -1;
     while (f.next < f.children.length && child < 0) {

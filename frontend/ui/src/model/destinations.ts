@@ -1,6 +1,6 @@
 import { complete } from './complete';
 
-/** Where a text in the box of the top bar can lead. */
+/** A suggestion in the top bar's search box. */
 export interface Destination {
   kind: 'service' | 'query' | 'find';
   text: string;
@@ -10,8 +10,8 @@ export interface Destination {
 
 const mostServices = 7;
 
-/** The most likely comes first: a service that is or begins with the text, else the search for it. What
- * an ID is of, only the server can say: 32 digits may be a trace's, or a request's. */
+/** Returns the suggestions, most likely first: a service whose name equals or starts with the text, otherwise a
+ * search for the text. Only the server can classify an ID, since 32 digits may be a trace ID or a request ID. */
 export function destinations(typed: string, services: string[]): Destination[] {
   const text = typed.trim();
   if (!text) return [];

@@ -1,9 +1,9 @@
-// Durations as the API takes them: those of Go, "1.2s", "100ms", "1h30m".
+// Durations in Go syntax, as the API accepts them: "1.2s", "100ms", "1h30m".
 
 const nanos: Record<string, number> = { ns: 1, us: 1e3, 'µs': 1e3, 'μs': 1e3, ms: 1e6, s: 1e9, m: 60e9, h: 3600e9 };
 
-/** A duration in nanoseconds, or null if the text is none. Spaces are allowed
- * between number and unit, as people write them. */
+/** Parses a duration into nanoseconds, or returns null if it is invalid. Spaces are allowed between number and
+ * unit. */
 export function parseDuration(text: string): number | null {
   const s = text.replace(/\s+/g, '');
   if (s === '0') return 0;
@@ -13,11 +13,11 @@ export function parseDuration(text: string): number | null {
   return Number.isFinite(sum) ? sum : null;
 }
 
-/** The text that the API reads: no spaces, and a plain u for µ. */
+/** Normalizes a duration for the API: no spaces, and u instead of µ. */
 export const apiDuration = (text: string): string => text.replace(/\s+/g, '').replace(/[µμ]/g, 'u');
 
-/** Nanoseconds as a duration of three digits that is not above (floor) or not
- * below (ceil) them, so that a range made of two holds what it was made from. */
+/** Formats nanoseconds as a duration with three significant digits, rounded down (floor) or up (ceil), so that a
+ * rounded range contains the original range. */
 export function roundDuration(ns: number, round: 'floor' | 'ceil'): string {
   const unit = ns >= 1e9 ? 's' : ns >= 1e6 ? 'ms' : ns >= 1e3 ? 'us' : 'ns';
   const v = ns / nanos[unit];
@@ -34,8 +34,8 @@ const spans: [string, number, string][] = [
   ['s', 1e3, 'second'],
 ];
 
-/** How far back a search goes, in milliseconds: "1h", and the days and weeks of
- * Jaeger's UI, which Go does not know. */
+/** Parses a lookback into milliseconds. Besides Go durations, it accepts the days and weeks that the Jaeger UI
+ * uses. */
 export function parseLookback(text: string): number | null {
   const m = /^(\d+)([wd])$/.exec(text.trim());
   const ms = m ? Number(m[1]) * spans.find(([u]) => u === m[2])![1] : (parseDuration(text) ?? 0) / 1e6;

@@ -1,13 +1,13 @@
-// Rates, shares and times of the pages of metrics, for people.
+// Formats rates, ratios and times for the metrics pages.
 import type { Change } from '../api/services';
 import { formatDuration, groupDigits } from './format';
 
 export const formatSeconds = (s: number): string => formatDuration(s * 1e9);
 
-/** Two digits, and all whole ones: "0.0042", "3.1", "1 490". */
+/** Formats with two significant digits, but keeps all integer digits: "0.0042", "3.1", "1 490". */
 export const formatNumber = (n: number): string => (n >= 10 ? groupDigits(Math.round(n)) : String(Number(n.toPrecision(2))));
 
-/** A share of 1, also a small one: "0.02 %", "6.1 %", "98 %". Only all is 100 %. */
+/** Formats a fraction as a percentage: "0.02 %", "6.1 %", "98 %". Only 1 is shown as 100 %. */
 export function formatPercent(share: number): string {
   if (share > 0 && share < 0.0001) return '<0.01 %';
   if (share < 1 && share >= 0.995) return '>99 %';
@@ -17,14 +17,14 @@ export function formatPercent(share: number): string {
 const two = (n: number): string => String(n).padStart(2, '0');
 const months = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', 'Oct', 'Nov', 'Dec'];
 
-/** "14:31" in the reader's zone, with the day if that is not today. */
+/** Formats as "14:31" in the local time zone, with the date if it is not today. */
 export function clockTime(ms: number, seconds = false, now = Date.now()): string {
   const d = new Date(ms);
   const time = `${two(d.getHours())}:${two(d.getMinutes())}${seconds && d.getSeconds() > 0 ? ':' + two(d.getSeconds()) : ''}`;
   return d.toDateString() === new Date(now).toDateString() ? time : `${d.getDate()} ${months[d.getMonth()]} ${time}`;
 }
 
-/** A value of what a change is of. */
+/** Formats a value of the named metric. */
 export const formatFigure = (of: string, v: number): string =>
   of === 'errors' ? formatPercent(v) : of === 'rate' ? `${formatNumber(v)}/s` : formatSeconds(v);
 

@@ -3,13 +3,11 @@ import { kindOf, nameOf, serviceOf, type Trace } from './trace';
 import { textOf } from './values';
 import type { OTLPKeyValue } from '../api/otlp';
 
-/** What is looked for: span IDs, any of which will do, or words that must all
- * be there. */
+/** A find query: span IDs of which any may match, or words that must all match. */
 export type Query = { ids: Set<string> } | { words: string[] };
 
-/** Reads the find field. Words in double quotes stay together; key="value" is
- * the whole value, key=value its beginning. A list of span IDs, as links from
- * search pages have it, finds each of them. */
+/** Parses the find field. Double quotes group words. key="value" matches the whole value, and key=value a prefix. A
+ * list of span IDs, as in links from search pages, matches each of those spans. */
 export function parseQuery(text: string): Query | null {
   const words: string[] = [];
   for (const [word] of text.toLowerCase().matchAll(/(?:[^\s"]|"[^"]*"?)+/g)) {
@@ -21,14 +19,13 @@ export function parseQuery(text: string): Query | null {
   return words.every(isSpanID) ? { ids: new Set(words) } : { words };
 }
 
-/** The text that finds exactly the spans with this value. */
+/** Returns the query that matches exactly the spans with this value. */
 export const pairQuery = (key: string, value: string): string => `${key}="${value.replaceAll('"', '')}"`;
 
-/** One searchable thing a line, with an end to each line, the first too. */
+/** Joins searchable items, one per line, with a newline before the first and after the last. */
 const lines = (parts: string[]): string => `\n${parts.join('\n')}\n`.toLowerCase();
 
-/** Finds in a trace. What a span can be found by is put together once, when it
- * is first wanted. */
+/** Searches within a trace. Each span's searchable text is built on first use and cached. */
 export class Finder {
   private readonly texts: (string | undefined)[];
   private readonly resources: string[];
@@ -40,8 +37,8 @@ export class Finder {
     this.scopes = t.scopes.map((s) => lines([s.name, s.version, ...pairs(s.attributes)]));
   }
 
-  /** The spans that match, in order. It yields now and then, so that the caller
-   * can let the browser work, and stops when the caller stops asking. */
+  /** Returns the matching spans in order. It yields periodically, so that the caller can let the browser run or
+   * abandon the search. */
   *run(q: Query): Generator<void, number[]> {
     const found: number[] = [];
     for (let i = 0; i < this.t.count; i++) {
@@ -73,5 +70,5 @@ export class Finder {
   }
 }
 
-/** "key=value", so that the words for a search find the same here. */
+/** Formats attributes as "key=value", so that the search page's syntax also works here. */
 const pairs = (list: OTLPKeyValue[] | undefined): string[] => (list ?? []).map((a) => `${a.key}=${textOf(a.value)}`);

@@ -1,6 +1,6 @@
 import { nameOf, serviceOf, type Trace } from './trace';
 
-/** A box of the flame graph: the calls of one operation from the same place. */
+/** A box of the flame graph: the calls of one operation with the same call path. */
 export interface FlameNode {
   service: string;
   name: string;
@@ -14,17 +14,16 @@ export interface FlameNode {
   total: number;
   /** Sum of their self times. */
   self: number;
-  /** Self time of all that is in and below it: its width. */
+  /** The total self time of the box and its descendants, which sets its width. */
   weight: number;
-  /** Left edge, in the same measure. */
+  /** The left edge, in the same unit as weight. */
   x: number;
   /** Its span that took longest. */
   span: number;
 }
 
-/** Merges spans of the same service and name that were called from the same
- * place. A box is as wide as the self times in and below it, so widths add up
- * however much ran at once. */
+/** Merges spans that have the same service, name and call path. A box's width is its self time plus that of its
+ * descendants, so widths add up even when calls ran in parallel. */
 export function buildFlame(t: Trace, self: Float64Array): FlameNode {
   const root = newNode(null, '', '', -1);
   const lookups = new Map<FlameNode, Map<string, FlameNode>>();
@@ -61,8 +60,8 @@ const newNode = (parent: FlameNode | null, service: string, name: string, depth:
   service, name, parent, children: [], depth, count: 0, errors: 0, total: 0, self: 0, weight: 0, x: 0, span: -1,
 });
 
-/** Weights from the leaves up, then places from the root down. Without
- * recursion: traces can be deeper than the stack. */
+/** Sums weights from the leaves up, then assigns positions from the root down. It avoids recursion, because a trace
+ * can be deeper than the call stack. */
 function sumWeights(root: FlameNode): void {
   const all = allNodes(root);
   for (let k = all.length - 1; k >= 0; k--) {

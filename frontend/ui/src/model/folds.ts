@@ -1,16 +1,16 @@
 import { foldBelow } from './rows';
 import type { Trace } from './trace';
 
-// Folds in an address: "3" shows three levels, "0" all; "3.2.aBc9" has two spans that
-// are folded otherwise than their level, each named by two digits of a hash of its ID.
-// So an address stays short, and stays right when late spans join the trace.
+// Encodes the collapsed spans for the URL. "3" shows three levels and "0" shows all. "3.2.aBc9" adds two
+// exceptions to the level rule, each identified by two digits of a hash of its span ID. This keeps the URL short,
+// and valid when late spans arrive.
 
 const digits = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_';
 
 /** A hash has 30 bits. */
 const widest = 5;
 
-/** More exceptions than this would make an address that proxies refuse. */
+/** The maximum number of exceptions. More would make a URL that proxies reject. */
 const most = 800;
 
 function hash(id: string): number {
@@ -22,7 +22,7 @@ function hash(id: string): number {
 
 const hashes = new WeakMap<Trace, Int32Array>();
 
-/** The hash of a span's ID, worked out once. */
+/** Returns the cached hash of a span's ID. */
 function hashOf(t: Trace, i: number): number {
   if (!hashes.has(t)) hashes.set(t, new Int32Array(t.count));
   return (hashes.get(t)![i] ||= hash(t.spans[i].spanId));
@@ -32,10 +32,10 @@ const cut = (h: number, width: number): number => h & ((1 << (6 * width)) - 1);
 
 const spell = (h: number, width: number): string => Array.from({ length: width }, (_, k) => digits[(h >> (6 * k)) & 63]).join('');
 
-/** The folds that are seen, as text; empty if there are none. */
+/** Encodes the visible collapsed spans. Returns '' if there are none. */
 export function writeFolds(t: Trace, folded: Uint8Array): string {
   const seen: number[] = [];
-  // How many fewer exceptions there are if a level counts as folded.
+  // For each level, the number of exceptions saved by treating that level as collapsed.
   const saved = new Int32Array(t.levels);
   for (let i = 0; i < t.count; i += folded[i] ? t.size[i] : 1) {
     if (t.children[i] === 0) continue;
@@ -52,7 +52,7 @@ export function writeFolds(t: Trace, folded: Uint8Array): string {
 
   const named = new Set(odd.map((i) => hashOf(t, i)));
   const others = seen.map((i) => hashOf(t, i)).filter((h) => !named.has(h));
-  let width = 3; // leaves room for spans to come
+  let width = 3; // leaves room for late spans
   for (; width < widest; width++) {
     const short = new Set([...named].map((h) => cut(h, width)));
     if (!others.some((h) => short.has(cut(h, width)))) break;
@@ -60,7 +60,7 @@ export function writeFolds(t: Trace, folded: Uint8Array): string {
   return `${levels}.${width}.${[...named].map((h) => spell(h, width)).join('')}`;
 }
 
-/** What cannot be read folds nothing. */
+/** Decodes the collapsed spans. Invalid text collapses nothing. */
 export function readFolds(t: Trace, text: string): Uint8Array {
   const [, levels = '0', digitsEach, names] = /^(\d{1,6})(?:\.([1-5])\.([\w-]+))?$/.exec(text) ?? [];
   const folded = foldBelow(t, Number(levels));

@@ -5,7 +5,7 @@ const units: [number, string][] = [
   [1, 'ns'],
 ];
 
-/** Nanoseconds for people, to three digits: "1.24 s", "830 µs", "3 m 5 s". */
+/** Formats nanoseconds with three significant digits: "1.24 s", "830 µs", "3 m 5 s". */
 export function formatDuration(ns: number): string {
   if (ns < 0) return '−' + formatDuration(-ns);
   if (ns >= 60e9) return longDuration(ns);
@@ -40,13 +40,13 @@ export const groupDigits = (n: number): string => String(n).replace(/\B(?=(\d{3}
 
 const two = (n: number): string => String(n).padStart(2, '0');
 
-/** A moment in the reader's time zone, to the millisecond. */
+/** Formats a timestamp in the local time zone, to the millisecond. */
 export function formatTime(unixNano: bigint): string {
   const d = new Date(Number(unixNano / 1_000_000n));
   return `${d.getFullYear()}-${two(d.getMonth() + 1)}-${two(d.getDate())} ${two(d.getHours())}:${two(d.getMinutes())}:${two(d.getSeconds())}.${String(d.getMilliseconds()).padStart(3, '0')}`;
 }
 
-/** The same in UTC, to the nanosecond. */
+/** Formats a timestamp in UTC, to the nanosecond. */
 export function formatTimeExact(unixNano: bigint): string {
   const iso = new Date(Number(unixNano / 1_000_000n)).toISOString();
   return iso.slice(0, -4) + String(unixNano % 1_000_000_000n).padStart(9, '0') + 'Z';
@@ -63,7 +63,7 @@ export function formatAgo(unixNano: bigint, now = Date.now()): string {
   return s < 5 ? 'just now' : `${Math.floor(s)} seconds ago`;
 }
 
-/** A share of 1 as a percentage. */
+/** Formats a fraction as a percentage. */
 export const formatShare = (x: number): string => (x > 0 && x < 0.005 ? '<1 %' : `${Math.round(x * 100)} %`);
 
 /** "1 span", "2 spans". */

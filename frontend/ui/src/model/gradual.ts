@@ -1,5 +1,6 @@
-/** What is drawn next on the way from before to items: step more of them. Each of the others is stood in for
- * by the one that had its key, or else its place, so that nothing jumps. It is items itself once all are there. */
+/** Returns the next list to render in the transition from before to items, with `step` more new items. Each
+ * remaining item is represented by the old item with the same key, or else the same index, so that the layout does
+ * not jump. Returns items itself when the transition is complete. */
 export function withMore<T extends { key?: unknown }>(before: T[], items: T[], step: number): T[] {
   const drawn = new Set(before);
   const later = new Set(items.filter((item) => !drawn.has(item)).slice(step));

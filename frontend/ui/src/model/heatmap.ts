@@ -1,6 +1,6 @@
 import type { TimeRange } from './time-range';
 
-/** A time cut into columns of equal length; milliseconds. */
+/** A time range divided into equal columns, in milliseconds. */
 export interface Columns {
   from: number;
   to: number;
@@ -11,21 +11,22 @@ export interface Columns {
 const day = 86400e3;
 const steps = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10800, 21600, 43200].map((s) => s * 1000);
 
-/** The columns of a range. They lie on multiples of their length, as the points of a metrics
- * query do, and from an hour on are whole minutes, which the indexes of blocks can answer. */
+/** Returns the columns for a range. They are aligned to multiples of their length, like the points of a metrics
+ * query. For ranges of an hour or more they are whole minutes, so that rollups can answer the query. */
 export function columnsOf(r: TimeRange): Columns {
   const length = r.to - r.from;
   const step = steps.find((s) => length / s <= 100) ?? Math.ceil(length / 100 / day) * day;
   const to = Math.ceil(r.to / step) * step;
-  // "The last hour" ends with the column that is filling. A day must not grow: it is the most that a query may read.
+  // A relative range ends with the current, partial column. A one-day range must not grow, because that is the
+  // maximum for a query.
   const from = Math.min((r.lookback || length === day ? Math.ceil : Math.floor)(r.from / step) * step, to - step);
   return { from, to, step, count: (to - from) / step };
 }
 
-/** Spans by the time of their start and their duration. */
+/** Span counts by start time and duration. */
 export interface Heat {
   columns: Columns;
-  /** Row i, from below, has the durations above bounds[i] up to bounds[i + 1]; nanoseconds. */
+  /** Row i, counted from the bottom, holds durations in (bounds[i], bounds[i + 1]], in nanoseconds. */
   bounds: number[];
   /** By row, then by column. */
   spans: number[][];
@@ -36,13 +37,13 @@ export interface Heat {
 
 /** The spans of one bucket of histogram_over_time, by column. */
 export interface Bucket {
-  /** Seconds: a power of two of nanoseconds, or 0. */
+  /** The upper bound in seconds: a power of two in nanoseconds, or 0. */
   upTo: number;
   failed: boolean;
   counts: number[];
 }
 
-/** All below a microsecond is one row, so that spans without a duration do not squeeze the others. */
+/** All durations below a microsecond share one row, so that zero-duration spans do not compress the scale. */
 const lowestPower = 10;
 const leastRows = 8;
 
@@ -66,7 +67,7 @@ export function heatOf(columns: Columns, buckets: Bucket[]): Heat {
   return { columns, bounds, spans, failed, total: sum(spans.map(sum)), totalFailed: sum(failed.map(sum)) };
 }
 
-/** Cells from one to another, both included. */
+/** A rectangle of cells, with inclusive bounds. */
 export interface Box {
   left: number;
   right: number;
@@ -85,8 +86,8 @@ export const boxBetween = (a: Cell, b: Cell): Box => ({
 
 export const countIn = (cells: number[][], b: Box): number => sum(cells.slice(b.bottom, b.top + 1).map((row) => sum(row.slice(b.left, b.right + 1))));
 
-/** The duration above which "the slowest" lie: a tenth of the spans at most, or up to half
- * if that would leave hardly any. null if all are in one row. */
+/** Returns the duration threshold for "Slowest spans". It selects at most a tenth of the spans, or up to half if
+ * that would leave very few. Returns null if all spans are in one row. */
 export function slowBound(h: Heat): number | null {
   const above = (row: number): number => sum(h.spans.slice(row).map(sum)) / h.total;
   let row = h.spans.findIndex((_, i) => above(i) <= 0.1);

@@ -1,13 +1,14 @@
 import type { OTLPKeyValue } from '../api/otlp';
 
-/** Whether a reader of some namespaces sees little of the spans of a resource; null: of none. */
+/** Reports whether a resource's spans are redacted for a namespace-restricted user. null namespaces means no
+ * restriction. */
 export function isHidden(namespaces: readonly string[] | null, resource: OTLPKeyValue[]): boolean {
   if (!namespaces) return false;
   const own = resource.find((a) => a.key === 'k8s.namespace.name')?.value?.stringValue;
   return own === undefined || !namespaces.includes(own);
 }
 
-/** More names than this are only counted. */
+/** The maximum number of namespaces to name. The rest are counted. */
 const most = 5;
 
 /** "the namespaces cart, checkout and 3 more". */

@@ -1,5 +1,5 @@
-/** A trace ID as the API writes it, 32 lower-case digits, or null if the text
- * is none. Short ones are padded, as old clients leave out leading zeros. */
+/** Normalizes a trace ID to 32 lower-case digits, or returns null if it is invalid. Short IDs are padded, because
+ * old clients omit leading zeros. */
 export function parseTraceID(text: string): string | null {
   const id = text.trim().toLowerCase().replace(/^0x/, '');
   if (!/^[0-9a-f]{1,32}$/.test(id) || /^0+$/.test(id)) return null;

@@ -1,11 +1,11 @@
 type Line = readonly (number | null)[];
 
-/** The highest value of some lines; 0 if there is none above it. */
+/** Returns the maximum value of the lines, or 0 if no value is positive. */
 export const highest = (...lines: (Line | undefined)[]): number =>
   lines.reduce((most, l) => (l ?? []).reduce<number>((m, v) => Math.max(m, v ?? 0), most), 0);
 
-/** An SVG path of a line in a box, from 0 at the bottom to top. It goes on over
- * points without a value; a single point is a dot under a round cap. */
+/** Returns the SVG path of a line, scaled from 0 to top. It connects across missing points. A single point appears
+ * as a dot with a round line cap. */
 export function linePath(line: Line, top: number, width: number, height: number): string {
   const points = line.flatMap((v, i) => {
     if (v === null) return [];

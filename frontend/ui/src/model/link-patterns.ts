@@ -2,7 +2,7 @@ import type { OTLPKeyValue } from '../api/otlp';
 import { mainRoot, nameOf, serviceOf, type Trace } from './trace';
 import { textOf } from './values';
 
-// The server reads and checks the patterns (storage/linkpattern); here they get their values.
+// The server parses and validates link patterns (storage/linkpattern). This file fills in their placeholders.
 
 interface Step {
   name: string;
@@ -10,7 +10,7 @@ interface Step {
   text?: string;
 }
 
-/** A text, or a placeholder with its name. */
+/** Literal text, or a named placeholder. */
 interface Part {
   text?: string;
   name?: string;
@@ -31,15 +31,15 @@ export interface LinkPatterns {
 export interface PatternLink {
   text: string;
   href: string;
-  /** The first attribute in its address, beside which it stands too. */
+  /** The first attribute in the link's URL. The link is also shown beside that attribute. */
   attribute: string | undefined;
 }
 
 const ownName = /^(trace\.)?(traceID|traceName|startTime|endTime|duration)$|^span(ID|Name)$/;
 
-/** The links of span i, or with -1 of the trace, whose attributes are those of its root.
- * Attributes are looked for in near, then in the span, then in its resource. shift is
- * by how much the span was moved: logs have the clock of their host. */
+/** Returns the links of span i, or of the trace if i is -1. A trace uses its root span's attributes. Attributes are
+ * looked up in near, then the span, then its resource. shift is the span's clock skew correction, which is undone
+ * because logs use their host's clock. */
 export function patternLinks(patterns: LinkPattern[], t: Trace, i: number, near: OTLPKeyValue[] = [], shift = 0): PatternLink[] {
   const root = mainRoot(t);
   const span = i < 0 ? root : i;
@@ -66,19 +66,19 @@ export function patternLinks(patterns: LinkPattern[], t: Trace, i: number, near:
       const attribute = p.address.find((part) => part.name && !ownName.test(part.name))?.name;
       return /^https?:$/.test(url.protocol) ? [{ text: fill(p.text), href: url.href, attribute }] : [];
     } catch {
-      return []; // a value is missing, or does not fit its place
+      return []; // a value is missing, or is not valid in its part of the URL
     }
   });
 }
 
-/** A value for its place. Throws if it cannot stand there. */
+/** Encodes a value for its part of the URL. Throws if the value is not valid there. */
 function put({ steps = [], place }: Part, raw: string): string {
   if (raw === '') throw new RangeError('no value');
   const value = steps.reduce(step, raw);
   if (!place) return value;
-  if (place === 'host' && !/^[a-z0-9-]+(\.[a-z0-9-]+)*$/i.test(value)) throw new RangeError('no part of a host');
+  if (place === 'host' && !/^[a-z0-9-]+(\.[a-z0-9-]+)*$/i.test(value)) throw new RangeError('not valid in a host name');
   const segments = steps.some((s) => s.name === 'path') ? value.split('/').filter(Boolean) : [value];
-  if (place === 'path' && segments.some((s) => s === '.' || s === '..')) throw new RangeError('leaves its folder');
+  if (place === 'path' && segments.some((s) => s === '.' || s === '..')) throw new RangeError('escapes its directory');
   return segments.map((s) => encodeURIComponent(s).replace(/[!'()*]/g, (c) => `%${c.charCodeAt(0).toString(16).toUpperCase()}`)).join('/');
 }
 
@@ -93,6 +93,6 @@ function step(value: string, s: Step): string {
     case 'json': return JSON.stringify(value).slice(1, -1);
     case 'rison': return value.replace(/[!']/g, '!$&');
     case 'path': return value.replaceAll('\\', '/');
-    default: throw new RangeError(`no step ${s.name}`);
+    default: throw new RangeError(`unknown step ${s.name}`);
   }
 }

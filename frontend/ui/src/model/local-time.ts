@@ -1,5 +1,4 @@
-// Moments are microseconds since 1970, as in Jaeger's addresses; people read and
-// write them in their own time zone.
+// Timestamps are Unix microseconds, as in Jaeger URLs. Users read and enter them in the local time zone.
 
 const two = (n: number): string => String(n).padStart(2, '0');
 
@@ -9,13 +8,14 @@ export function toLocalInput(micros: number): string {
   return `${String(d.getFullYear()).padStart(4, '0')}-${two(d.getMonth() + 1)}-${two(d.getDate())}T${two(d.getHours())}:${two(d.getMinutes())}:${two(d.getSeconds())}`;
 }
 
-/** What such an input holds; null if it is empty or half filled in. */
+/** Parses the value of such an input. Returns null if it is empty or incomplete. */
 export function fromLocalInput(value: string): number | null {
   const ms = value ? new Date(value).getTime() : NaN;
   return Number.isFinite(ms) && ms >= 0 ? ms * 1000 : null;
 }
 
-/** The zone that local times are in: "UTC+1". Not its name: the first call of Intl holds a page for 50 ms. */
+/** Returns the local UTC offset, such as "UTC+1". It avoids the zone's name because the first use of Intl blocks
+ * the page for 50 ms. */
 export function zoneName(at = new Date()): string {
   const min = -at.getTimezoneOffset();
   if (min === 0) return 'UTC';

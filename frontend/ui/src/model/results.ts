@@ -12,8 +12,8 @@ export interface Area {
 export const inArea = (s: TraceSummary, a: Area): boolean =>
   s.start >= a.from && s.start <= a.to && s.duration >= a.shortest && s.duration <= a.longest;
 
-/** The traces of an area (null: all), sorted. Ties are broken by time and ID,
- * so that rows do not jump when the same answer comes again. */
+/** Returns the traces in an area (null means all), sorted. Ties are broken by time and ID, so that the order is
+ * stable across refreshes. */
 export function arrange(list: TraceSummary[], sort: Sort, area: Area | null): TraceSummary[] {
   const newest = (a: TraceSummary, b: TraceSummary): number =>
     a.start !== b.start ? (a.start < b.start ? 1 : -1) : a.traceId < b.traceId ? -1 : 1;
@@ -21,9 +21,9 @@ export function arrange(list: TraceSummary[], sort: Sort, area: Area | null): Tr
   return shown.sort(sort === 'slowest' ? (a, b) => b.duration - a.duration || newest(a, b) : newest);
 }
 
-/** How many traces begin ahead of now, which is in milliseconds, how far in
- * nanoseconds, and the service that is the root of all of them, if it is one;
- * null if none does. A minute may be this clock's own fault. */
+/** Finds traces that start after now (in milliseconds). Returns their count, the largest offset in nanoseconds, and
+ * their root service if they share one, or null if there are none. It tolerates a minute of skew in the browser's
+ * clock. */
 export function ahead(list: TraceSummary[], now: number): { traces: number; most: number; service: string } | null {
   const limit = BigInt(now + 60_000) * 1_000_000n;
   const early = list.filter((s) => s.start > limit);
@@ -37,17 +37,16 @@ export function ahead(list: TraceSummary[], now: number): { traces: number; most
   };
 }
 
-/** Services in the order in which a row shows them: that of the root first,
- * then those with most spans. */
+/** Returns the services in display order: the root service first, then by span count. */
 export function servicesOf(s: TraceSummary): TraceSummary['services'] {
   return [...s.services].sort((a, b) =>
     Number(b.name === s.rootService) - Number(a.name === s.rootService) || b.spans - a.spans || (a.name < b.name ? -1 : 1));
 }
 
-/** "checkout: POST /order", or what stands for it without a root span. */
+/** Returns a title such as "checkout: POST /order", or a placeholder if the root span is missing. */
 export const titleOf = (s: TraceSummary): string => (s.rootService ? `${isolated(s.rootService)}: ${isolated(s.rootOperation || 'no name')}` : 'No root span');
 
-/** The span that a trace was found by, unless that is its root. */
+/** Returns the span that matched the search, unless it is the root span. */
 export function matchToShow(s: TraceSummary): Match | undefined {
   const m = s.match;
   return m && (m.start !== s.start || m.service !== s.rootService || m.name !== s.rootOperation) ? m : undefined;

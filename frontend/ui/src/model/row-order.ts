@@ -12,13 +12,13 @@ export type Order = 'change' | 'name' | keyof typeof figures;
 
 export const readOrder = (text: string | null): Order => (text === 'name' || Object.hasOwn(figures, text ?? '') ? (text as Order) : 'change');
 
-/** Names ascend, figures descend; by change is the order of the server. */
+/** Sorts names ascending and metrics descending. Sorting by change keeps the server's order. */
 export function sortRows(rows: readonly Row[], by: Order): readonly Row[] {
   if (by === 'change') return rows;
   if (by === 'name') return rows.toSorted((a, b) => a.name.localeCompare(b.name));
   return rows.toSorted((a, b) => figures[by](b) - figures[by](a));
 }
 
-/** Whether many calls fail, and more than before: what always fails is no news. */
+/** Reports whether the error ratio is high and has increased. A constant error ratio is not highlighted. */
 export const failsMore = ({ now, before, trouble }: Health): boolean =>
   Boolean(trouble?.includes('failing')) && (!before || now.errors / now.calls >= (1.5 * before.errors) / before.calls);

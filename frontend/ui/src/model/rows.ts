@@ -1,6 +1,6 @@
 import type { Trace } from './trace';
 
-/** The spans that have a row: all that are not below a folded one. */
+/** Returns the spans that have a row, which are those without a collapsed ancestor. */
 export function visibleSpans(t: Trace, folded: Uint8Array): Int32Array {
   const rows = new Int32Array(t.count);
   let n = 0;
@@ -8,15 +8,14 @@ export function visibleSpans(t: Trace, folded: Uint8Array): Int32Array {
   return rows.subarray(0, n);
 }
 
-/** Folds every span that has children at depth levels-1, so that this many
- * levels are shown; 0 shows all. */
+/** Collapses every parent span at depth levels-1, so that this many levels are shown. 0 shows all levels. */
 export function foldBelow(t: Trace, levels: number): Uint8Array {
   const folded = new Uint8Array(t.count);
   if (levels > 0) for (let i = 0; i < t.count; i++) if (t.depth[i] >= levels - 1 && t.children[i] > 0) folded[i] = 1;
   return folded;
 }
 
-/** The row of a span, or of the folded ancestor that hides it. */
+/** Returns the row of a span, or of the collapsed ancestor that hides it. */
 export function rowOf(rows: Int32Array, span: number): number {
   let lo = 0;
   let hi = rows.length - 1;
@@ -28,14 +27,14 @@ export function rowOf(rows: Int32Array, span: number): number {
   return lo;
 }
 
-/** The only rows of a filtered tree: the spans found and all above them. */
+/** Returns the rows of a filtered tree: the matching spans and their ancestors. */
 export function matchingRows(t: Trace, found: number[]): Int32Array {
   const keep = new Uint8Array(t.count);
   for (const f of found) for (let i = f; i >= 0 && !keep[i]; i = t.parent[i]) keep[i] = 1;
   return Int32Array.from({ length: t.count }, (_, i) => i).filter((i) => keep[i] === 1);
 }
 
-/** Unfolds what hides a span. The same array if nothing does. */
+/** Expands the ancestors that hide a span. Returns the same array if the span is already visible. */
 export function reveal(t: Trace, folded: Uint8Array, span: number): Uint8Array {
   let next = folded;
   for (let i = t.parent[span]; i >= 0; i = t.parent[i]) {

@@ -1,14 +1,14 @@
 import { formatDuration } from './format';
 
-/** Maps values to a place from 0 to 1 and back. */
+/** Maps values to positions from 0 to 1, and back. */
 export interface Axis {
   at(value: number): number;
   value(at: number): number;
   ticks: { value: number; label: string }[];
 }
 
-/** An axis for durations in nanoseconds. Logarithmic, it shows whole decades,
- * or the least that holds the values if they lie close together. */
+/** Returns an axis for durations in nanoseconds. A logarithmic axis covers whole decades, or the smallest range
+ * that contains the values if they are close together. */
 export function durationAxis(values: number[], kind: 'log' | 'linear'): Axis {
   const top = Math.max(1, ...values);
   if (kind === 'linear') {
@@ -60,8 +60,7 @@ const h = 60 * m;
 const d = 24 * h;
 const timeSteps = [1, 2, 5, 10, 20, 50, 100, 200, 500, s, 2 * s, 5 * s, 10 * s, 15 * s, 30 * s, m, 2 * m, 5 * m, 10 * m, 15 * m, 30 * m, h, 2 * h, 3 * h, 6 * h, 12 * h, d, 2 * d, 7 * d, 14 * d, 28 * d];
 
-/** An axis for moments in milliseconds since 1970, with about so many ticks on
- * round times of the reader's clock. */
+/** Returns a time axis in Unix milliseconds, with about count ticks at round local times. */
 export function timeAxis(values: number[], count: number): Axis {
   let lo = Math.min(...values);
   let hi = Math.max(...values);
@@ -73,7 +72,7 @@ export function timeAxis(values: number[], count: number): Axis {
   lo -= pad;
   hi += pad;
   const step = timeSteps.find((t) => (hi - lo) / t <= count) ?? 90 * d;
-  // Days begin where the reader's do.
+  // Day ticks fall on local midnight.
   const zone = new Date(lo).getTimezoneOffset() * m;
   const ticks = every(step, lo - zone, hi - zone).map((t) => ({ value: t + zone, label: clock(t + zone, step) })).filter((t) => t.value >= lo && t.value <= hi);
   return linear(lo, hi, ticks);
@@ -90,5 +89,5 @@ function clock(ms: number, step: number): string {
   return step >= s ? hms : `${hms}.${String(t.getMilliseconds()).padStart(3, '0')}`;
 }
 
-/** The radius of a point for so many spans, in pixels. */
+/** Returns the radius in pixels of the point for a trace with this many spans. */
 export const radius = (spans: number): number => Math.min(11, 2.6 + Math.sqrt(spans) * 0.42);

@@ -80,9 +80,9 @@ test('a form is checked', () => {
     [{ tags: '=error' }, 'tags', /no key/],
     [{ limit: '0' }, 'limit', /whole number/],
     [{ limit: '1.5' }, 'limit', /whole number/],
-    [{ lookback: 'soon' }, 'lookback', /no time range/],
+    [{ lookback: 'soon' }, 'lookback', /not a time range/],
     [{ lookback: 'custom', start: 5e15, end: 4e15 }, 'start', /future/],
-    [{ lookback: 'custom', start: 1e15, end: 1e15 }, 'end', /not after/],
+    [{ lookback: 'custom', start: 1e15, end: 1e15 }, 'end', /must be after/],
   ];
   for (const [f, field, want] of cases) {
     const { errors } = checkForm({ ...emptyForm, ...f }, now);

@@ -6,16 +6,15 @@ import { formatTags, parseTags, tagsFromAddress, type Tags } from './tags';
 
 export type Scale = 'log' | 'linear';
 
-/** Everything that the address of the search page says. Parameters are named
- * as in Jaeger's UI, so that its links open here; find, value, sort and scale
- * are our own. */
+/** The search page's URL state. Parameters have the same names as in the Jaeger UI, so that its links work here.
+ * find, value, sort and scale are Clew's additions. */
 export interface SearchAddress {
   form: SearchForm;
-  /** A pasted text to look for instead of a search; the form has it as its tags. */
+  /** Pasted text to look up instead of running a search. The form shows it in the tags field. */
   find: string;
   /** Traces to list instead of a search. */
   traceIDs: string[];
-  /** Spans of theirs to point out, by trace. */
+  /** The spans to highlight, by trace ID. */
   spans: Record<string, string>;
   sort: Sort;
   scale: Scale;
@@ -35,8 +34,8 @@ export function readAddress(p: URLSearchParams): SearchAddress {
     tags: readTags(p),
     minDuration: text('minDuration'),
     maxDuration: text('maxDuration'),
-    // Jaeger writes both the choice and the moments it stood for. The moments
-    // win: a link is to show what its sender saw.
+    // Jaeger writes both the lookback and the absolute times. The absolute times take precedence, so that a link
+    // shows what its sender saw.
     lookback: fixed ? 'custom' : unless('custom', lookback) || defaultLookback,
     start, end,
     limit: text('limit') || emptyForm.limit,
@@ -95,8 +94,8 @@ function readTraces(p: URLSearchParams): { ids: string[]; spans: Record<string, 
   return { ids, spans };
 }
 
-/** The parameters of a search; what is not asked is left out. A value that stands
- * alone is a pasted text, and so is that of the view as long as the form has nothing else. */
+/** Returns the URL parameters of a search, omitting empty fields. A lone value is written as pasted text. So is the
+ * view's pasted text, as long as the form has nothing else. */
 export function writeAddress(form: SearchForm, view?: { sort: Sort; scale: Scale; find?: string }): URLSearchParams {
   const p = new URLSearchParams();
   const put = (name: string, v: string): void => {

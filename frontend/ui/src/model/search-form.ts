@@ -3,8 +3,7 @@ import { apiDuration, lookbackWords, parseDuration, parseLookback } from './dura
 import { formatTime } from './format';
 import { parseTags } from './tags';
 
-/** A search as it is written in the form and in the address: text, right or
- * wrong, except for moments. */
+/** A search as it appears in the form and the URL. All fields except the timestamps are unvalidated text. */
 export interface SearchForm {
   service: string;
   operation: string;
@@ -27,12 +26,12 @@ export const emptyForm: SearchForm = {
   lookback: defaultLookback, start: null, end: null, limit: '100',
 };
 
-/** What is wrong, by the field that it belongs to. */
+/** Validation errors by field. */
 export type FormErrors = Partial<Record<keyof SearchForm, string>>;
 
 export type Checked = { errors: FormErrors; query: null } | { errors: null; query: SummaryQuery };
 
-/** Checks a form and says what to ask the API; now is in milliseconds. */
+/** Validates a form and returns the API query. now is in milliseconds. */
 export function checkForm(f: SearchForm, now: number): Checked {
   const errors: FormErrors = {};
   const tags = parseTags(f.tags);
@@ -45,12 +44,12 @@ export function checkForm(f: SearchForm, now: number): Checked {
   if (min && max && max < min) errors.maxDuration = 'This is less than the minimum.';
 
   const limit = Number(f.limit.trim());
-  if (!/^\d{1,9}$/.test(f.limit.trim()) || limit < 1) errors.limit = 'Write a whole number from 1.';
+  if (!/^\d{1,9}$/.test(f.limit.trim()) || limit < 1) errors.limit = 'Enter a whole number, 1 or more.';
 
   const range = timeRange(f, now);
-  if (!range) errors.lookback = `“${f.lookback}” is no time range: choose one from the list.`;
+  if (!range) errors.lookback = `“${f.lookback}” is not a time range: choose one from the list.`;
   else if (range.from > now * 1000 + 60e6) errors.start = 'This is in the future.';
-  else if (range.from >= range.to) errors.end = 'The end is not after the start.';
+  else if (range.from >= range.to) errors.end = 'The end must be after the start.';
 
   if ('error' in tags || !range || Object.keys(errors).length > 0) return { errors, query: null };
   return {
@@ -60,7 +59,7 @@ export function checkForm(f: SearchForm, now: number): Checked {
       operation: f.operation.trim(),
       attributes: tags.tags,
       values: tags.values,
-      // The last millisecond counts whole.
+      // The last millisecond is included in full.
       startMin: Math.floor(range.from / 1000),
       startMax: range.open ? undefined : Math.floor(range.to / 1000),
       durationMin: min ? apiDuration(f.minDuration) : '',
@@ -70,14 +69,14 @@ export function checkForm(f: SearchForm, now: number): Checked {
   };
 }
 
-/** Nanoseconds; undefined if nothing is asked, null if it cannot be read. */
+/** Returns nanoseconds, undefined for an empty field, or null for an invalid one. */
 const checkDuration = (text: string): number | null | undefined => (text.trim() ? parseDuration(text) : undefined);
 
 const durationHelp = (text: string): string =>
-  /^[\d.\s]+$/.test(text) ? `Add a unit: ${text.trim()}ms or ${text.trim()}s.` : 'Write a duration such as 1.2s, 100ms or 500us.';
+  /^[\d.\s]+$/.test(text) ? `Add a unit: ${text.trim()}ms or ${text.trim()}s.` : 'Enter a duration such as 1.2s, 100ms or 500us.';
 
-/** The time that a form speaks of, in microseconds; null if it is no time. One
- * that is open goes on beyond now, to traces of senders whose clocks run ahead. */
+/** Returns the form's time range in microseconds, or null if it is invalid. An open range extends past now, to
+ * include traces with future timestamps. */
 export function timeRange(f: SearchForm, now: number): { from: number; to: number; open: boolean } | null {
   if (f.lookback !== 'custom') {
     const back = parseLookback(f.lookback);
@@ -87,10 +86,10 @@ export function timeRange(f: SearchForm, now: number): { from: number; to: numbe
   return { from: f.start ?? to - parseLookback(defaultLookback)! * 1000, to, open: f.end === null };
 }
 
-/** A name for a sentence: one that is written from right to left does not take its neighbours along. */
+/** Isolates a right-to-left name, so that it does not reorder the surrounding sentence. */
 export const isolated = (name: string): string => (/[\u0590-\u08ff\u200f\u202a-\u202e\ufb1d-\ufefc]/.test(name) ? `\u2068${name}\u2069` : name);
 
-/** What was searched, in words: "service cart, error=true, last hour". */
+/** Describes the search: "service cart, error=true, last hour". */
 export function formWords(f: SearchForm): string {
   const parts: string[] = [];
   parts.push(f.service ? `service ${isolated(f.service)}` : 'all services');

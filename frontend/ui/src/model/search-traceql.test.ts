@@ -10,6 +10,9 @@ test('a search in TraceQL', () => {
     [{ tags: 'error=true span.kind=server code=500 "user name"=007 ord-1' }, '{ status = error && kind = server && (.code = 500 || .code = "500") && ."user name" = "007" && has("ord-1") }'],
     [{ tags: 'exception.type=E' }, '{ tag("exception.type", "E") }', 'event.exception.type'],
     [{ tags: 'error=true' }, '{ tag("error", "true") }', 'span.error'],
+    [{ tags: 'edge.client=cart edge.server=db edge.connection_type=database error=true' }, ''],
+    [{ service: 'cart', tags: 'edge.server=db' }, ''],
+    [{ tags: 'hedge.server=a b=edge.server' }, '{ .hedge.server = "a" && .b = "edge.server" }'],
   ];
   for (const [form, want, key] of cases) assert.equal(searchTraceQL(checkForm({ ...emptyForm, ...form }, 1e12).query!, key ? [{ key, value: '' }] : []), want);
 });

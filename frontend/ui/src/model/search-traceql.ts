@@ -1,8 +1,10 @@
 import type { FoundValue, SummaryQuery } from '../api/summaries';
 import { attribute, ofService, quote, spanset } from './traceql';
 
-/** A search in TraceQL, as a person would write it there. found is where its answer has the tags. */
+/** Converts a search to readable TraceQL. found lists the scopes in which the results had the tags.
+ * Returns '' for the edge.* tags in alert links, which only the server can translate. */
 export function searchTraceQL(q: SummaryQuery, found: FoundValue[]): string {
+  if (Object.keys(q.attributes ?? {}).some((key) => key.startsWith('edge.'))) return '';
   return spanset(
     q.service === 'unknown-service' ? `(${ofService(q.service)} || !(resource.service.name != ""))` : q.service ? ofService(q.service) : '',
     q.operation ? `name = ${quote(q.operation)}` : '',
@@ -13,7 +15,8 @@ export function searchTraceQL(q: SummaryQuery, found: FoundValue[]): string {
   );
 }
 
-/** tag() is exactly what a tag means. It is taken where plain comparisons would not find these traces. */
+/** Converts one tag. tag() has exactly the semantics of a search tag, and is used where a plain comparison would
+ * miss these traces. */
 function ofTag(key: string, value: string, found: FoundValue[]): string {
   const foundIn = (...scopes: string[]): boolean => found.some((f) => scopes.some((s) => f.key === `${s}.${key}`));
   const field = fieldOf(key, value);
@@ -21,7 +24,7 @@ function ofTag(key: string, value: string, found: FoundValue[]): string {
     return `tag(${quote(key)}, ${quote(value)})`;
   }
   const name = attribute('', key);
-  // Tags do not tell numbers from their text, TraceQL does.
+  // Search tags do not distinguish numbers from strings, but TraceQL does.
   const typed = /^(true|false|-?(0|[1-9]\d{0,17})(\.\d*[1-9])?)$/.test(value);
   return field || (typed ? `(${name} = ${value} || ${name} = ${quote(value)})` : `${name} = ${quote(value)}`);
 }

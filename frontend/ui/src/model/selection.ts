@@ -5,10 +5,10 @@ import type { Box, Heat } from './heatmap';
 import { spanset } from './traceql';
 import { conditionsOf, readComparison } from './traceql-query';
 
-/** The spans that are set against the rest. A box is one too: durations, and a time. */
+/** The spans to compare with the other matching spans. A heatmap box is a selection by duration and time. */
 export interface Selection {
   spanset: string;
-  /** When they start, in milliseconds; null: no bound. */
+  /** Bounds on the start time, in milliseconds. null means unbounded. */
   from: number | null;
   to: number | null;
 }
@@ -17,7 +17,7 @@ export const failedOnes: Selection = { spanset: spanset('status = error'), from:
 
 export const slowerThan = (ns: number): Selection => ({ spanset: spanset(`duration > ${ns}ns`), from: null, to: null });
 
-/** A box has no bound on a side where it touches the edge. */
+/** Converts a box to a selection. A side that touches the edge of the heatmap is unbounded. */
 export function selectionOf(h: Heat, b: Box): Selection {
   const { from, step, count } = h.columns;
   return {
@@ -27,7 +27,7 @@ export function selectionOf(h: Heat, b: Box): Selection {
   };
 }
 
-/** The durations that a selection asks for, in nanoseconds, and what else it asks. */
+/** Returns a selection's duration bounds in nanoseconds, and its other conditions. */
 export function durationsOf(s: Selection): { above: number | null; upTo: number | null; others: string[] } {
   const found = { above: null as number | null, upTo: null as number | null, others: [] as string[] };
   for (const condition of conditionsOf(s.spanset) ?? [s.spanset]) {

@@ -1,7 +1,6 @@
 import type { Trace } from './trace';
 
-/** Calls back for each stretch of span i in which children run, in order and
- * not overlapping. */
+/** Calls each for every interval of span i in which children run. The intervals are sorted and do not overlap. */
 export function busyChildren(t: Trace, i: number, each: (from: number, to: number) => void): void {
   const begin = t.begin[i];
   const end = t.end[i];
@@ -22,7 +21,7 @@ export function busyChildren(t: Trace, i: number, each: (from: number, to: numbe
   if (to > from) each(from, to);
 }
 
-/** For each span the time in which none of its children runs. */
+/** Returns each span's self time: the time during which none of its children runs. */
 export function selfTimes(t: Trace): Float64Array {
   const self = new Float64Array(t.count);
   for (let i = 0; i < t.count; i++) {

@@ -1,6 +1,6 @@
 import { nameOf, serviceOf, type Trace } from './trace';
 
-/** How the spans of one group took their time. Nanoseconds. */
+/** Duration statistics for a group of spans, in nanoseconds. */
 export interface Stats {
   service: string;
   /** Empty in groups by service. */
@@ -56,5 +56,5 @@ function summarise(t: Trace, self: Float64Array, critical: Float64Array, spans: 
   return s;
 }
 
-/** The least value that is not below a share p of them. */
+/** Returns the nearest-rank percentile for the fraction p. */
 export const percentile = (sorted: Float64Array, p: number): number => sorted[Math.max(0, Math.ceil(p * sorted.length) - 1)];

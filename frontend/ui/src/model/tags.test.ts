@@ -28,8 +28,8 @@ test('what is wrong is said', () => {
     ['a="b', /quotes around the value of a/],
     ['a="b"c', /quotes around the value of a/],
     ['a=b"c', /put values with quotes/],
-    ['a=1 a=2', /^a is there twice/],
-    ['ok=1 "a b', /quotes that begin with "a/],
+    ['a=1 a=2', /^a appears twice/],
+    ['ok=1 "a b', /quotes in "a/],
     ['a="\\x"', /inside quotes/],
   ];
   for (const [text, want] of cases) {

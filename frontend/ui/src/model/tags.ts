@@ -1,6 +1,5 @@
-// Tags are written as logfmt, key=value pairs with spaces in between, and are
-// an object of strings in addresses and for the API. A value may stand without
-// its key, and a key in quotes.
+// Users enter tags as logfmt: space-separated key=value pairs. URLs and the API carry them as an object of
+// strings. A value may appear without a key, and a key may be quoted.
 
 export type Tags = Record<string, string>;
 
@@ -9,8 +8,7 @@ export type ParsedTags = { tags: Tags; values: string[] } | { error: string };
 const quoted = String.raw`"(?:[^"\\]|\\.)*"`;
 const entry = new RegExp(String.raw`^(${quoted}|[^\s="]+)(?:=(${quoted}|[^\s"]*))?(?=\s|$)`);
 
-/** Reads `error=true user.id="a b" "user name"=x ord-4711`. What stands in quotes
- * is a string of JSON. */
+/** Parses `error=true user.id="a b" "user name"=x ord-4711`. Quoted text is a JSON string. */
 export function parseTags(text: string): ParsedTags {
   const tags = new Map<string, string>();
   const values: string[] = [];
@@ -22,7 +20,7 @@ export function parseTags(text: string): ParsedTags {
     if (first === null || second === null) return { error: `${m[0]} cannot be read: inside quotes, write \\" for a quote and \\\\ for a backslash.` };
     if (m[2] === undefined) {
       if (first.trim() && !values.includes(first)) values.push(first);
-    } else if (tags.has(first)) return { error: `${first} is there twice: each key can be asked for once.` };
+    } else if (tags.has(first)) return { error: `${first} appears twice: use each key only once.` };
     else tags.set(first, second);
     rest = rest.slice(m[0].length).trim();
   }
@@ -40,9 +38,9 @@ function unquote(raw = ''): string | null {
 function explain(rest: string): string {
   const word = rest.split(/\s/, 1)[0];
   if (word.startsWith('=')) return `There is no key before ${word}: write key=value without spaces.`;
-  if (word.startsWith('"')) return `The quotes that begin with ${word} do not end where a key or a value does.`;
+  if (word.startsWith('"')) return `The quotes in ${word} must enclose a whole key or value.`;
   const at = word.indexOf('=');
-  if (word[at + 1] === '"') return `The quotes around the value of ${word.slice(0, at)} do not end where the value does.`;
+  if (word[at + 1] === '"') return `The quotes around the value of ${word.slice(0, at)} must enclose the whole value.`;
   return `${word} cannot be read: put values with quotes or spaces in quotes, as in user.id="a b".`;
 }
 
@@ -52,8 +50,8 @@ const word = (text: string): string => (/^[^\s="]+$/.test(text) ? text : JSON.st
 export const formatTags = (tags: Tags, values: string[] = []): string =>
   [...values.map(word), ...Object.entries(tags).map(([k, v]) => `${word(k)}=${/[\s"]/.test(v) ? JSON.stringify(v) : v}`)].join(' ');
 
-/** The text of tags in an address: an object in JSON, or logfmt as it is.
- * Numbers and booleans in the object count as their text. */
+/** Converts the tags in a URL, either a JSON object or logfmt, to logfmt. Numbers and booleans in the object become
+ * strings. */
 export function tagsFromAddress(text: string): string {
   if (!text.trim().startsWith('{')) return text;
   try {
@@ -65,8 +63,7 @@ export function tagsFromAddress(text: string): string {
   }
 }
 
-/** The text with one tag added, replaced or (value null) removed; a text that
- * cannot be read is left alone. */
+/** Adds, replaces or (if value is null) removes one tag. Invalid text is returned unchanged. */
 export function withTag(text: string, key: string, value: string | null): string {
   const parsed = parseTags(text);
   if ('error' in parsed) return text;

@@ -8,7 +8,7 @@ export const testStart = 1_700_000_000_000_000_000n;
 
 const idOf = (name: string): string => [...name].map((c) => c.charCodeAt(0).toString(16).padStart(2, '0')).join('').padStart(16, '0').slice(-16);
 
-/** A trace of one service, or of several: their names before a slash. */
+/** Builds a trace. For several services, prefix the span names with "service/". */
 export function testTraces(rows: Row[]): OTLPTraces {
   const by = new Map<string, OTLPSpan[]>();
   for (const [name, parent, begin, end, more] of rows) {
@@ -33,7 +33,7 @@ export function testTraces(rows: Row[]): OTLPTraces {
   };
 }
 
-/** Numbers that look random and are the same in every run. */
+/** Returns a deterministic pseudo-random number generator. */
 export function random(seed: number): () => number {
   let s = seed >>> 0;
   return () => {

@@ -1,5 +1,4 @@
-/** Round moments between from and to, at most max of them, and the step that
- * they are apart. */
+/** Returns at most max round tick values between from and to, and the step between them. */
 export function ticks(from: number, to: number, max: number): { at: number[]; step: number } {
   const span = to - from;
   if (!(span > 0) || max < 1) return { at: [], step: 0 };

@@ -1,8 +1,8 @@
 import { lookbackWords, parseLookback } from './durations';
 import { formatTime } from './format';
 
-/** The one time range of all pages. The address has it in the words of Jaeger's
- * UI: lookback=1h, or start and end in microseconds. */
+/** The time range that all pages share. The URL uses the Jaeger UI's parameters: lookback=1h, or start and end in
+ * microseconds. */
 export interface TimeRange {
   /** Milliseconds since 1970. */
   from: number;
@@ -13,12 +13,12 @@ export interface TimeRange {
 
 export const defaultLookback = '1h';
 
-/** The parameters of the address that say the range. */
+/** The URL parameters that hold the range. */
 export const rangeNames = ['lookback', 'start', 'end'];
 
 const millis = (micros: string | null): number | null => (micros && /^\d{1,16}$/.test(micros) ? Math.floor(Number(micros) / 1000) : null);
 
-/** What cannot be read counts as not given. */
+/** Reads the range from URL parameters, and ignores invalid values. */
 export function readRange(p: URLSearchParams, now: number): TimeRange {
   const text = p.get('lookback')?.trim() ?? '';
   const lookback = parseLookback(text) ? text : defaultLookback;
@@ -30,7 +30,7 @@ export function readRange(p: URLSearchParams, now: number): TimeRange {
   return { from: start !== null && start < to ? start : Math.max(to - back, 0), to, lookback: '' };
 }
 
-/** The range for an address inside the app. */
+/** Returns the range as parameters for an app URL. */
 export function rangeQuery(r: TimeRange): Record<string, string> {
   if (r.lookback) return r.lookback === defaultLookback ? {} : { lookback: r.lookback };
   return { lookback: 'custom', start: String(Math.round(r.from) * 1000), end: String(Math.round(r.to) * 1000) };
@@ -43,7 +43,7 @@ export const rangeParams = (r: { from: number; to: number }): { start: string; e
 
 export const fixedRange = (from: number, to: number): TimeRange => ({ from, to, lookback: '' });
 
-/** The time of the same length that ends where r begins. */
+/** Returns the previous period: the range of the same length that ends where r starts. */
 export const rangeBefore = (r: TimeRange): TimeRange => fixedRange(Math.max(2 * r.from - r.to, 0), r.from);
 
 /** "last hour", "2026-03-04 14:00 to 14:30". */

@@ -16,10 +16,8 @@ export interface Scope {
   schemaUrl: string;
 }
 
-/** A trace, ready to be drawn. Spans are numbered in the order of the tree: a
- * parent, then each child with all that is below it, the earliest first. So the
- * descendants of span i are i+1 … i+size[i]-1. Times are nanoseconds since the
- * start of the trace. */
+/** A trace prepared for rendering. Spans are numbered in preorder, with children sorted by start time, so the
+ * descendants of span i are i+1 … i+size[i]-1. Times are nanoseconds since the start of the trace. */
 export interface Trace {
   id: string;
   count: number;
@@ -50,11 +48,11 @@ export interface Trace {
   /** Levels of the tree. */
   levels: number;
   roots: number[];
-  /** What is odd about the tree, by span. */
+  /** Structural problems of the tree, by span. */
   problems: Map<number, Problem[]>;
 }
 
-/** A span without a service name belongs to the same service in the API. */
+/** The name that the API also uses for spans without a service name. */
 export const unknownService = 'unknown-service';
 
 export function buildTrace(traces: OTLPTraces): Trace {
@@ -89,7 +87,7 @@ export function buildTrace(traces: OTLPTraces): Trace {
     roots: [],
     problems: new Map(),
   };
-  const at = new Int32Array(n); // new number by old
+  const at = new Int32Array(n); // maps input index to preorder index
   for (let i = 0; i < n; i++) at[tree.preorder[i]] = i;
   for (let i = 0; i < n; i++) {
     const o = tree.preorder[i];
@@ -171,7 +169,7 @@ export interface Times {
   end: Float64Array;
 }
 
-/** Makes times relative, so that they fit a double to the nanosecond. */
+/** Makes times relative, so that a double holds them with nanosecond precision. */
 function readTimes(spans: OTLPSpan[]): Times {
   const starts = spans.map((s) => BigInt(s.startTimeUnixNano ?? 0));
   const known = starts.filter((s) => s > 0n);
@@ -186,7 +184,7 @@ function readTimes(spans: OTLPSpan[]): Times {
   return { start, begin, end };
 }
 
-/** Gives spans without a start that of their parent, parents first. */
+/** Gives each span without a start time its parent's start time, in preorder. */
 function inherit(tree: { parent: Int32Array; preorder: Int32Array }, times: Times): void {
   for (const i of tree.preorder) {
     if (Number.isNaN(times.begin[i])) {
@@ -197,8 +195,7 @@ function inherit(tree: { parent: Int32Array; preorder: Int32Array }, times: Time
   }
 }
 
-/** The span that stands for the trace: its first root, one that is not an orphan
- * if there is any. */
+/** Returns the span that represents the trace: the first true root, or else the first orphan. */
 export const mainRoot = (t: Trace): number =>
   t.roots.find((r) => !t.problems.get(r)?.some((p) => p.kind === 'missing-parent')) ?? 0;
 

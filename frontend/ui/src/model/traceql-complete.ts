@@ -2,31 +2,31 @@ import { spanset } from './traceql';
 import { comparisons, readComparison } from './traceql-query';
 import { spell, splitAt, tokenize, type Token } from './traceql-tokens';
 
-/** What could stand at the cursor. */
+/** The autocomplete context at the cursor. */
 export interface Place {
   wants: 'field' | 'operator' | 'value' | 'stage' | 'query';
-  /** What a choice replaces. */
+  /** The range of text that a completion replaces. */
   from: number;
   to: number;
-  /** As much of it as stands before the cursor, without an opening quote. */
+  /** The part of that text before the cursor, without an opening quote. */
   typed: string;
-  /** Whose operator or value is wanted. */
+  /** The field whose operator or value is being completed. */
   field: string;
-  /** The other conditions that the span must meet, as a spanset: they narrow the choices. */
+  /** The span's other conditions, as a spanset. They narrow the suggestions. */
   others: string;
   /** Whether it is inside braces, where an operator follows a field. */
   condition: boolean;
 }
 
-/** null: nothing is suggested there. */
+/** Returns the context at the cursor, or null if nothing can be suggested there. */
 export function placeAt(text: string, cursor: number): Place | null {
   const all = tokenize(text);
   const under = all.find((t) => t.from < cursor && cursor <= t.to && t.kind !== 'bracket' && t.kind !== 'operator');
   if (under?.kind === 'comment' || under?.kind === 'other') return null;
-  // People begin an attribute without its scope: `http.ro` is two tokens, and one name.
+  // Users type attributes without a scope. `http.ro` is two tokens but one name.
   const head = under?.text.startsWith('.') && all.find((t) => t.to === under.from && /^\w+$/.test(t.text));
   const from = (head || under)?.from ?? cursor;
-  // A string without an end runs over all that follows, which is not part of it.
+  // An unterminated string token runs to the end of the text, but the text after the cursor is not part of it.
   const open = under?.kind === 'string' && !/^(".*"|`.*`)$/s.test(under.text);
   const to = under && !open ? under.to : cursor;
   if (under?.kind === 'string' && !open && cursor === to) return null;
@@ -54,7 +54,7 @@ export function placeAt(text: string, cursor: number): Place | null {
   return last.kind === 'field' && !under && !comparisons.includes(second.text) ? place('operator', last.text) : null;
 }
 
-/** The finished comparisons of the braces around a place, or of the last ones before it. */
+/** Returns the complete comparisons in the enclosing braces, or in the last braces before the position. */
 function othersAt(tokens: Token[], from: number, to: number): string {
   const open = tokens.findLastIndex((t) => t.text === '{' && t.to <= from);
   if (open < 0) return spanset();

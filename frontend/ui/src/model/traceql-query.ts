@@ -1,5 +1,5 @@
-// Takes a query apart as far as Explore must, to ask other questions about its spans
-// and to show it as chips. Whether it is right is for the server to say.
+// Parses a query just enough for Explore to derive other queries from it and to show it as chips. Only the server
+// validates it.
 import { attribute, quote, spanset } from './traceql';
 import { spell, splitAt, words, type Token } from './traceql-tokens';
 
@@ -10,9 +10,9 @@ export const metricsFunctions = [
 export const comparisons = ['=', '!=', '>', '>=', '<', '<=', '=~', '!~'];
 
 export interface QueryParts {
-  /** The stages that select spans; empty if series are calculated from several queries. */
+  /** The stages that select spans. Empty if the series are calculated from several queries. */
   spans: string;
-  /** What follows them, with its `|`: a function over time, an order, hints. */
+  /** The remaining stages, with the leading `|`: a metrics function, an order or hints. */
   tail: string;
   metrics: boolean;
 }
@@ -31,26 +31,26 @@ export function queryParts(query: string): QueryParts {
   return { spans: spell(all.slice(0, count)), tail: spell(all.slice(count)), metrics };
 }
 
-/** What stands in the braces, if the tokens are one pair of them. */
+/** Returns the tokens inside the braces, if the tokens are a single pair of braces. */
 function inBraces(tokens: Token[]): Token[] | null {
   const inner = tokens.slice(1, -1);
   return tokens[0]?.text === '{' && tokens.at(-1)!.text === '}' && !inner.some((t) => t.text === '{' || t.text === '}') ? inner : null;
 }
 
-/** The conditions that must all hold. `&&` and `||` bind alike, so with an `||` there is only one. */
+/** Splits conditions at `&&`. `&&` and `||` have equal precedence, so an expression with `||` stays one condition. */
 function conjuncts(tokens: Token[]): string[] {
   if (tokens.length === 0) return [];
   return splitAt(tokens, '||').length > 1 ? [`(${spell(tokens)})`] : splitAt(tokens, '&&').map(spell);
 }
 
-/** The conditions of `{ a && b }`; null for all that is more than one pair of braces. */
+/** Returns the conditions of `{ a && b }`, or null if the query is more than one pair of braces. */
 export function conditionsOf(spans: string): string[] | null {
   const inner = inBraces(words(spans));
   const list = inner && conjuncts(inner);
   return list && !list.includes('') ? list : null;
 }
 
-/** Those of some spans that a further spanset selects. */
+/** Narrows a query to the spans that another spanset also selects. */
 export function narrow(spans: string, by: string): string {
   const more = conditionsOf(by);
   if (!more) return `${spans} | ${by}`;
@@ -61,13 +61,13 @@ export function narrow(spans: string, by: string): string {
   return [...stages, spanset(...new Set([...(had ?? []), ...more]))].join(' | ');
 }
 
-/** A query with other spans, and all that followed them. */
+/** Replaces a query's span selection and keeps its later stages. */
 export const withSpans = (parts: QueryParts, spans: string): string => `${spans} ${parts.tail}`.trim();
 
 export interface Comparison {
   field: string;
   operator: string;
-  /** As TraceQL has it, a string with its quotes. */
+  /** In TraceQL syntax, so a string includes its quotes. */
   value: string;
 }
 
@@ -79,7 +79,7 @@ export function readComparison(condition: string): Comparison | null {
   return ['string', 'number', 'constant'].includes(literal.kind) ? { field: field.text, operator: operator.text, value: spell(value) } : null;
 }
 
-/** The spans for which a condition does not hold, also those that lack its field. */
+/** Negates a condition. The result also matches spans that lack the field. */
 export function without(condition: string): string {
   const c = readComparison(condition);
   if (c?.operator !== '=') return `!(${condition})`;
@@ -87,13 +87,13 @@ export function without(condition: string): string {
   return always ? `${c.field} != ${c.value}` : `(${c.field} != ${c.value} || ${c.field} = nil)`;
 }
 
-/** What without() has made of a comparison; null for any other condition. */
+/** The inverse of without() for a comparison. Returns null for any other condition. */
 export function readWithout(condition: string): Comparison | null {
   const c = readComparison(spell(splitAt(words(condition).slice(1, -1), '||')[0]));
   return c && without(`${c.field} = ${c.value}`) === condition && condition.startsWith('(') ? c : null;
 }
 
-/** A field as a person names it: a name without a scope is an attribute of the span or its resource. */
+/** Converts a typed field name to TraceQL. A name without a scope is a span or resource attribute. */
 export function fieldOf(typed: string): string {
   const name = typed.trim();
   const tokens = words(name);
@@ -102,7 +102,7 @@ export function fieldOf(typed: string): string {
   return scoped ? attribute(scoped[1], scoped[2]) : attribute('', name);
 }
 
-/** A field without what is the same for most. */
+/** Returns a field's display name, without the common scope prefix. */
 export function shortField(field: string): string {
   const name = field === 'resource.service.name' ? 'service' : field.replace(/^(span|resource)?\./, '');
   return /^".+"$/s.test(name) ? plainValue(name) : name;
@@ -122,7 +122,7 @@ export function plainValue(value: string): string {
 export const isDuration = (field: string): boolean => /(^|:)duration$|^traceDuration$|^event:timeSinceStart$/.test(field);
 export const isKeyword = (field: string): boolean => /(^|span:)(status|kind)$/.test(field) && !/^(span|resource)?\./.test(field);
 
-/** A value as a person types it into a field of its own: what is no number, no word of the language and not in quotes is text. */
+/** Converts a typed value to TraceQL. Anything that is not a number, a keyword or already quoted becomes a string. */
 export function valueOf(field: string, operator: string, typed: string): string {
   const text = typed.trim();
   if (isDuration(field)) return text.replace(/\s+/g, '');
@@ -132,7 +132,7 @@ export function valueOf(field: string, operator: string, typed: string): string 
   return text === 'nil' || (!onlyText && /^(-?\d+(\.\d+)?|true|false)$/.test(text)) ? text : quote(text);
 }
 
-/** A query as it is run: conditions without any braces get them. */
+/** Prepares a typed query to run. Conditions without any braces are wrapped in them. */
 export function tidy(typed: string): string {
   const text = typed.replace(/^\uFEFF/, '').replace(/\r\n?/g, '\n').trim();
   const tokens = words(text);

@@ -1,5 +1,5 @@
-// The words of TraceQL, cut as querier/traceql/lex.go cuts them. Unlike the server it
-// takes any text, since it reads what somebody is still typing.
+// A TraceQL tokenizer that mirrors querier/traceql/lex.go. Unlike the server, it accepts any text, because it runs
+// while the user types.
 
 export type TokenKind = 'field' | 'string' | 'number' | 'constant' | 'word' | 'operator' | 'bracket' | 'comment' | 'other';
 
@@ -21,7 +21,7 @@ const intrinsics = new Set([
 const scope = '(?:span|resource|event|link|instrumentation)';
 const attributeName = String.raw`(?:"(?:[^"\\]|\\.)*"?|[^\s{}()=~!<>&|^,"])*`;
 
-/** The first that fits counts. */
+/** The first matching rule wins. */
 const grammar: [TokenKind, RegExp][] = [
   ['comment', /\/\/.*|\/\*[^]*?(?:\*\/|$)/y],
   ['string', /"(?:[^"\\]|\\.)*"?|`[^`]*`?/y],
@@ -54,13 +54,13 @@ export function tokenize(text: string): Token[] {
   return tokens;
 }
 
-/** The tokens that mean something. */
+/** Returns the tokens without white space and comments. */
 export const words = (text: string): Token[] => tokenize(text).filter((t) => t.kind !== 'comment');
 
-/** Tokens as text again, on one line and without the comments that stood between them. */
+/** Joins tokens into one line of text, without comments. */
 export const spell = (tokens: Token[]): string => tokens.map((t, i) => (i > 0 && tokens[i - 1].to < t.from ? ' ' : '') + t.text).join('');
 
-/** The runs of tokens between a separator, where it stands outside all brackets. */
+/** Splits tokens at each separator that is outside all brackets. */
 export function splitAt(tokens: Token[], separator: string): Token[][] {
   const parts: Token[][] = [[]];
   let depth = 0;
@@ -73,20 +73,20 @@ export function splitAt(tokens: Token[], separator: string): Token[][] {
   return parts;
 }
 
-/** What the server has found wrong with a query, and where in its text. */
+/** A syntax error from the server, with its position in the query. */
 export interface Mistake {
   from: number;
   to: number;
   message: string;
 }
 
-/** Reads "parameter q: line 2, column 3: …"; null if the message names no place. */
+/** Parses "parameter q: line 2, column 3: …". Returns null if the message has no position. */
 export function readMistake(query: string, message: string): Mistake | null {
   const m = /^(?:parameter q: )?((?:line (\d+), )?column (\d+): [^]*)/.exec(message.trim());
   if (!m) return null;
   const lines = query.split('\n');
   const line = Math.min(Number(m[2] ?? 1), lines.length) - 1;
-  // The server counts characters, JavaScript halves of some.
+  // The server counts code points, but JavaScript counts UTF-16 units.
   const from = [...lines.slice(0, line), [...lines[line]].slice(0, Number(m[3]) - 1).join('')].join('\n').length;
   const to = tokenize(query).find((t) => t.from <= from && from < t.to)?.to ?? from;
   return { from, to, message: m[1][0].toUpperCase() + m[1].slice(1) };

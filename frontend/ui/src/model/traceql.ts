@@ -1,9 +1,8 @@
-// TraceQL that the pages write. Names and values come from users' spans, and
-// stay text whatever they hold.
+// Builds TraceQL. Names and values come from users' spans, so they are always quoted or escaped as needed.
 
 const escapes: Record<string, string> = { '\\': '\\\\', '"': '\\"', '\n': '\\n', '\r': '\\r', '\t': '\\t' };
 
-/** A string as TraceQL reads it. */
+/** Quotes a string for TraceQL. */
 export const quote = (text: string): string => `"${text.replace(/[\\"\n\r\t]/g, (c) => escapes[c])}"`;
 
 /** An attribute with its scope: span.http.route, span."user name". */

@@ -12,8 +12,8 @@ export interface Tree {
   problems: Map<number, Problem[]>;
 }
 
-/** Finds the parent of each span and puts the spans in the order of the tree.
- * Every span is in it, whatever their parents say. begin may be NaN. */
+/** Finds each span's parent and sorts the spans in preorder. Every span is included, even if its parent reference
+ * is broken. begin may be NaN. */
 export function order(spans: OTLPSpan[], begin: Float64Array, end: Float64Array): Tree {
   const n = spans.length;
   const problems = new Map<number, Problem[]>();
@@ -38,8 +38,8 @@ export function order(spans: OTLPSpan[], begin: Float64Array, end: Float64Array)
   return { parent, preorder: walk(parent, sorted), problems };
 }
 
-/** Earlier first; of two that start together the longer, which may be around
- * the other; then by ID, so that the order is the same at every visit. */
+/** Orders by start time. Ties go to the longer span, which may enclose the other, and then by ID, so that the order
+ * is deterministic. */
 function compare(spans: OTLPSpan[], begin: Float64Array, end: Float64Array, a: number, b: number): number {
   const d = (begin[a] || 0) - (begin[b] || 0) || (end[b] || 0) - (end[a] || 0);
   if (d !== 0) return d;
@@ -48,9 +48,9 @@ function compare(spans: OTLPSpan[], begin: Float64Array, end: Float64Array, a: n
   return x < y ? -1 : x > y ? 1 : a - b;
 }
 
-/** Opens circles of parents at their earliest span and returns those spans. */
+/** Breaks each cycle of parent references at its earliest span, and returns those spans. */
 function cut(parent: Int32Array, sorted: Int32Array): number[] {
-  const seen = new Int32Array(parent.length).fill(-1); // the walk that came by
+  const seen = new Int32Array(parent.length).fill(-1); // the walk that visited each span
   const opened: number[] = [];
   for (const from of sorted) {
     let i = from;
@@ -58,7 +58,7 @@ function cut(parent: Int32Array, sorted: Int32Array): number[] {
       seen[i] = from;
       i = parent[i];
     }
-    if (i < 0 || seen[i] !== from) continue; // a root, or known ground
+    if (i < 0 || seen[i] !== from) continue; // reached a root, or a span from an earlier walk
     const circle = new Set<number>();
     while (!circle.has(i)) {
       circle.add(i);

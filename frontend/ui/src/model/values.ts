@@ -28,7 +28,7 @@ export function textOf(v: OTLPValue | undefined): string {
   }
 }
 
-/** A value within another: text in quotes, so that it cannot be mistaken. */
+/** Formats a nested value. Strings are quoted to avoid ambiguity. */
 function inner(v: OTLPValue | undefined): string {
   const type = typeOf(v);
   if (type === 'empty') return 'null';

@@ -104,7 +104,7 @@ test('warnings say what is odd', () => {
   const w = findWarnings(t);
   const of = (name: string): string => (w.bySpan.get(t.spans.findIndex((s) => s.name === name)) ?? []).map((x) => `${x.tone}: ${x.text}`).join(' ');
   assert.match(of('cart/serve'), /^warning: It starts 3 ns before its parent: the clocks of their hosts differ/);
-  assert.match(of('cart/late'), /^warning: It ends 10 ns after the call that it answers/);
+  assert.match(of('cart/late'), /^warning: It ends 10 ns after its client span/);
   assert.match(of('queue/work'), /^note: It ends 30 ns after its parent/);
   assert.match(of('web/lost'), /^warning: Its parent, span [0-9a-f]{16}, is not in this trace/);
   assert.match(of('web/back'), /^warning: It ends 10 ns before it starts/);

@@ -2,7 +2,7 @@ import { formatDuration, plural } from './format';
 import { durationOf, kindOf, serviceOf, type Trace } from './trace';
 
 export interface Warning {
-  /** A note tells what may well be intended; a warning what should not be. */
+  /** A note describes something that may be intended. A warning describes something that should not happen. */
   tone: 'warning' | 'note';
   text: string;
 }
@@ -13,8 +13,7 @@ export interface Warnings {
   bySpan: Map<number, Warning[]>;
 }
 
-/** Says in words what is odd about a trace. Times are shown as they were sent:
- * nothing is corrected. */
+/** Describes the anomalies in a trace. It does not correct any timestamps. */
 export function findWarnings(t: Trace): Warnings {
   const w: Warnings = { trace: [], bySpan: new Map() };
   const add = (i: number, tone: Warning['tone'], text: string): void => {
@@ -26,7 +25,7 @@ export function findWarnings(t: Trace): Warnings {
     for (const p of problems) {
       if (p.kind === 'missing-parent') add(i, 'warning', `Its parent, span ${p.parent}, is not in this trace: it was not sampled, got lost, or has not arrived yet.`);
       else if (p.kind === 'duplicate-id') add(i, 'warning', 'Another span of this trace has the same ID. Children of that ID are shown below the first.');
-      else add(i, 'warning', 'Its parents lead back to itself, so it is shown as a root.');
+      else add(i, 'warning', 'Its parent references form a cycle, so it is shown as a root.');
     }
   }
   for (let i = 0; i < t.count; i++) {
@@ -47,7 +46,7 @@ function times(t: Trace, i: number, add: Add): void {
   }
   const length = Number(BigInt(s.endTimeUnixNano ?? 0) - BigInt(s.startTimeUnixNano));
   if (!s.endTimeUnixNano || s.endTimeUnixNano === '0') add(i, 'warning', 'It has no end time: it may never have been ended.');
-  else if (length < 0) add(i, 'warning', `It ends ${formatDuration(-length)} before it starts, so it is shown without a length.`);
+  else if (length < 0) add(i, 'warning', `It ends ${formatDuration(-length)} before it starts, so it is shown with zero duration.`);
 
   const p = t.parent[i];
   if (p < 0) return;
@@ -56,11 +55,11 @@ function times(t: Trace, i: number, add: Add): void {
   const answers = kindOf(t, i) === 'server' && kindOf(t, p) === 'client';
   const apart = serviceOf(t, i) !== serviceOf(t, p);
   if (early > 0) {
-    add(i, 'warning', `It starts ${formatDuration(early)} before its parent: ${apart ? 'the clocks of their hosts differ by at least that much' : 'its times were not taken from one clock'}.`);
+    add(i, 'warning', `It starts ${formatDuration(early)} before its parent: ${apart ? 'the clocks of their hosts differ by at least that much' : 'their timestamps come from different clocks'}.`);
   } else if (t.begin[i] > t.end[p] && durationOf(t, p) > 0) {
-    add(i, 'note', `It starts ${formatDuration(t.begin[i] - t.end[p])} after its parent ended: work that nobody waited for, or clocks that differ.`);
+    add(i, 'note', `It starts ${formatDuration(t.begin[i] - t.end[p])} after its parent ended: this is asynchronous work or clock skew.`);
   } else if (late > 0 && answers) {
-    add(i, 'warning', `It ends ${formatDuration(late)} after the call that it answers: the caller gave up, or the clocks of their hosts differ.`);
+    add(i, 'warning', `It ends ${formatDuration(late)} after its client span: the caller stopped waiting, or the clocks of their hosts differ.`);
   } else if (late > 0) {
     add(i, 'note', `It ends ${formatDuration(late)} after its parent, which did not wait for it.`);
   }
@@ -80,8 +79,8 @@ function dropped(t: Trace, i: number, add: Add): void {
 function wholeTrace(t: Trace, w: Warnings): void {
   const orphans = t.roots.filter((r) => t.problems.get(r)?.some((p) => p.kind === 'missing-parent')).length;
   const roots = t.roots.length - orphans;
-  if (t.count > 0 && roots === 0) w.trace.push({ tone: 'warning', text: 'The root span is not here: the trace is not whole.' });
-  if (roots > 1) w.trace.push({ tone: 'warning', text: `The trace has ${roots} roots: requests that share a trace ID, or a context that got lost on the way.` });
+  if (t.count > 0 && roots === 0) w.trace.push({ tone: 'warning', text: 'The root span is missing, so the trace is incomplete.' });
+  if (roots > 1) w.trace.push({ tone: 'warning', text: `The trace has ${roots} roots: several requests share a trace ID, or context propagation is broken.` });
   if (orphans > 0) w.trace.push({ tone: 'warning', text: `${plural(orphans, 'span')} without a parent in this trace.` });
 }
 

@@ -5,7 +5,7 @@ import { formatPercent, formatSeconds } from '../../model/figures';
 
 const none: Objective[] = [];
 
-/** The objectives as they stand now, whatever the range; none while they are not known. */
+/** Returns the current state of the objectives, regardless of the time range, or none until they are loaded. */
 export function useObjectives(range: ShownRange): Objective[] {
   const got = useKept('objectives', range.version, getObjectives);
   return got.state === 'loaded' ? got.answer.value : none;
@@ -15,14 +15,14 @@ export function useObjectives(range: ShownRange): Objective[] {
 export const objectiveWords = (o: Objective): string =>
   `${Number((o.target * 100).toFixed(4))} % good${o.fasterThanSeconds ? ` and within ${formatSeconds(o.fasterThanSeconds)}` : ''} over ${o.window}`;
 
-/** What is left of an objective's budget. */
+/** Shows an objective's remaining error budget. */
 export function Budget({ of }: { of: Objective }) {
   if (of.budgetLeft === undefined) return <span class="quiet">not yet known</span>;
   const firing = of.alerts?.some((a) => a.state === 'firing');
   return (
     <span class={`budget ${of.budgetLeft <= 0 || firing ? 'bad' : ''}`} title={`${of.name}: ${objectiveWords(of)}`}>
       <span class="meter"><i style={{ width: `${Math.max(of.budgetLeft, 0) * 100}%` }} /></span>
-      {of.budgetLeft > 0 ? `${formatPercent(of.budgetLeft)} left` : 'used up'}{firing && ', alert fires'}
+      {of.budgetLeft > 0 ? `${formatPercent(of.budgetLeft)} left` : 'used up'}{firing && ', alert firing'}
     </span>
   );
 }

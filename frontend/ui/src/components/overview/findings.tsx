@@ -14,21 +14,21 @@ import { TimeChart } from '../time-chart';
 interface Props {
   range: ShownRange;
   marks: readonly VersionMark[];
-  /** Only those in which this service is the cause, or suffers. */
+  /** Shows only findings that this service causes or is affected by. */
   service?: string;
-  /** The page waits for figures of its own. */
+  /** True while the page is loading its own metrics. */
   pageLoads: boolean;
 }
 
-/** So many stand open; the others come on request. */
+/** The number of findings shown initially. */
 const first = 3;
 
-/** What is wrong. Nothing where nothing is. */
+/** Lists the findings. It renders nothing if there are none. */
 export function Findings({ range, marks, service, pageLoads }: Props) {
   const [all, setAll] = useState(false);
-  // What is wrong is known at once; what the calls share takes reading spans.
+  // The findings themselves load quickly. Their common attributes require reading spans.
   const quick = useKept(`findings ${range.name}`, range.version, (signal) => getFindings(range, false, signal));
-  // That waits its turn, so that it does not take the processors from what is answered and drawn first.
+  // The slower request waits, so that it does not compete for CPU with the page's first requests and rendering.
   const waits = pageLoads || quick.state === 'loading' || quick.stale;
   const whole = useKept(`causes ${range.name}`, waits ? 'waits' : range.version, async (signal) => {
     await new Promise((resolve) => waits || setTimeout(resolve, 100));
@@ -38,7 +38,7 @@ export function Findings({ range, marks, service, pageLoads }: Props) {
   if (best.state === 'loading') return null;
   if (best.state === 'failed') return <Answered of={best} what="findings">{() => null}</Answered>;
   const list = best.answer.value.findings.filter((f) => service === undefined || f.service === service || f.suffering?.includes(service));
-  const pending = whole.state === 'loading' ? 'Looking for what these calls share…' : whole.state === 'failed' ? `What these calls share is not known. ${whole.error.message}` : '';
+  const pending = whole.state === 'loading' ? 'Looking for what these calls have in common…' : whole.state === 'failed' ? `Could not find what these calls have in common. ${whole.error.message}` : '';
   if (list.length === 0) return <IncompleteBanner of={best.answer.incomplete} onRetry={best.again} />;
   return (
     <section class="findings" aria-label="Findings">
@@ -57,10 +57,10 @@ function Card({ finding: f, marks, pending, range }: { finding: Finding; marks: 
   const slow = f.kind === 'slow';
   const word = slow ? 'slow' : 'failed';
   const measure = slow ? f.measure : 'errors';
-  // Explore shows the fault with as much time before it.
+  // The Explore link covers the regression and an equally long period before it.
   const to = f.until ?? range.to;
   const around = fixedRange(f.since - Math.max(to - f.since, 5 * 60e3), to);
-  // The selection repeats the query, which Explore has in its line already.
+  // The selection repeats the query's conditions, which Explore already has in its query field.
   const repeated = f.query.replace(/ }$/, ' && ');
   const diff = f.selection.startsWith(repeated) ? `{ ${f.selection.slice(repeated.length)}` : f.selection;
   return (
@@ -77,16 +77,16 @@ function Card({ finding: f, marks, pending, range }: { finding: Finding; marks: 
           {changeValues({ ...f, of: measure })}.{f.message && <> Mostly <q><bdi>{f.message}</bdi></q>.</>}
         </p>
         {f.causes?.length ? <ul class="causes">{f.causes.slice(0, 2).map((c) => <Shared key={c.condition} cause={c} word={word} />)}</ul>
-          : <p class="quiet">{pending || `No attribute tells the ${word} calls from the others.`}</p>}
-        {f.suffering?.length ? <p class="quiet">Felt by <bdi>{f.suffering.slice(0, 4).join(', ')}</bdi>{f.suffering.length > 4 && ` and ${f.suffering.length - 4} more`}.</p> : null}
+          : <p class="quiet">{pending || `No attribute distinguishes the ${word} calls from the others.`}</p>}
+        {f.suffering?.length ? <p class="quiet">Affected callers: <bdi>{f.suffering.slice(0, 4).join(', ')}</bdi>{f.suffering.length > 4 && ` and ${f.suffering.length - 4} more`}.</p> : null}
       </div>
       <TimeChart bare label={`${measure} over time`} height={104} start={f.series.start} step={f.series.step} marks={marks} top={slow ? 2 * f.now : undefined}
         lines={[{ name: measure, values: f.series.values, color: f.until ? 'var(--warn)' : 'var(--error)', filled: true }]} format={(v) => formatFigure(measure, v)} />
       <div class="next-steps">
-        <a href={rangeHref('/explore', { q: f.query, diff }, around)}>{slow ? 'What is different?' : 'What do they share?'}</a>
-        {!slow && <a href={rangeHref('/errors', { service: f.service })}>The errors</a>}
+        <a href={rangeHref('/explore', { q: f.query, diff }, around)}>{slow ? 'What is different?' : 'What do they have in common?'}</a>
+        {!slow && <a href={rangeHref('/errors', { service: f.service })}>View errors</a>}
         {f.example && <a href={href('/trace/' + f.example.traceId, { span: f.example.spanId })}>A {word} trace</a>}
-        {f.example && <a href={href('/compare', { a: f.example.traceId, span: f.example.spanId, ...(f.normal && { b: f.normal.traceId, bSpan: f.normal.spanId }) })}>Beside a normal one</a>}
+        {f.example && <a href={href('/compare', { a: f.example.traceId, span: f.example.spanId, ...(f.normal && { b: f.normal.traceId, bSpan: f.normal.spanId }) })}>Compare with a normal trace</a>}
         <a href={rangeHref('/map', { service: f.service })}>Map</a>
       </div>
     </article>

@@ -9,24 +9,24 @@ import { Sparkline } from '../sparkline';
 import { useRowsInSight } from '../use-rows-in-sight';
 
 interface Props {
-  /** "Service": what a row is. */
+  /** The heading of the name column, such as "Service". */
   of: string;
   rows: readonly Row[];
   points: Points;
   name: (row: Row) => ComponentChildren;
   marks: (row: Row) => readonly VersionMark[];
-  /** A last column. */
+  /** An optional extra column at the end. */
   more?: { title: string; cell: (row: Row) => ComponentChildren };
-  /** All else that name, marks and more depend on: rows are drawn again when one changes. */
+  /** The other dependencies of name, marks and more. The rows render again when one changes. */
   deps: unknown[];
 }
 
-/** Services or operations: their figures with small lines, and what changed. The order is in the address. */
+/** A table of services or operations, with their metrics, sparklines and changes. The sort order is in the URL. */
 export function RowsTable(props: Props) {
   const order = readOrder(useLocation().query.get('sort'));
   const sorted = useMemo(() => sortRows(props.rows, order), [props.rows, order]);
   const [shown, end] = useRowsInSight(sorted.length);
-  // A row that is the same element as before is not drawn again.
+  // Preact skips rows whose element is unchanged.
   const lines = useMemo(() => sorted.map((row) => <Line key={`${row.kind} ${row.name}`} row={row} table={props} />), [sorted, ...props.deps]);
   const head = (by: Order, title: string, number = true) => (
     <th scope="col" class={`of-${by} ${number ? 'number' : ''}`} aria-sort={by !== order ? undefined : by === 'name' ? 'ascending' : 'descending'}>
@@ -38,7 +38,7 @@ export function RowsTable(props: Props) {
       <table class="figures health">
         <thead>
           <tr>
-            {head('name', props.of, false)}{head('change', 'Changed most', false)}{head('rate', 'Calls/s')}{head('errors', 'Errors')}{head('p50', 'p50')}{head('p95', 'p95')}
+            {head('name', props.of, false)}{head('change', 'Change', false)}{head('rate', 'Calls/s')}{head('errors', 'Errors')}{head('p50', 'p50')}{head('p95', 'p95')}
             {props.more && <th scope="col" class="of-more">{props.more.title}</th>}
           </tr>
         </thead>

@@ -1,6 +1,6 @@
 import { Unreadable } from './loose';
 
-/** The text of a file in UTF-8, or in the UTF-16 that PowerShell writes. */
+/** Decodes a file as UTF-8, or as the UTF-16 that PowerShell writes. */
 export function decode(bytes: Uint8Array): string {
   const little = (bytes[0] === 0xff && bytes[1] === 0xfe) || (bytes[0] !== 0 && bytes[1] === 0);
   const big = (bytes[0] === 0xfe && bytes[1] === 0xff) || (bytes[0] === 0 && bytes[1] > 0);
@@ -10,8 +10,8 @@ export function decode(bytes: Uint8Array): string {
 const [quote, backslash] = [0x22, 0x5c];
 const isDigit = (c: number): boolean => c >= 0x30 && c <= 0x39;
 
-/** The objects and lists of JSON that follow each other in a text, in lines or not. Whole
- * numbers that a double cannot hold come as text. Throws Unreadable where it cannot go on. */
+/** Yields the consecutive JSON objects and arrays in a text, whether or not they are on separate lines. Integers
+ * too large for a double become strings. Throws Unreadable at the first error. */
 export function* documents(text: string): Generator<unknown> {
   const line = (at: number): number => text.slice(0, at).split('\n').length;
   let depth = 0;
@@ -25,15 +25,15 @@ export function* documents(text: string): Generator<unknown> {
     } else if (depth === 0) {
       if (/[\s,\x1e]/.test(text[i])) continue;
       throw new Unreadable(/[\0-\x08\ufffd]/.test(text.slice(i, i + 200))
-        ? 'It is no JSON but binary, such as protobuf or an archive: export or unpack it as JSON.'
-        : `Line ${line(i)} is no JSON: it begins with “${text.slice(i, i + 30).split(/[\r\n]/)[0]}”.`);
+        ? 'The file is binary, such as protobuf or an archive. Export or unpack it as JSON.'
+        : `Line ${line(i)} is not JSON: it begins with “${text.slice(i, i + 30).split(/[\r\n]/)[0]}”.`);
     } else if (c === 0x7d || c === 0x5d) { // } ]
       if (--depth > 0) continue;
       let value: unknown;
       try {
         value = JSON.parse(parts.join('') + text.slice(copied, i + 1));
       } catch (err) {
-        throw new Unreadable(`The JSON that begins in line ${line(start)} has a mistake: ${(err as Error).message}.`);
+        throw new Unreadable(`The JSON that starts on line ${line(start)} is invalid: ${(err as Error).message}.`);
       }
       yield value;
     } else if (c === quote) {
@@ -48,5 +48,5 @@ export function* documents(text: string): Generator<unknown> {
       }
     }
   }
-  if (depth > 0) throw new Unreadable(`The JSON that begins in line ${line(start)} does not end: the file was cut off.`);
+  if (depth > 0) throw new Unreadable(`The JSON that starts on line ${line(start)} is incomplete: the file is truncated.`);
 }

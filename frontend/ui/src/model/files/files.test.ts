@@ -82,22 +82,22 @@ test('Zipkin, where several servers answer a call that was not reported', async 
 test('what cannot be read is named, and the rest is kept', async () => {
   const cases: [string | Buffer, RegExp, number][] = [
     [' \n', /is empty/, 0],
-    ['\n<html>', /Line 2 is no JSON: it begins with “<html>”/, 0],
+    ['\n<html>', /Line 2 is not JSON: it begins with “<html>”/, 0],
     [Buffer.from([10, 200, 1, 10, 3, 0]), /binary/, 0],
-    ['{"a":1,}', /line 1 has a mistake/, 0],
-    ['{"data":[]}', /has no spans of OTLP/, 0],
+    ['{"a":1,}', /line 1 is invalid/, 0],
+    ['{"data":[]}', /has no spans in the format of OTLP/, 0],
     ['{"resourceMetrics":[]}', /logs or metrics/, 0],
     ['[{"traceId":"1","id":"1","binaryAnnotations":[]}]', /Zipkin v1/, 0],
-    [gzipSync(clean).subarray(0, 12).fill(255, 10), /damaged or cut off/, 0],
-    [`${parts[0]}\n${parts[1].slice(0, 80)}`, /line 2 does not end.*before it was read/, 1],
-    [clean.replace(/"spanId":"\w+"/, '"spanId":"?"'), /1 span left out/, 1],
+    [gzipSync(clean).subarray(0, 12).fill(255, 10), /corrupt or truncated/, 0],
+    [`${parts[0]}\n${parts[1].slice(0, 80)}`, /line 2 is incomplete.*before that point was loaded/, 1],
+    [clean.replace(/"spanId":"\w+"/, '"spanId":"?"'), /1 span skipped/, 1],
   ];
   for (const [file, want, kept] of cases) {
     const { traces, problems } = await read(file);
     assert.match(problems.join(), want);
     assert.equal(traces.length, kept, String(want));
   }
-  assert.match((await readFiles([{ name: 'f', size: maxBytes + 1 } as File])).problems[0], /No more than 100 MB/);
+  assert.match((await readFiles([{ name: 'f', size: maxBytes + 1 } as File])).problems[0], /The limit is 100 MB/);
 });
 
 test('a field of any other form breaks nothing', async () => {

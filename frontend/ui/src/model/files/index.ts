@@ -18,7 +18,7 @@ export interface FileTrace {
   duration: number;
   spans: number;
   errors: number;
-  /** Its links to other traces: from which of its spans, to which span of which. */
+  /** The span links to other traces: source span, target trace and target span. */
   links: { from: string; trace: string; span: string }[];
   /** OTLP as JSON. */
   text: string;
@@ -31,8 +31,7 @@ export interface Read {
   problems: string[];
 }
 
-/** Reads files of OTLP, Jaeger and Zipkin in JSON, packed with gzip or not. Spans of one
- * trace come together from all of them. */
+/** Reads OTLP, Jaeger and Zipkin JSON files, which may be gzipped. Spans of one trace are merged across files. */
 export async function readFiles(files: (Blob & { name: string })[]): Promise<Read> {
   const problems: string[] = [];
   const traces = new Traces();
@@ -46,30 +45,30 @@ export async function readFiles(files: (Blob & { name: string })[]): Promise<Rea
     } catch (err) {
       problems.push(`${file.name}: ${err instanceof Unreadable ? err.message : `It cannot be read (${String(err)}).`}`);
     }
-    if (traces.withoutID > before) problems.push(`${file.name}: ${plural(traces.withoutID - before, 'span')} left out for lack of a trace ID or a span ID.`);
+    if (traces.withoutID > before) problems.push(`${file.name}: ${plural(traces.withoutID - before, 'span')} skipped because the trace ID or span ID is missing.`);
   }
   return { traces: traces.list(), problems };
 }
 
 async function unpack(file: Blob, most: number): Promise<Uint8Array> {
-  const tooLarge = new Unreadable(`No more than ${formatBytes(maxBytes)} are read at once, unpacked: choose a part, or send the spans to Clew.`);
+  const tooLarge = new Unreadable(`The limit is ${formatBytes(maxBytes)} uncompressed. Choose fewer or smaller files, or send the spans to Clew.`);
   if (file.size > most) throw tooLarge;
   const bytes = new Uint8Array(await file.arrayBuffer());
   if (bytes[0] !== 0x1f || bytes[1] !== 0x8b) return bytes;
   const reader = file.stream().pipeThrough(new DecompressionStream('gzip')).getReader();
   const chunks: BlobPart[] = [];
   for (let size = 0; ;) {
-    const { value } = await reader.read().catch(() => { throw new Unreadable('It is packed with gzip, and damaged or cut off.'); });
+    const { value } = await reader.read().catch(() => { throw new Unreadable('The gzip data is corrupt or truncated.'); });
     if (!value) return new Uint8Array(await new Blob(chunks).arrayBuffer());
     if ((size += value.length) > most) throw tooLarge;
     chunks.push(value);
   }
 }
 
-/** Adds the spans of a text. What lies before a mistake is kept: a file may still be being written. */
+/** Adds the spans in a text. Spans before a syntax error are kept, because the file may still be being written. */
 function readText(text: string, traces: Traces): void {
   if (text.trim() === '') throw new Unreadable('It is empty.');
-  const zipkin: Fields[] = []; // its spans need each other
+  const zipkin: Fields[] = []; // Zipkin spans must be converted together
   let found = 0;
   const take = (doc: unknown, depth: number): void => {
     if (depth > 4) return;
@@ -88,14 +87,14 @@ function readText(text: string, traces: Traces): void {
     mistake = err;
   }
   found += traces.add(fromZipkin(zipkin));
-  if (mistake) throw found > 0 ? new Unreadable(`${mistake.message} What lies before it was read.`) : mistake;
+  if (mistake) throw found > 0 ? new Unreadable(`${mistake.message} The data before that point was loaded.`) : mistake;
   if (found > 0) return;
   throw new Unreadable(/"resource_?(logs|metrics)"/i.test(text)
     ? 'It has logs or metrics, but no spans.'
-    : 'It is JSON, but has no spans of OTLP (resourceSpans), Jaeger (data, spans) or Zipkin (traceId, id).');
+    : 'It is JSON, but has no spans in the format of OTLP (resourceSpans), Jaeger (data, spans) or Zipkin (traceId, id).');
 }
 
-/** Spans by their trace, each once. */
+/** Groups spans by trace and removes duplicates. */
 class Traces {
   withoutID = 0;
   private readonly byID = new Map<string, Required<OTLPTraces>>();

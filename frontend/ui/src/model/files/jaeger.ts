@@ -3,7 +3,7 @@ import { textOf } from '../values';
 import { fields, id, isFields, nanos, objects, text, type Fields } from './loose';
 import { Batches, stringPair } from './tags';
 
-/** The spans of one trace as Jaeger's UI saves it; null if the document is none. Times are microseconds there. */
+/** Converts one trace in Jaeger JSON, where times are in microseconds. Returns null for any other document. */
 export function fromJaeger(doc: Fields): OTLPResourceSpans[] | null {
   const spans = objects(doc.spans);
   if (!spans.some((s) => 'spanID' in s && 'startTime' in s)) return null;

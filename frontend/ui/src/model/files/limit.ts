@@ -1,2 +1,2 @@
-/** The most that is read of files at once, unpacked. */
+/** The maximum total uncompressed size of the files in one upload. */
 export const maxBytes = 100e6;

@@ -1,8 +1,8 @@
-// JSON from a file may hold anything. These take from it what has the wanted form.
+// JSON from a file is unvalidated. These helpers extract values of the expected type from it.
 
 export type Fields = Record<string, unknown>;
 
-/** Says in words for the page why a file cannot be read. */
+/** An error that tells the user why a file cannot be read. */
 export class Unreadable extends Error {}
 
 export const isFields = (v: unknown): v is Fields => typeof v === 'object' && v !== null && !Array.isArray(v);
@@ -13,13 +13,13 @@ export const objects = (v: unknown): Fields[] => (Array.isArray(v) ? v.filter(is
 
 export const text = (v: unknown): string => (v === undefined || v === null ? '' : typeof v === 'object' ? JSON.stringify(v) : String(v));
 
-/** A time or a duration in some unit, as nanoseconds; 0 if it is none. */
+/** Converts a time or duration in the given unit to nanoseconds. Returns 0 if it is invalid. */
 export function nanos(v: unknown, unit: number): bigint {
   const n = /^\d{1,20}$/.test(text(v)) ? BigInt(text(v)) * BigInt(unit) : Number(v) > 0 && Number(v) < 2 ** 64 ? BigInt(Math.round(Number(v) * unit)) : 0n;
   return n < 2n ** 64n ? n : 0n;
 }
 
-/** An ID of so many bytes in lower-case digits, from hexadecimal or base64; empty if it is none. */
+/** Converts a hexadecimal or base64 ID of the given size to lower-case hexadecimal. Returns '' if it is invalid. */
 export function id(v: unknown, bytes: 8 | 16): string {
   let digits = text(v).trim().replace(/^0x(?=[0-9a-f]+$)/i, '');
   if (digits.length === Math.ceil(bytes / 3) * 4 && /^[\w+/-]+={1,2}$/.test(digits)) {

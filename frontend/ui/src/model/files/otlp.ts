@@ -3,13 +3,13 @@ import { fields, id, isFields, kind, nanos, objects, statusCode, text, type Fiel
 
 const snakeNames = new Map<string, string>();
 
-/** A field by its name in JSON, or by that in the .proto file. */
+/** Returns a field by its JSON name or its .proto name. */
 function get(o: Fields, name: string): unknown {
   if (!snakeNames.has(name)) snakeNames.set(name, name.replace(/[A-Z]/g, (c) => `_${c.toLowerCase()}`));
   return o[name] ?? o[snakeNames.get(name)!] ?? undefined;
 }
 
-/** The spans of OTLP, also as Tempo has them ("batches"); null if the document is none. */
+/** Converts OTLP JSON, including Tempo's "batches" variant. Returns null for any other document. */
 export function fromOTLP(doc: Fields): OTLPResourceSpans[] | null {
   const all = get(doc, 'resourceSpans') ?? doc.batches;
   if (!Array.isArray(all)) return null;
@@ -55,7 +55,7 @@ function span(s: Fields): OTLPSpan {
 
 const pairs = (list: unknown, depth: number): OTLPKeyValue[] => objects(list).map((a) => ({ key: text(a.key), value: value(a.value, depth) }));
 
-/** Values within values are text from this depth on. */
+/** Values nested deeper than this are converted to strings. */
 const deepest = 32;
 
 function value(v: unknown, depth: number): OTLPValue {

@@ -4,13 +4,13 @@ import { kind, statusCode } from './loose';
 
 export const stringPair = (key: string, stringValue: string): OTLPKeyValue => ({ key, value: { stringValue } });
 
-/** Gathers spans of Jaeger and Zipkin by their resource and scope. */
+/** Groups Jaeger and Zipkin spans by resource and scope. */
 export class Batches {
   readonly all: OTLPResourceSpans[] = [];
   private readonly spans = new Map<OTLPKeyValue[], Map<string, OTLPSpan[]>>();
 
-  /** Adds a span of a resource, which is known by its identity. What these formats say in
-   * tags and OTLP in fields is moved from the span's attributes to its fields. */
+  /** Adds a span. Resources are compared by object identity. Tags that correspond to OTLP fields are moved from the
+   * span's attributes to those fields. */
   add(resource: OTLPKeyValue[], span: OTLPSpan): void {
     const tags = new Map(span.attributes?.map((a) => [a.key, a]));
     const moved = new Set<string>();

@@ -9,7 +9,7 @@ const address = (s: Fields): string => text(fields(s.localEndpoint).ipv4 ?? fiel
 const process = (s: Fields): string => `${service(s)}\0${address(s)}`;
 const key = (s: Fields, span: unknown): string => `${id(s.traceId, 16)} ${id(span, 8)}`;
 
-/** A process may report more of a span later, without its time. That becomes a part of it. */
+/** Merges partial spans. A process may report more data for a span later, without a timestamp. */
 function joined(spans: Fields[]): Fields[] {
   const place = (s: Fields): string => `${key(s, s.id)} ${process(s)}`;
   const whole = spans.filter((s) => s.timestamp).map((s) => ({ ...s }));
@@ -22,15 +22,16 @@ function joined(spans: Fields[]): Fields[] {
   return whole;
 }
 
-/** Spans of Zipkin's API v2. Times are microseconds there. */
+/** Converts Zipkin v2 spans, where times are in microseconds. */
 export function fromZipkin(reported: Fields[]): OTLPResourceSpans[] {
   if (reported.some((s) => 'binaryAnnotations' in s || objects(s.annotations).some((a) => 'endpoint' in a))) {
-    throw new Unreadable('These are spans of Zipkin v1: export them from /api/v2, or send them to Clew, which takes both.');
+    throw new Unreadable('These are Zipkin v1 spans. Export them from /api/v2, or send them to Clew, which accepts both versions.');
   }
   const spans = joined(reported);
 
-  // Servers may share the ID of the call that they answer. Each gets one of its own, below
-  // the call if that was reported; what names that ID as its parent in a server's process is that one's work.
+  // A server span may share its client span's ID. Each such span gets its own ID, and becomes a child of the
+  // client span if that was reported. Spans in the server's process whose parent is the shared ID become children
+  // of the server span.
   const uses = new Map<string, number>();
   for (const s of spans) uses.set(key(s, s.id), (uses.get(key(s, s.id)) ?? 0) + 1);
   const shares = (s: Fields): boolean => (s.shared === true || kind(s.kind) === 2) && kind(s.kind) !== 3 && uses.get(key(s, s.id))! > 1;

@@ -8,13 +8,13 @@ export interface LaidOut {
   pieces: Piece[];
 }
 
-/** A longer text is shown as it is: to lay it out would hold up the page. */
+/** Longer text is not formatted, because that would block the page. */
 const longest = 100_000;
 
 /** JSON this short is read more easily in one line. */
 const shortest = 24;
 
-/** The text of an attribute laid out, if it is JSON, SQL or a stack trace. */
+/** Formats an attribute value if it is JSON, SQL or a stack trace. */
 export function layOut(key: string, text: string): LaidOut | null {
   if (text.length > longest) return null;
   const as = (language: LaidOut['language'], pieces: Piece[] | null | false): LaidOut | null => (pieces ? { language, pieces } : null);
@@ -23,7 +23,7 @@ export function layOut(key: string, text: string): LaidOut | null {
     ?? as('SQL', /sql|statement|^db\.query(\.text)?$/i.test(key) && layOutSQL(text));
 }
 
-/** The first lines of a text that was laid out, but no more than so many characters. */
+/** Returns the first lines of formatted text, up to a number of characters. */
 export function beginning(pieces: Piece[], lines: number, characters: number): Piece[] {
   let left = pieces.map((p) => p.text).join('').slice(0, characters).split('\n', lines).join('\n').length;
   const out: Piece[] = [];

@@ -1,7 +1,7 @@
 import { append, newLine, type Piece } from './piece';
 
-/** An object or a list, indented; null for anything else. Only white space changes, so
- * long numbers and keys that are there twice stay as they were sent. */
+/** Indents a JSON object or array, and returns null for anything else. Only white space changes, so large numbers
+ * and duplicate keys are preserved. */
 export function layOutJSON(text: string): Piece[] | null {
   if (!/^\s*[{[]/.test(text)) return null;
   try {

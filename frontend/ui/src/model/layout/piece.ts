@@ -1,11 +1,11 @@
-/** A stretch of a text that was laid out, and what it is. */
+/** A run of formatted text with its highlight class. */
 export interface Piece {
   text: string;
   /** key: a keyword, a name in JSON, or the head of a stack trace. faint: a comment, or a frame of a library. */
   kind?: 'key' | 'literal' | 'faint';
 }
 
-/** Adds a stretch, joined with the last if that is of its kind. */
+/** Appends a run, and merges it with the previous run if they have the same kind. */
 export function append(out: Piece[], text: string, kind?: Piece['kind']): void {
   const last = out.at(-1);
   if (last && last.kind === kind) last.text += text;

@@ -5,20 +5,22 @@ const set = (words: string): Set<string> => new Set(words.split(' '));
 const clauses = set('select from where group order having limit union intersect except values set returning join left right inner full cross natural');
 const keywords = set('insert into update delete merge with as on by and or not in is null like between exists distinct case when then else end outer all asc desc offset using for conflict do true false');
 
-/** After these a clause's word goes on in the same line: LEFT OUTER JOIN, DELETE FROM, IS DISTINCT FROM. */
+/** A clause keyword after one of these words stays on the same line: LEFT OUTER JOIN, DELETE FROM, IS DISTINCT
+ * FROM. */
 const leading = set('left right inner full cross natural outer delete distinct do');
 
-// Comments, texts and quoted names (which a cut may have left open), words, white space, anything else.
+// Matches comments, strings and quoted names (which truncation may have left open), words, white space and
+// anything else.
 const token = /--[^\n]*|\/\*[^]*?(?:\*\/|$)|'(?:\\[^]|[^'\\])*'?|"[^"]*"?|`[^`]*`?|\$(\w*)\$[^]*?(?:\$\1\$|$)|[\p{L}\p{N}_$@:.]+|\s+|[^]/gu;
 
-/** A statement with a line for each clause and condition; null if it is no SQL. Only white
- * space between words changes, and none where the author has broken the lines. */
+/** Formats SQL with one line per clause and condition, or returns null if the text is not SQL. Only white space
+ * between words changes, and none changes if the text already has line breaks. */
 export function layOutSQL(text: string): Piece[] | null {
   if (!/^\s*(?:\/\*(?:[^*]|\*(?!\/))*\*\/\s*|--[^\n]*\n\s*)*\(?(?:select|insert|update|delete|with|merge|upsert|replace|create|alter|explain)\s/i.test(text)) return null;
   const tokens = text.trim().match(token)!;
   const keep = text.trim().includes('\n');
   const out: Piece[] = [];
-  const open: boolean[] = []; // for each parenthesis, whether a query is in it
+  const open: boolean[] = []; // for each open parenthesis, whether it contains a subquery
   let depth = 0;
   let before = '';
   let between = false;

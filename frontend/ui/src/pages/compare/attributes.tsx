@@ -5,10 +5,10 @@ import { useGradual } from '../../components/use-gradual';
 import { plural } from '../../model/format';
 import { spanHref } from './sides';
 
-/** So many are shown until all are asked for. */
+/** The number of attributes shown initially. */
 const atFirst = 8;
 
-/** The attributes that differ, the most telling first. */
+/** Lists the attributes that differ, most relevant first. */
 export function Attributes({ diff }: { diff: Diff }) {
   const all = useLocation().query.get('attributes') === 'all';
   const rows = useMemo(() => (all ? diff.attributes : diff.attributes.filter((a) => !a.incidental).slice(0, atFirst))
@@ -20,7 +20,7 @@ export function Attributes({ diff }: { diff: Diff }) {
       <div class="panel-head">
         <h2 id="compare-attributes">Attributes that differ</h2>
         <span class="quiet">
-          {diff.attributes.length === 0 ? 'None, where both traces make the same call.' : rows.length === 0 ? 'Only IDs, times and instances.' : 'Those near the cause first; IDs, times and instances last.'}
+          {diff.attributes.length === 0 ? 'No attributes differ on the calls that both traces make.' : rows.length === 0 ? 'Only IDs, times and instances.' : 'Attributes closest to the cause come first. IDs, times and instances come last.'}
           {all && diff.omittedAttributes && ` ${plural(diff.omittedAttributes, 'more is', 'more are')} left out.`}
         </span>
         {(all || rest > 0) && <button type="button" class="button" onClick={() => setQuery({ attributes: all ? '' : 'all' })}>{all ? 'Show fewer' : `Show ${rest} more`}</button>}

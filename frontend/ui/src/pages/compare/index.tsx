@@ -13,7 +13,7 @@ import { pastedTrace } from './pasted';
 import { Rows } from './rows';
 import { compareHref, Sides } from './sides';
 
-/** Where a typical trace may come from: a fault can be older than an hour. */
+/** The periods from which a typical trace can be taken. A regression can be older than an hour. */
 const times = [['', 'the hour before'], ['1h', 'an hour earlier'], ['6h', '6 hours earlier'], ['1d', 'a day earlier'], ['7d', 'a week earlier']];
 
 export default function ComparePage() {
@@ -33,11 +33,11 @@ export default function ComparePage() {
       <div class="page-head">
         <h1>Compare</h1>
         {swapped && <a class="button" href={swapped}>Swap A and B</a>}
-        {a && b && <a class="button" href={compareHref({ a: request.a, span })}>Compare A with a typical one</a>}
+        {a && b && <a class="button" href={compareHref({ a: request.a, span })}>Compare A with a typical trace</a>}
         {a && (span || bSpan) && <a class="button" href={compareHref({ a: request.a, b: request.b, ago })}>Compare whole traces</a>}
         {a && !b && (
           <label class="compare-ago">
-            Typical of
+            Typical trace from
             <select class="select" value={ago} onChange={(e) => navigate(compareHref({ ...request, ago: e.currentTarget.value }), { replace: true })}>
               {times.map(([value, words]) => <option key={value} value={value}>{words}</option>)}
               {!times.some(([value]) => value === ago) && <option value={ago}>{ago} earlier</option>}
@@ -48,7 +48,7 @@ export default function ComparePage() {
       {diff && <Summary diff={diff} />}
       <Sides request={request} diff={diff} />
       {a ? <Answered of={loaded} what="the comparison">{(d) => d && <Details key={key} diff={d} />}</Answered>
-        : <p class="quiet">Paste the ID or the address of a trace into A. It is compared with B, or with a typical trace of its operation.</p>}
+        : <p class="quiet">Paste a trace ID or URL into A. Clew compares it with B, or with a typical trace of the same operation.</p>}
     </div>
   );
 }

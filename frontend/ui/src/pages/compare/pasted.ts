@@ -1,7 +1,7 @@
 import { parseTraceID } from '../../model/ids';
 
-/** The trace in what a person pastes. An ID, a traceparent or a trace's URL becomes the ID. Any other text with
- * a long run of digits stays as it is, for the server to read: it knows the other forms, and which traces exist. */
+/** Extracts the trace from pasted text. An ID, a traceparent header or a trace URL becomes the ID. Other text with
+ * a long run of digits is returned unchanged for the server, which knows the other formats and which traces exist. */
 export function pastedTrace(text: string): string | null {
   const bare = text.replace(/^[\s"'`<]+|[\s"'`>,;.]+$/g, '');
   const within = /\/traces?\/([0-9a-f]{1,32})(?:[/?#]|$)/i.exec(bare) ?? /(?:^|[\s:=])[0-9a-f]{2}-([0-9a-f]{32})-[0-9a-f]{16}-[0-9a-f]{2}$/i.exec(bare);

@@ -10,21 +10,21 @@ import { groupDigits, plural } from '../../model/format';
 import { spanHref } from './sides';
 
 const views = [
-  { value: 'main', label: 'Main', what: 'The call paths that fail in one trace, or explain much of the time, with those above them' },
-  { value: 'differences', label: 'Differences', what: 'The call paths that differ, with those above them' },
-  { value: 'largest', label: 'Largest first', what: 'All call paths, by how far their own times differ' },
+  { value: 'main', label: 'Main', what: 'Call paths that fail in only one trace or explain much of the time difference, and their ancestors' },
+  { value: 'differences', label: 'Differences', what: 'Call paths that differ, and their ancestors' },
+  { value: 'largest', label: 'Largest first', what: 'All call paths, sorted by the difference in self time' },
   { value: 'all', label: 'All', what: 'All call paths' },
 ];
 
-/** Deeper rows move no further to the right, and say their depth. */
+/** Deeper rows are not indented further, and show their depth instead. */
 const mostIndent = 12;
 
-/** With more differences than these the page opens with the main ones, so that the cause is in sight. */
+/** With more differences than this, the page opens in the Main view, so that the cause is visible. */
 const fewRows = 16;
 
 const moreOwn = (r: DiffRow): number => (r.a?.own ?? 0) - (r.b?.own ?? 0);
 
-/** The places of the rows that a view has. */
+/** Returns the indexes of the rows in a view. */
 function rowsOf({ rows, a, b }: Diff, view: string): number[] {
   const all = [...rows.keys()];
   if (view === 'largest') return all.sort((a, b) => Math.abs(moreOwn(rows[b])) - Math.abs(moreOwn(rows[a])));
@@ -51,7 +51,7 @@ export function Rows({ diff }: { diff: Diff }) {
     <section class="panel" aria-labelledby="compare-rows">
       <div class="panel-head">
         <h2 id="compare-rows">Call paths</h2>
-        <span class="quiet">Own time is that in which a span waited for none of its children.</span>
+        <span class="quiet">Self time is the time during which none of a span’s children ran.</span>
         <Segmented label="Which call paths" value={view} choices={views} onChange={(v) => setQuery({ rows: v })} />
       </div>
       {rows.length > 0 && (
@@ -60,10 +60,10 @@ export function Rows({ diff }: { diff: Diff }) {
             <thead>
               <tr>
                 <th scope="col">Service and operation</th>
-                {['Calls', 'Total', 'Own'].flatMap((name) => ['A', 'B'].map((side) => (
+                {['Calls', 'Total', 'Self'].flatMap((name) => ['A', 'B'].map((side) => (
                   <th key={name + side} scope="col" class={`number of-${side} ${name === 'Calls' ? 'count' : ''}`}>{name} {side}</th>
                 )))}
-                <th scope="col" class="compare-more">Own time, A − B</th>
+                <th scope="col" class="compare-more">Self time, A − B</th>
               </tr>
             </thead>
             <tbody>{drawn}</tbody>
@@ -73,7 +73,7 @@ export function Rows({ diff }: { diff: Diff }) {
       {(smaller > 0 || alike > 0 || diff.omittedRows) && (
         <p class="compare-note quiet">
           {smaller > 0 && `${plural(smaller, 'more call path is', 'more call paths are')} under Differences. `}
-          {alike > 0 && `${plural(alike, 'call path is', 'call paths are')} alike in both. `}
+          {alike > 0 && `${plural(alike, 'call path is', 'call paths are')} similar in both traces. `}
           {diff.omittedRows && `${plural(diff.omittedRows, 'call path', 'call paths')} that differ least are left out.`}
         </p>
       )}

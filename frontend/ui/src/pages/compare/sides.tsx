@@ -10,7 +10,7 @@ export const compareHref = (r: Partial<DiffRequest>): string => href('/compare',
 
 export const spanHref = (side: Side, span: string): string => href(`/trace/${side.trace}`, { span });
 
-/** The two traces, each with a field for another one. */
+/** Shows both traces, each with a field to choose another trace. */
 export function Sides({ request, diff }: { request: DiffRequest; diff: Diff | null }) {
   const longest = diff ? Math.max(diff.a.duration, diff.b.duration) : 0;
   return (
@@ -18,7 +18,7 @@ export function Sides({ request, diff }: { request: DiffRequest; diff: Diff | nu
       <Card letter="A" id={request.a} side={diff?.a} longest={longest} empty="Paste a trace ID"
         choose={(a) => ({ a, b: request.b })} />
       <Card letter="B" id={request.b || (diff?.b.trace ?? '')} side={diff?.b} longest={longest} typical={!!diff?.typical}
-        empty="Paste a trace ID, or none for a typical one" choose={(b) => ({ a: request.a, span: request.span, b })} />
+        empty="Paste a trace ID, or leave empty for a typical trace" choose={(b) => ({ a: request.a, span: request.span, b })} />
     </div>
   );
 }

@@ -13,7 +13,7 @@ import { clockTime } from '../../model/figures';
 import { formatDuration, groupDigits, plural } from '../../model/format';
 import { Gapped, GroupMessage, StateBadge } from './parts';
 
-/** One group: how it went over time, where it is, and an example. */
+/** Shows one error group: its chart, versions, operations and an example. */
 export function GroupView({ group: g, all, range }: { group: ErrorGroup; all: ErrorGroups; range: ShownRange }) {
   useTitle(titleOf(g));
   const head = useRef<HTMLHeadingElement>(null);
@@ -33,9 +33,9 @@ export function GroupView({ group: g, all, range }: { group: ErrorGroup; all: Er
           {g.place && <p class="quiet"><code><Gapped text={placeOf(g)} /></code></p>}
         </div>
         <div class="error-actions">
-          <a class="button primary" href={rangeHref('/explore', { q: peersOf(g), diff: g.query })}>What do they share?</a>
+          <a class="button primary" href={rangeHref('/explore', { q: peersOf(g), diff: g.query })}>What do they have in common?</a>
           <a class="button" href={href(`/trace/${g.example.trace}`, { span: g.example.span })}>Example trace</a>
-          <a class="button" href={rangeHref('/explore', { q: g.query })}>Find them</a>
+          <a class="button" href={rangeHref('/explore', { q: g.query })}>Open in Explore</a>
         </div>
       </div>
       <section class="panel error-chart">
@@ -59,14 +59,14 @@ function Details({ group: g }: { group: ErrorGroup }) {
         </section>
       </div>
       <div>
-        <Shares title="Versions" shares={g.versions} of={g} rest="without a version, or in others" to={(s) => ({ name: s.service })} />
-        <Shares title="Operations" shares={g.operations} of={g} rest="in others" to={(s) => ({ name: s.service, operation: s.name ?? '' })} />
+        <Shares title="Versions" shares={g.versions} of={g} rest="in other versions or without one" to={(s) => ({ name: s.service })} />
+        <Shares title="Operations" shares={g.operations} of={g} rest="in other operations" to={(s) => ({ name: s.service, operation: s.name ?? '' })} />
       </div>
     </div>
   );
 }
 
-/** Whether a line of a stack trace is the place of the group. */
+/** Reports whether a stack trace line is the group's code location. */
 function isPlace(line: string, { place }: ErrorGroup): boolean {
   const name = place?.function || place?.file;
   return name !== undefined && name.split(gap).every((part) => line.includes(part));
@@ -78,7 +78,7 @@ function Example({ group: g }: { group: ErrorGroup }) {
   const place = stack?.includes('(most recent call last)') ? lines.findLastIndex((l) => isPlace(l, g) && l.includes('File "')) : lines.findIndex((l) => isPlace(l, g));
   return (
     <section class="panel">
-      <div class="panel-head"><h2>The latest</h2>{stack && <CopyButton text={stack} what="the stack trace" />}</div>
+      <div class="panel-head"><h2>Latest occurrence</h2>{stack && <CopyButton text={stack} what="the stack trace" />}</div>
       {message && <p class="error-text" dir="auto">{message}</p>}
       {stack ? (
         <pre class="error-text error-stack">
@@ -93,7 +93,7 @@ interface SharesProps {
   title: string;
   shares: ErrorShare[];
   of: ErrorGroup;
-  /** Where the spans are that no share has. */
+  /** The label for spans that are in none of the listed rows. */
   rest: string;
   /** The parameters of the service's page. */
   to: (s: ErrorShare) => Record<string, string>;

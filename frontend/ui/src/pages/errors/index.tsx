@@ -13,7 +13,7 @@ import { groupHref } from './parts';
 const useErrors = (range: ShownRange, service: string, group: string) =>
   useKept(`errors ${JSON.stringify([range.name, service, group])}`, range.version, (signal) => getErrors(range, service, group, signal));
 
-/** Exceptions and failed spans, grouped by what they are: the list, or the group of the address. */
+/** The Errors page. It lists the error groups, or shows the group that the URL names. */
 export default function ErrorsPage() {
   const { query } = useLocation();
   const range = useRange();
@@ -36,7 +36,7 @@ export default function ErrorsPage() {
   );
 }
 
-/** A group that a list with too many may have left out. */
+/** Fetches a group separately, because a truncated list may have omitted it. */
 function Unlisted({ id, service, range }: { id: string; service: string; range: ShownRange }) {
   return <Answered of={useErrors(range, service, id)} what="the group">{(all) => <Opened all={all} id={id} range={range} />}</Answered>;
 }
@@ -48,8 +48,8 @@ function Opened({ all, id, range }: { all: ErrorGroups; id: string; range: Shown
       <Cuts of={all} />
       {group ? <GroupView key={id} group={group} all={all} range={range} /> : (
         <section class="panel errors-none">
-          <h1>No errors of this group</h1>
-          <p class="quiet">None was found in this time ({rangeWords(range)}). It may have ended: choose a longer time.</p>
+          <h1>No errors in this group</h1>
+          <p class="quiet">None occurred in this time range ({rangeWords(range)}). They may have stopped earlier: choose a longer range.</p>
         </section>
       )}
     </>

@@ -14,7 +14,7 @@ import { groupDigits, plural } from '../../model/format';
 import { rangeWords } from '../../model/time-range';
 import { Gapped, groupHref, GroupMessage, StateBadge } from './parts';
 
-/** So many rows are shown until more are asked for. */
+/** The number of rows shown initially, and added by each "Show more". */
 const batch = 30;
 
 export function ListHead({ all, service }: { all?: ErrorGroups; service: string }) {
@@ -31,13 +31,13 @@ export function ListHead({ all, service }: { all?: ErrorGroups; service: string 
       <p class="errors-sum">
         {all && all.spans > 0 && <span class="quiet">{plural(all.spans, 'span')} in {plural(groups.length, 'group')}</span>}
         {fresh > 0 && <span class="bad">{fresh} new</span>}
-        {back > 0 && <span class="errors-returned">{back} back</span>}
+        {back > 0 && <span class="errors-returned">{back} returned</span>}
       </p>
       <select class="select" aria-label="Service" value={service} onChange={(e) => setQuery({ service: e.currentTarget.value })}>
         <option value="">All services</option>
         {services.map((s) => <option key={s} value={s}>{s}</option>)}
       </select>
-      <input ref={box} type="search" class="select" aria-label="Filter the errors" placeholder="Filter: type, message, place…" dir="auto" value={filter}
+      <input ref={box} type="search" class="select" aria-label="Filter the errors" placeholder="Filter: type, message, location…" dir="auto" value={filter}
         onInput={(e) => setQuery({ filter: e.currentTarget.value })} />
     </div>
   );
@@ -54,8 +54,8 @@ export function GroupList({ all, service, range }: { all: ErrorGroups; service: 
     return (
       <section class="panel errors-none" role="status">
         {all.groups.length > 0
-          ? <><h2>No group fits the filter</h2><button type="button" class="button" onClick={() => setQuery({ filter: '' })}>Show all {all.groups.length}</button></>
-          : <><h2>No errors</h2><p class="quiet">No span{service && <> of <bdi>{service}</bdi></>} was found that failed or has an exception ({rangeWords(range)}).</p></>}
+          ? <><h2>No group matches the filter</h2><button type="button" class="button" onClick={() => setQuery({ filter: '' })}>Show all {all.groups.length}</button></>
+          : <><h2>No errors</h2><p class="quiet">No span{service && <> of <bdi>{service}</bdi></>} failed or recorded an exception ({rangeWords(range)}).</p></>}
       </section>
     );
   }
@@ -75,7 +75,7 @@ export function GroupList({ all, service, range }: { all: ErrorGroups; service: 
         <p class="quiet">
           {all.nothingBefore
             ? `There are no spans from ${clockTime(all.beforeStart)} to ${clockTime(all.start)}, so only errors that began well after the first ones are marked as new.`
-            : `New: not seen since ${clockTime(all.beforeStart)}. Back: there again after an hour or more.`}
+            : `New: not seen since ${clockTime(all.beforeStart)}. Returned: seen again after a gap of an hour or more.`}
         </p>
       </div>
     </section>

@@ -3,16 +3,16 @@ import { rangeHref } from '../../app/range';
 import { currentLocation } from '../../app/router';
 import { gap } from '../../model/error-groups';
 
-/** This page with the same service and filter, and another group or none. */
+/** Returns this page's URL for another group, or for the list, with the same service and filter. */
 export function groupHref(group: string): string {
   const { query } = currentLocation();
   const all = { service: query.get('service'), filter: query.get('filter'), group };
   return rangeHref('/errors', Object.fromEntries(Object.entries(all).filter((e): e is [string, string] => Boolean(e[1]))));
 }
 
-/** A text with a mark for each part that varies. */
+/** Renders text with a * for each variable part. */
 export function Gapped({ text }: { text: string }) {
-  return <bdi>{text.split(gap).map((part, i) => <>{i > 0 && <span class="error-gap" title="Differs from one error to the next">*</span>}{part}</>)}</bdi>;
+  return <bdi>{text.split(gap).map((part, i) => <>{i > 0 && <span class="error-gap" title="This part varies between errors">*</span>}{part}</>)}</bdi>;
 }
 
 export function GroupMessage({ group }: { group: ErrorGroup }) {
@@ -22,5 +22,5 @@ export function GroupMessage({ group }: { group: ErrorGroup }) {
 
 export function StateBadge({ state }: { state: ErrorGroup['state'] }) {
   if (state !== 'new' && state !== 'returned') return null;
-  return <span class={`error-state ${state}`}>{state === 'new' ? 'New' : 'Back'}</span>;
+  return <span class={`error-state ${state}`}>{state === 'new' ? 'New' : 'Returned'}</span>;
 }

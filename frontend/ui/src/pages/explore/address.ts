@@ -1,9 +1,9 @@
-// All that Explore shows is in its address:
+// The URL holds all of Explore's state:
 //   q                    the query
-//   diff                 a spanset that is set against the rest
-//   diffStart, diffEnd   when its spans start, in microseconds
+//   diff                 the selection: a spanset to compare with the other spans
+//   diffStart, diffEnd   bounds on the selection's start time, in microseconds
 //   by                   the field to group by
-//   rows, all, live      the length of the list; all attributes; whether it follows now
+//   rows, all, live      the list length; whether all attributes are shown; live mode
 import { refresh } from '../../app/range';
 import { currentLocation, href, navigate } from '../../app/router';
 import type { Columns } from '../../model/heatmap';
@@ -37,7 +37,8 @@ export function readView(p: URLSearchParams): View {
   };
 }
 
-/** A step that the browser's back undoes; the page stays where it is scrolled to. An empty value removes a parameter. */
+/** Updates URL parameters with a new history entry, and keeps the scroll position. An empty value removes the
+ * parameter. */
 export function change(changes: Record<string, string>): void {
   const { path, query } = currentLocation();
   const next = new URLSearchParams(query);
@@ -53,7 +54,8 @@ export function change(changes: Record<string, string>): void {
 
 const micros = (ms: number | null): string => (ms === null ? '' : String(ms * 1000));
 
-/** A box stops the time, so that its address shows the same tomorrow. The lookback stays there, to go on with. */
+/** Selects a box and freezes the time range, so that the URL shows the same data later. The lookback stays in the
+ * URL so that it can be restored. */
 export function selectBox(s: Selection, columns: Columns, range: TimeRange): void {
   const stop = range.lookback && !currentLocation().query.has('live');
   change({ ...selectionParams(s), ...(stop && { lookback: range.lookback, start: micros(columns.from), end: micros(columns.to) }) });
@@ -64,7 +66,7 @@ const selectionParams = (s: Selection | null): Record<string, string> =>
 
 export const select = (s: Selection): void => change(selectionParams(s));
 
-/** The lookback that a box has stopped; empty if the time was chosen. */
+/** Returns the lookback that a box has frozen, or '' if the user chose a fixed range. */
 function stopped(): string {
   const lookback = currentLocation().query.get('lookback') ?? '';
   return lookback === 'custom' ? '' : lookback;
@@ -76,7 +78,7 @@ export function clearSelection(): void {
   change({ ...selectionParams(null), ...(stopped() && upToNow(stopped())) });
 }
 
-/** What arrives now needs a time that ends now. */
+/** Turns on live mode, which needs a range that ends now. */
 export function goLive(range: TimeRange): void {
   refresh();
   change({ live: '1', diffEnd: '', ...upToNow(range.lookback || stopped() || `${Math.ceil((range.to - range.from) / 60e3)}m`) });

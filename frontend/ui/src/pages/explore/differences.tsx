@@ -14,14 +14,15 @@ import { slowBound, type Heat } from '../../model/heatmap';
 import { failedOnes, selectionWords, slowerThan, type Selection } from '../../model/selection';
 import { readComparison, shortField, without } from '../../model/traceql-query';
 
-/** Attributes with a lower score, and those behind the first few, are shown on request. */
+/** Attributes with a lower score, or beyond the first few, are shown only on request. */
 const leastScore = 0.1;
 const mostShown = 8;
 
-/** Shares of fewer spans than this are often chance. */
+/** With fewer spans than this, differences are often random. */
 const minSpans = 10;
 
-/** "What is different here?": the selection against the rest of the spans that match. heat is null until it is there. */
+/** The "What is different here?" panel, which compares the selection with the other matching spans. heat is null
+ * until it has loaded. */
 export function DifferencesPanel({ scene, heat }: { scene: Scene; heat: Heat | null }) {
   const { selection, parts: { spans }, range, columns } = scene;
   const answer = useKept(`explore differences ${range.name} ${JSON.stringify(selection)} ${spans}`, scene.calmVersion,
@@ -33,8 +34,8 @@ export function DifferencesPanel({ scene, heat }: { scene: Scene; heat: Heat | n
   };
   const head = (
     <div class="explore-aside explore-choices">
-      {choice('The failed ones', heat?.totalFailed === 0 ? null : failedOnes)}
-      {choice('The slowest', slow ? slowerThan(slow) : null)}
+      {choice('Failed spans', heat?.totalFailed === 0 ? null : failedOnes)}
+      {choice('Slowest spans', slow ? slowerThan(slow) : null)}
     </div>
   );
   return (
@@ -52,7 +53,7 @@ export function DifferencesPanel({ scene, heat }: { scene: Scene; heat: Heat | n
       ) : (
         <p class="explore-nothing">
           <strong>Drag a box in the heatmap,</strong>
-          or take the failed or the slowest spans. Every attribute is then ranked by how far these spans differ from the rest.
+          or select the failed or slowest spans. Clew then ranks the attributes by how much the selection differs from the other spans.
         </p>
       )}
     </Panel>
@@ -61,7 +62,7 @@ export function DifferencesPanel({ scene, heat }: { scene: Scene; heat: Heat | n
 
 function Ranking({ scene, of }: { scene: Scene; of: Differences }) {
   if (of.selected === 0) return <p class="explore-note">No matching span is in the selection.</p>;
-  if (of.rest === 0) return <p class="explore-note">All {plural(of.selected, 'span')} are selected, so there is no rest to set them against.</p>;
+  if (of.rest === 0) return <p class="explore-note">All {plural(of.selected, 'span')} are selected, so there are no others to compare them with.</p>;
   const all = of.attributes.filter((a) => a.values.length > 0);
   const first = all.filter((a) => !a.restates && a.score >= leastScore).slice(0, mostShown);
   const others = all.filter((a) => !first.includes(a));
@@ -70,10 +71,10 @@ function Ranking({ scene, of }: { scene: Scene; of: Differences }) {
       <p class="different-legend quiet">
         <span><span class="swatch selected" />{groupDigits(of.selected)} selected</span>
         <span><span class="swatch" />{plural(of.rest, 'other')}</span>
-        <span>A bar filters by its value.</span>
+        <span>Click a bar to filter by its value.</span>
       </p>
-      {Math.min(of.selected, of.rest) < minSpans && <p class="explore-note quiet">With so few spans, a difference may be chance.</p>}
-      {first.length === 0 && <p class="explore-note">No attribute sets these spans apart. The cause may be in what they call: open one of them.</p>}
+      {Math.min(of.selected, of.rest) < minSpans && <p class="explore-note quiet">With so few spans, a difference may be random.</p>}
+      {first.length === 0 && <p class="explore-note">No attribute distinguishes these spans. The cause may be downstream: open one of their traces.</p>}
       <Attributes scene={scene} of={scene.all ? [...first, ...others] : first} />
       {scene.all && of.more ? <p class="explore-note quiet">{plural(of.more, 'attribute')} that differ less are left out.</p> : null}
       {others.length > 0 && (
@@ -88,7 +89,7 @@ function Ranking({ scene, of }: { scene: Scene; of: Differences }) {
 }
 
 function Attributes({ scene, of }: { scene: Scene; of: Difference[] }) {
-  // The same elements again are not rendered again.
+  // Preact skips cached elements when it renders again.
   const made = useMemo(() => new WeakMap<Difference, VNode>(), [scene.query]);
   const item = (a: Difference): VNode => made.get(a) ?? made.set(a, <Attribute key={a.attribute} scene={scene} of={a} />).get(a)!;
   const items = of.map(item);
@@ -107,7 +108,7 @@ function Attribute({ scene, of }: { scene: Scene; of: Difference }) {
     <li>
       <div class="different-name">
         <h3 title={of.attribute}><bdi>{name}</bdi></h3>
-        {of.restates && <span class="quiet">says what was selected</span>}
+        {of.restates && <span class="quiet">repeats the selection</span>}
         {field && <button type="button" class="explore-link" aria-label={`Group by ${name}`} onClick={() => change({ by: field })}>Group by</button>}
       </div>
       {of.values.filter((v, i) => (i < 3 && v.selected > v.rest) || i === of.values.length - 1).map((v) => (

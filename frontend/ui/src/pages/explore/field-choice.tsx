@@ -12,17 +12,17 @@ interface Props {
   spans: string;
   time: { from: number; to: number };
   onChange: (field: string) => void;
-  /** One of the offered has been chosen, not typed. */
+  /** Called when the user picks a suggestion, as opposed to typing. */
   onPick?: (field: string) => void;
 }
 
-/** A field for the name of a field. The names are asked for when it gets the focus. */
+/** An input for a field name. It fetches the names when it gets the focus. */
 export function FieldChoice({ control, value, empty, spans, time, onChange, onPick }: Props) {
   const [wanted, setWanted] = useState(false);
   const fields = useAnswer(`${wanted} ${spans}`, async () => ({ value: wanted ? await getFields(spans, time) : intrinsicFields, incomplete: null }));
   const names = fields.state === 'loaded' ? fields.answer.value : intrinsicFields;
   const choices = useMemo(() => names.map((name) => ({ value: name })), [names]);
-  // The combobox says the same for both; only typing comes with an event of input.
+  // The combobox reports picking and typing alike, but only typing fires an input event.
   const typing = useRef(false);
   const changed = (v: string): void => {
     (typing.current || !onPick ? onChange : onPick)(v);

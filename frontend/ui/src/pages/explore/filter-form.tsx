@@ -7,9 +7,9 @@ import { Field } from '../../components/field';
 import { comparisons, fieldOf, isDuration, plainValue, readComparison, readWithout, valueOf, without } from '../../model/traceql-query';
 
 interface Props {
-  /** The one to change; empty for a new one. */
+  /** The condition to edit, or empty for a new one. */
   condition: string;
-  /** The spans that fit the other chips. */
+  /** The spans that match the other chips. */
   others: string;
   time: { from: number; to: number };
   onDone: (condition: string) => void;
@@ -19,7 +19,7 @@ interface Props {
 /** Unlike `!=` it keeps the spans that lack the field. */
 const isNot = 'is not';
 
-/** A value as it is typed here: without quotes, unless it would then be taken for something else. */
+/** Returns a value as the user would type it: without quotes, unless that would change its type. */
 const typedAs = (field: string, value: string): string => (plainValue(value) && valueOf(field, '=', plainValue(value)) === value ? plainValue(value) : value);
 
 export function FilterForm({ condition, others, time, onDone, onCancel }: Props) {
@@ -33,7 +33,7 @@ export function FilterForm({ condition, others, time, onDone, onCancel }: Props)
   useLayoutEffect(() => document.getElementById(was ? 'filter-value' : 'filter-field')!.focus(), []);
 
   const values = useAnswer(`${field} ${value}`, async () => {
-    // Not for each beginning of a name.
+    // Fetch values only for a complete field name, not for every prefix.
     const known = (await getFields(others, time)).some((f) => f === field || (field.startsWith('.') && f.endsWith(field)));
     return { value: known ? await getValues(field, others, time, value) : [], incomplete: null };
   });

@@ -6,14 +6,14 @@ import { IconButton } from '../../components/icon-button';
 import { spanset } from '../../model/traceql';
 import { conditionsOf, plainValue, readComparison, readWithout, shortField } from '../../model/traceql-query';
 
-/** The conditions of the query as chips. They hold nothing of their own: each change writes the query anew. */
+/** Shows the query's conditions as chips. The chips have no state: each change rewrites the query. */
 export function Filters({ scene, onChange }: { scene: Scene; onChange: (spans: string) => void }) {
   const { parts, query } = scene;
   const conditions = conditionsOf(parts.spans);
-  /** The chip that is being changed, or the place behind the last. */
+  /** The index of the chip being edited, or one past the last for a new chip. */
   const [editing, setEditing] = useState<{ query: string; index: number } | null>(null);
   const add = useRef<HTMLButtonElement>(null);
-  if (!conditions) return <p class="filters quiet">This query is more than conditions on one span, so chips cannot show it. It stays text.</p>;
+  if (!conditions) return <p class="filters quiet">Filter chips can show only conditions on a single span. Edit this query as text.</p>;
 
   const index = editing?.query === query ? editing.index : -1;
   const edit = (i: number): void => setEditing(i === index ? null : { query, index: i });

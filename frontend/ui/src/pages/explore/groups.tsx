@@ -14,7 +14,7 @@ import { fieldOf, shortField } from '../../model/traceql-query';
 
 const usual = ['resource.service.name', 'name', 'resource.service.version'];
 
-/** The spans that match, by the values of one field. */
+/** Groups the matching spans by one field. */
 export function GroupsPanel({ scene, marks }: { scene: Scene; marks: VersionMark[] }) {
   const { by, parts: { spans }, range, columns } = scene;
   const answer = useKept(`explore groups ${range.name} ${JSON.stringify(by)} ${spans}`, scene.calmVersion,
@@ -62,7 +62,7 @@ function Table({ scene, of, marks }: { scene: Scene; of: Groups; marks: VersionM
             <tr>
               <th scope="col"><bdi>{name}</bdi></th><th scope="col" class="explore-wide">Spans over time</th>
               <th scope="col" class="number">Spans</th><th scope="col" class="number">Failed</th>
-              {['p50', 'p95'].map((h) => <th scope="col" class="number" key={h} title="Estimated from buckets of powers of two">{h}</th>)}
+              {['p50', 'p95'].map((h) => <th scope="col" class="number" key={h} title="Estimated from power-of-two histogram buckets">{h}</th>)}
             </tr>
           </thead>
           <tbody>
@@ -70,7 +70,7 @@ function Table({ scene, of, marks }: { scene: Scene; of: Groups; marks: VersionM
               <tr key={g.condition}>
                 <th scope="row" class="explore-name">
                   <button type="button" class="explore-link" title={`Only ${g.condition}`} onClick={() => { focusPanel('groups'); scene.filter(g.condition); }}>
-                    {g.value === null ? <i>without it</i> : <bdi>{g.value || '""'}</bdi>}
+                    {g.value === null ? <i>not set</i> : <bdi>{g.value || '""'}</bdi>}
                   </button>
                 </th>
                 <td class="explore-wide group-line"><Sparkline values={g.line} tone="accent" marks={arrivals} label="Spans over time" /></td>

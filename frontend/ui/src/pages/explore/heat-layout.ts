@@ -1,7 +1,8 @@
 import type { Box, Cell, Heat } from '../../model/heatmap';
 import { durationsOf, type Selection } from '../../model/selection';
 
-/** Pixels. The cells lie between left and right, top and bottom; below them are the lane of failures and the times. */
+/** The layout in pixels. The cells lie between left, right, top and bottom. Below them are the failure lane and the
+ * time axis. */
 export const frame = { left: 52, right: 4, top: 20, bottom: 236, lane: 22, height: 284 };
 
 export interface Rect {
@@ -13,13 +14,13 @@ export interface Rect {
 
 export interface Layout {
   right: number;
-  /** Of milliseconds since 1970, and of nanoseconds; within the cells. */
+  /** Map Unix milliseconds (x) and nanoseconds (y) to pixels, clamped to the cells. */
   x(ms: number): number;
   y(ns: number): number;
   rect(b: Box): Rect;
   /** The nearest cell. */
   cellAt(x: number, y: number): Cell;
-  /** null if it says nothing of durations or times, or lies outside. */
+  /** Returns null if the selection has no duration or time bounds, or lies outside the heatmap. */
   rectOf(s: Selection): Rect | null;
 }
 

@@ -13,13 +13,13 @@ import { selectionOf } from '../../model/selection';
 import { rangeWords } from '../../model/time-range';
 
 export function HeatPanel({ scene, of, marks }: { scene: Scene; of: Steady<{ heat: Heat; cut: string }>; marks: VersionMark[] }) {
-  // Measured while the answer is on its way, so that it is drawn at once.
+  // The width is measured while the request runs, so that the heatmap can be drawn as soon as it arrives.
   const room = useRef<HTMLDivElement>(null);
   const { width } = useSize(room);
   const shown = of.state === 'loaded' ? of.answer : null;
   const head = shown && (
     <p class="quiet explore-aside">
-      {plural(shown.value.heat.total, 'span')}{!shown.incomplete && !shown.value.cut && shown.value.heat.total > 1 && ', all of them'}
+      {plural(shown.value.heat.total, 'span')}{!shown.incomplete && !shown.value.cut && shown.value.heat.total > 1 && ', all counted'}
       {shown.value.heat.totalFailed > 0 && <> · <span class="bad">{groupDigits(shown.value.heat.totalFailed)} failed</span></>}
     </p>
   );
@@ -34,8 +34,8 @@ export function HeatPanel({ scene, of, marks }: { scene: Scene; of: Steady<{ hea
               ? <Heatmap heat={heat} width={width} marks={marks} selection={scene.selection} onBox={(b) => selectBox(selectionOf(heat, b), heat.columns, scene.range)} />
               : (
                 <p class="explore-nothing">
-                  <strong>No span matches.</strong> The time is {scene.range.lookback && 'the '}{rangeWords(scene.range)}.
-                  {scene.query ? ' Take a filter away, or look further back. Types count: "200" is not 200.' : ' Look further back.'}
+                  <strong>No span matches.</strong> The time range is {scene.range.lookback && 'the '}{rangeWords(scene.range)}.
+                  {scene.query ? ' Remove a filter or widen the time range. Types matter: "200" is not 200.' : ' Widen the time range.'}
                 </p>
               )}
           </>

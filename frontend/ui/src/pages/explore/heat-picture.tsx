@@ -8,12 +8,12 @@ import { timeAxis } from '../../model/scale';
 
 const shades = 10;
 
-/** A lesser share of failures shows only in the lane: it would colour every full cell. */
+/** A lower error ratio is shown only in the failure lane, because it would colour every busy cell. */
 const leastFailed = 0.04;
 
 const path = (x: number, y: number, width: number, height: number): string => `M${x} ${y}h${width}v${height}h${-width}z`;
 
-/** The cells as one path for each shade, so that thousands are twenty elements. */
+/** Returns one SVG path per shade, so that thousands of cells need only twenty elements. */
 function paths(heat: Heat, layout: Layout): { spans: string[]; failed: string[]; lane: string } {
   const fullest = Math.max(...heat.spans.flat());
   const gap = (layout.right - frame.left) / heat.columns.count >= 6 ? 1 : 0;
@@ -25,7 +25,7 @@ function paths(heat: Heat, layout: Layout): { spans: string[]; failed: string[];
     if (n === 0) return;
     const { x, width } = columns[column];
     const { y, height } = rows[row];
-    // By the root, so that a few slow spans show beside very many fast ones.
+    // A square-root scale keeps a few slow spans visible beside many fast ones.
     const shade = Math.min(Math.floor(Math.sqrt(n / fullest) * shades), shades - 1);
     const share = heat.failed[row][column] / n;
     const red = share < leastFailed ? 0 : Math.max(Math.round(share * height), 1);
@@ -42,7 +42,8 @@ function paths(heat: Heat, layout: Layout): { spans: string[]; failed: string[];
   return { spans, failed, lane: lane.join('') };
 }
 
-/** What stays while a pointer moves over the heatmap: axes, cells, failures, new versions. */
+/** The static layer of the heatmap: axes, cells, failures and deployments. It does not change when the pointer
+ * moves. */
 export function HeatPicture({ heat, layout, marks }: { heat: Heat; layout: Layout; marks: VersionMark[] }) {
   const { from, to } = heat.columns;
   const { spans, failed, lane } = useMemo(() => paths(heat, layout), [layout]);
@@ -51,7 +52,7 @@ export function HeatPicture({ heat, layout, marks }: { heat: Heat; layout: Layou
     .filter((ns) => ns >= heat.bounds[0] && ns <= heat.bounds.at(-1)!);
   const times = timeAxis([from, to], Math.max((layout.right - frame.left) / 70, 2)).ticks.filter((t) => t.value >= from && layout.x(t.value) < layout.right - 16);
   const oneService = marks.every((m) => m.service === marks[0].service);
-  let free = Infinity; // up to where there is room for the name of a version; the newest get it first
+  let free = Infinity; // the right limit for the next version label; the newest versions get space first
   return (
     <>
       {durations.map((ns) => (

@@ -18,7 +18,7 @@ interface Props {
   onBox: (box: Box) => void;
 }
 
-/** The cell under the pointer or the keys, and the one where a box began. */
+/** The cell under the pointer or keyboard cursor, and the cell where the box started. */
 interface Cursor {
   at: Cell;
   anchor: Cell | null;
@@ -37,7 +37,7 @@ const moves: Record<string, [number, number]> = {
   ArrowLeft: [-1, 0], ArrowRight: [1, 0], ArrowUp: [0, 1], ArrowDown: [0, -1], Home: [-Infinity, 0], End: [Infinity, 0], PageUp: [0, Infinity], PageDown: [0, -Infinity],
 };
 
-/** The heatmap, in which a mouse, a finger or the keys draw a box. */
+/** The interactive heatmap. The user draws a box with the mouse, touch or keyboard. */
 export function Heatmap({ heat, width, marks, selection, onBox }: Props) {
   const plot = useRef<HTMLDivElement>(null);
   const layout = useMemo(() => layOut(heat, width), [heat, width]);
@@ -66,7 +66,7 @@ export function Heatmap({ heat, width, marks, selection, onBox }: Props) {
     if (!dragging.current) return;
     const box = boxOf({ at: cellOf(e), anchor: dragging.current });
     cancel();
-    // A click beside all spans takes the box away.
+    // A click on an empty cell clears the selection.
     if (box.left < box.right || box.bottom < box.top || countIn(heat.spans, box) > 0) onBox(box);
     else if (selection) clearSelection();
   };
@@ -103,9 +103,9 @@ export function Heatmap({ heat, width, marks, selection, onBox }: Props) {
         </svg>
       </div>
       <div class="heat-foot quiet">
-        <p class="heat-words">{box ? boxWords(heat, box) : 'Drag a box around what looks wrong.'}</p>
-        <p id="heat-keys">Arrows move, with Shift they draw a box, Enter selects it.</p>
-        <p class="heat-legend" aria-hidden="true">1<span class="heat-ramp" />{plural(Math.max(...heat.spans.flat()), 'span')}<span class="swatch" />share that failed</p>
+        <p class="heat-words">{box ? boxWords(heat, box) : 'Drag a box to select spans.'}</p>
+        <p id="heat-keys">Arrow keys move, Shift+arrows draw a box, Enter selects it.</p>
+        <p class="heat-legend" aria-hidden="true">1<span class="heat-ramp" />{plural(Math.max(...heat.spans.flat()), 'span')}<span class="swatch" />error ratio</p>
       </div>
     </div>
   );

@@ -14,7 +14,7 @@ import { columnsOf } from '../../model/heatmap';
 import { spanset } from '../../model/traceql';
 import { narrow, queryParts, withSpans } from '../../model/traceql-query';
 
-/** While the page is live, rankings and groups are asked for so often. */
+/** The refresh interval of the attribute ranking and the groups in live mode. */
 const slowRefreshEvery = 30_000;
 
 export default function Page() {

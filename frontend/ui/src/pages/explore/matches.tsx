@@ -14,7 +14,7 @@ import { narrow } from '../../model/traceql-query';
 
 const orderOf = ({ parts }: Scene): string => (parts.metrics ? '' : parts.tail);
 
-/** The spans that match, or those of them that are selected. */
+/** Fetches the matching spans, limited to the selection if there is one. */
 export function useMatches(scene: Scene): Steady<Match[]> {
   const { selection, parts, range, columns, rows } = scene;
   const spans = selection ? narrow(parts.spans, selection.spanset) : parts.spans;
@@ -26,13 +26,13 @@ export function useMatches(scene: Scene): Steady<Match[]> {
 export function MatchesPanel({ scene, of }: { scene: Scene; of: Steady<Match[]> }) {
   const { live, rows, selection } = scene;
   const [pointed, setPointed] = useState(false);
-  // Rows do not move away from under the pointer.
+  // The list is frozen while the pointer is over it, so that rows do not move.
   const held = useRef<Match[] | null>(null);
   if (!live || !pointed || of.outdated) held.current = null;
   else if (of.state === 'loaded') held.current ??= of.answer.value;
 
-  const order = /\border\b/.test(orderOf(scene)) ? 'in the order of the query' : 'newest first';
-  const head = <p class="quiet explore-aside">{held.current ? 'Held while you point at it' : `One for each trace, ${order}`}</p>;
+  const order = /\border\b/.test(orderOf(scene)) ? 'in query order' : 'newest first';
+  const head = <p class="quiet explore-aside">{held.current ? 'Paused while you hover over the list' : `One per trace, ${order}`}</p>;
   return (
     <Panel name="matches" title={selection ? 'Spans in the selection' : 'Spans that match'} head={head} of={of}>
       <Answered of={of} what="the spans">
@@ -53,7 +53,7 @@ export function MatchesPanel({ scene, of }: { scene: Scene; of: Steady<Match[]> 
               <p class="explore-note match-more">
                 {rows < mostRows
                   ? <button type="button" class="explore-link" onClick={() => setQuery({ rows: String(Math.min(rows + rowsAtOnce, mostRows)) })}>Show more</button>
-                  : <span class="quiet">The list ends at {mostRows}. Drag a box in the heatmap to see others.</span>}
+                  : <span class="quiet">The list is limited to {mostRows} rows. Drag a box in the heatmap to see others.</span>}
               </p>
             )}
           </>

@@ -14,17 +14,17 @@ import { sum, type Columns } from '../../model/heatmap';
 import { isDuration } from '../../model/traceql-query';
 import { spell, words } from '../../model/traceql-tokens';
 
-/** Series with what was asked for them: the last answer stays in sight while the query is another. */
+/** Series with the query that produced them. The last result stays visible while a new query loads. */
 export type Drawn = Metrics & { query: string; columns: Columns };
 
 /** More lines cannot be told apart. */
 const mostLines = 12;
 
-/** A metrics query, as a chart and its figures. */
+/** Shows a metrics query as a chart and a table of statistics. */
 export function MetricsPanel({ scene, of, marks }: { scene: Scene; of: Steady<Drawn>; marks: VersionMark[] }) {
   const tail = words(scene.parts.tail);
   const compared = tail[1]?.text === 'compare' && spell(tail.slice(3, tail.findIndex((t) => t.text === '}') + 1));
-  const head = compared && <a class="explore-aside" href={rangeHref('/explore', { q: scene.parts.spans, diff: compared })}>Rank what is different</a>;
+  const head = compared && <a class="explore-aside" href={rangeHref('/explore', { q: scene.parts.spans, diff: compared })}>Rank the differences</a>;
   return (
     <Panel name="metrics" title="Over time" head={head} of={of}>
       <Answered of={of} what="the series">{(drawn) => <Chart of={drawn} marks={marks} />}</Answered>
@@ -42,7 +42,7 @@ function nameOf(s: Series): string {
   return parts.join(' · ') || 'value';
 }
 
-/** How the values of a query are written. What is calculated from several has no unit that could be known. */
+/** Returns the formatter for a query's values. A result calculated from several queries has no known unit. */
 function formatOf(query: string): (v: number) => string {
   const tokens = words(query);
   const calls = tokens.flatMap((t, i) => (t.kind === 'word' && /^rate$|_over_time$/.test(t.text) ? [[t.text, tokens[i + 2]?.text ?? '']] : []));
@@ -54,7 +54,7 @@ function formatOf(query: string): (v: number) => string {
 
 function Chart({ of, marks }: { of: Drawn; marks: VersionMark[] }) {
   const all = of.series.map((s) => ({ ...s, known: s.values.filter((v) => v !== null) })).filter((s) => s.known.length > 0);
-  if (all.length === 0) return <p class="explore-nothing"><strong>No series.</strong> No span matches in this time.</p>;
+  if (all.length === 0) return <p class="explore-nothing"><strong>No series.</strong> No span matches in this time range.</p>;
   const lines = all.map((s) => ({ ...s, size: sum(s.known.map(Math.abs)) })).sort((a, b) => b.size - a.size).slice(0, mostLines).map((s, i) => {
     const service = s.labels.length === 1 && s.labels[0].key === 'resource.service.name';
     const color = service ? serviceColor(nameOf(s)) : all.length === 1 ? 'var(--accent)' : `var(--service-${(1 + i * 11) % serviceColors})`;

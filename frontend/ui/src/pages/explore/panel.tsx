@@ -8,7 +8,7 @@ interface Props {
   title: string;
   /** Beside the title. */
   head?: ComponentChildren;
-  /** The answer that it shows; it is pale while that is one to another question. */
+  /** The response that the panel shows. The panel is dimmed while the response belongs to an earlier query. */
   of?: Kept<unknown> & { outdated?: boolean };
   children: ComponentChildren;
 }
@@ -25,8 +25,8 @@ export function Panel({ name, title, head, of, children }: Props) {
   );
 }
 
-/** Says that a limit has cut an answer. */
-export const Cut = ({ why }: { why: string }) => (why ? <Banner><strong>This is only a part.</strong> {why}</Banner> : null);
+/** Warns that a limit truncated the result. */
+export const Cut = ({ why }: { why: string }) => (why ? <Banner><strong>This result is truncated.</strong> {why}</Banner> : null);
 
-/** Takes the focus from a control that is about to go. */
+/** Moves the focus to a panel, from a control that is about to be removed. */
 export const focusPanel = (name: string): void => document.getElementById(`explore-${name}`)?.focus({ preventScroll: true });

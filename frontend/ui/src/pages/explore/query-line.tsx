@@ -8,10 +8,10 @@ import { tidy } from '../../model/traceql-query';
 import type { Mistake } from '../../model/traceql-tokens';
 
 interface Props {
-  /** The query that is shown, and what is wrong with it. */
+  /** The current query and its syntax error. */
   query: string;
   mistake: Mistake | null;
-  /** The time whose names and values are suggested. */
+  /** The time range from which names and values are suggested. */
   time: { from: number; to: number };
   onRun: (query: string) => void;
   /** More buttons. */
@@ -21,7 +21,8 @@ interface Props {
 const label = 'TraceQL query';
 const placeholder = 'All spans. Try { status = error }';
 
-/** The line for TraceQL. It is a plain field over coloured text until somebody comes near it and the editor has loaded. */
+/** The TraceQL input. It is a plain textarea over highlighted text until the user hovers over or focuses it and the
+ * editor has loaded. */
 export function QueryLine({ query, mistake, time, onRun, children }: Props) {
   const [draft, setDraft] = useState({ of: query, text: query });
   const text = draft.of === query ? draft.text : query;
@@ -41,7 +42,7 @@ export function QueryLine({ query, mistake, time, onRun, children }: Props) {
   const latest = useRef({ type, run, time });
   latest.current = { type, run, time };
 
-  // A draft must not come back with the browser's back.
+  // Discard the draft when the query changes, so that the Back button does not restore it.
   useLayoutEffect(() => type(query), [query]);
   useLayoutEffect(() => editor?.show(text, marked), [editor, text, marked]);
   useEffect(() => () => editor?.destroy(), [editor]);
@@ -50,7 +51,7 @@ export function QueryLine({ query, mistake, time, onRun, children }: Props) {
     let timer = 0;
     let gone = false;
     import('./editor/editor').then(({ createEditor }) => {
-      // A task of its own, and not in the middle of a character.
+      // Swap in the editor in a separate task, and not during IME composition.
       const replace = (): void => {
         if (gone || !host.current) return;
         if (composing.current) timer = window.setTimeout(replace, 100);

@@ -14,13 +14,13 @@ import { conditionsOf, plainValue, readComparison } from '../../model/traceql-qu
 /** Milliseconds. */
 const heatFirst = 300;
 
-/** The service that a query is about, if it names one: only its versions are marked. */
+/** Returns the service that the query filters on, if any. Only that service's deployments are marked. */
 function serviceOf(spans: string): string | undefined {
   const c = (conditionsOf(spans) ?? []).map(readComparison).find((c) => c?.operator === '=' && /^(resource)?\.service\.name$/.test(c.field));
   return c ? plainValue(c.value) : undefined;
 }
 
-/** All that answers the query. The parts ask side by side, and each shows as soon as it can. */
+/** The result panels. They send their requests in parallel, and each renders as soon as its data arrives. */
 export const Results = ({ scene }: { scene: Scene }) => (scene.parts.metrics ? <OfMetrics scene={scene} /> : <OfSpans scene={scene} />);
 
 function OfSpans({ scene }: { scene: Scene }) {
@@ -29,7 +29,7 @@ function OfSpans({ scene }: { scene: Scene }) {
   const matches = useMatches(scene);
   const marks = useVersionMarks(range, serviceOf(spans));
   useLive(scene.live, isBusy(heat) || isBusy(matches));
-  // The heatmap has the first frames to itself, unless it keeps them waiting.
+  // The heatmap renders first, unless it takes too long.
   const [all, setAll] = useState(false);
   const loading = heat.state === 'loading';
   useEffect(() => {
@@ -48,7 +48,7 @@ function OfSpans({ scene }: { scene: Scene }) {
 
 function OfMetrics({ scene }: { scene: Scene }) {
   const { query, parts, range, columns: all } = scene;
-  // A column that is still filling would look like a drop.
+  // Omit the current, partial column, which would look like a drop.
   const columns = range.lookback && all.count > 1 ? { ...all, to: all.to - all.step, count: all.count - 1 } : all;
   const series = useSteady(`explore series ${range.name} ${query}`, range.version, async (signal) => {
     const a = await getSeries(query, columns, signal);
@@ -64,5 +64,5 @@ function OfMetrics({ scene }: { scene: Scene }) {
   );
 }
 
-/** The spans that a chart is made of. */
+/** Lists the spans behind a metrics chart. */
 const Counted = ({ scene }: { scene: Scene }) => <MatchesPanel scene={scene} of={useMatches(scene)} />;

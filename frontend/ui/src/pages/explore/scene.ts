@@ -3,13 +3,13 @@ import type { ShownRange } from '../../app/range';
 import type { Columns } from '../../model/heatmap';
 import type { QueryParts } from '../../model/traceql-query';
 
-/** What all parts of the page speak of. */
+/** The state that all panels of Explore share. */
 export interface Scene extends View {
   parts: QueryParts;
   range: ShownRange;
-  /** The time that is asked for: the range, in whole columns. */
+  /** The queried time range, aligned to whole columns. */
   columns: Columns;
-  /** range.version for answers that cost more: while the page is live it changes less often. */
+  /** Like range.version, but for expensive requests. It changes less often in live mode. */
   calmVersion: string;
   /** Adds a condition to the query. */
   filter: (condition: string) => void;

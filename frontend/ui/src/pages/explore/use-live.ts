@@ -3,7 +3,8 @@ import { refresh } from '../../app/range';
 
 const pause = 2000;
 
-/** Moves now on, again and again. It waits for the answers, so a slow query is asked less often, and for a hidden tab to be shown. */
+/** Refreshes the time range repeatedly in live mode. It waits for pending responses, so a slow query runs less
+ * often, and it pauses while the tab is hidden. */
 export function useLive(live: boolean, busy: boolean): void {
   useEffect(() => {
     if (!live || busy) return undefined;

@@ -3,11 +3,12 @@ import type { Answer } from '../../api/http';
 import { useKept, type Kept } from '../../api/use-kept';
 
 export type Steady<T> = Kept<T> & {
-  /** What is shown answers the question before this one. */
+  /** True if the response belongs to the previous request. */
   outdated: boolean;
 };
 
-/** useKept that shows the last answer until the next is there, even to another question, so that the page does not jump. */
+/** Like useKept, but keeps showing the last response until the next arrives, even if the key changed, so that the
+ * layout does not jump. */
 export function useSteady<T>(key: string, version: string, get: (signal: AbortSignal) => Promise<Answer<T>>): Steady<T> {
   const now = useKept(key, version, get);
   const last = useRef<Answer<T> | null>(null);

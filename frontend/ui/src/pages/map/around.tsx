@@ -6,12 +6,12 @@ import type { Links } from './links';
 import { MainFigures, NodeName } from './node-name';
 import { figures, healthWords, kindWords, mainFigures, toneOf, toneOfFigure } from './words';
 
-/** So many callers or callees are shown at first, and so many more at each request. */
+/** The number of callers or callees shown initially. */
 const atOnce = 12;
 
 interface Props {
   node: GraphNode;
-  /** Those with the node at an end, the most urgent first. */
+  /** The node's incoming and outgoing edges, most urgent first. */
   edges: GraphEdge[];
   links: Links;
 }
@@ -21,9 +21,9 @@ export function Around({ node, edges, links }: Props) {
   return (
     <div class="panel map-around">
       <Centre node={node} links={links} />
-      <Side side="callers" title="Called by" none="No calls to it are known." edges={edges.filter((e) => e.to === node.name)} links={links} />
-      <Side side="callees" title="Calls" none="It calls nobody." edges={edges.filter((e) => e.from === node.name)} links={links} />
-      <p class="quiet map-around-key">On each edge: calls a second, errors and p95; below the line, the time before.</p>
+      <Side side="callers" title="Called by" none="No incoming calls." edges={edges.filter((e) => e.to === node.name)} links={links} />
+      <Side side="callees" title="Calls" none="No outgoing calls." edges={edges.filter((e) => e.from === node.name)} links={links} />
+      <p class="quiet map-around-key">Each edge shows calls per second, errors and p95. The previous period is below the line.</p>
     </div>
   );
 }

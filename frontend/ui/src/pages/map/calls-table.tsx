@@ -16,8 +16,8 @@ export function CallsTable({ edges, links }: { edges: GraphEdge[]; links: Links 
   return (
     <section class="panel" aria-labelledby="map-calls">
       <div class="panel-head">
-        <h2 id="map-calls">Who calls whom</h2>
-        <span class="quiet">Trouble first, then the busiest. Times are what the caller waited.</span>
+        <h2 id="map-calls">Calls between services</h2>
+        <span class="quiet">Unhealthy edges come first, then the busiest. Latency is measured at the caller.</span>
       </div>
       <div class="figures-frame">
         <table class="figures map-table" aria-labelledby="map-calls">

@@ -16,7 +16,8 @@ const naming = {
   service: [],
 };
 
-/** inUse has the names of the attributes that spans have, if these are known: others only make a query long. */
+/** Returns TraceQL for an edge's calls. inUse, if known, holds the attribute names that spans have. Other
+ * attributes are omitted to keep the query short. */
 export function callsQuery(from: GraphNode, to: GraphNode, inUse?: ReadonlySet<string>): string {
   const names = (peer: GraphNode, all: string[], ofParent: string[] = []): string => {
     const used = all.filter((key) => inUse?.has(key));
@@ -34,7 +35,7 @@ export function callsQuery(from: GraphNode, to: GraphNode, inUse?: ReadonlySet<s
   }
 }
 
-/** Those of the calls that are its trouble, for "what is different here?"; empty if there are none. */
+/** Returns TraceQL for an edge's failed or slow calls, as the selection in Explore. Returns '' if there are none. */
 export function unhealthyCallsQuery(e: GraphEdge): string {
   if (e.trouble?.includes('failing')) return '{ status = error }';
   return e.trouble?.includes('slower') && e.before ? `{ duration > ${Number((e.before.p95 * 1000).toPrecision(2))}ms }` : '';

@@ -1,11 +1,11 @@
-// From layers to pixels: where boxes and labels are, and the paths of lines.
+// Converts the layered layout to pixel positions for boxes, labels and edge paths.
 import type { Fleet, Line } from './fleet';
 import { layers, nodeHeight, nodeWidth, type Layers } from './layers';
 import { toneOf } from './words';
 
 const margin = 16;
 
-/** Between columns there is room for a label, at least. */
+/** The minimum gap between columns, which fits a label. */
 const leastGap = 48;
 const mostGap = 170;
 
@@ -21,13 +21,13 @@ export interface Drawing {
   boxes: Point[];
   /** The path of each line. */
   paths: string[];
-  /** Where a line may have its label: before the box that it leads to, and behind that from which. */
+  /** The two possible label positions of each line: before its target box, and after its source box. */
   labels: [Point, Point][];
 }
 
 export const layOut = (f: Fleet): Layers => layers(f.boxes.length, f.lines.map((l) => [l.from, l.to]));
 
-/** What spreads the columns over a width, as far as they fit. */
+/** Returns the gap that spreads the columns over the available width. */
 export const gapFor = (l: Layers, room: number): number =>
   Math.floor(Math.max(leastGap, Math.min(mostGap, (room - 2 * margin - 2 - l.columns * nodeWidth) / Math.max(l.columns - 1, 1))));
 
@@ -38,7 +38,7 @@ export function draw(l: Layers, gap: number): Drawing {
   const paths: string[] = [];
   const labels: Drawing['labels'] = [];
   for (const { back, column, ys } of l.routes) {
-    // A line against the flow runs a little lower, beside the one that goes with it.
+    // A back edge runs slightly lower, so that it does not cover the forward edge.
     const y = (i: number): number => margin + ys[i] + (back ? 4 : 0);
     const [start, last] = [left(column) + nodeWidth, ys.length - 1];
     const end = left(column + last);
@@ -67,7 +67,7 @@ export function draw(l: Layers, gap: number): Drawing {
 /** More lines than this are drawn thinner. */
 const crowded = 70;
 
-/** Some lines as a few paths, one for each look; trouble lies on top. */
+/** Merges lines into one SVG path per style. Unhealthy lines are drawn on top. */
 export function strokes(lines: Line[], d: Drawing, which: number[]): { look: string; d: string }[] {
   const busiest = lines[0]?.now.calls ?? 0;
   const looks = new Map<string, string>();
@@ -79,11 +79,11 @@ export function strokes(lines: Line[], d: Drawing, which: number[]): { look: str
   return [...looks].map(([look, path]) => ({ look, d: path }));
 }
 
-/** Labels beyond these are left to the table. */
+/** The maximum number of labels. The table has the metrics of the other edges. */
 const mostLabels = 40;
 
-/** Places for the labels of some lines, as far as they cover no other. Those of the
- * lines of one box stand at their far ends, where each has a row of its own. */
+/** Positions line labels, and skips any that would overlap. The labels of one box's lines go at their far ends,
+ * where each has its own row. */
 export function placeLabels(lines: Line[], d: Drawing, which: number[], of = -1): (Point & { line: number })[] {
   const placed: (Point & { line: number })[] = [];
   for (const line of which) {

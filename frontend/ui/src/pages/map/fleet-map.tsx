@@ -13,14 +13,14 @@ import { KindIcon, MainFigures, NodeName } from './node-name';
 import { readable, useView } from './use-view';
 import { byUrgency, healthWords, kindWords, toneOf } from './words';
 
-/** With no more lines than this, all have their figures. Otherwise those in trouble, or those of the box that is pointed at. */
+/** Up to this many lines, all are labelled. Above it, only unhealthy lines or those of the hovered box are. */
 const fewLines = 16;
 
 const boxesAtOnce = 16;
 
 const arrows: Record<string, Point> = { ArrowLeft: { x: -1, y: 0 }, ArrowRight: { x: 1, y: 0 }, ArrowUp: { x: 0, y: -1 }, ArrowDown: { x: 0, y: 1 } };
 
-/** The drawing of a fleet, which has a box at least. */
+/** Draws the service graph. The fleet must have at least one box. */
 export function FleetMap({ fleet, links }: { fleet: Fleet; links: Links }) {
   const { boxes, lines } = fleet;
   const frame = useRef<HTMLDivElement>(null);
@@ -38,7 +38,7 @@ export function FleetMap({ fleet, links }: { fleet: Fleet; links: Links }) {
   ]);
 
   const paths = (which: number[]) => strokes(lines, drawing, which).map((s) => <path key={s.look} class={s.look} d={s.d} />);
-  // The layout has a task to itself; then come the lines, with the first boxes.
+  // The layout runs in its own task. The lines and the first boxes render afterwards.
   const laidOut = room.width > 0;
   const [allPaths, allBoxes] = useMemo(() => (laidOut ? [
     <>{paths([...lines.keys()])}</>,
@@ -56,7 +56,7 @@ export function FleetMap({ fleet, links }: { fleet: Fleet; links: Links }) {
   };
   const px = (n: number): string => `${n}px`;
   return (
-    <section class="panel map-fleet" aria-label="Drawing of the map">
+    <section class="panel map-fleet" aria-label="Service graph">
       <div ref={frame} class="map-frame" style={{ height: px(drawing.height * Math.max(readable, Math.min(1, room.width / drawing.width)) + 18) }} {...view.events} onKeyDown={onKeyDown}
         onMouseOver={(e) => { if (!(e.target as Element).closest('.map-label')) setPointed(placeOf(e)); }} onMouseLeave={() => setPointed(-1)}
         onFocusIn={(e) => setPointed(placeOf(e))} onFocusOut={() => setPointed(-1)}>
@@ -79,7 +79,7 @@ export function FleetMap({ fleet, links }: { fleet: Fleet; links: Links }) {
         </div>
       </div>
       <div class="map-foot">
-        <p class="quiet">Nodes have errors and p95. Point at one for its edges: calls a second, errors, p95. Arrow keys go from node to node.</p>
+        <p class="quiet">Nodes show errors and p95. Hover over one to see calls per second, errors and p95 on its edges. Arrow keys move between nodes.</p>
         <IconButton icon="minus" label="Zoom out" onClick={() => view.zoomBy(0.8)} />
         <span class="map-zoom">{Math.round(view.zoom * 100)} %</span>
         <IconButton icon="plus" label="Zoom in" onClick={() => view.zoomBy(1.25)} />
@@ -111,12 +111,12 @@ function BoxLink({ box, place, at, first, links }: { box: Box; place: number; at
   return (
     <a {...common} class={`map-box namespace ${tone}`} href={links.namespace(box.namespace)} title={`Open the namespace ${box.namespace}: ${services}`}>
       <span class="map-name"><KindIcon kind="namespace" /><bdi>{box.namespace}</bdi></span>
-      <span>{tone ? <span class={tone}>{troubled.length} in trouble</span> : services}</span>
+      <span>{tone ? <span class={tone}>{troubled.length} unhealthy</span> : services}</span>
     </a>
   );
 }
 
-/** Where a person begins: at what is found, else at the worst trouble, else at the left. */
+/** Returns the initial box: a search match, else the most unhealthy box, else the leftmost. */
 function firstBox(boxes: Box[], at: Point[]): number {
   const nodes = boxes.flatMap((b, place) => ('node' in b ? [{ ...b, place }] : []));
   const best = nodes.find((b) => b.found) ?? nodes.filter((b) => b.node.trouble).sort((a, b) => byUrgency(a.node, b.node))[0];

@@ -10,10 +10,10 @@ import type { Links } from './links';
 import { NodeName } from './node-name';
 import { byUrgency, toneOf, healthText } from './words';
 
-/** So many of the nodes in trouble are named above the map. */
+/** The maximum number of unhealthy nodes to name above the map. */
 const mostNamed = 6;
 
-/** The whole fleet, or what the address chooses of it. */
+/** Shows the whole service graph, or the part that the URL selects. */
 export function FleetView({ graph, links }: { graph: Graph; links: Links }) {
   const { query } = useLocation();
   const namespaces = useMemo(() => namespacesOf(graph), [graph]);
@@ -30,7 +30,7 @@ export function FleetView({ graph, links }: { graph: Graph; links: Links }) {
     navigate(href('/map', q), { replace: true });
   };
   const choice = JSON.stringify([find, namespace, onlyUnhealthy, grouped]);
-  // Choosing among many nodes has a frame to itself, and the table lets the first boxes go before it.
+  // Filtering a large graph gets its own frame, and the first boxes render before the table.
   const [before, between] = useMemo(() => [graph.nodes.length > manyNodes ? [pause()] : [], pause()] as const, [fleet]);
   const parts = useGradual(useMemo(() => [
     ...before, <FleetMap key={choice} fleet={fleet} links={links} />, between, <CallsTable key={'table' + choice} edges={fleet.edges} links={links} />,
@@ -40,11 +40,11 @@ export function FleetView({ graph, links }: { graph: Graph; links: Links }) {
       <div class="map-bar">
         <Troubled nodes={graph.nodes} links={links} />
         {several && <label><input type="checkbox" checked={grouped} onChange={() => choose('group', grouped ? 'none' : 'namespace')} /> Group by namespace</label>}
-        <label><input type="checkbox" checked={onlyUnhealthy} onChange={() => choose('healthy', onlyUnhealthy ? '' : 'hide')} /> Hide the healthy</label>
+        <label><input type="checkbox" checked={onlyUnhealthy} onChange={() => choose('healthy', onlyUnhealthy ? '' : 'hide')} /> Hide healthy</label>
       </div>
       {fleet.edges.length > 0 ? parts : (
         <p class="panel map-none" role="status">
-          {onlyUnhealthy ? 'Nothing is in trouble' : 'Nothing has calls in this time'}
+          {onlyUnhealthy ? 'Nothing is unhealthy' : 'No node has calls in this time range'}
           {namespace && <> in the namespace <bdi>{namespace}</bdi></>}
           {find.trim() && <> with “<bdi>{find.trim()}</bdi>” in its name</>}.
         </p>
@@ -53,13 +53,13 @@ export function FleetView({ graph, links }: { graph: Graph; links: Links }) {
   );
 }
 
-/** Says what is wrong, before anybody reads the drawing. */
+/** Lists the unhealthy nodes above the graph. */
 function Troubled({ nodes, links }: { nodes: GraphNode[]; links: Links }) {
   const troubled = nodes.filter((n) => n.trouble).sort(byUrgency);
   const services = nodes.filter((n) => n.kind === 'service').length;
   return (
-    <ul class="map-troubled" aria-label="In trouble">
-      {troubled.length === 0 && <li class="quiet">{plural(services, 'service')}, none in trouble.</li>}
+    <ul class="map-troubled" aria-label="Unhealthy">
+      {troubled.length === 0 && <li class="quiet">{plural(services, 'service')}, all healthy.</li>}
       {troubled.slice(0, mostNamed).map((n) => (
         <li key={n.name}><a href={links.centre(n.name)}><NodeName node={n} /> <span class={toneOf(n)}>{healthText(n)}</span></a></li>
       ))}

@@ -1,5 +1,5 @@
-// What the map of the whole fleet shows of a graph: all, what is found, what is in
-// trouble, or namespaces in place of their services.
+// Selects what the all-services map shows: every node, the search matches, the unhealthy nodes, or namespaces
+// instead of their services.
 import type { Figures, Graph, GraphEdge, GraphNode, Health } from '../../api/graph';
 import { byUrgency } from './words';
 
@@ -7,14 +7,14 @@ export interface FleetChoice {
   find: string;
   onlyUnhealthy: boolean;
   grouped: boolean;
-  /** The one whose services are shown, between the namespaces that they speak with. */
+  /** The expanded namespace. Its services are shown between the namespaces that call it and those that it calls. */
   namespace: string;
 }
 
 /** A node, or a namespace with its nodes. */
 export type Box = { id: string; node: GraphNode; found: boolean } | { id: string; namespace: string; members: GraphNode[] };
 
-/** The calls between two boxes. Those of several edges have no durations. */
+/** The calls between two boxes. A line that merges several edges has no durations. */
 export interface Line extends Health {
   from: number;
   to: number;
@@ -25,17 +25,18 @@ export interface Fleet {
   boxes: Box[];
   /** The busiest first. */
   lines: Line[];
-  /** All that the choice leaves, also those within a namespace; the most urgent first. */
+  /** All edges that pass the filters, including those within a namespace, most urgent first. */
   edges: GraphEdge[];
 }
 
-/** Stands for the namespace of services that name none. */
+/** The placeholder namespace for services that have none. */
 export const noNamespace = '(no namespace)';
 
-/** More nodes than this are grouped, unless the address says otherwise. */
+/** With more nodes than this, the map groups by namespace unless the URL says otherwise. */
 export const manyNodes = 60;
 
-/** By name of node. What has no spans belongs to the namespace of those who speak with it, if that is one. */
+/** Maps node names to namespaces. A node without spans inherits its neighbours' namespace if they all have the same
+ * one. */
 export function namespacesOf(g: Graph): Map<string, string> {
   const own = new Map(g.nodes.filter((n) => n.kind === 'service').map((n) => [n.name, n.namespace ?? noNamespace]));
   const users = new Set(g.nodes.filter((n) => n.kind === 'user').map((n) => n.name));
@@ -50,7 +51,7 @@ export function namespacesOf(g: Graph): Map<string, string> {
   return own;
 }
 
-/** The nodes whose name or namespace holds a text, the best first. */
+/** Returns the nodes whose name or namespace contains the text, best match first. */
 export function findNodes(g: Graph, text: string): GraphNode[] {
   const want = text.trim().replace(/^(["'`])(.+)\1$/, '$2').toLowerCase();
   const fit = (n: GraphNode): number => {
@@ -65,7 +66,7 @@ export function fleetOf(g: Graph, namespaces: Map<string, string>, c: FleetChoic
   const nodes = new Map(g.nodes.map((n) => [n.name, n]));
   const found = new Set(findNodes(g, c.find).map((n) => n.name));
   const inside = (name: string): boolean => namespaces.get(name) === c.namespace;
-  // A node can be in trouble by the sum of its calls, though none of its edges is.
+  // A node can be unhealthy in total although none of its edges is.
   const explained = new Set(g.edges.filter((e) => e.trouble).map((e) => e.to));
   const edges = g.edges.filter((e) => (!c.find.trim() || found.has(e.from) || found.has(e.to))
     && (!c.onlyUnhealthy || e.trouble || (nodes.get(e.to)!.trouble && !explained.has(e.to)))
@@ -78,7 +79,7 @@ export function fleetOf(g: Graph, namespaces: Map<string, string>, c: FleetChoic
   const places = new Map<string, number>();
   const boxOf = (name: string, end: string): number => {
     const namespace = c.grouped && !found.has(name) && !inside(name) && !(c.onlyUnhealthy && nodes.get(name)!.trouble) ? namespaces.get(name) : undefined;
-    // Around an open namespace another one stands on both sides, as a caller and as a callee.
+    // When a namespace is expanded, another namespace can appear on both sides, as a caller and as a callee.
     const id = namespace === undefined ? `node ${name}` : `${c.namespace ? end : 'namespace'} ${namespace}`;
     if (!places.has(id)) {
       places.set(id, boxes.push(namespace === undefined ? { id, node: nodes.get(name)!, found: found.has(name) } : { id, namespace, members: members.get(namespace)! }) - 1);
@@ -86,7 +87,7 @@ export function fleetOf(g: Graph, namespaces: Map<string, string>, c: FleetChoic
     return places.get(id)!;
   };
   const between = new Map<number, Line>();
-  // By name, so that boxes keep their places when figures change.
+  // Sort by name, so that boxes keep their positions when metrics change.
   const chosen = new Set(edges);
   for (const e of g.edges.filter((x) => chosen.has(x))) {
     const [from, to] = [boxOf(e.from, 'from'), boxOf(e.to, 'to')];

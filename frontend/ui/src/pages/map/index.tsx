@@ -23,13 +23,13 @@ export default function MapPage() {
   const range = useRange();
   const [service, namespace, find] = ['service', 'namespace', 'find'].map((name) => query.get(name) ?? '');
   useTitle(service || namespace ? `${service || namespace} · Map` : 'Map');
-  // One answer serves all views, so going from node to node asks nothing.
+  // All views share one response, so moving between nodes needs no request.
   const loaded = useKept(`graph ${range.name}`, range.version, (signal) => getGraph(range, undefined, signal));
   const graph = loaded.state === 'loaded' ? loaded.answer.value : null;
 
   const input = useRef<HTMLInputElement>(null);
-  useShortcuts('Services of the map', [{ keys: ['f'], what: 'Find a node', run: () => input.current!.select() }]);
-  // The link that led here is gone, and the keyboard would begin at the top of the page again.
+  useShortcuts('Map search', [{ keys: ['f'], what: 'Find a node', run: () => input.current!.select() }]);
+  // The link that led here has been removed, so keyboard focus would otherwise restart at the top of the page.
   const heading = useRef<HTMLHeadingElement>(null);
   const shown = useRef(service + namespace);
   useEffect(() => {
@@ -42,13 +42,13 @@ export default function MapPage() {
     e.preventDefault();
     const [best] = graph ? findNodes(graph, find) : [];
     if (best) navigate(rangeHref('/map', { service: best.name }));
-    announce(best ? `${best.name} is in the middle` : 'Nothing has such a name');
+    announce(best ? `${best.name} is now centred` : 'No node has that name');
   };
   return (
     <div class="page map">
       <div class="page-head">
         <h1 ref={heading} tabIndex={-1}>Map{(service || namespace) && <> of <bdi>{service || namespace}</bdi></>}</h1>
-        {(service || namespace) && <a class="button" href={rangeHref('/map')}>Whole fleet</a>}
+        {(service || namespace) && <a class="button" href={rangeHref('/map')}>All services</a>}
         <form class="map-find" role="search" aria-label="Find on the map" onSubmit={open}>
           <Icon name="search" />
           <input ref={input} type="search" value={find} placeholder="Find a service" aria-label="Find a service" spellcheck={false} autocomplete="off"
@@ -64,11 +64,11 @@ export default function MapPage() {
 }
 
 function timeWords(g: Graph): string {
-  const before = g.edges.some((e) => e.before) ? `beside ${clockTime(g.beforeStart)} to ${clockTime(g.start)}` : 'with no calls in the time before';
+  const before = g.edges.some((e) => e.before) ? `compared with ${clockTime(g.beforeStart)} to ${clockTime(g.start)}` : 'with no calls in the previous period';
   return `${clockTime(g.start)} to ${clockTime(g.end)}, ${before}`;
 }
 
-/** For a fleet too large for one answer. */
+/** Fetches one service's graph separately, for when the whole graph was truncated. */
 function OwnGraph({ service, range }: { service: string; range: ShownRange }) {
   const loaded = useKept(`graph ${range.name} of ${service}`, range.version, (signal) => getGraph(range, service, signal));
   return <Answered of={loaded} what="the map">{(g) => <Shown graph={g} service={service} range={range} />}</Answered>;
@@ -78,12 +78,12 @@ function Shown({ graph, service, range }: { graph: Graph; service: string; range
   const links = useLinks(graph, range);
   return (
     <>
-      {graph.shortened && <Banner>This tenant may not ask for so much time. The map begins at {clockTime(graph.start)}.</Banner>}
-      {graph.omittedEdges && <Banner>{plural(graph.omittedEdges, 'quiet edge is', 'quiet edges are')} left out.{!service && ' The map of one service has all of its own.'}</Banner>}
-      {graph.namespacesMissing && !service && <Banner>The namespaces of some services could not be read in time. Refresh to read on.</Banner>}
+      {graph.shortened && <Banner>The time range exceeds this tenant’s limit. The map begins at {clockTime(graph.start)}.</Banner>}
+      {graph.omittedEdges && <Banner>{plural(graph.omittedEdges, 'low-traffic edge is', 'low-traffic edges are')} left out.{!service && ' Open a service to see all of its edges.'}</Banner>}
+      {graph.namespacesMissing && !service && <Banner>The namespaces of some services could not be read in time. Refresh to load more.</Banner>}
       {service ? <OneNode key={service} graph={graph} name={service} links={links} />
         : graph.edges.length > 0 ? <FleetView graph={graph} links={links} />
-          : <p class="panel map-none">No calls in this time. The map is made of spans that call others, or name a database, a queue or a peer. Choose a longer time, or see <a href={rangeHref('/services')}>which services send spans</a>.</p>}
+          : <p class="panel map-none">No calls in this time range. The map is built from spans that call other services, or that name a database, a queue or a peer. Choose a longer range, or see <a href={rangeHref('/services')}>which services send spans</a>.</p>}
     </>
   );
 }
@@ -94,7 +94,7 @@ function OneNode({ graph, name, links }: { graph: Graph; name: string; links: Li
   const [alike] = findNodes(graph, name);
   return (
     <p class="panel map-none">
-      Nobody calls <bdi>{name}</bdi> in this time, and it calls nobody.
+      <bdi>{name}</bdi> has no incoming or outgoing calls in this time range.
       {alike && <> Did you mean <a href={links.centre(alike.name)}><bdi>{alike.name}</bdi></a>?</>}
     </p>
   );

@@ -1,6 +1,5 @@
-// A layered layout: callers left of those they call. Cycles are broken, nodes get
-// columns, edges over several columns get lanes between the nodes there, and the
-// columns are sorted so that few edges cross.
+// A layered graph layout, with callers to the left of their callees. It breaks cycles, assigns nodes to columns,
+// adds lanes (dummy nodes) for edges that span several columns, and sorts each column to reduce crossings.
 
 export const nodeWidth = 132;
 export const nodeHeight = 40;
@@ -9,7 +8,7 @@ const laneHeight = 8;
 const sweeps = 6;
 
 export interface Route {
-  /** It leads from right to left, against a cycle. */
+  /** True for a back edge, which runs from right to left because of a cycle. */
   back: boolean;
   /** The column of its left end, and its y in each column from there to its right end. */
   column: number;
@@ -20,7 +19,7 @@ export interface Layers {
   /** By node: its column, and the y of its middle. */
   column: number[];
   y: number[];
-  /** By edge. One from a node to itself has a single y. */
+  /** One route per edge. A self-loop has a single y. */
   routes: Route[];
   columns: number;
   height: number;
@@ -32,7 +31,7 @@ export function layers(count: number, edges: [number, number][]): Layers {
   const forward = edges.map(([a, b]): [number, number] => (rank[a] <= rank[b] ? [a, b] : [b, a]));
   const column = columnsOf(rank, forward);
 
-  // Lanes are nodes too. Edges to the same node share them, which bundles these.
+  // Lanes are nodes too. Edges to the same node share lanes, which bundles them.
   const left: number[][] = column.map(() => []);
   const right: number[][] = column.map(() => []);
   const lanes = new Map<number, number>();
@@ -87,9 +86,9 @@ export function layers(count: number, edges: [number, number][]): Layers {
   };
 }
 
-/** A place for each node such that few edges lead back, and none if there is no cycle. What calls
- * nobody goes to the end, what nobody calls to the front; where only cycles are left, the node
- * that calls most and is called least comes next (Eades, Lin and Smyth). */
+/** Orders the nodes so that there are few back edges, and none in an acyclic graph. Sinks go to the end and sources
+ * to the front. When only cycles remain, the node whose out-degree most exceeds its in-degree comes next (Eades,
+ * Lin and Smyth). */
 function flowOrder(count: number, edges: [number, number][]): number[] {
   const callees: number[][] = Array.from({ length: count }, () => []);
   const callers: number[][] = Array.from({ length: count }, () => []);
@@ -111,15 +110,15 @@ function columnsOf(rank: number[], forward: [number, number][]): number[] {
   const column = rank.map(() => 0);
   const proper = forward.filter(([a, b]) => a !== b);
   for (const [a, b] of proper.sort((p, q) => rank[p[0]] - rank[q[0]])) column[b] = Math.max(column[b], column[a] + 1);
-  // What nobody calls moves up to the first that it calls.
+  // Move each source node right, next to its first callee.
   const first = new Map<number, number>();
   for (const [a, b] of proper) if (column[a] === 0) first.set(a, Math.min(first.get(a) ?? Infinity, column[b] - 1));
   for (const [n, c] of first) column[n] = c;
   return column;
 }
 
-/** Puts the nodes of a column below each other, as near to their wishes as they fit:
- * those that would overlap become a block around the mean of their wishes. */
+/** Stacks a column's nodes as close to their preferred positions as possible. Nodes that would overlap form a block
+ * around the mean of their preferred positions. */
 function stack(list: number[], wish: number[], size: (n: number) => number, y: number[]): void {
   const blocks: { end: number; count: number; sum: number }[] = [];
   let offset = 0;

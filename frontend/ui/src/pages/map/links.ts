@@ -6,7 +6,7 @@ import { rangeHref, type ShownRange } from '../../app/range';
 import { fixedRange, rangeParams } from '../../model/time-range';
 import { callsQuery, unhealthyCallsQuery } from './calls';
 
-/** The nodes of a graph, and where links lead from it. */
+/** A graph's nodes, and the URLs that the map links to. */
 export interface Links {
   node: (name: string) => GraphNode;
   centre: (name: string) => string;
@@ -16,7 +16,7 @@ export interface Links {
 }
 
 export function useLinks(g: Graph, range: ShownRange): Links {
-  // Links work without these, and are shorter with them. So the map is drawn first.
+  // The attribute names only shorten the links, so the map does not wait for them.
   const tags = useKept(`map tags ${range.name}`, '1', async (signal) => {
     await new Promise((resolve) => setTimeout(resolve, 500));
     return getJSON<{ scopes?: { tags?: string[] }[] }>('tempo/api/v2/search/tags', { ...rangeParams(range), scope: 'span' }, signal);

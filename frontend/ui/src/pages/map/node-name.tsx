@@ -14,7 +14,7 @@ const shapes: Record<Exclude<NodeKind, 'service'> | 'namespace', string> = {
 
 export const KindIcon = ({ kind }: { kind: keyof typeof shapes }) => <svg class="icon" viewBox="0 0 16 16" aria-hidden="true"><path d={shapes[kind]} /></svg>;
 
-/** A service in its colour, anything else with the sign of its kind. */
+/** Shows a service with its colour, or any other node with the icon of its kind. */
 export function NodeName({ node }: { node: GraphNode }) {
   return (
     <span class="map-name">
@@ -25,7 +25,7 @@ export function NodeName({ node }: { node: GraphNode }) {
   );
 }
 
-/** Rate, errors and p95, for the eye; what is trouble stands out. With brief there is no rate. */
+/** Shows rate, errors and p95 for sighted users, and highlights unhealthy values. brief omits the rate. */
 export function MainFigures({ of, brief }: { of: Health; brief?: boolean }) {
   return (
     <span class="map-figures" aria-hidden="true">

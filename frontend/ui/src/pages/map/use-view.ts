@@ -5,7 +5,7 @@ import { currentLocation, setQuery } from '../../app/router';
 const leastZoom = 0.05;
 const mostZoom = 2;
 
-/** A map opens no smaller than this, though it then does not fit: below it names cannot be read. */
+/** The minimum initial zoom, even if the map then does not fit. Names are unreadable below it. */
 export const readable = 0.75;
 
 interface Size {
@@ -25,8 +25,8 @@ function viewOfAddress(): View | null {
   return zoom >= leastZoom && zoom <= mostZoom && Number.isFinite(x + y) ? { zoom, x, y } : null;
 }
 
-/** Zoom and pan of a drawing in a frame that scrolls, kept in the address as view.
- * Without one the drawing opens at first, a point of it. */
+/** Manages zoom and pan in a scrolling frame, and stores them in the URL's view parameter. Without that parameter,
+ * the drawing opens at the point `first`. */
 export function useView(frame: RefObject<HTMLElement | null>, room: Size, drawing: Size, first: { x: number; y: number }) {
   const [chosen, setChosen] = useState(viewOfAddress);
   const fit = Math.max(leastZoom, Math.min(1, (room.width - 1) / drawing.width, (room.height - 1) / drawing.height));
@@ -38,7 +38,7 @@ export function useView(frame: RefObject<HTMLElement | null>, room: Size, drawin
     return { zoom, x: along(el.scrollLeft, el.clientWidth, drawing.width), y: along(el.scrollTop, el.clientHeight, drawing.height) };
   };
 
-  // Scrolling that this hook does itself is no choice of a person.
+  // Distinguishes this hook's own scrolling from the user's.
   const placed = useRef('');
   const position = (): string => `${frame.current!.scrollLeft} ${frame.current!.scrollTop}`;
   useLayoutEffect(() => {
@@ -57,7 +57,7 @@ export function useView(frame: RefObject<HTMLElement | null>, room: Size, drawin
       if (currentLocation().path === '/map') setQuery({ view: `${Number(v.zoom.toFixed(3))},${Math.round(v.x)},${Math.round(v.y)}` });
     }, 250);
   };
-  /** dx and dy lead from the middle of the frame to the point that stays where it is. */
+  /** dx and dy are the offset from the frame's centre to the fixed point of the zoom. */
   const zoomTo = (wanted: number, dx = 0, dy = 0): void => {
     const next = Math.max(leastZoom, Math.min(mostZoom, wanted));
     const { x, y } = middle();
@@ -70,7 +70,7 @@ export function useView(frame: RefObject<HTMLElement | null>, room: Size, drawin
     zoom,
     zoomBy: (factor: number) => zoomTo(zoom * factor),
     showAll: () => zoomTo(fit),
-    /** For the frame. Fingers and wheels scroll it as any other; a mouse drags it. */
+    /** Event handlers for the frame. Touch and wheel scroll it natively, and the mouse drags it. */
     events: {
       onScroll: () => {
         if (position() === placed.current) return;
@@ -78,7 +78,7 @@ export function useView(frame: RefObject<HTMLElement | null>, room: Size, drawin
         keep(middle());
       },
       onWheel: (e: WheelEvent) => {
-        if (!e.ctrlKey && !e.metaKey) return; // which is also how a touchpad pinches
+        if (!e.ctrlKey && !e.metaKey) return; // a touchpad pinch also sets ctrlKey
         e.preventDefault();
         const box = frame.current!.getBoundingClientRect();
         zoomTo(zoom * Math.exp(-Math.max(-30, Math.min(30, e.deltaY)) / 150), e.clientX - box.left - box.width / 2, e.clientY - box.top - box.height / 2);

@@ -2,10 +2,10 @@ import type { Figures, Health, NodeKind } from '../../api/graph';
 import { formatNumber, formatPercent, formatSeconds } from '../../model/figures';
 
 export const kindWords: Record<NodeKind, string> = {
-  service: 'service', database: 'database', cache: 'cache', queue: 'queue', external: 'outside service', user: 'callers from outside',
+  service: 'service', database: 'database', cache: 'cache', queue: 'queue', external: 'external service', user: 'external callers',
 };
 
-/** The figures of calls, each with its name and the trouble that it shows. */
+/** The call metrics, each with its name and the unhealthy state that it indicates. */
 export const figures = [
   { name: 'Calls', trouble: 'gone', of: (f: Figures) => `${formatNumber(f.rate)}/s` },
   { name: 'Errors', trouble: 'failing', of: (f: Figures) => (f.calls ? formatPercent(f.errors / f.calls) : '–') },
@@ -15,7 +15,7 @@ export const figures = [
 
 const [rate, errors, , p95] = figures;
 
-/** Those that a drawing has room for. */
+/** The metrics that fit in the drawing. */
 export const mainFigures = [rate, errors, p95];
 
 /** The class that colours something by its health. */
@@ -46,11 +46,11 @@ export function healthWords(h: Health): string {
 const weights = { failing: 4, slower: 2, gone: 1 };
 const weight = (h: Health): number => h.trouble?.reduce((sum, t) => sum + weights[t], 0) ?? 0;
 
-/** How bad its worst trouble is, among those of its kind. */
+/** Returns the magnitude of the worst problem, for ranking problems of the same kind. */
 function extent({ trouble, now, before }: Health): number {
   if (trouble?.[0] === 'failing') return now.errors / now.calls - (before ? before.errors / before.calls : 0);
   return trouble?.[0] === 'slower' ? now.mean / (before?.mean || now.mean) : 0;
 }
 
-/** The worst trouble first, then the busiest. */
+/** Sorts the most unhealthy first, then the busiest. */
 export const byUrgency = (a: Health, b: Health): number => weight(b) - weight(a) || extent(b) - extent(a) || b.now.calls - a.now.calls;

@@ -15,24 +15,24 @@ interface Props {
   link: (change: Partial<SearchForm>) => string;
 }
 
-/** Says what was searched for in vain, and what else to try. */
+/** The empty state. It describes the search and suggests broader ones. */
 export function NothingFound({ found: { form, pasted }, byID, link }: Props) {
-  if (byID) return <Message title="No traces found">None of these traces is stored here. Spans take a moment to arrive, and old ones are deleted.</Message>;
-  const hidden = namespaces && form.tags && ` Tags are hidden from you but for those of ${namespaceWords(namespaces)}.`;
+  if (byID) return <Message title="No traces found">None of these traces is stored. They may not have arrived yet, or may be past retention.</Message>;
+  const hidden = namespaces && form.tags && ` You can search tags only in ${namespaceWords(namespaces)}.`;
   if (pasted) {
     return (
       <Message title="No traces found">
         No trace has the ID “{isolated(pasted.value)}”, and no span has it as its ID or as the whole value of an attribute.
         Searched: {rangeWords({ ...form, ...pasted.covered })}.{hidden}
-        {pasted.stopped && <p>Clew could not look further. {pasted.stopped}</p>}
+        {pasted.stopped && <p>Clew could not extend the search. {pasted.stopped}</p>}
       </Message>
     );
   }
   const wider = widerRange(form);
   const other: [string, Partial<SearchForm>][] = [];
   if (wider) other.push([`Search the ${lookbackWords(wider)}`, { lookback: wider, start: null, end: null }]);
-  if (form.tags) other.push(['With any tags', { tags: '' }]);
-  if (form.minDuration || form.maxDuration) other.push(['Of any duration', { minDuration: '', maxDuration: '' }]);
+  if (form.tags) other.push(['Any tags', { tags: '' }]);
+  if (form.minDuration || form.maxDuration) other.push(['Any duration', { minDuration: '', maxDuration: '' }]);
   if (form.operation) other.push(['Any operation', { operation: '' }]);
   if (form.service) other.push(['All services', { service: '', operation: '' }]);
   return (
@@ -52,12 +52,12 @@ function widerRange(form: SearchForm): string | null {
   return ['24h', '7d'].find((l) => parseLookback(l)! > back) ?? null;
 }
 
-/** Whether nothing but Clew has sent spans so far. Who has asked for some of Clew's own gets them. */
+/** Reports whether only Clew itself has sent spans so far. A search for Clew's own traces still shows them. */
 export function useNoSpans(found: Found | null, byID: boolean): boolean {
   const asked = byID || Boolean(found?.form.service || found?.form.tags);
   const may = found !== null && found.list.every((t) => !asked && onlyClew(t.services.map((s) => s.name)));
   const services = useAnswer(may ? String(found.at) : '', (signal) => (may ? getServices(signal) : new Promise<never>(() => {})));
-  const last = useRef(false); // it stays while it is asked again
+  const last = useRef(false); // keeps the last value while the request is repeated
   if (!may) last.current = false;
   else if (services.state === 'loaded') last.current = !services.answer.incomplete && onlyClew(services.answer.value);
   return last.current;

@@ -16,7 +16,7 @@ import { parseTags, withTag } from '../../model/tags';
 import { TimeRange } from './time-range';
 
 interface Props {
-  /** As the address says it; a new address replaces what was typed. */
+  /** The search in the URL. A new URL replaces what the user typed. */
   form: SearchForm;
   onSearch: (form: SearchForm) => void;
 }
@@ -25,8 +25,8 @@ export function SearchFormPanel({ form, onSearch }: Props) {
   const address = writeAddress(form).toString();
   const [draft, setDraft] = useState(form);
   const [seen, setSeen] = useState(address);
-  const [shown, setShown] = useState(false); // errors; not while a field is first typed in
-  const [unfolded, setUnfolded] = useState(false); // on a narrow screen, where the traces come first
+  const [shown, setShown] = useState(false); // whether errors are shown; not while a field is first being typed
+  const [unfolded, setUnfolded] = useState(false); // the form starts collapsed on narrow screens
   if (seen !== address) {
     setSeen(address);
     setDraft(form);
@@ -47,13 +47,13 @@ export function SearchFormPanel({ form, onSearch }: Props) {
 
   const write = () => {
     setUnfolded(true);
-    element.current?.classList.add('unfolded'); // at once: what is hidden takes no focus
+    element.current?.classList.add('unfolded'); // immediately, because a hidden field cannot take the focus
     element.current?.querySelector<HTMLElement>('input')?.focus();
   };
   useShortcuts('Search form', [
-    { keys: ['/'], what: 'Write a search', run: write },
+    { keys: ['/'], what: 'Focus the search form', run: write },
   ]);
-  // An address may hold what cannot be searched for; it is said at once.
+  // The URL may hold an invalid search. Its errors are shown immediately.
   const unfit = useMemo(() => checkForm(form, Date.now()).errors !== null, [address]);
   const errors: FormErrors = (shown || unfit ? checkForm(draft, Date.now()).errors : null) ?? {};
   const wrong = useRef(false);
@@ -69,7 +69,7 @@ export function SearchFormPanel({ form, onSearch }: Props) {
       setUnfolded(false);
       return onSearch(draft);
     }
-    announce('The search has a mistake: ' + Object.values(checked.errors)[0]);
+    announce('The search is invalid: ' + Object.values(checked.errors)[0]);
     wrong.current = true;
     setShown(true);
     setDraft({ ...draft });
@@ -90,7 +90,7 @@ export function SearchFormPanel({ form, onSearch }: Props) {
       <Field id="operation" label="Operation" error={errors.operation}>
         {(control) => (
           <Combobox control={control} value={draft.operation} choices={operationChoices} empty="All operations"
-            note={known ? noteOn(operations, 'operations') : 'Choose a service, and its operations are listed here.'}
+            note={known ? noteOn(operations, 'operations') : 'Choose a service to list its operations.'}
             onChange={(operation) => change({ operation })} />
         )}
       </Field>
@@ -132,7 +132,7 @@ export function SearchFormPanel({ form, onSearch }: Props) {
         <button type="submit" class="button primary">Find traces</button>
         <button type="button" class="button" onClick={() => { setDraft(emptyForm); setShown(false); }}>Clear</button>
       </div>
-      <p class="search-note">A trace is found if one of its spans fits everything that is asked, its duration included.</p>
+      <p class="search-note">A trace matches if one of its spans meets all conditions, including the duration.</p>
       <p class="search-note">A trace in a file? <a href={href('/upload')}>Upload it</a></p>
     </form>
   );
@@ -143,7 +143,7 @@ function noteOn(l: Loaded<unknown>, what: string): string | undefined {
   return l.state === 'failed' ? `The ${what} cannot be listed: ${l.error.message}` : undefined;
 }
 
-/** One choice a name, with all kinds that it has. */
+/** Returns one choice per operation name, with all of its span kinds. */
 function byName(list: Operation[]): Choice[] {
   const kinds = new Map<string, string[]>();
   for (const o of list) kinds.set(o.name, [...(kinds.get(o.name) ?? []), o.spanKind]);

@@ -7,7 +7,7 @@ import type { Found } from './use-search';
 
 const mostKeys = 12;
 
-/** Says where values that were asked for without a key stand, and that the time was widened for them. */
+/** Shows the attributes in which values without a key were found, and whether the time range was extended. */
 export function FoundAs({ found }: { found: Found }) {
   const { form, pasted } = found;
   const asked = parseTags(form.tags);
@@ -15,7 +15,7 @@ export function FoundAs({ found }: { found: Found }) {
   const keys = found.keys.filter((k) => bare.some((v) => v.toLowerCase() === k.value.toLowerCase()));
   if (found.list.length === 0 || (keys.length === 0 && !pasted?.covered)) return null;
 
-  /** The search with a value under one key alone; null where a tag cannot say that. */
+  /** Returns the search for the value under one key only, or null if a tag cannot express that. */
   const narrowed = (key: string, value: string): SearchForm | null => {
     const name = /^(?:span|resource|event|instrumentation)\.(.*)$/s.exec(key)?.[1];
     if (name === undefined) return null;

@@ -20,12 +20,12 @@ interface Props {
   again: () => void;
   onView: (view: Pick<SearchAddress, 'sort' | 'scale'>) => void;
   link: (change: Partial<SearchForm>) => string;
-  /** Searches for what the area holds. */
+  /** Runs a search for the selected area. */
   onUse: () => void;
   onClear: () => void;
 }
 
-/** Says what was found, and how it is looked at. */
+/** The results header, with the trace count and the view controls. */
 export function Head({ address, found, shown, area, every, setEvery, again, onView, link, onUse, onClear }: Props) {
   const { list, pasted } = found;
   const searched = { ...found.form, ...pasted?.covered };
@@ -57,9 +57,9 @@ export function Head({ address, found, shown, area, every, setEvery, again, onVi
         <a class="button to-explore" href={rangeHref('/explore', { q: found.traceQL }, readRange(writeAddress(searched), Date.now()))}>Open in Explore</a>
       )}
       <Segmented label="Order" value={address.sort} onChange={(sort) => onView({ ...address, sort })}
-        choices={[{ value: 'newest', label: 'Newest' }, { value: 'slowest', label: 'Slowest', what: byID ? undefined : 'The slowest of all traces that fit, in the whole range' }]} />
+        choices={[{ value: 'newest', label: 'Newest' }, { value: 'slowest', label: 'Slowest', what: byID ? undefined : 'The slowest matching traces in the whole time range' }]} />
       <div class="refresh">
-        <select class="select" aria-label="Search again by itself" value={every} onChange={(e) => setEvery(Number(e.currentTarget.value))}>
+        <select class="select" aria-label="Auto-refresh" value={every} onChange={(e) => setEvery(Number(e.currentTarget.value))}>
           <option value={0}>Refresh: off</option>
           <option value={5}>every 5 s</option>
           <option value={15}>every 15 s</option>

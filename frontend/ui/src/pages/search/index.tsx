@@ -7,8 +7,8 @@ import { SearchFormPanel } from './form';
 import { Results } from './results';
 import { useSearch } from './use-search';
 
-/** Searches for traces. The address holds the whole search, so that it can be
- * shared; without parameters it is the last hour of all services. */
+/** The search page. The URL holds the whole search, so that it can be shared. The default is all services in the
+ * last hour. */
 export default function SearchPage(_: PageProps) {
   const { query } = useLocation();
   const address = useMemo(() => readAddress(query), [query]);
@@ -36,5 +36,5 @@ export default function SearchPage(_: PageProps) {
   );
 }
 
-/** The address of a search that is looked at as this one. */
+/** Returns the URL of another search with the current view settings. */
 const linkTo = (address: SearchAddress, form: SearchForm): string => href('/search', writeAddress(form, address));

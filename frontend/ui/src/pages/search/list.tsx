@@ -15,18 +15,18 @@ interface Props {
   onPoint: (id: string | null) => void;
 }
 
-// Rows get their places as they are scrolled to, and are drawn there a few at a time.
+// Rows are allocated in batches as the user scrolls, and render a few at a time.
 const batch = 100;
 const rowsAtOnce = 6;
 
-// The trace that was opened last. Coming back, its row has the focus again.
+// The last opened trace. Its row gets the focus again when the user returns.
 let opened: string | null = null;
 
 export function TraceList({ list, slowest, spans, pointed, onPoint }: Props) {
   const now = useNow(10_000);
   const element = useRef<HTMLUListElement>(null);
   const end = useRef<HTMLDivElement>(null);
-  // The row that the focus jumped to: drawing begins around it.
+  // The row that the focus jumped to. Rendering starts around it.
   const [anchor, setAnchor] = useState(() => ({ at: Math.max(0, list.findIndex((s) => s.traceId === opened)), focus: false }));
   const [count, setCount] = useState(Math.max(batch, anchor.at + batch / 2));
 
@@ -67,9 +67,9 @@ export function TraceList({ list, slowest, spans, pointed, onPoint }: Props) {
   };
   useShortcuts('List of traces', [
     { keys: ['ArrowDown', 'j'], what: 'Next trace', run: () => move((i) => i + 1) },
-    { keys: ['ArrowUp', 'k'], what: 'Trace before', run: () => move((i) => i - 1) },
-    { keys: ['PageDown'], what: 'Ten traces on', run: () => move((i) => i + 10) },
-    { keys: ['PageUp'], what: 'Ten traces back', run: () => move((i) => i - 10) },
+    { keys: ['ArrowUp', 'k'], what: 'Previous trace', run: () => move((i) => i - 1) },
+    { keys: ['PageDown'], what: 'Ten traces down', run: () => move((i) => i + 10) },
+    { keys: ['PageUp'], what: 'Ten traces up', run: () => move((i) => i - 10) },
     { keys: ['Home'], what: 'First trace', run: () => move(() => 0) },
     { keys: ['End'], what: 'Last trace', run: () => move(() => list.length) },
   ]);

@@ -3,20 +3,20 @@ import { getPasted, type ListQuery, type Pasted } from '../../api/summaries';
 import { parseLookback } from '../../model/durations';
 import type { SearchForm } from '../../model/search-form';
 
-/** How far back a pasted text is looked for, step by step: tickets are older than an hour. */
+/** The successively longer ranges in which to look for pasted text. Tickets are often older than an hour. */
 const steps = ['24h', '7d', '30d'];
 
 export type Covered = Pick<SearchForm, 'lookback' | 'start' | 'end'>;
 
 export interface LookedBack extends Pasted {
-  /** The time that was looked through, if that is more than was asked for. */
+  /** The range that was searched, if it is longer than the requested range. */
   covered: Covered | null;
-  /** Why it was not looked further. */
+  /** Why the search was not extended further. */
   stopped: string;
 }
 
-/** Looks for a pasted text in a range and, until there is something, in more and more time around
- * it. No time is read twice. onStep is told before each further step. */
+/** Looks for pasted text in a range, and extends the range until there is a match. No interval is searched twice.
+ * It calls onStep before each extension. */
 export async function lookBack(text: string, q: ListQuery, now: number, signal: AbortSignal, onStep: (to: Covered) => void): Promise<Answer<LookedBack>> {
   const further: [Covered, Pick<ListQuery, 'startMin' | 'startMax'>][] = [];
   if (q.startMax !== undefined && q.startMax + 1000 < now) {
@@ -41,7 +41,7 @@ export async function lookBack(text: string, q: ListQuery, now: number, signal: 
       [value, incomplete, covered] = [a.value, incomplete ?? a.incomplete, to];
     } catch (err) {
       if (!(err instanceof APIError)) throw err;
-      stopped = err.message; // such as the limit of a tenant: what was looked through still counts
+      stopped = err.message; // such as a tenant limit; the ranges already searched still count
       break;
     }
   }

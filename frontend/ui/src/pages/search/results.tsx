@@ -22,12 +22,12 @@ import type { Search } from './use-search';
 interface Props {
   address: SearchAddress;
   search: Search;
-  /** Seconds from one automatic search to the next; 0: none. */
+  /** The auto-refresh interval in seconds. 0 disables it. */
   every: number;
   setEvery: (seconds: number) => void;
   onView: (view: Pick<SearchAddress, 'sort' | 'scale'>) => void;
   onSearch: (form: SearchForm) => void;
-  /** The address of this search with something changed. */
+  /** Returns the URL of this search with some fields changed. */
   link: (change: Partial<SearchForm>) => string;
 }
 
@@ -36,8 +36,7 @@ export function Results({ address, search, every, setEvery, onView, onSearch, li
   const found = search.found?.value ?? null;
   const [selected, setSelected] = useState<{ of: string; area: Area } | null>(null);
   const [pointed, setPointed] = useState<string | null>(null);
-  // An area is one of the answer that it was drawn on, or of the same search
-  // made again.
+  // A selected area applies only to the search in which it was drawn, including refreshes of that search.
   const area = selected && selected.of === found?.key ? selected.area : null;
   const setArea = (a: Area | null) => setSelected(a && found ? { of: found.key, area: a } : null);
   const list = found?.list ?? none;
@@ -45,7 +44,7 @@ export function Results({ address, search, every, setEvery, onView, onSearch, li
   const sort = byID || !found ? address.sort : found.sort;
   const shown = useMemo(() => arrange(list, sort, area), [list, sort, area]);
   const noSpans = useNoSpans(found, byID);
-  // A pasted text that names a trace, and finds nothing else, opens it.
+  // If pasted text identifies a trace and matches nothing else, open that trace.
   const named = found?.pasted?.traceId && list.length === 1 ? list[0] : null;
   useLayoutEffect(() => {
     if (named && current) navigate(traceHref(named), { replace: true });
@@ -67,26 +66,26 @@ export function Results({ address, search, every, setEvery, onView, onSearch, li
   }, [found, current]);
 
   if (!search.valid) {
-    return <section class="results"><Message title="Nothing was searched for">The form says what is wrong with this search.</Message></section>;
+    return <section class="results"><Message title="The search is invalid">Correct the errors shown in the form.</Message></section>;
   }
   if (error && !current) {
     return (
       <section class="results">
         <IncompleteBanner of={error.incomplete} />
-        <Message title="The search did not succeed" tone="error">
+        <Message title="The search failed" tone="error">
           {error.message}
           <div class="actions"><button type="button" class="button" onClick={again}>Try again</button></div>
         </Message>
       </section>
     );
   }
-  const further = search.further && `Nothing in the range (${rangeWords(address.form)}). Looking further: ${rangeWords({ ...address.form, ...search.further })}…`;
+  const further = search.further && `Nothing in the range (${rangeWords(address.form)}). Extending the search: ${rangeWords({ ...address.form, ...search.further })}…`;
   if (!found || named || (further && !current)) return <Skeleton status={further} />;
   if (noSpans && !error) {
     return (
       <section class="results" aria-label="Results" aria-busy={running}>
         <NoSpansYet again={again} />
-        {list.length > 0 && <p class="own-traces">So far there are only <a href={link({ service: 'clew' })}>Clew’s traces of itself</a>.</p>}
+        {list.length > 0 && <p class="own-traces">So far there are only <a href={link({ service: 'clew' })}>Clew’s own traces</a>.</p>}
       </section>
     );
   }
@@ -103,7 +102,7 @@ export function Results({ address, search, every, setEvery, onView, onSearch, li
   return (
     <section class={`results ${stale ? 'stale' : ''}`} aria-label="Results" aria-busy={running}>
       {running && <div class="progress" />}
-      {error && <Banner onRetry={again}><strong>The traces below are those of an earlier search.</strong> {error.message}</Banner>}
+      {error && <Banner onRetry={again}><strong>The traces below are from an earlier search.</strong> {error.message}</Banner>}
       <IncompleteBanner of={search.found!.incomplete} onRetry={again} />
       {found.missing.length > 0 && (
         <Banner><strong>{found.missing.length === 1 ? 'One trace is not stored here:' : `${found.missing.length} traces are not stored here:`}</strong> {found.missing.join(', ')}</Banner>
@@ -134,11 +133,10 @@ export function Results({ address, search, every, setEvery, onView, onSearch, li
 
 const none: never[] = [];
 
-/** With fewer traces of a pasted text, a plot only stands between it and them. */
+/** If pasted text matches fewer traces than this, the plot is hidden. */
 const worthAPlot = 5;
 
-/** Searches again so many seconds after the last search, but not in a tab that
- * nobody looks at. */
+/** Repeats the search `every` seconds after the last one, unless the tab is hidden. */
 function useRefresh(every: number, running: boolean, again: () => void): void {
   const latest = useRef(again);
   latest.current = again;

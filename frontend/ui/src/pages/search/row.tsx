@@ -9,7 +9,7 @@ interface Props {
   trace: TraceSummary;
   slowest: number;
   now: number;
-  /** A span to point out when it is opened. */
+  /** A span to highlight when the trace opens. */
   span?: string;
   pointed: boolean;
   onPoint: (id: string | null) => void;
@@ -18,10 +18,10 @@ interface Props {
 
 const mostChips = 8;
 
-/** Traces older than this have their date. */
+/** Traces older than this are shown with their date. */
 const day = 86_400_000;
 
-/** One trace. The whole row is a link, so that it opens in tabs as links do. */
+/** One trace in the list. The whole row is a link, so that it can be opened in a new tab. */
 export function TraceRow({ trace: t, slowest, now, span, pointed, onPoint, onOpen }: Props) {
   const services = servicesOf(t);
   const match = matchToShow(t);
@@ -66,8 +66,8 @@ export function TraceRow({ trace: t, slowest, now, span, pointed, onPoint, onOpe
 function FoundBy({ match: m }: { match: Match }) {
   const found = (m.found ?? []).map((f) => `\n${f.key} = ${f.value}`).join('');
   return (
-    <span class="trace-match" title={`Opens at ${m.service}: ${m.name}${m.of > 1 ? `, the first of ${groupDigits(m.of)} spans that fit` : ''}${found}`}>
-      <Icon name="right" /><span class="sr-only">found by </span>
+    <span class="trace-match" title={`Opens at ${m.service}: ${m.name}${m.of > 1 ? `, the first of ${groupDigits(m.of)} matching spans` : ''}${found}`}>
+      <Icon name="right" /><span class="sr-only">matching span </span>
       <bdi>{m.service}</bdi><bdi>{m.name || 'no name'}</bdi>
       <span>{formatDuration(m.duration)}{m.of > 1 && ` +${groupDigits(m.of - 1)}`}</span>
     </span>

@@ -3,8 +3,7 @@ import type { Area } from '../../model/results';
 import { durationAxis, radius, timeAxis } from '../../model/scale';
 import type { Scale } from '../../model/search-address';
 
-/** The plot in pixels: its height, and the room around it for labels and for the
- * points that lie on its edge. */
+/** The plot's height and its margins for labels and edge points, in pixels. */
 export const plot = { height: 168, left: 64, right: 14, top: 10, bottom: 22 };
 
 /** A trace and where it is drawn. */
@@ -29,8 +28,7 @@ export interface Layout {
 export function layOut(list: TraceSummary[], scale: Scale, width: number): Layout {
   const w = Math.max(1, width - plot.left - plot.right);
   const h = plot.height - plot.top - plot.bottom;
-  // Nanoseconds since 1970 are more than a number holds exactly; from the first
-  // trace on they are not.
+  // A double cannot hold Unix nanoseconds exactly, but it can hold offsets from the first trace.
   const base = list.reduce((a, t) => (t.start < a ? t.start : a), list[0]?.start ?? 0n);
   const baseMs = Number(base) / 1e6;
   const ms = (start: bigint): number => baseMs + Number(start - base) / 1e6;
@@ -58,7 +56,7 @@ export function layOut(list: TraceSummary[], scale: Scale, width: number): Layou
   };
 }
 
-/** Circles, and diamonds for errors, which differ in more than colour. */
+/** Returns a circle, or a diamond for a trace with errors, so that colour is not the only difference. */
 export function pathOf({ x, y, r, trace }: Place): string {
   const n = (v: number): string => v.toFixed(1);
   if (trace.errors > 0) {
@@ -68,15 +66,15 @@ export function pathOf({ x, y, r, trace }: Place): string {
   return `M${n(x - r)} ${n(y)}a${n(r)} ${n(r)} 0 1 0 ${n(2 * r)} 0a${n(r)} ${n(r)} 0 1 0 ${n(-2 * r)} 0`;
 }
 
-/** The place at a point, or one close by; what is drawn on top goes first. */
+/** Returns the point at or near a position. The topmost point wins. */
 export function nearest(places: Place[], x: number, y: number): Place | null {
   let best: Place | null = null;
-  let bestD = 9; // beyond the edge of a point, a pointer misses it
+  let bestD = 9; // the maximum distance from a point's edge, in pixels
   for (const p of places) {
     const d = Math.hypot(p.x - x, p.y - y) - p.r;
     if (d > bestD) continue;
     best = p;
-    bestD = Math.max(0, d); // of those under the pointer the last wins
+    bestD = Math.max(0, d); // among points under the pointer, the last drawn wins
   }
   return best;
 }

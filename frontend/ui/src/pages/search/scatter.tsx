@@ -21,14 +21,14 @@ interface Props {
   pointed: string | null;
   onPoint: (id: string | null) => void;
   spans: Record<string, string>;
-  /** Whose new versions are marked; empty: those of all. */
+  /** The service whose deployments are marked. Empty means all services. */
   service: string;
 }
 
 interface Box { x0: number; y0: number; x1: number; y1: number }
 
-/** Traces as points, duration over time. Dragging selects an area, a click opens
- * a trace. All of it is in the list too, for those who do not see or point. */
+/** A scatter plot of trace duration over time. Dragging selects an area, and a click opens a trace. The list has
+ * the same data, for screen reader and keyboard users. */
 export function Scatter({ list, area, onArea, scale, onScale, pointed, onPoint, spans, service }: Props) {
   const marks = useVersionMarks(useRange(), service || undefined);
   const frame = useRef<HTMLDivElement>(null);
@@ -36,7 +36,7 @@ export function Scatter({ list, area, onArea, scale, onScale, pointed, onPoint, 
   const [drag, setDrag] = useState<Box | null>(null);
   const from = useRef<{ x: number; y: number; id: number } | null>(null);
   const layout = useMemo(() => layOut(list, scale, width), [list, scale, width]);
-  // Points are drawn once for an answer, not again for each move of the pointer.
+  // Points render once per response, not on every pointer move.
   const points = useMemo(() => layout.places.map((p) => (
     <path key={p.trace.traceId} d={pathOf(p)} class={`point ${p.trace.errors ? 'error' : ''} ${area && !inArea(p.trace, area) ? 'out' : ''}`} />
   )), [layout, area]);
@@ -91,7 +91,7 @@ export function Scatter({ list, area, onArea, scale, onScale, pointed, onPoint, 
         <span class="plot-key"><svg viewBox="-6 -6 12 12" aria-hidden="true"><circle r="4" class="point" /></svg>trace</span>
         <span class="plot-key"><svg viewBox="-6 -6 12 12" aria-hidden="true"><path d="M0-5 5 0 0 5-5 0z" class="point error" /></svg>with errors</span>
         <span class="plot-key hint">size: spans · drag to select</span>
-        <Segmented label="Scale of durations" value={scale} onChange={onScale} choices={[{ value: 'log', label: 'Log' }, { value: 'linear', label: 'Linear' }]} />
+        <Segmented label="Duration scale" value={scale} onChange={onScale} choices={[{ value: 'log', label: 'Log' }, { value: 'linear', label: 'Linear' }]} />
       </div>
       <div class={`scatter-plot ${at ? 'over' : ''}`} ref={frame} onPointerDown={onPointerDown} onPointerMove={onPointerMove} onPointerUp={onPointerUp}
         onPointerCancel={stop} onPointerLeave={() => onPoint(null)}>
@@ -111,7 +111,7 @@ export function Scatter({ list, area, onArea, scale, onScale, pointed, onPoint, 
   );
 }
 
-/** A line where a version arrived. Where there is no room for all names, the newest has its own. */
+/** Draws a line for each deployment. If not all labels fit, the newest has priority. */
 function Versions({ marks, layout, width, named }: { marks: VersionMark[]; layout: Layout; width: number; named: boolean }) {
   let free = width;
   return (

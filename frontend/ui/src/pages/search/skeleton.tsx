@@ -1,4 +1,4 @@
-/** Holds the places of what is being loaded, at the sizes that it will have. */
+/** Placeholders for the loading results, at their final sizes. */
 export function Skeleton({ status }: { status: string | null }) {
   return (
     <section class="results" aria-label="Results" aria-busy="true">

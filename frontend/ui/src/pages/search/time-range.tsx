@@ -11,7 +11,7 @@ interface Props {
   change: (c: Partial<SearchForm>) => void;
 }
 
-/** A time range: so far back from now, or from one moment to another. */
+/** The time range fields: relative to now, or an absolute start and end. */
 export function TimeRange({ form, errors, change }: Props) {
   const custom = form.lookback === 'custom';
   const known = custom || lookbacks.includes(form.lookback);
@@ -36,7 +36,7 @@ export function TimeRange({ form, errors, change }: Props) {
       {custom && (
         <div class="moments">
           <Moment id="start" label="From" value={form.start} error={errors.start} onChange={(start) => change({ start })} />
-          <Moment id="end" label="To" value={form.end} error={errors.end} hint={form.end === null ? 'Open, as it is empty.' : undefined} onChange={(end) => change({ end })} />
+          <Moment id="end" label="To" value={form.end} error={errors.end} hint={form.end === null ? 'Empty: no end time.' : undefined} onChange={(end) => change({ end })} />
           <p class="field-message">Local time: {zoneName()}</p>
         </div>
       )}

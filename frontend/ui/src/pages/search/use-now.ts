@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
 
-/** The time in milliseconds, renewed at an interval, for ages that are shown. */
+/** Returns the current time in milliseconds and updates it at an interval, for showing relative times. */
 export function useNow(every: number): number {
   const [now, setNow] = useState(Date.now);
   useEffect(() => {

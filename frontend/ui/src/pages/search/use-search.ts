@@ -11,46 +11,46 @@ import { lookBack, type Covered, type LookedBack } from './look-back';
 
 /** What a search found. */
 export interface Found extends Omit<Listing, 'traces'> {
-  /** Of the search that it answers. */
+  /** The key of the search that produced this result. */
   key: string;
   form: SearchForm;
   sort: Sort;
   list: TraceSummary[];
   /** Traces asked for by ID that are not stored. */
   missing: string[];
-  /** The same search in TraceQL; empty for traces by ID. */
+  /** The same search in TraceQL. Empty for traces listed by ID and for service graph edges. */
   traceQL: string;
-  /** What became of a pasted text. */
+  /** The result of looking up pasted text. */
   pasted?: LookedBack;
-  /** When it was asked, in milliseconds. */
+  /** The time of the request, in milliseconds. */
   at: number;
 }
 
 export interface Search {
-  /** Whether this address can be searched for at all. */
+  /** Whether the URL holds a valid search. */
   valid: boolean;
   running: boolean;
-  /** The time that is being looked through, as the range had nothing of a pasted text. */
+  /** The extended range that is being searched, because the original range had no match for the pasted text. */
   further: Covered | null;
-  /** The last answer. While another search runs, that of the one before. */
+  /** The latest result. While a new search runs, it is the previous search's result. */
   found: Answer<Found> | null;
-  /** Whether found is the answer to this address. */
+  /** Whether found belongs to the current URL. */
   current: boolean;
   error: APIError | null;
   again: () => void;
 }
 
-// The last answer outlives the page: going back from a trace shows the list as
-// it was left, at once, though "the last hour" would be another by now.
+// The last result is cached after the page unmounts. Going back from a trace immediately shows the same list,
+// although "the last hour" has moved since.
 let kept: Answer<Found> | null = null;
 
-/** Runs the search of an address; a new one cancels the one before. */
+/** Runs the search in the URL. A new search cancels the previous one. */
 export function useSearch(address: SearchAddress): Search {
   const key = address.traceIDs.length > 0 ? address.traceIDs.join() : `${address.sort} ${writeAddress(address.form)} ${address.find}`;
   const valid = address.traceIDs.length > 0 || checkForm(address.form, Date.now()).errors === null;
   const last = useRef<Answer<Found> | null>(null);
   const [further, setFurther] = useState<Covered | null>(null);
-  // What is shown without asking when the page appears; undefined before that.
+  // The cached result that is shown on mount without a request. Undefined before the first render.
   const restored = useRef<Answer<Found> | null | undefined>(undefined);
   if (restored.current === undefined) {
     restored.current = currentLocation().walked && kept?.value.key === key ? kept : null;

@@ -13,11 +13,11 @@ export function callsOf(service: string, row?: Pick<Row, 'name' | 'kind' | 'inco
   return spanset(ofService(service), row?.incoming ? '(kind = server || kind = consumer)' : '');
 }
 
-/** Rate, errors and durations over time, each beside the time before. */
+/** Charts of rate, errors and duration, each compared with the previous period. */
 export function Charts({ service, row, points, marks }: { service: string; row: Row; points: Points; marks: VersionMark[] }) {
   const { now } = row;
   const lines = (of: keyof Lines, name: string, color: string): ChartLine[] => [
-    ...(row.linesBefore ? [{ name: 'the time before', values: row.linesBefore[of], color: 'var(--ink-3)', dashed: true }] : []),
+    ...(row.linesBefore ? [{ name: 'previous period', values: row.linesBefore[of], color: 'var(--ink-3)', dashed: true }] : []),
     { name, values: row.lines[of], color, filled: of !== 'p95' },
   ];
   const chart = (title: string, figure: string, drawn: ChartLine[], format: (v: number) => string, next?: ComponentChildren) => (
@@ -27,15 +27,15 @@ export function Charts({ service, row, points, marks }: { service: string; row: 
     </section>
   );
   const different = (diff: string, text: string) => <a class="next" href={rangeHref('/explore', { q: callsOf(service, row), diff })}>{text}</a>;
-  // Slow is what was rare before; if nothing has changed, what is rare now.
+  // The threshold for slow calls is the lower of the previous and the current p95.
   const slow = Math.min(row.before?.p95 ?? Infinity, now.p95) * 1e9;
   return (
     <div class="charts">
-      {chart('Calls', `${formatNumber(now.rate)} a second`, lines('rate', 'calls a second', 'var(--accent)'), formatNumber)}
+      {chart('Calls', `${formatNumber(now.rate)} per second`, lines('rate', 'calls per second', 'var(--accent)'), formatNumber)}
       {chart('Errors', now.calls > 0 ? formatPercent(now.errors / now.calls) : '', lines('errors', 'errors', 'var(--error)'), formatPercent,
-        now.errors > 0 && different('{ status = error }', 'What do they share?'))}
+        now.errors > 0 && different('{ status = error }', 'What do they have in common?'))}
       {chart('Duration', now.calls > 0 ? `p95 ${formatSeconds(now.p95)}` : '', [...lines('p95', 'p95', 'var(--warn)'), { name: 'p50', values: row.lines.p50, color: 'var(--accent)' }], formatSeconds,
-        now.calls > 0 && different(`{ duration > ${roundDuration(slow, 'floor')} }`, 'What do slow ones share?'))}
+        now.calls > 0 && different(`{ duration > ${roundDuration(slow, 'floor')} }`, 'What do slow calls have in common?'))}
     </div>
   );
 }

@@ -17,7 +17,7 @@ import { Neighbours } from './neighbours';
 import { Slowest } from './slowest';
 import { VersionsPanel } from './versions';
 
-/** One service, or one of its operations: how it does, and where to go from here. */
+/** The page of one service or one of its operations: metrics, and links to related pages. */
 export default function ServicePage() {
   const { query } = useLocation();
   const service = query.get('name') ?? '';
@@ -38,7 +38,7 @@ export default function ServicePage() {
             : <><a href={rangeHref('/service', { name: service })}><ServiceName name={service} /></a> <span class="quiet">›</span> <bdi>{operation}</bdi></>}
         </h1>
         {row?.change && <p><Changed change={row.change} /></p>}
-        <nav class="page-links" aria-label="This service elsewhere">
+        <nav class="page-links" aria-label="Other views of this service">
           <a class="button" href={rangeHref('/explore', { q: callsOf(service, row) })}>Explore</a>
           <a class="button" href={rangeHref('/errors', { service })}>Errors</a>
           <a class="button" href={rangeHref('/map', { service })}>Map</a>
@@ -49,7 +49,7 @@ export default function ServicePage() {
       <Answered of={overview} what="the service">
         {(o) => (
           <>
-            {row ? <Charts service={service} row={row} points={o} marks={marks} /> : <p class="panel nothing">It has no spans in this time: {rangeWords(range)}.</p>}
+            {row ? <Charts service={service} row={row} points={o} marks={marks} /> : <p class="panel nothing">No spans in this time range: {rangeWords(range)}.</p>}
             <Objectives service={service} range={range} />
             {o.operations && <Operations service={service} overview={o} marks={marks} range={range} current={row} />}
           </>
@@ -98,7 +98,7 @@ function Objectives({ service, range }: { service: string; range: ShownRange }) 
   return (
     <section class="panel figures-frame" aria-label="Objectives" tabIndex={0}>
       <table class="figures">
-        <thead><tr><th scope="col">Objective</th><th scope="col">Asks for</th><th scope="col">Budget</th><th scope="col">Burn rate</th></tr></thead>
+        <thead><tr><th scope="col">Objective</th><th scope="col">Target</th><th scope="col">Budget</th><th scope="col">Burn rate</th></tr></thead>
         <tbody>
           {list.map((o) => (
             <tr key={o.name}>

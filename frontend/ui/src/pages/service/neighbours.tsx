@@ -7,7 +7,7 @@ import { useRowsInSight } from '../../components/use-rows-in-sight';
 import { formatNumber, formatPercent, formatSeconds } from '../../model/figures';
 import { failsMore } from '../../model/row-order';
 
-/** Who calls the service, and whom it calls. */
+/** Lists the service's callers and callees. */
 export function Neighbours({ service, range }: { service: string; range: ShownRange }) {
   const graph = useKept(`neighbours ${range.name} ${service}`, range.version, (signal) => getGraph(range, service, signal));
   return (
@@ -24,7 +24,7 @@ export function Neighbours({ service, range }: { service: string; range: ShownRa
 
 function Edges({ graph, edges, other }: { graph: Graph; edges: GraphEdge[]; other: 'from' | 'to' }) {
   const [shown, end] = useRowsInSight(edges.length);
-  if (edges.length === 0) return <p class="nothing">None in this time.</p>;
+  if (edges.length === 0) return <p class="nothing">None in this time range.</p>;
   const kinds = new Map(graph.nodes.map((n) => [n.name, n.kind]));
   const sorted = edges.toSorted((a, b) => (b.trouble?.length ?? 0) - (a.trouble?.length ?? 0) || b.now.calls - a.now.calls);
   return (
@@ -50,7 +50,7 @@ function Edges({ graph, edges, other }: { graph: Graph; edges: GraphEdge[]; othe
   );
 }
 
-/** was is a text where the figure is trouble: that of the time before, if there is one. */
+/** was is a string only if the metric is unhealthy. It holds the previous period's value, if there is one. */
 function Figure({ now, was }: { now: string; was?: string | false }) {
   return <td class="number">{was && <span class="quiet">{was} → </span>}<span class={typeof was === 'string' ? 'bad' : ''}>{now}</span></td>;
 }

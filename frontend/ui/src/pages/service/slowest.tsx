@@ -18,7 +18,7 @@ export function Slowest({ service, operation, range }: { service: string; operat
         {got.state === 'loaded' && <a class="next" href={rangeHref('/search', { service, ...(operation && { operation }), sort: 'slowest' })}>More</a>}
       </div>
       <Answered of={got} what="traces">
-        {(traces) => traces.length === 0 ? <p class="nothing">None in this time.</p> : (
+        {(traces) => traces.length === 0 ? <p class="nothing">None in this time range.</p> : (
           <div class="figures-frame">
             <table class="figures">
               <thead><tr><th scope="col">Trace</th><th scope="col" class="number">Duration</th><th scope="col" class="number">Start</th><td /></tr></thead>

@@ -21,7 +21,7 @@ export function VersionsPanel({ service, range }: { service: string; range: Show
 const named = (version: string): string => version || 'none';
 
 function List({ service, all }: { service: string; all: Versions }) {
-  if (all.versions.every((v) => v.name === '')) return <p class="nothing">No spans with <code>service.version</code> in this time.</p>;
+  if (all.versions.every((v) => v.name === '')) return <p class="nothing">No spans with <code>service.version</code> in this time range.</p>;
   const seen = (v: Version): string =>
     [v.first > all.start + 2 * all.step && `since ${clockTime(v.first)}`, v.last < all.end - 4 * all.step && `until ${clockTime(v.last + all.step)}`].filter(Boolean).join(' ');
   return (
@@ -42,7 +42,7 @@ function List({ service, all }: { service: string; all: Versions }) {
             {v.against !== undefined && (
               <tr class="differences">
                 <td colSpan={5}>
-                  <span class="quiet">Beside <bdi>{named(v.against)}</bdi>{v.differences.length === 0 ? ', no operation differs beyond chance.' : ':'}</span>
+                  <span class="quiet">Compared with <bdi>{named(v.against)}</bdi>{v.differences.length === 0 ? ', no operation differs significantly.' : ':'}</span>
                   <ul>
                     {v.differences.map((d) => (
                       <li key={d.kind + d.name}><a href={rangeHref('/service', { name: service, operation: d.name, kind: d.kind })}><bdi>{d.name}</bdi></a> <Changed change={d} /></li>
@@ -55,7 +55,7 @@ function List({ service, all }: { service: string; all: Versions }) {
         ))}
       </table>
       {(all.shortened || all.omitted) && (
-        <p class="nothing">{all.shortened && `Since ${clockTime(all.start)}: spans are not read for more time. `}{all.omitted ? `${all.omitted} versions between are left out.` : ''}</p>
+        <p class="nothing">{all.shortened && `Since ${clockTime(all.start)}: versions are not available for a longer range. `}{all.omitted ? `${all.omitted} intermediate versions are left out.` : ''}</p>
       )}
     </div>
   );

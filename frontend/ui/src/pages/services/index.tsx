@@ -18,7 +18,7 @@ import { clockTime } from '../../model/figures';
 import { plural } from '../../model/format';
 import { fixedRange, rangeWords } from '../../model/time-range';
 
-/** The start page: what is wrong, and how each service does. */
+/** The start page: the findings, and the metrics of each service. */
 export default function ServicesPage() {
   const range = useRange();
   const overview = useKept(`services ${range.name}`, range.version, (signal) => getOverview(range, undefined, signal));
@@ -48,8 +48,8 @@ function List({ overview, range, marks }: { overview: Overview; range: ShownRang
       <div class="panel-head">
         <h2>{plural(overview.services.length + (overview.omitted ?? 0), 'service')}</h2>
         <p class="quiet">
-          {compared ? 'Against the time before, which is the pale line.' : 'The time before has no spans to compare with.'}
-          {overview.shortened && ` Since ${clockTime(overview.start)}: you may not ask for more time.`}
+          {compared ? 'Compared with the previous period (pale line).' : 'The previous period has no spans to compare with.'}
+          {overview.shortened && ` Since ${clockTime(overview.start)}: the time range exceeds this tenant’s limit.`}
           {overview.omitted ? ` The ${overview.omitted} with the fewest calls are left out.` : ''}
         </p>
         <input class="select filter" type="search" aria-label="Filter services" placeholder="Filter" value={filter} onInput={(e) => setQuery({ filter: e.currentTarget.value })} />
@@ -70,7 +70,7 @@ function List({ overview, range, marks }: { overview: Overview; range: ShownRang
   );
 }
 
-/** Nobody has sent spans, or not in this time. */
+/** The empty state: there are no spans at all, or none in this time range. */
 function Nothing({ range }: { range: ShownRange }) {
   const all = useKept('all services', range.version, getServices);
   if (all.state === 'loading') return <Loading what="services" />;
@@ -78,13 +78,13 @@ function Nothing({ range }: { range: ShownRange }) {
     return (
       <>
         <NoSpansYet again={refresh} />
-        {all.answer.value.length > 0 && <p class="nothing">Clew traces itself: <a href={rangeHref('/service', { name: 'clew' })}>see how it does</a>.</p>}
+        {all.answer.value.length > 0 && <p class="nothing">Clew traces itself: <a href={rangeHref('/service', { name: 'clew' })}>open its service page</a>.</p>}
       </>
     );
   }
   return (
-    <Message title="No spans in this time">
-      No service has sent any that start in it: {rangeWords(range)}.
+    <Message title="No spans in this time range">
+      No service has sent spans that start in this range: {rangeWords(range)}.
       <div class="actions">
         {['24h', '14d'].filter((l) => l !== range.lookback).map((lookback) => {
           const wider = { ...fixedRange(0, 0), lookback };

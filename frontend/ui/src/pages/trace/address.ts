@@ -2,42 +2,42 @@ import { readFolds, writeFolds } from '../../model/folds';
 import type { Trace } from '../../model/trace';
 import { clampWindow, isWhole, type Window } from './timeline/window';
 
-// The first of each list is what an address means that says nothing.
+// The first entry of each list is the default when the URL omits the parameter.
 export const views = ['timeline', 'flame', 'table', 'json', 'related'] as const;
 export const groupings = ['operation', 'service', 'span'] as const;
 export const forms = ['otlp', 'jaeger'] as const;
 export const reaches = ['hour', 'day', 'week'] as const;
 
-/** All that a person sees of a trace. Spans are numbers of the Trace; -1 is none. */
+/** The view state of the trace page. Spans are indexes into the Trace, and -1 means none. */
 export interface Shown {
   view: (typeof views)[number];
   selected: number;
-  /** The details of the selected span. */
+  /** Whether the selected span's details are open. */
   open: boolean;
   /** What the details are filtered by. */
   filter: string;
   folded: Uint8Array;
   window: Window;
-  /** The first row in sight. */
+  /** The first visible row. */
   top: number;
   find: string;
-  /** Only what was found has rows. */
+  /** Whether only matching spans are shown. */
   only: boolean;
   warnings: boolean;
   by: (typeof groupings)[number];
-  /** A column of the table, with a minus for the largest first; empty: the table's own order. */
+  /** The table's sort column, with a leading minus for descending order. Empty means the default order. */
   sort: string;
   /** A span in the box that the flame graph is zoomed to. */
   focus: number;
   form: (typeof forms)[number];
-  /** How far before and after the trace those are looked for that link to it. */
+  /** How far before and after the trace to search for traces that link to it. */
   reach: (typeof reaches)[number];
 }
 
-/** Changes some of what is shown. */
+/** Updates part of the view state. */
 export type Show = (change: Partial<Shown> | ((now: Shown) => Partial<Shown>)) => void;
 
-/** What cannot be read counts as not given. uiFind is the name in Jaeger's links. */
+/** Reads the view state from the URL, and ignores invalid values. uiFind is Jaeger's parameter name. */
 export function readShown(t: Trace, q: URLSearchParams): Shown {
   const text = (name: string): string => q.get(name) ?? '';
   const oneOf = <T extends string>(name: string, all: readonly T[]): T => all.find((x) => x === text(name)) ?? all[0];
@@ -66,10 +66,10 @@ export function readShown(t: Trace, q: URLSearchParams): Shown {
   };
 }
 
-/** Folds change far less often than the rest, and take a walk through the trace. */
+/** Caches the encoded collapsed state, which rarely changes and requires a walk through the trace. */
 const foldTexts = new WeakMap<Uint8Array, string>();
 
-/** The parameters for setQuery: empty where nothing need be said. */
+/** Returns the parameters for setQuery. Default values are empty. */
 export function writeShown(t: Trace, s: Shown): Record<string, string> {
   const id = (i: number): string => t.spans[i]?.spanId ?? '';
   const unless = <T extends string>(all: readonly T[], value: T): string => (value === all[0] ? '' : value);

@@ -4,7 +4,7 @@ import { buildTrace, type Trace } from '../../model/trace';
 import { findWarnings, type Warnings } from '../../model/warnings';
 import type { OTLPTraces } from '../../api/otlp';
 
-/** A trace and all that is worked out about it once. */
+/** A trace with the values that are computed from it once. */
 export interface Analysis {
   t: Trace;
   self: Float64Array;

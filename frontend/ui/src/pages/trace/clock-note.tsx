@@ -7,23 +7,23 @@ export const shiftWords = (c: Clock): string => `${formatDuration(Math.abs(c.shi
 
 function reason(c: Clock): string {
   switch (c.basis) {
-    case 'middle': return `a request and its answer travel equally long (± ${formatDuration(c.doubt)})`;
-    case 'start': return 'the least by which nothing starts before its cause; it may be more';
-    case 'conflict': return 'this fits the most of its calls; no one shift fits all';
+    case 'middle': return `this assumes equal network latency in both directions (± ${formatDuration(c.doubt)})`;
+    case 'start': return 'this is the smallest shift that keeps spans from starting before their parents; the real skew may be larger';
+    case 'conflict': return 'no shift fits all of its calls, and this one fits the most';
   }
 }
 
-/** Only so many are listed, the largest first. */
+/** The maximum number of shifts to list, largest first. */
 const listed = 50;
 
-/** What was assumed to align the clocks. */
+/** Lists the clock skew corrections and their assumptions. */
 export function ClockNote({ clocks, root }: { clocks: Clock[]; root: string }) {
   const largest = [...clocks].sort((a, b) => Math.abs(b.shift) - Math.abs(a.shift));
   return (
-    <section class="clock-note" aria-label="Assumed about clocks" tabIndex={0}>
+    <section class="clock-note" aria-label="Clock skew adjustments" tabIndex={0}>
       <Icon name="info" />
       <div>
-        <p><strong>Clocks are aligned.</strong> Assumed: the clock of <bdi>{root}</bdi> is right, and each process has one. Durations are as they were sent.</p>
+        <p><strong>Clocks are aligned.</strong> This assumes that the clock of <bdi>{root}</bdi> is correct and that each process has one clock. Durations are unchanged.</p>
         <ul>
           {largest.slice(0, listed).map((c) => (
             <li key={c.resources[0]}><bdi>{c.service}</bdi>{c.where && <> on <bdi>{c.where}</bdi></>} is shown <strong>{shiftWords(c)}</strong>: {reason(c)}.</li>
@@ -35,12 +35,12 @@ export function ClockNote({ clocks, root }: { clocks: Clock[]; root: string }) {
   );
 }
 
-/** Said where the clocks are so far apart that the picture is of little use. */
+/** A hint shown when the clock skew is large enough to distort the timeline. */
 export function ClockHint({ apart }: { apart: number }) {
   return (
     <p class="clock-note">
       <Icon name="info" />
-      <span>Clocks in this trace are about {formatDuration(apart)} apart, which makes it look longer than it was. “Align clocks” shows it as it must have been.</span>
+      <span>Clocks in this trace are about {formatDuration(apart)} apart, which makes it look longer than it was. Click “Align clocks” to correct the skew.</span>
     </p>
   );
 }

@@ -12,7 +12,7 @@ interface Props {
   only: boolean;
   onOnly: (only: boolean) => void;
   onStep: (by: 1 | -1) => void;
-  /** Gives the keyboard back to the spans. */
+  /** Returns the keyboard focus to the span list. */
   onLeave: () => void;
 }
 

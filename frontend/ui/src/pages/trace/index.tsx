@@ -11,7 +11,7 @@ import { parseTraceID } from '../../model/ids';
 import { TraceView } from './trace-view';
 
 export default function TracePage({ params }: PageProps) {
-  // Jaeger's address of a comparison, in which either side may be empty.
+  // Jaeger's comparison URL, in which either side may be empty.
   const pair = params.id.includes('...') ? params.id.split('...', 2).flatMap((text) => parseTraceID(text) ?? []) : [];
   useEffect(() => {
     if (pair.length > 0) navigate(href('/compare', { a: pair[0], ...(pair[1] && { b: pair[1] }) }), { replace: true });
@@ -61,14 +61,14 @@ function Failed({ id, error, again }: { id: string; error: APIError; again: () =
     return (
       <Message title="No spans of this trace are stored">
         <p class="mono">{id}</p>
-        <p>It may not have arrived yet, was not sampled, or is older than what is kept.</p>
+        <p>It has not arrived yet, was not sampled, or is past retention.</p>
         {actions}
       </Message>
     );
   }
   if (error.incomplete) {
     return (
-      <Message title="The trace is not in what could be read" tone="error">
+      <Message title="The trace was not found, but some data could not be read" tone="error">
         <p>{incompleteText(error.incomplete)} It may exist.</p>
         {actions}
       </Message>

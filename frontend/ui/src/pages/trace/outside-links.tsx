@@ -1,7 +1,7 @@
 import { Icon } from '../../components/icon';
 import type { PatternLink } from '../../model/link-patterns';
 
-/** Links to other tools. They open beside the trace, and are not told where from. */
+/** Links to external tools. They open in a new tab and send no referrer. */
 export function OutsideLinks({ links }: { links: PatternLink[] }) {
   return (
     <>

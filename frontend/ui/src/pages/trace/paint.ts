@@ -1,7 +1,7 @@
 import { serviceSlot } from '../../app/service-colors';
 import type { Trace } from '../../model/trace';
 
-/** The theme's colours for a canvas, which knows no variables. */
+/** Resolves a theme colour for a canvas, which cannot use CSS variables. */
 export function cssColor(name: string): string {
   return getComputedStyle(document.documentElement).getPropertyValue(name).trim();
 }

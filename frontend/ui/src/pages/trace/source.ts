@@ -8,11 +8,11 @@ export interface Source {
   traces: OTLPTraces;
   /** The same as JSON. */
   text: string;
-  /** The traces of the files that it is from; none for a stored trace. The server is asked nothing about these. */
+  /** The traces of the uploaded files, if this trace came from a file. No server requests are made for them. */
   file?: { traces: RelatedTrace[]; linking: RelatedTrace[] };
 }
 
-/** The address of another trace: in the same files if it is there. */
+/** Returns the URL of another trace, preferring the uploaded files if they contain it. */
 export function traceHref(from: Source, id: string, span?: string): string {
   const query: Record<string, string> = span ? { span } : {};
   return from.file?.traces.some((t) => t.id === id) ? href('/upload', { trace: id, ...query }) : href(`/trace/${id}`, query);

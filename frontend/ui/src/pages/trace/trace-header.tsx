@@ -18,7 +18,7 @@ interface Props {
   source: Source;
   analysis: Analysis;
   patterns: LinkPattern[];
-  /** Those that are wrong, and whether they are shown put right. */
+  /** The skewed clocks, and whether the skew is being corrected. */
   clocks: Clock[];
   aligned: boolean;
   onAlign: (on: boolean) => void;
@@ -26,7 +26,7 @@ interface Props {
   onWarnings: () => void;
 }
 
-/** What the trace is, in one glance. */
+/** The trace's title and summary. */
 export function TraceHeader({ source: { id, file }, analysis, patterns, clocks, aligned, onAlign, onErrors, onWarnings }: Props) {
   const { t, warnings } = analysis;
   const warned = countWarned(warnings);
@@ -44,7 +44,7 @@ export function TraceHeader({ source: { id, file }, analysis, patterns, clocks, 
             <code>{id}</code>
             <CopyButton text={id} what="trace ID" />
           </span>
-          {file ? <a href={href('/upload')}>From a file, not stored</a> : <a href={href('/compare', { a: id })}>Compare with a typical one</a>}
+          {file ? <a href={href('/upload')}>From a file, not stored</a> : <a href={href('/compare', { a: id })}>Compare with a typical trace</a>}
           {clocks.length > 0 && <button type="button" class="text-link" onClick={() => onAlign(!aligned)}>{aligned ? 'Show times as sent' : 'Align clocks'}</button>}
           <OutsideLinks links={patternLinks(patterns, t, -1)} />
         </div>
@@ -57,12 +57,12 @@ export function TraceHeader({ source: { id, file }, analysis, patterns, clocks, 
         <Fact name="Depth">{groupDigits(t.levels)}</Fact>
         <Fact name="Errors">
           {t.errors > 0
-            ? <button type="button" class="fact-link error" title="Find them" onClick={onErrors}><Icon name="error" />{groupDigits(t.errors)}</button>
+            ? <button type="button" class="fact-link error" title="Find the spans with errors" onClick={onErrors}><Icon name="error" />{groupDigits(t.errors)}</button>
             : '0'}
         </Fact>
         {(warned > 0 || warnings.trace.length > 0) && (
           <Fact name="Warnings">
-            <button type="button" class="fact-link warn" title="Show them" onClick={onWarnings}><Icon name="warning" />{groupDigits(warned + warnings.trace.length)}</button>
+            <button type="button" class="fact-link warn" title="Show the warnings" onClick={onWarnings}><Icon name="warning" />{groupDigits(warned + warnings.trace.length)}</button>
           </Fact>
         )}
       </dl>
@@ -83,7 +83,7 @@ function Fact({ name, children }: { name: string; children: ComponentChildren })
 /** At first this many spans with warnings are listed. */
 const listed = 8;
 
-/** What is odd about the trace; each line leads to its span. */
+/** Lists the trace's warnings. Each line links to its span. */
 export function WarningList({ analysis, onSpan }: { analysis: Analysis; onSpan: (i: number) => void }) {
   const { t, warnings } = analysis;
   const [all, setAll] = useState(false);

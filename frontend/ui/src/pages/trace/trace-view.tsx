@@ -35,8 +35,8 @@ const tabs: Tab<Shown['view']>[] = [
 
 const noPatterns: LinkPatterns = { trace: [], span: [] };
 
-/** A trace with at least one span. What is selected, found and folded is kept
- * here, so that it is the same in every tab, and in the address. */
+/** Shows a trace that has at least one span. It owns the selection, find and collapse state, which all tabs share
+ * and the URL stores. */
 export function TraceView({ source }: { source: Source }) {
   const sent = useMemo(() => analyse(source.traces), [source.traces]);
   const clocks = useMemo(() => wrongClocks(sent.t), [sent]);
@@ -52,7 +52,7 @@ export function TraceView({ source }: { source: Source }) {
   const input = useRef<HTMLInputElement>(null);
   const body = useRef<HTMLDivElement>(null);
 
-  // A trace is of use without them, so nothing is said if they cannot be had.
+  // Link patterns are optional, so a failure to load them is not reported.
   const links = useKept('links', source.id, getLinkPatterns);
   const patterns = links.state === 'loaded' ? links.answer.value : noPatterns;
 
@@ -75,8 +75,8 @@ export function TraceView({ source }: { source: Source }) {
     select(next ?? found[by > 0 ? 0 : found.length - 1]);
   };
 
-  // New results lead to the first of them, unless the address that asked for them
-  // names a span; a link to one span opens it.
+  // New find results select the first match, unless the URL also names a span. A link to a single span opens its
+  // details.
   const settled = useMemo(() => ({ find: shown.selected >= 0 ? shown.find : null }), [visit]);
   useEffect(() => {
     const { found } = find;
@@ -105,7 +105,7 @@ export function TraceView({ source }: { source: Source }) {
     { keys: ['Escape'], what: 'Close the details', run: () => show({ open: false }) },
   ]);
 
-  // These are not made again at each step of a zoom.
+  // Memoized, so that zooming does not render these again.
   const head = useMemo(() => (
     <>
       <TraceHeader source={source} analysis={analysis} patterns={patterns.trace} clocks={clocks} aligned={aligned} onAlign={align}

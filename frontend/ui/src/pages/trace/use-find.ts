@@ -9,7 +9,7 @@ export interface Find {
   setText: (text: string) => void;
   /** Spans that match, in order. */
   found: number[];
-  /** The same for look-up; null while nothing is looked for. */
+  /** The matches as a lookup table, or null if there is no find query. */
   marked: Uint8Array | null;
   /** Still looking. */
   busy: boolean;
@@ -17,8 +17,7 @@ export interface Find {
 
 const none: number[] = [];
 
-/** Finds in the trace while the text is typed, in slices that leave the browser
- * time for everything else. */
+/** Searches the trace as the user types, in time slices that keep the page responsive. */
 export function useFind(t: Trace, text: string, setText: (text: string) => void): Find {
   const finder = useMemo(() => new Finder(t), [t]);
   const [last, setResult] = useState({ finder, text: '', found: none });

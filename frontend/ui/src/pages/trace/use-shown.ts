@@ -3,22 +3,21 @@ import { currentLocation, setQuery, useLocation } from '../../app/router';
 import type { Trace } from '../../model/trace';
 import { readShown, writeShown, type Show, type Shown } from './address';
 
-/** The address follows when nothing has changed for so many milliseconds: browsers
- * refuse to change it at every step of a drag. */
+/** The debounce delay for URL updates, in milliseconds. Browsers reject an update at every step of a drag. */
 const rest = 200;
 
 export interface Addressed {
   shown: Shown;
   show: Show;
-  /** Says which row is the first in sight; nothing is drawn again for it. */
+  /** Records the first visible row without rendering again. */
   noteTop: (span: number) => void;
-  /** Brings the address up to date now. */
+  /** Updates the URL immediately. */
   write: () => void;
-  /** Changes whenever shown was read from the address anew. */
+  /** Changes whenever shown is read from the URL again. */
   visit: number;
 }
 
-/** What is shown of a trace, kept in the address and taken from it. */
+/** Keeps the trace's view state in sync with the URL. */
 export function useShown(t: Trace): Addressed {
   const { query, path } = useLocation();
   const [, render] = useState({});
@@ -55,7 +54,7 @@ export function useShown(t: Trace): Addressed {
     Object.assign(kept, { t, address: query.toString(), shown: readShown(t, query), visit: kept.visit + 1 });
   }
   useEffect(() => {
-    // Before a link leads away, so that the way back leads to the same picture.
+    // Update the URL before following a link, so that Back restores the same view.
     const leaving = (e: Event): void => void (e.target instanceof Element && e.target.closest('a') && kept.write());
     addEventListener('click', leaving, true);
     return () => {

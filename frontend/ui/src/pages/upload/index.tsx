@@ -14,7 +14,7 @@ import { TraceView } from '../trace/trace-view';
 import { opened, openFiles } from './opened';
 import { TraceList } from './trace-list';
 
-/** Traces from files, which the browser reads: the server gets nothing of them. */
+/** The upload page. The browser reads the files, and sends nothing to the server. */
 export default function UploadPage() {
   const state = useStore(opened);
   const read = state === 'reading' ? null : state;
@@ -25,7 +25,8 @@ export default function UploadPage() {
   return <Chooser read={read} reading={state === 'reading'} wanted={wanted} over={over} />;
 }
 
-/** A trace that is alone opens at once; so does the one that the address names, as the address says. */
+/** Opens a trace immediately if it is the only one, or if the URL names it. In that case it restores the URL's view
+ * state. */
 function open(files: File[]): void {
   if (files.length === 0) return;
   openFiles(files, ({ traces, problems }) => {
@@ -47,7 +48,7 @@ function sourceOf(all: FileTrace[], id: string | null): Source | null {
   return { id: trace.id, text: trace.text, traces: JSON.parse(trace.text) as OTLPTraces, file: { traces: all.map((t) => ({ ...t, targets: [] })), linking } };
 }
 
-/** Takes files that are dropped anywhere on the page; returns whether some are held over it. */
+/** Accepts files dropped anywhere on the page. Returns whether files are being dragged over it. */
 function useDrop(take: (files: File[]) => void): boolean {
   const [over, setOver] = useState(false);
   useEffect(() => {
@@ -76,12 +77,12 @@ function Chooser({ read, reading, wanted, over }: { read: Read | null; reading: 
     <div class="page upload">
       <div class="page-head"><h1>Open traces from a file</h1></div>
       {wanted && !reading && (
-        <p class="callout"><Icon name="info" /><span>This address shows trace <code>{wanted}</code> from a file, and files are not stored. Choose the file to see it as it was.</span></p>
+        <p class="callout"><Icon name="info" /><span>This URL refers to trace <code>{wanted}</code> from a file. Files are not stored, so choose the file again to restore the view.</span></p>
       )}
       <div class={`drop${over ? ' over' : ''}${some ? ' small' : ''}`}>
         <button type="button" class="button primary" onClick={() => input.current!.click()}>Choose files</button>
         <input ref={input} type="file" multiple hidden onChange={chosen} />
-        <p>or drop them here: JSON of OTLP, Jaeger or Zipkin, also in lines or packed with gzip, up to {formatBytes(maxBytes)}.</p>
+        <p>or drop them here: OTLP, Jaeger or Zipkin JSON, also as JSON Lines or gzipped, up to {formatBytes(maxBytes)}.</p>
         <p>They are read in this browser. Nothing is sent or stored.</p>
         {reading && <Loading what="the files" />}
       </div>

@@ -1,12 +1,12 @@
 import { createStore } from '../../app/store';
 import type { Read } from '../../model/files';
 
-/** What was read last. It lives in this tab alone, until it is loaded again. */
+/** The most recently read files. They exist only in this tab, until it is reloaded. */
 export const opened = createStore<Read | 'reading' | null>(null);
 
 let worker: Worker | undefined;
 
-/** Reads files in place of the last ones, and of those that are still being read. */
+/** Reads files. They replace the previous files, including any that are still being read. */
 export function openFiles(files: File[], done: (read: Read) => void): void {
   worker?.terminate();
   worker = new Worker(new URL('./worker.ts', import.meta.url), { type: 'module' });
@@ -16,7 +16,7 @@ export function openFiles(files: File[], done: (read: Read) => void): void {
     done(read);
   };
   worker.onmessage = (e: MessageEvent<Read>) => finish(e.data);
-  worker.onerror = () => finish({ traces: [], problems: ['The reader of files did not load: load this page again.'] });
+  worker.onerror = () => finish({ traces: [], problems: ['The file parser did not load. Reload this page.'] });
   worker.postMessage(files);
   opened.set('reading');
 }

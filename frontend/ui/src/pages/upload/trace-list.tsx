@@ -4,7 +4,7 @@ import { ServiceName } from '../../components/service-name';
 import type { FileTrace } from '../../model/files';
 import { formatDuration, formatTime, groupDigits, plural } from '../../model/format';
 
-/** So many rows are added at a time. */
+/** The number of rows added at a time. */
 const page = 100;
 
 /** The traces of the files, the newest first. */
@@ -31,7 +31,7 @@ export function TraceList({ traces }: { traces: FileTrace[] }) {
           </tbody>
         </table>
       </div>
-      {shown < traces.length && <button type="button" class="text-link" onClick={() => setShown(shown + page)}>Show more of the other {groupDigits(traces.length - shown)}</button>}
+      {shown < traces.length && <button type="button" class="text-link" onClick={() => setShown(shown + page)}>Show more ({groupDigits(traces.length - shown)} left)</button>}
     </section>
   );
 }

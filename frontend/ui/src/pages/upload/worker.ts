@@ -1,4 +1,4 @@
-// Reads files apart from the page, which stays usable meanwhile.
+// A web worker that parses files, so that the page stays responsive.
 import { readFiles } from '../../model/files';
 
 addEventListener('message', (e: MessageEvent<File[]>) => void readFiles(e.data).then(

@@ -1,4 +1,4 @@
-// CodeMirror for TraceQL. Nothing else imports it but by import(): it is larger than the rest of the page.
+// The CodeMirror editor for TraceQL. Load it only with import(), because it is larger than the rest of the page.
 import { acceptCompletion, autocompletion, closeBrackets, closeBracketsKeymap, closeCompletion } from '@codemirror/autocomplete';
 import { history, historyKeymap, insertNewline, standardKeymap } from '@codemirror/commands';
 import { Annotation, EditorState, StateEffect, StateField } from '@codemirror/state';
@@ -33,16 +33,17 @@ const mistakeField = StateField.define<Mistake | null>({
   },
 });
 
-// The shadow root shows its tokens as parts, so that they have the colours of the plain field.
+// The shadow root exposes tokens as CSS parts, so that they get the same colours as in the plain field.
 const colors = EditorView.decorations.compute(['doc', mistakeField], (state) => Decoration.set(
   pieces(state.doc.toString(), state.field(mistakeField)).filter((p) => p.classes).map((p) => Decoration.mark({ attributes: { part: p.classes } }).range(p.from, p.to)),
 ));
 
-/** Makes an editor in host that goes on where a plain field is: its text, its selection, its focus. */
+/** Creates an editor in host that takes over the plain field's text, selection and focus. */
 export function createEditor(host: HTMLElement, plain: HTMLTextAreaElement, o: Options): Editor {
-  // In a shadow root CodeMirror adopts its style sheets; elsewhere it writes a <style>, which the policy forbids.
+  // In a shadow root, CodeMirror uses adopted style sheets. Elsewhere it writes a <style> element, which the CSP
+  // forbids.
   const root = host.attachShadow({ mode: 'open' });
-  // From outside, keys seem to come from the host, and would be taken for shortcuts.
+  // Outside the shadow root, key events appear to come from the host, and would trigger shortcuts.
   host.addEventListener('keydown', (e) => e.stopPropagation());
   const run = (v: EditorView): boolean => {
     closeCompletion(v);

@@ -7,10 +7,10 @@ export interface Piece {
   classes: string;
 }
 
-/** A longer text is not coloured further: it would take the page too long. */
+/** Text beyond this length is not highlighted, because that would be too slow. */
 const longest = 10_000;
 
-/** All of a text, cut where its colour changes. A mistake at its end is marked on the last token. */
+/** Splits the whole text into highlighted runs. An error at the end of the text is marked on the last token. */
 export function pieces(text: string, mistake: Mistake | null): Piece[] {
   const tokens = tokenize(text.slice(0, longest));
   const wrong = mistake && (tokens.find((t) => t.to > mistake.from) ?? tokens.at(-1));

@@ -4,7 +4,7 @@ import { complete } from '../../../model/complete';
 import { placeAt, type Place } from '../../../model/traceql-complete';
 import { isDuration, isKeyword } from '../../../model/traceql-query';
 
-/** What is put in, and what it means. The cursor goes to a ¦, else behind it. */
+/** The text to insert, and its description. The cursor goes to the ¦, or else to the end. */
 type Offer = [text: string, detail?: string];
 
 const operators: Offer[] = [
@@ -15,7 +15,7 @@ const stages: Offer[] = [
   ['rate()', 'spans per second'], ['rate() by (¦)', 'a line for each value'], ['count_over_time()', 'spans'],
   ['quantile_over_time(duration, .5, .95)', 'p50 and p95'], ['avg_over_time(¦)'], ['min_over_time(¦)'], ['max_over_time(¦)'], ['sum_over_time(¦)'],
   ['histogram_over_time(duration)'], ['topk(10)', 'the largest series'], ['bottomk(10)', 'the smallest series'],
-  ['count() > ¦', 'of the spans of a trace'], ['count_distinct(¦)'], ['avg(¦)'], ['min(¦)'], ['max(¦)'], ['sum(¦)'],
+  ['count() > ¦', 'spans per trace'], ['count_distinct(¦)'], ['avg(¦)'], ['min(¦)'], ['max(¦)'], ['sum(¦)'],
   ['by(¦)'], ['coalesce()'], ['select(¦)'], ['order by duration desc', 'the slowest traces first'],
 ];
 
@@ -28,7 +28,7 @@ async function offersAt(p: Place, time: { from: number; to: number }): Promise<O
   }
 }
 
-/** What an offer becomes in its place, and whether something must follow it. */
+/** Returns the text that a suggestion inserts at this position, and whether more input must follow. */
 function written(text: string, p: Place, after: string): { text: string; goesOn: boolean } {
   if (p.wants === 'query') return after.trim() ? { text, goesOn: false } : { text: `{ ${text} ¦ }`, goesOn: true };
   const goesOn = p.condition && p.wants !== 'value' && /^\s*($|[})]|&&|\|\|)/.test(after);
@@ -36,7 +36,7 @@ function written(text: string, p: Place, after: string): { text: string; goesOn:
 }
 
 function choices(offers: Offer[], p: Place, context: CompletionContext): CompletionResult | null {
-  // Behind what is complete, Enter is to run the query.
+  // After a complete token, Enter must run the query instead of completing.
   const there = context.state.sliceDoc(p.from, p.to);
   if (!context.explicit && offers.some(([text]) => text === there)) return null;
   const fromSpans = p.wants !== 'stage';
@@ -52,7 +52,7 @@ function choices(offers: Offer[], p: Place, context: CompletionContext): Complet
       if (goesOn) startCompletion(view);
     },
   }));
-  // While a word grows the offers at hand will do, and a quick Enter finds them ready.
+  // While the user extends a word, reuse the current suggestions, so that they are ready for a quick Enter.
   const update: CompletionResult['update'] = (_result, _from, _to, now) => {
     const next = placeAt(now.state.doc.toString(), now.pos);
     const all = p.wants !== 'value' || (offers.length < mostValues && !isDuration(p.field));
@@ -61,7 +61,7 @@ function choices(offers: Offer[], p: Place, context: CompletionContext): Complet
   return { from: p.from, to: p.to, options, filter: false, update };
 }
 
-/** Suggests names, operators, values and stages, from the spans that fit the rest of the query. */
+/** Suggests names, operators, values and stages from the spans that match the rest of the query. */
 export const suggest = (time: () => { from: number; to: number }): CompletionSource => async (context) => {
   const p = placeAt(context.state.doc.toString(), context.pos);
   if (!p || (p.wants === 'query' && !p.typed && !context.explicit)) return null;

@@ -1,6 +1,7 @@
 import { EditorView } from '@codemirror/view';
 
-/** The look inside the shadow root, which the page's variables reach and its rules do not. It measures as .query-plain does. */
+/** The styles inside the shadow root, which inherits the page's CSS variables but not its rules. The dimensions
+ * match .query-plain. */
 export const theme = EditorView.theme({
   '&.cm-focused': { outline: 'none' },
   '.cm-scroller': { font: 'inherit', maxHeight: '40vh' },

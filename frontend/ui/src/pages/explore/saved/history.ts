@@ -1,10 +1,10 @@
-// What the browser keeps of a person's queries: those that were run, and those that were saved.
+// Stores the user's query history and saved queries in the browser.
 import { account } from '../../../app/login';
 import { apiURL } from '../../../app/router';
 import { createStore, type Store } from '../../../app/store';
 
 export interface KeptQuery {
-  /** In the history it is the query. */
+  /** For a history entry, the name is the query. */
   name: string;
   query: string;
   /** Milliseconds since 1970. */
@@ -15,7 +15,8 @@ export const maxQueryLength = 4096;
 export const maxOwn = 200;
 const maxHistory = 50;
 
-// Behind the gateway the base has the tenant's name, and several people may use one browser.
+// The key includes the base URL and the user. Behind the gateway the base URL names the tenant, and several users
+// may share a browser.
 const keyOf = (list: string): string => `clew.${list} ${JSON.stringify([apiURL('').pathname, account?.tenant ?? '', account?.user ?? ''])}`;
 
 const isKept = (q: Partial<KeptQuery> | null): q is KeptQuery => typeof q?.name === 'string' && typeof q.query === 'string' && Number.isFinite(q.at);
@@ -25,12 +26,12 @@ function read(key: string): KeptQuery[] | null {
     const list: unknown = JSON.parse(localStorage.getItem(key) ?? '[]');
     return Array.isArray(list) ? list.filter(isKept) : [];
   } catch {
-    return null; // storage is forbidden, or holds something else
+    return null; // localStorage is blocked or holds invalid data
   }
 }
 
 export interface KeptList extends Store<KeptQuery[]> {
-  /** False if the browser does not keep it: then it lasts as long as the page. */
+  /** Returns false if the browser cannot store the change, which then lasts only until the page is closed. */
   change(how: (list: KeptQuery[]) => KeptQuery[]): boolean;
 }
 
@@ -58,7 +59,7 @@ export const history = keptList('history');
 /** By name. */
 export const own = keptList('queries');
 
-/** Notes that a query was run. */
+/** Adds a query to the history. */
 export function remember(q: string): void {
   const query = q.trim();
   if (/^(\{\s*\})?$/.test(query) || query.length > maxQueryLength) return;

@@ -3,12 +3,12 @@ import { Icon } from '../../../components/icon';
 import { SavedPanel } from './panel';
 
 interface Props {
-  /** What is in the editor: it is what gets saved. */
+  /** The editor's current text, which is what gets saved. */
   query: string;
   onPick: (query: string) => void;
 }
 
-/** The panel stays so far from the window's edges. */
+/** The minimum distance between the panel and the window's edges. */
 const margin = 8;
 
 /** A button that opens the saved queries and the history. */

@@ -8,12 +8,12 @@ interface Props<Q> {
   title: string;
   queries: Q[];
   onPick: (query: string) => void;
-  /** Missing: the reader may not. */
+  /** Absent if the user may not delete queries. */
   onRemove?: (q: Q) => void;
-  /** What the button says that has to be pressed as well before one is removed. */
+  /** The label of the confirmation button for a deletion. */
   confirm?: string;
   aside?: ComponentChildren;
-  /** Said where there are no queries. */
+  /** Shown if there are no queries. */
   children: ComponentChildren;
 }
 

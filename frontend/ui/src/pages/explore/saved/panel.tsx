@@ -9,7 +9,7 @@ import { QueryList } from './list';
 interface Props {
   query: string;
   onPick: (query: string) => void;
-  /** The button that had the focus is gone. */
+  /** Called when the focused button has been removed. */
   onRemoved: () => void;
 }
 
@@ -44,7 +44,7 @@ export function SavedPanel({ query, onPick, onRemoved }: Props) {
     if (!complete()) return;
     if (mine.length >= maxOwn && !taken(mine)) return void refuse(`You have ${maxOwn} queries: delete one first.`);
     const kept = own.change((list) => [...list.filter((q) => !sameName(q.name, name)), { name, query, at: Date.now() }].sort((a, b) => a.name.localeCompare(b.name)));
-    if (!kept) return void refuse('This browser does not keep it: it is gone when the page is closed.');
+    if (!kept) return void refuse('This browser cannot store the query. It will be lost when you close the page.');
     setStatus({ text: 'Saved in this browser.', bad: false });
     setTyped('');
   };
@@ -56,7 +56,7 @@ export function SavedPanel({ query, onPick, onRemoved }: Props) {
       return true;
     } catch (err) {
       setChanged(null);
-      asked.again(); // a colleague may have been faster
+      asked.again(); // another user may have changed the list
       return refuse(err instanceof APIError ? err.message : String(err));
     }
   };
@@ -67,7 +67,7 @@ export function SavedPanel({ query, onPick, onRemoved }: Props) {
     list.change((all) => all.filter((q) => q.name !== gone.name));
     onRemoved();
   };
-  // The panel may stand inside the form of the query, which Enter would send.
+  // The panel may be inside the query form, which Enter would submit.
   const onEnter = (act?: () => void) => (e: KeyboardEvent): void => {
     if (e.key !== 'Enter' || e.isComposing) return;
     e.preventDefault();
@@ -76,7 +76,7 @@ export function SavedPanel({ query, onPick, onRemoved }: Props) {
 
   const words = filter.toLowerCase().split(/\s+/);
   const shown = <Q extends KeptQuery>(list: Q[]): Q[] => list.filter((q) => words.every((w) => `${q.name} ${q.query}`.toLowerCase().includes(w)));
-  const none = (list: KeptQuery[], text: string): string => (list.length > 0 ? 'None fits the filter.' : text);
+  const none = (list: KeptQuery[], text: string): string => (list.length > 0 ? 'No query matches the filter.' : text);
   const reason = team?.reason && `${team.reason[0].toUpperCase()}${team.reason.slice(1)}.`;
   return (
     <>
@@ -85,7 +85,7 @@ export function SavedPanel({ query, onPick, onRemoved }: Props) {
           onInput={(e) => setTyped(e.currentTarget.value)} onKeyDown={onEnter(saveOwn)} />
         <button type="button" class="button" onClick={saveOwn}>{taken(mine) ? 'Replace mine' : 'Save for me'}</button>
         <button type="button" class="button" disabled={team?.maySave === false} aria-describedby={reason && 'saved-reason'} onClick={saveTeam}>
-          {taken(team?.queries) ? 'Replace the team’s' : 'Save for the team'}
+          {taken(team?.queries) ? 'Replace the team’s query' : 'Save for the team'}
         </button>
         <p class={status.bad ? 'bad' : 'quiet'} role="status">{status.text}</p>
         {reason && <p class="quiet" id="saved-reason">{reason}</p>}
@@ -95,9 +95,9 @@ export function SavedPanel({ query, onPick, onRemoved }: Props) {
         )}
       </div>
       <QueryList title="Mine" queries={shown(mine)} onPick={onPick} onRemove={remove(own)} confirm="Delete">
-        {none(mine, 'None yet. They stay in this browser.')}
+        {none(mine, 'None yet. Your queries are stored in this browser.')}
       </QueryList>
-      <QueryList title="The team’s" queries={shown(team?.queries ?? [])} onPick={onPick} confirm="Delete for all"
+      <QueryList title="Team" queries={shown(team?.queries ?? [])} onPick={onPick} confirm="Delete for all"
         onRemove={team?.maySave ? (q) => { onRemoved(); void changeTeam(deleteTeamQuery(q.id), 'Deleted.'); } : undefined}>
         {team ? none(team.queries, 'None.') : asked.state === 'failed'
           ? <>Could not load them. {asked.error.message} <button type="button" class="button" onClick={() => { onRemoved(); asked.again(); }}>Try again</button></>

@@ -12,15 +12,15 @@ import { exploreQuery, type Scope } from './explore-link';
 import { LaidOutText } from './laid-out';
 import { Value } from './value';
 
-/** What attributes need to know of their span. */
+/** The span data that attribute rows need. */
 export const SpanContext = createContext<{
   /** When it began, in milliseconds since 1970. */
   at: number;
-  /** Its links to other tools, with the values of a list before its own. */
+  /** Returns the span's external links. Values in near take precedence over the span's attributes. */
   links: (near: OTLPKeyValue[]) => PatternLink[];
 }>({ at: 0, links: () => [] });
 
-/** Beyond this a list begins folded to its first entries. */
+/** The number of attributes shown initially. */
 const shownAtFirst = 60;
 
 /** Attributes with their types. Each can be copied, and searched for in all traces. */
@@ -59,7 +59,7 @@ function Attribute({ a, scope, links }: { a: OTLPKeyValue; scope: Scope; links: 
   );
 }
 
-/** A key that may be broken after its dots. */
+/** Renders a key that may wrap after its dots. */
 function Key({ name }: { name: string }) {
   return <>{name.split(/(?<=[./])/).flatMap((part, k) => (k > 0 ? [<wbr key={k} />, part] : [part]))}</>;
 }

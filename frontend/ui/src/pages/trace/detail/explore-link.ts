@@ -3,10 +3,10 @@ import { fixedRange, rangeQuery } from '../../../model/time-range';
 import { attribute, quote, spanset } from '../../../model/traceql';
 import { textOf, typeOf } from '../../../model/values';
 
-/** Where an attribute stands, as TraceQL says it. */
+/** An attribute's TraceQL scope. */
 export type Scope = 'span' | 'resource' | 'event' | 'link' | 'instrumentation';
 
-/** A value as TraceQL reads it, with its type; null if the language has no words for it. */
+/** Returns a value as a typed TraceQL literal, or null if TraceQL cannot express it. */
 function literal(v: OTLPValue | undefined): string | null {
   const text = textOf(v);
   switch (typeOf(v)) {
@@ -18,13 +18,13 @@ function literal(v: OTLPValue | undefined): string | null {
   }
 }
 
-/** A longer value would make an address that proxies refuse. */
+/** A longer value would make a URL that proxies reject. */
 const longest = 2000;
 
 const halfHour = 1800e3;
 
-/** The query of the Explore page for spans with this attribute, over a time that has
- * the moment at in it (milliseconds); null if it cannot be asked for. */
+/** Returns the Explore parameters for spans with this attribute, over a range that contains `at` (in milliseconds).
+ * Returns null if the attribute cannot be queried. */
 export function exploreQuery(scope: Scope, a: OTLPKeyValue, at: number, now: number): Record<string, string> | null {
   const value = literal(a.value);
   if (value === null || value.length > longest || !a.key) return null;

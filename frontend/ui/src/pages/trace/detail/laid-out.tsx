@@ -4,16 +4,16 @@ import { beginning, type LaidOut } from '../../../model/layout';
 import type { Piece } from '../../../model/layout/piece';
 import { withoutLibraries } from '../../../model/layout/stack';
 
-/** So much is shown at first. */
+/** The amount of text shown initially. */
 const firstLines = 16;
 const firstCharacters = 2000;
 
-/** More pieces than this get no colours. */
+/** Text with more runs than this is not highlighted. */
 const mostPieces = 3000;
 
 const textOf = (pieces: Piece[]): string => pieces.map((p) => p.text).join('');
 
-/** SQL, JSON or a stack trace, laid out or as it was sent. */
+/** Shows SQL, JSON or a stack trace, formatted or raw. */
 export function LaidOutText({ laid, sent }: { laid: LaidOut; sent: string }) {
   const [all, setAll] = useState(false);
   const [raw, setRaw] = useState(false);
@@ -29,7 +29,7 @@ export function LaidOutText({ laid, sent }: { laid: LaidOut; sent: string }) {
         {textOf(first) !== whole && (
           <button type="button" class="text-link" aria-expanded={all} onClick={() => setAll(!all)}>{all ? 'less' : `all of ${plural(whole.split('\n').length, 'line')}`}</button>
         )}
-        {textOf(laid.pieces) !== sent.trimEnd() && <button type="button" class="text-link" onClick={() => setRaw(!raw)}>{raw ? 'laid out' : 'as sent'}</button>}
+        {textOf(laid.pieces) !== sent.trimEnd() && <button type="button" class="text-link" onClick={() => setRaw(!raw)}>{raw ? 'formatted' : 'as sent'}</button>}
       </p>
     </>
   );

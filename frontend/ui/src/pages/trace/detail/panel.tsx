@@ -27,7 +27,7 @@ interface Props {
   span: number;
   width: number;
   patterns: LinkPattern[];
-  /** The span's, if it is shown put right. */
+  /** The span's clock, if its skew is being corrected. */
   clock: Clock | undefined;
   filter: string;
   onFilter: (filter: string) => void;
@@ -38,7 +38,7 @@ interface Props {
 /** A span with more attributes than this has a filter for them. */
 const filterAbove = 12;
 
-/** All that is known of one span. */
+/** The details panel of one span. */
 export function DetailPanel({ source, analysis, span: i, width, patterns, clock, filter, onFilter, onSpan, onClose }: Props) {
   const { t, self, path, warnings } = analysis;
   const s = t.spans[i];
@@ -61,7 +61,7 @@ export function DetailPanel({ source, analysis, span: i, width, patterns, clock,
           <ServiceName name={serviceOf(t, i)} />
           <h2><bdi>{nameOf(t, i)}</bdi></h2>
           <p class="outside-links">
-            {!source.file && <a href={href('/compare', { a: source.id, span: s.spanId })}>Compare this span with a typical one</a>}
+            {!source.file && <a href={href('/compare', { a: source.id, span: s.spanId })}>Compare with a typical span</a>}
             <OutsideLinks links={links([])} />
           </p>
         </div>
@@ -78,22 +78,22 @@ export function DetailPanel({ source, analysis, span: i, width, patterns, clock,
         {hidden && (
           <p class="callout">
             <Icon name="info" />
-            <span><strong>Attributes, events and links are hidden from you.</strong> You see those of {namespaceWords(namespaces ?? [])}.</span>
+            <span><strong>Attributes, events and links are hidden from you.</strong> You have access only to {namespaceWords(namespaces ?? [])}.</span>
           </p>
         )}
         <dl class="detail-facts">
           <Fact name="Duration" title={formatExact(duration)}><strong>{formatDuration(duration)}</strong></Fact>
-          <Fact name="Own time" title={formatExact(self[i])}>{formatDuration(self[i])}<Share of={self[i]} in={duration} /></Fact>
+          <Fact name="Self time" title={formatExact(self[i])}>{formatDuration(self[i])}<Share of={self[i]} in={duration} /></Fact>
           <Fact name="On critical path" title={formatExact(path.time[i])}>{formatDuration(path.time[i])}<Share of={path.time[i]} in={t.duration} what="of the trace" /></Fact>
           <Fact name="Starts at" title={formatTimeExact(start)}>+{formatDuration(t.begin[i])}</Fact>
-          <Fact name="Kind">{kind || 'not given'}</Fact>
+          <Fact name="Kind">{kind || 'unspecified'}</Fact>
           <Fact name="Status">{['unset', 'ok', 'error'][s.status?.code ?? 0] ?? String(s.status?.code)}</Fact>
           <Fact name="Parent">
             {parent >= 0
               ? <button type="button" class="text-link" title={`${serviceOf(t, parent)}: ${nameOf(t, parent)}`} onClick={() => onSpan(parent)}>{nameOf(t, parent)}</button>
-              : s.parentSpanId ? 'not here' : 'none: a root'}
+              : s.parentSpanId ? 'missing' : 'none (root span)'}
           </Fact>
-          <Fact name="Below it">{t.size[i] > 1 ? `${plural(t.children[i], 'child', 'children')}, ${groupDigits(t.size[i] - 1)} in all` : 'nothing'}</Fact>
+          <Fact name="Descendants">{t.size[i] > 1 ? `${plural(t.children[i], 'child', 'children')}, ${groupDigits(t.size[i] - 1)} in total` : 'none'}</Fact>
           <Fact name="Span ID" wide><code>{s.spanId}</code><CopyButton text={s.spanId} what="span ID" /></Fact>
           {s.traceState && <Fact name="Trace state" wide><code>{s.traceState}</code></Fact>}
         </dl>

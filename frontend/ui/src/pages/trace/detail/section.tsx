@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact';
 
-/** A part of the details that can be folded. A part without content is only a
- * line that says so. of is how much there is without the filter. */
+/** A collapsible section of the details. An empty section shows only its heading. `of` is the count before
+ * filtering. */
 export function Section({ title, note, count, of = 0, children }: { title: string; note?: string; count: number; of?: number; children: ComponentChildren }) {
   const head = <>{title} <span class="count">{count < of ? `${count} of ${of}` : count}</span>{note && <span class="note">{note}</span>}</>;
   if (count === 0) return <div class="section empty"><h3>{head}</h3></div>;

@@ -3,14 +3,14 @@ import type { OTLPValue } from '../../../api/otlp';
 import { byteLength, hexOf, textOf, typeOf } from '../../../model/values';
 import { formatBytes } from '../../../model/format';
 
-/** Longer text begins cut. */
+/** Longer text is initially truncated. */
 const shortText = 600;
 
-/** A value as its type asks for, and the type. */
+/** Renders a value according to its type, with a type label. */
 export function Value({ value }: { value: OTLPValue | undefined }) {
   const type = typeOf(value);
   const named = type !== 'string' && type !== 'empty';
-  const before = type === 'array' || type === 'map'; // of long content the end is far away
+  const before = type === 'array' || type === 'map'; // the label goes first, because these values can be long
   return (
     <span class={`value ${type}`}>
       {before && <span class="type">{type}</span>}
@@ -41,7 +41,7 @@ function Content({ value }: { value: OTLPValue | undefined }) {
     case 'empty':
       return <span class="of">no value</span>;
     case 'string':
-      return value!.stringValue === '' ? <span class="of">empty text</span> : <bdi><Text text={value!.stringValue!} /></bdi>;
+      return value!.stringValue === '' ? <span class="of">empty string</span> : <bdi><Text text={value!.stringValue!} /></bdi>;
     default:
       return <>{textOf(value)}</>;
   }

@@ -14,14 +14,14 @@ import { FlameTip } from './tip';
 interface Props {
   analysis: Analysis;
   marked: Uint8Array | null;
-  /** The longest span of the box that is zoomed to; -1: none is. */
+  /** The longest span of the zoomed box, or -1 if the graph is not zoomed. */
   focus: number;
   onFocus: (span: number) => void;
   onSpan: (i: number) => void;
 }
 
-/** Where the time goes: calls of the same operation from the same place in one
- * box, as wide as the own times in it. */
+/** The flame graph. Calls of one operation with the same call path share a box, whose width is the self time of the
+ * box and its descendants. */
 export function FlameGraph({ analysis, marked, focus: focused, onFocus, onSpan }: Props) {
   const { t, self } = analysis;
   const root = useMemo(() => buildFlame(t, self), [analysis]);
@@ -48,7 +48,7 @@ export function FlameGraph({ analysis, marked, focus: focused, onFocus, onSpan }
     if (!n || n === root) return;
     setCurrent(n);
     setPointer(null);
-    announce(`${n.service} ${n.name}: ${plural(n.count, 'span')}, ${formatDuration(n.weight)} here and below`);
+    announce(`${n.service} ${n.name}: ${plural(n.count, 'span')}, ${formatDuration(n.weight)} including descendants`);
     const y = n.depth * boxHeight;
     const el = scroller.current!;
     if (y < el.scrollTop || y + boxHeight > el.scrollTop + el.clientHeight) el.scrollTop = y - el.clientHeight / 2;
@@ -63,13 +63,13 @@ export function FlameGraph({ analysis, marked, focus: focused, onFocus, onSpan }
   };
   const first = focus === root ? root.children[0] : focus;
   useShortcuts('Flame graph', [
-    { keys: ['ArrowDown'], what: 'To the widest call', run: () => go(current ? current.children[0] : first), when: here },
-    { keys: ['ArrowUp'], what: 'To the caller', run: () => go(current?.parent ?? first), when: here },
-    { keys: ['ArrowLeft', 'ArrowRight'], what: 'To the calls beside it', run: (key) => go(current ? beside(key === 'ArrowLeft' ? -1 : 1) : first), when: here },
+    { keys: ['ArrowDown'], what: 'Go to the widest callee', run: () => go(current ? current.children[0] : first), when: here },
+    { keys: ['ArrowUp'], what: 'Go to the caller', run: () => go(current?.parent ?? first), when: here },
+    { keys: ['ArrowLeft', 'ArrowRight'], what: 'Go to the adjacent call', run: (key) => go(current ? beside(key === 'ArrowLeft' ? -1 : 1) : first), when: here },
     { keys: ['Enter'], what: 'Zoom in', run: () => current && zoomTo(current), when: here },
     { keys: ['Backspace'], what: 'Zoom out', run: out, when: here },
     { keys: ['0'], what: 'Show all', run: () => zoomTo(root) },
-    { keys: ['d'], what: 'Details of its longest span', run: () => current && onSpan(current.span), when: here },
+    { keys: ['d'], what: 'Show the longest span', run: () => current && onSpan(current.span), when: here },
   ]);
 
   const under = (e: MouseEvent): FlameNode | null => {
@@ -79,11 +79,11 @@ export function FlameGraph({ analysis, marked, focus: focused, onFocus, onSpan }
   return (
     <div class="flame">
       <p class="flame-head">
-        <span>A box is as wide as the time spent in it and in the calls below it. Repeated calls from one place share a box.</span>
+        <span>A box’s width is the time spent in it and its descendants. Repeated calls with the same call path share a box.</span>
         {focus !== root && <button type="button" class="button" onClick={() => zoomTo(root)}>Show all</button>}
       </p>
       <div ref={scroller} class="flame-scroller" tabIndex={0} data-rest role="application" aria-roledescription="flame graph"
-        aria-label={`Flame graph of ${plural(t.count, 'span')}. Arrow keys go from call to call.`}
+        aria-label={`Flame graph of ${plural(t.count, 'span')}. Arrow keys move between calls.`}
         onMouseMove={(e) => {
           const n = under(e);
           setCurrent(n);
@@ -100,7 +100,7 @@ export function FlameGraph({ analysis, marked, focus: focused, onFocus, onSpan }
 
 const keyOf = (service: string, name: string): string => `${service}\0${name}`;
 
-/** Which operations have spans that were found. */
+/** Returns the operations that have matching spans. */
 function matchKeys({ t }: Analysis, marked: Uint8Array | null): Set<string> | null {
   if (!marked) return null;
   const keys = new Set<string>();

@@ -10,11 +10,11 @@ export interface Box {
 
 export const boxHeight = 24;
 
-/** Boxes narrower than this, in pixels, are left out with all below them. */
+/** Boxes narrower than this many pixels are omitted, with their descendants. */
 const least = 0.6;
 
-/** Places the boxes with focus as wide as the picture: what it is in above it,
- * what is in it below. The root itself has no box. */
+/** Positions the boxes so that focus has the full width, with its ancestors above and its descendants below. The
+ * root has no box. */
 export function layOut(root: FlameNode, focus: FlameNode, width: number): { boxes: Box[]; height: number } {
   const boxes: Box[] = [];
   for (let n: FlameNode | null = focus.parent; n && n !== root; n = n.parent) boxes.unshift({ node: n, x: 0, y: n.depth * boxHeight, width });

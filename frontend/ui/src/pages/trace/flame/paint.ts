@@ -7,12 +7,12 @@ import { boxHeight, type Box } from './layout';
 export interface Look {
   current: FlameNode | null;
   focus: FlameNode;
-  /** null while nothing is looked for. */
+  /** null if there is no find query. */
   matches: ((n: FlameNode) => boolean) | null;
 }
 
-/** Draws the boxes. Text is on the ground of the box with the colour at its
- * edge, so that it can be read on every colour in both themes. */
+/** Draws the boxes. The service colour is at a box's edge and the text is on its background, so that the text is
+ * readable with every colour in both themes. */
 export function paintFlame(canvas: HTMLCanvasElement, boxes: Box[], width: number, height: number, look: Look): void {
   const scale = devicePixelRatio || 1;
   canvas.width = Math.round(width * scale);

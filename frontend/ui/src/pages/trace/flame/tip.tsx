@@ -4,16 +4,16 @@ import { formatDuration, formatShare, groupDigits } from '../../../model/format'
 
 interface Props {
   node: FlameNode;
-  /** Own time of the whole trace. */
+  /** The total self time of the trace. */
   whole: number;
-  /** Where the pointer is; null when the keyboard chose. */
+  /** The pointer position, or null if the box was selected by keyboard. */
   at: { x: number; y: number } | null;
   onSpan: (i: number) => void;
 }
 
 const width = 300;
 
-/** What the box under the pointer, or the keyboard's, stands for. */
+/** The tooltip of the hovered or selected box. */
 export function FlameTip({ node: n, whole, at, onSpan }: Props) {
   const share = formatShare(whole > 0 ? n.weight / whole : 0);
   const style = at
@@ -24,12 +24,12 @@ export function FlameTip({ node: n, whole, at, onSpan }: Props) {
       <p><ServiceName name={n.service} /></p>
       <p class="tip-name">{n.name}</p>
       <dl>
-        <div><dt>Here and below</dt><dd>{formatDuration(n.weight)} <span class="of">{share}</span></dd></div>
-        <div><dt>Own time</dt><dd>{formatDuration(n.self)}</dd></div>
-        <div><dt>Durations, summed</dt><dd>{formatDuration(n.total)}</dd></div>
+        <div><dt>With descendants</dt><dd>{formatDuration(n.weight)} <span class="of">{share}</span></dd></div>
+        <div><dt>Self time</dt><dd>{formatDuration(n.self)}</dd></div>
+        <div><dt>Total duration</dt><dd>{formatDuration(n.total)}</dd></div>
         <div><dt>Spans</dt><dd>{groupDigits(n.count)}{n.errors > 0 && <span class="error"> {groupDigits(n.errors)} with errors</span>}</dd></div>
       </dl>
-      {!at && <button type="button" class="text-link" onClick={() => onSpan(n.span)}>Details of the longest</button>}
+      {!at && <button type="button" class="text-link" onClick={() => onSpan(n.span)}>Show the longest span</button>}
     </div>
   );
 }

@@ -12,7 +12,7 @@ import { traceDocument } from './document';
 
 type Form = Shown['form'];
 
-/** The trace as the API has it, to read, copy or keep. */
+/** Shows the trace's JSON, to read, copy or download. */
 export function JSONView({ source: { id, text, file }, form, onForm }: { source: Source; form: Form; onForm: (f: Form) => void }) {
   return (
     <div class="json">
@@ -23,8 +23,8 @@ export function JSONView({ source: { id, text, file }, form, onForm }: { source:
 
 function Jaeger({ id, onForm }: { id: string; onForm: (f: Form) => void }) {
   const loaded = useAnswer(id, (signal) => getJaegerTrace(id, signal));
-  if (loaded.state === 'loading') return <Loading what="Jaeger's form" />;
-  if (loaded.state === 'failed') return <Message title="The trace cannot be read in this form" tone="error">{loaded.error.message}</Message>;
+  if (loaded.state === 'loading') return <Loading what="the Jaeger JSON" />;
+  if (loaded.state === 'failed') return <Message title="The trace cannot be loaded in this format" tone="error">{loaded.error.message}</Message>;
   return <Document id={id} form="jaeger" onForm={onForm} text={loaded.answer.value} />;
 }
 
@@ -45,7 +45,7 @@ function Document({ id, form, onForm, text }: { id: string; form: Form; onForm?:
     <>
       <div class="json-bar">
         {onForm ? (
-          <div class="choice" role="group" aria-label="Form">
+          <div class="choice" role="group" aria-label="Format">
             <button type="button" aria-pressed={form === 'otlp'} onClick={() => onForm('otlp')}>OTLP</button>
             <button type="button" aria-pressed={form === 'jaeger'} onClick={() => onForm('jaeger')}>Jaeger</button>
           </div>

@@ -21,8 +21,8 @@ interface Props {
   onSpan: (i: number) => void;
 }
 
-/** The traces that this one links to, and those that link to it. To find the second the server
- * must search, so it is asked only here, and for a stated time. */
+/** Lists the traces that this trace links to, and those that link to it. Incoming links require a server search, so
+ * they are fetched only in this view, and for a stated time range. */
 export function RelatedView({ source, t, reach, onReach, onSpan }: Props) {
   const { id, file } = source;
   const out = useMemo(() => outgoing(t), [t]);
@@ -51,8 +51,8 @@ export function RelatedView({ source, t, reach, onReach, onSpan }: Props) {
     <div class="related">
       {!file && (
         <div class="table-bar">
-          <span class="of">Look before and after this trace for</span>
-          <div class="choice" role="group" aria-label="Time to look in">
+          <span class="of">Search before and after this trace for</span>
+          <div class="choice" role="group" aria-label="Search window">
             {reaches.map((r) => <button key={r} type="button" aria-pressed={r === reach} onClick={() => onReach(r)}>{reachWords[r]}</button>)}
           </div>
         </div>
@@ -65,7 +65,7 @@ export function RelatedView({ source, t, reach, onReach, onSpan }: Props) {
               <Traces last="To the span">
                 {traces.slice(0, mostRelated).map((r) => row(r.id, r, r.span, spanOf.get(r.targets.find((s) => spanOf.has(s)) ?? '') ?? -1))}
               </Traces>
-              {traces.length >= mostRelated && <p class="of">These are {mostRelated}, the newest; there may be more.</p>}
+              {traces.length >= mostRelated && <p class="of">These are the newest {mostRelated}; there may be more.</p>}
             </>
           )}
         </Answered>

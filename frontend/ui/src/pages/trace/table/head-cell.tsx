@@ -9,8 +9,7 @@ interface Props<K> {
   onSort: (s: Sort<K>) => void;
 }
 
-/** The head of a column, which sorts by it; again the other way round. Numbers
- * begin with the largest, text with A. */
+/** A sortable column header. A second click reverses the order. Numbers sort descending first, and text ascending. */
 export function HeadCell<K extends string>({ id, label, title, sort, number, onSort }: Props<K>) {
   const on = sort.by === id;
   return (

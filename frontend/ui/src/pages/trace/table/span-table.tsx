@@ -10,7 +10,7 @@ import { compare, readSort, writeSort, type Sort } from './sort';
 type Column = 'service' | 'name' | 'kind' | 'status' | 'start' | 'duration' | 'self' | 'critical';
 
 const text: [Column, string][] = [['service', 'Service'], ['name', 'Operation'], ['kind', 'Kind'], ['status', 'Status']];
-const numbers: [Column, string][] = [['start', 'Starts at'], ['duration', 'Duration'], ['self', 'Own time'], ['critical', 'Critical']];
+const numbers: [Column, string][] = [['start', 'Starts at'], ['duration', 'Duration'], ['self', 'Self time'], ['critical', 'Critical']];
 
 const rowHeight = 26;
 
@@ -23,7 +23,7 @@ interface Props {
   onSpan: (i: number) => void;
 }
 
-/** Every span on a line, or those that were found. */
+/** A table of all spans, or of the matching spans. */
 export function SpanTable({ analysis, marked, selected, sort: asked, onSort, onSpan }: Props) {
   const { t, self, path } = analysis;
   const sort = useMemo(() => readSort(asked, [...text, ...numbers].map(([id]) => id), 'duration'), [asked]);

@@ -11,15 +11,15 @@ type NumberColumn = 'count' | 'errors' | 'total' | 'self' | 'critical' | 'averag
 type Column = 'service' | 'name' | NumberColumn;
 
 const columns: [NumberColumn, string, string][] = [
-  ['count', 'Spans', 'How many spans'],
+  ['count', 'Spans', 'Number of spans'],
   ['errors', 'Errors', 'Spans with an error'],
   ['total', 'Total', 'Sum of the durations'],
-  ['self', 'Own time', 'Time in which no child ran'],
+  ['self', 'Self time', 'Time in which no child ran'],
   ['critical', 'Critical', 'Time on the critical path'],
   ['average', 'Average', 'Average duration'],
-  ['p50', 'Median', 'Half of the spans took no longer'],
-  ['p95', 'p95', '95 % of the spans took no longer'],
-  ['max', 'Longest', 'The longest duration; opens that span'],
+  ['p50', 'Median', 'Median duration'],
+  ['p95', 'p95', '95th percentile of the duration'],
+  ['max', 'Longest', 'Maximum duration. Click a value to open that span'],
 ];
 
 const rowHeight = 28;
@@ -32,7 +32,7 @@ interface Props {
   onSpan: (i: number) => void;
 }
 
-/** Spans in groups, with how they took their time. */
+/** A table of duration statistics by service or operation. */
 export function StatsTable({ analysis, by, sort: asked, onSort, onSpan }: Props) {
   const { t, self, path } = analysis;
   const sort = useMemo(() => readSort<Column>(asked, ['service', 'name', ...columns.map(([id]) => id)], 'self'), [asked]);

@@ -16,7 +16,7 @@ interface Props {
   onSpan: (i: number) => void;
 }
 
-/** The spans in numbers. */
+/** The Table tab. */
 export function TableView(p: Props) {
   const { by: kind, show } = p;
   const onSort = (sort: string): void => show({ sort });

@@ -6,24 +6,24 @@ export interface Bar {
   /** Percent of the window. */
   left: number;
   width: number;
-  /** CSS images: time of its own and time in children; critical path; events.
-   * Empty where there is nothing to paint. */
+  /** CSS images for self time and child time, the critical path, and events. Each is empty if there is nothing to
+   * draw. */
   fill: string;
   critical: string;
   events: string;
 }
 
-/** How far beyond the window a bar is drawn, as a share of it: enough for the
- * end to be out of sight, and few enough pixels for any zoom. */
+/** How far a bar extends beyond the window, as a fraction of the window. This hides the bar's end and keeps its
+ * pixel width small at any zoom. */
 const margin = 0.05;
 
-/** More stretches than this cannot be told apart in a bar. */
+/** A bar cannot show more intervals than this distinctly. */
 const maxStretches = 160;
 
-/** The least width of a cell that stands for several stretches. */
+/** The minimum width of a cell that aggregates several intervals. */
 const cellPixels = 6;
 
-/** Events nearer to each other than this share of a bar have one tick, if there are many. */
+/** If there are many events, those closer together than this fraction of the bar share a tick. */
 const crowded = 1 / 80;
 
 /** How span i is drawn, or null if it lies outside the window. pixels is the
@@ -59,14 +59,14 @@ export function barOf({ t, path }: Analysis, i: number, w: Window, pixels: numbe
 
 const round = (x: number): number => Math.round(x * 1000) / 1000;
 
-/** Paints stretches that are too many to tell apart: each cell has as much ink as they
- * cover of it. list counts in cells. */
+/** Draws intervals that are too many to show individually. Each cell's shade is the fraction that the intervals
+ * cover. list is in units of cells. */
 function shades(list: number[], cells: number, ground: string, ink: string): string {
   const covered = new Float64Array(cells);
   for (let k = 0; k < list.length; k += 2) {
     for (let c = Math.max(0, Math.floor(list[k])); c < Math.min(cells, list[k + 1]); c++) covered[c] += Math.min(c + 1, list[k + 1]) - Math.max(c, list[k]);
   }
-  // With some of its neighbours', or regular calls would beat against the cells in stripes.
+  // Blend with the neighbouring cells, or regular calls would alias into stripes.
   const percent = (c: number): number => Math.round(((covered[c - 1] ?? covered[c]) + 2 * covered[c] + (covered[c + 1] ?? covered[c])) * 5) * 5;
   const stops: string[] = [];
   for (let c = 0, first = 0; c < cells; c++) {

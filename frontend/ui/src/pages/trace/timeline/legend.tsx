@@ -14,11 +14,11 @@ export function Legend({ rows, spans, filtered, zoomed, onWhole }: Props) {
     <footer class="legend">
       <span>
         {rows === spans ? plural(spans, 'span') : `${groupDigits(rows)} of ${plural(spans, 'span')} shown`}
-        {filtered && ': matches and what they are in'}
+        {filtered && ': matches and their ancestors'}
       </span>
-      {zoomed && <button type="button" class="text-link" onClick={onWhole}>Show the whole time</button>}
-      <span class="legend-key"><i class="key own" />own time</span>
-      <span class="legend-key"><i class="key busy" />children at work</span>
+      {zoomed && <button type="button" class="text-link" onClick={onWhole}>Reset zoom</button>}
+      <span class="legend-key"><i class="key own" />self time</span>
+      <span class="legend-key"><i class="key busy" />time in children</span>
       <span class="legend-key"><i class="key path" />critical path</span>
     </footer>
   );

@@ -14,8 +14,8 @@ interface Props {
 
 type Drag = { kind: 'new' | 'from' | 'to' | 'move'; x: number; w: Window };
 
-/** The whole trace in little, with the part that the waterfall shows: drag over
- * it to choose another, drag its edges or the part itself, double-click for all. */
+/** A minimap of the whole trace that marks the waterfall's visible range. Drag to select a range, drag its edges or
+ * body to adjust it, and double-click to reset. */
 export function Minimap({ t, window: w, onWindow }: Props) {
   const box = useRef<HTMLDivElement>(null);
   const canvas = useRef<HTMLCanvasElement>(null);
@@ -60,7 +60,7 @@ export function Minimap({ t, window: w, onWindow }: Props) {
   };
   const percent = (x: number): string => `${(x / duration) * 100}%`;
   const handle = (edge: 'from' | 'to') => (
-    <div class="handle" data-edge={edge} role="slider" tabIndex={0} aria-label={edge === 'from' ? 'Start of the shown part' : 'End of the shown part'}
+    <div class="handle" data-edge={edge} role="slider" tabIndex={0} aria-label={edge === 'from' ? 'Start of the visible range' : 'End of the visible range'}
       aria-valuemin={0} aria-valuemax={Math.round(duration)} aria-valuenow={Math.round(w[edge])} aria-valuetext={formatDuration(w[edge])}
       style={{ left: percent(w[edge]) }} onKeyDown={key(edge)} />
   );
@@ -76,8 +76,7 @@ export function Minimap({ t, window: w, onWindow }: Props) {
   );
 }
 
-/** One line a span, as thin as it must be; errors are marked again at the end,
- * so that nothing lies over them. */
+/** Draws one thin line per span. Errors are drawn again last, so that nothing covers them. */
 function paint(canvas: HTMLCanvasElement, t: Trace, width: number, height: number): void {
   const scale = devicePixelRatio || 1;
   canvas.width = Math.round(width * scale);

@@ -20,12 +20,11 @@ export interface RowProps {
   indent: number;
   folded: boolean;
   selected: boolean;
-  /** null while nothing is looked for. */
+  /** null if there is no find query. */
   match: boolean | null;
 }
 
-/** One span. Few elements: a screen of rows is made anew at every step of
- * scrolling. */
+/** One span's row. It uses few elements, because scrolling creates new rows at every step. */
 export function Row({ analysis, span: i, row, window: w, pixels, indent, folded, selected, match }: RowProps) {
   const { t, warnings } = analysis;
   const kids = t.children[i] > 0;
@@ -42,7 +41,7 @@ export function Row({ analysis, span: i, row, window: w, pixels, indent, folded,
         {kids ? <i class={folded ? 'toggle folded' : 'toggle'} /> : <i class="leaf" />}
         <b class={parent >= 0 && t.service[parent] === t.service[i] ? 'same' : ''}>{service}</b>
         <bdi>{nameOf(t, i)}</bdi>
-        {hidden > 0 && <span class="hidden-count" title={`${groupDigits(hidden)} spans below are folded`}>+{groupDigits(hidden)}</span>}
+        {hidden > 0 && <span class="hidden-count" title={`${groupDigits(hidden)} collapsed spans`}>+{groupDigits(hidden)}</span>}
         {error && <span class="mark error" role="img" aria-label="error" title="Error" />}
         {hasWarning(warnings, i) && <span class="mark warn" role="img" aria-label="warning" title="Warning" />}
       </div>
@@ -64,7 +63,7 @@ function TimeCell({ analysis, span: i, window: w, pixels }: { analysis: Analysis
   // After the bar if there is room, else before it, else at its beginning.
   const after = ((100 - end) / 100) * pixels > labelPixels;
   const before = !after && (begin / 100) * pixels > labelPixels;
-  // In pixels, because percentages of a padding are of the row.
+  // Use pixels, because a padding percentage is relative to the whole row.
   const place = after
     ? { paddingLeft: `${(end / 100) * pixels + 6}px` }
     : before ? { paddingRight: `${(1 - begin / 100) * pixels + 6}px`, textAlign: 'right' } : { paddingLeft: `${(begin / 100) * pixels + 6}px` };

@@ -11,8 +11,7 @@ interface Props {
   onWindow: (w: Window) => void;
 }
 
-/** The heads of the columns: times since the start. Dragging over them shows
- * that stretch. */
+/** The column headers, with times since the trace's start. Dragging over them zooms to that range. */
 export function Ruler({ window: w, duration, marks, corner, onWindow }: Props) {
   const time = useRef<HTMLDivElement>(null);
   const [drag, setDrag] = useState<{ a: number; b: number } | null>(null);

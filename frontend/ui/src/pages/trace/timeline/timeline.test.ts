@@ -13,7 +13,7 @@ test('a bar lies where its span does', () => {
   assert.deepEqual([b.left, b.width, b.fill], [20, 20, '']);
 });
 
-test('children at work are paler', () => {
+test('time in children are paler', () => {
   assert.equal(bar(rows, 0, 0, 1000)!.fill, 'linear-gradient(90deg,var(--own) 0% 20%,var(--busy) 20% 60%,var(--own) 60% 100%)');
 });
 

@@ -19,10 +19,10 @@ interface Props {
   folded: Uint8Array;
   window: Window;
   show: Show;
-  /** The span of the first row in sight; -1: wherever the selected one is seen. */
+  /** The span in the first visible row, or -1 to scroll to the selected span. */
   top: number;
   onTop: (span: number) => void;
-  /** Spans are still being looked for, so the rows may change. */
+  /** A find is still running, so the rows may change. */
   busy: boolean;
   /** Only spans that were found have rows. */
   filtered: boolean;
@@ -63,14 +63,14 @@ export function Timeline(p: Props) {
           corner={<Levels levels={levels} all={t.levels} disabled={p.filtered} onLevels={setLevels} />}
           onWindow={setWindow} onToggle={toggle} onSelect={p.select} />
         <div class="name-splitter" style={{ left: `${width}px` }}>
-          <Splitter label="Width of the names" side="left" value={width} min={140} max={Math.max(200, size.width * 0.7)} onChange={setNameWidth} />
+          <Splitter label="Width of the name column" side="left" value={width} min={140} max={Math.max(200, size.width * 0.7)} onChange={setNameWidth} />
         </div>
       </div>
       <Legend rows={rows.length} spans={t.count} filtered={p.filtered} zoomed={!isWhole(window, t.duration)} onWhole={() => setWindow({ from: 0, to: t.duration })} />
     </div>
   );
 
-  // With Ctrl, as pinching does too, the wheel zooms around the pointer.
+  // Ctrl+wheel, which a pinch also produces, zooms around the pointer.
   function wheel(e: WheelEvent): void {
     if (!e.ctrlKey && !e.metaKey) return;
     e.preventDefault();
@@ -81,8 +81,8 @@ export function Timeline(p: Props) {
   }
 }
 
-/** How many levels are shown if all spans of a level are folded alike; else how
- * deep the shown ones go. */
+/** Returns the number of expanded levels if each level is collapsed uniformly, or else the depth of the visible
+ * spans. */
 function shownLevels({ t }: Analysis, folded: Uint8Array): number {
   let deepest = 0;
   for (let i = 0; i < t.count; i += folded[i] ? t.size[i] : 1) deepest = Math.max(deepest, t.depth[i] + 1);

@@ -21,13 +21,13 @@ interface Args {
   scroller: RefObject<HTMLDivElement | null>;
 }
 
-/** Whether arrow keys are free for the rows: the focus is on them or nowhere. */
+/** Reports whether the arrow keys may move between rows, which is when the rows or nothing has the focus. */
 function atRest(): boolean {
   const el = document.activeElement;
   return !el || el === document.body || el.id === 'main' || el.matches('[data-rest], [role=row]') || el.closest('.trace-content, .trace-bar, .trace-head') !== null;
 }
 
-/** The keys of the waterfall, as a tree of rows has them. */
+/** Registers the waterfall's tree navigation shortcuts. */
 export function useRowKeys(a: Args): void {
   const { analysis, rows, folded, selected, window: w } = a;
   const { t } = analysis;
@@ -53,18 +53,18 @@ export function useRowKeys(a: Args): void {
   useShortcuts('Timeline', [
     { keys: ['ArrowDown', 'j'], what: 'Next span', run: () => go(row + 1), when: atRest },
     { keys: ['ArrowUp', 'k'], what: 'Previous span', run: () => go(row - 1), when: atRest },
-    { keys: ['PageDown'], what: 'A page on', run: () => go(row + page()), when: atRest },
-    { keys: ['PageUp'], what: 'A page back', run: () => go(row - page()), when: atRest },
+    { keys: ['PageDown'], what: 'Page down', run: () => go(row + page()), when: atRest },
+    { keys: ['PageUp'], what: 'Page up', run: () => go(row - page()), when: atRest },
     { keys: ['Home'], what: 'First span', run: () => go(0), when: atRest },
     { keys: ['End'], what: 'Last span', run: () => go(rows.length - 1), when: atRest },
-    { keys: ['ArrowLeft'], what: 'Fold, or go to the parent', run: left, when: atRest },
-    { keys: ['ArrowRight'], what: 'Unfold, or go to the first child', run: right, when: atRest },
+    { keys: ['ArrowLeft'], what: 'Collapse, or go to the parent', run: left, when: atRest },
+    { keys: ['ArrowRight'], what: 'Expand, or go to the first child', run: right, when: atRest },
     { keys: ['Enter'], what: 'Details of the span', run: () => a.select(selected, !a.open), when: atRest },
-    { keys: ['[', ']'], what: 'One level less, one more', run: (key) => a.setLevels(a.levels + (key === '[' ? -1 : 1)) },
-    { keys: ['{', '}'], what: 'Fold all, unfold all', run: (key) => a.setLevels(key === '{' ? 1 : t.levels) },
+    { keys: ['[', ']'], what: 'Collapse or expand one level', run: (key) => a.setLevels(a.levels + (key === '[' ? -1 : 1)) },
+    { keys: ['{', '}'], what: 'Collapse or expand all', run: (key) => a.setLevels(key === '{' ? 1 : t.levels) },
     { keys: ['+', '-'], what: 'Zoom in, zoom out', run: (key) => a.setWindow(zoom(w, middle, key === '+' ? 0.5 : 2, t.duration)) },
-    { keys: ['<', '>'], what: 'Earlier, later', run: (key) => a.setWindow(pan(w, key === '<' ? -0.25 : 0.25, t.duration)) },
+    { keys: ['<', '>'], what: 'Pan to earlier or later', run: (key) => a.setWindow(pan(w, key === '<' ? -0.25 : 0.25, t.duration)) },
     { keys: ['z'], what: 'Zoom to the span', run: toSpan },
-    { keys: ['0'], what: 'Show the whole time', run: () => a.setWindow({ from: 0, to: t.duration }) },
+    { keys: ['0'], what: 'Reset zoom', run: () => a.setWindow({ from: 0, to: t.duration }) },
   ]);
 }

@@ -26,19 +26,19 @@ interface Props {
   width: number;
   height: number;
   scroller: RefObject<HTMLDivElement | null>;
-  /** The span to begin with at the top, or -1; and who is told when another is there. */
+  /** The span to show at the top initially, or -1. The callback below reports when the top span changes. */
   top: number;
   onTop: (span: number) => void;
   /** The rows may still change. */
   busy: boolean;
-  /** What stands in the corner above the names. */
+  /** The content of the corner above the names. */
   corner: ComponentChild;
   onWindow: (w: Window) => void;
   onToggle: (span: number) => void;
   onSelect: (span: number, open: boolean) => void;
 }
 
-/** The spans as rows, of which only those in sight are in the document. */
+/** The virtualized span list. Only the visible rows are in the DOM. */
 export function Waterfall(p: Props) {
   const { analysis, rows, window: w, selected } = p;
   const { t } = analysis;
@@ -50,8 +50,7 @@ export function Waterfall(p: Props) {
   const indent = Math.min(12, (p.nameWidth * 0.55) / Math.max(1, t.levels));
   const marks = useMemo(() => ticks(w.from, w.to, Math.max(2, Math.floor(pixels / 90))), [w, pixels]);
 
-  // While only the position changes, the rows that stay are the same objects,
-  // which Preact does not look into again.
+  // While only the scroll position changes, rows keep their identity, so Preact skips them.
   const made = useMemo(() => new Map<number, ComponentChild>(), [analysis, rows, p.folded, selected, p.marked, w, pixels, indent]);
   const shown: ComponentChild[] = [];
   for (let row = first; row < last; row++) {
@@ -106,8 +105,8 @@ export function Waterfall(p: Props) {
 /** Room at the right of the time column. */
 export const timePadding = 16;
 
-/** Scrolls to the selected span when it changes and is out of sight; at first to top, if that
- * is a span, once the rows are known. Returns whether the first place was taken. */
+/** Scrolls to the selected span when it changes and is not visible. Initially, once the rows are known, it scrolls
+ * to top if that is a span. Returns whether the initial position has been set. */
 function useKeepInSight(scroller: RefObject<HTMLDivElement | null>, rows: Int32Array, selected: number, visible: number, top: number, busy: boolean): () => boolean {
   const last = useRef(-1);
   useLayoutEffect(() => {
@@ -121,13 +120,13 @@ function useKeepInSight(scroller: RefObject<HTMLDivElement | null>, rows: Int32A
       return;
     }
     const y = rowOf(rows, selected) * rowHeight;
-    if (initial && y + 2 * rowHeight + rulerHeight <= visible * rowHeight) return; // asking the element would lay out the rows here
+    if (initial && y + 2 * rowHeight + rulerHeight <= visible * rowHeight) return; // measuring the element would force a layout here
     const room = el.clientHeight - rulerHeight;
     const above = y < el.scrollTop;
     const below = y + rowHeight > el.scrollTop + room;
     if (!above && !below) return;
     const near = Math.abs(y - el.scrollTop) < 2 * room && !initial;
-    // A step goes as far as it must; a jump shows what is around it.
+    // For a nearby span, scroll as little as possible. For a distant span, also show the rows around it.
     el.scrollTop = near ? (above ? y : y + rowHeight - room) : y - room / 3;
   });
   return () => last.current >= 0;

@@ -1,10 +1,10 @@
-/** The stretch of the trace that is shown, in nanoseconds since its start. */
+/** The visible time range, in nanoseconds since the trace's start. */
 export interface Window {
   from: number;
   to: number;
 }
 
-/** The least that can be shown: 100 ns, or what floating point can tell apart. */
+/** The minimum window: 100 ns, or the limit of floating-point precision. */
 const least = 100;
 
 /** A window within the trace; at least wide enough to draw. */
@@ -20,7 +20,7 @@ export function zoom(w: Window, at: number, factor: number, duration: number): W
   return clampWindow(from, from + (w.to - w.from) * factor, duration);
 }
 
-/** Moves by a share of what is shown. */
+/** Pans by a fraction of the window. */
 export const pan = (w: Window, share: number, duration: number): Window =>
   clampWindow(w.from + share * (w.to - w.from), w.to + share * (w.to - w.from), duration);
 
