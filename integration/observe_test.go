@@ -240,6 +240,26 @@ func (o *observed) mistakes() {
 	if _, err := p.export(t.Context(), noID); err == nil {
 		t.Error("spans without a tenant are taken")
 	}
+	testwait.NoError(t, "a span with an unknown kind is accepted", func() error {
+		now := time.Now().UnixNano()
+		body := fmt.Sprintf(`{"resourceSpans":[{"scopeSpans":[{"spans":[{"traceId":"%032x","spanId":"%016x","name":"odd","kind":"rpc",`+
+			`"startTimeUnixNano":"%d","endTimeUnixNano":"%d"}]}]}]}`, now, now, now, now)
+		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+p.otlpHTTP+"/v1/traces", strings.NewReader(body))
+		if err != nil {
+			return err
+		}
+		r.Header.Set("Content-Type", "application/json")
+		r.Header.Set("X-Scope-OrgID", "acme")
+		res, err := http.DefaultClient.Do(r)
+		if err != nil {
+			return err
+		}
+		defer res.Body.Close()
+		if res.StatusCode != http.StatusOK {
+			return errors.New(res.Status)
+		}
+		return nil
+	})
 	conn, err := net.Dial("udp", p.address(t, "Jaeger spans, UDP compact"))
 	if err != nil {
 		t.Fatal(err)

@@ -32,7 +32,7 @@ func TestFiles(t *testing.T) {
 	}
 	for name, text := range want {
 		if !bytes.Equal([]byte(read(t, "deploy/helm/clew/dashboards/"+name)), text) {
-			t.Errorf("%s is not what the code says: run make docs", name)
+			t.Errorf("%s is out of date: run make docs", name)
 		}
 	}
 }
