@@ -1,5 +1,5 @@
 # syntax=docker/dockerfile:1
-# The image of make image, for those who have an engine. From the root of the repository:
+# Builds the same image as `make image`, with a container engine. From the repository root:
 #   docker build -f deploy/Dockerfile -t clew .
 FROM --platform=$BUILDPLATFORM golang:1.26 AS build
 ARG TARGETOS=linux

@@ -2,7 +2,7 @@
 rule_files: [../helm/clew/rules/clew.yaml]
 evaluation_interval: 1m
 tests:
-  - name: a cluster that is well, and refuses or mends a little now and then
+  - name: a healthy cluster with occasional refusals and retries
     interval: 1m
     input_series:
       - {series: 'clew_build_info{instance="a"}', values: 1x60}
@@ -54,7 +54,7 @@ tests:
         eval_time: 45m
         exp_samples: []
 
-  - name: one where everything is wrong
+  - name: a cluster in which everything fails
     interval: 1m
     input_series:
       - {series: 'clew_build_info{instance="a"}', values: 1x60}
@@ -104,7 +104,7 @@ tests:
       - {series: 'clew_ruler_files_stale{instance="a"}', values: 1x60}
       - {series: 'clew_ruler_notifications_total{alertmanager="a",result="failed"}', values: 0+1x60}
     promql_expr_test:
-      - expr: count by (alertname) (ALERTS{alertstate="firing"}) # those that wait for nothing
+      - expr: count by (alertname) (ALERTS{alertstate="firing"}) # the alerts without a "for" duration
         eval_time: 1m
         exp_samples:
           - {labels: '{alertname="ClewBug"}', value: 1}
@@ -143,24 +143,24 @@ tests:
           - {labels: '{alertname="ClewWritesSlow"}', value: 1}
     alert_rule_test:
       - alertname: ClewLogNearlyFull
-        eval_time: 4m # of the five that it waits
+        eval_time: 4m # before its "for" of 5m has passed
         exp_alerts: []
       - alertname: ClewLogNearlyFull
         eval_time: 6m
         exp_alerts:
           - exp_labels: {severity: critical, instance: a}
             exp_annotations:
-              summary: The log of a has 81% of its budget.
+              summary: The WAL of a is at 81% of its size limit.
               runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewlognearlyfull
       - alertname: ClewIngesterDead
         eval_time: 10m
         exp_alerts:
           - exp_labels: {severity: critical, zone: z}
             exp_annotations:
-              summary: 'Ingesters of zone z that do not answer: 1.'
+              summary: 'Unresponsive ingesters in zone z: 1.'
               runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewingesterdead
 
-  - name: a bug that was met at the start, before the first scrape
+  - name: a bug at startup, before the first scrape
     interval: 1m
     input_series:
       - {series: 'clew_build_info{instance="a"}', values: 1x120}
@@ -174,7 +174,7 @@ tests:
         eval_time: 75m
         exp_samples: []
 
-  - name: nothing is there
+  - name: no process is scraped
     interval: 1m
     input_series: []
     promql_expr_test:

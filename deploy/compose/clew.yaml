@@ -1,4 +1,4 @@
-# What clew runs with in compose.yaml. docs/configuration.md has every key.
+# Clew's configuration for compose.yaml. See docs/configuration.md for all keys.
 storage:
   backend: s3
   cluster_id: compose

@@ -1,4 +1,4 @@
-# Takes spans over OTLP, and gives them to Clew in batches.
+# Receives spans over OTLP and exports them to Clew in batches.
 receivers:
   otlp:
     protocols:

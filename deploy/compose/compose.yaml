@@ -1,7 +1,7 @@
-# Clew with its blocks in an S3 server, behind an OpenTelemetry Collector that gets the
-# traffic of a shop. From the root of the repository:
+# A demo: Clew with an S3 server, behind an OpenTelemetry Collector that receives generated
+# traces of an online shop. From the repository root:
 #   docker compose -f deploy/compose/compose.yaml up --build
-# Then open http://localhost:16686. docs/install.md has more.
+# Then open http://localhost:16686. See docs/install.md for details.
 name: clew
 
 services:
@@ -18,7 +18,7 @@ services:
     volumes:
       - ./clew.yaml:/etc/clew/clew.yaml:ro
       - clew:/data
-    ports: # on this machine only: there is no login
+    ports: # localhost only, because there is no authentication
       - 127.0.0.1:16686:16686 # the UI
       - 127.0.0.1:3200:3200 # Tempo's API, /status, /metrics
     depends_on: [s3]
@@ -32,7 +32,7 @@ services:
   s3:
     image: ghcr.io/versity/versitygw:v1.8.0
     entrypoint: [/bin/sh, -c]
-    command: [mkdir -p /data/clew && exec versitygw --port :7070 posix /data] # a folder is a bucket
+    command: [mkdir -p /data/clew && exec versitygw --port :7070 posix /data] # each directory is a bucket
     environment:
       ROOT_ACCESS_KEY: ${S3_ACCESS_KEY:-clew}
       ROOT_SECRET_KEY: ${S3_SECRET_KEY:-clew-secret}
@@ -45,7 +45,7 @@ services:
     command: [--config=/etc/otelcol/config.yaml]
     volumes:
       - ./collector.yaml:/etc/otelcol/config.yaml:ro
-    ports: # for programs of yours
+    ports: # for your own applications
       - 127.0.0.1:4317:4317
       - 127.0.0.1:4318:4318
     depends_on: [clew]

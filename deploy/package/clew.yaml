@@ -1,5 +1,5 @@
-# The configuration of the service clew. It has what is not as the defaults have it, and in
-# comments what is changed most. All keys, with what they mean, are printed by
+# The configuration of the clew service. It sets the keys that differ from the defaults, and
+# shows common changes as comments. To print all keys with their descriptions, run
 #
 #   clew config
 #
@@ -10,17 +10,17 @@
 
 data_dir: /var/lib/clew
 
-# Whoever reaches a port reads and writes all spans, so they are open on loopback alone.
-# 0.0.0.0 opens them on every interface.
+# Anyone who can reach a port can read and write all spans, so Clew listens on localhost only.
+# Set 0.0.0.0 to listen on all interfaces.
 #listen_host: 0.0.0.0
 
-# How long spans are kept, and how much memory there is for those in no block yet.
+# Retention, and the memory budget for spans that are not in a block yet.
 #compactor:
 #  retention: 336h
 #ingester:
 #  max_live_bytes: 1GiB
 
-# Blocks in a bucket, in place of the disk. Keys to it belong into /etc/default/clew.
+# Store blocks in a bucket instead of on disk. Put its credentials in /etc/default/clew.
 #storage:
 #  backend: s3
 #  cluster_id: production

@@ -111,7 +111,7 @@ func TestRefused(t *testing.T) {
 		{"a gateway without tenants' names", bucket + "gateway: {enabled: true, secretName: tenants}", "multitenancy: "},
 		{"a gateway for nobody", bucket + "multitenancy: true\ngateway: {enabled: true}", "gateway.tenants: "},
 		{"a gateway that may not ask", bucket + "multitenancy: true\ngateway: {enabled: true, tenants: [{name: dev, tokenReview: {}}]}", "gateway.authDelegator: tenant dev has tokenReview"},
-		{"tls of nothing", "mode: single\ntls: {secretName: certificates}", "tls: it is for the components of a cluster"},
+		{"tls of nothing", "mode: single\ntls: {secretName: certificates}", "tls: it encrypts traffic between components"},
 		{"tls without a key of gossip", bucket + "tls: {secretName: certificates}", "ring.keySecret.name: "},
 		{"tls but for clients", gateway + "ring: {keySecret: {name: gossip}}\ntls: {secretName: certificates}", "gateway.tls: "},
 		{"a way in that ends at closed doors", secure + "ingress: {enabled: true, host: clew.example.com}", "gateway.enabled: "},

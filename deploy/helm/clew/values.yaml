@@ -1,101 +1,100 @@
-# Values of the chart. docs/kubernetes.md has them by example; a key that is not here is
-# an error.
+# The chart's default values. See docs/kubernetes.md for examples. Unknown keys are an error.
 
-# cluster: each component in pods of its own, which need a bucket. single: one pod that
-# does everything, on its own disk or with a bucket.
+# cluster: each component runs in its own pods. This mode requires a bucket.
+# single: one pod runs all components, and stores blocks on its disk or in a bucket.
 mode: cluster
 
-# How many pods there are, and what each may take: demo for trying out, small for 10,000
-# spans a second, medium for 100,000, large for 1,000,000. What is set for a component
-# below goes before it.
+# A preset for replica counts and resources: demo for evaluation, small for 10,000 spans per
+# second, medium for 100,000, large for 1,000,000. Component settings below override it.
 size: small
 
 image:
   repository: clewtrace/clew
   tag: ""       # empty: the appVersion of the chart
-  digest: ""    # goes before the tag
+  digest: ""    # overrides the tag
   pullPolicy: IfNotPresent
   pullSecrets: []
 
 nameOverride: ""
 fullnameOverride: ""
 
-# Any key of Clew's configuration, for all components: docs/configuration.md has them.
+# Clew configuration for all components. See docs/configuration.md for the keys.
 config: {}
-# What single tenants may do, as in limits.yaml of docs/limits.md. A change restarts nothing.
+# Per-tenant overrides, in the format of limits.yaml (docs/limits.md). Changes need no restart.
 tenantLimits: {}
-# Rules and objectives, as in docs/rules.md: files by name, or with multitenancy by tenant, each as
-# YAML or as text (--set-file rules.slo=slo.yaml). Alertmanager is in config.ruler. A change restarts
-# nothing, but for a new tenant.
+# Rules and objectives (docs/rules.md). Each key is a file name, or with multitenancy a tenant. Each
+# value is YAML or text (--set-file rules.slo=slo.yaml). Configure Alertmanager in config.ruler.
+# Changes need no restart, except for adding a tenant.
 #   rules: {slo: {objectives: [{service: checkout, target: 99.9%}]}}
-# Where metrics out of spans are sent: targets as in docs/remote-write.md; or a Secret that has
-# remote-write.yaml, and the files that this names. A change restarts nothing.
+# Remote write of span metrics. Either list the targets (docs/remote-write.md), or name a Secret
+# that contains remote-write.yaml and the files that it refers to. Changes need no restart.
 #   remoteWrite: {targets: [{name: prometheus, endpoint: "http://prometheus:9090/api/v1/write"}]}
 #   remoteWrite: {secretName: clew-targets}
 
 storage:
-  # The name under which this cluster has its bucket. Empty: namespace and release.
+  # Identifies this cluster as the bucket's owner. Empty: derived from the namespace and release.
   clusterID: ""
-  # Folder of the bucket that is Clew's.
+  # The prefix of Clew's objects in the bucket.
   prefix: ""
   s3:
     # A Secret with the keys bucket, endpoint, region, access_key_id, access_key_secret and
-    # role_arn, as the Tempo operator has it. Each may be missing; what is set here goes
-    # before it.
+    # role_arn, in the Tempo operator's format. Each key is optional, and the values below
+    # override it.
     secretName: ""
     bucket: ""
     endpoint: ""   # a URL; empty: Amazon S3
     region: ""
-    # A role by web identity: where nothing sets it up by annotations of the service account.
+    # Assumes a role by web identity. Use it if service account annotations do not set that up.
     webIdentity:
       enabled: false
       roleARN: ""  # empty: role_arn of the Secret
       audience: sts.amazonaws.com
-    # A ConfigMap whose ca.crt is trusted beside the authorities of the system.
+    # A ConfigMap whose ca.crt is trusted in addition to the system's CAs.
     caConfigMap: ""
 
-# Requests name their tenant (X-Scope-OrgID). The gateway needs it.
+# Reads each request's tenant from the X-Scope-OrgID header. The gateway requires it.
 multitenancy: false
 
-# The door for clients that log in: docs/gateway.md.
+# The gateway authenticates and authorizes clients. See docs/gateway.md.
 gateway:
   enabled: false
-  # tenants and roles as in tenants.yaml and rbac.yaml; or a Secret that has these two files.
+  # Set tenants and rbac in the format of tenants.yaml and rbac.yaml, or set secretName to a
+  # Secret that contains these two files.
   tenants: []
   rbac:
     roles: []
     roleBindings: []
   secretName: ""
-  # Lets the gateway ask Kubernetes whose a token is (tokenReview, openshift).
+  # Lets the gateway validate tokens with the Kubernetes API (for tokenReview and openshift).
   authDelegator: false
   tls:
     secretName: ""       # of type kubernetes.io/tls
-    certManager:         # makes that Secret
+    certManager:         # cert-manager creates that Secret
       issuerRef: {}      # {name: letsencrypt, kind: ClusterIssuer}
-      dnsNames: []       # empty: those of the service, which no public issuer signs
-    openshift: false     # the service CA of OpenShift makes it
+      dnsNames: []       # empty: the Service's names, which no public issuer signs
+    openshift: false     # the OpenShift service CA creates that Secret
 
 # TLS between the components. It needs ring.keySecret.
 tls:
-  # With tls.crt, tls.key and ca.crt, for servers and clients, and the names of the services
-  # of distributors and frontends.
+  # A Secret with tls.crt, tls.key and ca.crt. The certificate must be valid for servers and
+  # clients, and include the names of the distributor and frontend Services.
   secretName: ""
   certManager:
-    issuerRef: {}        # of an authority that signs nothing else
+    issuerRef: {}        # use a CA that signs no other certificates
 
 ring:
-  # A Secret that has a key of gossip: openssl rand -base64 32.
+  # A Secret with the gossip encryption key. Generate one with: openssl rand -base64 32.
   keySecret:
     name: ""
     key: key
 
-# What all pods have. Each component may have the same keys with other values.
+# Settings for all pods. Each component can override them with the same keys.
 pods:
   annotations: {}
   labels: {}
   env: []
   envFrom: []
-  args: []               # more arguments of clew, such as --set=log_level=debug
+  args: []               # extra arguments for clew, such as --set=log_level=debug
   volumes: []
   volumeMounts: []
   initContainers: []
@@ -104,12 +103,12 @@ pods:
   tolerations: []
   affinity: {}
   priorityClassName: ""
-  # Pods of a component go to different nodes and zones where that is possible. A list here
-  # takes the place of it.
+  # By default, a component's pods are spread over nodes and zones where possible. A list
+  # here replaces that default.
   topologySpreadConstraints: []
   podSecurityContext:
     runAsNonRoot: true
-    runAsUser: 65532     # null on OpenShift, which chooses one
+    runAsUser: 65532     # null on OpenShift, which assigns the UID
     runAsGroup: 65532
     fsGroup: 65532
     fsGroupChangePolicy: OnRootMismatch
@@ -119,12 +118,12 @@ pods:
     readOnlyRootFilesystem: true
     capabilities: {drop: [ALL]}
 
-# Besides the keys of pods, each component has replicas, resources, config (keys of Clew's
-# configuration for it alone), terminationGracePeriodSeconds and podDisruptionBudget. Those
-# that clients speak to (distributor, frontend, gateway) have service:
+# Each component accepts the keys of pods, and also replicas, resources, config (Clew
+# configuration for that component only), terminationGracePeriodSeconds and podDisruptionBudget.
+# Client-facing components (distributor, frontend, gateway) accept service:
 #   service: {type: LoadBalancer, annotations: {}, loadBalancerClass: "", loadBalancerSourceRanges: []}
-# and those that keep nothing have autoscaling; cpu is a percentage of what pods request, and
-# metrics, as a HorizontalPodAutoscaler has them, take its place:
+# Stateless components accept autoscaling. cpu is a percentage of the pods' CPU request. metrics,
+# in the HorizontalPodAutoscaler format, replaces cpu:
 #   autoscaling: {enabled: true, minReplicas: 2, maxReplicas: 10, cpu: 70, metrics: [], behavior: {}}
 distributor: {}
 frontend: {}
@@ -132,18 +131,18 @@ querier: {}
 compactor: {}
 ingester:
   # Each zone is a StatefulSet, and replicas are spread over them. The replicas of a span are
-  # in different zones. {name: a, nodeSelector: {topology.kubernetes.io/zone: eu-1a}} ties one
-  # to a zone of the nodes.
+  # in different zones. {name: a, nodeSelector: {topology.kubernetes.io/zone: eu-1a}} pins a
+  # zone to the nodes of an availability zone.
   zones: [{name: a}, {name: b}, {name: c}]
-  # size, storageClassName, annotations, and what becomes of the disks when pods go for good:
+  # Accepts size, storageClassName, annotations and the PersistentVolumeClaim retention policy:
   # retention: {whenDeleted: Retain, whenScaled: Delete}
   persistence: {}
 # The pod of mode: single.
 single:
   persistence: {}
 
-# Autoscaling by KEDA in place of HorizontalPodAutoscalers. With a URL of Prometheus that has
-# Clew's metrics, queriers follow the parts of queries that wait, and compactors the blocks.
+# Autoscaling with KEDA instead of HorizontalPodAutoscalers. If prometheus is the URL of a server
+# with Clew's metrics, queriers scale on shard queue time, and compactors on the compaction backlog.
 keda:
   enabled: false
   prometheus: ""
@@ -153,7 +152,7 @@ serviceAccount:
   name: ""
   annotations: {}        # eks.amazonaws.com/role-arn: …
 
-# The way in from outside: to the gateway if it is enabled, else to the UI, which has no login.
+# External access. It routes to the gateway if that is enabled, or else to the UI, which has no login.
 ingress:
   enabled: false
   className: ""
@@ -165,20 +164,20 @@ httpRoute:               # Gateway API
   annotations: {}
   parentRefs: []
   hostnames: []
-  # With gateway.tls: a ConfigMap whose ca.crt signed that certificate. Empty: a public one did.
+  # With gateway.tls: a ConfigMap whose ca.crt signed that certificate. Empty: a public CA signed it.
   caConfigMap: ""
 route:                   # OpenShift
   enabled: false
   host: ""
   annotations: {}
 
-# Who may reach the pods of this release, besides themselves. Both lists are as "from" of a
-# NetworkPolicy has them. What pods may reach is not limited.
+# Restricts ingress to this release's pods, which can always reach each other. Both lists use the
+# format of a NetworkPolicy's "from". Egress is not restricted.
 networkPolicy:
   enabled: false
-  # Who may send spans and ask: through the gateway alone if it is enabled. Empty: everybody.
+  # Who may send spans and queries, only through the gateway if it is enabled. Empty: everybody.
   clients: []
-  # Prometheus, and Grafana if it asks without a login: Tempo's API is on the port of metrics.
+  # Prometheus, and Grafana if it queries without a login, because the Tempo API is on the metrics port.
   # Empty: nobody.
   monitoring: []
 
@@ -186,8 +185,8 @@ monitoring:
   serviceMonitor: {enabled: false, interval: 30s, labels: {}}
   rules: {enabled: false, labels: {}}
   dashboards: {enabled: false, labels: {grafana_dashboard: "1"}, annotations: {}}
-  # With multitenancy it is for one tenant.
+  # A Grafana data source. With multitenancy, it queries the one tenant named here.
   datasource: {enabled: false, labels: {grafana_datasource: "1"}, tenant: ""}
 
-# More objects, as YAML or as text with templates.
+# Extra Kubernetes objects, as YAML or as templated text.
 extraObjects: []

@@ -11,7 +11,7 @@ metadata:
   annotations:
     eks.amazonaws.com/role-arn: arn:aws:iam::123456789012:role/clew
 ---
-# An ingester that is stopped asks whether it will come back.
+# A stopping ingester asks the Kubernetes API whether it will be restarted.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -345,7 +345,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTP}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTP}
             initialDelaySeconds: 30
@@ -354,7 +354,7 @@ spec:
             failureThreshold: 5
           lifecycle:
             preStop:
-              # Until nobody sends anything here any more.
+              # Wait until clients have stopped sending requests to this pod.
               sleep: {seconds: 10}
           resources:
             limits:
@@ -491,7 +491,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTP}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTP}
             initialDelaySeconds: 30
@@ -500,7 +500,7 @@ spec:
             failureThreshold: 5
           lifecycle:
             preStop:
-              # Until nobody sends anything here any more.
+              # Wait until clients have stopped sending requests to this pod.
               sleep: {seconds: 10}
           resources:
             limits:
@@ -630,7 +630,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTP}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTP}
             initialDelaySeconds: 30
@@ -639,7 +639,7 @@ spec:
             failureThreshold: 5
           lifecycle:
             preStop:
-              # Until nobody sends anything here any more.
+              # Wait until clients have stopped sending requests to this pod.
               sleep: {seconds: 10}
           resources:
             limits:
@@ -784,7 +784,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTP}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTP}
             initialDelaySeconds: 30
@@ -793,7 +793,7 @@ spec:
             failureThreshold: 5
           lifecycle:
             preStop:
-              # Until nobody sends anything here any more.
+              # Wait until clients have stopped sending requests to this pod.
               sleep: {seconds: 10}
           resources:
             limits:
@@ -925,7 +925,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTP}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTP}
             initialDelaySeconds: 30
@@ -934,7 +934,7 @@ spec:
             failureThreshold: 5
           lifecycle:
             preStop:
-              # Until nobody sends anything here any more.
+              # Wait until clients have stopped sending requests to this pod.
               sleep: {seconds: 10}
           resources:
             limits:
@@ -1187,7 +1187,7 @@ spec:
   ports:
     - {name: admin, port: 3200, targetPort: admin}
 ---
-# Where gateways find each other: one of them renews the session of a browser for all.
+# Gateways discover each other here, so that only one of them renews each browser session.
 apiVersion: v1
 kind: Service
 metadata:
@@ -1208,7 +1208,7 @@ spec:
   ports:
     - {name: admin, port: 8081, targetPort: admin}
 ---
-# Where members find the ring. They are not ready before they have.
+# Members discover the ring here. They become ready only after joining it.
 apiVersion: v1
 kind: Service
 metadata:
@@ -1245,7 +1245,7 @@ metadata:
 spec:
   replicas: 4
   serviceName: clew-ingester
-  # Members of a ring are ready when they have found each other.
+  # Ring members become ready only after they have found each other.
   podManagementPolicy: Parallel
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Delete}
   selector:
@@ -1336,7 +1336,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTP}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTP}
             initialDelaySeconds: 30
@@ -1406,7 +1406,7 @@ metadata:
 spec:
   replicas: 3
   serviceName: clew-ingester
-  # Members of a ring are ready when they have found each other.
+  # Ring members become ready only after they have found each other.
   podManagementPolicy: Parallel
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Delete}
   selector:
@@ -1497,7 +1497,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTP}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTP}
             initialDelaySeconds: 30
@@ -1567,7 +1567,7 @@ metadata:
 spec:
   replicas: 3
   serviceName: clew-ingester
-  # Members of a ring are ready when they have found each other.
+  # Ring members become ready only after they have found each other.
   podManagementPolicy: Parallel
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Delete}
   selector:
@@ -1658,7 +1658,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTP}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTP}
             initialDelaySeconds: 30

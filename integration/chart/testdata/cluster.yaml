@@ -9,7 +9,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
 ---
-# An ingester that is stopped asks whether it will come back.
+# A stopping ingester asks the Kubernetes API whether it will be restarted.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -242,7 +242,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTP}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTP}
             initialDelaySeconds: 30
@@ -251,7 +251,7 @@ spec:
             failureThreshold: 5
           lifecycle:
             preStop:
-              # Until nobody sends anything here any more.
+              # Wait until clients have stopped sending requests to this pod.
               sleep: {seconds: 10}
           resources:
             limits:
@@ -357,7 +357,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTP}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTP}
             initialDelaySeconds: 30
@@ -366,7 +366,7 @@ spec:
             failureThreshold: 5
           lifecycle:
             preStop:
-              # Until nobody sends anything here any more.
+              # Wait until clients have stopped sending requests to this pod.
               sleep: {seconds: 10}
           resources:
             limits:
@@ -478,7 +478,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTP}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTP}
             initialDelaySeconds: 30
@@ -487,7 +487,7 @@ spec:
             failureThreshold: 5
           lifecycle:
             preStop:
-              # Until nobody sends anything here any more.
+              # Wait until clients have stopped sending requests to this pod.
               sleep: {seconds: 10}
           resources:
             limits:
@@ -599,7 +599,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTP}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTP}
             initialDelaySeconds: 30
@@ -608,7 +608,7 @@ spec:
             failureThreshold: 5
           lifecycle:
             preStop:
-              # Until nobody sends anything here any more.
+              # Wait until clients have stopped sending requests to this pod.
               sleep: {seconds: 10}
           resources:
             limits:
@@ -799,7 +799,7 @@ spec:
   ports:
     - {name: admin, port: 3200, targetPort: admin}
 ---
-# Where members find the ring. They are not ready before they have.
+# Members discover the ring here. They become ready only after joining it.
 apiVersion: v1
 kind: Service
 metadata:
@@ -836,7 +836,7 @@ metadata:
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
-  # Members of a ring are ready when they have found each other.
+  # Ring members become ready only after they have found each other.
   podManagementPolicy: Parallel
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
@@ -916,7 +916,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTP}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTP}
             initialDelaySeconds: 30
@@ -968,7 +968,7 @@ metadata:
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
-  # Members of a ring are ready when they have found each other.
+  # Ring members become ready only after they have found each other.
   podManagementPolicy: Parallel
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
@@ -1048,7 +1048,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTP}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTP}
             initialDelaySeconds: 30
@@ -1100,7 +1100,7 @@ metadata:
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
-  # Members of a ring are ready when they have found each other.
+  # Ring members become ready only after they have found each other.
   podManagementPolicy: Parallel
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
@@ -1180,7 +1180,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTP}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTP}
             initialDelaySeconds: 30

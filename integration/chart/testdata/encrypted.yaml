@@ -9,7 +9,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
 ---
-# An ingester that is stopped asks whether it will come back.
+# A stopping ingester asks the Kubernetes API whether it will be restarted.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -272,7 +272,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTPS}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTPS}
             initialDelaySeconds: 30
@@ -281,7 +281,7 @@ spec:
             failureThreshold: 5
           lifecycle:
             preStop:
-              # Until nobody sends anything here any more.
+              # Wait until clients have stopped sending requests to this pod.
               sleep: {seconds: 10}
           resources:
             limits:
@@ -392,7 +392,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTPS}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTPS}
             initialDelaySeconds: 30
@@ -401,7 +401,7 @@ spec:
             failureThreshold: 5
           lifecycle:
             preStop:
-              # Until nobody sends anything here any more.
+              # Wait until clients have stopped sending requests to this pod.
               sleep: {seconds: 10}
           resources:
             limits:
@@ -518,7 +518,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTPS}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTPS}
             initialDelaySeconds: 30
@@ -527,7 +527,7 @@ spec:
             failureThreshold: 5
           lifecycle:
             preStop:
-              # Until nobody sends anything here any more.
+              # Wait until clients have stopped sending requests to this pod.
               sleep: {seconds: 10}
           resources:
             limits:
@@ -644,7 +644,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTPS}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTPS}
             initialDelaySeconds: 30
@@ -653,7 +653,7 @@ spec:
             failureThreshold: 5
           lifecycle:
             preStop:
-              # Until nobody sends anything here any more.
+              # Wait until clients have stopped sending requests to this pod.
               sleep: {seconds: 10}
           resources:
             limits:
@@ -869,7 +869,7 @@ spec:
   ports:
     - {name: admin, port: 3200, targetPort: admin}
 ---
-# Where members find the ring. They are not ready before they have.
+# Members discover the ring here. They become ready only after joining it.
 apiVersion: v1
 kind: Service
 metadata:
@@ -906,7 +906,7 @@ metadata:
 spec:
   replicas: 1
   serviceName: traces-ingester
-  # Members of a ring are ready when they have found each other.
+  # Ring members become ready only after they have found each other.
   podManagementPolicy: Parallel
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
@@ -988,7 +988,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTPS}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTPS}
             initialDelaySeconds: 30
@@ -1043,7 +1043,7 @@ metadata:
 spec:
   replicas: 1
   serviceName: traces-ingester
-  # Members of a ring are ready when they have found each other.
+  # Ring members become ready only after they have found each other.
   podManagementPolicy: Parallel
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
@@ -1125,7 +1125,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTPS}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTPS}
             initialDelaySeconds: 30
@@ -1180,7 +1180,7 @@ metadata:
 spec:
   replicas: 1
   serviceName: traces-ingester
-  # Members of a ring are ready when they have found each other.
+  # Ring members become ready only after they have found each other.
   podManagementPolicy: Parallel
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
@@ -1262,7 +1262,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTPS}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTPS}
             initialDelaySeconds: 30

@@ -9,7 +9,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
 ---
-# An ingester that is stopped asks whether it will come back.
+# A stopping ingester asks the Kubernetes API whether it will be restarted.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -429,7 +429,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTPS}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTPS}
             initialDelaySeconds: 30
@@ -438,7 +438,7 @@ spec:
             failureThreshold: 5
           lifecycle:
             preStop:
-              # Until nobody sends anything here any more.
+              # Wait until clients have stopped sending requests to this pod.
               sleep: {seconds: 10}
           resources:
             limits:
@@ -559,7 +559,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTPS}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTPS}
             initialDelaySeconds: 30
@@ -568,7 +568,7 @@ spec:
             failureThreshold: 5
           lifecycle:
             preStop:
-              # Until nobody sends anything here any more.
+              # Wait until clients have stopped sending requests to this pod.
               sleep: {seconds: 10}
           resources:
             limits:
@@ -691,7 +691,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTPS}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTPS}
             initialDelaySeconds: 30
@@ -700,7 +700,7 @@ spec:
             failureThreshold: 5
           lifecycle:
             preStop:
-              # Until nobody sends anything here any more.
+              # Wait until clients have stopped sending requests to this pod.
               sleep: {seconds: 10}
           resources:
             limits:
@@ -817,7 +817,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTPS}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTPS}
             initialDelaySeconds: 30
@@ -826,7 +826,7 @@ spec:
             failureThreshold: 5
           lifecycle:
             preStop:
-              # Until nobody sends anything here any more.
+              # Wait until clients have stopped sending requests to this pod.
               sleep: {seconds: 10}
           resources:
             limits:
@@ -930,7 +930,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTPS}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTPS}
             initialDelaySeconds: 30
@@ -939,7 +939,7 @@ spec:
             failureThreshold: 5
           lifecycle:
             preStop:
-              # Until nobody sends anything here any more.
+              # Wait until clients have stopped sending requests to this pod.
               sleep: {seconds: 10}
           resources:
             limits:
@@ -1145,7 +1145,7 @@ spec:
   targetRefs:
     - {group: "", kind: Service, name: traces-clew-gateway, sectionName: gateway}
   validation:
-    # A name that the certificate has.
+    # A DNS name in the certificate.
     hostname: clew.example.com
     wellKnownCACertificates: System
 ---
@@ -1324,7 +1324,7 @@ spec:
   ports:
     - {name: admin, port: 3200, targetPort: admin}
 ---
-# Where gateways find each other: one of them renews the session of a browser for all.
+# Gateways discover each other here, so that only one of them renews each browser session.
 apiVersion: v1
 kind: Service
 metadata:
@@ -1345,7 +1345,7 @@ spec:
   ports:
     - {name: admin, port: 8081, targetPort: admin}
 ---
-# Where members find the ring. They are not ready before they have.
+# Members discover the ring here. They become ready only after joining it.
 apiVersion: v1
 kind: Service
 metadata:
@@ -1382,7 +1382,7 @@ metadata:
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
-  # Members of a ring are ready when they have found each other.
+  # Ring members become ready only after they have found each other.
   podManagementPolicy: Parallel
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
@@ -1464,7 +1464,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTPS}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTPS}
             initialDelaySeconds: 30
@@ -1519,7 +1519,7 @@ metadata:
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
-  # Members of a ring are ready when they have found each other.
+  # Ring members become ready only after they have found each other.
   podManagementPolicy: Parallel
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
@@ -1601,7 +1601,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTPS}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTPS}
             initialDelaySeconds: 30
@@ -1656,7 +1656,7 @@ metadata:
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
-  # Members of a ring are ready when they have found each other.
+  # Ring members become ready only after they have found each other.
   podManagementPolicy: Parallel
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
@@ -1738,7 +1738,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTPS}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTPS}
             initialDelaySeconds: 30

@@ -55,7 +55,7 @@ metadata:
 spec:
   to: {kind: Service, name: traces-frontend, weight: 100}
   port: {targetPort: ui}
-  # The router trusts what the service CA signed. Other certificates are for clients.
+  # The router trusts certificates from the service CA. Other certificates are presented to clients.
   tls:
     termination: edge
     insecureEdgeTerminationPolicy: Redirect
@@ -224,7 +224,7 @@ metadata:
 spec:
   replicas: 1
   serviceName: traces-members
-  # Members of a ring are ready when they have found each other.
+  # Ring members become ready only after they have found each other.
   podManagementPolicy: Parallel
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
@@ -312,7 +312,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTP}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTP}
             initialDelaySeconds: 30
@@ -321,7 +321,7 @@ spec:
             failureThreshold: 5
           lifecycle:
             preStop:
-              # Until nobody sends anything here any more.
+              # Wait until clients have stopped sending requests to this pod.
               sleep: {seconds: 10}
           resources:
             limits:

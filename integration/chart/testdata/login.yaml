@@ -121,7 +121,7 @@ spec:
   targetRefs:
     - {group: "", kind: Service, name: traces-clew-gateway, sectionName: gateway}
   validation:
-    # A name that the certificate has.
+    # A DNS name in the certificate.
     hostname: clew.example.com
     caCertificateRefs:
       - {group: "", kind: ConfigMap, name: authorities}
@@ -139,7 +139,7 @@ metadata:
 spec:
   to: {kind: Service, name: traces-clew-gateway, weight: 100}
   port: {targetPort: gateway}
-  # The router trusts what the service CA signed. Other certificates are for clients.
+  # The router trusts certificates from the service CA. Other certificates are presented to clients.
   tls:
     termination: passthrough
     insecureEdgeTerminationPolicy: Redirect
@@ -337,7 +337,7 @@ metadata:
 spec:
   replicas: 1
   serviceName: traces-clew-members
-  # Members of a ring are ready when they have found each other.
+  # Ring members become ready only after they have found each other.
   podManagementPolicy: Parallel
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
@@ -415,7 +415,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTP}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTP}
             initialDelaySeconds: 30
@@ -424,7 +424,7 @@ spec:
             failureThreshold: 5
           lifecycle:
             preStop:
-              # Until nobody sends anything here any more.
+              # Wait until clients have stopped sending requests to this pod.
               sleep: {seconds: 10}
           resources:
             limits:

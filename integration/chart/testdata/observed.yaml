@@ -9,7 +9,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
 ---
-# An ingester that is stopped asks whether it will come back.
+# A stopping ingester asks the Kubernetes API whether it will be restarted.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -107,7 +107,7 @@ spec:
     - type: cpu
       metricType: Utilization
       metadata: {value: "70"}
-    # In proportion to how long parts of queries wait for a querier.
+    # Scale in proportion to the time that query shards wait for a querier.
     - type: prometheus
       metricType: Value
       metadata:
@@ -134,7 +134,7 @@ spec:
     - type: cpu
       metricType: Utilization
       metadata: {value: "70"}
-    # One for each 16 GiB that wait: that is an hour of work.
+    # One compactor per 16 GiB of backlog, which is an hour of work.
     - type: prometheus
       metricType: AverageValue
       metadata:
@@ -408,7 +408,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTP}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTP}
             initialDelaySeconds: 30
@@ -417,7 +417,7 @@ spec:
             failureThreshold: 5
           lifecycle:
             preStop:
-              # Until nobody sends anything here any more.
+              # Wait until clients have stopped sending requests to this pod.
               sleep: {seconds: 10}
           resources:
             limits:
@@ -522,7 +522,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTP}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTP}
             initialDelaySeconds: 30
@@ -531,7 +531,7 @@ spec:
             failureThreshold: 5
           lifecycle:
             preStop:
-              # Until nobody sends anything here any more.
+              # Wait until clients have stopped sending requests to this pod.
               sleep: {seconds: 10}
           resources:
             limits:
@@ -639,7 +639,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTP}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTP}
             initialDelaySeconds: 30
@@ -648,7 +648,7 @@ spec:
             failureThreshold: 5
           lifecycle:
             preStop:
-              # Until nobody sends anything here any more.
+              # Wait until clients have stopped sending requests to this pod.
               sleep: {seconds: 10}
           resources:
             limits:
@@ -749,7 +749,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTP}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTP}
             initialDelaySeconds: 30
@@ -758,7 +758,7 @@ spec:
             failureThreshold: 5
           lifecycle:
             preStop:
-              # Until nobody sends anything here any more.
+              # Wait until clients have stopped sending requests to this pod.
               sleep: {seconds: 10}
           resources:
             limits:
@@ -932,7 +932,7 @@ spec:
     - alert: ClewAbsent
       annotations:
         runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewabsent
-        summary: No process of Clew can be scraped.
+        summary: No Clew process can be scraped.
       expr: absent(clew_build_info)
       for: 5m
       labels:
@@ -949,8 +949,7 @@ spec:
     - alert: ClewIngesterDead
       annotations:
         runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewingesterdead
-        summary: 'Ingesters of zone {{ $labels.zone }} that do not answer: {{ $value
-          }}.'
+        summary: 'Unresponsive ingesters in zone {{ $labels.zone }}: {{ $value }}.'
       expr: max by (namespace, zone) (clew_ingester_ring_members{state="dead"}) > 0
       for: 2m
       labels:
@@ -958,7 +957,7 @@ spec:
     - alert: ClewRestarts
       annotations:
         runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewrestarts
-        summary: '{{ $labels.instance }} has started {{ $value }} times in half an hour.'
+        summary: '{{ $labels.instance }} has restarted {{ $value }} times in 30 minutes.'
       expr: changes(process_start_time_seconds[30m]) > 2 and on (namespace, job, instance)
         clew_build_info
       labels:
@@ -966,7 +965,7 @@ spec:
     - alert: ClewBug
       annotations:
         runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewbug
-        summary: '{{ $labels.instance }} has met a bug.'
+        summary: '{{ $labels.instance }} hit a bug: it panicked or quarantined data.'
       expr: |
         increase(clew_distributor_panics_total[1h]) > 0
           or increase(clew_frontend_panics_total[1h]) > 0
@@ -979,7 +978,7 @@ spec:
     - alert: ClewWritesFailing
       annotations:
         runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewwritesfailing
-        summary: '{{ $value | humanizePercentage }} of the requests with spans fail.'
+        summary: '{{ $value | humanizePercentage }} of write requests are failing.'
       expr: clew:write_errors:ratio_rate5m > 0.05
       for: 5m
       labels:
@@ -987,8 +986,7 @@ spec:
     - alert: ClewNoWrites
       annotations:
         runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewnowrites
-        summary: '{{ $labels.instance }} cannot write spans: too few ingesters take
-          any.'
+        summary: '{{ $labels.instance }} cannot write spans: too few ingesters are available.'
       expr: clew_distributor_writable == 0
       for: 2m
       labels:
@@ -996,8 +994,8 @@ spec:
     - alert: ClewWritesRefused
       annotations:
         runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewwritesrefused
-        summary: 'Senders of tenant {{ $labels.tenant }} are told to wait: {{ $labels.reason
-          }}.'
+        summary: 'Writes of tenant {{ $labels.tenant }} are being refused with a retryable
+          error: {{ $labels.reason }}.'
       expr: sum by (namespace, tenant, reason) (rate(clew_distributor_requests_refused_total[5m]))
         > 0
       for: 10m
@@ -1006,7 +1004,7 @@ spec:
     - alert: ClewWritesSlow
       annotations:
         runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewwritesslow
-        summary: One of a hundred pushes takes {{ $value | humanizeDuration }} or more.
+        summary: The p99 push latency is {{ $value | humanizeDuration }}.
       expr: clew:push_seconds:p99_rate5m > 1
       for: 10m
       labels:
@@ -1014,7 +1012,7 @@ spec:
     - alert: ClewSpansDiscarded
       annotations:
         runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewspansdiscarded
-        summary: 'Spans of tenant {{ $labels.tenant }} are discarded: {{ $labels.reason
+        summary: 'Spans of tenant {{ $labels.tenant }} are being discarded: {{ $labels.reason
           }}.'
       expr: sum by (namespace, tenant, reason) (rate(clew_distributor_spans_rejected_total[5m]))
         > 0
@@ -1024,7 +1022,8 @@ spec:
     - alert: ClewCopiesDropped
       annotations:
         runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewcopiesdropped
-        summary: 'Copies for {{ $labels.target }} are dropped: {{ $labels.reason }}.'
+        summary: 'Spans forwarded to {{ $labels.target }} are being dropped: {{ $labels.reason
+          }}.'
       expr: sum by (namespace, target, reason) (rate(clew_distributor_forward_dropped_spans_total[5m]))
         > 0
       for: 10m
@@ -1035,8 +1034,8 @@ spec:
     - alert: ClewLogNearlyFull
       annotations:
         runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewlognearlyfull
-        summary: The log of {{ $labels.instance }} has {{ $value | humanizePercentage
-          }} of its budget.
+        summary: The WAL of {{ $labels.instance }} is at {{ $value | humanizePercentage
+          }} of its size limit.
       expr: clew_ingester_log_bytes / clew_ingester_log_limit_bytes > 0.8
       for: 5m
       labels:
@@ -1053,8 +1052,8 @@ spec:
     - alert: ClewMemoryNearlyFull
       annotations:
         runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewmemorynearlyfull
-        summary: Live spans of {{ $labels.instance }} take {{ $value | humanizePercentage
-          }} of their budget.
+        summary: Live spans of {{ $labels.instance }} use {{ $value | humanizePercentage
+          }} of their memory budget.
       expr: clew_ingester_live_bytes / clew_ingester_live_limit_bytes > 0.9
       for: 5m
       labels:
@@ -1070,8 +1069,8 @@ spec:
     - alert: ClewBlocksNotStored
       annotations:
         runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewblocksnotstored
-        summary: '{{ $labels.instance }} has {{ $value }} blocks that cannot be put
-          into the store.'
+        summary: '{{ $labels.instance }} has {{ $value }} blocks that cannot be uploaded
+          to the store.'
       expr: clew_ingester_blocks_staged > 0 and increase(clew_ingester_add_failures_total[10m])
         > 0
       for: 10m
@@ -1080,7 +1079,7 @@ spec:
     - alert: ClewLogDamaged
       annotations:
         runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewlogdamaged
-        summary: The log of {{ $labels.instance }} is damaged; spans may be lost.
+        summary: The WAL of {{ $labels.instance }} is corrupt; spans may be lost.
       expr: clew_ingester_log_damaged_ranges_total > 0
       labels:
         severity: critical
@@ -1089,16 +1088,25 @@ spec:
     - alert: ClewStoreFailing
       annotations:
         runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewstorefailing
-        summary: '{{ $value | humanizePercentage }} of the requests to the bucket fail.'
+        summary: '{{ $value | humanizePercentage }} of requests to the bucket are failing.'
       expr: clew:s3_errors:ratio_rate5m > 0.1
       for: 5m
+      labels:
+        severity: critical
+    - alert: ClewStoreUnavailable
+      annotations:
+        runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewstoreunavailable
+        summary: The circuit breaker of the bucket is open (scope {{ $labels.scope }}),
+          so query results are incomplete.
+      expr: sum by (namespace, scope) (clew_storage_breaker_open) > 0
+      for: 2m
       labels:
         severity: critical
     - alert: ClewClockOff
       annotations:
         runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewclockoff
-        summary: The clock of {{ $labels.instance }} is {{ $value | humanizeDuration
-          }} off that of the bucket.
+        summary: The clock of {{ $labels.instance }} differs from the object store's
+          by {{ $value | humanizeDuration }}.
       expr: abs(clew_storage_s3_clock_offset_seconds) > 60
       for: 10m
       labels:
@@ -1106,7 +1114,7 @@ spec:
     - alert: ClewCompactionBehind
       annotations:
         runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewcompactionbehind
-        summary: Blocks have waited to be merged for {{ $value | humanizeDuration }}.
+        summary: Compaction has had a backlog for {{ $value | humanizeDuration }}.
       expr: max by (namespace) (clew_compactor_debt_seconds) > 6 * 3600
       for: 15m
       labels:
@@ -1124,7 +1132,7 @@ spec:
     - alert: ClewQueriesFailing
       annotations:
         runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewqueriesfailing
-        summary: '{{ $value | humanizePercentage }} of the queries fail.'
+        summary: '{{ $value | humanizePercentage }} of queries are failing.'
       expr: clew:read_errors:ratio_rate5m > 0.05
       for: 5m
       labels:
@@ -1132,7 +1140,7 @@ spec:
     - alert: ClewQueriesSlow
       annotations:
         runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewqueriesslow
-        summary: One of a hundred queries takes {{ $value | humanizeDuration }} or more.
+        summary: The p99 query latency is {{ $value | humanizeDuration }}.
       expr: clew:query_seconds:p99_rate5m > 10
       for: 15m
       labels:
@@ -1140,7 +1148,7 @@ spec:
     - alert: ClewAnswersIncomplete
       annotations:
         runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewanswersincomplete
-        summary: Answers lack what could not be read.
+        summary: Query results are incomplete because some data could not be read.
       expr: sum by (namespace) (rate(clew_frontend_incomplete_answers_total{reason="failed"}[5m]))
         > 0
       for: 10m
@@ -1149,8 +1157,8 @@ spec:
     - alert: ClewGatewayFilesStale
       annotations:
         runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewgatewayfilesstale
-        summary: '{{ $labels.instance }} cannot use its files of tenants and roles as
-          they are now.'
+        summary: '{{ $labels.instance }} cannot load its changed tenants or roles file,
+          and still uses the last valid version.'
       expr: clew_gateway_stale_files > 0
       for: 10m
       labels:
@@ -1160,7 +1168,8 @@ spec:
     - alert: ClewRemoteWriteBehind
       annotations:
         runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewremotewritebehind
-        summary: '{{ $labels.target }} gets no new metrics out of spans.'
+        summary: Remote write to {{ $labels.target }} is behind, so it receives no new
+          span metrics.
       expr: |
         max by (namespace, target) (timestamp(clew_remote_write_reached_timestamp_seconds) - clew_remote_write_reached_timestamp_seconds) > 15 * 60
           or sum by (namespace, target) (label_replace(rate(clew_duty_restarts_total{duty=~"remote_write.+"}[5m]), "target", "$1", "duty", "remote_write.(.+)")) > 0.05
@@ -1170,7 +1179,8 @@ spec:
     - alert: ClewRemoteWriteRefused
       annotations:
         runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewremotewriterefused
-        summary: 'Samples for {{ $labels.target }} are dropped: {{ $labels.reason }}.'
+        summary: 'Remote write samples for {{ $labels.target }} are being dropped: {{
+          $labels.reason }}.'
       expr: sum by (namespace, target, reason) (rate(clew_remote_write_dropped_samples_total[5m]))
         > 0
       for: 10m
@@ -1191,7 +1201,7 @@ spec:
     - alert: ClewAlertsNotSent
       annotations:
         runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewalertsnotsent
-        summary: No Alertmanager takes the alerts of Clew's rules.
+        summary: Clew's ruler cannot deliver alerts to any Alertmanager.
       expr: |
         sum by (namespace) (rate(clew_ruler_notifications_total{result="failed"}[5m])) > 0
           unless sum by (namespace) (rate(clew_ruler_notifications_total{result="ok"}[5m])) > 0
@@ -1388,7 +1398,7 @@ spec:
   ports:
     - {name: admin, port: 3200, targetPort: admin}
 ---
-# Where members find the ring. They are not ready before they have.
+# Members discover the ring here. They become ready only after joining it.
 apiVersion: v1
 kind: Service
 metadata:
@@ -1425,7 +1435,7 @@ metadata:
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
-  # Members of a ring are ready when they have found each other.
+  # Ring members become ready only after they have found each other.
   podManagementPolicy: Parallel
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
@@ -1495,7 +1505,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTP}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTP}
             initialDelaySeconds: 30
@@ -1547,7 +1557,7 @@ metadata:
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
-  # Members of a ring are ready when they have found each other.
+  # Ring members become ready only after they have found each other.
   podManagementPolicy: Parallel
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
@@ -1617,7 +1627,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTP}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTP}
             initialDelaySeconds: 30
@@ -1669,7 +1679,7 @@ metadata:
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
-  # Members of a ring are ready when they have found each other.
+  # Ring members become ready only after they have found each other.
   podManagementPolicy: Parallel
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
@@ -1739,7 +1749,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTP}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTP}
             initialDelaySeconds: 30

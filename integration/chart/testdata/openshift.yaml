@@ -9,7 +9,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: clew-0.1.0
 ---
-# An ingester that is stopped asks whether it will come back.
+# A stopping ingester asks the Kubernetes API whether it will be restarted.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -276,7 +276,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTP}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTP}
             initialDelaySeconds: 30
@@ -285,7 +285,7 @@ spec:
             failureThreshold: 5
           lifecycle:
             preStop:
-              # Until nobody sends anything here any more.
+              # Wait until clients have stopped sending requests to this pod.
               sleep: {seconds: 10}
           resources:
             limits:
@@ -388,7 +388,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTP}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTP}
             initialDelaySeconds: 30
@@ -397,7 +397,7 @@ spec:
             failureThreshold: 5
           lifecycle:
             preStop:
-              # Until nobody sends anything here any more.
+              # Wait until clients have stopped sending requests to this pod.
               sleep: {seconds: 10}
           resources:
             limits:
@@ -506,7 +506,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTP}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTP}
             initialDelaySeconds: 30
@@ -515,7 +515,7 @@ spec:
             failureThreshold: 5
           lifecycle:
             preStop:
-              # Until nobody sends anything here any more.
+              # Wait until clients have stopped sending requests to this pod.
               sleep: {seconds: 10}
           resources:
             limits:
@@ -624,7 +624,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTP}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTP}
             initialDelaySeconds: 30
@@ -633,7 +633,7 @@ spec:
             failureThreshold: 5
           lifecycle:
             preStop:
-              # Until nobody sends anything here any more.
+              # Wait until clients have stopped sending requests to this pod.
               sleep: {seconds: 10}
           resources:
             limits:
@@ -731,7 +731,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTP}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTP}
             initialDelaySeconds: 30
@@ -740,7 +740,7 @@ spec:
             failureThreshold: 5
           lifecycle:
             preStop:
-              # Until nobody sends anything here any more.
+              # Wait until clients have stopped sending requests to this pod.
               sleep: {seconds: 10}
           resources:
             limits:
@@ -899,7 +899,7 @@ spec:
   host: clew.apps.example.com
   to: {kind: Service, name: traces-clew-gateway, weight: 100}
   port: {targetPort: gateway}
-  # The router trusts what the service CA signed. Other certificates are for clients.
+  # The router trusts certificates from the service CA. Other certificates are presented to clients.
   tls:
     termination: reencrypt
     insecureEdgeTerminationPolicy: Redirect
@@ -1045,7 +1045,7 @@ spec:
   ports:
     - {name: admin, port: 3200, targetPort: admin}
 ---
-# Where gateways find each other: one of them renews the session of a browser for all.
+# Gateways discover each other here, so that only one of them renews each browser session.
 apiVersion: v1
 kind: Service
 metadata:
@@ -1066,7 +1066,7 @@ spec:
   ports:
     - {name: admin, port: 8081, targetPort: admin}
 ---
-# Where members find the ring. They are not ready before they have.
+# Members discover the ring here. They become ready only after joining it.
 apiVersion: v1
 kind: Service
 metadata:
@@ -1103,7 +1103,7 @@ metadata:
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
-  # Members of a ring are ready when they have found each other.
+  # Ring members become ready only after they have found each other.
   podManagementPolicy: Parallel
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
@@ -1180,7 +1180,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTP}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTP}
             initialDelaySeconds: 30
@@ -1232,7 +1232,7 @@ metadata:
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
-  # Members of a ring are ready when they have found each other.
+  # Ring members become ready only after they have found each other.
   podManagementPolicy: Parallel
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
@@ -1309,7 +1309,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTP}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTP}
             initialDelaySeconds: 30
@@ -1361,7 +1361,7 @@ metadata:
 spec:
   replicas: 1
   serviceName: traces-clew-ingester
-  # Members of a ring are ready when they have found each other.
+  # Ring members become ready only after they have found each other.
   podManagementPolicy: Parallel
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
@@ -1438,7 +1438,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTP}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTP}
             initialDelaySeconds: 30

@@ -195,7 +195,7 @@ metadata:
 spec:
   replicas: 1
   serviceName: traces-clew-members
-  # Members of a ring are ready when they have found each other.
+  # Ring members become ready only after they have found each other.
   podManagementPolicy: Parallel
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
@@ -271,7 +271,7 @@ spec:
             httpGet: {path: /ready, port: admin, scheme: HTTP}
             periodSeconds: 5
             timeoutSeconds: 3
-          # /ready is of the whole cluster: a restart would not help.
+          # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
           livenessProbe:
             httpGet: {path: /metrics, port: admin, scheme: HTTP}
             initialDelaySeconds: 30
@@ -280,7 +280,7 @@ spec:
             failureThreshold: 5
           lifecycle:
             preStop:
-              # Until nobody sends anything here any more.
+              # Wait until clients have stopped sending requests to this pod.
               sleep: {seconds: 10}
           resources:
             limits:

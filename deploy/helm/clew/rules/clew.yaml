@@ -1,9 +1,9 @@
-# Alerts for Clew, and what they and dashboards share. Each alert has a section in
-# docs/runbooks.md. All work with or without a label "namespace".
+# Alerting and recording rules for Clew. Each alert has a runbook in docs/runbooks.md.
+# All rules work with or without a "namespace" label.
 groups:
   - name: clew-recorded
     rules:
-      # Shares of requests that failed by Clew's fault, or for want of room.
+      # The ratios of requests that failed because of a server error or a lack of capacity.
       - record: clew:write_errors:ratio_rate5m
         expr: |
           sum by (namespace) (rate(clew_distributor_requests_total{code=~"5..|429|ResourceExhausted|Unavailable|Internal|DeadlineExceeded|Unknown"}[5m]))
@@ -28,7 +28,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: No process of Clew can be scraped.
+          summary: No Clew process can be scraped.
           runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewabsent
       - alert: ClewRoleMissing
         expr: max by (namespace, role) (clew_ingester_ring_live_members{role!="gateway"}) == 0
@@ -42,16 +42,16 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: 'Ingesters of zone {{ $labels.zone }} that do not answer: {{ $value }}.'
+          summary: 'Unresponsive ingesters in zone {{ $labels.zone }}: {{ $value }}.'
           runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewingesterdead
       - alert: ClewRestarts
         expr: changes(process_start_time_seconds[30m]) > 2 and on (namespace, job, instance) clew_build_info
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }} has started {{ $value }} times in half an hour.'
+          summary: '{{ $labels.instance }} has restarted {{ $value }} times in 30 minutes.'
           runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewrestarts
       - alert: ClewBug
-        # The last line is for what a start has met, before it was scraped.
+        # The last line catches portions quarantined at startup, before the first scrape.
         expr: |
           increase(clew_distributor_panics_total[1h]) > 0
             or increase(clew_frontend_panics_total[1h]) > 0
@@ -59,7 +59,7 @@ groups:
             or clew_ingester_quarantined_portions_total > 0 unless clew_ingester_quarantined_portions_total offset 1h
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }} has met a bug.'
+          summary: '{{ $labels.instance }} hit a bug: it panicked or quarantined data.'
           runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewbug
 
   - name: clew-writes
@@ -69,42 +69,42 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: '{{ $value | humanizePercentage }} of the requests with spans fail.'
+          summary: '{{ $value | humanizePercentage }} of write requests are failing.'
           runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewwritesfailing
       - alert: ClewNoWrites
         expr: clew_distributor_writable == 0
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: '{{ $labels.instance }} cannot write spans: too few ingesters take any.'
+          summary: '{{ $labels.instance }} cannot write spans: too few ingesters are available.'
           runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewnowrites
       - alert: ClewWritesRefused
         expr: sum by (namespace, tenant, reason) (rate(clew_distributor_requests_refused_total[5m])) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'Senders of tenant {{ $labels.tenant }} are told to wait: {{ $labels.reason }}.'
+          summary: 'Writes of tenant {{ $labels.tenant }} are being refused with a retryable error: {{ $labels.reason }}.'
           runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewwritesrefused
       - alert: ClewWritesSlow
-        expr: clew:push_seconds:p99_rate5m > 1 # after 2 s they fail (distributor.replication.timeout)
+        expr: clew:push_seconds:p99_rate5m > 1 # pushes fail after 2 s (distributor.replication.timeout)
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: One of a hundred pushes takes {{ $value | humanizeDuration }} or more.
+          summary: The p99 push latency is {{ $value | humanizeDuration }}.
           runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewwritesslow
       - alert: ClewSpansDiscarded
         expr: sum by (namespace, tenant, reason) (rate(clew_distributor_spans_rejected_total[5m])) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: 'Spans of tenant {{ $labels.tenant }} are discarded: {{ $labels.reason }}.'
+          summary: 'Spans of tenant {{ $labels.tenant }} are being discarded: {{ $labels.reason }}.'
           runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewspansdiscarded
       - alert: ClewCopiesDropped
         expr: sum by (namespace, target, reason) (rate(clew_distributor_forward_dropped_spans_total[5m])) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'Copies for {{ $labels.target }} are dropped: {{ $labels.reason }}.'
+          summary: 'Spans forwarded to {{ $labels.target }} are being dropped: {{ $labels.reason }}.'
           runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewcopiesdropped
 
   - name: clew-ingesters
@@ -114,7 +114,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: The log of {{ $labels.instance }} has {{ $value | humanizePercentage }} of its budget.
+          summary: The WAL of {{ $labels.instance }} is at {{ $value | humanizePercentage }} of its size limit.
           runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewlognearlyfull
       - alert: ClewDiskNearlyFull
         expr: clew_ingester_log_free_bytes < 4 * clew_ingester_log_reserved_bytes
@@ -128,7 +128,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: Live spans of {{ $labels.instance }} take {{ $value | humanizePercentage }} of their budget.
+          summary: Live spans of {{ $labels.instance }} use {{ $value | humanizePercentage }} of their memory budget.
           runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewmemorynearlyfull
       - alert: ClewBlocksNotBuilt
         expr: increase(clew_ingester_block_failures_total[10m]) > 0
@@ -142,13 +142,13 @@ groups:
         for: 10m
         labels: {severity: critical}
         annotations:
-          summary: '{{ $labels.instance }} has {{ $value }} blocks that cannot be put into the store.'
+          summary: '{{ $labels.instance }} has {{ $value }} blocks that cannot be uploaded to the store.'
           runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewblocksnotstored
       - alert: ClewLogDamaged
         expr: clew_ingester_log_damaged_ranges_total > 0
         labels: {severity: critical}
         annotations:
-          summary: The log of {{ $labels.instance }} is damaged; spans may be lost.
+          summary: The WAL of {{ $labels.instance }} is corrupt; spans may be lost.
           runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewlogdamaged
 
   - name: clew-store
@@ -158,7 +158,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: '{{ $value | humanizePercentage }} of the requests to the bucket fail.'
+          summary: '{{ $value | humanizePercentage }} of requests to the bucket are failing.'
           runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewstorefailing
       - alert: ClewStoreUnavailable
         expr: sum by (namespace, scope) (clew_storage_breaker_open) > 0
@@ -172,14 +172,14 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} off that of the bucket.
+          summary: The clock of {{ $labels.instance }} differs from the object store's by {{ $value | humanizeDuration }}.
           runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewclockoff
       - alert: ClewCompactionBehind
         expr: max by (namespace) (clew_compactor_debt_seconds) > 6 * 3600
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: Blocks have waited to be merged for {{ $value | humanizeDuration }}.
+          summary: Compaction has had a backlog for {{ $value | humanizeDuration }}.
           runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewcompactionbehind
       - alert: ClewBlocksDamaged
         expr: max by (namespace) (clew_compactor_damaged_blocks) > 0
@@ -196,28 +196,28 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: '{{ $value | humanizePercentage }} of the queries fail.'
+          summary: '{{ $value | humanizePercentage }} of queries are failing.'
           runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewqueriesfailing
       - alert: ClewQueriesSlow
         expr: clew:query_seconds:p99_rate5m > 10
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: One of a hundred queries takes {{ $value | humanizeDuration }} or more.
+          summary: The p99 query latency is {{ $value | humanizeDuration }}.
           runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewqueriesslow
       - alert: ClewAnswersIncomplete
         expr: sum by (namespace) (rate(clew_frontend_incomplete_answers_total{reason="failed"}[5m])) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: Answers lack what could not be read.
+          summary: Query results are incomplete because some data could not be read.
           runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewanswersincomplete
       - alert: ClewGatewayFilesStale
         expr: clew_gateway_stale_files > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }} cannot use its files of tenants and roles as they are now.'
+          summary: '{{ $labels.instance }} cannot load its changed tenants or roles file, and still uses the last valid version.'
           runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewgatewayfilesstale
 
   - name: clew-remote-write
@@ -229,14 +229,14 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.target }} gets no new metrics out of spans.'
+          summary: 'Remote write to {{ $labels.target }} is behind, so it receives no new span metrics.'
           runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewremotewritebehind
       - alert: ClewRemoteWriteRefused
         expr: sum by (namespace, target, reason) (rate(clew_remote_write_dropped_samples_total[5m])) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'Samples for {{ $labels.target }} are dropped: {{ $labels.reason }}.'
+          summary: 'Remote write samples for {{ $labels.target }} are being dropped: {{ $labels.reason }}.'
           runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewremotewriterefused
 
   - name: clew-rules
@@ -255,5 +255,5 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: No Alertmanager takes the alerts of Clew's rules.
+          summary: Clew's ruler cannot deliver alerts to any Alertmanager.
           runbook_url: https://github.com/clewtrace/clew/blob/main/docs/runbooks.md#clewalertsnotsent

@@ -1,5 +1,5 @@
-{{/* The configuration of a component: what the chart knows, over it the size, over it config
-     of the values, over it config of the component. */}}
+{{/* A component's configuration. From lowest to highest precedence: the chart's own settings,
+     the size preset, the top-level config, and the component's config. */}}
 {{- define "clew.config" -}}
 {{- $root := .root -}}
 {{- $v := $root.Values -}}
@@ -61,7 +61,7 @@
 {{- if or .Values.storage.s3.bucket .Values.storage.s3.secretName -}}yes{{- end -}}
 {{- end -}}
 
-{{/* Frontends keep the state of rules and remote write there, also of files that volumes bring. */}}
+{{/* Frontends store the state of rules and remote write there, including for files mounted from volumes. */}}
 {{- define "clew.needsBucket" -}}
 {{- $config := mergeOverwrite (deepCopy .root.Values.config) (.root.Values.frontend.config | default dict | deepCopy) -}}
 {{- $duties := or (include "clew.rules" .) (include "clew.remoteWrite" .) (dig "ruler" "path" "" $config) (dig "remote_write" "file" "" $config) -}}
@@ -81,7 +81,7 @@
 {{- end -}}
 {{- end -}}
 
-{{/* Where people reach the UI: by the way in from outside, else as the notes say. */}}
+{{/* The UI's external URL: that of the ingress or route, or else the one in NOTES.txt. */}}
 {{- define "clew.uiURL" -}}
 {{- $v := .Values -}}
 {{- $host := or (and $v.route.enabled $v.route.host) (and $v.httpRoute.enabled (first $v.httpRoute.hostnames)) -}}

@@ -13,7 +13,7 @@
 {{- end -}}
 {{- end -}}
 
-{{/* What never changes of an object's labels. */}}
+{{/* The selector labels, which never change. */}}
 {{- define "clew.selector" -}}
 app.kubernetes.io/name: {{ include "clew.name" . }}
 app.kubernetes.io/instance: {{ .Release.Name }}
@@ -44,12 +44,12 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- end -}}
 {{- end -}}
 
-{{/* The component whose pods do what another one does: in one process, single does it all. */}}
+{{/* The workload that runs a given component. With mode: single, one workload runs them all. */}}
 {{- define "clew.doer" -}}
 {{- ternary "single" .name (eq .root.Values.mode "single") -}}
 {{- end -}}
 
-{{/* Secrets that have certificates: for the gateway's clients, and between the components. */}}
+{{/* The names of the TLS Secrets, for the gateway's clients and for traffic between components. */}}
 {{- define "clew.gatewayTLS" -}}
 {{- $t := .Values.gateway.tls -}}
 {{- if $t.secretName -}}{{ $t.secretName }}
@@ -63,7 +63,7 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- end -}}
 {{- end -}}
 
-{{/* What the certificate of some services must be good for, within the cluster. */}}
+{{/* The in-cluster DNS names that a certificate for the given Services must include. */}}
 {{- define "clew.dnsNames" -}}
 {{- $names := list -}}
 {{- range .services -}}

@@ -1,5 +1,5 @@
-{{/* What the pods of a component are made of: root, name, and settings of clew.settings. For
-     an ingester also zone. */}}
+{{/* A component's pod template. The arguments are root, name, settings (from clew.settings)
+     and, for an ingester, zone. */}}
 {{- define "clew.pod" -}}
 {{- $root := .root -}}
 {{- $v := $root.Values -}}
@@ -125,7 +125,7 @@ spec:
         httpGet: {path: /ready, port: admin, scheme: {{ $scheme }}}
         periodSeconds: 5
         timeoutSeconds: 3
-      # /ready is of the whole cluster: a restart would not help.
+      # Liveness avoids /ready, which depends on the whole cluster, so a restart would not help.
       livenessProbe:
         httpGet: {path: /metrics, port: admin, scheme: {{ $scheme }}}
         initialDelaySeconds: 30
@@ -138,7 +138,7 @@ spec:
           exec:
             command: [clew, leave, --config=/etc/clew/config/clew.yaml, --set=ring.zone={{ .zone }}, --stateful-set={{ $name }}-ingester-{{ .zone }}]
           {{- else }}
-          # Until nobody sends anything here any more.
+          # Wait until clients have stopped sending requests to this pod.
           sleep: {seconds: 10}
           {{- end }}
       resources:
@@ -222,12 +222,12 @@ spec:
     {{- end }}
 {{- end -}}
 
-{{/* The ports of a component, as its containers and services have them. */}}
+{{/* A component's ports, for its containers and Services. */}}
 {{- define "clew.ports" -}}
 {{- $single := eq .name "single" -}}
 {{- $v := .root.Values -}}
 {{- $tls := include "clew.tls" .root -}}
-{{- /* Without TLS nothing else says that a port speaks gRPC. */ -}}
+{{- /* Without TLS, nothing else identifies a port as gRPC. */ -}}
 {{- $grpc := ternary "" ", app: kubernetes.io/h2c" (not (not $tls)) -}}
 - {name: admin, port: {{ ternary 8081 3200 (eq .name "gateway") }}}
 {{- if not (has .name (list "single" "gateway")) }}
@@ -243,7 +243,7 @@ spec:
 - {name: zipkin, port: 9411, serve: distributor}
 - {name: sampling-http, port: 5778, serve: distributor}
 - {name: sampling-grpc, port: 5779, serve: distributor{{ $grpc }}}
-{{- /* Packets name no tenant, and have no TLS. */}}
+{{- /* UDP packets carry no tenant and cannot use TLS. */}}
 {{- if and (not $tls) (or (not $v.multitenancy) (dig "distributor" "packet_tenant" "" $v.config)) }}
 - {name: jaeger-compact, port: 6831, protocol: UDP, serve: distributor}
 - {name: jaeger-binary, port: 6832, protocol: UDP, serve: distributor}

@@ -1,5 +1,5 @@
-{{/* What docs/scaling.md says of 10,000, 100,000 and 1,000,000 spans a second. all is the
-     configuration of every component. */}}
+{{/* The size presets from docs/scaling.md, for 10,000, 100,000 and 1,000,000 spans per second.
+     The key "all" holds the configuration for every component. */}}
 {{- define "clew.sizes" -}}
 demo:
   all: {ring: {replication_factor: 1}}
@@ -65,7 +65,7 @@ large:
     config: {ingester: {max_live_bytes: 8GiB}, storage: {cache_bytes: 4GiB}, distributor: {max_in_flight_bytes: 256MiB}}
 {{- end -}}
 
-{{/* All that is set for a component: for every pod, by the size, for the component. */}}
+{{/* A component's merged settings: the pods values, the size preset and the component's own values. */}}
 {{- define "clew.settings" -}}
 {{- $size := get (include "clew.sizes" .root | fromYaml) .root.Values.size -}}
 {{- mergeOverwrite (deepCopy .root.Values.pods) (get $size .name) (deepCopy (get .root.Values .name)) | toYaml -}}

@@ -13,7 +13,7 @@ metadata:
 {{- end }}
 {{- if eq .Values.mode "cluster" }}
 ---
-# An ingester that is stopped asks whether it will come back.
+# A stopping ingester asks the Kubernetes API whether it will be restarted.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

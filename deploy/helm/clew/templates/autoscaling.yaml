@@ -1,4 +1,4 @@
-{{- /* How many pods there are of what keeps nothing, by a HorizontalPodAutoscaler or by KEDA. */}}
+{{- /* Autoscaling of the stateless components, with a HorizontalPodAutoscaler or KEDA. */}}
 {{- $in := printf "{namespace=%q}" .Release.Namespace }}
 {{- range $name := include "clew.components" . | fromYamlArray }}
 {{- $s := include "clew.settings" (dict "root" $ "name" $name) | fromYaml }}
@@ -31,7 +31,7 @@ spec:
       metricType: Utilization
       metadata: {value: {{ $a.cpu | default 70 | quote }}}
     {{- if and $.Values.keda.prometheus (eq $name "querier") }}
-    # In proportion to how long parts of queries wait for a querier.
+    # Scale in proportion to the time that query shards wait for a querier.
     - type: prometheus
       metricType: Value
       metadata:
@@ -40,7 +40,7 @@ spec:
         threshold: "0.1"
     {{- end }}
     {{- if and $.Values.keda.prometheus (eq $name "compactor") }}
-    # One for each 16 GiB that wait: that is an hour of work.
+    # One compactor per 16 GiB of backlog, which is an hour of work.
     - type: prometheus
       metricType: AverageValue
       metadata:

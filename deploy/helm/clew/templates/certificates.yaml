@@ -1,4 +1,4 @@
-{{- /* What cert-manager signs: for the gateway's clients, and between the components. */}}
+{{- /* cert-manager Certificates, for the gateway's clients and for traffic between components. */}}
 {{- $name := include "clew.fullname" . }}
 {{- $t := .Values.gateway.tls }}
 {{- if and .Values.gateway.enabled $t.certManager.issuerRef (not $t.secretName) }}

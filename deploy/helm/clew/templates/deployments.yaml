@@ -1,4 +1,4 @@
-{{- /* The components that keep nothing. */}}
+{{- /* The stateless components. */}}
 {{- range $name := include "clew.components" . | fromYamlArray }}
 {{- if not (has $name (list "single" "ingester")) }}
 {{- $s := include "clew.settings" (dict "root" $ "name" $name) | fromYaml }}

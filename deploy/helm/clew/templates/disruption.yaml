@@ -1,4 +1,4 @@
-{{- /* One pod of a component at a time. The only one of mode: single may always go. */}}
+{{- /* Allows one disrupted pod per component. The pod of mode: single can always be evicted. */}}
 {{- range $name := include "clew.components" . | fromYamlArray }}
 {{- if ne $name "single" }}
 {{- $s := include "clew.settings" (dict "root" $ "name" $name) | fromYaml }}

@@ -1,4 +1,4 @@
-{{- /* The ways in from outside. */}}
+{{- /* External access: Ingress, HTTPRoute and OpenShift Route. */}}
 {{- $v := .Values }}
 {{- $name := include "clew.fullname" . }}
 {{- $to := ternary "gateway" "frontend" $v.gateway.enabled }}
@@ -66,7 +66,7 @@ spec:
   targetRefs:
     - {group: "", kind: Service, name: {{ $name }}-gateway, sectionName: gateway}
   validation:
-    # A name that the certificate has.
+    # A DNS name in the certificate.
     {{- $names := ternary $v.httpRoute.hostnames $v.gateway.tls.certManager.dnsNames (not (not $v.gateway.tls.secretName)) }}
     hostname: {{ first $names | default (printf "%s-gateway.%s.svc" $name .Release.Namespace) }}
     {{- if $v.httpRoute.caConfigMap }}
@@ -95,7 +95,7 @@ spec:
   {{- end }}
   to: {kind: Service, name: {{ $name }}-{{ $to }}, weight: 100}
   port: {targetPort: {{ $port }}}
-  # The router trusts what the service CA signed. Other certificates are for clients.
+  # The router trusts certificates from the service CA. Other certificates are presented to clients.
   tls:
     termination: {{ if not $tls }}edge{{ else if $v.gateway.tls.openshift }}reencrypt{{ else }}passthrough{{ end }}
     insecureEdgeTerminationPolicy: Redirect

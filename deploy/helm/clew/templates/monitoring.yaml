@@ -63,7 +63,7 @@ data:
   {{- end }}
 {{- end }}
 {{- if $m.datasource.enabled }}
-{{- /* Grafana takes no uid of more than 40 characters. */}}
+{{- /* Grafana limits a uid to 40 characters. */}}
 {{- $metrics := printf "%s-metrics" (trunc 32 $name) }}
 ---
 apiVersion: v1

@@ -1,4 +1,4 @@
-{{- /* Pods of the release reach each other. Others reach what they need. */}}
+{{- /* The release's pods can reach each other. Other pods can reach only the ports that they need. */}}
 {{- $v := .Values }}
 {{- if $v.networkPolicy.enabled }}
 {{- $name := include "clew.fullname" . }}

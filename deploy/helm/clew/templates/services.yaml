@@ -63,7 +63,7 @@ spec:
     - {name: admin, port: 3200, targetPort: admin}
 {{- if and (eq .Values.mode "cluster") .Values.gateway.enabled }}
 ---
-# Where gateways find each other: one of them renews the session of a browser for all.
+# Gateways discover each other here, so that only one of them renews each browser session.
 apiVersion: v1
 kind: Service
 metadata:
@@ -81,7 +81,7 @@ spec:
 {{- end }}
 {{- if eq .Values.mode "cluster" }}
 ---
-# Where members find the ring. They are not ready before they have.
+# Members discover the ring here. They become ready only after joining it.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,9 +1,9 @@
-{{- /* The pods that keep something: the ingesters of each zone, or the only one. */}}
+{{- /* The stateful pods: the ingesters of each zone, or the pod of mode: single. */}}
 {{- $kind := ternary "single" "ingester" (eq .Values.mode "single") }}
 {{- $s := include "clew.settings" (dict "root" . "name" $kind) | fromYaml }}
 {{- $zones := ternary (list (dict)) .Values.ingester.zones (eq $kind "single") }}
 {{- range $i, $zone := $zones }}
-{{- /* The first zones have one more if it does not come out even. */}}
+{{- /* If the replicas do not divide evenly, the first zones get one more each. */}}
 {{- $replicas := div (sub (add $s.replicas (len $zones)) (add $i 1)) (len $zones) }}
 {{- $own := deepCopy $s }}
 {{- with $zone.nodeSelector }}
@@ -20,7 +20,7 @@ metadata:
 spec:
   replicas: {{ $replicas }}
   serviceName: {{ include "clew.fullname" $ }}-{{ ternary "members" "ingester" (eq $kind "single") }}
-  # Members of a ring are ready when they have found each other.
+  # Ring members become ready only after they have found each other.
   podManagementPolicy: Parallel
   {{- $retention := $s.persistence.retention | default dict }}
   persistentVolumeClaimRetentionPolicy: {whenDeleted: {{ $retention.whenDeleted | default "Retain" }}, whenScaled: {{ $retention.whenScaled | default "Retain" }}}

@@ -1,4 +1,4 @@
-{{- /* helm test writes traces, and reads them back in every way. */}}
+{{- /* helm test writes traces and reads them back with each kind of query. */}}
 {{- $name := include "clew.fullname" . }}
 {{- $tls := and (include "clew.tls" .) (eq .Values.mode "cluster") }}
 apiVersion: v1
