@@ -9,24 +9,22 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Config of the ingester.
+// Config configures the ingester.
 type Config struct {
-	// MaxLiveBytes bounds the memory of the spans that are in no block yet,
-	// those being built into one included. Above it pushes are refused and may
-	// be retried.
+	// MaxLiveBytes limits the memory used by spans that are not in a block yet, including spans whose
+	// block is being built. Above the limit, pushes are refused with a retryable error.
 	MaxLiveBytes setting.Bytes `yaml:"max_live_bytes" min:"1MiB"`
-	// MaxPortionBytes bounds one portion of the log, decompressed: what one
-	// request of at most distributor.max_request_bytes becomes. Larger ones that
-	// the log has from before are not read.
+	// MaxPortionBytes limits the decompressed size of one portion in the WAL. A portion comes from one
+	// request of at most distributor.max_request_bytes. Larger portions that are already in the WAL are
+	// not read.
 	MaxPortionBytes setting.Bytes `yaml:"max_portion_bytes" min:"1KiB" max:"1GiB"`
-	// Block says when a tenant's live spans are cut into a block: at whichever
-	// of its limits comes first.
+	// Block sets when a tenant's live spans are cut into a block. The first limit that is reached triggers
+	// the cut.
 	Block live.BlockConfig `yaml:"block"`
-	// Log bounds the write-ahead log.
+	// Log sets the limits of the write-ahead log (WAL).
 	Log LogConfig `yaml:"log"`
-	// BuildAfter is how long the ingester that should build blocks of some spans may be
-	// away before another one does it that has them too. Until then they are searched
-	// there.
+	// BuildAfter is how long a builder may be unavailable before another ingester that has the same spans
+	// builds their blocks. Until then, queries read those spans from the other ingester.
 	BuildAfter time.Duration `yaml:"build_after" min:"5s"`
 	// RecoverFromWAL names the tenants whose flushed spans are replayed at this start if
 	// they are still in the WAL and the manifest does not cover them; "*" names all.
@@ -35,26 +33,24 @@ type Config struct {
 	RecoverFromWAL []string `yaml:"recover_from_wal"`
 }
 
-// allTenants stands for every tenant in Config.RecoverFromWAL.
+// allTenants means every tenant in Config.RecoverFromWAL.
 const allTenants = "*"
 
-// LogConfig bounds the write-ahead log.
+// LogConfig sets the limits of the WAL.
 type LogConfig struct {
 	// SegmentBytes is the size at which a segment file is sealed.
 	SegmentBytes setting.Bytes `yaml:"segment_bytes" min:"64KiB"`
-	// MaxBytes is the disk budget; above it pushes are refused and may be retried.
+	// MaxBytes is the disk budget of the WAL. Above it, pushes are refused with a retryable error.
 	MaxBytes setting.Bytes `yaml:"max_bytes" min:"2*segment_bytes"`
-	// MaxTenantBytes bounds what one tenant has in the log that is in no block yet, so
-	// that one whose blocks cannot be stored does not stop the others; 0: no bound of
-	// its own.
+	// MaxTenantBytes limits one tenant's WAL data that is not in a block yet, so that a tenant whose
+	// blocks cannot be stored does not block the others. 0 means no per-tenant limit.
 	MaxTenantBytes setting.Bytes `yaml:"max_tenant_bytes" min:"0"`
-	// MinFreeBytes is left free on the disk; below it pushes are refused and may
-	// be retried.
+	// MinFreeBytes is the disk space to keep free. Below it, pushes are refused with a retryable error.
 	MinFreeBytes setting.Bytes `yaml:"min_free_bytes" min:"0"`
 }
 
-// DefaultConfig keeps at most 1 GiB of live columns and 8 GiB of log, and cuts
-// blocks at 200 MiB of columns, or after 5 minutes.
+// DefaultConfig allows 1 GiB of live spans and 8 GiB of WAL, and cuts blocks at 200 MiB of columns or
+// after 5 minutes.
 func DefaultConfig() Config {
 	return Config{
 		MaxLiveBytes: 1 << 30, MaxPortionBytes: 64 << 20,
@@ -64,7 +60,7 @@ func DefaultConfig() Config {
 	}
 }
 
-// Validate reports the first value that cannot work, by its key.
+// Validate reports the first invalid value and names its key.
 func (c *Config) Validate() error {
 	for _, name := range c.RecoverFromWAL {
 		if _, err := tenant.Parse(name); err != nil {

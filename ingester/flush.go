@@ -17,8 +17,8 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// Flush cuts all heads. It returns when everything that was pushed before is in blocks of the
-// manifest, and this ingester and the replicas that answer have recorded that on their disks.
+// Flush cuts all heads. It returns when all earlier pushes are in blocks of the manifest, and both this
+// ingester and the reachable replicas have recorded that on disk.
 func (i *Ingester) Flush(ctx context.Context) error {
 	began := time.Now()
 	i.follower.CheckReplayed(ctx)

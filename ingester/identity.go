@@ -14,7 +14,7 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// logFolder is the folder of the WAL below the ingester's.
+// logFolder is the WAL's subdirectory in the ingester's directory.
 const logFolder = "log"
 
 // StoredName returns the name of the ingester whose data is in dir, or "" if there is none. An
@@ -47,7 +47,7 @@ func (i *Ingester) loadIdentity(log *wal.Log, r *roster.Roster) (err error) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), rosterTimeout)
 	defer cancel()
-	list, _ := r.Read(ctx, 0) // after an error the list is empty
+	list, _ := r.Read(ctx, 0) // after an error the roster is empty
 	e := list.Find(i.self)
 	if e == nil || e.Position <= uint64(log.Next()) {
 		return nil
@@ -62,6 +62,6 @@ func (i *Ingester) loadIdentity(log *wal.Log, r *roster.Roster) (err error) {
 	return nil
 }
 
-// ReportPosition writes to the roster how far the WAL has come, so that older copies of the data
-// directory are recognised. Run does that from time to time; call it once more at a clean stop.
+// ReportPosition writes the current WAL position to the roster, so that older copies of the data directory
+// can be detected. Run does this periodically. Call it once more during a clean shutdown.
 func (i *Ingester) ReportPosition(ctx context.Context) { i.member.ReportPosition(ctx) }

@@ -19,18 +19,18 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// newIncarnation makes an ingester another one although it has its log: the log lacks
-// acknowledged spans, because it is damaged or an outdated copy. The others treat it like one
-// that has lost its disk: they answer for what it lacks, and build that (R3).
+// newIncarnation gives an ingester a new incarnation although it still has its WAL. This is needed when
+// the WAL lacks acknowledged spans, because it is damaged or an outdated copy. The other ingesters treat
+// the old incarnation like a lost disk: they serve and build the spans that it lacks (R3).
 type newIncarnation struct {
 	Incarnation uuid.UUID `json:"incarnation"`
-	// Damage are the ranges of the log, by position, that are behind it.
+	// Damage lists the damaged ranges of WAL positions that led to this incarnation.
 	Damage [][2]wal.Position `json:"damage"`
 }
 
 const incarnationFile = "incarnation.json"
 
-// readIncarnation returns what write has left in dir, an empty one if it was never called.
+// readIncarnation returns the value that write stored in dir, or a zero value if there is none.
 func readIncarnation(disk vfs.FS, dir string) (n newIncarnation, err error) {
 	name := path.Join(dir, incarnationFile)
 	raw, err := statefile.Read(disk, name)
@@ -51,12 +51,12 @@ func decodeIncarnation(raw []byte) (n newIncarnation, err error) {
 		return n, err
 	}
 	d := json.NewDecoder(bytes.NewReader(raw))
-	d.DisallowUnknownFields() // the first ones had no checksum
+	d.DisallowUnknownFields() // early files had no checksum
 	err = d.Decode(&n)
 	return n, err
 }
 
-// write replaces the file in dir, durably.
+// write durably replaces the file in dir.
 func (n *newIncarnation) write(disk vfs.FS, dir string) error {
 	raw, err := json.Marshal(n)
 	if err != nil {
@@ -65,9 +65,9 @@ func (n *newIncarnation) write(disk vfs.FS, dir string) error {
 	return statefile.Replace(disk, path.Join(dir, incarnationFile), backend.Seal(raw))
 }
 
-// classifyDamage says what answers have to name of the damage that was found in the log. An
-// ingester that is alone names all: nobody else has the spans. One of several names it until
-// the next start, when it is another one.
+// classifyDamage returns the WAL damage that query results must report. A single ingester reports all
+// damage, because nobody else has the spans. An ingester with replicas reports it until its next start,
+// when it becomes a new incarnation.
 func (i *Ingester) classifyDamage(found []wal.Damage) (named []storage.FailedSource, err error) {
 	replicas := i.member.Cluster().Replicas
 	for _, d := range found {
@@ -78,7 +78,7 @@ func (i *Ingester) classifyDamage(found []wal.Damage) (named []storage.FailedSou
 			}
 			i.renewed.Damage = append(i.renewed.Damage, at)
 		}
-		// Whose spans they were cannot be known: every tenant is told.
+		// The tenant of the lost spans is unknown, so the damage is reported to every tenant.
 		if len(named) < live.MaxNamed {
 			named = append(named, storage.FailedSource{Name: "log segment " + d.Segment, Reason: d.String()})
 		}

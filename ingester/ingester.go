@@ -1,20 +1,19 @@
-// Package ingester makes spans durable and findable. A portion goes to the log
-// and, while the disk syncs it, into the live columns of its tenant; the push
-// is answered when both are done. Live columns are cut into blocks of whole
-// portions in the order of the log; what a block of the list covers is dropped
-// from the log. After a start the rest of the log is replayed into the columns
-// while pushes and queries are served.
+// Package ingester makes spans durable and queryable. It appends each portion to the WAL and, during the
+// fsync, decodes it into the live columns of its tenant. The push is acknowledged when both are done. Live
+// columns are cut into blocks, which hold whole portions in WAL order. Once a block is in the manifest,
+// its portions are dropped from the WAL. After a restart, the remaining WAL is replayed into the columns
+// while the ingester already serves pushes and queries.
 //
-// An Ingester is a peer.Peer, and joins what the packages beneath it do:
+// An Ingester is a peer.Peer. It connects these subpackages:
 //
-//	           membership    who the others are: entering the roster, leaving, declaring lost
-//	ingester ─ standby       what others build: asking for it, reading it, taking it over
-//	           live          what is built here: columns, staged blocks, adding them to the list
-//	           ledger        what each portion is for
-//	           flushed       which portions are flushed, whatever becomes of the manifest
-//	           portionlog    portions and roles in the log ─ wal
+//	membership   joins and leaves the roster, and declares other ingesters lost
+//	standby      follows, serves and takes over portions that other ingesters build
+//	live         holds live columns and staged blocks, and adds blocks to the manifest
+//	ledger       tracks this ingester's role for each portion
+//	flushed      records flushed portions, independently of the manifest
+//	portionlog   stores portions and roles in the WAL (package wal)
 //
-// Each imports only what is below it; membership and standby do not know each other.
+// Each package imports only packages below it. Packages membership and standby do not import each other.
 package ingester
 
 import (
@@ -46,18 +45,19 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// Options are what an Ingester is built from beside its Config.
+// Options holds the dependencies and settings of an Ingester that are not in its Config.
 type Options struct {
-	Name      string // of this ingester, unless its data has one: see StoredName
+	Name      string // used unless the data directory has a name; see StoredName
 	ClusterID string
-	// Roster is read once, to recognise an outdated copy of the data. nil: there is no cluster.
+	// Roster is read once, to detect an outdated copy of the data directory. It is nil outside a cluster.
 	Roster *roster.Roster
-	// Stage is where blocks are built that go to a store elsewhere, a folder of the
-	// local disk. nil: they are built where they stay.
+	// Stage is a local directory in which blocks are built before they are uploaded to a remote store. If
+	// it is nil, blocks are built directly in the store.
 	Stage backend.Store
-	// Writes are the versions of what it writes; nil: the newest, as nobody else reads it.
+	// Writes returns the format versions to write. If it is nil, no other process reads the data and the
+	// newest versions are written.
 	Writes     func() versions.Set
-	Limits     *limits.Source // of the tenants; nil: there are none
+	Limits     *limits.Source // per-tenant limits; nil means none
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer // may be nil
 }
@@ -76,19 +76,19 @@ type Ingester struct {
 	spans    *live.Spans
 
 	disk    vfs.FS
-	dir     string // of the ingester on disk
+	dir     string // the ingester's directory on disk
 	self    portion.Identity
 	renewed newIncarnation
-	report  wal.Report             // valid once the log has been read
-	damage  []storage.FailedSource // of report, as answers name it
+	report  wal.Report             // valid after replay
+	damage  []storage.FailedSource // the damage in report, as query results show it
 
-	closing sync.RWMutex   // held to close, and by pushes as they begin
-	pushes  sync.WaitGroup // those under way; grows only while closing is held
+	closing sync.RWMutex   // held by Close, and by each push while it begins
+	pushes  sync.WaitGroup // pushes in flight; incremented only while closing is held
 	closed  atomic.Bool    // Close was called
 }
 
-// Open opens the ingester's data below dir; its blocks go to blocks. Run must be
-// called to read the log and to build.
+// Open opens the ingester's data in dir. The ingester adds its blocks to blocks. Call Run to replay the
+// WAL and to build blocks.
 func Open(fs vfs.FS, dir string, cfg Config, blocks *blocklist.List, opts Options) (*Ingester, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("ingester.%w", err)
@@ -139,7 +139,7 @@ func Open(fs vfs.FS, dir string, cfg Config, blocks *blocklist.List, opts Option
 func openLog(fs vfs.FS, dir string, cfg *Config, opts *Options) (*wal.Log, error) {
 	minFree := int64(cfg.Log.MinFreeBytes)
 	if minFree == 0 {
-		minFree = -1 // none; in wal.Options, 0 is the default
+		minFree = -1 // no minimum; in wal.Options, 0 selects the default
 	}
 	return wal.Open(fs, dir, wal.Options{
 		SegmentBytes: int64(cfg.Log.SegmentBytes), MaxBytes: int64(cfg.Log.MaxBytes), MinFree: minFree,
@@ -152,22 +152,22 @@ func openLog(fs vfs.FS, dir string, cfg *Config, opts *Options) (*wal.Log, error
 // Identity is the ingester's name and the incarnation of its data directory.
 func (i *Ingester) Identity() portion.Identity { return i.self }
 
-// Cluster is what an ingester needs to know of the others.
+// Cluster describes the other ingesters and how to reach them.
 type Cluster = membership.Cluster
 
-// Join makes the ingester one of several. Call it before Run, and before the first push;
-// without it the ingester is alone. Pushes are refused until Run has put it into the
-// roster, and no query goes by an older one.
+// Join makes the ingester part of a cluster. Call it before Run and before the first push. Without it the
+// ingester runs alone. Pushes are refused until Run has added the ingester to the roster and no query can
+// still use an older roster.
 func (i *Ingester) Join(c Cluster) {
 	i.member.Join(c)
 	i.follower.Join(c.Ring, c.Roster, c.Quorum())
 }
 
-// Ready returns why pushes are refused, nil if they are not.
+// Ready returns why pushes are refused, or nil if they are accepted.
 func (i *Ingester) Ready() error { return i.member.Ready() }
 
-// Run replays the log and builds blocks until ctx ends. It returns early if the
-// log fails, or proves to be an outdated copy: the process must then stop.
+// Run replays the WAL and builds blocks until ctx ends. It returns early if the WAL fails or turns out to
+// be an outdated copy. The process must then stop.
 func (i *Ingester) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
@@ -194,13 +194,12 @@ func (i *Ingester) Run(ctx context.Context) error {
 	}
 }
 
-// Leave takes no more spans, and returns when nobody needs this ingester any more: it can be
-// stopped for good. If ctx ends before, or the process, the next start takes it back.
+// Leave stops accepting spans, and returns when the ingester is no longer needed and can be removed
+// permanently. If ctx or the process ends first, the ingester rejoins at its next start.
 func (i *Ingester) Leave(ctx context.Context) error { return i.member.Leave(ctx) }
 
-// Close refuses further pushes, waits for those under way, and closes the log.
-// What was acknowledged is in a block, or in the log and comes back at the next
-// start.
+// Close refuses new pushes, waits for those in flight, and closes the WAL. Every acknowledged span is then
+// either in a block, or in the WAL to be replayed at the next start.
 func (i *Ingester) Close() error {
 	i.closing.Lock()
 	i.member.Stop()

@@ -29,7 +29,7 @@ func (i *Ingester) Holds(ctx context.Context, ask []portion.Set) ([]peer.Held, e
 		h.Building, h.Logged = i.ledger.Has(s.Stream, s.Seqs)
 		rest := s.Seqs.Without(h.Building)
 		if replaying && len(rest) > 0 {
-			return nil, errReplaying // its role may come yet, or the portion
+			return nil, errReplaying // replay may still find the portion or its role
 		}
 		if rest = rest.Without(h.Logged); len(rest) == 0 {
 			continue
@@ -42,8 +42,8 @@ func (i *Ingester) Holds(ctx context.Context, ask []portion.Set) ([]peer.Held, e
 		if of := list.Stream(&c); of != nil {
 			h.Covered, h.Version = rest.Intersect(of.Intervals), of.Version
 		}
-		// The manifest may have been replaced since these were flushed, so the version in which
-		// that happened means nothing. A query that plans with this one misses nothing of them.
+		// The manifest may have been replaced since these portions were flushed, so the version of that
+		// flush is meaningless. A query that plans with the current version misses none of them.
 		if more := i.flushed.Among(portion.Set{Stream: s.Stream, Seqs: rest.Without(h.Covered)}); len(more) > 0 {
 			h.Covered, h.Version = h.Covered.Union(more), max(list.Version, i.Dropped(s.Tenant))
 			if h.Version == 0 { // older releases then ignore Covered, and would build these again

@@ -12,8 +12,8 @@ import (
 	"github.com/clewtrace/clew/storage/reasons"
 )
 
-// Push implements peer.Peer. The builder of a portion decodes it while the disk syncs;
-// the other owners only log it.
+// Push implements peer.Peer. The builder of a portion decodes it during the fsync. The other owners only
+// write it to their WALs.
 func (i *Ingester) Push(ctx context.Context, p *portion.Portion) (portion.Receipt, error) {
 	if err := i.beginPush(); err != nil {
 		return portion.Receipt{}, err
@@ -63,7 +63,7 @@ func (i *Ingester) Promote(ctx context.Context, id portion.ID) (portion.Receipt,
 		}
 		if r, err := a.Wait(ctx); err != nil || r.Builds {
 			return r, err
-		} // it has just been logged
+		} // it has just been written to the WAL
 	}
 }
 
@@ -76,8 +76,8 @@ func (i *Ingester) Full() *portion.Refusal {
 	return i.spans.Full()
 }
 
-// beginPush lets Close wait for a push until pushes.Done is called. An error means that the
-// ingester takes none.
+// beginPush registers a push, so that Close waits until pushes.Done is called. It returns an error if the
+// ingester accepts no pushes.
 func (i *Ingester) beginPush() error {
 	i.closing.RLock()
 	defer i.closing.RUnlock()
@@ -88,7 +88,7 @@ func (i *Ingester) beginPush() error {
 	return nil
 }
 
-// keep logs a portion that another owner builds.
+// keep writes a portion that another owner builds to the WAL.
 func (i *Ingester) keep(a *ledger.Arrival, p *portion.Portion) (*wal.Commit, func(), error) {
 	pos, size, commit, err := i.log.Append(p)
 	if err != nil {
@@ -101,8 +101,8 @@ func (i *Ingester) keep(a *ledger.Arrival, p *portion.Portion) (*wal.Commit, fun
 	}, nil
 }
 
-// awaitCommit ends an arrival when its record is durable, or never will be, also if the caller
-// does not wait for that.
+// awaitCommit ends an arrival when its record is durable or has failed. It does so even if the caller
+// stops waiting.
 func (i *Ingester) awaitCommit(ctx context.Context, a *ledger.Arrival, c *wal.Commit, logged func()) (portion.Receipt, error) {
 	end := func(err error) {
 		if err != nil {
@@ -120,14 +120,14 @@ func (i *Ingester) awaitCommit(ctx context.Context, a *ledger.Arrival, c *wal.Co
 	return a.Wait(ctx)
 }
 
-// fail ends an arrival that is not logged, and returns what its senders are told.
+// fail ends an arrival that was not written to the WAL, and returns the error for its senders.
 func (i *Ingester) fail(a *ledger.Arrival, err error) error {
 	err = i.refusal(err)
 	i.ledger.Fail(a, err)
 	return err
 }
 
-// refusal turns errors of the log that pass into refusals, and counts these.
+// refusal converts temporary WAL errors into refusals, and counts all refusals.
 func (i *Ingester) refusal(err error) error {
 	var full *wal.Full
 	var refused *portion.Refusal

@@ -19,7 +19,7 @@ func (i *Ingester) Recent(ctx context.Context, ask *peer.RecentRequest) (*peer.R
 	if err := i.spans.LearnDropped(ctx, ask.Tenant); err != nil {
 		r.Failed = append(r.Failed, storage.FailedSource{Name: "list of blocks", Reason: "what this ingester dropped before its start is not known: " + err.Error()})
 	}
-	// The ledger before the view: portions go from the first to the second.
+	// Read the ledger before the view, because portions move from the ledger to the view.
 	gaps := i.follower.Gaps(ctx, ask)
 	r.Owners = i.ledger.Owners(ask.Tenant)
 	v, gaps := i.follower.CatchUp(ctx, ask.Tenant, gaps)

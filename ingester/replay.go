@@ -13,8 +13,8 @@ import (
 	"github.com/clewtrace/clew/storage/block"
 )
 
-// replay brings what is in the log into memory, and ends the time in which answers say that it
-// is still read.
+// replay loads the WAL into memory. When it has finished, query results no longer report that the WAL is
+// being replayed.
 func (i *Ingester) replay(ctx context.Context) error {
 	start := time.Now()
 	rep, err := i.readLog(ctx)
@@ -37,26 +37,26 @@ func (i *Ingester) replay(ctx context.Context) error {
 	return nil
 }
 
-// readAhead is how many portions may be decompressed before they are decoded.
-const readAhead = 8
+// decodeQueueSize is how many decompressed portions may wait to be decoded.
+const decodeQueueSize = 8
 
-// readLog reads the log. One goroutine reads and decompresses, another decodes;
-// both wait for memory, which pushes may take first.
+// readLog reads the WAL. One goroutine reads and decompresses records, and another decodes them. Both wait
+// for memory, and pushes have priority.
 func (i *Ingester) readLog(ctx context.Context) (rep wal.Report, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	ahead := make(chan live.LoggedPortion, readAhead)
+	decodeQueue := make(chan live.LoggedPortion, decodeQueueSize)
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		for l := range ahead {
+		for l := range decodeQueue {
 			if err := i.spans.Replay(ctx, &l); err != nil {
 				cancel(err)
 				return
 			}
 		}
 	})
-	rep, err = i.log.WAL.Replay(ctx, func(r wal.Record) error { return i.readRecord(ctx, r, ahead) })
-	close(ahead)
+	rep, err = i.log.WAL.Replay(ctx, func(r wal.Record) error { return i.readRecord(ctx, r, decodeQueue) })
+	close(decodeQueue)
 	wg.Wait()
 	if cause := context.Cause(ctx); cause != nil {
 		return rep, cause
@@ -64,9 +64,9 @@ func (i *Ingester) readLog(ctx context.Context) (rep wal.Report, err error) {
 	return rep, err
 }
 
-// readRecord takes one record apart. What a block covers is dropped unread, and what others
-// build is kept as it is.
-func (i *Ingester) readRecord(ctx context.Context, r wal.Record, ahead chan<- live.LoggedPortion) error {
+// readRecord handles one WAL record. A portion that a block covers is dropped without being decoded. A
+// portion that another ingester builds is only recorded in the ledger.
+func (i *Ingester) readRecord(ctx context.Context, r wal.Record, decodeQueue chan<- live.LoggedPortion) error {
 	switch r.Kind {
 	case portionlog.KindPortion:
 	case portionlog.KindRole:
@@ -83,7 +83,7 @@ func (i *Ingester) readRecord(ctx context.Context, r wal.Record, ahead chan<- li
 	if i.spans.IsInBlock(ctx, p, r.Position) {
 		return nil
 	}
-	// The name counts: after damage an ingester may have another incarnation.
+	// Compare only the name, because an ingester may have a new incarnation after WAL damage.
 	if p.Stream.Builder.Name != i.self.Name {
 		if !i.ledger.AddKept(p.ID(), p.Owners, r.Position, size) {
 			i.log.Drop(id, r.Position) // it was pushed again since the start
@@ -95,21 +95,20 @@ func (i *Ingester) readRecord(ctx context.Context, r wal.Record, ahead chan<- li
 		return nil
 	}
 	select {
-	case ahead <- i.spans.Decompress(p, r.Position):
+	case decodeQueue <- i.spans.Decompress(p, r.Position):
 		return nil
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
 }
 
-// Replayed is closed when the log has been read.
+// Replayed returns a channel that is closed when the WAL replay has finished.
 func (i *Ingester) Replayed() <-chan struct{} { return i.spans.Replayed() }
 
-// Replaying reports whether the log is still being read.
+// Replaying reports whether the WAL is still being replayed.
 func (i *Ingester) Replaying() bool { return i.spans.Replaying() }
 
-// Damage lists what could not be read in the log; it is complete once
-// Replaying is false.
+// Damage lists the unreadable ranges of the WAL. The list is complete once Replaying returns false.
 func (i *Ingester) Damage() []wal.Damage {
 	if i.Replaying() {
 		return nil

@@ -16,24 +16,22 @@ type Stats struct {
 	Log       wal.Stats          `json:"log"`
 	Damage    []wal.Damage       `json:"damage"`
 	Tenants   []live.TenantStats `json:"tenants"`
-	// Kept is what is in the log alone because other ingesters build its blocks.
+	// Kept describes the portions that are only in the WAL, because other ingesters build their blocks.
 	Kept []ledger.Stats `json:"kept"`
 }
 
-// Stats returns the present figures; tenants are sorted by name, and those
-// without live spans left out.
+// Stats returns the current statistics. It lists the tenants that have live spans, sorted by name.
 func (i *Ingester) Stats() Stats {
 	return Stats{Replaying: i.Replaying(), LiveBytes: i.spans.Bytes(), LiveSpans: i.spans.Rows(), Waiting: i.spans.Waiting(),
 		Log: i.log.WAL.Stats(), Damage: i.Damage(), Tenants: i.spans.Stats(), Kept: i.ledger.Stats()}
 }
 
-// LiveBytes is what spans take that are in no block yet.
+// LiveBytes returns the memory used by spans that are not in a block yet.
 func (i *Ingester) LiveBytes() int64 { return i.spans.Bytes() }
 
-// Dropped is the newest version of a tenant's list for whose blocks this ingester has
-// dropped anything: a query that is planned with an older one has to be planned again. It
-// only grows.
+// Dropped returns the newest version of a tenant's manifest for whose blocks this ingester has dropped
+// spans. A query that was planned with an older version must be planned again. The value never decreases.
 func (i *Ingester) Dropped(id tenant.ID) uint64 { return i.spans.View(id).Dropped }
 
-// Behind reports that blocks are built more slowly than spans come.
+// Behind reports whether spans arrive faster than blocks are built.
 func (i *Ingester) Behind() bool { return i.spans.IsBehind() }

@@ -30,8 +30,8 @@ import (
 )
 
 const (
-	// keepBuilt is how long an ingester remembers what it flushed itself, for replicas that were
-	// down at the time. A manifest remembers an idle stream equally long.
+	// keepBuilt is how long an ingester keeps entries for its own flushes, for replicas that were down at
+	// the time. A manifest keeps an idle stream for the same time.
 	keepBuilt = 7 * 24 * time.Hour
 	// maxEntries bounds the journal after a compaction. The oldest entries go first.
 	maxEntries = 100_000
@@ -41,7 +41,7 @@ const (
 	syncEvery = time.Second
 )
 
-// WAL is what a Journal needs to know of the log.
+// WAL is the part of the WAL that a Journal needs.
 type WAL interface {
 	// Next is the position of the next record.
 	Next() wal.Position
@@ -49,7 +49,7 @@ type WAL interface {
 	Oldest() wal.Position
 }
 
-// Role says how an ingester came by portions.
+// Role says whether an ingester built a portion or only held a replica of it.
 type Role bool
 
 // A builder's entries outlive its WAL records, because replicas ask about them.

@@ -24,7 +24,7 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// Instance is a running ingester. Stop ends it; its data stay.
+// Instance is a running ingester. Stop ends it and keeps its data.
 type Instance struct {
 	*ingester.Ingester
 	Blocks *blocklist.List
@@ -35,7 +35,7 @@ type Instance struct {
 	close func() error
 }
 
-// Open opens the data below dir and returns once the log has been read.
+// Open opens the data in dir and returns after the WAL has been replayed.
 func Open(t testing.TB, fs vfs.FS, dir string, cfg ingester.Config) *Instance {
 	t.Helper()
 	i, err := TryOpen(t, fs, dir, cfg)
@@ -50,17 +50,17 @@ func TryOpen(t testing.TB, fs vfs.FS, dir string, cfg ingester.Config) (*Instanc
 	return OpenOn(t, fs, dir, cfg, nil)
 }
 
-// OpenOn is TryOpen with blocks that go to a store elsewhere, which stays open.
+// OpenOn is TryOpen with a separate store for blocks. The instance does not close that store.
 func OpenOn(t testing.TB, fs vfs.FS, dir string, cfg ingester.Config, store backend.Store) (*Instance, error) {
 	return OpenWith(t, fs, dir, cfg, Options{Name: "i", Store: store})
 }
 
-// Options of an ingester that is one of several.
+// Options configures an ingester that is part of a cluster.
 type Options struct {
 	Name  string
-	Store backend.Store            // where blocks go; nil: the disk
+	Store backend.Store            // where blocks are stored; nil means the local disk
 	Join  func(*ingester.Ingester) // called before it runs; may be nil
-	// Roster, Limits and Registerer are the ingester's.
+	// Roster, Limits and Registerer are passed to the ingester.
 	Roster     *roster.Roster
 	Limits     *limits.Source
 	Registerer prometheus.Registerer
@@ -111,14 +111,13 @@ func OpenWith(t testing.TB, fs vfs.FS, dir string, cfg ingester.Config, o Option
 	}
 }
 
-// Kill ends the instance without caring how: what is left on the file system is
-// what counts.
+// Kill stops the instance and tolerates errors. Only the state left on the file system matters.
 func (i *Instance) Kill() {
 	i.stop()
 	if err := <-i.done; err != nil {
 		i.t.Logf("killed: %v", err)
 	}
-	_ = i.close() // the files may be beyond closing
+	_ = i.close() // closing the files may fail
 }
 
 // Ended waits until the ingester ends by itself, closes it, and returns why it ended.
@@ -127,7 +126,7 @@ func (i *Instance) Ended() error {
 	return errors.Join(<-i.done, i.close())
 }
 
-// List returns the tenant's list of blocks as it is now.
+// List returns the tenant's current manifest.
 func (i *Instance) List(id tenant.ID) *manifest.State {
 	i.t.Helper()
 	s, err := i.Blocks.View(context.Background(), id, 0)
@@ -137,7 +136,7 @@ func (i *Instance) List(id tenant.ID) *manifest.State {
 	return s
 }
 
-// Metas reads what the blocks of the tenant's list say of themselves.
+// Metas reads the metadata of the blocks in the tenant's manifest.
 func (i *Instance) Metas(id tenant.ID) []*block.Meta {
 	i.t.Helper()
 	var out []*block.Meta
@@ -155,7 +154,7 @@ func (i *Instance) Metas(id tenant.ID) []*block.Meta {
 	return out
 }
 
-// Live returns what is in no block of a version of the list.
+// Live returns the spans that are in no block of the given manifest version.
 func (i *Instance) Live(id tenant.ID, version uint64) *peer.Recent {
 	r, err := i.Recent(context.Background(), &peer.RecentRequest{Tenant: id, Version: version})
 	if err != nil {
@@ -164,7 +163,7 @@ func (i *Instance) Live(id tenant.ID, version uint64) *peer.Recent {
 	return r
 }
 
-// Spans returns the spans of a trace, from every source, once each.
+// Spans returns the deduplicated spans of a trace from all sources.
 func (i *Instance) Spans(id tenant.ID, tid trace.ID) (*trace.Trace, error) {
 	ctx := context.Background()
 	for atLeast := uint64(0); ; atLeast++ {

@@ -8,9 +8,9 @@ import (
 	"github.com/clewtrace/clew/storage/block"
 )
 
-// Arrival is a portion on its way into the log, or a kept one whose role is. Whoever
-// brings the same again waits for the outcome of the first: nothing is acknowledged
-// before it is durable, nor decoded twice (R3).
+// Arrival tracks a pending WAL write, either of a new portion or of the new role for a kept portion. A
+// repeated request for the same portion waits for the outcome of the first. So a portion is never
+// acknowledged before it is durable, and never decoded twice (R3).
 type Arrival struct {
 	id      portion.ID
 	done    chan struct{}
@@ -18,7 +18,7 @@ type Arrival struct {
 	err     error
 }
 
-// Wait returns what became of the portion.
+// Wait waits for the outcome of the arrival and returns it.
 func (a *Arrival) Wait(ctx context.Context) (portion.Receipt, error) {
 	select {
 	case <-a.done:
@@ -28,8 +28,8 @@ func (a *Arrival) Wait(ctx context.Context) (portion.Receipt, error) {
 	}
 }
 
-// Arrive begins the logging of a portion. first is true for one caller, who must end it
-// by Built, Kept or Failed; the others wait.
+// Arrive starts writing a portion to the WAL. first is true for exactly one caller, which must end the
+// arrival with FinishBuilder, FinishKept or Fail. Other callers wait for it.
 func (l *Ledger) Arrive(id portion.ID) (a *Arrival, first bool) {
 	l.update(id.Stream, func(st *stream) {
 		if a = st.arrival(id.Seq); a != nil {
@@ -44,8 +44,8 @@ func (l *Ledger) Arrive(id portion.ID) (a *Arrival, first bool) {
 	return a, first
 }
 
-// Promote begins the building of a portion that is kept for others. Without an Arrival
-// the portion is not there; otherwise it is as with Arrive.
+// Promote starts building a portion that is kept for another builder. It returns a nil Arrival if this
+// ingester does not have the portion. Otherwise it works like Arrive.
 func (l *Ledger) Promote(id portion.ID) (k Kept, a *Arrival, first bool) {
 	l.update(id.Stream, func(st *stream) {
 		if a = st.arrival(id.Seq); a != nil {
@@ -59,7 +59,7 @@ func (l *Ledger) Promote(id portion.ID) (k Kept, a *Arrival, first bool) {
 	return k, a, first
 }
 
-// arrival returns the Arrival of a portion that is on its way, or is built here.
+// arrival returns the Arrival of a portion that is being written or is built here, and nil for any other.
 func (st *stream) arrival(seq uint64) *Arrival {
 	if a := st.arriving[seq]; a != nil {
 		return a
@@ -91,19 +91,19 @@ func (st *stream) arrive(id portion.ID) *Arrival {
 	return a
 }
 
-// FinishBuilder ends an arrival: this ingester builds the portion.
+// FinishBuilder ends an arrival and records that this ingester builds the portion.
 func (l *Ledger) FinishBuilder(a *Arrival, rejected map[string]int) {
 	l.finish(a, portion.Receipt{Builds: true, Rejected: rejected}, nil, func(st *stream) {
 		st.addBuilding(block.Intervals{{From: a.id.Seq, To: a.id.Seq}})
 	})
 }
 
-// FinishKept ends an arrival: others build the portion.
+// FinishKept ends an arrival and records that another ingester builds the portion.
 func (l *Ledger) FinishKept(a *Arrival, followers []portion.Identity, at wal.Position, size int64) {
 	l.finish(a, portion.Receipt{}, nil, func(st *stream) { st.addKept(l, a.id, followers, at, size) })
 }
 
-// Fail ends an arrival: what was to be logged is not.
+// Fail ends an arrival whose record was not written to the WAL.
 func (l *Ledger) Fail(a *Arrival, err error) {
 	l.finish(a, portion.Receipt{}, err, func(*stream) {})
 }

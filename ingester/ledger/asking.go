@@ -10,19 +10,18 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Group are portions kept for others that have the same owners.
+// Group is a set of kept portions that have the same owners.
 type Group struct {
 	Stream portion.Stream
 	Owners []portion.Identity // in rank order, the designated builder first
-	Rank   int                // of this ingester
+	Rank   int                // this ingester's rank
 	Seqs   block.Intervals
-	// Settled are those of Seqs that came so long ago that every owner has got them by
-	// now that ever will.
+	// Settled is the subset of Seqs that arrived so long ago that no further owner can still receive them.
 	Settled block.Intervals
 }
 
-// Groups returns what the owners are to be asked about: all that is kept for others, or
-// only what nobody is known to build.
+// Groups returns the portions to ask the other owners about. If all is set, it returns every kept portion.
+// Otherwise it returns only the portions without a known builder.
 func (l *Ledger) Groups(all bool, settled time.Duration) (out []Group) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -48,8 +47,8 @@ func (l *Ledger) Groups(all bool, settled time.Duration) (out []Group) {
 	return out
 }
 
-// SetBuilder notes that an owner builds portions, or, with a rank below 0, that nobody is
-// known to. Its role is durable: it goes on after a crash (R9).
+// SetBuilder records that the owner with the given rank builds some portions. A negative rank means that
+// no builder is known. A builder's role is durable, so it keeps building after a crash (R9).
 func (l *Ledger) SetBuilder(g *Group, seqs block.Intervals, rank int) {
 	now := time.Since(l.began)
 	l.update(g.Stream, func(st *stream) {
@@ -65,7 +64,7 @@ func (l *Ledger) SetBuilder(g *Group, seqs block.Intervals, rank int) {
 	})
 }
 
-// SetEarlierFollower notes that a follower which comes before this one has portions too.
+// SetEarlierFollower records that a follower ranked before this one also has some portions.
 func (l *Ledger) SetEarlierFollower(g *Group, seqs block.Intervals, rank int) {
 	now := time.Since(l.began)
 	l.update(g.Stream, func(st *stream) {
@@ -81,29 +80,30 @@ func (l *Ledger) SetEarlierFollower(g *Group, seqs block.Intervals, rank int) {
 	})
 }
 
-// Gap are portions that are in no live columns, and that a query would miss if this
-// ingester were silent.
+// Gap is a set of portions that are not in live columns, and that a query would miss unless this ingester
+// serves them.
 type Gap struct {
 	portion.Set
-	Rank int // of this ingester among the owners
+	Rank int // this ingester's rank among the owners
 }
 
-// IsTakenOver reports whether this ingester builds them by now, and has still to read its log.
+// IsTakenOver reports whether this ingester has become the builder of the portions, but has not yet read
+// them from its WAL.
 func (g Gap) IsTakenOver() bool { return g.Rank == 0 }
 
-// maxAnswerDelay is for how long an ingester's answer to a query is waited for, and more. What was
-// heard that long before the query began to ask was heard before any answer to it.
+// maxAnswerDelay is longer than a query waits for an ingester's response. Anything learned this long
+// before a query started was learned before any ingester responded to that query.
 const maxAnswerDelay = 2 * time.Second
 
-// Gaps returns those of a tenant, for a query that began to ask some ingesters a while ago.
-// It may be silent about a portion if the query asks (R12)
+// Gaps returns a tenant's gaps for a query that started asking ingesters the given time ago. This ingester
+// may omit a portion if the query also asks any of the following (R12):
 //
-//   - the owner that builds it,
-//   - or all owners: then one builds it, or nobody was told that it is safe,
-//   - or a follower that comes before this one and has it: that one cannot be silent for a
-//     reason that does not hold here.
+//   - The owner that builds it.
+//   - All owners. Then one of them builds it, or it was never acknowledged.
+//   - A follower that is ranked before this one and has the portion. Any reason
+//     for that follower to omit the portion also applies here.
 //
-// What another one has said counts only if it did before the query asked it.
+// Information from another owner counts only if it arrived before the query asked that owner.
 func (l *Ledger) Gaps(id tenant.ID, asked func(portion.Identity) bool, since time.Duration) (out []Gap) {
 	proven := time.Since(l.began) - since - maxAnswerDelay
 	l.eachStream(id, func(s portion.Stream, st *stream) {
@@ -120,7 +120,7 @@ func (l *Ledger) Gaps(id tenant.ID, asked func(portion.Identity) bool, since tim
 		}
 		add(st.takenOver, 0, func(*Kept) bool { return true })
 		for _, g := range st.groups {
-			silent, all := make([]bool, len(g.owners)), true // if that owner builds
+			silent, all := make([]bool, len(g.owners)), true // silent[k]: omit a portion if owner k builds it
 			for k, o := range g.owners {
 				silent[k] = k != g.rank && asked(o)
 				all = all && (silent[k] || k == g.rank)
@@ -137,7 +137,7 @@ func (l *Ledger) Gaps(id tenant.ID, asked func(portion.Identity) bool, since tim
 	return out
 }
 
-// Owners returns the other owners of what is kept of a tenant for others.
+// Owners returns the other owners of a tenant's kept portions.
 func (l *Ledger) Owners(id tenant.ID) (out []portion.Identity) {
 	seen := map[portion.Identity]bool{l.self: true}
 	l.eachStream(id, func(_ portion.Stream, st *stream) {
@@ -153,15 +153,15 @@ func (l *Ledger) Owners(id tenant.ID) (out []portion.Identity) {
 	return out
 }
 
-// Stats is what is kept in the log instead of in live columns, for one builder.
+// Stats counts the portions of one builder that are only in the WAL and not in live columns.
 type Stats struct {
 	Builder  portion.Identity
-	State    string // building: it has said so; unknown: nobody has; taken over: this ingester will
+	State    string // "building" (confirmed), "unknown" (no builder confirmed) or "taken over" (by this ingester)
 	Portions int
-	Bytes    int64 // of the log
+	Bytes    int64 // size in the WAL
 }
 
-// Stats returns the present figures, by name of the builder and state.
+// Stats returns the current counts, sorted by builder name and state.
 func (l *Ledger) Stats() []Stats {
 	type key struct {
 		builder portion.Identity

@@ -9,23 +9,23 @@ import (
 	"github.com/clewtrace/clew/storage/block"
 )
 
-// Kept is a portion that is in the log, and not in live columns.
+// Kept is a portion that is in the WAL but not in live columns.
 type Kept struct {
 	Seq          uint64
-	At           wal.Position  // of its record
-	Size         int64         // of its record, in bytes
-	arrivedAt    time.Duration // of the ledger when the portion came
-	builder      int8          // rank of the owner that builds it; noOwner: none has said so
-	builderSince time.Duration // age of the ledger when it said so
-	// earlier is the rank of a follower that comes before this one and has the portion too;
-	// earlierSince is the age of the ledger when it said so.
+	At           wal.Position  // position of its record
+	Size         int64         // size of its record in bytes
+	arrivedAt    time.Duration // age of the ledger when the portion arrived
+	builder      int8          // rank of the builder, or noOwner if none has confirmed
+	builderSince time.Duration // age of the ledger when the builder confirmed
+	// earlier is the rank of a follower that precedes this one and also has the portion. earlierSince is
+	// the age of the ledger when that follower confirmed it.
 	earlier      int8
 	earlierSince time.Duration
 }
 
 const noOwner = -1
 
-// records are kept portions by number. They come nearly in order.
+// records holds kept portions sorted by sequence number. Portions arrive almost in order.
 type records []Kept
 
 func (r records) search(seq uint64) (int, bool) {
@@ -41,7 +41,7 @@ func (r *records) insert(k Kept) {
 	}
 }
 
-// each calls fn for those that are in seqs.
+// each calls fn for each portion that is in seqs.
 func (r records) each(seqs block.Intervals, fn func(k *Kept)) {
 	for _, v := range seqs {
 		for i, _ := r.search(v.From); i < len(r) && r[i].Seq <= v.To; i++ {
@@ -50,10 +50,10 @@ func (r records) each(seqs block.Intervals, fn func(k *Kept)) {
 	}
 }
 
-// remove takes those out that are in seqs.
+// remove removes and returns the portions that are in seqs.
 func (r *records) remove(seqs block.Intervals) (out []Kept) {
 	r.each(seqs, func(k *Kept) { out = append(out, *k) })
-	if gone := out; len(gone) > 0 { // often one of very many
+	if gone := out; len(gone) > 0 { // often a single portion out of very many
 		from, _ := r.search(out[0].Seq)
 		to, _ := r.search(out[len(out)-1].Seq)
 		left := slices.DeleteFunc((*r)[from:to+1:to+1], func(k Kept) bool {

@@ -1,8 +1,7 @@
-// Package ledger knows which portions an ingester has, and what for. Some it builds.
-// The others it keeps while one of their owners builds them; what the owners have said
-// is noted here too. A ledger is in memory alone, and made anew from the log after a
-// start. It sends and reads nothing, so that the rules can be seen at work without a
-// network.
+// Package ledger tracks which portions an ingester has, and its role for each. The ingester builds some
+// portions, and keeps the rest while another owner builds them. The ledger also records what those owners
+// have reported. It exists only in memory and is rebuilt from the WAL at startup. It does no I/O, so the
+// replication rules can be tested without a network.
 package ledger
 
 import (
@@ -16,7 +15,7 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Ledger is safe for concurrent use. No method waits for anything.
+// Ledger is safe for concurrent use. None of its methods block.
 type Ledger struct {
 	self  portion.Identity
 	began time.Time
@@ -25,18 +24,18 @@ type Ledger struct {
 	tenants map[tenant.ID]map[portion.Stream]*stream
 }
 
-// stream is what there is of one stream of portions. All but arriving is durable.
+// stream holds the portions of one stream. All of them are durable, except those in arriving.
 type stream struct {
-	arriving  map[uint64]*Arrival // by number: the outcome is not known yet
-	building  block.Intervals     // in live columns, or in a block that is in no list
-	takenOver records             // this ingester builds them, and has still to decode them
-	groups    []*group            // others build them
+	arriving  map[uint64]*Arrival // pending WAL writes, by sequence number
+	building  block.Intervals     // in live columns, or in a block that is not in the manifest yet
+	takenOver records             // built by this ingester, but not decoded yet
+	groups    []*group            // built by other ingesters
 }
 
-// group are kept portions that have the same owners.
+// group is a set of kept portions that have the same owners.
 type group struct {
 	owners []portion.Identity // in rank order, the designated builder first
-	rank   int                // of this ingester
+	rank   int                // this ingester's rank
 	records
 }
 
@@ -45,7 +44,7 @@ func New(self portion.Identity) *Ledger {
 	return &Ledger{self: self, began: time.Now(), tenants: map[tenant.ID]map[portion.Stream]*stream{}}
 }
 
-// update calls fn for a stream, which is forgotten if there is nothing of it afterwards.
+// update calls fn for a stream, and deletes the stream if it is empty afterwards.
 func (l *Ledger) update(s portion.Stream, fn func(*stream)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -68,8 +67,8 @@ func (l *Ledger) update(s portion.Stream, fn func(*stream)) {
 	}
 }
 
-// AddBuilding notes that this ingester builds portions: they are in live columns, or in a
-// block that is in no list yet.
+// AddBuilding records that this ingester builds some portions. They are in live columns, or in a block
+// that is not in the manifest yet.
 func (l *Ledger) AddBuilding(s portion.Stream, seqs block.Intervals) {
 	l.update(s, func(st *stream) { st.addBuilding(seqs) })
 }
@@ -82,8 +81,8 @@ func (st *stream) addBuilding(seqs block.Intervals) {
 	st.takenOver.remove(seqs)
 }
 
-// AddKept notes a portion that is in the log for others to build. It returns false if the
-// portion is here already.
+// AddKept records a portion in the WAL that another ingester builds. It returns false if the ledger
+// already has the portion.
 func (l *Ledger) AddKept(id portion.ID, followers []portion.Identity, at wal.Position, size int64) (isNew bool) {
 	l.update(id.Stream, func(st *stream) {
 		if found, _ := st.findKept(id.Seq); !found && st.arrival(id.Seq) == nil {
@@ -104,7 +103,7 @@ func (st *stream) addKept(l *Ledger, id portion.ID, followers []portion.Identity
 	st.groups[i].insert(Kept{Seq: id.Seq, At: at, Size: size, arrivedAt: time.Since(l.began), builder: noOwner, earlier: noOwner})
 }
 
-// removeKept takes portions away from those that others build.
+// removeKept removes portions from the groups that other ingesters build.
 func (st *stream) removeKept(seqs block.Intervals) (out []Kept) {
 	for _, g := range st.groups {
 		out = append(out, g.remove(seqs)...)
@@ -112,8 +111,8 @@ func (st *stream) removeKept(seqs block.Intervals) (out []Kept) {
 	return out
 }
 
-// TakeOver notes that this ingester builds kept portions, now that its role is durable. It
-// returns them: their spans are in no live columns yet.
+// TakeOver records that this ingester now builds some kept portions. Call it once the role is durable. It
+// returns the portions, whose spans are not in live columns yet.
 func (l *Ledger) TakeOver(s portion.Stream, seqs block.Intervals) (out []Kept) {
 	l.update(s, func(st *stream) {
 		out = st.removeKept(seqs)
@@ -124,8 +123,8 @@ func (l *Ledger) TakeOver(s portion.Stream, seqs block.Intervals) (out []Kept) {
 	return out
 }
 
-// Drop forgets portions that are in blocks of the list, and returns those that were
-// kept: their records are not needed any more.
+// Drop removes portions that are in blocks of the manifest. It returns the kept portions among them, whose
+// WAL records are no longer needed.
 func (l *Ledger) Drop(s portion.Stream, seqs block.Intervals) (out []Kept) {
 	l.update(s, func(st *stream) {
 		st.building = st.building.Without(seqs)
@@ -134,7 +133,7 @@ func (l *Ledger) Drop(s portion.Stream, seqs block.Intervals) (out []Kept) {
 	return out
 }
 
-// Abort forgets portions that others would build and nobody needs, and returns them.
+// Abort removes and returns kept portions that nobody needs.
 func (l *Ledger) Abort(s portion.Stream, seqs block.Intervals) (out []Kept) {
 	l.update(s, func(st *stream) { out = st.removeKept(seqs) })
 	return out
@@ -153,7 +152,7 @@ func (l *Ledger) Has(s portion.Stream, seqs block.Intervals) (building, logged b
 	return building, logged
 }
 
-// Undecoded returns those portions of a set that are in no live columns.
+// Undecoded returns the portions of a set that are not in live columns.
 func (l *Ledger) Undecoded(s portion.Stream, seqs block.Intervals) (out []Kept) {
 	add := func(k *Kept) { out = append(out, *k) }
 	l.update(s, func(st *stream) {
@@ -165,7 +164,7 @@ func (l *Ledger) Undecoded(s portion.Stream, seqs block.Intervals) (out []Kept) 
 	return out
 }
 
-// TakeOverAll is TakeOver for all kept portions whose records which wants.
+// TakeOverAll is TakeOver for every kept portion whose WAL position satisfies which.
 func (l *Ledger) TakeOverAll(which func(wal.Position) bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -186,13 +185,13 @@ func (l *Ledger) TakeOverAll(which func(wal.Position) bool) {
 	}
 }
 
-// TakenOver is a portion that this ingester builds, and whose spans are in no live columns yet.
+// TakenOver is a portion that this ingester builds, but whose spans are not in live columns yet.
 type TakenOver struct {
 	portion.Stream
 	Kept
 }
 
-// TakenOver returns all of them.
+// TakenOver returns all portions that were taken over and are not decoded yet.
 func (l *Ledger) TakenOver() (out []TakenOver) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -206,7 +205,7 @@ func (l *Ledger) TakenOver() (out []TakenOver) {
 	return out
 }
 
-// Building returns the portions that are in live columns, or in a block that is in no list yet.
+// Building returns the portions that are in live columns, or in a block that is not in the manifest yet.
 func (l *Ledger) Building() (out []portion.Set) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

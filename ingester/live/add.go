@@ -12,8 +12,8 @@ import (
 	"github.com/clewtrace/clew/storage/manifest"
 )
 
-// add puts a staged block into the store and the list. Then its log records are
-// dropped, and a little later the local copy.
+// add uploads a staged block and adds it to the manifest. It then drops the block's WAL records. The local
+// copy is deleted a little later.
 func (s *Spans) add(ctx context.Context, b *stagedBlock) error {
 	if remoteStore := s.stage != s.blocks.Store(); remoteStore {
 		opened, err := s.blocks.BeginBlock(ctx, b.tenant.id)
@@ -41,8 +41,8 @@ func (s *Spans) add(ctx context.Context, b *stagedBlock) error {
 	return nil
 }
 
-// listed ends the life of a staged block that is in the list from version on. Queries that are
-// planned with an older one find it for a while.
+// listed finishes a staged block that is in the manifest from the given version on. For a while, the block
+// is still served to queries that were planned with an older version.
 func (s *Spans) listed(ctx context.Context, b *stagedBlock, version uint64) {
 	b.tenant.mu.Lock()
 	b.listedAt = time.Now()
@@ -53,11 +53,11 @@ func (s *Spans) listed(ctx context.Context, b *stagedBlock, version uint64) {
 	s.keepLocalCopy(b.meta)
 }
 
-// rebuild puts the portions of a block that cannot be added into an open head again, from
-// the log: another block will be built of them.
+// rebuild replays the portions of a block that cannot be added. They go from the WAL into an open head,
+// which later becomes a new block.
 func (s *Spans) rebuild(ctx context.Context, b *stagedBlock, why error) error {
 	select {
-	case <-s.replayed: // only now are all of its records known
+	case <-s.replayed: // the block's records are all known only after replay
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -68,7 +68,7 @@ func (s *Spans) rebuild(ctx context.Context, b *stagedBlock, why error) error {
 	for _, pos := range records {
 		p, err := s.log.Read(pos)
 		if errors.Is(err, wal.ErrMissing) {
-			continue // it could not be written, and nobody was told that it is safe
+			continue // the write failed, so the portion was never acknowledged
 		}
 		if err != nil {
 			return errors.Join(why, err)

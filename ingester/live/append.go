@@ -11,9 +11,9 @@ import (
 	"github.com/clewtrace/clew/storage/reasons"
 )
 
-// Append logs a portion that this ingester builds, and decodes it while the disk syncs. The
-// caller calls logged when the commit is durable, which ends the arrival. Errors: those of the
-// log, and *portion.Refusal.
+// Append writes a portion that this ingester builds to the WAL, and decodes it during the fsync. When the
+// commit is durable, the caller must call logged, which ends the arrival. The error is a WAL error or a
+// *portion.Refusal.
 func (s *Spans) Append(a *ledger.Arrival, p *portion.Portion) (c *wal.Commit, logged func(), err error) {
 	if err := s.checkTenant(p); err != nil {
 		return nil, nil, err
@@ -46,12 +46,12 @@ func (s *Spans) Append(a *ledger.Arrival, p *portion.Portion) (c *wal.Commit, lo
 	}, nil
 }
 
-// promotedPart is the part of the budget of live spans that others can have used up by
-// promoting this ingester. More would take the trouble of one to the next (R5).
+// promotedPart limits promoted portions to 1/promotedPart of the memory budget for live spans. A higher
+// limit would let one ingester's overload spread to the next (R5).
 const promotedPart = 10
 
-// AppendPromoted is Append for a portion that was logged for others to build: what is logged now
-// is its new role.
+// AppendPromoted is Append for a kept portion. The portion is already in the WAL, so only its new role is
+// written.
 func (s *Spans) AppendPromoted(a *ledger.Arrival, id portion.ID, k ledger.Kept) (c *wal.Commit, logged func(), err error) {
 	if have, most := s.promoted.Load(), s.opts.MaxBytes/promotedPart; have >= most {
 		return nil, nil, &portion.Refusal{Reason: reasons.Promotions, RetryAfter: time.Second,
@@ -82,8 +82,8 @@ func (s *Spans) AppendPromoted(a *ledger.Arrival, id portion.ID, k ledger.Kept) 
 	}, nil
 }
 
-// appendToHead decodes a portion of the log into the open head of a tenant, whose lock the
-// caller holds, and cuts the head if it is full.
+// appendToHead decodes a portion into the tenant's open head, and cuts the head if it is full. The caller
+// holds the tenant's lock.
 func (s *Spans) appendToHead(t *tenantState, p *portion.Portion, pos wal.Position, raw []byte) (rejected map[string]int) {
 	h := t.openHead()
 	rejected, bug := s.decode(h, p, raw)
@@ -99,8 +99,8 @@ func (s *Spans) appendToHead(t *tenantState, p *portion.Portion, pos wal.Positio
 	return rejected
 }
 
-// decode appends a portion to the columns of h. Decoding is guarded: what hits a bug takes
-// nothing else with it, and may have left some of its spans.
+// decode appends a portion to the columns of h. It recovers from panics, so a portion that triggers a bug
+// affects no other portion. Some of that portion's spans may remain in h.
 func (s *Spans) decode(h *Head, p *portion.Portion, raw []byte) (rejected map[string]int, bug error) {
 	defer func() {
 		if v := recover(); v != nil {

@@ -12,19 +12,17 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// maxAttempts is how often a portion of the log may end the process before it is not
-// decoded again.
+// maxAttempts is how many times a portion may crash the process before it is no longer decoded.
 const maxAttempts = 2
 
-// attempts notes which portion of the log is being decoded. Bugs that a recover catches
-// need no note; but what ends the process would end the next one too, and then that of
-// the next owner (R8). The file is not synced: it has to outlive the process, not the
-// machine.
+// attempts records on disk which portion is being decoded. A panic that can be recovered does not need
+// this. But a portion that kills the process would also kill it after a restart, and then kill the next
+// owner (R8). The file is not fsynced, because it only has to survive a process crash.
 type attempts struct {
 	mu    sync.Mutex // held while a portion is decoded
 	file  vfs.File
-	pos   wal.Position // that was being decoded when the last process ended; 0: none
-	tries uint64       // of it
+	pos   wal.Position // the portion being decoded when the last process ended, or 0
+	tries uint64       // attempts to decode that portion
 }
 
 func openAttempts(fsys vfs.FS, name string) (*attempts, error) {
@@ -46,7 +44,7 @@ func openAttempts(fsys vfs.FS, name string) (*attempts, error) {
 	return a, nil
 }
 
-// decode calls fn for the portion at pos, unless that has ended the process too often.
+// decode calls fn for the portion at pos, unless that portion has crashed the process too often.
 func (a *attempts) decode(pos wal.Position, fn func()) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -57,15 +55,15 @@ func (a *attempts) decode(pos wal.Position, fn func()) error {
 		}
 		tries += a.tries
 	}
-	a.note(pos, tries)
+	a.record(pos, tries)
 	fn()
-	a.note(0, 0)
+	a.record(0, 0)
 	return nil
 }
 
-func (a *attempts) note(pos wal.Position, tries uint64) {
+func (a *attempts) record(pos wal.Position, tries uint64) {
 	var b [16]byte
 	binary.LittleEndian.PutUint64(b[:], uint64(pos))
 	binary.LittleEndian.PutUint64(b[8:], tries)
-	_, _ = a.file.WriteAt(b[:], 0) // what cannot be noted is decoded all the same
+	_, _ = a.file.WriteAt(b[:], 0) // decoding goes ahead even if this write fails
 }

@@ -2,7 +2,7 @@ package live
 
 import "sync"
 
-// broadcast wakes everyone who waits.
+// broadcast wakes all waiting goroutines.
 type broadcast struct {
 	mu sync.Mutex
 	ch chan struct{} // closed and replaced at each signal

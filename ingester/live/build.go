@@ -9,20 +9,20 @@ import (
 	"github.com/clewtrace/clew/storage/failpoint"
 )
 
-// replayComesFirst reports whether building should wait: after a start, finding
-// what is in the log matters more than moving it into blocks, as long as there
-// is memory. Whoever waits for memory signals the builder.
+// replayComesFirst reports whether block building should pause. While there is enough memory, making the
+// WAL queryable after a restart matters more than building blocks. A goroutine that waits for memory
+// signals the builder.
 func (s *Spans) replayComesFirst() bool {
 	return s.Replaying() && s.bytes.Load() < s.opts.MaxBytes/2
 }
 
-// build makes a block of a head on the local disk, where queries read it from then
-// on, and drops the head.
+// build turns a head into a block on the local disk and drops the head. From then on, queries read the
+// block.
 func (s *Spans) build(ctx context.Context, of *sealedHead) error {
 	t, h := of.tenant, of.head
 	began := time.Now()
-	if h.commit != nil { // what is covered before it is known to be here is never forgotten
-		_ = h.commit.Wait(ctx) // whoever pushed it deals with an error
+	if h.commit != nil { // a portion that is covered before the ledger has it would never be removed
+		_ = h.commit.Wait(ctx) // the pusher handles any error
 	}
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -38,7 +38,7 @@ func (s *Spans) build(ctx context.Context, of *sealedHead) error {
 		}
 	}
 	b := &stagedBlock{tenant: t, records: h.records}
-	if s.stage == s.blocks.Store() { // the objects are where they belong as they are written
+	if s.stage == s.blocks.Store() { // the objects are written directly to the store
 		var err error
 		if b.opened, err = s.blocks.BeginBlock(ctx, t.id); err != nil {
 			return err
@@ -47,7 +47,7 @@ func (s *Spans) build(ctx context.Context, of *sealedHead) error {
 	m, err := s.blocks.Build(ctx, s.stage, h.set, block.WriteOptions{Tenant: t.id, ClusterID: s.opts.ClusterID, Format: s.opts.Writes().Block, Coverage: h.coverage()})
 	switch {
 	case errors.Is(err, block.ErrEmpty):
-		// Every span of every portion was refused: there is nothing to keep.
+		// Every span of every portion was rejected, so there is nothing to store.
 		version, err := s.blocks.Cover(ctx, t.id, h.coverage())
 		if err != nil {
 			return err
@@ -70,8 +70,8 @@ func (s *Spans) build(ctx context.Context, of *sealedHead) error {
 	return nil
 }
 
-// dropIfCovered drops a head that others have built while this process stood still, or was not
-// there (R18). If the list cannot be read now, another block does no harm.
+// dropIfCovered drops a head that other ingesters built while this process was paused or down (R18). If
+// the manifest cannot be read, the head is kept, because a duplicate block is harmless.
 func (s *Spans) dropIfCovered(ctx context.Context, t *tenantState, h *Head) bool {
 	list, err := s.List(ctx, t.id, *s.resumedAt.Load())
 	if err != nil || len(h.portions) == 0 || !list.CoversAll(h.coverage()) {

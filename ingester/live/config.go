@@ -6,27 +6,27 @@ import (
 	"github.com/clewtrace/clew/storage/setting"
 )
 
-// BlockConfig says when live spans are cut into a block.
+// BlockConfig sets when live spans are cut into a block.
 type BlockConfig struct {
-	// MaxBytes is the most that live columns of a block take in memory.
+	// MaxBytes is the maximum memory for the live spans of one block.
 	MaxBytes setting.Bytes `yaml:"max_bytes" min:"64KiB" max:"max_live_bytes"`
-	// MaxAge is the longest time from the first span of a block to its cut.
+	// MaxAge is the maximum time from a block's first span until the block is cut.
 	MaxAge time.Duration `yaml:"max_age" min:"1s"`
-	// MaxIdle is the longest time from the last span of a block to its cut. Where it is as
-	// long as MaxAge, a tenant that sends little gets few blocks.
+	// MaxIdle is the maximum time from a block's last span until the block is cut. If it equals MaxAge, a
+	// low-volume tenant gets few blocks.
 	MaxIdle time.Duration `yaml:"max_idle" min:"1s"`
 }
 
 const (
-	// largePart is the part of Block.MaxBytes from which on live columns are worth a block as
-	// soon as they have not grown for largeIdle: that gives memory back.
+	// A head of at least Block.MaxBytes/largePart is cut once it has been idle for largeIdle, to free its
+	// memory.
 	largePart = 16
 	largeIdle = 30 * time.Second
-	// fullPart is the part of Options.MaxBytes from which on all are.
+	// When live spans use at least Options.MaxBytes/fullPart, largeIdle applies to every head.
 	fullPart = 2
 )
 
-// maxIdle is how long live columns of a size may go without growth, where all take live bytes.
+// maxIdle returns how long a head of the given size may stay idle when all heads together use live bytes.
 func (o *Options) maxIdle(size, live int64) time.Duration {
 	if size >= int64(o.Block.MaxBytes)/largePart || live >= o.MaxBytes/fullPart {
 		return min(o.Block.MaxIdle, largeIdle)

@@ -13,15 +13,15 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// DropCovered forgets portions that were only kept, and that blocks of a version of the list
-// cover. From now on no query that is planned with an older one is answered (R15).
+// DropCovered drops kept portions that the given manifest version covers. From then on, the ingester does
+// not answer queries that were planned with an older version (R15).
 func (s *Spans) DropCovered(of portion.Set, version uint64) {
 	s.tenant(of.Tenant).raiseDropped(version)
 	s.dropFromLedger(of)
-	s.noteFlushed(of, version, flushed.Replica)
+	s.recordFlushed(of, version, flushed.Replica)
 }
 
-// DropListed is DropCovered for all that a list of blocks covers.
+// DropListed calls DropCovered for every kept portion that a manifest covers.
 func (s *Spans) DropListed(id tenant.ID, list *manifest.State) {
 	for _, kept := range s.ledger.Kept(id) {
 		c := kept.Coverage()
@@ -33,12 +33,13 @@ func (s *Spans) DropListed(id tenant.ID, list *manifest.State) {
 	}
 }
 
-// dropBuilt forgets what this ingester was to build, now that a version of the list covers it.
+// dropBuilt drops portions that this ingester had to build, now that the given manifest version covers
+// them.
 func (s *Spans) dropBuilt(id tenant.ID, of []block.Coverage, records []wal.Position, version uint64) {
 	s.log.Drop(id, records...)
 	for k := range of {
 		set := portion.Covered(id, &of[k])
-		s.noteFlushed(set, version, flushed.Builder) // first: Holds must find them here or in the ledger
+		s.recordFlushed(set, version, flushed.Builder) // first, because Holds must find them in the journal or the ledger
 		s.dropFromLedger(set)
 	}
 }
@@ -50,21 +51,21 @@ func (s *Spans) dropFromLedger(of portion.Set) {
 }
 
 const (
-	// MaxListAge is how old a list of blocks may be that a query goes by.
+	// MaxListAge is the maximum age of a manifest that a query may use.
 	MaxListAge = 5 * time.Second
-	// listTimeout is how long queries and builds wait for a list of blocks.
-	listTimeout = 500 * time.Millisecond
-	// listRetryAfter is for how long they do without one after the store did not answer.
-	listRetryAfter = 10 * time.Second
+	// manifestTimeout is how long queries and builds wait for a manifest.
+	manifestTimeout = 500 * time.Millisecond
+	// manifestRetryAfter is how long they go without a manifest after the store has timed out.
+	manifestRetryAfter = 10 * time.Second
 )
 
-// List returns a tenant's list of blocks as it was at some time after t, for what can do
-// without it: a store that does not answer holds it up once in a while.
+// List returns a tenant's manifest as of some time after t. It is for callers that can proceed without the
+// manifest. An unresponsive store delays them only once per manifestRetryAfter.
 func (s *Spans) List(ctx context.Context, id tenant.ID, t time.Time) (*manifest.State, error) {
-	if down := s.storeDownSince.Load(); down != nil && time.Since(*down) < listRetryAfter {
+	if down := s.storeDownSince.Load(); down != nil && time.Since(*down) < manifestRetryAfter {
 		return nil, fmt.Errorf("read the list of blocks: %s has not answered %s ago", s.blocks.Store(), time.Since(*down).Round(time.Millisecond))
 	}
-	short, cancel := context.WithTimeout(ctx, listTimeout)
+	short, cancel := context.WithTimeout(ctx, manifestTimeout)
 	defer cancel()
 	list, err := s.blocks.Since(short, id, t)
 	if err != nil && short.Err() != nil && ctx.Err() == nil {
@@ -74,15 +75,15 @@ func (s *Spans) List(ctx context.Context, id tenant.ID, t time.Time) (*manifest.
 	return list, err
 }
 
-// ListSinceStart returns a list of blocks that has all that this ingester has added to it: what
-// it dropped before its last start is in no log record.
+// ListSinceStart returns a manifest that includes every block that this ingester added before its last
+// start. The portions of those blocks are no longer in the WAL.
 func (s *Spans) ListSinceStart(ctx context.Context, id tenant.ID) (*manifest.State, error) {
 	return s.blocks.Since(ctx, id, s.opened)
 }
 
-// LearnDropped makes sure that no query goes by a version of the list that is older than what
-// was dropped before the last start. Whatever it was, the list is no older when it is read
-// after the start.
+// LearnDropped ensures that no query uses a manifest that predates portions dropped before the last start.
+// The version that covered them is unknown, but a manifest that is read after the start is at least as
+// new.
 func (s *Spans) LearnDropped(ctx context.Context, id tenant.ID) error {
 	t := s.tenant(id)
 	if t.droppedKnown.Load() {

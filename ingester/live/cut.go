@@ -9,13 +9,13 @@ import (
 	"github.com/clewtrace/clew/storage/failpoint"
 )
 
-// sealedHead is a head that is to become a block.
+// sealedHead is a head that waits to become a block.
 type sealedHead struct {
 	tenant *tenantState
 	head   *Head
 }
 
-// cut seals the open head of t, whose lock the caller holds, and has it built.
+// cut seals the open head of t and queues it for building. The caller holds the lock of t.
 func (s *Spans) cut(t *tenantState, why string) {
 	h := t.seal()
 	if h == nil {
@@ -36,16 +36,16 @@ func (s *Spans) CutAll(why string) {
 	}
 }
 
-// CutUnder cuts all heads because a budget is used up, unless some are being
-// built already: then there will be room without it. Without this, heads of many
-// tenants that are each too small to be cut would keep everyone out.
+// CutUnder cuts all heads because a budget is exhausted. It does nothing while builds are pending, because
+// those will free space. Without it, many tenants whose heads are each too small to be cut could block all
+// pushes.
 func (s *Spans) CutUnder(why string) {
 	if len(s.builds.pending()) == 0 {
 		s.CutAll(why)
 	}
 }
 
-// Cut cuts the head of a tenant if it has any of some portions.
+// Cut cuts a tenant's open head if it contains any of the given portions.
 func (s *Spans) Cut(of portion.Set, why string) {
 	t := s.tenant(of.Tenant)
 	t.mu.Lock()
@@ -56,9 +56,9 @@ func (s *Spans) Cut(of portion.Set, why string) {
 }
 
 const (
-	// cutEvery is how often heads are looked at for their age.
+	// cutEvery is how often the age of heads is checked.
 	cutEvery = time.Second
-	// longPause is how long a process may stand still before others may have taken it for dead.
+	// longPause is how long a process can be paused before other ingesters may consider it dead.
 	longPause = 10 * time.Second
 )
 
@@ -89,7 +89,7 @@ func (s *Spans) cutByTime(ctx context.Context) {
 	}
 }
 
-// due returns why a head is to be cut by its times, "" if it is not.
+// due returns the time-based reason to cut a head, or "" if there is none.
 func (s *Spans) due(h *Head, now time.Time) string {
 	switch {
 	case h == nil || h.began.IsZero():
@@ -102,8 +102,7 @@ func (s *Spans) due(h *Head, now time.Time) string {
 	return ""
 }
 
-// Flush cuts everything and returns when all that was pushed before is in blocks
-// of the list.
+// Flush cuts all heads, and returns when all earlier pushes are in blocks of the manifest.
 func (s *Spans) Flush(ctx context.Context) error {
 	select {
 	case <-s.replayed:
@@ -122,7 +121,7 @@ func (s *Spans) Flush(ctx context.Context) error {
 		if err := s.quarantines.wait(ctx); err != nil {
 			return fmt.Errorf("flush: portions are not in quarantine yet: %w", err)
 		}
-		if s.rebuilt.Load() == rebuilt { // else the spans of a block are in a head again
+		if s.rebuilt.Load() == rebuilt { // otherwise a block's spans went back into a head
 			return nil
 		}
 	}

@@ -10,14 +10,14 @@ import (
 	"github.com/clewtrace/clew/storage/block"
 )
 
-// NoteFlushed adds portions to the flush journal that another ingester has flushed, in a manifest
-// of the given version. It drops nothing.
+// NoteFlushed records in the flush journal that another ingester has flushed some portions in the
+// given manifest version. It drops nothing.
 func (s *Spans) NoteFlushed(of portion.Set, version uint64) {
 	of.Seqs = of.Seqs.Without(s.opts.Flushed.Among(of))
-	s.noteFlushed(of, version, flushed.Replica)
+	s.recordFlushed(of, version, flushed.Replica)
 }
 
-func (s *Spans) noteFlushed(of portion.Set, version uint64, role flushed.Role) {
+func (s *Spans) recordFlushed(of portion.Set, version uint64, role flushed.Role) {
 	t := s.tenant(of.Tenant)
 	for old := t.flushedIn.Load(); old < version && !t.flushedIn.CompareAndSwap(old, version); {
 		old = t.flushedIn.Load()
@@ -25,7 +25,7 @@ func (s *Spans) noteFlushed(of portion.Set, version uint64, role flushed.Role) {
 	s.opts.Flushed.Add(of, role)
 }
 
-// DropFlushed drops those kept portions of a set that the flush journal has.
+// DropFlushed drops the kept portions of a set that are in the flush journal.
 func (s *Spans) DropFlushed(of portion.Set) {
 	if of.Seqs = s.opts.Flushed.Among(of); len(of.Seqs) > 0 {
 		s.DropCovered(of, s.tenant(of.Tenant).flushedIn.Load())
@@ -49,9 +49,9 @@ func (s *Spans) isFlushed(m *block.Meta) bool {
 	})
 }
 
-// evictFlushed takes the portions out of a sealed head that were flushed elsewhere after they
-// were decoded here. Columns cannot drop rows, so the other portions are decoded again into a
-// head that replaces this one. That does not wait for memory, because only builds free any.
+// evictFlushed removes from a sealed head the portions that another ingester flushed after they were
+// decoded here. Columns cannot delete rows, so the remaining portions are decoded again into a replacement
+// head. This does not wait for memory, because only builds free memory.
 func (s *Spans) evictFlushed(of *sealedHead) {
 	t, old := of.tenant, of.head
 	done := s.flushedOf(t, old.coverage())

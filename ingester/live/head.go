@@ -10,19 +10,19 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Head is live columns that will be one block: whole portions, in the order of the log. Its
-// fields are guarded by the lock of its tenant, or used by the goroutine alone that reads
-// standby columns; once it is sealed they do not change.
+// Head holds the live columns that will become one block. It contains whole portions, in WAL order. Its
+// fields are guarded by its tenant's lock or, in a standby head, used only by the goroutine that fills
+// standby heads. They do not change after the head is sealed.
 type Head struct {
 	set      *columns.Set
 	portions map[portion.Stream]*block.Intervals
-	records  []wal.Position // of the portions
+	records  []wal.Position // WAL positions of the portions
 	began    time.Time      // first append
 	grew     time.Time      // last append
-	size     int64          // of set, as counted in Spans.bytes
+	size     int64          // size of set, as counted in Spans.bytes
 	rows     int64          // as counted in Spans.rows
-	commit   *wal.Commit    // of the last portion that was pushed
-	promoted int64          // bytes of portions that others should have built, as in Spans.promoted
+	commit   *wal.Commit    // commit of the last pushed portion
+	promoted int64          // bytes of promoted portions, as counted in Spans.promoted
 
 	readers readers // has a lock of its own
 }
@@ -32,10 +32,10 @@ func NewHead(id tenant.ID) *Head {
 	return &Head{set: columns.New("live columns of "+string(id), columns.DefaultOptions()), portions: map[portion.Stream]*block.Intervals{}}
 }
 
-// Portions returns what the head has, by stream. Do not write.
+// Portions returns the head's portions by stream. The caller must not modify the result.
 func (h *Head) Portions() map[portion.Stream]*block.Intervals { return h.portions }
 
-// PortionsOf returns what the head has of a stream.
+// PortionsOf returns the head's portions of one stream.
 func (h *Head) PortionsOf(s portion.Stream) block.Intervals {
 	if of := h.portions[s]; of != nil {
 		return *of
@@ -43,10 +43,10 @@ func (h *Head) PortionsOf(s portion.Stream) block.Intervals {
 	return nil
 }
 
-// Size is the memory that the head takes.
+// Size returns the head's memory use in bytes.
 func (h *Head) Size() int64 { return h.size }
 
-// add notes a portion whose spans are in the set.
+// add records a portion whose spans are in the set.
 func (h *Head) add(p *portion.Portion, pos wal.Position) {
 	of := h.portions[p.Stream]
 	if of == nil {
@@ -61,7 +61,7 @@ func (h *Head) add(p *portion.Portion, pos wal.Position) {
 	}
 }
 
-// coverage is what a block of the head covers.
+// coverage returns the portions that the head's block will cover.
 func (h *Head) coverage() []block.Coverage {
 	out := make([]block.Coverage, 0, len(h.portions))
 	for s, of := range h.portions {

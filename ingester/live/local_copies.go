@@ -10,12 +10,13 @@ import (
 	"github.com/clewtrace/clew/storage/failpoint"
 )
 
-// localCopyFor is how long the local copy of a block stays after it has come into the list: while
-// queries get it, and as long as one may take by default. They read it as a file, page by page.
-// From a bucket that is several requests for each trace, one after the other.
+// localCopyFor is how long the local copy of a block is kept after the block enters the manifest. It
+// covers the time during which queries are still given the copy, plus the default query timeout. Those
+// queries read the block as a local file, page by page, which in a bucket would take several sequential
+// requests per trace.
 const localCopyFor = ServedAfterListed + 30*time.Second
 
-// localCopies are those of blocks in the list, the oldest first.
+// localCopies holds the local copies of blocks that are in the manifest, oldest first.
 type localCopies struct {
 	mu   sync.Mutex
 	list []localCopy
@@ -26,8 +27,8 @@ type localCopy struct {
 	since time.Time
 }
 
-// keepLocalCopy has the local copy of a listed block discarded later. Its last object goes at once,
-// which no query reads: without it the next start takes the rest for unfinished, and does not add
+// keepLocalCopy schedules the deletion of a block's local copy. It deletes meta.json immediately, which no
+// query reads. The next start then treats the remaining objects as an unfinished block, and does not add
 // the block again.
 func (s *Spans) keepLocalCopy(m *block.Meta) {
 	if s.stage == s.blocks.Store() {
@@ -35,7 +36,7 @@ func (s *Spans) keepLocalCopy(m *block.Meta) {
 	}
 	failpoint.Reach("discard")
 	if err := s.stage.Delete(context.Background(), backend.BlockPrefix(m.Tenant, m.Block)+block.MetaObject); err != nil {
-		s.discardLocalCopy(m) // which says so if it fails too
+		s.discardLocalCopy(m) // logs a warning if it also fails
 		return
 	}
 	s.copies.mu.Lock()
@@ -43,7 +44,7 @@ func (s *Spans) keepLocalCopy(m *block.Meta) {
 	s.copies.list = append(s.copies.list, localCopy{m, time.Now()})
 }
 
-// expireLocalCopies discards those that have been kept for long, until ctx ends.
+// expireLocalCopies deletes expired local copies until ctx ends.
 func (s *Spans) expireLocalCopies(ctx context.Context) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
@@ -57,7 +58,7 @@ func (s *Spans) expireLocalCopies(ctx context.Context) {
 	}
 }
 
-// discardLocalCopies discards those that have been kept for some time, or longer.
+// discardLocalCopies deletes the local copies that have been kept for at least age.
 func (s *Spans) discardLocalCopies(age time.Duration) {
 	c, n := &s.copies, 0
 	c.mu.Lock()

@@ -9,15 +9,15 @@ import (
 	"github.com/clewtrace/clew/storage/reasons"
 )
 
-// Bytes is the memory of all live columns, and of those that queries retain.
+// Bytes returns the memory of all live columns, including columns that only queries still retain.
 func (s *Spans) Bytes() int64 { return s.retained.Load() + s.bytes.Load() }
 
-// TakeMoreThan reports whether live columns take more than n bytes, or have used up their budget. What queries
-// retain is soon free, so it counts toward the latter alone.
+// TakeMoreThan reports whether live columns use more than n bytes, or exceed their memory budget. Memory
+// that queries retain is freed soon, so it counts only toward the budget.
 func (s *Spans) TakeMoreThan(n int64) bool { return s.bytes.Load() > n || s.Bytes() > s.opts.MaxBytes }
 
-// checkTenant refuses a portion of a tenant that has too much in memory already, and cuts
-// what it has, so that there is room soon.
+// checkTenant refuses a portion if its tenant is over its memory limit. It also cuts the tenant's head, so
+// that memory is freed soon.
 func (s *Spans) checkTenant(p *portion.Portion) error {
 	id := p.Stream.Tenant
 	most := int64(s.opts.Limits.Of(id).Ingest.MaxLiveBytes)
@@ -29,7 +29,7 @@ func (s *Spans) checkTenant(p *portion.Portion) error {
 	for _, h := range heads {
 		have += h.set.Bytes()
 	}
-	if have <= most || len(heads) == 0 { // one that is too large alone is taken
+	if have <= most || len(heads) == 0 { // a single portion that exceeds the limit is accepted
 		return nil
 	}
 	t.mu.Lock()
@@ -39,16 +39,15 @@ func (s *Spans) checkTenant(p *portion.Portion) error {
 		Detail: fmt.Sprintf("spans of tenant %s that are in no block yet would take %d bytes of at most %d (limits.ingest.max_live_bytes): send less, or have the limit raised", id, have, most)}
 }
 
-// reserve takes n bytes of wire form from the budget of live spans until they
-// are decoded, and reports whether they fit, and what is taken with them. What a
-// portion becomes is known only once it is decoded; the columns of ordinary
-// spans are smaller than their wire form. The caller gives the n bytes back.
+// reserve reserves n bytes of the memory budget for a portion's wire form until the portion is decoded. It
+// returns the total in use, including n, and whether that fits. The decoded size is unknown beforehand,
+// but the columns of typical spans are smaller than their wire form. The caller must release the n bytes.
 func (s *Spans) reserve(n int64) (have int64, ok bool) {
 	have = s.Bytes() + s.reserved.Add(n)
 	return have, have <= s.opts.MaxBytes
 }
 
-// noMemory is the refusal of a portion with which so many bytes would be taken.
+// noMemory returns the refusal for a portion that would raise memory use to have bytes.
 func (s *Spans) noMemory(have int64) *portion.Refusal {
 	detail := fmt.Sprintf("spans that are in no block yet take %d bytes of at most %d (ingester.max_live_bytes)", have, s.opts.MaxBytes)
 	if n := s.retained.Load(); n > 0 {
@@ -66,8 +65,8 @@ func (s *Spans) Full() *portion.Refusal {
 	return nil
 }
 
-// awaitMemory waits until building has freed memory for n more bytes. Replay may
-// not be refused; it takes what pushes leave.
+// awaitMemory waits until builds have freed enough memory for n more bytes. Replay cannot be refused, so
+// it uses the memory that pushes leave.
 func (s *Spans) awaitMemory(ctx context.Context, n int) error {
 	for {
 		freed := s.freed.next()
@@ -88,9 +87,9 @@ func (s *Spans) awaitMemory(ctx context.Context, n int) error {
 	}
 }
 
-// Release gives the memory of a head back that is in no new View, once no query reads it.
+// Release frees the memory of a head that new Views no longer contain, as soon as no query reads it.
 func (s *Spans) Release(h *Head) {
-	s.bytes.Add(-h.size) // first, and Bytes reads it last: a head that counted twice would have pushes refused
+	s.bytes.Add(-h.size) // subtract first (Bytes reads it last), or the head could count twice and refuse pushes
 	s.changeReaders(&h.readers, 0, h.size)
 	s.rows.Add(-h.rows)
 	s.promoted.Add(-h.promoted)

@@ -12,16 +12,16 @@ import (
 	"github.com/clewtrace/clew/storage/reasons"
 )
 
-// poisonPortion is one that cannot be decoded because of a bug. It goes to the store as it
-// is, and its record is dropped (R8).
+// poisonPortion is a portion that cannot be decoded because of a bug. It is copied to the store unchanged,
+// and its WAL record is dropped (R8).
 type poisonPortion struct {
 	tenant *tenantState
 	id     portion.ID
 	pos    wal.Position
 }
 
-// reportUndecodable tells the operator, and whoever may miss its spans, of a portion that cannot be
-// decoded. The caller holds the lock of t.
+// reportUndecodable logs a portion that cannot be decoded, and makes query results report it. The caller
+// holds the lock of t.
 func (s *Spans) reportUndecodable(t *tenantState, p *portion.Portion, err error) (rejected map[string]int) {
 	s.m.quarantined.Inc()
 	name := fmt.Sprintf("portion %d of stream %s", p.Seq, p.Stream.Boot)
@@ -30,7 +30,7 @@ func (s *Spans) reportUndecodable(t *tenantState, p *portion.Portion, err error)
 	return map[string]int{reasons.Quarantined: p.Spans}
 }
 
-// queueQuarantine has a portion put into quarantine if it could not be decoded. Its record is
+// queueQuarantine queues a portion for quarantine if it could not be decoded. Its WAL record must be
 // durable.
 func (s *Spans) queueQuarantine(t *tenantState, id portion.ID, pos wal.Position, rejected map[string]int) {
 	if rejected[reasons.Quarantined] > 0 {
@@ -38,12 +38,12 @@ func (s *Spans) queueQuarantine(t *tenantState, id portion.ID, pos wal.Position,
 	}
 }
 
-// quarantine puts the record of a portion into the store, and the portion among those
-// that need no block any more.
+// quarantine copies a portion's WAL record to the store, and marks the portion as covered so that it no
+// longer needs a block.
 func (s *Spans) quarantine(ctx context.Context, p *poisonPortion) error {
 	data, err := s.log.ReadRecord(p.pos)
 	if errors.Is(err, wal.ErrMissing) {
-		return nil // dropped since: another owner did this
+		return nil // already dropped, because another owner quarantined it
 	}
 	if err != nil {
 		return err

@@ -12,13 +12,13 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// queue is work that is tried until it succeeds: sealed heads to be built, blocks
-// to be added to the list. What fails for one tenant does not hold up others.
+// queue holds tasks that are retried until they succeed, such as building sealed heads or adding blocks to
+// the manifest. Failures of one tenant do not delay other tenants.
 type queue[T any] struct {
 	logger    *slog.Logger
-	failure   string // what the log says when a tenant's tasks begin to fail
-	recovered string // and when they succeed again
-	count     func() // called for each attempt that failed
+	failure   string // log message for when a tenant's tasks start failing
+	recovered string // log message for when they succeed again
+	count     func() // called for each failed attempt
 
 	mu      sync.Mutex
 	waiting []*task[T]
@@ -31,8 +31,8 @@ type queue[T any] struct {
 type task[T any] struct {
 	of       T
 	tenant   tenant.ID
-	after    time.Time // not to be tried before
-	attempts int       // that failed
+	after    time.Time // earliest time of the next attempt
+	attempts int       // failed attempts
 	done     chan struct{}
 }
 
@@ -54,7 +54,7 @@ func (q *queue[T]) signal() {
 	}
 }
 
-// next takes the first task that is due; else it says when one will be.
+// next takes the first task that is due. If there is none, it returns how long to wait.
 func (q *queue[T]) next(now time.Time) (t *task[T], wait time.Duration) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -74,7 +74,7 @@ func (q *queue[T]) next(now time.Time) (t *task[T], wait time.Duration) {
 	return nil, wait
 }
 
-// finish notes how an attempt ended. A task that failed is tried again, after a pause.
+// finish records the result of an attempt. A failed task is retried with backoff.
 func (q *queue[T]) finish(t *task[T], err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -106,8 +106,8 @@ func (q *queue[T]) pending() []*task[T] {
 	return slices.Concat(q.running, q.waiting)
 }
 
-// work does tasks until ctx ends, one at a time; while paused returns true it waits for the
-// next signal. Several may work on one queue.
+// work runs tasks one at a time until ctx ends. While paused returns true, it waits for the next signal.
+// Several goroutines may work on one queue.
 func (q *queue[T]) work(ctx context.Context, paused func() bool, do func(ctx context.Context, of T) error) {
 	for {
 		var t *task[T]
@@ -118,7 +118,7 @@ func (q *queue[T]) work(ctx context.Context, paused func() bool, do func(ctx con
 		if t != nil {
 			err := withRecover(ctx, t.of, do)
 			if ctx.Err() != nil {
-				return // the next start does it
+				return // the task is redone after the next start
 			}
 			q.finish(t, err)
 			continue
@@ -132,8 +132,8 @@ func (q *queue[T]) work(ctx context.Context, paused func() bool, do func(ctx con
 	}
 }
 
-// withRecover makes a panic an error: a bug that one tenant's spans hit must not stop
-// the others.
+// withRecover turns a panic into an error, so that a bug triggered by one tenant's spans does not stop
+// other tenants.
 func withRecover[T any](ctx context.Context, of T, do func(ctx context.Context, of T) error) (err error) {
 	defer func() {
 		if v := recover(); v != nil {
@@ -143,7 +143,7 @@ func withRecover[T any](ctx context.Context, of T, do func(ctx context.Context, 
 	return do(ctx, of)
 }
 
-// wait returns when all tasks that are there now are done.
+// wait returns when all currently pending tasks are done.
 func (q *queue[T]) wait(ctx context.Context) error {
 	for _, t := range q.pending() {
 		select {

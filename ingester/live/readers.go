@@ -8,14 +8,15 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 )
 
-// A query reads the heads that were there when it began, also after their blocks are built. So long they are
-// retained: they count toward the budget of live spans, or slow queries could each keep as much again.
+// A query keeps reading the heads that existed when it started, even after their blocks are built. Such
+// heads are called retained. They count toward the memory budget for live spans, because otherwise each
+// slow query could hold another full budget.
 
-// readers says who needs the memory of a head.
+// readers tracks who needs the memory of a head.
 type readers struct {
 	mu       sync.Mutex
-	sources  int   // that queries have
-	released int64 // bytes that the ingester has no more use for
+	sources  int   // number of sources that queries hold
+	released int64 // bytes that the ingester itself no longer needs
 }
 
 func (r *readers) retained() int64 {
@@ -25,8 +26,8 @@ func (r *readers) retained() int64 {
 	return r.released
 }
 
-// changeReaders adds to the sources and the released bytes of a head. A query may come after the release, with a
-// View from before.
+// changeReaders adjusts the source count and the released bytes of a head. A query with an older View may
+// add a source after the head was released.
 func (s *Spans) changeReaders(r *readers, sources int, released int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -37,8 +38,8 @@ func (s *Spans) changeReaders(r *readers, sources int, released int64) {
 	}
 }
 
-// appendSources appends the sources of a head. They count until they are released, or ctx ends: a querier that
-// stands still must not keep pushes out.
+// appendSources appends the sources of a head. They count as readers until they are released or ctx ends,
+// so that a stalled querier cannot block pushes.
 func (s *Spans) appendSources(ctx context.Context, out []storage.Source, h *Head) []storage.Source {
 	r := &h.readers
 	done := func() { s.changeReaders(r, -1, 0) }
@@ -49,11 +50,11 @@ func (s *Spans) appendSources(ctx context.Context, out []storage.Source, h *Head
 	return out
 }
 
-// countedPart is a source that is among the readers of its head.
+// countedPart is a source that counts as a reader of its head.
 type countedPart struct {
 	*columns.Part
 	done func()
-	stop func() bool // true once, unless the context has called done
+	stop func() bool // returns true once, unless the context has already called done
 }
 
 // Release implements storage.Source.

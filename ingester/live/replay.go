@@ -9,16 +9,16 @@ import (
 	"github.com/clewtrace/clew/storage/block"
 )
 
-// LoggedPortion is one of the log on its way into the columns.
+// LoggedPortion is a portion that was read from the WAL and waits to be decoded.
 type LoggedPortion struct {
 	p   *portion.Portion
 	pos wal.Position
 	raw []byte
-	err error // why there is no raw
+	err error // the decompression error, if raw is nil
 }
 
-// Decompress makes a portion of the log ready for Replay. Its payload, which may be overwritten
-// afterwards, is not kept.
+// Decompress prepares a portion from the WAL for Replay. It does not retain the payload, so the caller may
+// overwrite it afterwards.
 func (s *Spans) Decompress(p *portion.Portion, pos wal.Position) LoggedPortion {
 	l := LoggedPortion{p: p, pos: pos}
 	l.raw, l.err = s.log.Decompress(p)
@@ -26,8 +26,8 @@ func (s *Spans) Decompress(p *portion.Portion, pos wal.Position) LoggedPortion {
 	return l
 }
 
-// Replay decodes a portion that is in the log, and that this ingester builds. It waits for
-// memory; an error means that ctx has ended.
+// Replay decodes a portion from the WAL that this ingester builds. It waits for memory, and returns an
+// error only if ctx ends.
 func (s *Spans) Replay(ctx context.Context, l *LoggedPortion) error {
 	if err := s.awaitMemory(ctx, l.p.RawSize); err != nil {
 		return err
@@ -39,7 +39,7 @@ func (s *Spans) Replay(ctx context.Context, l *LoggedPortion) error {
 	if l.err == nil {
 		l.err = s.attempts.decode(l.pos, func() { rejected = s.appendToHead(t, l.p, l.pos, l.raw) })
 	}
-	if l.err != nil { // the checksum was right: it was pushed like this
+	if l.err != nil { // the checksum matched, so the portion was pushed like this
 		rejected = s.reportUndecodable(t, l.p, l.err)
 	}
 	s.ledger.AddBuilding(l.p.Stream, block.Intervals{{From: l.p.Seq, To: l.p.Seq}})
@@ -47,8 +47,9 @@ func (s *Spans) Replay(ctx context.Context, l *LoggedPortion) error {
 	return nil
 }
 
-// IsInBlock reports, while the log is read, whether a portion need not be decoded, and sees to
-// it that its record is dropped when it can be. One goroutine calls it.
+// IsInBlock reports, during replay, whether a portion is already in a block and need not be decoded. If
+// so, it arranges for the WAL record to be dropped as soon as that is safe. Only one goroutine may call
+// it.
 func (s *Spans) IsInBlock(ctx context.Context, p *portion.Portion, pos wal.Position) bool {
 	t, c := s.tenant(p.Stream.Tenant), p.Stream.Coverage()
 	journaled := s.opts.Flushed.Has(p.ID())
@@ -58,7 +59,7 @@ func (s *Spans) IsInBlock(ctx context.Context, p *portion.Portion, pos wal.Posit
 			t.raiseDropped(of.Version)
 			if !journaled { // a crash came in between, or a release without a journal flushed it
 				role := flushed.Role(p.Stream.Builder.Name == s.log.WAL.Header().Name)
-				s.noteFlushed(portion.Set{Stream: p.Stream, Seqs: block.Intervals{{From: p.Seq, To: p.Seq}}}, of.Version, role)
+				s.recordFlushed(portion.Set{Stream: p.Stream, Seqs: block.Intervals{{From: p.Seq, To: p.Seq}}}, of.Version, role)
 			}
 			s.log.Drop(t.id, pos)
 			return true
@@ -68,7 +69,7 @@ func (s *Spans) IsInBlock(ctx context.Context, p *portion.Portion, pos wal.Posit
 			s.logger.Warn("what is in blocks already is not known; more of the log than needed is read into memory", "err", err)
 		}
 	}
-	if journaled { // LearnDropped keeps queries from planning with too old a list
+	if journaled { // LearnDropped keeps queries from planning with too old a manifest
 		if !s.coverageUnknown {
 			s.removed[t.id] += p.Spans
 		}

@@ -1,22 +1,22 @@
-// Package live has the spans of an ingester that are in no block of the list yet, finds them
-// for queries, and makes blocks of them.
+// Package live holds an ingester's spans that are not yet in a block of the manifest. It serves them to
+// queries and builds blocks from them.
 //
 //	Append ─┐
-//	Replay ─┴► open head ─cut─► sealed head ─build─► staged block ─add─► block in the list
-//	                                                                 └► log records are dropped
+//	Replay ─┴► open head ─cut─► sealed head ─build─► staged block ─add─► block in the manifest
+//	                                                                     └► WAL records are dropped
 //
-// A head is live columns that become one block: whole portions, in the order of the log. A
-// staged block is on the local disk, and not in the list yet. Each of these is searched until
-// the next one is: a View of a tenant is replaced as a whole.
+// A head is a set of live columns that becomes one block. It holds whole portions in WAL order. A staged
+// block is on the local disk but not yet in the manifest. Queries read each stage until the next one
+// replaces it, because a tenant's View is replaced atomically.
 //
-// Package ingester pushes, replays and queries. Package standby decides which portions that
-// other ingesters build are read here all the same; their columns are in the View too, so that
-// they become blocks without a moment in which a query finds them twice, or not at all.
+// Package ingester calls this package for pushes, replay and queries. Package standby decides which
+// portions of other builders are also decoded here. Their columns are in the View too, so that they can
+// become blocks without a query ever seeing them twice or missing them.
 //
-// Locks: that of a tenant is held while a portion is logged and decoded, so that log and
-// columns have one order, and while its View is replaced. Nobody asks the store, or waits for
-// the disk, while he holds it. Builds run one at a time, as they take memory of their own;
-// blocks are put into the store by several goroutines.
+// Locking: a tenant's lock is held while a portion is appended to the WAL and decoded, so that the WAL and
+// the columns have the same order. It is also held while the View is replaced. No code calls the store or
+// waits for the disk while holding it. Builds run one at a time, because they need extra memory. Several
+// goroutines upload blocks.
 package live
 
 import (
@@ -42,17 +42,17 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// Options are what Spans are opened with. All but Limits and Registerer must be set.
+// Options configures Spans. All fields except Limits and Registerer are required.
 type Options struct {
-	MaxBytes int64 // of all live columns
+	MaxBytes int64 // memory budget for all live columns
 	Block    BlockConfig
 
 	Log     *portionlog.Log
 	Ledger  *ledger.Ledger
 	Flushed *flushed.Journal
 	Blocks  *blocklist.List
-	// Stage is where blocks are built: the store of Blocks, or a folder of the local disk
-	// from which they are uploaded.
+	// Stage is where blocks are built. It is either the store of Blocks, or a local directory from which
+	// blocks are uploaded.
 	Stage      backend.Store
 	ClusterID  string // written into blocks
 	Writes     func() versions.Set
@@ -61,7 +61,7 @@ type Options struct {
 	Registerer prometheus.Registerer
 }
 
-// Spans are safe for concurrent use.
+// Spans holds the live spans of all tenants. It is safe for concurrent use.
 type Spans struct {
 	opts     Options
 	log      *portionlog.Log
@@ -74,24 +74,24 @@ type Spans struct {
 	logLimit loglimit.Limiter
 
 	opened    time.Time
-	resumedAt atomic.Pointer[time.Time] // when the process last began to run: at its start, or after a long pause
-	replayed  chan struct{}             // closed when the log has been read
-	// coverageUnknown makes replay go on without the lists of blocks: one could not be read.
+	resumedAt atomic.Pointer[time.Time] // when the process started, or last resumed after a long pause
+	replayed  chan struct{}             // closed when replay has finished
+	// coverageUnknown is set when a manifest could not be read. Replay then continues without manifests.
 	coverageUnknown bool
 	// removed counts the flushed spans that replay skipped although no manifest covers them.
 	removed        map[tenant.ID]int
-	storeDownSince atomic.Pointer[time.Time] // when the store did not answer for a list of blocks
+	storeDownSince atomic.Pointer[time.Time] // when a manifest read last timed out
 
 	mu      sync.Mutex // guards tenants
 	tenants map[tenant.ID]*tenantState
 
-	bytes    atomic.Int64 // of all heads, as of their last append
-	rows     atomic.Int64 // of all heads
+	bytes    atomic.Int64 // memory of all heads, as of their last append
+	rows     atomic.Int64 // rows in all heads
 	reserved atomic.Int64 // wire size of portions that are not decoded yet
-	refused  atomic.Int64 // wire size of the last portion, if there was no memory for it
-	retained atomic.Int64 // of heads that only queries need, see readers
-	promoted atomic.Int64 // bytes of portions in heads that others should have built, decompressed
-	freed    broadcast    // memory of a head was given back
+	refused  atomic.Int64 // wire size of the last portion, if it was refused for lack of memory
+	retained atomic.Int64 // memory of heads that only queries still need; see readers
+	promoted atomic.Int64 // decompressed bytes of promoted portions in heads
+	freed    broadcast    // signaled when a head's memory is freed
 
 	builds      *queue[*sealedHead]
 	adds        *queue[*stagedBlock]
@@ -100,8 +100,8 @@ type Spans struct {
 	copies      localCopies
 }
 
-// Open returns the live spans of an ingester with its files below dir: those of staged blocks.
-// Those of the log come by Replay.
+// Open returns the live spans of an ingester whose files are in dir. It loads the staged blocks. Spans in
+// the WAL are added later by Replay.
 func Open(fs vfs.FS, dir string, o Options) (*Spans, error) {
 	s := &Spans{opts: o, log: o.Log, ledger: o.Ledger, blocks: o.Blocks, stage: o.Stage, logger: o.Logger,
 		opened: time.Now(), replayed: make(chan struct{}), removed: map[tenant.ID]int{}, tenants: map[tenant.ID]*tenantState{}}
@@ -123,17 +123,16 @@ func Open(fs vfs.FS, dir string, o Options) (*Spans, error) {
 	return s, nil
 }
 
-// Close closes files. Nothing else may be called any more.
+// Close closes the files. No other method may be called afterwards.
 func (s *Spans) Close() error {
 	s.discardLocalCopies(0)
 	return s.attempts.file.Close()
 }
 
-// addWorkers is how many blocks are put into the store at once: requests take
-// time, not processors.
+// addWorkers is the number of concurrent block uploads. Uploads are bound by latency, not by CPU.
 const addWorkers = 4
 
-// Run cuts heads and makes blocks of them until ctx ends.
+// Run cuts heads and builds their blocks until ctx ends.
 func (s *Spans) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -150,7 +149,7 @@ func (s *Spans) Run(ctx context.Context) {
 
 func never() bool { return false }
 
-// EndReplay says that the log has been read.
+// EndReplay marks the WAL replay as finished.
 func (s *Spans) EndReplay() {
 	for id, spans := range s.removed {
 		s.logger.Info("skipped flushed spans in the WAL that the manifest no longer covers; see ingester.recover_from_wal", "tenant", id, "spans", spans)
@@ -160,10 +159,10 @@ func (s *Spans) EndReplay() {
 	s.builds.signal()
 }
 
-// Replayed is closed when the log has been read.
+// Replayed returns a channel that is closed when the WAL replay has finished.
 func (s *Spans) Replayed() <-chan struct{} { return s.replayed }
 
-// Replaying reports whether the log is still being read.
+// Replaying reports whether the WAL is still being replayed.
 func (s *Spans) Replaying() bool {
 	select {
 	case <-s.replayed:
@@ -173,7 +172,7 @@ func (s *Spans) Replaying() bool {
 	}
 }
 
-// tenant returns the state of a tenant, which begins with this call if there is none.
+// tenant returns the state of a tenant, and creates it if necessary.
 func (s *Spans) tenant(id tenant.ID) *tenantState {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -185,7 +184,7 @@ func (s *Spans) tenant(id tenant.ID) *tenantState {
 	return t
 }
 
-// allTenants returns their states, in no order.
+// allTenants returns the states of all tenants, in no particular order.
 func (s *Spans) allTenants() []*tenantState {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -19,21 +19,21 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// stagedBlock is a block that is built, durable on the local disk and searched there,
-// but not in the list yet. Its portions stay in the log until it is. While the
-// store does not answer staged blocks pile up; the budget of the log bounds them.
+// stagedBlock is a block that is durable and queryable on the local disk, but not yet in the manifest. Its
+// portions stay in the WAL until it is. Staged blocks accumulate while the store is unavailable, and the
+// WAL's disk budget limits them.
 type stagedBlock struct {
 	tenant *tenantState
 	meta   *block.Meta
 	parts  []storage.Source
-	opened uint64 // version of the list before the first object was written to the store
+	opened uint64 // manifest version before the first object was written to the store
 
-	listedIn atomic.Uint64 // first known version of the list that has it; 0: none has
-	listedAt time.Time     // when that was; guarded by the lock of tenant
+	listedIn atomic.Uint64 // first manifest version known to have the block, or 0
+	listedAt time.Time     // when listedIn was set; guarded by the tenant's lock
 
 	mu      sync.Mutex
-	records []wal.Position // of the portions
-	closed  bool           // records that are found later can be dropped at once
+	records []wal.Position // WAL positions of the portions
+	closed  bool           // records found from now on can be dropped immediately
 }
 
 // covers reports whether a portion is in the block.
@@ -46,8 +46,8 @@ func (b *stagedBlock) covers(c *block.Coverage, seq uint64) bool {
 	return false
 }
 
-// addRecord keeps a record until the block is in the list. It returns false if it need not be
-// kept any more.
+// addRecord keeps a WAL record until the block is in the manifest. It returns false if the record is no
+// longer needed.
 func (b *stagedBlock) addRecord(pos wal.Position) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -57,7 +57,8 @@ func (b *stagedBlock) addRecord(pos wal.Position) bool {
 	return !b.closed
 }
 
-// close returns the records once more, whose portions are elsewhere now.
+// close returns the block's WAL records and stops tracking them, because their portions are now stored
+// elsewhere.
 func (b *stagedBlock) close() []wal.Position {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -66,7 +67,7 @@ func (b *stagedBlock) close() []wal.Position {
 	return records
 }
 
-// openStaged makes a block that was built readable.
+// openStaged opens a newly built block for queries.
 func (s *Spans) openStaged(b *stagedBlock, m *block.Meta) error {
 	b.meta = m
 	objects := backend.BlockObjects(s.stage, m.Tenant, m.Block)
@@ -80,8 +81,8 @@ func (s *Spans) openStaged(b *stagedBlock, m *block.Meta) error {
 	return err
 }
 
-// movingBlock reads a block whose local copy is deleted some time after it is in the store: a
-// query may take longer.
+// movingBlock reads a block from its local copy, and falls back to the store. A slow query may outlast the
+// local copy, which is deleted some time after the upload.
 type movingBlock struct{ local, store block.Objects }
 
 // ReadRange implements block.Objects.
@@ -96,8 +97,8 @@ func (m movingBlock) ReadRange(ctx context.Context, object string, off, length i
 // Local implements block.LocalObjects.
 func (movingBlock) Local() bool { return true }
 
-// loadStaged finds the blocks that the process before has left, in a stage of its
-// own. What is not whole is removed: its portions are in the log.
+// loadStaged loads the blocks that the previous process left in a separate stage directory. It removes
+// incomplete blocks, whose portions are still in the WAL.
 func (s *Spans) loadStaged(ctx context.Context) error {
 	if s.stage == s.blocks.Store() {
 		return nil
@@ -124,7 +125,8 @@ func (s *Spans) loadStaged(ctx context.Context) error {
 	return nil
 }
 
-// loadStagedBlock stages the block in a folder of the stage, or removes what is there.
+// loadStagedBlock loads the block in one directory of the stage, or removes the directory if the block is
+// unusable.
 func (s *Spans) loadStagedBlock(ctx context.Context, id tenant.ID, name string) error {
 	bid, err := ulid.ParseStrict(name)
 	if err != nil {

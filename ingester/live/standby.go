@@ -9,8 +9,8 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// ReplayInto decodes a portion of the log that another ingester builds into a head of the
-// caller's. Its memory counts until the head is given to Release or BuildStandby.
+// ReplayInto decodes a portion of another builder into a head that the caller owns. The head's memory
+// counts toward the budget until the head is passed to Release or BuildStandby.
 func (s *Spans) ReplayInto(h *Head, p *portion.Portion, pos wal.Position) error {
 	raw, err := s.log.Decompress(p)
 	if err != nil {
@@ -24,12 +24,13 @@ func (s *Spans) ReplayInto(h *Head, p *portion.Portion, pos wal.Position) error 
 	return nil
 }
 
-// SetStandby tells queries what there is of a tenant in heads with portions that others build.
+// SetStandby publishes a tenant's standby heads to queries. These heads hold portions that other ingesters
+// build.
 func (s *Spans) SetStandby(id tenant.ID, heads []*Head) {
 	s.tenant(id).setStandby(heads, func(*View) {})
 }
 
-// setStandby does that; change does more in the same step.
+// setStandby implements SetStandby, and applies change in the same update of the View.
 func (t *tenantState) setStandby(heads []*Head, change func(v *View)) {
 	var standby []standbyView
 	for _, h := range heads {
@@ -47,15 +48,15 @@ func (t *tenantState) setStandby(heads []*Head, change func(v *View)) {
 	})
 }
 
-// BuildStandby makes a block of a head whose portions this ingester has taken over. rest are
-// the tenant's heads that stay as SetStandby has them.
+// BuildStandby queues a block build for a standby head whose portions this ingester has taken over. rest
+// lists the tenant's remaining standby heads.
 func (s *Spans) BuildStandby(id tenant.ID, h *Head, rest []*Head) {
 	t := s.tenant(id)
 	h.set.Seal()
 	t.setStandby(rest, func(v *View) {
 		sealed := len(v.heads)
 		if t.open != nil {
-			sealed-- // the open one stays the last
+			sealed-- // the open head stays last
 		}
 		v.heads = slices.Insert(v.heads, sealed, h)
 	})

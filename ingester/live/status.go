@@ -7,26 +7,25 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// TenantStats is what an ingester holds of one tenant in memory.
+// TenantStats describes the live spans of one tenant.
 type TenantStats struct {
 	Tenant tenant.ID `json:"tenant"`
 	Spans  int       `json:"spans"`
 	Bytes  int64     `json:"bytes"`
-	Heads  int       `json:"heads"`  // the open one, and those to become blocks
-	Sealed int       `json:"sealed"` // those to become blocks
+	Heads  int       `json:"heads"`  // the open head plus the sealed heads
+	Sealed int       `json:"sealed"` // heads that wait to become blocks
 }
 
 // Rows is the number of live spans, duplicates included.
 func (s *Spans) Rows() int64 { return s.rows.Load() }
 
-// Waiting is the number of sealed heads that are in no block yet.
+// Waiting returns the number of sealed heads whose blocks are not built yet.
 func (s *Spans) Waiting() int { return len(s.builds.pending()) }
 
-// IsBehind reports that blocks are built more slowly than spans come.
+// IsBehind reports whether spans arrive faster than blocks are built.
 func (s *Spans) IsBehind() bool { return s.Waiting() > 1 || s.bytes.Load() > s.opts.MaxBytes/2 }
 
-// Stats returns the present figures by tenant, sorted by name; those without live spans are
-// left out.
+// Stats returns the current statistics of the tenants that have live spans, sorted by name.
 func (s *Spans) Stats() (out []TenantStats) {
 	for _, state := range s.allTenants() {
 		t := TenantStats{Tenant: state.id}
@@ -49,7 +48,7 @@ func (s *Spans) Stats() (out []TenantStats) {
 	return out
 }
 
-// Tenants returns those of whom there was ever anything since the start, in no order.
+// Tenants returns every tenant that was seen since the start, in no particular order.
 func (s *Spans) Tenants() []tenant.ID {
 	states := s.allTenants()
 	out := make([]tenant.ID, len(states))

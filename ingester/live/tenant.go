@@ -10,15 +10,15 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// tenantState is what there is of one tenant.
+// tenantState holds the live spans of one tenant.
 type tenantState struct {
 	id   tenant.ID
-	mu   sync.Mutex // one append at a time; also orders log and columns; guards open, sizes and view's change
-	open *Head      // nil until there is something in it
+	mu   sync.Mutex // serializes appends, keeps WAL and columns in order, and guards open, sizes and updates of view
+	open *Head      // nil until the first append
 	view atomic.Pointer[View]
 
 	sizes        traceSizes
-	droppedKnown atomic.Bool // View.Dropped is no older than what was dropped before the start
+	droppedKnown atomic.Bool // View.Dropped accounts for portions dropped before the start
 	// flushedIn is the newest manifest version for which portions have entered the flush journal
 	// since the start.
 	flushedIn atomic.Uint64
@@ -47,8 +47,7 @@ func (t *tenantState) openHead() *Head {
 	return t.open
 }
 
-// seal ends the open head and returns it, nil if there is none. The caller
-// holds mu.
+// seal seals the open head and returns it, or nil if there is none. The caller holds mu.
 func (t *tenantState) seal() *Head {
 	h := t.open
 	if h != nil {
@@ -59,7 +58,7 @@ func (t *tenantState) seal() *Head {
 	return h
 }
 
-// replaceHead puts a staged block in the place of its head.
+// replaceHead replaces a head with its staged block.
 func (t *tenantState) replaceHead(h *Head, b *stagedBlock) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -69,7 +68,7 @@ func (t *tenantState) replaceHead(h *Head, b *stagedBlock) {
 	})
 }
 
-// swapHead puts a sealed head in the place of another.
+// swapHead replaces one sealed head with another.
 func (t *tenantState) swapHead(old, h *Head) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -99,12 +98,13 @@ func (t *tenantState) removeStaged(b *stagedBlock) {
 	})
 }
 
-// ServedAfterListed is how long spans that are in a block of the list are still served to
-// queries that are planned with an older one: longer than these use it. Otherwise each block
-// would make them plan again.
+// ServedAfterListed is how long a block that has entered the manifest is still served to queries that were
+// planned with an older version. It exceeds the time for which queries may use that version. Otherwise
+// every new block would force queries to plan again.
 const ServedAfterListed = MaxListAge + time.Second
 
-// expireStaged removes the staged blocks that the list has had for long. The caller holds mu.
+// expireStaged removes the staged blocks that have been in the manifest for ServedAfterListed. The caller
+// holds mu.
 func (t *tenantState) expireStaged(now time.Time) {
 	old := func(b *stagedBlock) bool {
 		return b.listedIn.Load() > 0 && now.Sub(b.listedAt) >= ServedAfterListed
@@ -122,7 +122,7 @@ func (t *tenantState) expireStaged(now time.Time) {
 	})
 }
 
-// raiseDropped says that something was dropped which blocks of a version of the list have.
+// raiseDropped records that spans were dropped because the given manifest version covers them.
 func (t *tenantState) raiseDropped(version uint64) {
 	if t.view.Load().Dropped >= version {
 		return
@@ -132,7 +132,7 @@ func (t *tenantState) raiseDropped(version uint64) {
 	t.change(func(v *View) { v.Dropped = max(v.Dropped, version) })
 }
 
-// learnDropped takes a version of the list that has been the newest since the start.
+// learnDropped records a manifest version that was current at some time since the start.
 func (t *tenantState) learnDropped(version uint64) {
 	if !t.droppedKnown.Load() {
 		t.raiseDropped(version)
@@ -140,10 +140,10 @@ func (t *tenantState) learnDropped(version uint64) {
 	}
 }
 
-// MaxNamed bounds how many things that cannot be read are named in answers.
+// MaxNamed limits how many unreadable items a query result lists.
 const MaxNamed = 64
 
-// nameQuarantined names a portion that cannot be decoded. The caller holds mu.
+// nameQuarantined makes query results list a portion that cannot be decoded. The caller holds mu.
 func (t *tenantState) nameQuarantined(f storage.FailedSource) {
 	t.change(func(v *View) {
 		if len(v.Quarantined) < MaxNamed {

@@ -4,14 +4,14 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// traceSizes are the bytes of the traces of a tenant that came of late: while its open head
-// was filled, and the one before.
+// traceSizes holds the sizes in bytes of a tenant's recent traces. It covers the open head and the
+// previous head.
 type traceSizes struct{ now, before map[trace.ID]int64 }
 
-// rotate forgets what is old.
+// rotate forgets the previous head's sizes and starts a new head.
 func (s *traceSizes) rotate() { s.now, s.before = nil, s.now }
 
-// add returns the size of a trace with n more bytes.
+// add adds n bytes to a trace and returns its new size.
 func (s *traceSizes) add(id trace.ID, n int64) int64 {
 	have, ok := s.now[id]
 	if !ok {
@@ -24,8 +24,8 @@ func (s *traceSizes) add(id trace.ID, n int64) int64 {
 	return have + n
 }
 
-// countSizes counts the traces that have become large with a portion, whose spans stay all the
-// same. The caller holds the lock of t.
+// countSizes counts the traces that a portion pushes over the size limit. Their spans are still stored.
+// The caller holds the lock of t.
 func (s *Spans) countSizes(t *tenantState, raw []byte) {
 	most := int64(s.opts.Limits.Known(t.id).Ingest.MaxTraceBytes)
 	if most == 0 {
@@ -43,7 +43,7 @@ func (s *Spans) countSizes(t *tenantState, raw []byte) {
 	})
 }
 
-// eachSpan calls yield with the spans of OTLP TracesData that have an ID.
+// eachSpan calls yield for each span in OTLP TracesData that has a trace ID.
 func eachSpan(b []byte, yield func(id trace.ID, size int64)) {
 	eachField(b, 1, func(resource []byte) {
 		eachField(resource, 2, func(scope []byte) {
@@ -58,7 +58,8 @@ func eachSpan(b []byte, yield func(id trace.ID, size int64)) {
 	})
 }
 
-// eachField calls yield with each field num of a message, up to the first that cannot be read.
+// eachField calls yield for each occurrence of field num in a message. It stops at the first malformed
+// field.
 func eachField(b []byte, num uint32, yield func([]byte)) {
 	for k := 0; k < len(b); {
 		f, next := trace.NextField(b, k)

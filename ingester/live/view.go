@@ -10,48 +10,48 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// View is what queries see of a tenant at one moment. It does not change.
+// View is an immutable snapshot of what queries see of a tenant.
 type View struct {
-	heads []*Head // sealed ones, oldest first, then the open one
-	// staged are blocks that are not in the list yet, or have come into it just now.
+	heads []*Head // sealed heads, oldest first, then the open head
+	// staged holds blocks that are not in the manifest yet, or were added only recently.
 	staged []*stagedBlock
-	// standby columns have portions that other ingesters build.
+	// standby holds columns with portions that other ingesters build.
 	standby []standbyView
-	// Dropped is the newest version of the list for whose blocks anything was
-	// dropped: whoever plans with an older one would miss its spans.
+	// Dropped is the newest manifest version for whose blocks spans were dropped. A query that plans with
+	// an older version would miss those spans.
 	Dropped uint64
 	// Quarantined are portions that cannot be decoded, at most MaxNamed of them.
 	Quarantined []storage.FailedSource
 }
 
-// standbyView are standby columns, and what they have at least.
+// standbyView is a standby head and the portions that it is known to contain.
 type standbyView struct {
 	head     *Head
 	portions []portion.Set
 }
 
-// View returns the present one.
+// View returns a tenant's current View.
 func (s *Spans) View(id tenant.ID) *View { return s.tenant(id).view.Load() }
 
 func (v *View) removeHead(h *Head) {
 	v.heads = slices.DeleteFunc(v.heads, func(o *Head) bool { return o == h })
 }
 
-// Sources returns what the ingester builds, and what no block of a version of the list has. The
-// caller releases them.
+// Sources returns the spans that this ingester builds and that are in no block of the given manifest
+// version. The caller must release the sources.
 func (s *Spans) Sources(ctx context.Context, v *View, version uint64) (out []storage.Source) {
 	for _, h := range v.heads {
 		out = s.appendSources(ctx, out, h)
 	}
 	for _, b := range v.staged {
-		if in := b.listedIn.Load(); in == 0 || in > version { // else the query has it in the list
+		if in := b.listedIn.Load(); in == 0 || in > version { // otherwise the query's manifest has the block
 			out = append(out, b.parts...)
 		}
 	}
 	return out
 }
 
-// StandbySources returns what the ingester has read of what others build.
+// StandbySources returns the decoded spans of portions that other ingesters build.
 func (s *Spans) StandbySources(ctx context.Context, v *View) (out []storage.Source) {
 	for _, of := range v.standby {
 		out = s.appendSources(ctx, out, of.head)

@@ -11,16 +11,16 @@ import (
 )
 
 const (
-	// acceptedEvery is how often an ingester looks whether the ring has accepted its name.
+	// acceptedEvery is how often an ingester checks whether the ring has accepted its name.
 	acceptedEvery = 100 * time.Millisecond
-	// rosterEvery is how often an ingester looks whether it is in the roster.
+	// rosterEvery is how often an ingester checks that it is still in the roster.
 	rosterEvery = 20 * time.Second
 )
 
 func (m *Member) isAccepted() bool { return m.cluster.Accepted == nil || m.cluster.Accepted() == nil }
 
-// enter puts the ingester into the roster and then takes pushes (R1). Entering makes others
-// of its name lost, so the ring has to accept it before. The only error is errOutdated.
+// enter adds the ingester to the roster and then enables pushes (R1). Joining marks other incarnations of
+// the same name as lost, so the ring must accept the name first. The only error is errOutdated.
 func (m *Member) enter(ctx context.Context) error {
 	for !m.isAccepted() {
 		if !sleep(ctx, acceptedEvery) {
@@ -39,7 +39,7 @@ func (m *Member) enter(ctx context.Context) error {
 			return err
 		case ctx.Err() != nil:
 			return nil
-		case errors.Is(err, errOtherStore): // /ready says so
+		case errors.Is(err, errOtherStore): // shown by /ready
 			explained := &portion.Refusal{Reason: reasons.Starting, Detail: err.Error(), RetryAfter: time.Second}
 			if m.refusal.CompareAndSwap(starting, explained) {
 				starting = explained
@@ -53,7 +53,7 @@ func (m *Member) enter(ctx context.Context) error {
 	return nil
 }
 
-// joinRoster returns when the ingester serves, and no query goes by a roster without it.
+// joinRoster returns when the ingester is serving and no query can still use a roster without it.
 func (m *Member) joinRoster(ctx context.Context) error {
 	if err := m.checkIdentity(ctx); err != nil {
 		return err
@@ -75,20 +75,20 @@ func (m *Member) joinRoster(ctx context.Context) error {
 	return err
 }
 
-// keepRegistered keeps the ingester in the roster, once it is there, until ctx ends. It may vanish with
-// the object, or be taken for lost: a process with its name, and a ring of its own, does that.
-// Nobody would take or ask for its spans then.
+// keepRegistered keeps the ingester in the roster until ctx ends. Its entry can disappear with the roster
+// object, or be marked lost by a process with the same name in a separate ring. No replica would then
+// accept its spans, and no query would ask for them.
 func (m *Member) keepRegistered(ctx context.Context) error {
 	tick := time.NewTicker(rosterEvery)
 	defer tick.Stop()
-	var reported time.Time // the WAL position
+	var reported time.Time // when the WAL position was last reported
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-tick.C:
 		}
-		if m.refusal.Load() != nil || !m.isAccepted() { // it is not there yet, leaves, or has lost its name
+		if m.refusal.Load() != nil || !m.isAccepted() { // it has not joined yet, is leaving, or has lost its name
 			continue
 		}
 		if err := m.reenter(ctx); err != nil {
@@ -100,7 +100,7 @@ func (m *Member) keepRegistered(ctx context.Context) error {
 	}
 }
 
-// reenter puts the ingester into the roster again if it is not there, or among the lost.
+// reenter adds the ingester to the roster again if it is missing or marked lost.
 func (m *Member) reenter(ctx context.Context) error {
 	list, err := m.cluster.Roster.Read(ctx, rosterEvery/2)
 	e := list.Find(m.Self)
@@ -113,7 +113,7 @@ func (m *Member) reenter(ctx context.Context) error {
 			return nil
 		}
 		m.Logger.Warn("this ingester was not in the roster any more, or taken for lost, and is there again: look whether another process has its name, ring.name", "name", m.Self.Name)
-	case err == nil && e == nil: // queries may go by a list without it
+	case err == nil && e == nil: // queries may be using a roster without it
 		again := &portion.Refusal{Reason: reasons.Starting, Detail: "this ingester was not in the roster any more, and enters it again", RetryAfter: time.Second}
 		if m.refusal.CompareAndSwap(nil, again) {
 			m.Logger.Warn("this ingester was not in the roster any more: it takes no spans until it is there again", "name", m.Self.Name)
@@ -123,7 +123,7 @@ func (m *Member) reenter(ctx context.Context) error {
 	return nil
 }
 
-// sleep returns false if ctx ends before.
+// sleep waits for d. It returns false if ctx ends first.
 func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():

@@ -14,11 +14,11 @@ import (
 // give it a new incarnation.
 var errOutdated = errors.New("the data directory is an outdated copy")
 
-// errOtherStore keeps an ingester out of the ring's work. Replicas refuse spans for an ingester
-// that is not in their roster, so it would make every push fail.
+// errOtherStore keeps an ingester from becoming active. Replicas refuse spans for an ingester that is not
+// in their roster, so it would make every push fail.
 var errOtherStore = errors.New("this ingester does not use the store of its ring")
 
-// checkIdentity compares the ingester with what the roster and the ring say, before it enters.
+// checkIdentity checks the ingester against the roster and the ring before it joins.
 func (m *Member) checkIdentity(ctx context.Context) error {
 	list, err := m.cluster.Roster.Read(ctx, 0)
 	if errors.Is(err, roster.ErrGone) {
@@ -41,8 +41,8 @@ func (m *Member) checkIdentity(ctx context.Context) error {
 	return nil
 }
 
-// checkStore fails if the ring has active ingesters and the roster knows none of the ring's
-// ingesters. An ingester is in its roster before it becomes active, so theirs is another one.
+// checkStore fails if the ring has active ingesters and the roster lists none of the ring's ingesters. An
+// ingester joins its roster before it becomes active, so those ingesters must use a different roster.
 func (m *Member) checkStore(list *roster.List) error {
 	var active []string
 	for _, o := range m.cluster.Ring.Members() {

@@ -11,17 +11,16 @@ import (
 )
 
 const (
-	// leaveAfter is for how long nothing must be needed of an ingester before it is forgotten:
-	// longer than any query goes by a list that lacks its last blocks.
+	// leaveAfter is how long an ingester must hold no needed data before it leaves the roster. It is
+	// longer than any query can use a manifest that lacks the ingester's last blocks.
 	leaveAfter = 15 * time.Second
-	// cutTimeout is how long another ingester may take to answer that it cuts blocks.
+	// cutTimeout is how long another ingester may take to answer a Cut request.
 	cutTimeout = time.Second
 )
 
-// Leave takes no more spans, and returns when no log has to be asked for those that this
-// ingester has: they are in blocks. Then it is in the roster no more, and can be stopped
-// for good (R16). If ctx ends before, or the process, it stays in the roster, and the next
-// start takes it back.
+// Leave stops accepting spans, and returns when all spans of this ingester are in blocks. The ingester is
+// then no longer in the roster, and can be removed permanently (R16). If ctx or the process ends first,
+// the ingester stays in the roster and serves again after its next start.
 func (m *Member) Leave(ctx context.Context) error {
 	m.refusal.Store(&portion.Refusal{Reason: reasons.Leaving, Detail: "this ingester leaves the cluster", RetryAfter: time.Second})
 	if _, err := m.cluster.Roster.MarkLeaving(ctx, m.Self); err != nil {
@@ -45,7 +44,7 @@ func (m *Member) Leave(ctx context.Context) error {
 	if _, err := m.cluster.Roster.Remove(ctx, m.Self); err != nil {
 		return err
 	}
-	sleep(ctx, roster.JoinDelay) // queries may go by the roster before
+	sleep(ctx, roster.JoinDelay) // queries may still use the previous roster
 	m.Logger.Info("this ingester has left the cluster: nobody needs its data directory")
 	return nil
 }
@@ -59,7 +58,7 @@ func (m *Member) isReplayed() bool {
 	}
 }
 
-// askToCut asks the owners of what is kept to build it soon.
+// askToCut asks the other owners of the kept portions to build them soon.
 func (m *Member) askToCut(ctx context.Context) {
 	of := map[portion.Identity][]portion.Set{}
 	for _, g := range m.Ledger.Groups(true, 0) {

@@ -12,16 +12,16 @@ import (
 )
 
 const (
-	// lostEvery is how often an ingester looks for those that are lost. A push that began
-	// before is over by the next time.
+	// lostEvery is how often an ingester checks for lost ingesters. A push that started before one check
+	// has finished by the next.
 	lostEvery = 15 * time.Second
-	// lostAfter is how long the ring must not know an ingester that went without a word. It
-	// forgets nobody before ring.forget_after.
+	// lostAfter is how long an ingester that disappeared without leaving must be missing from the ring
+	// before it is declared lost. The ring itself forgets a member only after ring.forget_after.
 	lostAfter = time.Minute
 )
 
-// watchLost looks for lost ingesters until ctx ends, first when the log and the roster have been
-// read.
+// watchLost checks for lost ingesters until ctx ends. The first check runs after the WAL and the roster
+// have been read.
 func (m *Member) watchLost(ctx context.Context) {
 	select {
 	case <-ctx.Done():
@@ -35,16 +35,16 @@ func (m *Member) watchLost(ctx context.Context) {
 	}
 }
 
-// missingSince are ingesters that the ring has forgotten and the roster has, and since when.
+// missingSince maps each ingester that is in the roster but not in the ring to the time when it was first
+// missing.
 type missingSince map[portion.Identity]time.Time
 
-// declareLost takes ingesters for lost that do not come back: the others have what they had, and
-// once that is in blocks nobody has to ask for them (R17). One that comes back all the same
-// enters the roster again. With one replica nobody else has their spans: they are lost for
-// good, and answers go on to name them.
+// declareLost marks ingesters that do not come back as lost. Their replicas have their spans, and once
+// those are in blocks, queries no longer need the lost ingesters (R17). An ingester that does come back
+// rejoins the roster. With a replication factor of 1 nobody else has the spans, so they are permanently
+// lost and query results keep reporting that.
 //
-// An ingester that does not reach more than half of all says nothing: it may be the one that
-// is cut off.
+// An ingester that cannot reach a majority declares nobody lost, because it may be the partitioned one.
 func (m *Member) declareLost(ctx context.Context, missing missingSince) {
 	inRing, alive := map[string]bool{m.Self.Name: true}, map[portion.Identity]bool{m.Self: true}
 	for _, o := range m.cluster.Ring.Members() {
@@ -73,8 +73,8 @@ func (m *Member) declareLost(ctx context.Context, missing missingSince) {
 	}
 }
 
-// update notes which entries the ring does not know by name, and returns those for whom that
-// was so for long.
+// update records which roster entries are missing from the ring by name, and returns those that have been
+// missing for lostAfter.
 func (s missingSince) update(entries []roster.Entry, inRing map[string]bool, now time.Time) (lost []portion.Identity) {
 	for k := range entries {
 		id := entries[k].Identity
@@ -95,17 +95,17 @@ func (s missingSince) update(entries []roster.Entry, inRing map[string]bool, now
 	return lost
 }
 
-// clearing is how far this ingester is with saying that it needs nobody who is lost.
+// clearing tracks this ingester's progress toward confirming that it no longer needs any lost ingester.
 type clearing struct {
-	since  uint64       // version of the roster in which the last of them was lost
-	upTo   wal.Position // nothing behind it names one of them
-	clear  bool         // and nothing before it
-	warned uint64       // version up to which those were named whose spans nobody has
+	since  uint64       // roster version in which the latest ingester was lost
+	upTo   wal.Position // no record from this position on names a lost ingester
+	clear  bool         // no needed record before upTo does either
+	warned uint64       // roster version up to which permanent losses were logged
 }
 
-// clearLost tells the roster when nothing in the log names a lost ingester any more (R17).
-// Portions that do are refused since the roster says so; those that came before are below
-// a position of the log, which is taken one call later, when all of them are in it.
+// clearLost updates the roster once nothing in the WAL names a lost ingester (R17). Portions that name one
+// are refused as soon as the roster marks it lost. Earlier portions all lie below some WAL position. That
+// position is read one call later, when all of them have been appended.
 func (m *Member) clearLost(ctx context.Context, c *clearing) {
 	known := m.cluster.Roster.Known()
 	stale := slices.ContainsFunc(m.cluster.Ring.Members(), func(o peer.Member) bool { return o.Alive && known.Find(o.Identity) == nil })
@@ -114,7 +114,7 @@ func (m *Member) clearLost(ctx context.Context, c *clearing) {
 	}
 	list, err := m.cluster.Roster.Read(ctx, lostEvery/2)
 	if err != nil {
-		return // whoever needs the roster says so
+		return // callers that need the roster report the error
 	}
 	own, newest, quorum := list.Find(m.Self), lastLost(list), m.cluster.Quorum()
 	m.warnOfLost(list, c, newest)
@@ -123,11 +123,11 @@ func (m *Member) clearLost(ctx context.Context, c *clearing) {
 	case own == nil || told && len(list.Unneeded(quorum)) == 0:
 	case !told && c.since != newest:
 		*c = clearing{since: newest, warned: c.warned}
-	case !told && c.upTo == 0: // the sooner this is in blocks, the sooner answers can do without the lost
+	case !told && c.upTo == 0: // flush early, so that queries stop depending on the lost ingesters
 		c.upTo = m.Log.Next()
 		m.CutAll("lost")
 		m.askToCut(ctx)
-	case !told && !c.clear: // as long as a query may go by an older list of blocks
+	case !told && !c.clear: // wait one more round, while queries may use an older manifest
 		c.clear = !m.Log.NeedsBelow(c.upTo)
 	default:
 		if _, err := m.cluster.Roster.Clear(ctx, m.Self, newest, quorum); err != nil && ctx.Err() == nil {
@@ -136,7 +136,7 @@ func (m *Member) clearLost(ctx context.Context, c *clearing) {
 	}
 }
 
-// warnOfLost names those that are lost for good, once.
+// warnOfLost logs the permanently lost ingesters once.
 func (m *Member) warnOfLost(list *roster.List, c *clearing, newest uint64) {
 	if c.warned >= newest {
 		return
@@ -147,7 +147,7 @@ func (m *Member) warnOfLost(list *roster.List, c *clearing, newest uint64) {
 	}
 }
 
-// lastLost returns the version of the roster in which the last of the lost became so.
+// lastLost returns the roster version in which the most recently lost ingester was marked lost.
 func lastLost(l *roster.List) (since uint64) {
 	for _, e := range l.Entries {
 		if e.State == roster.Lost {

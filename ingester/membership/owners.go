@@ -11,8 +11,8 @@ import (
 	"github.com/clewtrace/clew/storage/reasons"
 )
 
-// CheckOwners refuses a portion that is for others, or names somebody whom no query asks:
-// the roster does not have it (R1), or has it among the lost (R17).
+// CheckOwners refuses a portion that is meant for other ingesters, or that names an owner that queries
+// will not ask. Queries do not ask an owner that is missing from the roster (R1) or marked lost (R17).
 func (m *Member) CheckOwners(ctx context.Context, p *portion.Portion) error {
 	if p.Stream.Builder == m.Self && len(p.Owners) == 0 {
 		return nil
@@ -20,7 +20,7 @@ func (m *Member) CheckOwners(ctx context.Context, p *portion.Portion) error {
 	var err error
 	unknown := m.unknownOwner(p)
 	if unknown != nil {
-		// It may have come since the roster was read.
+		// The owner may have joined since the roster was last read.
 		if _, err = m.cluster.Roster.Read(ctx, time.Second); err == nil {
 			unknown = m.unknownOwner(p)
 		}

@@ -1,12 +1,12 @@
-// Package portionlog keeps portions in an ingester's write-ahead log, and knows what of each
-// tenant is in it. A record is one of
+// Package portionlog stores portions in an ingester's WAL, and tracks how many bytes each tenant has
+// there. There are two kinds of record:
 //
-//	KindPortion  header | payload (s2)    a portion, of which this ingester is an owner
-//	KindRole     position u64             this ingester builds the portion at that position,
+//	KindPortion   header | payload (s2)   a portion that this ingester owns
+//	KindRole      position u64            this ingester builds the portion at that position,
 //	                                      although it is not the designated builder
 //
-// Roles are dropped with their portions. The package sits between the bytes (ingester/wal)
-// and those who decide what a portion is for: packages live, standby and ingester.
+// A role is dropped together with its portion. This package sits between package wal, which stores bytes,
+// and the packages live, standby and ingester, which decide what to do with a portion.
 package portionlog
 
 import (
@@ -22,9 +22,9 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Kinds of log records.
+// Kinds of WAL records.
 const (
-	// KindPortion is a portion, of which this ingester is an owner.
+	// KindPortion is a portion that this ingester owns.
 	KindPortion wal.Kind = 1
 	// KindRole has the position of a portion that this ingester builds although it is
 	// not the designated builder (R5, R10).
@@ -33,21 +33,21 @@ const (
 
 // Log is safe for concurrent use.
 type Log struct {
-	// WAL has the records. Append, read and drop them by the methods of Log.
+	// WAL holds the records. Use the methods of Log to append, read and drop them.
 	WAL *wal.Log
-	// MaxTenantBytes bounds the records of one tenant; 0: nothing does.
+	// MaxTenantBytes limits the total size of one tenant's records. 0 means no limit.
 	MaxTenantBytes int64
-	// MaxPortionBytes bounds a portion, decompressed.
+	// MaxPortionBytes limits the decompressed size of a portion.
 	MaxPortionBytes int64
 
 	roles roles
 
 	mu    sync.Mutex
-	bytes map[tenant.ID]int64 // of durable records with portions
+	bytes map[tenant.ID]int64 // total size of each tenant's durable portion records
 }
 
-// Append queues a portion. Its record has a size, which is to be counted by AddBytes when it
-// is durable.
+// Append queues a portion for writing. Once the record is durable, the caller must pass the returned size
+// to AddBytes.
 func (l *Log) Append(p *portion.Portion) (pos wal.Position, size int64, c *wal.Commit, err error) {
 	header := p.AppendHeader(nil)
 	size = wal.RecordSize(len(header) + len(p.Payload))
@@ -66,7 +66,7 @@ func (l *Log) tenantBytes(id tenant.ID) int64 {
 	return l.bytes[id]
 }
 
-// AddBytes counts durable records of a tenant.
+// AddBytes adds the size of durable records to a tenant's total.
 func (l *Log) AddBytes(id tenant.ID, size int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -76,7 +76,7 @@ func (l *Log) AddBytes(id tenant.ID, size int64) {
 	l.bytes[id] += size
 }
 
-// Drop drops records with portions of a tenant, and those that are about them.
+// Drop drops portion records of a tenant, together with their role records.
 func (l *Log) Drop(id tenant.ID, records ...wal.Position) {
 	for _, pos := range records {
 		l.AddBytes(id, -l.WAL.Drop(pos))
@@ -86,7 +86,7 @@ func (l *Log) Drop(id tenant.ID, records ...wal.Position) {
 	}
 }
 
-// ReadRecord returns a portion as it is in the log.
+// ReadRecord returns the raw WAL record of a portion.
 func (l *Log) ReadRecord(pos wal.Position) ([]byte, error) {
 	kind, data, err := l.WAL.Read(pos)
 	if err != nil {
@@ -98,7 +98,7 @@ func (l *Log) ReadRecord(pos wal.Position) ([]byte, error) {
 	return data, nil
 }
 
-// Read reads a portion from the log.
+// Read reads a portion from the WAL.
 func (l *Log) Read(pos wal.Position) (*portion.Portion, error) {
 	data, err := l.ReadRecord(pos)
 	if err != nil {
@@ -111,7 +111,7 @@ func (l *Log) Read(pos wal.Position) (*portion.Portion, error) {
 	return p, nil
 }
 
-// Decompress returns the payload of a portion, decompressed.
+// Decompress returns the decompressed payload of a portion.
 func (l *Log) Decompress(p *portion.Portion) ([]byte, error) {
 	if p.Raw != nil {
 		return p.Raw, nil

@@ -8,7 +8,7 @@ import (
 	"github.com/clewtrace/clew/ingester/wal"
 )
 
-// roles are the records of KindRole, by the position of their portion.
+// roles maps the position of a portion to the positions of its KindRole records.
 type roles struct {
 	mu sync.Mutex
 	of map[wal.Position][]wal.Position
@@ -31,7 +31,7 @@ func (r *roles) take(portion wal.Position) []wal.Position {
 	return out
 }
 
-// portions returns those that there are roles for.
+// portions returns the positions of the portions that have a role record.
 func (r *roles) portions() map[wal.Position]bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -42,8 +42,8 @@ func (r *roles) portions() map[wal.Position]bool {
 	return out
 }
 
-// AppendRole queues the record that this ingester builds the portion at pos. The role is
-// taken when it is durable.
+// AppendRole queues a record saying that this ingester builds the portion at pos. The role takes effect
+// when the record is durable.
 func (l *Log) AppendRole(pos wal.Position) (*wal.Commit, error) {
 	at, c, err := l.WAL.AppendUnbudgeted(KindRole, binary.LittleEndian.AppendUint64(nil, uint64(pos)))
 	if err == nil {
@@ -52,7 +52,7 @@ func (l *Log) AppendRole(pos wal.Position) (*wal.Commit, error) {
 	return c, err
 }
 
-// ReplayRole takes in a record of KindRole that was read at the start.
+// ReplayRole registers a KindRole record that was read during replay.
 func (l *Log) ReplayRole(r wal.Record) error {
 	if len(r.Data) != 8 {
 		return fmt.Errorf("log record at %d: a role has 8 bytes, not %d", r.Position, len(r.Data))
@@ -61,8 +61,8 @@ func (l *Log) ReplayRole(r wal.Record) error {
 	return nil
 }
 
-// ReplayedRoles returns the portions that this ingester had taken over before the start, once
-// the log is read. Roles of portions that are gone are dropped.
+// ReplayedRoles returns the portions that this ingester had taken over before the start. Call it after
+// replay. It drops the roles of portions that no longer exist.
 func (l *Log) ReplayedRoles() map[wal.Position]bool {
 	portions := l.roles.portions()
 	for pos := range portions {

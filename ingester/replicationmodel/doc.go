@@ -1,4 +1,4 @@
-// Package replicationmodel has no code of the program. Its tests walk through every
-// state that a few ingesters can come into by the rules of docs/components/replication.md, and take
-// each rule away to see what it is for.
+// Package replicationmodel contains only tests. They explore every state that a few ingesters can reach
+// under the rules of docs/components/replication.md, and remove each rule in turn to show why it is
+// needed.
 package replicationmodel

@@ -17,44 +17,44 @@ import (
 )
 
 const (
-	// askEvery is how often the owners of a portion are asked until one says that it
-	// builds it; reviewEvery how often they are asked about all that is kept.
+	// askEvery is how often the owners of a portion are polled until one confirms that it is the builder.
+	// reviewEvery is how often they are polled about all kept portions.
 	askEvery, reviewEvery = 500 * time.Millisecond, 5 * time.Second
 	// askTimeout is how long an owner may take to answer.
 	askTimeout = time.Second
-	// settledAfter is the age at which all owners have got a portion that ever will: a push
-	// has 2 s.
+	// settledAfter is the age after which no further owner can receive a portion. A push times out after 2
+	// s.
 	settledAfter = 3 * time.Second
 )
 
-// ownerPoller asks the owners of what is kept for them. Its fields are those of one goroutine.
+// ownerPoller polls the other owners about kept portions. Only one goroutine uses its fields.
 type ownerPoller struct {
 	*Follower
 	silent map[portion.Identity]silence
 	listed map[portion.Stream]listed
 }
 
-// silence is since when an ingester does not answer. It is not counted over times in
-// which nobody asked.
+// silence records since when an ingester has not answered. It restarts after a period in which the
+// ingester was not polled.
 type silence struct{ since, last time.Time }
 
-// listed are portions that are in blocks since a version of the list, and when this was heard.
+// listed holds portions that a manifest version covers, and the time when this ingester learned that.
 type listed struct {
 	seqs    block.Intervals
 	version uint64
 	since   time.Time
 }
 
-// question is what is being found out about a group of portions.
+// question collects the results of one polling round for a group of portions.
 type question struct {
 	ledger.Group
-	unclaimed block.Intervals   // nobody is known to build them, and no block to cover them
-	copies    []block.Intervals // copies[n]: those of which n others have said that they have them
-	silent    []time.Duration   // of each owner that does not answer: for how long
-	diskLost  bool              // of one of these
+	unclaimed block.Intervals   // portions with no known builder and no known block
+	replicas  []block.Intervals // replicas[n] holds the portions that n other owners have confirmed
+	silent    []time.Duration   // how long each unresponsive owner has been silent
+	diskLost  bool              // an unresponsive owner has lost its disk
 }
 
-// askOwners asks until ctx ends (R9).
+// askOwners polls the other owners until ctx ends (R9).
 func (f *Follower) askOwners(ctx context.Context) {
 	a := &ownerPoller{f, map[portion.Identity]silence{}, map[portion.Stream]listed{}}
 	tick := time.NewTicker(askEvery)
@@ -67,28 +67,28 @@ func (f *Follower) askOwners(ctx context.Context) {
 		case <-tick.C:
 		}
 		if f.spans.Replaying() {
-			continue // the roles are not all known
+			continue // not all roles are known yet
 		}
 		now := time.Now()
 		all := now.Sub(reviewed) >= reviewEvery
 		if all {
 			reviewed = now
-			maps.DeleteFunc(a.listed, func(_ portion.Stream, l listed) bool { return now.Sub(l.since) > time.Minute }) // dropped by another way
+			maps.DeleteFunc(a.listed, func(_ portion.Stream, l listed) bool { return now.Sub(l.since) > time.Minute }) // already dropped by another path
 			f.m.show(f.ledger.Stats())
 		}
 		a.round(ctx, all)
 	}
 }
 
-// round asks the owners in rank order, each only about what those before it do not build,
-// and takes over what it may.
+// round polls the owners in rank order, and asks each only about portions that no earlier owner builds. It
+// then takes over the portions that it may build.
 func (a *ownerPoller) round(ctx context.Context, all bool) {
 	began := time.Now()
 	var questions []*question
 	ranks := 0
 	for _, g := range a.ledger.Groups(all, settledAfter) {
-		q := &question{Group: g, unclaimed: g.Seqs, copies: make([]block.Intervals, a.quorum)}
-		q.copies[0] = g.Seqs
+		q := &question{Group: g, unclaimed: g.Seqs, replicas: make([]block.Intervals, a.quorum)}
+		q.replicas[0] = g.Seqs
 		questions = append(questions, q)
 		ranks = max(ranks, len(g.Owners))
 	}
@@ -109,8 +109,9 @@ func (a *ownerPoller) round(ctx context.Context, all bool) {
 	a.takeOver(ctx, questions, began)
 }
 
-// portionsFor returns what the owner with a rank is asked about: what none before it builds,
-// and a follower before this one about all, as it answers queries for both (R12).
+// portionsFor returns the portions to ask the owner with the given rank about. Normally these are the
+// portions that no earlier owner builds. A follower that precedes this ingester is asked about all
+// portions, because it answers queries for both (R12).
 func (q *question) portionsFor(rank int) block.Intervals {
 	if rank > 0 && rank < q.Rank {
 		return q.Seqs
@@ -118,14 +119,14 @@ func (q *question) portionsFor(rank int) block.Intervals {
 	return q.unclaimed
 }
 
-// answer is what an owner said.
+// answer is an owner's response.
 type answer struct {
 	held     []peer.Held
 	err      error
 	diskLost bool // it will never answer
 }
 
-// askAll asks owners at the same time.
+// askAll polls several owners concurrently.
 func (a *ownerPoller) askAll(ctx context.Context, of map[portion.Identity][]*question, rank int) {
 	members := map[string]peer.Member{}
 	for _, m := range a.ring.Members() {
@@ -178,7 +179,7 @@ func (a *ownerPoller) ask(ctx context.Context, id portion.Identity, questions []
 	return held, err
 }
 
-// silentFor notes whether an owner has answered, and returns for how long it has not.
+// silentFor records whether an owner has answered, and returns how long it has been silent.
 func (a *ownerPoller) silentFor(id portion.Identity, err error) time.Duration {
 	if err == nil {
 		delete(a.silent, id)
@@ -194,7 +195,7 @@ func (a *ownerPoller) silentFor(id portion.Identity, err error) time.Duration {
 	return now.Sub(s.since)
 }
 
-// apply takes in what the owner with a rank says.
+// apply processes the response of the owner with the given rank.
 func (a *ownerPoller) apply(q *question, rank int, h *peer.Held) {
 	if done := h.Covered.Intersect(q.unclaimed); len(done) > 0 {
 		a.spans.NoteFlushed(portion.Set{Stream: q.Stream, Seqs: done}, h.Version)
@@ -208,13 +209,13 @@ func (a *ownerPoller) apply(q *question, rank int, h *peer.Held) {
 	if rank > 0 && rank < q.Rank {
 		a.ledger.SetEarlierFollower(&q.Group, h.Logged, rank)
 	}
-	for n := len(q.copies) - 1; n > 0; n-- {
-		q.copies[n] = q.copies[n].Union(q.copies[n-1].Intersect(h.Logged))
+	for n := len(q.replicas) - 1; n > 0; n-- {
+		q.replicas[n] = q.replicas[n].Union(q.replicas[n-1].Intersect(h.Logged))
 	}
 }
 
-// dropLater notes that portions are in blocks, and drops them when that was so for long:
-// until then queries may go by an older list.
+// dropLater records that portions are in blocks, and drops them after live.ServedAfterListed. Until then,
+// queries may use an older manifest.
 func (a *ownerPoller) dropLater(s portion.Stream, seqs block.Intervals, version uint64) {
 	l, ok := a.listed[s]
 	if !ok {

@@ -13,30 +13,29 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// standbyHeads are the standby columns of a tenant.
+// standbyHeads holds the standby columns of a tenant.
 type standbyHeads struct {
 	heads      []*standbyHead
-	unreadable map[wal.Position]bool // portions that could not be read into them
+	unreadable map[wal.Position]bool // portions that could not be decoded
 }
 
-// standbyHead has portions that another ingester builds, and that queries need because it does
-// not answer. Its columns take a part of the memory for live spans that pushes leave.
+// standbyHead holds portions of another builder that queries need because that builder does not answer.
+// Its columns use part of the live-span memory budget that pushes leave free.
 type standbyHead struct {
 	*live.Head
-	// Portions of one builder for which this ingester has the same rank are taken over
-	// together.
+	// Portions with the same builder, for which this ingester has the same rank, are taken over together.
 	builder portion.Identity
 	rank    int
-	needed  time.Time // when queries last did
+	needed  time.Time // when queries last needed the head
 }
 
 const (
-	// standbyPart is the part of ingester.max_live_bytes above which no more is read for
-	// others.
+	// No more standby portions are decoded once live spans use more than
+	// ingester.max_live_bytes/standbyPart.
 	standbyPart = 2
-	// standbyFor is how long standby columns stay when nobody needs them any more.
+	// standbyFor is how long unused standby columns are kept.
 	standbyFor = 30 * time.Second
-	// publishEvery is after how many portions queries are told of them.
+	// publishEvery is the number of decoded portions after which they are published to queries.
 	publishEvery = 256
 )
 
@@ -47,8 +46,8 @@ func (f *Follower) wakeReader() {
 	}
 }
 
-// readKept brings portions that were only kept into live columns, until ctx ends: those that
-// this ingester builds now, and, in standby columns, those whose builder does not answer.
+// readKept decodes kept portions until ctx ends. Portions that this ingester has taken over go into live
+// columns. Portions whose builder does not answer go into standby columns.
 func (f *Follower) readKept(ctx context.Context) {
 	tick := time.NewTicker(askEvery)
 	defer tick.Stop()
@@ -78,7 +77,7 @@ func (f *Follower) readKept(ctx context.Context) {
 	}
 }
 
-// logChanges says for which ingesters queries are answered from the log.
+// logChanges logs when this ingester starts or stops answering queries on behalf of another.
 func (f *Follower) logChanges(before, now map[portion.Identity]bool) {
 	for id := range now {
 		if !before[id] {
@@ -101,8 +100,8 @@ func (f *Follower) columnsOf(id tenant.ID) *standbyHeads {
 	return c
 }
 
-// answering returns a function that tells which ingesters answer queries: those that the ring
-// knows to be alive, but for those that queries do without, or soon will.
+// answering returns a function that reports whether an ingester answers queries. An ingester does if the
+// ring considers it alive, unless queries are skipping it or soon will.
 func (f *Follower) answering() func(portion.Identity) bool {
 	alive := map[portion.Identity]bool{}
 	for _, m := range f.ring.Members() {
@@ -111,7 +110,7 @@ func (f *Follower) answering() func(portion.Identity) bool {
 	return func(id portion.Identity) bool { return alive[id] && !f.skipped.isLong(id) }
 }
 
-// readMissing reads what queries miss of a tenant into standby columns.
+// readMissing decodes the portions of a tenant that queries would miss into standby columns.
 func (f *Follower) readMissing(ctx context.Context, id tenant.ID, answers func(portion.Identity) bool) {
 	gaps, c := f.ledger.Gaps(id, answers, 0), f.columnsOf(id)
 	f.releaseUnneeded(id, gaps)
@@ -138,8 +137,8 @@ func (f *Follower) readMissing(ctx context.Context, id tenant.ID, answers func(p
 	}
 }
 
-// releaseUnneeded gives up standby columns that nobody has needed for a while: their builder is
-// back, or blocks have their spans.
+// releaseUnneeded releases standby columns that have been unused for a while, because their builder is
+// back or their spans are in blocks.
 func (f *Follower) releaseUnneeded(id tenant.ID, gaps []ledger.Gap) {
 	now, c := time.Now(), f.columnsOf(id)
 	for _, g := range gaps {
@@ -162,9 +161,8 @@ func (f *Follower) releaseUnneeded(id tenant.ID, gaps []ledger.Gap) {
 	}
 }
 
-// readStandby decodes one portion into standby columns. What cannot be read stays missing
-// in answers, and is not tried again: its builder puts it into quarantine, or this ingester
-// when it is that.
+// readStandby decodes one portion into standby columns. An unreadable portion stays missing from query
+// results and is not retried. Its builder quarantines it, which may later be this ingester.
 func (f *Follower) readStandby(id tenant.ID, g *ledger.Gap, at wal.Position) {
 	c := f.columnsOf(id)
 	if c.unreadable[at] {
@@ -172,7 +170,7 @@ func (f *Follower) readStandby(id tenant.ID, g *ledger.Gap, at wal.Position) {
 	}
 	p, err := f.log.Read(at)
 	if errors.Is(err, wal.ErrMissing) {
-		return // it has just come into a block
+		return // it has just been dropped because a block covers it
 	}
 	if err == nil {
 		err = f.spans.ReplayInto(c.headFor(id, g, f.opts.MaxHeadBytes), p, at)
@@ -183,7 +181,8 @@ func (f *Follower) readStandby(id tenant.ID, g *ledger.Gap, at wal.Position) {
 	}
 }
 
-// headFor returns the columns for portions of a gap, new ones if the last are full.
+// headFor returns the standby head for the portions of a gap. It starts a new head if the existing ones
+// are full.
 func (c *standbyHeads) headFor(id tenant.ID, g *ledger.Gap, maxBytes int64) *live.Head {
 	for _, h := range c.heads {
 		if h.builder == g.Builder && h.rank == g.Rank && h.Size() < maxBytes {
@@ -203,8 +202,7 @@ func (c *standbyHeads) live() []*live.Head {
 	return out
 }
 
-// buildStandby has blocks made of those standby columns that have nothing which others build:
-// this ingester has taken over their portions.
+// buildStandby queues block builds for the standby heads whose portions this ingester has all taken over.
 func (f *Follower) buildStandby(id tenant.ID) {
 	c := f.columnsOf(id)
 	for _, h := range slices.Clone(c.heads) {
@@ -215,7 +213,7 @@ func (f *Follower) buildStandby(id tenant.ID) {
 	}
 }
 
-// isTaken reports whether this ingester builds all portions of a head that no block has.
+// isTaken reports whether this ingester builds all portions of a head that are not in a block yet.
 func (f *Follower) isTaken(h *live.Head) bool {
 	others, own := false, false
 	for stream, seqs := range h.Portions() {

@@ -25,8 +25,8 @@ const (
 	announceTimeout = 3 * askTimeout
 )
 
-// AnnounceFlush tells the other ingesters of what this one has flushed since shortly before a
-// time, and waits until they have recorded it. Those that do not answer find out by polling.
+// AnnounceFlush tells the other ingesters which portions this one has flushed since shortly before began,
+// and waits until they have recorded that. Ingesters that do not answer find out by polling.
 func (f *Follower) AnnounceFlush(ctx context.Context, began time.Time) {
 	sets := f.opts.Flushed.BuiltSince(began.Add(-announceAge))
 	if len(sets) == 0 || f.quorum == 1 {
@@ -61,7 +61,8 @@ func (f *Follower) ConfirmFlush(ctx context.Context, sets []portion.Set) error {
 	return f.opts.Flushed.Sync(ctx)
 }
 
-// learnFlushed adds what an ingester knows to be flushed of some sets to the journal, and returns it.
+// learnFlushed asks an ingester which portions of some sets are flushed. It adds them to the journal and
+// returns them.
 func (f *Follower) learnFlushed(ctx context.Context, p peer.Peer, sets []portion.Set) (done []portion.Set, err error) {
 	held, err := p.Holds(ctx, sets)
 	if err != nil {
@@ -76,16 +77,16 @@ func (f *Follower) learnFlushed(ctx context.Context, p peer.Peer, sets []portion
 	return done, nil
 }
 
-// replayed is what this ingester builds of the WAL that it found at its start.
+// replayed holds the portions that this ingester found in its WAL at startup and builds.
 type replayed struct {
 	mu       sync.Mutex
 	sets     []portion.Set
 	answered map[portion.Identity]bool
 }
 
-// SetReplayed notes what this ingester builds now that the WAL has been read. Others may have
-// taken that over and flushed it while this one was down. Tenants that are being recovered from
-// the WAL are left out.
+// SetReplayed records the portions that this ingester builds after replay. Other ingesters may have taken
+// them over and flushed them while this one was down. Tenants that are being recovered from the WAL are
+// excluded.
 func (f *Follower) SetReplayed(recovering func(tenant.ID) bool) {
 	sets := slices.DeleteFunc(f.ledger.Building(), func(s portion.Set) bool { return recovering(s.Tenant) })
 	f.replayed.mu.Lock()
@@ -155,7 +156,7 @@ func (f *Follower) others() (out []portion.Identity) {
 	return out
 }
 
-// callAll calls some ingesters at the same time. Failures are only logged.
+// callAll calls some ingesters concurrently. Failures are only logged.
 func (f *Follower) callAll(ctx context.Context, ids []portion.Identity, timeout time.Duration, call func(context.Context, portion.Identity, peer.Peer) error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

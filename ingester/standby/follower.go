@@ -1,16 +1,16 @@
-// Package standby stands in for other ingesters. Each portion has several owners; the first of
-// them builds its block, and the others, its followers, only keep it in their logs until the
-// list of blocks covers it. For what is kept here, a Follower
+// Package standby implements the follower's side of replication. Each portion has several owners. The
+// first owner builds its block. The others, the followers, only keep the portion in their WALs until the
+// manifest covers it. For each kept portion, a Follower
 //
-//   - asks the other owners who builds it (ask.go),
-//   - builds it if nobody does (takeover.go),
-//   - shares with the other owners what is flushed (flushed.go),
-//   - reads it into standby columns while queries do without its builder (columns.go), and
-//   - tells queries what they would miss (gaps.go).
+//   - polls the other owners to find its builder (ask.go),
+//   - builds it if no other owner does (takeover.go),
+//   - tells the other owners when it is flushed, and learns that from them (flushed.go),
+//   - decodes it into standby columns while queries cannot reach its builder (columns.go), and
+//   - tells queries if they would miss it (gaps.go).
 //
-// Package ingester starts it and asks it for queries. It knows portions by the ledger and the
-// log, and has their spans decoded and built by package live. Rules R5, R9, R10
-// and R12 of docs/components/replication.md say when.
+// Package ingester starts the Follower and calls it for queries. The Follower finds portions through the
+// ledger and the WAL, and uses package live to decode and build them. See rules R5, R9, R10 and R12 in
+// docs/components/replication.md.
 package standby
 
 import (
@@ -32,11 +32,11 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Options are what a Follower is made of. All but Registerer must be set.
+// Options configures a Follower. All fields except Registerer are required.
 type Options struct {
-	BuildAfter   time.Duration // how long a builder may be away before another owner builds
-	MaxBytes     int64         // of all live columns
-	MaxHeadBytes int64         // of the columns of one block
+	BuildAfter   time.Duration // how long a builder may be unavailable before another owner builds
+	MaxBytes     int64         // memory budget for all live columns
+	MaxHeadBytes int64         // memory limit for the columns of one block
 
 	Self       portion.Identity
 	Flushed    *flushed.Journal
@@ -64,7 +64,7 @@ type Follower struct {
 	skipped  skipped
 	replayed replayed
 	wake     chan struct{}               // holds a token when there are portions to be read
-	columns  map[tenant.ID]*standbyHeads // of the goroutine that reads
+	columns  map[tenant.ID]*standbyHeads // used only by the readKept goroutine
 }
 
 // New returns the Follower of an ingester. Join must be called before anything else.
@@ -73,7 +73,7 @@ func New(o Options) *Follower {
 		wake: make(chan struct{}, 1), columns: map[tenant.ID]*standbyHeads{}}
 }
 
-// Join says how the others are found, and how many owners have a span before it is
+// Join sets how to find the other ingesters, and how many owners must have a span before it is
 // acknowledged. Call it before Run.
 func (f *Follower) Join(ring peer.Directory, r *roster.Roster, quorum int) {
 	f.ring, f.roster, f.quorum = ring, r, quorum

@@ -14,8 +14,8 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Gaps returns what a query needs of the portions that others build. Those that its
-// version of the list covers are none.
+// Gaps returns the portions of other builders that a query needs from this ingester. It excludes portions
+// that the query's manifest version covers.
 func (f *Follower) Gaps(ctx context.Context, ask *peer.RecentRequest) []ledger.Gap {
 	asked := func(id portion.Identity) bool { return slices.Contains(ask.Asked, id) }
 	gaps := f.ledger.Gaps(ask.Tenant, asked, ask.Since)
@@ -41,13 +41,13 @@ func (f *Follower) Gaps(ctx context.Context, ask *peer.RecentRequest) []ledger.G
 	return gaps
 }
 
-// catchUpTimeout is how long a query waits for what is being read from the log.
+// catchUpTimeout is how long a query waits for portions that are being read from the WAL.
 const catchUpTimeout = 250 * time.Millisecond
 
-// CatchUp returns what there is of the tenant, and the gaps that are left. It waits for
-// portions that were taken over just now: they are in live columns in a moment. Where standby
-// columns are in use it waits until they have the gaps: if their builder goes on, and only
-// queries do not reach it, each moment brings new ones.
+// CatchUp returns the tenant's View and the remaining gaps. It waits briefly for portions that were just
+// taken over, because they are about to reach live columns. If standby columns are in use, it also waits
+// until they contain the gaps. That matters when the builder is still running and only queries cannot
+// reach it, because new portions then arrive constantly.
 func (f *Follower) CatchUp(ctx context.Context, id tenant.ID, gaps []ledger.Gap) (*live.View, []ledger.Gap) {
 	v := f.spans.View(id)
 	for end := time.Now().Add(catchUpTimeout); len(UnreadGaps(v, gaps)) > 0 && time.Now().Before(end); v = f.spans.View(id) {
@@ -64,7 +64,7 @@ func (f *Follower) CatchUp(ctx context.Context, id tenant.ID, gaps []ledger.Gap)
 	return v, gaps
 }
 
-// UnreadGaps names the builders of the gaps that are in no columns yet.
+// UnreadGaps reports, by builder, the gaps that have not been decoded into any columns yet.
 func UnreadGaps(v *live.View, gaps []ledger.Gap) (out []storage.FailedSource) {
 	left := map[portion.Identity]uint64{}
 	for _, g := range gaps {

@@ -21,7 +21,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 	}
 }
 
-// show shows what is kept for others.
+// show updates the gauges for kept portions.
 func (m *metrics) show(of []ledger.Stats) {
 	m.keptPortions.Reset()
 	m.keptBytes.Reset()

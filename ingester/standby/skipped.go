@@ -8,14 +8,14 @@ import (
 )
 
 const (
-	// skippedFor is how long queries do without an ingester before others read for it what
-	// they keep: less may be a hiccup.
+	// skippedFor is how long queries must skip an ingester before its followers decode its portions. A
+	// shorter period may be a transient problem.
 	skippedFor = 2 * time.Second
-	// skippedWithin is how long ago the last of these queries may have been.
+	// skippedWithin is the maximum age of the last query that skipped the ingester.
 	skippedWithin = 5 * time.Second
 )
 
-// skipped are ingesters that queries do not ask.
+// skipped tracks the ingesters that queries do not ask.
 type skipped struct {
 	mu sync.Mutex
 	of map[portion.Identity]*period
@@ -24,7 +24,7 @@ type skipped struct {
 // period is the time between the first and the last of some queries.
 type period struct{ first, last time.Time }
 
-// add notes a query that does not ask an ingester.
+// add records that a query did not ask an ingester.
 func (s *skipped) add(id portion.Identity) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -39,7 +39,7 @@ func (s *skipped) add(id portion.Identity) {
 	}
 }
 
-// isLong reports whether queries have done without an ingester for long.
+// isLong reports whether queries have skipped an ingester for at least skippedFor.
 func (s *skipped) isLong(id portion.Identity) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -13,16 +13,16 @@ import (
 )
 
 const (
-	// deadAfter is how long an owner does not answer before its copies do not count.
+	// deadAfter is how long an owner must be silent before its replicas no longer count.
 	deadAfter = 5 * time.Second
-	// rankDelay is what each owner leaves to those before it, so that not all of them
-	// begin to build at the same moment.
+	// rankDelay is the head start that each owner gives to the owner ranked before it, so that they do not
+	// all start building at once.
 	rankDelay = 10 * time.Second
 )
 
-// mayBuild returns the portions that this ingester may build (R10): each other owner has
-// said that it does not, or has been silent for long. Where a disk is lost, or too few
-// copies are known, nobody is waited for.
+// mayBuild returns the portions that this ingester may build (R10). Every other owner must have said that
+// it does not build them, or have been silent for long enough. The wait is skipped if a disk is lost or
+// too few replicas are known.
 func (q *question) mayBuild(after time.Duration) block.Intervals {
 	may := q.unclaimed.Intersect(q.Settled)
 	if q.diskLost {
@@ -34,14 +34,14 @@ func (q *question) mayBuild(after time.Duration) block.Intervals {
 		case silent < min(after, deadAfter):
 			return nil
 		case silent < after:
-			may = may.Without(q.copies[len(q.copies)-1])
+			may = may.Without(q.replicas[len(q.replicas)-1])
 		}
 	}
 	return may
 }
 
-// takeOver makes this ingester the builder of what nobody else builds. since is when the
-// owners began to be asked.
+// takeOver makes this ingester the builder of portions that no other owner builds. since is when the
+// polling round started.
 func (f *Follower) takeOver(ctx context.Context, questions []*question, since time.Time) {
 	took, failed := map[portion.Identity]uint64{}, map[portion.Identity]error{}
 	for _, q := range questions {
@@ -69,8 +69,8 @@ func (f *Follower) takeOver(ctx context.Context, questions []*question, since ti
 	}
 }
 
-// takeRole makes this ingester the builder of portions, and returns of how many. The
-// newest list of blocks is read before: others may have built them (R10, R18).
+// takeRole makes this ingester the builder of some portions, and returns their number. It first reads the
+// newest manifest, because other ingesters may already have built them (R10, R18).
 func (f *Follower) takeRole(ctx context.Context, g *ledger.Group, seqs block.Intervals, since time.Time) (uint64, error) {
 	list, err := f.opts.Blocks.Since(ctx, g.Stream.Tenant, since)
 	if err != nil {
@@ -95,12 +95,13 @@ func (f *Follower) takeRole(ctx context.Context, g *ledger.Group, seqs block.Int
 			own.Add(kept[n].Seq, kept[n].Seq)
 		}
 	}
-	f.ledger.TakeOver(g.Stream, own) // only now: it holds after a crash (R5)
+	f.ledger.TakeOver(g.Stream, own) // only now does the role survive a crash (R5)
 	return own.Count(), err
 }
 
-// ReadTaken decodes what this ingester has taken over, but for what is in standby columns.
-// Ingester calls it when the log has been read, and after that the goroutine that reads.
+// ReadTaken decodes the portions that this ingester has taken over, except those that are already in
+// standby columns. The Ingester calls it once after replay. After that, only the readKept goroutine calls
+// it.
 func (f *Follower) ReadTaken(ctx context.Context) {
 	built := map[tenant.ID]bool{}
 	for _, t := range f.ledger.TakenOver() {
@@ -114,10 +115,10 @@ func (f *Follower) ReadTaken(ctx context.Context) {
 		}
 		p, err := f.log.Read(t.At)
 		if errors.Is(err, wal.ErrMissing) {
-			continue // it has just come into a block
+			continue // it has just been dropped because a block covers it
 		}
 		if err != nil {
-			// The others have it too, and find that it is not here.
+			// The other owners also have the portion, and will learn that this ingester does not.
 			f.logger.Error("portion cannot be read from the log; another owner has to build it", "tenant", t.Tenant, "seq", t.Seq, "err", err)
 			f.ledger.Drop(t.Stream, seqs)
 			continue

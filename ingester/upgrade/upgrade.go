@@ -1,5 +1,5 @@
-// Package upgrade chooses which versions a process writes while the cluster has processes
-// of several: the newest that all of them read (rule R19 of docs/components/replication.md).
+// Package upgrade chooses the format versions that a process writes in a mixed-version cluster. It chooses
+// the newest versions that all processes can read (rule R19 in docs/components/replication.md).
 package upgrade
 
 import (
@@ -18,37 +18,37 @@ import (
 )
 
 const (
-	// chooseEvery is how often the choice is made anew.
+	// chooseEvery is how often the choice is recomputed.
 	chooseEvery = time.Second
-	// stableFor is how long all must have read a version before it is written: where many
-	// processes start at once, some come to know each other later.
+	// stableFor is how long all processes must support a version before it is written. When many processes
+	// start at once, some discover each other late.
 	stableFor = 10 * time.Second
-	// maxRosterAge is how old the roster may be, which is for those that the ring has
-	// forgotten after minutes.
+	// maxRosterAge is the maximum age of the roster. The roster only matters for ingesters that the ring
+	// has forgotten, which takes minutes.
 	maxRosterAge = time.Minute
 )
 
-// Choice is the versions that a process writes. It is safe for concurrent use.
+// Choice holds the versions that a process writes. It is safe for concurrent use.
 type Choice struct {
 	log    *slog.Logger
 	now    atomic.Pointer[Status]
 	metric *prometheus.GaugeVec
 
-	// Of Follow alone.
+	// Only Follow uses these fields.
 	seen  versions.Set
 	since time.Time
 }
 
-// Status is a choice, and why it is no newer.
+// Status describes the chosen versions, and why they are not newer.
 type Status struct {
 	Writes versions.Set `json:"writes"`
-	Reads  versions.Set `json:"reads"` // this process
-	// Older are the names of processes that do not read all that this one does.
+	Reads  versions.Set `json:"reads"` // the newest versions that this process reads
+	// Older names the processes that cannot read every version that this process reads.
 	Older []string `json:"older"`
 }
 
-// New returns the choice of a process that is alone, and reads all that it writes. One of
-// a cluster writes the oldest versions until Follow knows better.
+// New returns a Choice. A process that runs alone writes the newest versions. A process in a cluster
+// writes the oldest versions until Follow has learned what the others read.
 func New(alone bool, log *slog.Logger, reg prometheus.Registerer) *Choice {
 	c := &Choice{log: log, metric: promauto.With(reg).NewGaugeVec(prometheus.GaugeOpts{Name: "clew_ingester_upgrade_written_version",
 		Help: "Version that this process writes of messages between processes (rpc), the log and blocks: the newest that all processes of the cluster read."}, []string{"of"})}
@@ -67,14 +67,14 @@ func (c *Choice) set(s *Status) {
 	c.metric.WithLabelValues("block").Set(float64(s.Writes.Block))
 }
 
-// Status returns the choice as it is now.
+// Status returns the current choice.
 func (c *Choice) Status() Status { return *c.now.Load() }
 
 // Writes returns the versions to write now.
 func (c *Choice) Writes() versions.Set { return c.now.Load().Writes }
 
-// Follow keeps to what the members of the ring read, and the ingesters of the roster, which
-// may be nil. It returns when ctx ends.
+// Follow keeps the choice in line with the versions that the ring's members and the roster's ingesters can
+// read. The roster may be nil. Follow returns when ctx ends.
 func (c *Choice) Follow(ctx context.Context, r *ring.Ring, ingesters *roster.Roster) {
 	tick := time.NewTicker(chooseEvery)
 	defer tick.Stop()
@@ -95,8 +95,8 @@ func (c *Choice) Follow(ctx context.Context, r *ring.Ring, ingesters *roster.Ros
 	}
 }
 
-// common returns what all processes read that are there or may come back, and who does not
-// read all that this one does.
+// common returns the versions that every process can read, including processes that may come back. It also
+// returns the processes that read less than this one.
 func common(v *ring.View, list *roster.List) (reads versions.Set, older []string) {
 	newest := versions.Newest()
 	reads, older = newest, []string{}
@@ -112,7 +112,7 @@ func common(v *ring.View, list *roster.List) (reads versions.Set, older []string
 		add(m.Name, m.Reads)
 	}
 	for _, e := range list.Entries {
-		if !known[e.Name] && e.State != roster.Lost { // it is not expected back
+		if !known[e.Name] && e.State != roster.Lost { // a lost ingester is not expected back
 			add(e.Name, e.Reads)
 		}
 	}
@@ -120,8 +120,8 @@ func common(v *ring.View, list *roster.List) (reads versions.Set, older []string
 	return reads, older
 }
 
-// step takes in what processes read. all is false while some may not be known: then nothing
-// newer is written than before.
+// step updates the choice from the versions that the processes read. all is false while some processes may
+// be unknown, and the written versions are then not raised.
 func (c *Choice) step(now time.Time, reads versions.Set, older []string, all bool) {
 	if !all || reads != c.seen {
 		c.seen, c.since = reads, now

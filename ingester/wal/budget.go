@@ -8,15 +8,15 @@ import (
 	"github.com/clewtrace/clew/storage/reasons"
 )
 
-// Full reports that the log may not grow now. Trying again later is safe.
+// Full reports that the WAL cannot grow now. It is safe to retry later.
 type Full struct {
-	Reason string // of package reasons
+	Reason string // a constant from package reasons
 	Detail string
 }
 
 func (e *Full) Error() string { return e.Detail }
 
-// budgetLocked refuses n more bytes where they do not fit.
+// budgetLocked returns a Full if n more bytes do not fit.
 func (l *Log) budgetLocked(n int64) *Full {
 	var full *Full
 	if used := l.usedLocked() + l.queued; used+n > l.opts.MaxBytes {
@@ -26,7 +26,7 @@ func (l *Log) budgetLocked(n int64) *Full {
 			l.freeAt = now
 			free, err := l.fs.Free(l.dir)
 			if err != nil {
-				free = math.MaxInt64 // the write will tell
+				free = math.MaxInt64 // the write will fail if the disk is full
 			}
 			l.free = free
 		}
@@ -46,7 +46,7 @@ func (l *Log) budgetLocked(n int64) *Full {
 	return full
 }
 
-// usedLocked is the size of the log without what waits to be written over.
+// usedLocked returns the size of the WAL, excluding space that only waits to be overwritten.
 func (l *Log) usedLocked() int64 {
 	used := l.bytes - max(l.spare, 0)
 	if s := l.active; s != nil {
@@ -55,7 +55,7 @@ func (l *Log) usedLocked() int64 {
 	return used
 }
 
-// Full returns why the last record did not fit; nil if it did, or would now.
+// Full returns why the last record did not fit. It returns nil if the record did fit, or would fit now.
 func (l *Log) Full() *Full {
 	l.mu.Lock()
 	defer l.mu.Unlock()

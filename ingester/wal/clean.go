@@ -12,13 +12,13 @@ import (
 
 const (
 	maxMoveBytes       = 1 << 20  // moved in one batch
-	moveBytesPerSecond = 64 << 20 // bytes a second that cleaning may move
+	moveBytesPerSecond = 64 << 20 // rate limit for cleaning
 	cleanRetryAfter    = time.Second
-	cleanFraction      = 4 // a segment is cleaned when less than 1/cleanBelow of it is needed
+	cleanFraction      = 4 // a segment is cleaned when less than 1/cleanFraction of it is needed
 )
 
-// removable reports that nothing in s is needed; cleanable that little of its
-// records is.
+// removable reports whether no record of s is needed. cleanable reports whether only a small part of s is
+// needed.
 func (s *segment) removable() bool { return s.cleanerMayTouch() && s.liveN == 0 }
 func (s *segment) cleanable() bool {
 	return s.cleanerMayTouch() && s.liveN > 0 && s.live*cleanFraction < s.size-int64(s.head)
@@ -36,7 +36,7 @@ func (l *Log) wakeCleaner() {
 
 var errStopping = errors.New("log is closing")
 
-// runCleaner deletes and cleans segments until the log is closed.
+// runCleaner deletes and cleans segments until the WAL is closed.
 func (l *Log) runCleaner() {
 	defer close(l.cleanerDone)
 	var again <-chan time.Time
@@ -85,9 +85,9 @@ func (l *Log) pickSegment() (best *segment) {
 	return best
 }
 
-// appendOwn appends the records of the log itself that add queues, beyond all
-// budgets, and waits for them. They are in one batch.
-func (l *Log) appendOwn(add func()) error {
+// appendInternal appends the internal records that add queues, and waits until they are durable. They form one
+// batch and ignore all budgets.
+func (l *Log) appendInternal(add func()) error {
 	l.mu.Lock()
 	if l.err != nil {
 		l.mu.Unlock()
@@ -104,8 +104,8 @@ func (l *Log) appendOwn(add func()) error {
 	return c.err
 }
 
-// cleanSegment appends what is still needed of s again, under its old positions. Then
-// nothing in s is needed any more.
+// cleanSegment appends the needed records of s again, keeping their original positions. Afterwards no
+// record of s is needed.
 func (l *Log) cleanSegment(s *segment) error {
 	f, err := l.fs.Open(s.name)
 	if err != nil {
@@ -149,7 +149,7 @@ func (l *Log) cleanSegment(s *segment) error {
 	l.mu.Lock()
 	left := s.liveN
 	l.mu.Unlock()
-	if left > 0 { // never so; but if it were, cleaning would not end
+	if left > 0 { // cannot happen, but would make cleaning loop forever
 		l.markDamaged(s, fmt.Errorf("%d of its records are needed after all were moved", left))
 		return nil
 	}
@@ -175,7 +175,7 @@ func readRecords(f vfs.File, s *segment, part []rec, buf []byte) error {
 
 // moveRecords appends the records in buf that are still needed, and waits for them.
 func (l *Log) moveRecords(s *segment, part []rec, buf []byte) error {
-	return l.appendOwn(func() {
+	return l.appendInternal(func() {
 		for _, r := range part {
 			b := buf[:r.size]
 			buf = buf[r.size:]
@@ -188,7 +188,7 @@ func (l *Log) moveRecords(s *segment, part []rec, buf []byte) error {
 	})
 }
 
-// markDamaged notes that a segment turned out to be damaged. It stays as it is.
+// markDamaged marks a segment as damaged. The file is left unchanged.
 func (l *Log) markDamaged(s *segment, err error) {
 	l.m.damaged.Inc()
 	l.opts.Logger.Error("log is damaged; the segment is not cleaned, and replay will name what is lost", "segment", s.name, "err", err)
@@ -197,7 +197,7 @@ func (l *Log) markDamaged(s *segment, err error) {
 	l.mu.Unlock()
 }
 
-// throttle leaves the disk to the pushes for d, unless space is short.
+// throttle pauses for d to leave disk bandwidth to pushes, unless space is short.
 func (l *Log) throttle(d time.Duration) error {
 	l.mu.Lock()
 	short := l.usedLocked() > l.opts.MaxBytes/4*3

@@ -11,10 +11,10 @@ import (
 	"github.com/clewtrace/clew/storage/failpoint"
 )
 
-// deleteSegments deletes the segments of which nothing is needed. That is
-// recorded in the active segment first: otherwise the next replay would miss
-// them. Only a disk too full for the record is given space first; a crash right
-// then makes replay name a segment of which nothing was needed.
+// deleteSegments deletes the segments that have no needed records. It first records the deletion in the
+// active segment, because the next replay would otherwise report them as missing. If the disk is too full
+// for that record, it deletes one segment first. A crash at that moment makes replay report a missing
+// segment that had no needed records.
 func (l *Log) deleteSegments() error {
 	for {
 		l.mu.Lock()
@@ -27,7 +27,7 @@ func (l *Log) deleteSegments() error {
 		for i, s := range l.segs {
 			if s.removable() {
 				bases = append(bases, s.base)
-				if i < len(l.segs)-1 { // the newest tells where positions go on
+				if i < len(l.segs)-1 { // the newest segment determines the next position
 					one = s
 				}
 			}
@@ -41,7 +41,7 @@ func (l *Log) deleteSegments() error {
 			return l.removeDeleted()
 		}
 		failpoint.Reach("truncate")
-		err := l.appendOwn(func() {
+		err := l.appendInternal(func() {
 			l.queueLocked(recordHead{kind: kindDeletion, length: len(data), dataCRC: crc32.Checksum(data, castagnoli)}, data)
 		})
 		if full := (*Full)(nil); errors.As(err, &full) && one != nil {
@@ -60,7 +60,7 @@ func (l *Log) deleteSegments() error {
 	}
 }
 
-// deletionRecordedLocked notes that the deletion of a segment is recorded.
+// deletionRecordedLocked marks a segment whose deletion record has been written.
 func (l *Log) deletionRecordedLocked(base Position) {
 	for _, s := range l.segs {
 		if s.base == base {
@@ -106,8 +106,8 @@ func (l *Log) removeDeleted() error {
 	return failed
 }
 
-// removeFile removes the file of s, or keeps it as the spare one: where there
-// is none, it has the size of a segment, and the budget has room for it.
+// removeFile removes the file of s, or keeps it as the spare file. The file is kept if there is no spare
+// yet, it has the full segment size, and the disk budget allows it.
 func (l *Log) removeFile(s *segment) (spare bool, err error) {
 	l.mu.Lock()
 	spare = l.spare == 0 && s.disk >= l.opts.SegmentBytes && s.disk <= l.opts.MaxBytes/4 && l.bytes <= l.opts.MaxBytes/4*3 &&

@@ -21,27 +21,27 @@ const (
 	maxData      = 1 << 30 // bytes of data in a record
 )
 
-// Kinds of records that are the log's own; Append takes those below.
+// Kinds of internal records. Append accepts only kinds below kindInternal.
 const (
-	kindOwn      Kind = 240
-	kindVoid     Kind = 254 // nothing: bytes given up, or a mark that all before is durable
+	kindInternal Kind = 240
+	kindVoid     Kind = 254 // skipped; covers abandoned bytes, or marks that everything before it is durable
 	kindDeletion Kind = 255 // bases of segments, 8 bytes each, that are being deleted
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// Header says whose log a segment is.
+// Header identifies the ingester that a segment belongs to.
 type Header struct {
 	ClusterID, Name string
 	Incarnation     uuid.UUID
 }
 
-// link names a segment and proves where it ends: the record behind its last
-// has position end or above. End 0 proves nothing: it could not be told.
+// link names a segment and proves where it ends. The record after the segment's last record has position
+// end or higher. An end of 0 means that the end could not be determined.
 type link struct{ base, end Position }
 
-// segmentHead is the header of a segment. Before holds all other segments of
-// the log at the time the segment was started, oldest first; they were sealed.
+// segmentHead is the header of a segment. Its before field links all other segments that the WAL had when
+// this one was started, oldest first. They were all sealed by then.
 type segmentHead struct {
 	Header
 	version int
@@ -49,7 +49,7 @@ type segmentHead struct {
 	before  []link
 }
 
-// segmentName is the file of the segment whose first record has position base.
+// segmentName returns the file name of the segment whose first record has position base.
 func segmentName(base Position) string { return fmt.Sprintf("%016x.log", uint64(base)) }
 
 func parseSegmentName(name string) (Position, bool) {
@@ -93,9 +93,9 @@ func encodeSegmentHeader(h segmentHead) ([]byte, error) {
 
 var errHeader = errors.New("segment header damaged")
 
-// decodeSegmentHeader reads a header from the first bytes of a segment. The
-// error is errHeader where there is none, another for a version to come: magic,
-// length, version and CRC are to stay in their places in all versions.
+// decodeSegmentHeader decodes the header at the start of a segment. It returns errHeader if there is no
+// valid header, and a different error for an unknown version. The magic, length, version and CRC must stay
+// in the same places in all versions.
 func decodeSegmentHeader(b []byte) (h segmentHead, size int, err error) {
 	if len(b) < 16 || string(b[:8]) != segmentMagic {
 		return h, 0, errHeader
@@ -142,28 +142,27 @@ func decodeSegmentHeader(b []byte) (h segmentHead, size int, err error) {
 	return h, size, nil
 }
 
-// recordHead is the header of a record: magic u32 | crc32c u32 of the header
-// bytes that follow, begun with the segment's base | length u32 of data |
-// kind u8, 3 zeros | position u64 | origin u64 | synced u64 | crc32c u32 of data.
+// recordHead is the header of a record: magic u32 | crc32c u32 of the remaining header bytes, seeded with
+// the segment's base | data length u32 | kind u8, 3 zeros | position u64 | origin u64 | synced u64 |
+// crc32c u32 of the data.
 //
-// The base in the CRC keeps a record from being taken for sound in a file that
-// had another use before.
+// Seeding the CRC with the base keeps old records in a reused file from passing as valid.
 type recordHead struct {
 	kind    Kind
 	length  int
-	pos     Position // place in the log
-	origin  Position // pos of its first place; its own where it was never moved
-	synced  Position // all below was durable when it was written
+	pos     Position // current position in the WAL
+	origin  Position // original position; equals pos unless the record was moved
+	synced  Position // everything below was durable when the record was written
 	dataCRC uint32
 }
 
-// RecordSize is what a record with n bytes of data takes of the log.
+// RecordSize returns the size in the WAL of a record with n bytes of data.
 func RecordSize(n int) int64 { return recordHeader + int64(n) }
 
-// size is that of the record in the file.
+// size returns the size of the record in the file.
 func (h recordHead) size() int64 { return recordHeader + int64(h.length) }
 
-// put encodes h but for what only the writer knows: see finishHead.
+// put encodes h, except for the fields that only the writer knows. See finishHead.
 func (h recordHead) put(b []byte) {
 	copy(b, recordMagic)
 	binary.LittleEndian.PutUint32(b[8:], uint32(h.length))
@@ -183,8 +182,8 @@ func headCRC(b []byte, base Position) uint32 {
 	return crc32.Update(uint32(base)^uint32(base>>32), castagnoli, b[8:recordHeader])
 }
 
-// parseRecordHead decodes a header of the segment at base; ok is false if it is
-// not sound. The data is not looked at.
+// parseRecordHead decodes a record header in the segment at base. ok is false if the header is invalid. It
+// does not check the data.
 func parseRecordHead(b []byte, base Position) (h recordHead, ok bool) {
 	if len(b) < recordHeader || string(b[:4]) != recordMagic || headCRC(b, base) != binary.LittleEndian.Uint32(b[4:]) {
 		return h, false
@@ -205,7 +204,7 @@ func rawHead(b []byte) recordHead {
 	}
 }
 
-// parseDeletion decodes the data of a kindGone record.
+// parseDeletion decodes the data of a kindDeletion record.
 func parseDeletion(data []byte) (bases []Position) {
 	for ; len(data) >= 8; data = data[8:] {
 		bases = append(bases, Position(binary.LittleEndian.Uint64(data)))

@@ -9,37 +9,36 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// Inspection is what a log holds, for somebody who does not write to it.
+// Inspection describes the contents of a WAL that was opened read-only.
 type Inspection struct {
 	Header   Header
 	Segments []SegmentInfo // oldest first
 	Report   Report
-	// Synced is the highest position below which a record says that all was
-	// durable, Next that of the record to come.
+	// Synced is the highest position below which some record says that everything was durable. Next is the
+	// position of the next record.
 	Synced, Next Position
-	// SpareBytes is the size of a file that waits to be written over.
+	// SpareBytes is the size of the spare file, which waits to be reused.
 	SpareBytes int64
 }
 
-// SegmentInfo is one segment.
+// SegmentInfo describes one segment.
 type SegmentInfo struct {
 	Name    string
-	Bytes   int64 // of the file
-	Tail    int64 // bytes behind the last record: half written, or of an earlier use of the file
+	Bytes   int64 // file size
+	Tail    int64 // bytes after the last record, from a torn write or an earlier use of the file
 	Base    Position
-	End     Position // behind the last record
-	Records int      // sound ones
+	End     Position // position after the last record
+	Records int      // number of valid records
 	Damaged bool
 }
 
-// maxInspections is how often a log is read anew before damage is believed although its
-// files change.
+// maxInspections is how many times Inspect reads a WAL whose files keep changing before it trusts the
+// damage that it found.
 const maxInspections = 5
 
-// Inspect reads the log in dir as Open and Replay do, but takes no lock and changes
-// nothing: a process may have it open. fn is called for every record, as by Replay;
-// reset before the first one, and again if segments were deleted meanwhile and
-// reading begins anew.
+// Inspect reads the WAL in dir as Open and Replay do. It takes no lock and changes nothing, so a process
+// may have the WAL open. It calls fn for every record, as Replay does. It calls reset before the first
+// record, and again whenever it starts over because segments were deleted meanwhile.
 func Inspect(ctx context.Context, fs vfs.FS, dir string, reset func(), fn func(Record) error) (*Inspection, error) {
 	for try := 1; ; try++ {
 		before, err := fs.ReadDir(dir)

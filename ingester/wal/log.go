@@ -1,20 +1,20 @@
-// Package wal is the write-ahead log of an ingester: one sequence of records for all
-// tenants, in segment files. It knows nothing of spans: package portionlog says what the
-// records are, and cmd/clew inspects them.
+// Package wal implements an ingester's write-ahead log: one sequence of records for all tenants, stored in
+// segment files. It knows nothing about spans. Package portionlog defines the records, and cmd/clew
+// inspects them.
 //
 //	0000000000000001.log   header | record | record | …   sealed
 //	000000000401a3f0.log   header | record | …            active: the writer appends
-//	                       header   whose log it is, and where all segments before it end
-//	                       record   head (position, length, CRCs) | data
 //
-// There is no commit timer. One goroutine writes; the next write and fsync
-// start when the last fsync returns, and take everything that waits. A caller
-// appends, goes on working, and waits for its Commit before it answers.
+//	header   the WAL's identity, and where all earlier segments end
+//	record   head (position, length, CRCs) | data
 //
-// A second goroutine, the cleaner, deletes segments of which nothing is needed
-// and cleans those of which little is: it appends that little again. Each
-// segment's header names all segments before it and proves where they end, and
-// a deletion is recorded before it is done, so that no loss goes unnoticed.
+// The WAL uses group commit without a timer. One goroutine writes. As soon as an fsync returns, it writes
+// and fsyncs all waiting records. A caller appends a record, continues its work, and waits for the Commit
+// before it acknowledges.
+//
+// A second goroutine, the cleaner, deletes segments that have no needed records. If only a few records of
+// a segment are needed, it first appends them again. Each segment's header lists all earlier segments and
+// proves where they end, and a deletion is recorded before it is done. This lets replay detect lost data.
 package wal
 
 import (
@@ -34,26 +34,25 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// Position names a record: strictly increasing over the life of the log,
-// restarts included, and never used twice. A record keeps it for life, also
-// where cleaning moves it.
+// Position identifies a record. Positions increase strictly over the life of the WAL, across restarts, and
+// are never reused. A record keeps its Position when cleaning moves it.
 type Position uint64
 
-// Kind tells records apart; the owner of the log gives it meaning.
+// Kind is the type of a record. The user of the WAL defines its meaning.
 type Kind uint8
 
-// ErrClosed reports an append to a closed log.
+// ErrClosed reports an append to a closed WAL.
 var ErrClosed = errors.New("log is closed")
 
-// Options of a log. Zero fields take the defaults of the comments.
+// Options configures a WAL. A zero field takes the default given in its comment.
 type Options struct {
-	SegmentBytes int64 // of records, at which a segment is sealed; 64 MiB, at least 128
+	SegmentBytes int64 // record bytes at which a segment is sealed; 64 MiB, at least 128
 	MaxBytes     int64 // disk budget of all segments; 8 GiB
 	MinFree      int64 // space to leave free on the disk; 256 MiB
 	QueueBytes   int64 // bytes that may wait for the disk; 64 MiB
 	Header       Header
-	// Version is the format of new segments, which another program may have to read; nil:
-	// the newest.
+	// Version returns the format version for new segments, which another release may have to read. If it
+	// is nil, the newest version is used.
 	Version    func() int
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
@@ -66,7 +65,7 @@ func (o *Options) setDefaults() {
 		}
 	}
 	def(&o.SegmentBytes, 64<<20)
-	// A segment full with one record of a deletion would make another deletion.
+	// If one deletion record could fill a segment, every deletion would cause another.
 	o.SegmentBytes = max(o.SegmentBytes, 128)
 	def(&o.MaxBytes, 8<<30)
 	def(&o.MinFree, 256<<20)
@@ -85,46 +84,46 @@ type Log struct {
 	dir  string
 	opts Options
 	lock io.Closer
-	// readOnly: nothing may be changed, see Inspect.
+	// readOnly forbids all changes to the files. See Inspect.
 	readOnly    bool
 	m           *metrics
 	writerDone  chan struct{} // closed when the writer has ended
 	cleanerDone chan struct{} // closed when the cleaner has ended
 	stopCleaner chan struct{} // closed to end the cleaner
-	wakeUp      chan struct{} // tells the cleaner to look; holds one
-	failed      chan struct{} // closed on a final failure
+	wakeUp      chan struct{} // wakes the cleaner; has capacity 1
+	failed      chan struct{} // closed on a permanent failure
 
-	mu           sync.Mutex
-	batchWaits   sync.Cond // the writer waits for a batch
-	queueHasRoom sync.Cond // Append waits for room in the queue
-	nextBatch    *batch    // what the writer takes next
-	idleBuffer   []byte    // a buffer for the batch after it
-	queued       int64     // bytes in nextBatch and with the writer
-	next         Position
-	closing      bool  // nothing is appended any more
-	writerEnds   bool  // and the writer ends
-	err          error // final failure
+	mu            sync.Mutex
+	batchWaits    sync.Cond // the writer waits for a batch
+	queueHasSpace sync.Cond // Append waits for space in the queue
+	nextBatch     *batch    // the batch that the writer takes next
+	idleBuffer    []byte    // a buffer for the batch after that
+	queued        int64     // bytes in nextBatch and in the batch being written
+	next          Position
+	closing       bool  // appends are refused
+	writerEnds    bool  // the writer must exit
+	err           error // permanent failure
 
-	segs         []*segment // by base
+	segs         []*segment // sorted by base
 	active       *segment   // the last of segs, or nil; only the writer changes it
 	synced       Position
-	bytes        int64 // of all files
-	spare        int64 // bytes of the spare file; 0 if there is none, below while it is taken
+	bytes        int64 // total size of all files
+	spare        int64 // size of the spare file; 0 if there is none, negative while it is being reused
 	moved        map[Position]location
-	droppedEarly map[Position]bool // dropped before they were seen
-	// unrecorded are segments deleted while the disk was too full to say so.
+	droppedEarly map[Position]bool // records dropped before they were written or replayed
+	// unrecorded lists segments that were deleted while the disk was too full for a deletion record.
 	unrecorded []Position
 
-	replayed      bool              // what follows is for replay
+	replayed      bool              // replay has finished; the following fields are for replay
 	segsAtOpen    int               // segments that were there at Open
 	lost          []link            // segments that are missing
-	torn          []Damage          // ranges given up at Open
-	replayedMoved map[Position]bool // moved records that replay has come to
+	torn          []Damage          // torn ranges that Open discarded
+	replayedMoved map[Position]bool // moved records that replay has reached
 
-	freeAt time.Time // when free was asked for
+	freeAt time.Time // when free was last measured
 	free   int64
 	full   int64               // size of the last record, if it did not fit
-	fsyncs [1024]time.Duration // ring of the last durations
+	fsyncs [1024]time.Duration // ring buffer of recent fsync durations
 	fsyncN int
 }
 
@@ -132,7 +131,7 @@ func newLog(fs vfs.FS, dir string, opts Options, lock io.Closer) *Log {
 	l := &Log{fs: fs, dir: dir, opts: opts, lock: lock, m: newMetrics(opts.Registerer, func() (int64, error) { return fs.Free(dir) }),
 		writerDone: make(chan struct{}), cleanerDone: make(chan struct{}), stopCleaner: make(chan struct{}), wakeUp: make(chan struct{}, 1), failed: make(chan struct{}),
 		nextBatch: newBatch(nil), moved: map[Position]location{}, droppedEarly: map[Position]bool{}}
-	l.batchWaits.L, l.queueHasRoom.L = &l.mu, &l.mu
+	l.batchWaits.L, l.queueHasSpace.L = &l.mu, &l.mu
 	l.m.budget.Set(float64(opts.MaxBytes))
 	l.m.reserve.Set(float64(max(opts.MinFree, 0)))
 	return l
@@ -144,15 +143,14 @@ func (l *Log) start() {
 	go l.runCleaner()
 }
 
-// Commit is the durability of one record.
+// Commit reports when a record is durable.
 type Commit struct {
 	done chan struct{}
 	err  error
 }
 
-// Wait returns nil once the record is written and fsynced, or why it never
-// will be: *Full if trying again may help, else the failure that ended the log.
-// If ctx ends first, the record may still become durable.
+// Wait returns nil once the record is written and fsynced. Otherwise it returns *Full if a retry may help,
+// or the WAL's permanent failure. If ctx ends first, the record may still become durable.
 func (c *Commit) Wait(ctx context.Context) error {
 	select {
 	case <-c.done:
@@ -162,16 +160,14 @@ func (c *Commit) Wait(ctx context.Context) error {
 	}
 }
 
-// Append queues a record made of parts, which are copied. Records are on disk
-// in the order of the calls. It does no I/O; it waits only while QueueBytes are
-// queued. Kinds from 240 are the log's own. Errors: *Full, ErrClosed, or the
-// failure that ended the log.
+// Append queues a record that consists of parts, which it copies. Records reach the disk in call order.
+// Append does no I/O, and blocks only while QueueBytes are queued. Kinds from 240 up are reserved. The
+// error is *Full, ErrClosed or the WAL's permanent failure.
 func (l *Log) Append(kind Kind, parts ...[]byte) (Position, *Commit, error) {
 	return l.append(kind, true, parts)
 }
 
-// AppendUnbudgeted is Append for a few bytes that help the log to shrink: no budget refuses
-// them.
+// AppendUnbudgeted is Append for small records that help the WAL to shrink. It ignores the disk budget.
 func (l *Log) AppendUnbudgeted(kind Kind, data []byte) (Position, *Commit, error) {
 	return l.append(kind, false, [][]byte{data})
 }
@@ -182,13 +178,13 @@ func (l *Log) append(kind Kind, budget bool, parts [][]byte) (Position, *Commit,
 		h.length += len(p)
 		h.dataCRC = crc32.Update(h.dataCRC, castagnoli, p)
 	}
-	if kind >= kindOwn || h.length > maxData {
-		return 0, nil, fmt.Errorf("append a record of kind %d and %d bytes to the log: kinds end below %d, records at %d bytes", kind, h.length, kindOwn, maxData)
+	if kind >= kindInternal || h.length > maxData {
+		return 0, nil, fmt.Errorf("append a record of kind %d and %d bytes to the log: kinds end below %d, records at %d bytes", kind, h.length, kindInternal, maxData)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for l.queued > 0 && l.queued+h.size() > l.opts.QueueBytes && l.err == nil && !l.closing {
-		l.queueHasRoom.Wait()
+		l.queueHasSpace.Wait()
 	}
 	switch {
 	case l.err != nil:
@@ -206,7 +202,7 @@ func (l *Log) append(kind Kind, budget bool, parts [][]byte) (Position, *Commit,
 	return pos, l.nextBatch.commit, nil
 }
 
-// queueLocked gives a record its place and copies it into the next batch.
+// queueLocked assigns a position to a record and copies it into the next batch.
 func (l *Log) queueLocked(h recordHead, parts ...[]byte) Position {
 	h.pos = l.next
 	if h.origin == 0 {
@@ -219,18 +215,18 @@ func (l *Log) queueLocked(h recordHead, parts ...[]byte) Position {
 	return h.pos
 }
 
-// Failed is closed when the log has failed for good; Err then says why. The
-// process should end: what it answers from now on cannot be made durable.
+// Failed returns a channel that is closed when the WAL has failed permanently. Err then returns the cause.
+// The process should exit, because it can no longer make anything durable.
 func (l *Log) Failed() <-chan struct{} { return l.failed }
 
-// Err is the failure that ended the log, or nil.
+// Err returns the WAL's permanent failure, or nil.
 func (l *Log) Err() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.err
 }
 
-// Header is the identity in the segments: that of the log's creation.
+// Header returns the identity in the segments, which was set when the WAL was created.
 func (l *Log) Header() Header { return l.opts.Header }
 
 // Close writes what is queued and closes the files.
@@ -241,7 +237,7 @@ func (l *Log) Close() error {
 		return nil
 	}
 	l.closing = true
-	l.queueHasRoom.Broadcast()
+	l.queueHasSpace.Broadcast()
 	l.mu.Unlock()
 	close(l.stopCleaner)
 	<-l.cleanerDone // before the writer: the cleaner waits for it
@@ -253,8 +249,8 @@ func (l *Log) Close() error {
 	return l.lock.Close()
 }
 
-// Stats describes a log. Bytes are those of its files; LiveBytes of them are
-// needed, as far as replay has come.
+// Stats describes a WAL. Bytes is the size of its files. LiveBytes is the part that is still needed,
+// counting only records that replay has reached.
 type Stats struct {
 	Dir                string
 	Segments           int
@@ -265,7 +261,7 @@ type Stats struct {
 	Full               bool
 }
 
-// Stats returns the present figures; fsync quantiles are over the last 1,024.
+// Stats returns the current statistics. The fsync quantiles cover the last 1,024 fsyncs.
 func (l *Log) Stats() Stats {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -14,8 +14,8 @@ type metrics struct {
 	bytes, segments, budget, reserve            prometheus.Gauge
 }
 
-// newMetrics makes the metrics of a log and registers them, if reg is not nil. free says
-// how much space its disk has.
+// newMetrics creates the WAL's metrics, and registers them if reg is not nil. free returns the free space
+// on the WAL's disk.
 func newMetrics(reg prometheus.Registerer, free func() (int64, error)) *metrics {
 	f := promauto.With(reg)
 	counter := func(name, help string) prometheus.Counter {

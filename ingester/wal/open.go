@@ -13,13 +13,13 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// Open opens the log in dir, creating it if there is none, and takes a lock
-// against other processes. It reads the headers of all segments and the newest
-// segment's records, and makes the end of that definite: a torn tail is cut.
-// The name and incarnation in the segments win over Options.Header. A new log starts its
-// first segment at once, so that whoever is told the identity meets it again after a
-// crash. Other new records go to a new segment. What cannot be read does not keep the
-// log from opening.
+// Open opens or creates the WAL in dir, and locks it against other processes. It reads all segment headers
+// and the records of the newest segment, and truncates a torn tail. Unreadable data does not prevent the
+// WAL from opening.
+//
+// The name and incarnation in existing segments override Options.Header. A new WAL creates its first
+// segment immediately, so that its identity is durable before another process learns it. In an existing
+// WAL, new records go to a new segment.
 func Open(fs vfs.FS, dir string, opts Options) (*Log, error) {
 	opts.setDefaults()
 	if err := fs.MkdirAll(dir); err != nil {
@@ -43,16 +43,17 @@ func Open(fs vfs.FS, dir string, opts Options) (*Log, error) {
 	return l, nil
 }
 
-// Lock keeps other processes from opening the log in dir. The error is vfs.ErrLocked if one has.
+// Lock keeps other processes from opening the WAL in dir. It returns vfs.ErrLocked if a process has it
+// open.
 func Lock(fs vfs.FS, dir string) (io.Closer, error) { return fs.Lock(path.Join(dir, "LOCK")) }
 
-// segmentFile is a segment file at Open.
+// segmentFile is a segment file that Open has found.
 type segmentFile struct {
 	*segment
-	header segmentHead // unless noHeader
+	header segmentHead // valid unless noHeader is set
 }
 
-// load finds the segments that belong to the log, and the end of the newest.
+// load finds the segments that belong to the WAL, and the end of the newest segment.
 func (l *Log) load() error {
 	files, err := l.findSegments()
 	if err != nil {
@@ -62,8 +63,8 @@ func (l *Log) load() error {
 		l.next, l.synced, l.replayed = 1, 1, true
 		return nil
 	}
-	// The newest readable header names all segments before it. Those behind it
-	// tell what was deleted since; nearly always it is the very last.
+	// The newest readable header lists all earlier segments. The records after it say which were deleted
+	// since. It is almost always the header of the last segment.
 	first := len(files) - 1
 	for first > 0 && files[first].noHeader {
 		first--
@@ -87,7 +88,7 @@ func (l *Log) load() error {
 		delete(ends, f.base)
 		known := listed || i >= first && !deleted[f.base] || files[first].noHeader
 		if !known {
-			// Deleted, but a power cut came before the disk knew.
+			// The segment was deleted, but a power failure undid the removal of its file.
 			l.removeLeftover(f.name)
 			continue
 		}
@@ -112,7 +113,7 @@ func (l *Log) load() error {
 		}
 	}
 	for _, s := range l.segs {
-		l.next = max(l.next, s.end, s.base+1) // no two segments with one name
+		l.next = max(l.next, s.end, s.base+1) // two segments must never have the same name
 		l.bytes += s.disk
 	}
 	l.segsAtOpen, l.synced, l.replayed = len(l.segs), l.next, len(l.segs)+len(l.lost) == 0
@@ -123,8 +124,8 @@ func (l *Log) load() error {
 
 func byBase(a, b link) int { return cmp.Compare(a.base, b.base) }
 
-// findSegments returns the segment files, oldest first, and takes on their
-// identity. Files that were being made are removed.
+// findSegments returns the segment files, oldest first, and adopts their identity. It removes temporary
+// files.
 func (l *Log) findSegments() ([]segmentFile, error) {
 	names, err := l.fs.ReadDir(l.dir)
 	if err != nil {
@@ -170,8 +171,8 @@ func (l *Log) removeLeftover(name string) {
 	l.opts.Logger.Info("deleted what an earlier run left in the log", "file", name)
 }
 
-// readHead reads the size and the header of a segment. One that cannot be read
-// has noHeader; the error is for those that are not ours to read.
+// readHead reads the size and header of a segment. It sets noHeader if the header is unreadable. It
+// returns an error only if the segment has an unsupported version.
 func (l *Log) readHead(f *segmentFile) error {
 	f.head, f.noHeader = -1, true
 	st, err := l.fs.Stat(f.name)
@@ -182,7 +183,7 @@ func (l *Log) readHead(f *segmentFile) error {
 	f.size, f.disk = st.Size, st.Size
 	file, err := l.fs.Open(f.name)
 	if err != nil {
-		return nil // named by Replay, which tries again
+		return nil // Replay tries again and reports the failure
 	}
 	defer file.Close()
 	for _, n := range []int64{readPage, maxHeader + 12} {
@@ -202,11 +203,11 @@ func (l *Log) readHead(f *segmentFile) error {
 	return nil
 }
 
-// endScan is what the records of a segment tell at Open.
+// endScan is what Open learns from the records of a segment.
 type endScan struct {
 	bad     []badRange
-	end     int64      // behind the last sound record
-	synced  Position   // the highest mark: all below was durable
+	end     int64      // offset after the last valid record
+	synced  Position   // highest synced position; everything below it was durable
 	deleted []Position // segments that were being deleted
 }
 
@@ -225,16 +226,16 @@ func (l *Log) scanEnd(s *segment) endScan {
 	return scan
 }
 
-// recoverEnd makes the end of the newest segment definite and durable. Bad bytes
-// above the synced mark are what a crash left half written: behind the last
-// sound record they are cut, before it made void, so that no later replay takes
-// them for damage. Bad bytes below the mark stay for Replay to name. A segment
-// that cannot be read in part, or has no header, is left as it is.
+// recoverEnd determines the end of the newest segment and makes it durable. Invalid bytes above the synced
+// position are a torn write from a crash. After the last valid record they are truncated. Before it they
+// are turned into a void record, so that a later replay does not report them as damage. Invalid bytes
+// below the synced position stay for Replay to report. A segment that is partly unreadable or has no
+// header is left unchanged.
 func (l *Log) recoverEnd(s *segment, scan endScan) error {
 	s.end = s.base + Position(s.size-int64(max(s.head, 0)))
 	s.endUnproven = s.head < 0
 	if s.statErr != nil {
-		s.end = s.base + 1<<40 // no position of it may be used again
+		s.end = s.base + 1<<40 // none of its positions may be reused
 	}
 	unreadable := slices.ContainsFunc(scan.bad, func(b badRange) bool { return b.err != nil })
 	if s.noHeader || unreadable {
@@ -267,8 +268,8 @@ func (l *Log) recoverEnd(s *segment, scan endScan) error {
 		}
 		l.opts.Logger.Info("unwritten tail of the log cut", "segment", s.name, "bytes", s.size-scan.end)
 	}
-	// Also without a cut: what a killed process left is read back, so it must
-	// not be lost to a power cut later, and the next header will prove its end.
+	// Sync even if nothing was truncated. The records that a killed process left will be replayed, so a
+	// later power failure must not lose them. The next header will also prove this segment's end.
 	if err := f.Sync(); err != nil {
 		return fmt.Errorf("fsync %s: %w", s.name, err)
 	}
@@ -277,12 +278,11 @@ func (l *Log) recoverEnd(s *segment, scan endScan) error {
 	return nil
 }
 
-// voidRange puts a header before the bytes of a torn range that makes them a record
-// of nothing.
+// voidRange overwrites the start of a torn range with a header that turns the range into a void record.
 func voidRange(f vfs.File, s *segment, b badRange, synced Position) error {
 	h := recordHead{kind: kindVoid, length: int(b.end - b.off - recordHeader), pos: s.at(b.off), origin: s.at(b.off)}
 	if h.length < 0 || h.length > maxData {
-		return nil // no whole records: Replay will name it
+		return nil // the range cannot be a record, so Replay will report it
 	}
 	r := io.NewSectionReader(f, b.off+recordHeader, int64(h.length))
 	buf := make([]byte, 64<<10)

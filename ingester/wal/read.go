@@ -5,12 +5,11 @@ import (
 	"fmt"
 )
 
-// ErrMissing reports a record that is not in the log: it was dropped, or could not be
-// written.
+// ErrMissing reports a record that is not in the WAL, because it was dropped or could not be written.
 var ErrMissing = errors.New("it is not in the log")
 
-// Read returns the kind and the data of a record that is still needed. It is for
-// the rare case that a record is wanted once more: it opens the segment.
+// Read returns the kind and data of a record that is still needed. It opens the segment file on every
+// call, so it is meant for occasional use.
 func (l *Log) Read(pos Position) (Kind, []byte, error) {
 	for {
 		l.mu.Lock()
@@ -32,7 +31,7 @@ func (l *Log) Read(pos Position) (Kind, []byte, error) {
 		}
 		l.mu.Lock()
 		now, again := l.findLocked(pos)
-		moved := now != s || again == nil || again.pos != at.pos // by cleaning, meanwhile
+		moved := now != s || again == nil || again.pos != at.pos // cleaning moved it meanwhile
 		l.mu.Unlock()
 		if !moved {
 			return 0, nil, fmt.Errorf("read log record at %d: %s: %w", pos, s.name, err)
@@ -40,7 +39,7 @@ func (l *Log) Read(pos Position) (Kind, []byte, error) {
 	}
 }
 
-// Has reports whether a record is in the log and still needed.
+// Has reports whether a record is in the WAL and still needed.
 func (l *Log) Has(pos Position) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

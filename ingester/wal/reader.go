@@ -9,12 +9,12 @@ import (
 )
 
 const (
-	readBlock = 1 << 20 // bytes asked for at once
-	readPage  = 4 << 10 // the least that is given up around a bad place
+	readBlock = 1 << 20 // bytes per read
+	readPage  = 4 << 10 // the smallest range that is skipped after a read error
 )
 
-// reader reads a file forward through one buffer. It never fails: zeros stand
-// for what cannot be read, and unreadable says why. CRCs find the zeros.
+// reader reads a file sequentially through one buffer. It never fails. It returns zeros for unreadable
+// bytes, which the CRCs then detect, and unreadable returns the cause.
 type reader struct {
 	f     vfs.File
 	size  int64
@@ -23,18 +23,18 @@ type reader struct {
 	bad   []badRange
 }
 
-// badRange is a part of a file that could not be read or holds no sound record.
+// badRange is a part of a file that is unreadable or holds no valid record.
 type badRange struct {
 	off, end int64
-	err      error // of reading; nil if the bytes are there
+	err      error // the read error; nil if the bytes were readable
 }
 
 func (r *reader) reset(f vfs.File, size int64) {
 	r.f, r.size, r.buf, r.start, r.bad = f, size, r.buf[:0], 0, nil
 }
 
-// view returns n bytes at off, which the file must have. They are valid until
-// the next call. Memory is a block and n.
+// view returns n bytes at off, which must lie within the file. They are valid until the next call. The
+// buffer needs about readBlock + n bytes.
 func (r *reader) view(off int64, n int) []byte {
 	if off < r.start || off > r.start+int64(len(r.buf)) {
 		r.buf, r.start = r.buf[:0], off
@@ -57,7 +57,7 @@ func (r *reader) view(off int64, n int) []byte {
 	return r.buf[:n]
 }
 
-// fill reads b at off, page by page where a block cannot be read at once.
+// fill reads b at off. If that read fails, it reads page by page.
 func (r *reader) fill(b []byte, off int64) {
 	n, err := r.f.ReadAt(b, off)
 	if n == len(b) {
@@ -65,7 +65,7 @@ func (r *reader) fill(b []byte, off int64) {
 	}
 	for n = max(n, 0); n < len(b); {
 		page := b[n:min(len(b), n+readPage-int((off+int64(n))%readPage))]
-		if errors.Is(err, io.EOF) { // shorter than a moment ago
+		if errors.Is(err, io.EOF) { // the file has just shrunk
 			page = b[n:]
 		} else if n2, err2 := r.f.ReadAt(page, off+int64(n)); n2 == len(page) {
 			n += len(page)
@@ -79,7 +79,7 @@ func (r *reader) fill(b []byte, off int64) {
 	}
 }
 
-// mark notes that n bytes at off could not be read.
+// mark records that n bytes at off could not be read.
 func (r *reader) mark(off int64, n int, err error) {
 	if last := len(r.bad) - 1; last >= 0 && r.bad[last].end == off {
 		r.bad[last].end += int64(n)
@@ -88,7 +88,7 @@ func (r *reader) mark(off int64, n int, err error) {
 	r.bad = append(r.bad, badRange{off, off + int64(n), fmt.Errorf("read: %w", err)})
 }
 
-// unreadable returns why a part of the bytes from off to end could not be read.
+// unreadable returns the read error for any part of the range from off to end, or nil.
 func (r *reader) unreadable(off, end int64) error {
 	for _, b := range r.bad {
 		if b.off < end && off < b.end {

@@ -9,21 +9,20 @@ import (
 	"slices"
 )
 
-// Record is one record of the log. Data is valid during the callback only.
-// Position is the one that Append gave, also where cleaning has moved the
-// record since.
+// Record is one record of the WAL. Data is valid only during the callback. Position is the one that Append
+// returned, even if cleaning has moved the record since.
 type Record struct {
 	Position Position
 	Kind     Kind
 	Data     []byte
 }
 
-// Damage is a range of the log that could not be read.
+// Damage is a range of the WAL that could not be read.
 type Damage struct {
 	Segment  string
-	Offset   int64    // of the first bad byte
-	Bytes    int64    // passed over; 0 if the segment itself is missing
-	From, To Position // records in the range had positions from From to below To
+	Offset   int64    // offset of the first bad byte
+	Bytes    int64    // bytes skipped; 0 if the whole segment is missing
+	From, To Position // the range held records with positions in [From, To)
 	Reason   string
 }
 
@@ -35,20 +34,17 @@ func (d Damage) String() string {
 type Report struct {
 	Records int
 	Bytes   int64
-	// Damaged are ranges that had been made durable, or may have been:
-	// acknowledged records may be lost.
+	// Damaged lists ranges that were or may have been durable. Acknowledged records may be lost.
 	Damaged []Damage
-	// Torn are ranges between sound records that a crash left half written.
-	// They lay above the synced mark, so nothing in them was acknowledged. They
-	// are reported once.
+	// Torn lists ranges between valid records that a crash left half written. They were above the synced
+	// position, so nothing in them was acknowledged. They are reported only once.
 	Torn []Damage
 }
 
-// Replay calls fn once for every record that existed at Open, oldest first; a
-// record that cleaning has moved comes at its new place. It may run beside
-// Append, holds a block of the log and one record in memory, and stops at fn's
-// error or the end of ctx. Damage does not stop it: see Report. Call it once.
-// Until it is done no segment is deleted.
+// Replay calls fn once for every record that existed at Open, oldest first. A record that cleaning has
+// moved is replayed at its new location. Replay may run concurrently with Append, and holds one read block
+// and one record in memory. It stops when fn returns an error or ctx ends. Damage does not stop it, and is
+// listed in the Report. Call Replay once. No segment is deleted until it has finished.
 func (l *Log) Replay(ctx context.Context, fn func(Record) error) (Report, error) {
 	l.mu.Lock()
 	segs, lost := slices.Clone(l.segs[:l.segsAtOpen]), l.lost
@@ -67,7 +63,7 @@ func (l *Log) Replay(ctx context.Context, fn func(Record) error) (Report, error)
 	slices.SortStableFunc(rep.Damaged, func(a, b Damage) int { return cmp.Compare(a.From, b.From) })
 	l.mu.Lock()
 	l.replayed, l.segsAtOpen, l.replayedMoved, l.torn = true, 0, nil, nil
-	l.lost = nil // reported: the next header does not name them any more
+	l.lost = nil // now reported, so the next header no longer links them
 	maps.DeleteFunc(l.droppedEarly, func(pos Position, _ bool) bool { return pos < l.synced })
 	l.mu.Unlock()
 	l.wakeCleaner()
@@ -85,7 +81,7 @@ func (l *Log) replaySegment(ctx context.Context, sc *scanner, s *segment, rep *R
 		end = min(end, s.offset(s.end))
 	}
 	bad, err := sc.walk(ctx, s, end, func(r record) error {
-		if !l.noteReplayed(s, r) {
+		if !l.registerReplayed(s, r) {
 			return nil
 		}
 		rep.Records++
@@ -117,17 +113,17 @@ func (l *Log) replaySegment(ctx context.Context, sc *scanner, s *segment, rep *R
 		}
 	}
 	l.mu.Lock()
-	// A damaged segment is kept for whoever wants to look at it, until the
-	// operator removes it; its sound records are replayed each time.
+	// A damaged segment is kept for inspection until the operator removes it. Its valid records are
+	// replayed at every start.
 	s.complete, s.damaged = true, len(rep.Damaged) > before
 	l.mu.Unlock()
 	return nil
 }
 
-// noteReplayed notes a record that replay has come to, and reports whether fn is to
-// see it: a crash during cleaning leaves a record in two places.
-func (l *Log) noteReplayed(s *segment, r record) bool {
-	if r.kind >= kindOwn {
+// registerReplayed registers a record that replay has reached, and reports whether to pass it to fn. A crash
+// during cleaning can leave a record in two places, and fn must see it only once.
+func (l *Log) registerReplayed(s *segment, r record) bool {
+	if r.kind >= kindInternal {
 		return false
 	}
 	l.mu.Lock()
@@ -154,7 +150,7 @@ func (l *Log) noteReplayed(s *segment, r record) bool {
 	return true
 }
 
-// damaged adds d to the report, and tells the operator.
+// damaged adds d to the report and logs it.
 func (l *Log) damaged(rep *Report, d Damage) {
 	rep.Damaged = append(rep.Damaged, d)
 	l.m.damaged.Inc()

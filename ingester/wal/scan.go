@@ -8,23 +8,23 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// scanner walks the records of segments; its buffer serves one after the other.
+// scanner walks the records of segments. It reuses one buffer for all of them.
 type scanner struct {
 	fs vfs.FS
 	r  reader
 }
 
-// record is a sound record in a segment.
+// record is a valid record in a segment.
 type record struct {
 	recordHead
 	off  int64
-	data []byte // valid until the next record is asked for
+	data []byte // valid until the next record is read
 }
 
-// walk calls fn for each sound record of s up to end, a size, and returns the
-// ranges between them. The error is that of ctx or fn only: what cannot be read
-// is a range. Records of a segment whose header is not known are looked for, and
-// the first one found tells where the header ended: s.head.
+// walk calls fn for each valid record of s before the offset end, and returns the bad ranges between the
+// records. It returns only errors from ctx or fn, because unreadable bytes become bad ranges. If the
+// segment's header is unknown, walk searches for records, and the first record that it finds determines
+// s.head.
 func (sc *scanner) walk(ctx context.Context, s *segment, end int64, fn func(record) error) (bad []badRange, err error) {
 	f, err := sc.fs.Open(s.name)
 	if err != nil {
@@ -64,9 +64,9 @@ func (sc *scanner) walk(ctx context.Context, s *segment, end int64, fn func(reco
 	return bad, nil
 }
 
-// at reads the record at off. If it is not sound but its header is, next is
-// where it ends; without a sound header next is 0. A record must have the
-// position of its place, so that no payload is ever taken for one.
+// at reads the record at off. If only the record's header is valid, next is where the record ends. If the
+// header is invalid, next is 0. A record's position must match its offset, so that bytes inside a payload
+// are never mistaken for a record.
 func (sc *scanner) at(s *segment, off int64) (rec record, sound bool, next int64) {
 	end := sc.r.size
 	if end-off < recordHeader {
@@ -86,8 +86,8 @@ func (sc *scanner) at(s *segment, off int64) (rec record, sound bool, next int64
 	return record{h, off, data}, true, off + h.size()
 }
 
-// resync returns the place of the next sound record at or behind off, or the
-// end, and sets s.head if it was not known.
+// resync returns the offset of the next valid record at or after off, or the end of the file. It sets
+// s.head if that was unknown.
 func (sc *scanner) resync(s *segment, off int64) int64 {
 	end := sc.r.size
 	for end-off >= recordHeader {

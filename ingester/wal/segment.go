@@ -8,26 +8,26 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// segment is one file of the log. Log.mu guards what Open has not fixed.
+// segment is one file of the WAL. Log.mu guards the fields that change after Open.
 type segment struct {
 	name string
 	base Position
-	head int      // bytes of the header; below 0 while it is not known
-	size int64    // up to the end of the last record
-	disk int64    // of the file: more where it was used before, or is padded
-	end  Position // behind the last record
+	head int      // header size; negative while unknown
+	size int64    // offset after the last record
+	disk int64    // file size; exceeds size if the file is reused or padded
+	end  Position // position after the last record
 
 	file        vfs.Appender // while active
 	sealed      bool
-	complete    bool     // recs is complete: always but before replay
+	complete    bool     // recs is complete; false only before replay
 	noHeader    bool     // the header could not be read
 	endUnproven bool     // sealed, but end is only an upper bound
 	damaged     bool     // kept for the operator
 	deleted     bool     // its deletion is recorded
-	statErr     error    // why not even its size is known
-	syncedEnd   Position // for Inspect: of bad bytes from here on nothing was acknowledged; 0 if there are none
+	statErr     error    // the error from Stat, if even the size is unknown
+	syncedEnd   Position // for Inspect: bad bytes from here on were never acknowledged; 0 if unset
 
-	recs  []rec // by pos
+	recs  []rec // sorted by pos
 	live  int64 // bytes of the records that are still needed
 	liveN int
 }
@@ -36,7 +36,7 @@ type segment struct {
 type rec struct {
 	pos     Position
 	size    uint32
-	dropped bool // not needed here: dropped, or moved on
+	dropped bool // no longer needed here, because it was dropped or moved
 }
 
 // location is where a moved record is now.
@@ -45,8 +45,8 @@ type location struct {
 	pos Position
 }
 
-// at is the position that belongs to an offset; offset the reverse. Within a
-// segment positions count bytes.
+// at converts a file offset to a position, and offset does the reverse. Within a segment, positions count
+// bytes.
 func (s *segment) at(off int64) Position {
 	return s.base + Position(max(off-int64(max(s.head, 0)), 0))
 }
@@ -55,7 +55,7 @@ func (s *segment) offset(pos Position) int64 {
 	return int64(max(s.head, 0)) + int64(pos-s.base)
 }
 
-// add notes a record, which must be behind the others.
+// add appends a record, which must come after all others.
 func (s *segment) add(pos Position, size int64, live bool) {
 	s.recs = append(s.recs, rec{pos, uint32(size), !live})
 	if live {
@@ -73,7 +73,7 @@ func (s *segment) find(pos Position) *rec {
 	return &s.recs[i]
 }
 
-// drop says that r is not needed here any more.
+// drop marks r as no longer needed in this segment.
 func (s *segment) drop(r *rec) {
 	if !r.dropped {
 		r.dropped = true
@@ -82,7 +82,7 @@ func (s *segment) drop(r *rec) {
 	}
 }
 
-// findOriginalLocked returns the first place of a record, if that is in a segment.
+// findOriginalLocked returns the original location of a record, if its segment still exists.
 func (l *Log) findOriginalLocked(pos Position) (*segment, *rec) {
 	i := sort.Search(len(l.segs), func(i int) bool { return l.segs[i].base > pos }) - 1
 	if i < 0 {
@@ -91,7 +91,7 @@ func (l *Log) findOriginalLocked(pos Position) (*segment, *rec) {
 	return l.segs[i], l.segs[i].find(pos)
 }
 
-// findLocked returns the present place of a record, or nil.
+// findLocked returns the current location of a record, or nil.
 func (l *Log) findLocked(pos Position) (*segment, *rec) {
 	if p, ok := l.moved[pos]; ok {
 		return p.seg, p.seg.find(p.pos)
@@ -108,13 +108,13 @@ func (l *Log) takeDroppedEarly(pos Position) bool {
 	return true
 }
 
-// Drop says that the record whose Position is pos is not needed any more. Once
-// nothing in a sealed segment is needed, it is deleted; where little is, that
-// little is moved on and then it is deleted. Both happen later, in the
-// background. Dropping twice is allowed, and so is dropping before the record
-// is durable or replayed. After a restart every record is there again until it
-// is dropped again, unless its segment is gone. It returns the size of the record,
-// 0 if it was not there.
+// Drop marks the record with Position pos as no longer needed. It returns the size of the record, or 0 if
+// the record was not there.
+//
+// In the background, the cleaner deletes a sealed segment once none of its records are needed. If only a
+// few are needed, it moves them first. A record may be dropped twice, and before it is durable or
+// replayed. Drops are not persisted: after a restart, a record is back until it is dropped again, unless
+// its segment was deleted.
 func (l *Log) Drop(pos Position) (size int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -11,14 +11,14 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// Files that become segments under these names, so that a file with a segment's
+// A new segment is prepared under one of these names and then renamed, so that a file with a segment's
 // name always has a header.
 const (
 	nextName  = "next.tmp"
 	spareName = "spare.tmp"
 )
 
-// cut takes a segment back to its last record, durably.
+// cut durably truncates a segment after its last record.
 func (l *Log) cut(s *segment) error {
 	if err := s.file.Truncate(s.size); err != nil {
 		return fmt.Errorf("truncate: %w", err)
@@ -33,8 +33,8 @@ func (l *Log) cut(s *segment) error {
 	return nil
 }
 
-// seal ends the active segment: its file ends at its last record, so that the
-// next header can prove the end.
+// seal closes the active segment. It truncates the file after the last record, so that the next header can
+// prove the segment's end.
 func (l *Log) seal() error {
 	s := l.active
 	if s == nil {
@@ -90,9 +90,9 @@ func (l *Log) startSegment(base Position) (*segment, error) {
 	return s, nil
 }
 
-// createFile makes the file of s: of the spare one if there is one, since to
-// write over bytes that were written before costs an fsync half as much as to
-// make a file longer. The header is durable before the file has its name.
+// createFile creates the file of s. It reuses the spare file if there is one, because an fsync after
+// overwriting costs half as much as an fsync after extending a file. The header is durable before the file
+// gets its final name.
 func (l *Log) createFile(s *segment, head []byte) error {
 	l.mu.Lock()
 	spare := l.spare
@@ -112,7 +112,7 @@ func (l *Log) createFile(s *segment, head []byte) error {
 		}(spare)
 	}
 	f, err := open(tmp)
-	if err != nil && spare > 0 { // somebody took it away
+	if err != nil && spare > 0 { // the spare file was removed externally
 		spare, tmp = 0, path.Join(l.dir, nextName)
 		f, err = l.createNext(tmp)
 	}

@@ -16,8 +16,8 @@ import (
 // maxIdleBuffer is the largest buffer that is kept for another batch.
 const maxIdleBuffer = 8 << 20
 
-// batch is what one write and one fsync take: records with consecutive
-// positions from base, encoded but for what finishHead adds.
+// batch holds the records of one write and one fsync. They have consecutive positions starting at base,
+// and are fully encoded except for the fields that finishHead adds.
 type batch struct {
 	base   Position
 	buf    []byte
@@ -50,7 +50,7 @@ func (b *batch) each(fn func(h recordHead, rec []byte)) {
 	}
 }
 
-// runWriter is the writer.
+// runWriter writes batches until the WAL is closed.
 func (l *Log) runWriter() {
 	defer close(l.writerDone)
 	for {
@@ -73,7 +73,7 @@ func (l *Log) runWriter() {
 	}
 }
 
-// complete tells everyone in b how it went.
+// complete reports the result of b to everyone who waits for it.
 func (l *Log) complete(b *batch, err error) {
 	var full *Full
 	l.mu.Lock()
@@ -95,23 +95,23 @@ func (l *Log) complete(b *batch, err error) {
 	if cap(b.buf) <= maxIdleBuffer {
 		l.idleBuffer = b.buf
 	}
-	l.queueHasRoom.Broadcast()
+	l.queueHasSpace.Broadcast()
 	l.mu.Unlock()
 	b.commit.err = err
 	close(b.commit.done)
 }
 
-// writeBatch appends b to the active segment and makes it durable. An error
-// other than *Full is final: after a failed fsync nothing is known of the disk.
+// writeBatch appends b to the active segment and makes it durable. Any error other than *Full is
+// permanent, because the state of the disk is unknown after a failed fsync.
 func (l *Log) writeBatch(b *batch, synced Position) error {
 	seg := l.active
 	if len(b.buf) == 0 {
 		if seg != nil && seg.end == seg.base {
-			return nil // the next one would have its name
+			return nil // the next segment would get the same name
 		}
 		return l.seal()
 	}
-	// A batch that was refused has left a gap; within a segment there is none.
+	// A refused batch leaves a gap in the positions. A segment cannot contain a gap, so a new one starts.
 	if seg == nil || seg.size-int64(seg.head) >= l.opts.SegmentBytes || seg.end != b.base {
 		var err error
 		if seg, err = l.startSegment(b.base); err != nil {
@@ -125,7 +125,7 @@ func (l *Log) writeBatch(b *batch, synced Position) error {
 	})
 	failpoint.Reach("append")
 	if _, err := seg.file.WriteAt(b.buf, seg.size); err != nil {
-		// Nothing of the batch counts: take it back to the durable end.
+		// The whole batch has failed, so truncate the segment to its durable end.
 		if terr := l.cut(seg); terr != nil {
 			return fmt.Errorf("write %s: %w; cutting it back: %w", seg.name, err, terr)
 		}
@@ -152,7 +152,7 @@ func (l *Log) writeBatch(b *batch, synced Position) error {
 	return nil
 }
 
-// accountLocked notes what b has brought to seg.
+// accountLocked updates the state of seg after b was written to it.
 func (l *Log) accountLocked(seg *segment, b *batch) {
 	seg.size += int64(len(b.buf))
 	seg.end = seg.at(seg.size)
@@ -171,7 +171,7 @@ func (l *Log) accountLocked(seg *segment, b *batch) {
 		case h.origin == h.pos:
 			seg.add(h.pos, h.size(), !l.takeDroppedEarly(h.pos))
 		default:
-			// Moved here by cleaning, unless it was dropped on the way.
+			// Cleaning moved the record here. It is live unless it was dropped meanwhile.
 			from, old := l.findLocked(h.origin)
 			live := old != nil && !old.dropped
 			if live {
@@ -183,8 +183,8 @@ func (l *Log) accountLocked(seg *segment, b *batch) {
 	})
 }
 
-// writeCleanEnd ends the writer: with a mark that all before is durable, if anything
-// was written, so that replay after a clean end finds damage everywhere.
+// writeCleanEnd runs when the writer exits. If anything was written, it appends a marker saying that all
+// earlier records are durable. After a clean shutdown, replay can therefore detect damage anywhere.
 func (l *Log) writeCleanEnd() {
 	s := l.active
 	if s == nil || l.Err() != nil {
@@ -217,9 +217,8 @@ func (l *Log) writeCleanEnd() {
 	}
 }
 
-// Rotate seals the active segment once all that was appended before is on disk,
-// and waits for that: so it can be deleted as soon as its records are dropped.
-// The next record starts another segment.
+// Rotate seals the active segment once all earlier appends are on disk, and waits for that. The segment
+// can then be deleted as soon as its records are dropped. The next record starts a new segment.
 func (l *Log) Rotate() {
 	l.mu.Lock()
 	if l.closing || l.err != nil || l.active == nil && len(l.nextBatch.buf) == 0 && l.queued == 0 {
@@ -233,7 +232,7 @@ func (l *Log) Rotate() {
 	<-c.done
 }
 
-// fullOr turns "no space" into *Full, and leaves other errors final.
+// fullOr converts an out-of-space error into *Full. Other errors remain permanent.
 func fullOr(err error, what string) error {
 	var full *Full
 	if errors.As(err, &full) {
