@@ -6,14 +6,13 @@ import (
 	"github.com/clewtrace/clew/storage/rpc"
 )
 
-// bufferPool lends the buffers of requests: those that gRPC reads frames into,
-// whole requests, and compressed payloads.
+// bufferPool pools the buffers for gRPC frames, whole requests and compressed payloads.
 type bufferPool struct{ *rpc.Buffers }
 
-// readAll reads r to its end, or to limit bytes and one more, into a buffer of
-// the pool. hint is how long it may be. On an error there is no buffer.
+// readAll reads r into a pooled buffer, until EOF or until it has limit+1 bytes. hint is the expected
+// length. After an error it returns no buffer.
 func (p *bufferPool) readAll(r io.Reader, hint, limit int) (*[]byte, error) {
-	b := p.Get(max(min(hint, limit)+1, rpc.MinBuffer)) // one more to see the end
+	b := p.Get(max(min(hint, limit)+1, rpc.MinBuffer)) // one extra byte to detect EOF
 	n := 0
 	for {
 		full := (*b)[:min(cap(*b), limit+1)]

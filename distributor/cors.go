@@ -7,11 +7,11 @@ import (
 	"github.com/rs/cors"
 )
 
-// withCORS lets pages of the origins that are allowed send spans. Exporters that use
-// navigator.sendBeacon, as those of OpenTelemetry did by default before version 0.213, ask
-// with credentials. Then the answer has to allow them and to name the origin, also where any
-// is allowed: else the browser drops the spans, and tells the page that all went well. Nothing
-// here goes by credentials that a browser has.
+// withCORS lets pages from the allowed origins send spans. Exporters that use navigator.sendBeacon send
+// requests with credentials. OpenTelemetry's did so by default before version 0.213. The response must
+// then allow credentials and name the origin, even if all origins are allowed. Otherwise the browser drops
+// the spans and reports success to the page. This is safe because the distributor never uses a browser's
+// credentials.
 func (d *Distributor) withCORS(h http.Handler) http.Handler {
 	o := cors.Options{
 		AllowedOrigins: d.cfg.CORSAllowedOrigins, AllowedMethods: []string{http.MethodPost},

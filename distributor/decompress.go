@@ -13,9 +13,9 @@ import (
 	"google.golang.org/grpc/encoding"
 )
 
-// decompressing has a place for each request that is being decompressed, over HTTP and gRPC. Each
-// may become a thousand times what was sent, so there are few at a time; they wait for
-// nothing but the processor.
+// decompressing is a semaphore that limits concurrent decompression across HTTP and gRPC. A request can
+// expand a thousandfold, so only a few are decompressed at a time. They are CPU-bound and wait for nothing
+// else.
 var decompressing = make(chan struct{}, 2*runtime.GOMAXPROCS(0))
 
 // decompressors decompress bodies, by their Content-Encoding.
@@ -36,11 +36,11 @@ var decompressors = map[string]func(packed []byte) (io.ReadCloser, error){
 
 func newZlibReader(b []byte) (io.ReadCloser, error) { return zlib.NewReader(bytes.NewReader(b)) }
 
-// decompress decompresses a whole body into a buffer of the pool, up to limit bytes and one more.
+// decompress decompresses a whole body into a pooled buffer, up to limit+1 bytes.
 func (d *Distributor) decompress(encoding string, packed []byte, limit int) (*[]byte, error) {
 	decompressing <- struct{}{}
 	defer func() { <-decompressing }()
-	if encoding == "snappy" { // which says how long it is
+	if encoding == "snappy" { // this format stores the decoded length
 		n, err := snappy.DecodedLen(packed)
 		if err != nil {
 			return nil, err
@@ -63,8 +63,8 @@ func (d *Distributor) decompress(encoding string, packed []byte, limit int) (*[]
 	return d.buffers.readAll(z, 4*len(packed), limit)
 }
 
-// limitedCompressor is a compressor of gRPC that decompresses few messages at a time. What it reads
-// has come already.
+// limitedCompressor is a gRPC compressor that limits concurrent decompression. Its input has already been
+// received, so it never waits for the network.
 type limitedCompressor struct{ encoding.Compressor }
 
 // Decompress implements encoding.Compressor. gRPC closes what it returns.

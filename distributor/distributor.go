@@ -1,12 +1,12 @@
-// Package distributor receives spans and gives them to the ingesters that own their traces. It
-// answers a client only when the spans are durable.
+// Package distributor receives spans and sends them to the ingesters that own their traces. It
+// acknowledges a request only when the spans are durable. A request passes through these steps:
 //
-//	otlp_grpc.go, otlp_http.go, … ─► push.go ─► otlpwire: IDs are checked, and one part made for
-//	 authorize, reserve memory,                 each list of owners
-//	 read, translate to OTLP                └─► replicate: each part to all of its owners, until a
-//	                                            quorum has it on disk
+//	otlp_grpc.go, otlp_http.go, …   authorize, reserve memory, read, translate to OTLP
+//	push.go                         apply limits, and call the next two
+//	otlpwire                        check IDs, and split into one part per list of owners
+//	replicate                       send each part to its owners, until a quorum has it on disk
 //
-// cmd/clew opens its ports: RegisterOTLP, RegisterJaeger, NewHTTPHandler, NewJaegerHandler,
+// cmd/clew opens the ports, using RegisterOTLP, RegisterJaeger, NewHTTPHandler, NewJaegerHandler,
 // NewZipkinHandler, NewJaegerCompactUDP and NewJaegerBinaryUDP.
 package distributor
 
@@ -33,20 +33,19 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Options are what a Distributor is built from beside its Config.
+// Options holds the dependencies and settings of a Distributor that are not in its Config.
 type Options struct {
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer // may be nil
-	// Multitenancy makes the receivers ask for X-Scope-OrgID.
+	// Multitenancy makes the receivers require X-Scope-OrgID.
 	Multitenancy bool
-	// Forward gets copies of what was accepted; it may be nil.
+	// Forward receives copies of accepted requests. It may be nil.
 	Forward *forward.Forwarder
-	// Limits are those of the tenants; nil: there are none.
+	// Limits holds the per-tenant limits. nil means no limits.
 	Limits *limits.Source
-	// Distributors returns how many there are, for limits that hold for all of them
-	// together; nil: this one.
+	// Distributors returns the number of distributors that share the global limits. nil means one.
 	Distributors func() int
-	// Trace begins a span for a push that is to have one. Nil: none has.
+	// Trace starts a span for a push, if that push is to be traced. nil disables tracing.
 	Trace func(context.Context) (context.Context, oteltrace.Span)
 }
 
@@ -58,7 +57,7 @@ type Distributor struct {
 	m          *metrics
 	inFlight   *semaphore.Weighted // bytes of Config.MaxInFlightBytes
 	waiting    *semaphore.Weighted // bytes of requests that have been read, and wait for inFlight
-	recentSize atomic.Int64        // size that the next request may have
+	recentSize atomic.Int64        // estimated size of the next request
 	scratch    sync.Pool           // *scratch
 	buffers    bufferPool
 	logLimit   loglimit.Limiter
@@ -72,18 +71,18 @@ type Distributor struct {
 	tenants map[tenant.ID]*tenantState
 }
 
-// tenantState is what a Distributor keeps of a tenant.
+// tenantState holds a Distributor's state for one tenant.
 type tenantState struct {
 	id           tenant.ID
 	spans, bytes prometheus.Counter
 	rate         bucket
 
 	mu        sync.Mutex // guards what follows
-	attribute string     // by whose values usage is counted
+	attribute string     // the attribute whose values key usage
 	usage     map[string]usage
 }
 
-// New returns a Distributor that gives spans to some ingesters.
+// New returns a Distributor that sends spans to the given ingesters.
 func New(cfg Config, to replicate.Ingesters, opts Options) (*Distributor, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("distributor.%w", err)
@@ -102,13 +101,13 @@ func New(cfg Config, to replicate.Ingesters, opts Options) (*Distributor, error)
 		inFlight:  semaphore.NewWeighted(int64(cfg.MaxInFlightBytes)), waiting: semaphore.NewWeighted(int64(cfg.MaxInFlightBytes)),
 		slowBodyGrace: slowBodyGrace, readTimeout: readTimeout, maxConnectionIdle: maxConnectionIdle,
 		scratch: sync.Pool{New: func() any { return new(scratch) }},
-		buffers: bufferPool{rpc.NewBuffers(s2.MaxEncodedLen(int(cfg.MaxRequestBytes)))}, // more than the request itself
+		buffers: bufferPool{rpc.NewBuffers(s2.MaxEncodedLen(int(cfg.MaxRequestBytes)))}, // compressed data can be larger than the request
 		tenants: map[tenant.ID]*tenantState{},
 	}, nil
 }
 
-// Close waits until all owners have the spans that are under way, or have had their time.
-// There must be no request any more.
+// Close waits until all in-flight spans have reached their owners or timed out. Call it only after all
+// requests have ended.
 func (d *Distributor) Close() { d.ingesters.Wait() }
 
 func (d *Distributor) tenant(id tenant.ID) *tenantState {
@@ -122,7 +121,7 @@ func (d *Distributor) tenant(id tenant.ID) *tenantState {
 	return t
 }
 
-// countThrottled counts and logs a push that the client is to try again.
+// countThrottled counts and logs a push that the client should retry.
 func (d *Distributor) countThrottled(id tenant.ID, r *portion.Refusal) {
 	d.m.throttled.WithLabelValues(string(id), r.Reason).Inc()
 	d.logLimited(string(id)+r.Reason, "push refused", "tenant", id, "reason", r.Reason, "detail", r.Detail)

@@ -17,7 +17,7 @@ import (
 	"github.com/clewtrace/clew/storage/reasons"
 )
 
-// httpError is an error with an HTTP status of its own.
+// httpError is an error with an explicit HTTP status.
 type httpError struct {
 	code int
 	st   *status.Status
@@ -29,8 +29,8 @@ func badRequest(format string, args ...any) error {
 	return &httpError{http.StatusBadRequest, status.Newf(codes.InvalidArgument, format, args...)}
 }
 
-// toStatus gives an error the gRPC status that makes OTLP exporters do the
-// right thing: retry what may pass later, drop what never will.
+// toStatus maps an error to a gRPC status, so that OTLP exporters retry temporary failures and drop
+// requests that can never succeed.
 func toStatus(err error) *status.Status {
 	var r *portion.Refusal
 	var he *httpError
@@ -38,8 +38,8 @@ func toStatus(err error) *status.Status {
 	case errors.As(err, &he):
 		return he.st
 	case errors.As(err, &r):
-		// OTLP asks for UNAVAILABLE, whatever there is too little of: some exporters drop what
-		// is answered with RESOURCE_EXHAUSTED.
+		// OTLP requires UNAVAILABLE for every kind of overload. Some exporters drop a request that gets
+		// RESOURCE_EXHAUSTED.
 		st := status.New(codes.Unavailable, r.Error())
 		if with, derr := st.WithDetails(&errdetails.RetryInfo{RetryDelay: durationpb.New(r.RetryAfter)}); derr == nil {
 			return with
@@ -58,8 +58,8 @@ func toStatus(err error) *status.Status {
 	return status.New(codes.Unavailable, err.Error())
 }
 
-// overloaded reports whether an error is a refusal for want of room. Over HTTP that is 429, and
-// others are 503.
+// overloaded reports whether an error is a refusal caused by a limit or budget. Over HTTP such refusals
+// get 429, and other refusals get 503.
 func overloaded(err error) bool {
 	var r *portion.Refusal
 	if !errors.As(err, &r) {

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/mem"
 )
 
-// rawRequest is an OTLP request that stays bytes. data is valid until free.
+// rawRequest is an undecoded OTLP request. data is valid until free is called.
 type rawRequest struct {
 	data []byte
 	buf  mem.Buffer
@@ -25,8 +25,8 @@ func (r *rawRequest) free() {
 	r.data, r.buf = nil, nil
 }
 
-// codec hands OTLP requests over as bytes, in one buffer of the pool, and
-// everything else to protobuf.
+// codec passes OTLP requests through as bytes in one pooled buffer. It uses protobuf for all other
+// messages.
 type codec struct {
 	fallback encoding.CodecV2
 	pool     mem.BufferPool
@@ -45,13 +45,12 @@ func (c codec) Unmarshal(data mem.BufferSlice, v any) error {
 	return c.fallback.Unmarshal(data, v)
 }
 
-// What a connection may send before it has been admitted is bounded by its
-// streams and their windows; the windows are large enough for an ordinary
-// request to come in one go.
+// The number of streams and their windows limit how much a connection can send before its requests are
+// admitted. A window is large enough for a typical request to arrive without waiting.
 const (
 	maxStreams       = 128
 	streamWindow     = 256 << 10
-	connectionWindow = 4 << 20 // bytes on the way, not bytes kept
+	connectionWindow = 4 << 20 // limits bytes in transit, not buffered bytes
 )
 
 // GRPCOptions are the options that a gRPC server needs for RegisterOTLP.
@@ -63,11 +62,11 @@ func (d *Distributor) GRPCOptions() []grpc.ServerOption {
 		grpc.ReadBufferSize(64 << 10), grpc.WriteBufferSize(8 << 10),
 		grpc.MaxHeaderListSize(64 << 10),
 		grpc.MaxConcurrentStreams(maxStreams),
-		// Handlers run where the stack has grown for others already. If all are busy, each gets a
-		// goroutine of its own.
+		// Workers reuse goroutines whose stacks have already grown. If all workers are busy, a handler
+		// gets a new goroutine.
 		grpc.NumStreamWorkers(uint32(2 * runtime.GOMAXPROCS(0))),
 		grpc.InitialWindowSize(streamWindow), grpc.InitialConnWindowSize(connectionWindow),
-		// A peer that has vanished must not hold what it was admitted for.
+		// A client that has disappeared must not keep its reserved memory.
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: time.Minute, Timeout: 20 * time.Second, MaxConnectionIdle: d.maxConnectionIdle}),
 	}
 }

@@ -7,12 +7,12 @@ import (
 	"github.com/clewtrace/clew/distributor/formats"
 )
 
-// RegisterJaeger adds the service of Jaeger's collector that takes spans to s, which must
-// have been made with GRPCOptions.
+// RegisterJaeger registers Jaeger's collector service with s, which must have been created with
+// GRPCOptions.
 func (d *Distributor) RegisterJaeger(s *grpc.Server) {
 	d.register(s, &method{
 		receiver: "jaeger_grpc", service: "jaeger.api_v2.CollectorService", name: "PostSpans", file: "collector.proto",
 		translate: translationOf(formats.JaegerProto), noPartialSuccess: true,
-		answer: func(*Outcome) any { return new(emptypb.Empty) }, // as is PostSpansResponse
+		answer: func(*Outcome) any { return new(emptypb.Empty) }, // PostSpansResponse is empty too
 	})
 }

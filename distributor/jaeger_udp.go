@@ -14,20 +14,20 @@ import (
 )
 
 const (
-	// maxPacket is more than UDP can carry.
+	// maxPacket exceeds the largest possible UDP payload.
 	maxPacket = 64 << 10
-	// maxWaiting bounds the packets that wait to be pushed.
+	// maxWaiting limits the total bytes of packets that wait to be pushed.
 	maxWaiting = 16 << 20
-	// packetPushers push at a time; each takes all packets that wait, up to maxBatch bytes
-	// of OTLP, so that many share one push.
+	// packetPushers is the number of concurrent pushes. Each push batches the waiting packets, up to
+	// maxBatch bytes of OTLP.
 	packetPushers = 4
 	maxBatch      = 1 << 20
-	// socketBuffer is what the kernel is asked to keep of packets that have not been read.
+	// socketBuffer is the requested size of the kernel's receive buffer.
 	socketBuffer = 4 << 20
 )
 
-// UDPReceiver takes the packets of Jaeger's clients. Nobody is answered, so what
-// cannot be kept is lost, and counted.
+// UDPReceiver receives packets from Jaeger clients. UDP has no responses, so packets that cannot be stored
+// are dropped and counted.
 type UDPReceiver struct {
 	d         *Distributor
 	conn      *net.UDPConn
@@ -42,13 +42,13 @@ type UDPReceiver struct {
 	closed  bool
 }
 
-// NewJaegerCompactUDP is for Jaeger's compact protocol. The spans go to one tenant:
-// packets name none.
+// NewJaegerCompactUDP returns a receiver for Jaeger's compact protocol. All spans go to one tenant,
+// because packets name no tenant.
 func (d *Distributor) NewJaegerCompactUDP(conn *net.UDPConn, to tenant.ID) *UDPReceiver {
 	return d.newUDPReceiver(conn, "jaeger_compact", formats.JaegerCompact, to)
 }
 
-// NewJaegerBinaryUDP is the same for Jaeger's binary protocol.
+// NewJaegerBinaryUDP is like NewJaegerCompactUDP, for Jaeger's binary protocol.
 func (d *Distributor) NewJaegerBinaryUDP(conn *net.UDPConn, to tenant.ID) *UDPReceiver {
 	return d.newUDPReceiver(conn, "jaeger_binary", formats.JaegerBinary, to)
 }
@@ -59,7 +59,7 @@ func (d *Distributor) newUDPReceiver(conn *net.UDPConn, receiver string, t forma
 	return p
 }
 
-// Serve takes packets until the socket is closed, and returns when all are pushed.
+// Serve receives packets until the socket is closed, and returns when all of them have been pushed.
 func (p *UDPReceiver) Serve() error {
 	var pushers sync.WaitGroup
 	for range packetPushers {
@@ -69,7 +69,7 @@ func (p *UDPReceiver) Serve() error {
 			}
 		})
 	}
-	_ = p.conn.SetReadBuffer(socketBuffer) // as much of it as the system allows
+	_ = p.conn.SetReadBuffer(socketBuffer) // the system may grant less
 	buf := make([]byte, maxPacket)
 	var err error
 	for {
@@ -105,7 +105,7 @@ func (p *UDPReceiver) enqueue(packet []byte) {
 	p.arrived.Signal()
 }
 
-// next waits for packets and takes a batch of them; nil means that there will be no more.
+// next waits for packets and returns a batch. It returns nil when no more packets will arrive.
 func (p *UDPReceiver) next() [][]byte {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -135,7 +135,7 @@ func (p *UDPReceiver) pushBatch(batch [][]byte) {
 			p.drop(reasons.PacketBug, left, "see the log above")
 		}
 	}()
-	var req []byte // requests in protobuf one after the other are one with the spans of all
+	var req []byte // concatenated protobuf requests form one request with all their spans
 	var unread lenient.Report
 	for _, packet := range batch {
 		otlp, err := p.translate(packet, &unread)

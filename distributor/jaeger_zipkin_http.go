@@ -11,8 +11,7 @@ import (
 	"github.com/clewtrace/clew/distributor/formats"
 )
 
-// NewJaegerHandler serves what Jaeger's clients post their spans to: POST /api/traces, in
-// thrift.
+// NewJaegerHandler serves POST /api/traces, where Jaeger clients send spans in Thrift.
 func (d *Distributor) NewJaegerHandler() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("/api/traces", d.receiverOf("jaeger_http", map[string]formats.Translator{
@@ -22,8 +21,7 @@ func (d *Distributor) NewJaegerHandler() http.Handler {
 	return mux
 }
 
-// NewZipkinHandler serves what Zipkin's clients post their spans to: /api/v2/spans and
-// /api/v1/spans.
+// NewZipkinHandler serves /api/v2/spans and /api/v1/spans, where Zipkin clients send spans.
 func (d *Distributor) NewZipkinHandler() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("/api/v2/spans", d.receiverOf("zipkin", map[string]formats.Translator{
@@ -35,7 +33,7 @@ func (d *Distributor) NewZipkinHandler() http.Handler {
 	return mux
 }
 
-// receiverOf is a handler for spans in some formats, by media type.
+// receiverOf returns a handler that selects a translator by media type.
 func (d *Distributor) receiverOf(receiver string, by map[string]formats.Translator) http.Handler {
 	return d.instrument(receiver, func(w http.ResponseWriter, r *http.Request) int {
 		if code := onlyPost(w, r); code != 0 {

@@ -12,18 +12,18 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// reservation is bytes of Config.MaxInFlightBytes that a request holds.
+// reservation is the share of Config.MaxInFlightBytes that one request holds.
 type reservation struct {
 	d *Distributor
 	n int64
 
-	mu    sync.Mutex // guards all of it while the request is read
+	mu    sync.Mutex // guards all fields while the request is being read
 	read  bool
 	timer *time.Timer
 }
 
-// reserveMemory waits until n bytes are free; see reservation.resize. A tenant that is over
-// its rate gets none. An error is context.Canceled or a *portion.Refusal.
+// reserveMemory waits until n bytes are free, as reservation.resize does. It refuses a tenant that is over
+// its rate limit. The error is context.Canceled or a *portion.Refusal.
 func (d *Distributor) reserveMemory(ctx context.Context, id tenant.ID, n int64) (*reservation, error) {
 	r := &reservation{d: d}
 	if err := d.throttle(id, d.opts.Limits.Of(id), 0); err != nil {
@@ -32,10 +32,9 @@ func (d *Distributor) reserveMemory(ctx context.Context, id tenant.ID, n int64) 
 	return r, r.resize(ctx, id, n, 0)
 }
 
-// resize makes n bytes of what r holds. It waits for what is missing up to
-// PushTimeout, and holds nothing meanwhile: requests that wait for each other
-// would wait forever. read is how much of the request lies in memory already; not
-// much may wait so. After an error r holds nothing.
+// resize changes the reservation to n bytes, and waits up to PushTimeout for the memory. It holds nothing
+// while it waits, because requests could otherwise deadlock. read is how much of the request is already in
+// memory, and the total for all waiting requests is limited. After an error, r holds nothing.
 func (r *reservation) resize(ctx context.Context, id tenant.ID, n, read int64) error {
 	d := r.d
 	switch {
@@ -72,7 +71,7 @@ func (r *reservation) release() {
 	r.n = 0
 }
 
-// memoryFull refuses a request for the time being.
+// memoryFull returns a retryable refusal for a request that got no memory.
 func (d *Distributor) memoryFull(id tenant.ID) error {
 	r := &portion.Refusal{Reason: reasons.InFlightBytes, RetryAfter: time.Second,
 		Detail: fmt.Sprintf("requests of %d bytes wait for the ingesters already (distributor.max_in_flight_bytes)", d.cfg.MaxInFlightBytes)}
@@ -81,19 +80,19 @@ func (d *Distributor) memoryFull(id tenant.ID) error {
 	return r
 }
 
-// expectedSize is what is reserved for a request whose size is known only once it has been
-// read: the size of the largest of late.
+// expectedSize returns how much to reserve for a request whose size is unknown until it has been read. It
+// is the size of the largest recent request.
 func (d *Distributor) expectedSize() int64 {
 	return min(max(d.recentSize.Load(), minExpected), int64(d.cfg.MaxRequestBytes))
 }
 
 const minExpected = 16 << 10
 
-// observeSize takes the size of a request into expectedSize, which falls slowly.
+// observeSize updates expectedSize with the size of a request. The estimate decays slowly.
 func (d *Distributor) observeSize(n int) {
 	was := d.recentSize.Load()
 	now := max(int64(n), was-(was-int64(n))/64)
 	if now != was {
-		d.recentSize.CompareAndSwap(was, now) // losing to another request is as good
+		d.recentSize.CompareAndSwap(was, now) // losing the race to another request is harmless
 	}
 }

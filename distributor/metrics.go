@@ -9,11 +9,11 @@ import (
 
 type metrics struct {
 	spans, bytes         *prometheus.CounterVec // of accepted requests
-	dropped              *prometheus.CounterVec // spans that will never be taken
-	throttled            *prometheus.CounterVec // requests to be tried again
+	dropped              *prometheus.CounterVec // permanently rejected spans
+	throttled            *prometheus.CounterVec // requests refused with a retryable error
 	requests, packets    *prometheus.CounterVec
 	misdirected          *prometheus.CounterVec
-	unread               *prometheus.CounterVec // fields of stored spans
+	unread               *prometheus.CounterVec // fields of stored spans that were not understood
 	attributes           *prometheus.CounterVec
 	usedSpans, usedBytes *prometheus.CounterVec
 	panics               prometheus.Counter
@@ -58,7 +58,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 	return m
 }
 
-// answered counts a request by the code of its answer.
+// answered counts a request by its response code.
 func (m *metrics) answered(receiver, code string, took time.Duration) {
 	m.requests.WithLabelValues(receiver, code).Inc()
 	m.requestSeconds.WithLabelValues(receiver).Observe(took.Seconds())

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// Kinds of requests that belong elsewhere, as they are counted.
+// Label values for the kinds of misdirected requests.
 const (
 	otherPath     = "path"
 	otherProtocol = "protocol"
@@ -19,14 +19,14 @@ const (
 	otherJSON     = "json"
 )
 
-// misdirected counts a request that belongs elsewhere, and logs it at most once a minute.
+// misdirected counts a request that was sent to the wrong place, and logs it at most once a minute.
 func (d *Distributor) misdirected(receiver, what, msg string, args ...any) {
 	d.m.misdirected.WithLabelValues(receiver, what).Inc()
 	d.logLimited(receiver+what, "request sent to the wrong place", append([]any{"receiver", receiver, "answer", msg}, args...)...)
 }
 
-// serveOtherPaths answers what is sent to no path of OTLP's traces: with the right address, in the
-// form that the client prints.
+// serveOtherPaths handles requests to any path other than OTLP's traces path. It responds with the correct
+// address, in a form that the client will print.
 func (d *Distributor) serveOtherPaths(w http.ResponseWriter, r *http.Request) int {
 	what, msg := wrongPath(r.URL.Path)
 	kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
@@ -48,14 +48,15 @@ func (d *Distributor) serveOtherPaths(w http.ResponseWriter, r *http.Request) in
 	return writeError(w, kind, &httpError{http.StatusNotFound, status.New(codes.Unimplemented, msg)})
 }
 
-// ToHTTP1 is the answer to a request in HTTP/1 that came to the port for gRPC.
+// ToHTTP1 returns the response text for an HTTP/1 request to the gRPC port.
 func (d *Distributor) ToHTTP1(path string) string {
 	const msg = "this port takes OTLP over gRPC; OTLP over HTTP has another one, 4318 unless ports.otlp_http says otherwise. Or set OTEL_EXPORTER_OTLP_PROTOCOL=grpc"
 	d.misdirected("otlp_grpc", otherProtocol, msg, "path", path)
 	return msg
 }
 
-// wrongPath says what somebody meant who sends OTLP to path, and what to write instead.
+// wrongPath infers what a client that sent to path intended, and returns advice on what to configure
+// instead.
 func wrongPath(path string) (what, msg string) {
 	for _, signal := range []string{"metrics", "logs", "profiles"} {
 		if strings.HasSuffix(strings.TrimRight(path, "/"), "/"+signal) {

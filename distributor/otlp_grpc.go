@@ -13,12 +13,12 @@ import (
 
 const serviceName = "opentelemetry.proto.collector.trace.v1.TraceService"
 
-// Authorize is asked before anything is read of a request. The tenant is looked for in the
-// metadata of the context that it returns. Its errors have a status.
+// Authorize is called before any part of a request body is read. The tenant is taken from the metadata of
+// the returned context. Its errors carry a gRPC status.
 type Authorize func(context.Context) (context.Context, error)
 
-// RegisterOTLP adds the OTLP trace service to s, which must have been made
-// with GRPCOptions. authorize may be nil.
+// RegisterOTLP registers the OTLP trace service with s, which must have been created with GRPCOptions.
+// authorize may be nil.
 func (d *Distributor) RegisterOTLP(s *grpc.Server, authorize Authorize) {
 	d.register(s, &method{
 		receiver: "otlp_grpc", service: serviceName, name: "Export", file: "opentelemetry/proto/collector/trace/v1/trace_service.proto",
@@ -26,13 +26,13 @@ func (d *Distributor) RegisterOTLP(s *grpc.Server, authorize Authorize) {
 	})
 }
 
-// method is a method of gRPC that takes spans.
+// method is a gRPC method that receives spans.
 type method struct {
-	receiver            string // in metrics
+	receiver            string // label value in metrics
 	service, name, file string
 	authorize           Authorize   // may be nil
-	translate           translation // nil: it takes OTLP
-	noPartialSuccess    bool        // its answers cannot say that some spans were dropped
+	translate           translation // nil if the method receives OTLP
+	noPartialSuccess    bool        // its responses cannot report dropped spans
 	answer              func(*Outcome) any
 }
 
@@ -48,8 +48,8 @@ func (d *Distributor) register(s *grpc.Server, m *method) {
 	}, d)
 }
 
-// handle takes a request: it is authorized, and memory is reserved for it, before it is read.
-// push.go has the steps that follow.
+// handle serves one request. It authorizes the request and reserves memory before reading it. The
+// remaining steps are in push.go.
 func (d *Distributor) handle(ctx context.Context, m *method, decode func(any) error, interceptor grpc.UnaryServerInterceptor) (resp any, err error) {
 	began := time.Now()
 	defer func() {
@@ -100,6 +100,6 @@ func (d *Distributor) handle(ctx context.Context, m *method, decode func(any) er
 	} else {
 		resp, err = interceptor(ctx, req, &grpc.UnaryServerInfo{Server: d, FullMethod: "/" + m.service + "/" + m.name}, handler)
 	}
-	req.free() // not after a panic
+	req.free() // deliberately skipped after a panic
 	return resp, err
 }

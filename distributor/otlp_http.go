@@ -20,8 +20,8 @@ func (d *Distributor) NewHTTPHandler() http.Handler {
 	mux.Handle("/v1/traces", d.instrument("otlp_http", d.serveTraces))
 	mux.Handle("/", d.instrument("otlp_http", d.serveOtherPaths))
 	h := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		// An endpoint that ends with a slash comes to //v1/traces. mux would send that elsewhere,
-		// where exporters do not follow.
+		// An endpoint with a trailing slash results in //v1/traces. The mux would redirect that, and
+		// exporters do not follow the redirect.
 		if path := "/" + strings.TrimLeft(r.URL.Path, "/"); path != r.URL.Path {
 			r = r.Clone(r.Context())
 			r.URL.Path, r.URL.RawPath = path, ""
@@ -34,7 +34,7 @@ func (d *Distributor) NewHTTPHandler() http.Handler {
 	return d.withCORS(h)
 }
 
-// tracesPath is where OTLP over HTTP has traces.
+// tracesPath is the OTLP/HTTP path for traces.
 const tracesPath = "/v1/traces"
 
 const (
@@ -65,8 +65,7 @@ func (d *Distributor) serveTraces(w http.ResponseWriter, r *http.Request) int {
 	return http.StatusOK
 }
 
-// instrument is a handler that outlives a bug, and counts by their codes the
-// answers that serve returns.
+// instrument wraps serve in a handler that recovers from panics and counts responses by status code.
 func (d *Distributor) instrument(receiver string, serve func(http.ResponseWriter, *http.Request) int) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		began, code := time.Now(), http.StatusInternalServerError
@@ -81,13 +80,13 @@ func (d *Distributor) instrument(receiver string, serve func(http.ResponseWriter
 	}
 }
 
-// logPanic says that a request of a receiver has panicked.
+// logPanic logs and counts a panic in a receiver.
 func (d *Distributor) logPanic(receiver string, p any) {
 	d.m.panics.Inc()
 	d.opts.Logger.Error("bug: a request panicked", "receiver", receiver, "panic", p, "stack", string(debug.Stack()))
 }
 
-// onlyPost refuses what is no POST, and returns the code that it did so with, or 0.
+// onlyPost rejects any method other than POST. It returns the status code that it sent, or 0 for a POST.
 func onlyPost(w http.ResponseWriter, r *http.Request) int {
 	if r.Method == http.MethodPost {
 		return 0
@@ -106,7 +105,7 @@ func writeError(w http.ResponseWriter, kind string, err error) int {
 		st, code = he.st, he.code
 	} else {
 		if overloaded(err) {
-			st = withCode(st, codes.ResourceExhausted) // which is 429 in the mapping of gRPC to HTTP
+			st = withCode(st, codes.ResourceExhausted) // gRPC maps this code to HTTP 429
 		}
 		code = httpStatus(st.Code())
 	}

@@ -11,21 +11,21 @@ import (
 	"github.com/clewtrace/clew/storage/reasons"
 )
 
-// Outcome says what became of the spans of an accepted request.
+// Outcome describes what happened to the spans of an accepted request.
 type Outcome struct {
-	Spans   int            // safe
-	Dropped map[string]int // never to be taken, by reason
+	Spans   int            // number of durable spans
+	Dropped map[string]int // permanently rejected spans, by reason
 	// Warnings say what else the sender should change.
 	Warnings []string
 }
 
-// limitOf is the limit for which spans are dropped.
+// limitOf maps a reason for dropping spans to the key of its limit.
 var limitOf = map[string]string{
 	reasons.TooOld:      "limits.ingest.max_span_age",
 	reasons.TooFarAhead: "limits.ingest.max_span_ahead",
 }
 
-// DroppedSpans is the number of spans that will never be taken.
+// DroppedSpans returns the number of permanently rejected spans.
 func (o *Outcome) DroppedSpans() (n int64) {
 	for _, c := range o.Dropped {
 		n += int64(c)
@@ -50,7 +50,7 @@ func (o *Outcome) Message() string {
 	return strings.Join(append([]string{"spans refused: " + strings.Join(parts, ", ")}, o.Warnings...), "; ")
 }
 
-// response is what OTLP answers.
+// response returns the OTLP response.
 func (o *Outcome) response() *collectortrace.ExportTraceServiceResponse {
 	r := &collectortrace.ExportTraceServiceResponse{}
 	if text := o.Message(); text != "" {
@@ -59,8 +59,8 @@ func (o *Outcome) response() *collectortrace.ExportTraceServiceResponse {
 	return r
 }
 
-// allDropped is an error if nothing of a request was taken. It is for protocols that know
-// only whole requests: where something is taken, that is a success.
+// allDropped returns an error if every span of a request was dropped. It is for protocols without partial
+// success, where a request succeeds if any span was accepted.
 func (o *Outcome) allDropped() error {
 	if o.Spans > 0 || len(o.Dropped) == 0 {
 		return nil
@@ -68,7 +68,7 @@ func (o *Outcome) allDropped() error {
 	return badRequest("%s", o.Message())
 }
 
-// addCounts adds b to counts by reason. It may write to a, never to b.
+// addCounts adds the counts in b to a and returns the result. It may modify a, but never b.
 func addCounts(a, b map[string]int) map[string]int {
 	if a == nil && len(b) > 0 {
 		a = make(map[string]int, len(b))

@@ -18,12 +18,10 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Push takes an ExportTraceServiceRequest as wire bytes, which it only reads
-// and does not keep. A nil error means that all spans are durable and can be
-// found, but for those that Outcome counts as dropped. Errors:
-// otlpwire.ErrMalformed (never retry), *portion.Refusal (retry later), others
-// (retry). After an error the client may push the same again: equal spans count
-// once.
+// Push ingests an ExportTraceServiceRequest in wire format. It neither modifies nor retains req. A nil
+// error means that all spans are durable and queryable, except those that Outcome counts as dropped. The
+// client must never retry otlpwire.ErrMalformed, should retry a *portion.Refusal later, and may retry any
+// other error. Retrying is safe, because duplicate spans count once.
 func (d *Distributor) Push(ctx context.Context, id tenant.ID, req []byte) (Outcome, error) {
 	mem, err := d.reserveMemory(ctx, id, int64(len(req)))
 	if err != nil {
@@ -33,14 +31,14 @@ func (d *Distributor) Push(ctx context.Context, id tenant.ID, req []byte) (Outco
 	return d.push(ctx, id, otlpjson.Request{OTLP: req}, mem)
 }
 
-// scratch is memory that pushes use one after the other. What is made of a request lies there.
+// scratch holds buffers that successive pushes reuse for the edited and split request.
 type scratch struct {
 	editor   otlpwire.Editor
 	splitter otlpwire.Splitter
 }
 
-// push is the way of every request, whichever receiver has read it. mem is what was reserved
-// for it, before its size was known.
+// push is the common path for requests from all receivers. mem is the memory that was reserved before the
+// request's size was known.
 func (d *Distributor) push(ctx context.Context, id tenant.ID, in otlpjson.Request, mem *reservation) (Outcome, error) {
 	start, size := time.Now(), len(in.OTLP)
 	d.observeSize(size)
@@ -54,7 +52,7 @@ func (d *Distributor) push(ctx context.Context, id tenant.ID, in otlpjson.Reques
 	s := d.scratch.Get().(*scratch)
 	in = d.applyLimits(s, id, of, in)
 
-	// Detach from the client: a started push runs to its end.
+	// Detach from the client, so that a started push runs to completion.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), d.cfg.PushTimeout)
 	defer cancel()
 	ctx, span := d.opts.Trace(ctx)
@@ -84,12 +82,12 @@ func (d *Distributor) push(ctx context.Context, id tenant.ID, in otlpjson.Reques
 		d.countAccepted(id, of, in.OTLP, &out)
 		d.opts.Forward.Forward(id, in.OTLP, out.Spans)
 	}
-	d.scratch.Put(s) // not after a panic: somebody may still read it
+	d.scratch.Put(s) // skipped after a panic, because s may still be in use
 	return out, err
 }
 
-// applyLimits leaves out spans and attributes that the limits of a tenant do not allow. What
-// it returns may lie in s.
+// applyLimits removes the spans and attributes that a tenant's limits do not allow. The result may point
+// into s.
 func (d *Distributor) applyLimits(s *scratch, id tenant.ID, of *limits.Limits, in otlpjson.Request) otlpjson.Request {
 	rules := of.Rules()
 	if rules == nil {
@@ -104,8 +102,8 @@ func (d *Distributor) applyLimits(s *scratch, id tenant.ID, of *limits.Limits, i
 	return otlpjson.Request{OTLP: out, Dropped: addCounts(in.Dropped, edits.DroppedSpans), Warning: in.Warning}
 }
 
-// sendToIngesters gives each span to the ingesters that own its trace, and returns when a
-// quorum of them has it. Spans with unsound IDs are dropped.
+// sendToIngesters sends each span to the ingesters that own its trace, and returns when a quorum has it.
+// It drops spans with invalid IDs.
 func (d *Distributor) sendToIngesters(ctx context.Context, s *scratch, id tenant.ID, req []byte) (Outcome, error) {
 	plan, err := d.ingesters.Plan(id)
 	if err != nil {
@@ -146,7 +144,7 @@ func (d *Distributor) sendToIngesters(ctx context.Context, s *scratch, id tenant
 	return out, nil
 }
 
-// countAccepted counts what was taken of a request, and what was dropped.
+// countAccepted updates the metrics for the accepted and dropped spans of a request.
 func (d *Distributor) countAccepted(id tenant.ID, of *limits.Limits, req []byte, out *Outcome) {
 	t := d.tenant(id)
 	if attribute := of.Ingest.UsageAttribute; attribute != "" {

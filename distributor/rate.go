@@ -12,8 +12,8 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// throttle takes n bytes of what a tenant may send. Before its size is known, n is 0: then a
-// request is refused that would be, without reading it.
+// throttle charges n bytes to a tenant's rate limit. n is 0 before the request's size is known, which lets
+// a request over the limit be refused without reading it.
 func (d *Distributor) throttle(id tenant.ID, l *limits.Limits, n int) error {
 	if l.Ingest.RateBytes == 0 {
 		return nil
@@ -33,7 +33,7 @@ func (d *Distributor) throttle(id tenant.ID, l *limits.Limits, n int) error {
 	return r
 }
 
-// distributors is how many share what holds for all of them.
+// distributors returns the number of distributors that share the global limits.
 func (o *Options) distributors() int {
 	if o.Distributors == nil {
 		return 1
@@ -41,17 +41,16 @@ func (o *Options) distributors() int {
 	return o.Distributors()
 }
 
-// bucket is a token bucket: what a tenant may still send. It may owe: a request is taken as long as there
-// is anything left, however large it is, and the next ones wait until that is made up for.
-// So none is too large for the limit, and over time no more comes than it allows. The zero
-// bucket is full.
+// bucket is a token bucket that can go into debt. It accepts a request of any size while any tokens are
+// left, and later requests wait until the debt is repaid. So no request is too large for the limit, and
+// the long-term rate still holds. The zero bucket is full.
 type bucket struct {
 	mu   sync.Mutex
-	owed float64 // of what may come at once; more than that is a debt
+	owed float64 // tokens used; the amount above the burst is debt
 	at   time.Time
 }
 
-// take takes n bytes, or returns how long nothing can be taken.
+// take takes n bytes, or returns how long to wait until that is possible.
 func (b *bucket) take(now time.Time, perSecond, burst, n float64) (wait time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -66,7 +65,7 @@ func (b *bucket) take(now time.Time, perSecond, burst, n float64) (wait time.Dur
 	return 0
 }
 
-// refund gives back what a request took that was not kept.
+// refund returns the tokens of a request that was not stored.
 func (b *bucket) refund(n float64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

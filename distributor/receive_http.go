@@ -11,8 +11,8 @@ import (
 	"github.com/clewtrace/clew/storage/rpc"
 )
 
-// receive takes a request: memory is reserved for it before it is read. push.go has the steps
-// that follow.
+// receive serves one request. It reserves memory before reading the request. The remaining steps are in
+// push.go.
 func (d *Distributor) receive(r *http.Request, t translation) (Outcome, error) {
 	id, err := d.tenantOfHTTP(r)
 	if err != nil {
@@ -33,15 +33,15 @@ func (d *Distributor) receive(r *http.Request, t translation) (Outcome, error) {
 		return Outcome{}, err
 	}
 	out, err := d.push(r.Context(), id, req, mem)
-	d.buffers.Put(buf) // not after a panic
+	d.buffers.Put(buf) // deliberately skipped after a panic
 	if err == nil {
 		d.reportTranslation(id, &req, &out)
 	}
 	return out, err
 }
 
-// expectBody is what is reserved for a request before it is read. What a client
-// says of it counts only if it is less: it may never send so much.
+// expectBody returns how much to reserve before reading a request. Content-Length is used only if it is
+// below the usual estimate, because the client may never send that much.
 func (d *Distributor) expectBody(r *http.Request) int64 {
 	if r.Header.Get("Content-Encoding") == "" && r.ContentLength >= 0 {
 		return min(r.ContentLength, d.expectedSize())
@@ -49,15 +49,15 @@ func (d *Distributor) expectBody(r *http.Request) int64 {
 	return d.expectedSize()
 }
 
-// readBody reads the body into a buffer of the pool, and decompresses it once it is there;
-// what it becomes is bounded.
+// readBody reads the whole body into a pooled buffer and then decompresses it. The decompressed size is
+// limited.
 func (d *Distributor) readBody(r *http.Request, mem *reservation) (*[]byte, error) {
-	packing := strings.ToLower(r.Header.Get("Content-Encoding"))
-	if packing == "identity" {
-		packing = ""
+	contentEncoding := strings.ToLower(r.Header.Get("Content-Encoding"))
+	if contentEncoding == "identity" {
+		contentEncoding = ""
 	}
-	if packing != "" && packing != "snappy" && decompressors[packing] == nil {
-		return nil, badRequest("unsupported Content-Encoding: %s", packing)
+	if contentEncoding != "" && contentEncoding != "snappy" && decompressors[contentEncoding] == nil {
+		return nil, badRequest("unsupported Content-Encoding: %s", contentEncoding)
 	}
 	limit := int(d.cfg.MaxRequestBytes)
 	hint := rpc.MinBuffer
@@ -69,9 +69,9 @@ func (d *Distributor) readBody(r *http.Request, mem *reservation) (*[]byte, erro
 		buf, err = d.buffers.readAll(r.Body, hint, limit)
 		return err
 	})
-	if err == nil && packing != "" && len(*buf) <= limit {
+	if err == nil && contentEncoding != "" && len(*buf) <= limit {
 		packed := buf
-		buf, err = d.decompress(packing, *packed, limit)
+		buf, err = d.decompress(contentEncoding, *packed, limit)
 		d.buffers.Put(packed)
 	}
 	switch {

@@ -9,20 +9,20 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// How long a request may take to come. Ordinary ones take milliseconds.
+// Timeouts for receiving a request. A typical request arrives in milliseconds.
 const (
-	// slowBodyGrace is until it gives back the memory that was reserved for it, so that clients
-	// which send nothing keep nobody out. It gets memory again once it is there.
+	// slowBodyGrace is how long a request keeps its reserved memory while it is being received, so that
+	// stalled clients cannot block others. The request reserves memory again once it has arrived.
 	slowBodyGrace = 200 * time.Millisecond
-	// readTimeout is until it is refused, over gRPC; over HTTP the server sees to that.
+	// readTimeout is how long a gRPC request may take to arrive. For HTTP, the server enforces the
+	// timeout.
 	readTimeout = 2 * time.Minute
-	// maxConnectionIdle is how long a connection over gRPC may have no call: clients connect
-	// again when they have one.
+	// maxConnectionIdle is how long a gRPC connection may be idle. Clients reconnect for their next call.
 	maxConnectionIdle = 5 * time.Minute
 )
 
-// readWithin has read take the request that r was made for. tooLate is called when that has
-// taken longer than readTimeout, and may be nil.
+// readWithin calls read to receive the request that r was reserved for. It calls tooLate, which may be
+// nil, if that takes longer than readTimeout.
 func (r *reservation) readWithin(tooLate func(), read func() error) error {
 	r.mu.Lock()
 	r.timer = time.AfterFunc(r.d.slowBodyGrace, func() {
@@ -46,7 +46,8 @@ func (r *reservation) readWithin(tooLate func(), read func() error) error {
 	return read()
 }
 
-// endCall ends a call whose message does not come: the handler cannot do it while it reads.
+// endCall returns a function that ends a call whose message does not arrive. The handler cannot do that
+// itself while it is blocked reading.
 func endCall(ctx context.Context) func() {
 	stream, ok := grpc.ServerTransportStreamFromContext(ctx).(interface{ WriteStatus(*status.Status) error })
 	if !ok {

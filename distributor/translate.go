@@ -10,17 +10,17 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// translation makes OTLP in protobuf of a request in another format. An error means that the
-// request is none.
+// translation converts a request in another format to OTLP protobuf. An error means that the request is
+// malformed.
 type translation func(body []byte) (otlpjson.Request, error)
 
 func ofJSON(body []byte) (otlpjson.Request, error) { return otlpjson.Read(body) }
 
-// translationFactor is how many times the size of a request its translation may take:
-// the request, what was read from it, and both models of its spans.
+// translationFactor is the memory that a translation may need, as a multiple of the request size. It
+// covers the request, its parsed form, and both models of its spans.
 const translationFactor = 4
 
-// translate reserves memory for a translation that is not nil, and does it.
+// translate reserves memory and runs the translation t. If t is nil, the body is already OTLP.
 func (d *Distributor) translate(ctx context.Context, id tenant.ID, body []byte, t translation, mem *reservation) (otlpjson.Request, error) {
 	if t == nil {
 		return otlpjson.Request{OTLP: body}, nil
@@ -35,7 +35,7 @@ func (d *Distributor) translate(ctx context.Context, id tenant.ID, body []byte, 
 	return req, nil
 }
 
-// reportTranslation adds to the outcome of an accepted request what its translation could not read.
+// reportTranslation adds warnings about untranslatable input to the outcome of an accepted request.
 func (d *Distributor) reportTranslation(id tenant.ID, req *otlpjson.Request, out *Outcome) {
 	if req.Warning != "" {
 		d.misdirected("otlp_http", otherJSON, req.Warning, "tenant", id)
@@ -58,7 +58,7 @@ func (d *Distributor) countUnread(id tenant.ID, report *lenient.Report) {
 	}
 }
 
-// translationOf is the translation of a format that is not OTLP.
+// translationOf returns the translation for a non-OTLP format.
 func translationOf(t formats.Translator) translation {
 	return func(body []byte) (otlpjson.Request, error) {
 		var req otlpjson.Request

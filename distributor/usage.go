@@ -8,17 +8,17 @@ import (
 	"github.com/clewtrace/clew/distributor/otlpwire"
 )
 
-// maxUsageValues is by how many values of an attribute the usage of a tenant is counted. All
-// others are one.
+// maxUsageValues is the number of attribute values for which a tenant's usage is counted separately. All
+// further values share one series.
 const maxUsageValues = 1000
 
-// Values of the attribute that stand for others.
+// Placeholder label values for a missing attribute and for values beyond the limit.
 const (
 	noValue     = "(none)"
 	otherValues = "(other)"
 )
 
-// usage is what is counted for one value of the attribute.
+// usage holds the counters for one value of the attribute.
 type usage struct{ spans, bytes prometheus.Counter }
 
 // countUsage counts an accepted request by the values of an attribute.

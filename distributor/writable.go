@@ -19,8 +19,8 @@ import (
 const (
 	// writableCheckInterval is how often a distributor checks whether spans can be written.
 	writableCheckInterval = time.Second
-	// unwritableGrace is how long writes must fail before it says so. Processes that start
-	// together find each other in that time, and a budget that is briefly full is no outage.
+	// unwritableGrace is how long writes must fail before the distributor reports an outage. Processes
+	// that start together find each other in that time, and a budget that is briefly full is no outage.
 	unwritableGrace = 5 * time.Second
 	// failureMemory is how long a failed push counts if no other push follows. Load balancers
 	// send none to a distributor that is not ready, so it must not wait for a success forever.
@@ -30,8 +30,8 @@ const (
 // Outage says why no spans can be written.
 type Outage struct {
 	Cause error
-	// TooFewIngesters is set if ingesters are missing or refuse spans. Otherwise pushes time
-	// out, as on slow disks, and taking the distributor away from clients would not help.
+	// TooFewIngesters is set if ingesters are missing or refuse spans. Otherwise pushes are timing out,
+	// for example on slow disks, and removing the distributor from load balancing would not help.
 	TooFewIngesters bool
 }
 
@@ -72,7 +72,7 @@ func (d *Distributor) Run(ctx context.Context) {
 	}
 }
 
-// mayHaveRecovered reports whether an ingester has come, gone, or begun to pass its probe.
+// mayHaveRecovered reports whether an ingester has joined, left, or started to pass its probe.
 func mayHaveRecovered(before, now replicate.Health) bool {
 	for id, accepts := range now.Accepting {
 		if accepted, known := before.Accepting[id]; !known || accepts && !accepted {
@@ -101,7 +101,7 @@ type pushRecord struct {
 
 	mu          sync.Mutex // guards the rest, and setting failing
 	after       uint64     // value of successes when the failures began
-	first, last time.Time  // of the failures
+	first, last time.Time  // times of the first and last failure
 	expires     time.Time  // when they stop counting
 	err         error      // of the last failure
 	cause       cause      // of the last failure
@@ -114,9 +114,9 @@ type cause uint8
 const (
 	clientFault   cause = iota // a bad request, or the limits of one tenant
 	noAnswer                   // a timeout, or an error that is no refusal
-	misconfigured              // a refusal that probes do not get
-	ingesterFull               // a refusal that probes get too, and that fails pushes while it lasts
-	ingesterAway               // the same, but the next pushes choose another builder
+	misconfigured              // a refusal that probes do not detect
+	ingesterFull               // a refusal that probes detect, and that fails pushes while it lasts
+	ingesterAway               // a refusal that probes detect, but the next pushes choose another builder
 )
 
 func causeOf(err error) cause {
@@ -165,8 +165,8 @@ func (r *pushRecord) failed(successes uint64, err error) {
 	r.failing.Store(true)
 }
 
-// probesClear reports whether probes show that the cause of the failures is gone. They are not
-// believed once pushes have kept failing for long. The caller holds mu.
+// probesClear reports whether probes show that the cause of the failures is gone. Probes are not trusted
+// once pushes have kept failing for unwritableGrace. The caller holds mu.
 func (r *pushRecord) probesClear(health replicate.Health) bool {
 	allAccept := !slices.Contains(slices.Collect(maps.Values(health.Accepting)), false)
 	return r.last.Sub(r.first) < unwritableGrace && (r.cause == ingesterAway || r.cause == ingesterFull && allAccept)
@@ -193,7 +193,7 @@ func (r *pushRecord) outage(now time.Time, health replicate.Health, recovered bo
 	if now.Sub(r.first) < unwritableGrace {
 		return nil
 	}
-	// One refused push is too little reason to take the distributor away from its clients.
+	// A single refused push does not justify removing the distributor from load balancing.
 	return &Outage{TooFewIngesters: r.refusals > 1,
 		Cause: fmt.Errorf("no push has succeeded for %s; the last one failed with: %w", now.Sub(r.first).Round(time.Second), r.err)}
 }

@@ -11,24 +11,24 @@ import (
 	"github.com/clewtrace/clew/storage/reasons"
 )
 
-// ackTable is what the owners of one portion have answered, and what follows from it.
+// ackTable records the responses of a portion's owners, and derives the outcome from them.
 type ackTable struct {
-	quorum      int     // owners that must have the portion on disk
-	owners      []owner // by rank: the first one is to build
-	durable     []int   // ranks of those that have it, in the order of their answers
-	builderLate bool    // who is to build has not answered in time
+	quorum      int     // number of owners that must have the portion on disk
+	owners      []owner // in rank order; the first is the designated builder
+	durable     []int   // ranks of the owners that have the portion, in response order
+	builderLate bool    // the current builder has not responded in time
 }
 
-// owner is one of them.
+// owner is the state of one owner of the portion.
 type owner struct {
 	portion.Identity
 	push, build answer
-	receipt     portion.Receipt // of who builds
+	receipt     portion.Receipt // set if this owner builds
 	err         error           // why it does not have the portion, or does not build it
-	missNoted   bool            // that it was not in time is noted
+	missCounted bool            // its miss has already been counted
 }
 
-// answer to a push, or to a promotion.
+// answer is the state of a push or a promotion.
 type answer uint8
 
 const (
@@ -47,7 +47,7 @@ func newAckTable(p *portion.Portion, quorum int) *ackTable {
 	return t
 }
 
-// pushEnded notes how a push to an owner ended.
+// pushEnded records the result of a push to an owner.
 func (t *ackTable) pushEnded(rank int, r portion.Receipt, err error) {
 	o := &t.owners[rank]
 	if err != nil {
@@ -61,7 +61,7 @@ func (t *ackTable) pushEnded(rank int, r portion.Receipt, err error) {
 	}
 }
 
-// promotionEnded notes how a promotion ended.
+// promotionEnded records the result of a promotion.
 func (t *ackTable) promotionEnded(rank int, r portion.Receipt, err error) {
 	o := &t.owners[rank]
 	if o.build, o.receipt = yes, r; err != nil {
@@ -69,11 +69,11 @@ func (t *ackTable) promotionEnded(rank int, r portion.Receipt, err error) {
 	}
 }
 
-// builderRefusal returns why the designated builder does not want the portion, if it said so.
+// builderRefusal returns the designated builder's refusal, or nil if it has not refused.
 func (t *ackTable) builderRefusal() *portion.Refusal { return refusal(t.owners[0].err) }
 
-// builder returns the owner that builds the portion, nil if none has said so. mayBuild
-// tells whether one may still do, without being asked.
+// builder returns the owner that builds the portion, or nil if none has confirmed. mayBuild reports
+// whether an owner may still confirm without a further promotion.
 func (t *ackTable) builder() (b *owner, mayBuild bool) {
 	mayBuild = t.owners[0].push == waiting
 	for i := range t.owners {
@@ -87,9 +87,9 @@ func (t *ackTable) builder() (b *owner, mayBuild bool) {
 	return nil, mayBuild
 }
 
-// nextToPromote returns the rank of the owner that must be asked now to build, or -1. R5: it is
-// the first one that has the portion, if the builder is late or cannot be reached; if
-// that one is late too, the next. What the builder has refused is given to nobody.
+// nextToPromote returns the rank of the owner to promote now, or -1. If the builder is late or
+// unreachable, this is the first owner that has the portion. If that owner is late too, it is the next
+// one. A portion that the builder has refused is never promoted (R5).
 func (t *ackTable) nextToPromote() int {
 	if b, mayBuild := t.builder(); b != nil || mayBuild && !t.builderLate || t.builderRefusal() != nil {
 		return -1
@@ -102,13 +102,13 @@ func (t *ackTable) nextToPromote() int {
 	return -1
 }
 
-// safe reports whether a quorum has the portion, one of which builds it: R4.
+// safe reports whether a quorum has the portion and one of those owners builds it (R4).
 func (t *ackTable) safe() bool {
 	b, _ := t.builder()
 	return b != nil && len(t.durable) >= t.quorum
 }
 
-// impossible reports whether no answer that may still come can make the portion safe.
+// impossible reports whether the outstanding responses can no longer make the portion safe.
 func (t *ackTable) impossible() bool {
 	logs, builds := 0, false
 	for i := range t.owners {
@@ -121,7 +121,7 @@ func (t *ackTable) impossible() bool {
 	return logs < t.quorum || !builds && !mayBuild
 }
 
-// failure returns what to tell the client of a portion that is given up after some time.
+// failure returns the client's error for a portion that was abandoned after the given time.
 func (t *ackTable) failure(after time.Duration) error {
 	if len(t.owners) == 1 {
 		if err := t.owners[0].err; err != nil {
@@ -149,7 +149,7 @@ func (t *ackTable) failure(after time.Duration) error {
 		case o.push == waiting || o.build == waiting:
 			what = fmt.Sprintf("no answer after %s", after.Round(time.Millisecond))
 		}
-		if name := o.String(); !strings.Contains(what, name) { // errors of the network have it
+		if name := o.String(); !strings.Contains(what, name) { // network errors already include the name
 			what = name + ": " + what
 		}
 		answers = append(answers, what)
@@ -158,17 +158,17 @@ func (t *ackTable) failure(after time.Duration) error {
 		Detail: fmt.Sprintf("%d ingesters must have the spans on disk, one of which builds their block; %s", t.quorum, strings.Join(answers, "; "))}}
 }
 
-// QuorumError is the refusal of a portion that too few owners have taken.
+// QuorumError is the refusal of a portion that too few owners have accepted.
 type QuorumError struct {
 	*portion.Refusal
 	// Cause is the refusal of one of the owners. It is nil if none has refused.
 	Cause *portion.Refusal
 }
 
-// Unwrap returns what the client is told.
+// Unwrap returns the refusal for the client.
 func (e *QuorumError) Unwrap() error { return e.Refusal }
 
-// refusedBy says which ingester has refused.
+// refusedBy returns a copy of r that names the refusing ingester.
 func refusedBy(id portion.Identity, r *portion.Refusal) *portion.Refusal {
 	return &portion.Refusal{Reason: r.Reason, Detail: fmt.Sprintf("ingester %s: %s", id, r.Detail), RetryAfter: r.RetryAfter}
 }

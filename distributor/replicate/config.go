@@ -6,28 +6,28 @@ import (
 	"github.com/clewtrace/clew/storage/setting"
 )
 
-// Config says how spans are given to several ingesters.
+// Config configures how spans are replicated to ingesters.
 type Config struct {
-	// PromoteAfter is how long the ingester that builds the blocks of some spans may
-	// take to have them on disk. Then another one that has them builds in its place.
+	// PromoteAfter is how long the builder of some spans may take to write them to disk. After that,
+	// another ingester that has the spans is promoted to build their block.
 	PromoteAfter time.Duration `yaml:"promote_after" min:"1ms" max:"timeout"`
-	// Timeout is how long ingesters may take to have spans on disk. If not enough have
-	// them by then, the client is told to try again.
+	// Timeout is how long ingesters may take to write spans to disk. If no quorum has them by then, the
+	// client gets a retryable error.
 	Timeout time.Duration `yaml:"timeout" min:"10ms" max:"1m"`
-	// MaxSendingBytes bounds what is under way to one ingester, compressed. Above it the
-	// others must do without that one.
+	// MaxSendingBytes limits the compressed bytes in flight to one ingester. Above the limit, that
+	// ingester is skipped and the other replicas must form the quorum.
 	MaxSendingBytes setting.Bytes `yaml:"max_sending_bytes" min:"1MiB"`
-	// IngestersPerTenant leaves each tenant some of the ingesters, spread over their
-	// zones, so that one who overloads his own leaves most others alone. There are
-	// never less than replicas of a span. 0: all.
+	// IngestersPerTenant restricts each tenant to this many ingesters, spread across zones (shuffle
+	// sharding). A tenant that overloads its ingesters then affects few other tenants. At least as many
+	// ingesters as the replication factor are used. 0 means all ingesters.
 	IngestersPerTenant int `yaml:"ingesters_per_tenant" min:"0"`
-	// SmallTenantBytes is what a tenant may send through a distributor in 5 minutes for one
-	// ingester to build all of its blocks: there are fewer of them then. 0: all build.
+	// SmallTenantBytes is the volume per distributor in 5 minutes below which a single ingester builds all
+	// of a tenant's blocks. This results in fewer blocks. With 0, all ingesters build.
 	SmallTenantBytes setting.Bytes `yaml:"small_tenant_bytes" min:"0"`
 }
 
-// DefaultConfig is another builder after 75 ms, 2 s for all, 64 MiB an ingester, and one
-// builder for who sends less than 256 KiB in 5 minutes.
+// DefaultConfig promotes a follower after 75 ms, times out after 2 s, allows 64 MiB in flight per
+// ingester, and uses one builder for tenants that send less than 256 KiB in 5 minutes.
 func DefaultConfig() Config {
 	return Config{PromoteAfter: 75 * time.Millisecond, Timeout: 2 * time.Second, MaxSendingBytes: 64 << 20, SmallTenantBytes: 256 << 10}
 }

@@ -12,37 +12,38 @@ import (
 	"github.com/clewtrace/clew/storage/reasons"
 )
 
-// buildRate is how many bytes a second a builder decodes at least, when others keep it
-// busy. Who only keeps a portion is sooner ready than who builds it.
+// buildRate is the minimum decoding rate of a busy builder, in bytes per second. A builder responds later
+// than a follower, because it also decodes the portion.
 const buildRate = 20 << 20
 
-// abortTimeout bounds Abort, which only saves others work.
+// abortTimeout is the timeout for Abort, which is only an optimization.
 const abortTimeout = time.Second
 
 // errBug reports a panic.
 var errBug = errors.New("internal error: see the log of the distributor")
 
-// Delivery is a portion to be given to its owners.
+// Delivery is a portion to send to its owners.
 type Delivery struct {
 	*portion.Portion
-	// Free is called when nobody reads the payload any more, which may be after
-	// Replicate has returned. After a panic it is not called.
+	// Free is called when the payload is no longer in use, which may be after Replicate has returned. It
+	// is not called after a panic.
 	Free func()
 }
 
-// Replicate gives portions to their owners. Nil means that all of them are safe, and that
-// their spans can be found. After an error some may be: the client may push all of it
-// again. It is a *portion.Refusal, which says when, or what became of the only owner.
+// Replicate sends portions to their owners. A nil error means that all portions are durable and their
+// spans are queryable. After an error some portions may still be stored, and the client may retry the
+// whole push. The error is either a *portion.Refusal, which says when to retry, or the error of a
+// portion's only owner.
 //
-// A portion is decided even if nobody waits for it: ctx only bounds what has one owner.
-// The others have Config.Timeout.
+// Replication continues even if the caller stops waiting. ctx limits only portions with a single owner.
+// Config.Timeout limits the others.
 func (r *Replicator) Replicate(ctx context.Context, of ...Delivery) (portion.Receipt, error) {
 	for _, d := range of {
 		r.countVolume(d.Stream.Tenant, d.RawSize)
 	}
 	if len(of) == 1 && len(of[0].Owners) == 0 {
-		// Its only owner is waited for in any case, so it needs no goroutine, and may
-		// have the bytes as they came.
+		// The caller waits for the only owner anyway, so no goroutine is needed and the owner can use the
+		// uncompressed bytes.
 		start := time.Now()
 		receipt, err := r.send(ctx, of[0].Stream.Builder, of[0].Portion)
 		of[0].Free()
@@ -51,7 +52,7 @@ func (r *Replicator) Replicate(ctx context.Context, of ...Delivery) (portion.Rec
 	}
 	outcomes := make(chan outcome, len(of))
 	for _, d := range of {
-		d.Raw = nil // it may be gone before the last owner has read it
+		d.Raw = nil // it may be reused before the last owner has read it
 		r.running.Go(func() { r.deliver(ctx, d, outcomes) })
 	}
 	var all outcome
@@ -64,14 +65,14 @@ func (r *Replicator) Replicate(ctx context.Context, of ...Delivery) (portion.Rec
 	return all.receipt, nil
 }
 
-// outcome is what was decided of a portion.
+// outcome is the result of replicating a portion.
 type outcome struct {
 	receipt portion.Receipt
 	err     error
 }
 
-// add makes o the outcome of one more portion. Of several errors, the one that tells the
-// client to wait longest stays.
+// add merges the outcome of another portion into o. Of several errors, it keeps the one with the longest
+// retry delay.
 func (o *outcome) add(p outcome) {
 	for reason, n := range p.receipt.Rejected {
 		if o.receipt.Rejected == nil {
@@ -84,7 +85,7 @@ func (o *outcome) add(p outcome) {
 	}
 }
 
-// retryAfter is when a client may try again.
+// retryAfter returns how long a client should wait before it retries.
 func retryAfter(err error) time.Duration {
 	if r := refusal(err); r != nil {
 		return r.RetryAfter
@@ -92,7 +93,7 @@ func retryAfter(err error) time.Duration {
 	return 0
 }
 
-// response is the answer of an owner to a push, or to a promotion.
+// response is an owner's response to a push or a promotion.
 type response struct {
 	rank    int
 	promote bool
@@ -100,11 +101,11 @@ type response struct {
 	err     error
 }
 
-// ownReasons are the reasons of refusals that are one ingester's alone: others build until
-// they are gone. If it lacks memory, they soon would too.
-var ownReasons = map[string]bool{reasons.Starting: true, reasons.Stopping: true, reasons.Leaving: true, reasons.DiskFull: true}
+// localReasons lists the refusal reasons that affect only one ingester. Other ingesters build in its place
+// until the cause is gone. Lack of memory is not listed, because the others would soon run out too.
+var localReasons = map[string]bool{reasons.Starting: true, reasons.Stopping: true, reasons.Leaving: true, reasons.DiskFull: true}
 
-// delivery is a portion on its way to its owners.
+// delivery is the state of a portion that is being replicated.
 type delivery struct {
 	*Replicator
 	p            *portion.Portion
@@ -112,22 +113,22 @@ type delivery struct {
 	responses    chan response
 	pending      int // calls that have not ended
 	start        time.Time
-	firstAck     time.Duration // that the first owner took which has it
-	promoteAfter time.Duration // that who is to build has
-	promoteTimer *time.Timer   // runs while it has
+	firstAck     time.Duration // how long the first successful owner took
+	promoteAfter time.Duration // how long the current builder may take
+	promoteTimer *time.Timer   // fires when that time is over
 }
 
-// deliver gives a portion to its owners, and tells the outcome as soon as it is decided.
-// It returns when the last of them has answered: until then the bytes are in use.
+// deliver sends a portion to its owners, and reports the outcome as soon as it is known. It returns only
+// when the last owner has responded, because the payload is in use until then.
 func (r *Replicator) deliver(ctx context.Context, p Delivery, decided chan<- outcome) {
 	d := &delivery{Replicator: r, p: p.Portion, acks: newAckTable(p.Portion, r.to.replicas/2+1), responses: make(chan response), start: time.Now()}
 	d.promoteAfter = r.cfg.PromoteAfter + time.Duration(p.RawSize)*time.Second/buildRate
 	d.promoteTimer = time.NewTimer(d.promoteAfter)
 	defer d.promoteTimer.Stop()
 	if len(p.Owners) == 0 {
-		d.promoteTimer.Stop() // nobody could build in its place
+		d.promoteTimer.Stop() // there is no follower to promote
 	} else {
-		// Slow owners get theirs also when the client has its answer, or has left.
+		// Slow owners still receive the portion after the client has its response or has disconnected.
 		c, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.cfg.Timeout)
 		defer cancel()
 		ctx = c
@@ -150,7 +151,7 @@ func (r *Replicator) deliver(ctx context.Context, p Delivery, decided chan<- out
 			end, timeout = nil, true
 		}
 		if result != nil {
-			continue // R4: it is decided once
+			continue // the outcome is decided only once (R4)
 		}
 		if result = d.decide(timeout); result != nil {
 			r.m.decided(result.err, time.Since(d.start))
@@ -167,7 +168,7 @@ func (r *Replicator) deliver(ctx context.Context, p Delivery, decided chan<- out
 	}
 }
 
-// call makes a call to an owner.
+// call runs a call to an owner in a new goroutine.
 func (d *delivery) call(rank int, promote bool, call func() (portion.Receipt, error)) {
 	d.pending++
 	go func() {
@@ -183,7 +184,7 @@ func (d *delivery) call(rank int, promote bool, call func() (portion.Receipt, er
 	}()
 }
 
-// observe takes an answer into the table, and into what is known of the owner.
+// observe records a response in the ack table and updates the owner's health.
 func (d *delivery) observe(a response) {
 	if a.promote {
 		d.acks.promotionEnded(a.rank, a.receipt, a.err)
@@ -195,22 +196,22 @@ func (d *delivery) observe(a response) {
 	}
 	o := &d.acks.owners[a.rank]
 	switch r := refusal(a.err); {
-	case r != nil && ownReasons[r.Reason]:
+	case r != nil && localReasons[r.Reason]:
 		d.unavailable(o.Identity, r.Reason)
 	case a.err != nil && r == nil:
 		d.missed(o, a.err.Error())
 	case r != nil && a.rank == 0:
-		d.rememberRefusal(d.p.Stream, r)
-	case !o.missNoted:
+		d.cacheRefusal(d.p.Stream, r)
+	case !o.missCounted:
 		d.inTime(o.Identity)
 	}
 }
 
-// builderTimeout notes that the time of who is to build is over. It has at least twice as long as
-// the first of the others took: where all are slow, more work makes them slower.
+// builderTimeout handles the expiry of the builder's timer. The builder gets at least twice as long as the
+// fastest follower took. If all ingesters are slow, a promotion would only add load.
 func (d *delivery) builderTimeout() {
 	if len(d.acks.durable) == 0 {
-		d.promoteTimer.Reset(d.promoteAfter) // nobody could build in its place
+		d.promoteTimer.Reset(d.promoteAfter) // no follower can be promoted yet
 		return
 	}
 	if rest := 2*d.firstAck - time.Since(d.start); rest > 0 {
@@ -225,7 +226,7 @@ func (d *delivery) builderTimeout() {
 	}
 }
 
-// decide returns the outcome if it is known, or if the time is over.
+// decide returns the outcome if it is known or the push has timed out, and otherwise nil.
 func (d *delivery) decide(timeout bool) *outcome {
 	if d.acks.safe() {
 		b, _ := d.acks.builder()
@@ -237,7 +238,7 @@ func (d *delivery) decide(timeout bool) *outcome {
 	return nil
 }
 
-// promote asks an owner to build, and gives it as much time as the one before.
+// promote asks an owner to build, and gives it as much time as the previous builder had.
 func (d *delivery) promote(ctx context.Context, rank int) {
 	o := &d.acks.owners[rank]
 	d.m.promoted(&d.acks.owners[0])
@@ -252,9 +253,8 @@ func (d *delivery) promote(ctx context.Context, rank int) {
 	})
 }
 
-// abort tells the owners that may have the portion, and do not build it, that nobody
-// relies on it. One that is not told may build a block of spans that the client has sent
-// again.
+// abort tells the followers that may have the portion that it was never acknowledged. A follower that
+// misses this may build a block of spans that the client has sent again.
 func (d *delivery) abort(ctx context.Context) {
 	set := []portion.Set{{Stream: d.p.Stream, Seqs: block.Intervals{{From: d.p.Seq, To: d.p.Seq}}}}
 	for _, o := range d.acks.owners[1:] {
@@ -271,7 +271,7 @@ func (d *delivery) abort(ctx context.Context) {
 	}
 }
 
-// send gives a portion to one owner.
+// send sends a portion to one owner.
 func (r *Replicator) send(ctx context.Context, id portion.Identity, p *portion.Portion) (portion.Receipt, error) {
 	if err := r.reserve(id, len(p.Payload)); err != nil {
 		return portion.Receipt{}, err

@@ -12,25 +12,25 @@ import (
 )
 
 const (
-	// maxMisses in a row make an ingester a suspect.
+	// maxMisses is the number of consecutive misses that makes an ingester a suspect.
 	maxMisses = 3
-	// suspectFor is for how long others build what would be a suspect's.
+	// suspectFor is how long other ingesters build in place of a suspect.
 	suspectFor = 5 * time.Second
 )
 
-// ingester is what is known of one that spans were sent to.
+// ingester tracks the health of an ingester that spans were sent to.
 type ingester struct {
-	sending      int64     // bytes under way
-	misses       int       // since it was last in time
+	sending      int64     // bytes in flight
+	misses       int       // misses since its last timely response
 	suspectUntil time.Time // others build until then
-	suspect      bool      // the log says so
+	suspect      bool      // it has been logged as a suspect
 	gauge        prometheus.Gauge
 }
 
-// errFull reports an ingester that has Config.MaxSendingBytes under way.
+// errFull reports an ingester that already has Config.MaxSendingBytes in flight.
 var errFull = errors.New("too much is under way to it")
 
-// ingester returns what is known of one; the caller holds r.mu.
+// ingester returns the state of an ingester. The caller holds r.mu.
 func (r *Replicator) ingester(id portion.Identity) *ingester {
 	i := r.tracked[id]
 	if i == nil {
@@ -40,7 +40,7 @@ func (r *Replicator) ingester(id portion.Identity) *ingester {
 	return i
 }
 
-// reserve takes n bytes of what may be under way to an ingester (R6).
+// reserve reserves n bytes of an ingester's in-flight limit (R6).
 func (r *Replicator) reserve(id portion.Identity, n int) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -53,7 +53,7 @@ func (r *Replicator) reserve(id portion.Identity, n int) error {
 	return nil
 }
 
-// sent gives back what reserve took.
+// sent releases the bytes that reserve reserved.
 func (r *Replicator) sent(id portion.Identity, n int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -62,12 +62,12 @@ func (r *Replicator) sent(id portion.Identity, n int) {
 	i.gauge.Set(float64(i.sending))
 }
 
-// missed notes, once for each portion, that an owner was not in time. why is for the log.
+// missed records, once per portion, that an owner did not respond in time. why is used in the log message.
 func (r *Replicator) missed(o *owner, why string) {
-	if o.missNoted {
+	if o.missCounted {
 		return
 	}
-	o.missNoted = true
+	o.missCounted = true
 	r.m.misses.WithLabelValues(o.Name).Inc()
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -77,14 +77,14 @@ func (r *Replicator) missed(o *owner, why string) {
 	}
 }
 
-// unavailable notes that an ingester has said that it takes nothing now.
+// unavailable records that an ingester has said that it accepts no spans now.
 func (r *Replicator) unavailable(id portion.Identity, why string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.suspect(r.ingester(id), id, why)
 }
 
-// suspect makes others build for a while; the caller holds r.mu.
+// suspect makes other ingesters build in place of this one for a while. The caller holds r.mu.
 func (r *Replicator) suspect(i *ingester, id portion.Identity, why string) {
 	if r.to.replicas == 1 {
 		return // there are no others
@@ -96,7 +96,7 @@ func (r *Replicator) suspect(i *ingester, id portion.Identity, why string) {
 	}
 }
 
-// inTime notes that an ingester was.
+// inTime records that an ingester responded in time.
 func (r *Replicator) inTime(id portion.Identity) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -108,7 +108,7 @@ func (r *Replicator) inTime(id portion.Identity) {
 	}
 }
 
-// suspectsLast moves suspects to the end. If all are, nothing changes.
+// suspectsLast moves suspects to the end of owners. If all owners are suspects, the order is unchanged.
 func (r *Replicator) suspectsLast(owners []portion.Identity) {
 	now := time.Now()
 	r.mu.Lock()

@@ -31,7 +31,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 	}
 }
 
-// decided counts a portion by what became of it.
+// decided counts a portion by its outcome.
 func (m *metrics) decided(err error, took time.Duration) {
 	switch r := refusal(err); {
 	case err == nil:
@@ -44,7 +44,7 @@ func (m *metrics) decided(err error, took time.Duration) {
 	}
 }
 
-// promoted counts a promotion by what the builder did.
+// promoted counts a promotion by how the builder failed.
 func (m *metrics) promoted(builder *owner) {
 	reason := "failed"
 	switch {

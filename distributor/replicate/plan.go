@@ -12,34 +12,34 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Plan says who owns the traces of one push. It is not for concurrent use.
+// Plan assigns the traces of one push to their owners. It is not safe for concurrent use.
 type Plan struct {
 	r      *Replicator
 	tenant tenant.ID
 	view   *ring.View
 	alone  bool // there is one ingester
 	small  bool // one ingester builds all of the tenant's blocks
-	// variant is the last bit of all tokens: it chooses among the followers of a builder.
-	// It changes with each push, not within one, so that a push has one portion for each
-	// builder, and followers still share the load.
+	// variant replaces the lowest bit of every token, and so selects one of a builder's follower lists. It
+	// alternates between pushes and is fixed within a push. A push therefore has one portion per builder,
+	// and the followers still share the load.
 	variant uint32
-	last    trace.ID // that groupOf was asked for
-	group   int      // of last
+	last    trace.ID // the last ID passed to groupOf
+	group   int      // the group of last
 	seen    []ownerGroup
-	groups  [][]portion.Identity // owners of each, the builder first
-	refusal *portion.Refusal     // of a builder
+	groups  [][]portion.Identity // the owners of each group, builder first
+	refusal *portion.Refusal     // a builder's recent refusal
 }
 
-// ownerGroup is a list of owners that the ring has given out for this push.
+// ownerGroup maps a list of owners that the ring returned for this push to its group.
 type ownerGroup struct {
-	first **ring.Instance // its first element
+	first **ring.Instance // identifies the list by its first element
 	group int
 }
 
-// Plan returns the plan of a push. A *portion.Refusal says why there can be none.
+// Plan returns the plan for a push. The error is a *portion.Refusal.
 func (r *Replicator) Plan(of tenant.ID) (*Plan, error) {
 	p := &Plan{r: r, tenant: of, view: r.shard(of)}
-	// All lists of a ring are equally long: if one has a quorum, so have all.
+	// All owner lists of a ring have the same length, so if one has a quorum, all do.
 	first, err := p.view.Owners(0, r.to.replicas)
 	if err != nil {
 		return nil, &portion.Refusal{Reason: reasons.Quorum, Detail: err.Error(), RetryAfter: time.Second}
@@ -56,7 +56,7 @@ func (r *Replicator) Plan(of tenant.ID) (*Plan, error) {
 	return p, nil
 }
 
-// shard is the part of a view that a tenant has.
+// shard is a tenant's subset of a ring view.
 type shard struct{ view, part *ring.View }
 
 // shard returns the ingesters that a tenant may use.
@@ -75,8 +75,8 @@ func (r *Replicator) shard(of tenant.ID) *ring.View {
 	return s.part
 }
 
-// GroupOf returns the function that numbers the lists of owners from 0, in the order in
-// which traces need them; nil if there is only one.
+// GroupOf returns a function that maps a trace to the number of its owner list. Lists are numbered from 0
+// in order of first use. GroupOf returns nil if there is only one list.
 func (p *Plan) GroupOf() func(trace.ID) int {
 	if p.alone {
 		return nil
@@ -124,8 +124,8 @@ func (p *Plan) addGroup(list []*ring.Instance) int {
 	return group
 }
 
-// Refused returns why a portion of the push would be refused, if its builder has said so
-// just now: then nothing is to be sent. It is known when all traces have their groups.
+// Refused returns a recent refusal from one of the push's builders, if there is one. In that case nothing
+// should be sent. Call it after all traces have been assigned to groups.
 func (p *Plan) Refused() error {
 	if p.refusal == nil {
 		return nil
@@ -137,8 +137,8 @@ func (p *Plan) stream(builder portion.Identity) portion.Stream {
 	return portion.Stream{Tenant: p.tenant, Boot: p.r.boot, Builder: builder}
 }
 
-// Portion returns a new portion for the owners of a group: its stream, its number, and
-// who owns it. The caller adds the rest.
+// Portion returns a new portion for a group, with its stream, sequence number and owners set. The caller
+// sets the other fields.
 func (p *Plan) Portion(group int) *portion.Portion {
 	owners := p.groups[group]
 	s := p.stream(owners[0])

@@ -208,7 +208,7 @@ func TestRefusalIsRemembered(t *testing.T) {
 
 // TestElsewhere has others build from when an ingester says that it takes nothing.
 func TestElsewhere(t *testing.T) {
-	for reason := range ownReasons {
+	for reason := range localReasons {
 		c := newCluster(t, DefaultConfig(), 3, 3)
 		c.ingesters[0].push = func(*portion.Portion) (time.Duration, error) {
 			return 0, &portion.Refusal{Reason: reason, RetryAfter: time.Second}

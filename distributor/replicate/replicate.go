@@ -1,11 +1,11 @@
-// Package replicate gives portions to the ingesters that own them, and says when
-// they are safe: when a quorum of owners has them on disk, one of which builds them.
+// Package replicate sends portions to the ingesters that own them, and reports when they are safe. A
+// portion is safe when a quorum of its owners has it on disk and one of them builds it.
 //
-//	Plan      ─► who owns the traces of a push ─► one portion for each list of owners
-//	Replicate ─► all owners at the same time ─► decided ─► the client is answered
-//	                                               └─► the slow ones get theirs, too
+//	Plan       assigns the traces of a push to owners, with one portion per list of owners
+//	Replicate  sends to all owners concurrently, and returns once the outcome is known;
+//	           slow owners still receive their portions afterwards
 //
-// Where there is one ingester, it is all owners there are. The rules, R4 to R6, are in
+// If there is only one ingester, it is the only owner. See rules R4 to R6 in
 // docs/components/replication.md.
 package replicate
 
@@ -23,26 +23,26 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Pusher takes portions, as peer.Peer does.
+// Pusher accepts portions, as peer.Peer does.
 type Pusher interface {
 	Push(ctx context.Context, p *portion.Portion) (portion.Receipt, error)
 }
 
-// Peer is what is needed of an ingester: see peer.Peer.
+// Peer is the subset of peer.Peer that replication needs.
 type Peer interface {
 	Pusher
 	Promote(ctx context.Context, id portion.ID) (portion.Receipt, error)
 	Abort(ctx context.Context, of []portion.Set) error
 }
 
-// Ingesters are those that spans can go to.
+// Ingesters is the set of ingesters that spans can be sent to.
 type Ingesters struct {
 	view     func() *ring.View
 	peer     func(portion.Identity) (Peer, error)
 	replicas int
 }
 
-// Of returns the ingesters of a ring; replicas of them get each span.
+// Of returns the ingesters of a ring. Each span is sent to the given number of replicas.
 func Of(view func() *ring.View, peers peer.Directory, replicas int) Ingesters {
 	return Ingesters{view: view, replicas: replicas, peer: func(id portion.Identity) (Peer, error) { return peers.Peer(id) }}
 }
@@ -54,7 +54,7 @@ func Alone(id portion.Identity, p Pusher) Ingesters {
 	return Ingesters{view: func() *ring.View { return view }, replicas: 1, peer: func(portion.Identity) (Peer, error) { return singleIngester{p}, nil }}
 }
 
-// singleIngester is an ingester that nobody follows.
+// singleIngester is an ingester without followers.
 type singleIngester struct{ Pusher }
 
 func (a singleIngester) Promote(ctx context.Context, id portion.ID) (portion.Receipt, error) {
@@ -66,7 +66,7 @@ func (a singleIngester) Promote(ctx context.Context, id portion.ID) (portion.Rec
 
 func (singleIngester) Abort(context.Context, []portion.Set) error { return nil }
 
-// Options are what a Replicator is built from beside its Config.
+// Options holds the dependencies of a Replicator.
 type Options struct {
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer // may be nil
@@ -79,22 +79,22 @@ type Replicator struct {
 	log     *slog.Logger
 	m       *metrics
 	boot    uuid.UUID
-	running sync.WaitGroup // portions that somebody still gets
+	running sync.WaitGroup // deliveries in flight
 
 	mu      sync.Mutex                 // guards all below
-	streams map[portion.Stream]*stream // never forgotten: a number is not used again
+	streams map[portion.Stream]*stream // never deleted, so that sequence numbers are not reused
 	tracked map[portion.Identity]*ingester
 	shards  map[tenant.ID]shard
 	volumes map[tenant.ID]volume
 	variant uint32
 }
 
-// New returns a Replicator. cfg has been validated.
+// New returns a Replicator. cfg must be valid.
 func New(cfg Config, to Ingesters, opts Options) *Replicator {
 	return &Replicator{cfg: cfg, to: to, log: opts.Logger, m: newMetrics(opts.Registerer), boot: uuid.New(),
 		streams: map[portion.Stream]*stream{}, tracked: map[portion.Identity]*ingester{}, shards: map[tenant.ID]shard{}, volumes: map[tenant.ID]volume{}}
 }
 
-// Wait returns when nothing is under way to any ingester. There must be no Replicate
-// meanwhile. It takes at most Config.Timeout, and a second.
+// Wait returns when no call to an ingester is in flight. Replicate must not be called meanwhile. Wait
+// takes at most Config.Timeout plus a second.
 func (r *Replicator) Wait() { r.running.Wait() }

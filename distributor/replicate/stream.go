@@ -6,17 +6,17 @@ import (
 	"github.com/clewtrace/clew/cluster/portion"
 )
 
-// maxRefusalMemory is for how long, at most, a builder that has refused is not asked again.
-const maxRefusalMemory = time.Second
+// maxRefusalCacheTime is the maximum time for which a builder's refusal is cached.
+const maxRefusalCacheTime = time.Second
 
-// stream is what is known of the portions of a tenant for one builder.
+// stream is the state of one tenant's portions for one builder.
 type stream struct {
-	seq     uint64           // of the last
-	refusal *portion.Refusal // of the last that was refused
+	seq     uint64           // the last sequence number used
+	refusal *portion.Refusal // the builder's last refusal
 	until   time.Time        // when the builder is asked again
 }
 
-// stream returns what is known of one; the caller holds r.mu.
+// stream returns the state of a stream. The caller holds r.mu.
 func (r *Replicator) stream(of portion.Stream) *stream {
 	s := r.streams[of]
 	if s == nil {
@@ -26,8 +26,8 @@ func (r *Replicator) stream(of portion.Stream) *stream {
 	return s
 }
 
-// next returns the number of the next portion. R4: it is never used again, whatever
-// becomes of that.
+// next returns the next sequence number of a stream. A number is never reused, whatever happens to its
+// portion (R4).
 func (r *Replicator) next(of portion.Stream) uint64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -36,17 +36,17 @@ func (r *Replicator) next(of portion.Stream) uint64 {
 	return s.seq
 }
 
-// rememberRefusal notes that a builder has refused a portion. For a while clients are told so
-// without asking it: each push that it refuses leaves spans with the other builders, which
-// come again when the client does, until those have no room either.
-func (r *Replicator) rememberRefusal(of portion.Stream, why *portion.Refusal) {
+// cacheRefusal caches a builder's refusal. For a while, clients get that refusal without any ingester
+// being asked. Otherwise each refused push would leave spans with the other builders, and each retry would
+// add them again until those builders were full too.
+func (r *Replicator) cacheRefusal(of portion.Stream, why *portion.Refusal) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s := r.stream(of)
-	s.refusal, s.until = why, time.Now().Add(min(why.RetryAfter, maxRefusalMemory))
+	s.refusal, s.until = why, time.Now().Add(min(why.RetryAfter, maxRefusalCacheTime))
 }
 
-// recentRefusal returns what the builder has said just now, or nil.
+// recentRefusal returns the builder's cached refusal, or nil.
 func (r *Replicator) recentRefusal(of portion.Stream) *portion.Refusal {
 	r.mu.Lock()
 	defer r.mu.Unlock()

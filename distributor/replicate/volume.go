@@ -6,11 +6,11 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// volumeWindow is the time over which it is added up what a tenant sends: that in which an
-// ingester fills a block.
+// volumeWindow is the window over which a tenant's volume is summed. It is the time in which an ingester
+// fills a block.
 const volumeWindow = 5 * time.Minute
 
-// volume is how many bytes a tenant has sent in this stretch of time, and in the one before.
+// volume holds the bytes that a tenant has sent in the current window and the previous one.
 type volume struct {
 	since       time.Time
 	now, before int64
@@ -28,7 +28,7 @@ func (v volume) add(n int64, now time.Time) volume {
 	return v
 }
 
-// countVolume notes what a tenant sends.
+// countVolume adds n bytes to a tenant's volume.
 func (r *Replicator) countVolume(of tenant.ID, n int) {
 	if r.cfg.SmallTenantBytes == 0 {
 		return
@@ -38,9 +38,9 @@ func (r *Replicator) countVolume(of tenant.ID, n int) {
 	r.volumes[of] = r.volumes[of].add(int64(n), time.Now())
 }
 
-// small reports whether a tenant sends so little that one ingester builds all of its blocks:
-// else each would make one of a few spans. Where distributors do not agree, or a tenant grows,
-// spans of a trace may have two builders for a while, which costs queries a little.
+// small reports whether a tenant sends so little that one ingester should build all of its blocks.
+// Otherwise every ingester would build a tiny block. If distributors disagree or the tenant grows, a trace
+// may have two builders for a while, which slows queries slightly.
 func (r *Replicator) small(of tenant.ID) bool {
 	if r.cfg.SmallTenantBytes == 0 {
 		return false
