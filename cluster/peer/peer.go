@@ -1,8 +1,8 @@
-// Package peer is how an ingester is spoken to: by distributors, by other ingesters
-// and by queriers. *ingester.Ingester is a Peer. So is what Dial returns for one in
-// another process, which answers the same, only later, or not at all.
+// Package peer defines the interface through which distributors, queriers and other ingesters call an
+// ingester. *ingester.Ingester implements Peer. So does the client that peergrpc.Dial returns for a remote
+// ingester, whose responses are the same but may be late or lost.
 //
-// The rules that make spans safe, and answers whole, are in docs/components/replication.md.
+// docs/components/replication.md has the rules that keep spans durable and query results complete.
 package peer
 
 import (
@@ -16,53 +16,52 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Peer is an ingester. Methods are safe for concurrent use, and may be called again
-// after an error, whatever became of the first call.
+// Peer is an ingester. Its methods are safe for concurrent use, and may be retried after an error,
+// whatever the outcome of the first call.
 //
-// An error that is not named here means that the outcome is not known: the ingester
-// may be dead, or slow, or the network may have lost its answer.
+// An error that is not documented here means that the outcome is unknown. The ingester may be dead or
+// slow, or the network may have lost its response.
 type Peer interface {
-	// Push gives a portion to one of its owners. Without an error it is fsynced in the
-	// log of that owner; if Receipt.Builds, its spans can be found too, and will be in
-	// one of the owner's blocks. The designated builder always builds. The bytes of p
-	// are not kept.
+	// Push sends a portion to one of its owners. A nil error means that the portion is fsynced in that
+	// owner's WAL. If Receipt.Builds is set, its spans are also queryable and will be in one of the
+	// owner's blocks. The designated builder always builds. Push does not retain the bytes of p.
 	//
-	// A *portion.Refusal means that the owner has not taken the portion and will not
-	// take it now: nobody else is to build it instead.
+	// A *portion.Refusal means that the owner has not accepted the portion and will not accept it now. No
+	// other owner should be promoted to build it.
 	Push(ctx context.Context, p *portion.Portion) (portion.Receipt, error)
-	// Promote makes an owner that has logged a portion build it. It returns as Push of
-	// a builder does, ErrUnknown if the owner does not have the portion, or a
-	// *portion.Refusal if it builds too much for others already.
+	// Promote makes an owner that has a portion in its WAL build it. The result is the same as for a Push
+	// to the builder. The error is ErrUnknown if the owner does not have the portion, or a
+	// *portion.Refusal if it already builds too much for other ingesters.
 	Promote(ctx context.Context, id portion.ID) (portion.Receipt, error)
-	// Abort says that portions were given up: no client was told that they are safe, and
-	// none will be. Owners that do not build them may forget them.
+	// Abort reports that portions were abandoned, so they were not and will not be acknowledged. Owners
+	// that do not build them may drop them.
 	Abort(ctx context.Context, of []portion.Set) error
-	// Holds asks what the ingester knows of portions. The answer has a Held for each Set.
+	// Holds asks for the state of some portions on the ingester. The result has one Held for each Set.
 	Holds(ctx context.Context, ask []portion.Set) ([]Held, error)
-	// Cut asks for portions to be in blocks soon. An ingester that only keeps them asks their
-	// other owners whether they are flushed already, and records that before it answers.
+	// Cut asks the ingester to put some portions into blocks soon. An ingester that only keeps them asks
+	// their other owners whether they are already flushed, and records that before it responds.
 	Cut(ctx context.Context, ask []portion.Set) error
 	Source
 }
 
-// Source is what queries ask of an ingester.
+// Source is the part of an ingester that queries use.
 type Source interface {
-	// Recent returns what the ingester has of a tenant that is in no block of a version
-	// of the list. Sources are to be released; until then they answer as Sources in
-	// memory do, as long as ctx has not ended.
+	// Recent returns the ingester's spans of a tenant that are in no block of the given manifest version.
+	// The caller must release the sources. Until then, and while ctx has not ended, they behave like
+	// in-memory sources.
 	Recent(ctx context.Context, ask *RecentRequest) (*Recent, error)
 }
 
 // ErrUnknown reports a portion that an ingester does not have.
 var ErrUnknown = errors.New("the ingester does not have this portion")
 
-// Held says what an ingester knows of the portions of a Set. What is in none of the
-// three is not there.
+// Held describes the state of a Set's portions on an ingester. The ingester does not have portions that
+// are in none of the three lists.
 type Held struct {
-	// Building are portions that it builds, or has built into a block that is in no list
-	// yet: it goes on until they are covered.
+	// Building lists the portions that the ingester is building, or has built into a block that is not in
+	// the manifest yet. It keeps working on them until they are covered.
 	Building block.Intervals
-	// Logged are portions that it only keeps.
+	// Logged lists the portions that the ingester only keeps in its WAL.
 	Logged block.Intervals
 	// Covered are flushed portions. A query must plan with at least version Version of the
 	// tenant's manifest to do without them. Version is 0 if the manifest was deleted since; then
@@ -71,30 +70,28 @@ type Held struct {
 	Version uint64
 }
 
-// RecentRequest is what Recent is asked for.
+// RecentRequest is the argument of Recent.
 type RecentRequest struct {
 	Tenant tenant.ID
-	// Version is that of the tenant's list of blocks that the query is planned with. It
-	// was read before any ingester was asked.
+	// Version is the version of the tenant's manifest that the query was planned with. It was read before
+	// any ingester was asked.
 	Version uint64
-	// Asked are all ingesters that take part in the answer. An owner that only keeps a
-	// portion is silent about it if these prove that another one serves it.
+	// Asked lists all ingesters that the query asks. A follower omits a portion if this list proves that
+	// another owner serves it.
 	Asked []portion.Identity
-	// Since is how long ago the first of them was asked. What an ingester has heard from
-	// another one before that was true when that one was asked.
+	// Since is how long ago the query asked its first ingester. Anything that one ingester learned from
+	// another before that time was true when the other was asked.
 	Since time.Duration
 }
 
 // Recent is an ingester's answer.
 type Recent struct {
-	// Recent has the sources. What it names as failed may be missing: then the answer of
-	// this ingester is not whole.
+	// Recent holds the sources. If it lists failures, this ingester's response may be incomplete.
 	storage.Recent
-	// Newer, if it is not 0, is the version of the list that the query must be planned
-	// with at least: the ingester has dropped spans that are in blocks of it. Nothing
-	// else is set.
+	// Newer, if it is not 0, is the minimum manifest version that the query must be planned with. The
+	// ingester has dropped spans that are in blocks of that version. No other field is set.
 	Newer uint64
-	// Owners are the other owners of portions that it holds. They must be asked too.
+	// Owners lists the other owners of the portions that the ingester holds. The query must ask them too.
 	Owners []portion.Identity
 	// Roster is the version of the roster that the ingester knows.
 	Roster uint64
@@ -103,20 +100,21 @@ type Recent struct {
 // Member is an ingester that the ring knows.
 type Member struct {
 	portion.Identity
-	Zone  string // what fails together with it; empty: itself alone
+	Zone  string // its failure domain; empty means a zone of its own
 	Alive bool
-	// Active is one that takes spans, as far as it has said.
+	// Active is set if the ingester has announced that it accepts spans.
 	Active bool
-	// Leaving is one that takes no new spans, and may soon be gone.
+	// Leaving is set if the ingester accepts no new spans and may soon be gone.
 	Leaving bool
 }
 
-// Directory knows the ingesters of the ring, and how to reach them. Methods are safe for
-// concurrent use, and quick: they do not wait for anybody.
+// Directory lists the ingesters of the ring and connects to them. Its methods are safe for concurrent use
+// and do not block.
 type Directory interface {
-	// Members returns all that the ring knows, the dead ones too. Do not write.
+	// Members returns all ingesters in the ring, including dead ones. The caller must not modify the
+	// result.
 	Members() []Member
-	// Peer returns the ingester with that name; whether it still has the incarnation, its
-	// answers tell. An error says why it cannot be reached at all.
+	// Peer returns the ingester with the given name. Only its responses show whether it still has the
+	// given incarnation. An error means that it cannot be reached at all.
 	Peer(id portion.Identity) (Peer, error)
 }

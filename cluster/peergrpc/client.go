@@ -27,14 +27,14 @@ type Client struct {
 	sources *remote.Client
 
 	mu     sync.Mutex
-	pushes *pushStream // nil: none yet
+	pushes *pushStream // nil until the first push
 	closed bool
 }
 
 var _ peer.Peer = (*Client)(nil)
 
-// Dial returns the ingester at an address, host:port. Its connection is made with the
-// first call. Close it.
+// Dial returns a client for the ingester at address, a host:port. The first call opens the connection. The
+// caller must close the client.
 func Dial(net *rpc.Net, id portion.Identity, address string) (*Client, error) {
 	conn, err := net.Dial(address)
 	if err != nil {
@@ -43,7 +43,7 @@ func Dial(net *rpc.Net, id portion.Identity, address string) (*Client, error) {
 	return &Client{id: id, address: address, net: net, conn: conn, calls: peerpb.NewPeerClient(conn), sources: remote.NewClient(conn, id.Name)}, nil
 }
 
-// Close ends what is under way.
+// Close ends the calls in flight and closes the connection.
 func (c *Client) Close() error {
 	c.mu.Lock()
 	c.closed = true
@@ -58,12 +58,12 @@ func (c *Client) Close() error {
 
 var errClosed = errors.New("the connection was closed by this process")
 
-// wrap says which ingester it was that did not answer.
+// wrap adds the operation and the ingester's identity to an error.
 func (c *Client) wrap(what string, err error) error {
 	return fmt.Errorf("%s ingester %s at %s: %w", what, c.id, c.address, rpc.Reason(err))
 }
 
-// withTarget says who is to answer.
+// withTarget adds the identity of the intended ingester to the call's metadata.
 func (c *Client) withTarget(ctx context.Context) context.Context {
 	return metadata.AppendToOutgoingContext(ctx, identityKey, identityText(c.id))
 }
@@ -79,7 +79,7 @@ func (c *Client) Push(ctx context.Context, p *portion.Portion) (r portion.Receip
 		}
 		a, err := s.push(ctx, p)
 		if errors.Is(err, errIdle) {
-			continue // it ended just now
+			continue // the stream has just closed for being idle
 		}
 		if err != nil {
 			return portion.Receipt{}, c.wrap("push to", err)
@@ -88,7 +88,7 @@ func (c *Client) Push(ctx context.Context, p *portion.Portion) (r portion.Receip
 	}
 }
 
-// outcomeOf names how a push ended, for metrics.
+// outcomeOf returns the metric label for the result of a push.
 func outcomeOf(err error) string {
 	switch {
 	case err == nil:
@@ -103,7 +103,7 @@ func outcomeOf(err error) string {
 	return "unknown"
 }
 
-// outcome leaves refusals and ErrUnknown as they are.
+// outcome converts a response. It wraps all errors except refusals and ErrUnknown.
 func (c *Client) outcome(what string, a *peerpb.PushAnswer) (portion.Receipt, error) {
 	r, err := toOutcome(a)
 	if a.GetError() != "" {
@@ -112,7 +112,7 @@ func (c *Client) outcome(what string, a *peerpb.PushAnswer) (portion.Receipt, er
 	return r, err
 }
 
-// stream returns the stream that takes pushes.
+// stream returns the push stream, and opens one if necessary.
 func (c *Client) stream() (*pushStream, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

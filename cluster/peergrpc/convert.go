@@ -16,7 +16,7 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// errMessage reports a message that says what cannot be.
+// errMessage reports an invalid message.
 var errMessage = errors.New("message of another process")
 
 func badMessage(format string, args ...any) error {
@@ -77,7 +77,7 @@ func toStream(m *peerpb.Stream) (s portion.Stream, err error) {
 	return s, err
 }
 
-// toPortion reads all of a portion but its payload.
+// toPortion converts a portion, except for its payload.
 func toPortion(m *peerpb.Portion) (*portion.Portion, error) {
 	s, err := toStream(m.GetStream())
 	if err != nil {
@@ -161,10 +161,10 @@ func toHeld(m *peerpb.HoldsResponse, asked int) ([]peer.Held, error) {
 	return out, nil
 }
 
-// validUTF8 makes text that may quote anything fit for a message.
+// validUTF8 makes arbitrary text valid for a protobuf string.
 func validUTF8(s string) string { return strings.ToValidUTF8(s, "\uFFFD") }
 
-// fromOutcome is how Push and Promote ended.
+// fromOutcome converts the result of Push or Promote to a message.
 func fromOutcome(number uint64, r portion.Receipt, err error) *peerpb.PushAnswer {
 	a := &peerpb.PushAnswer{Number: number}
 	var refusal *portion.Refusal

@@ -14,8 +14,8 @@ import (
 	"github.com/clewtrace/clew/storage/rpc"
 )
 
-// Directory reaches the ingesters of the ring. One has one connection, which is made when
-// it is needed, and closed when the ingester is gone or nothing is said for a while.
+// Directory connects to the ingesters of the ring. It keeps one connection per ingester, which is opened
+// on demand and closed when the ingester is gone or the connection is idle.
 type Directory struct {
 	net   *rpc.Net
 	ring  func() *ring.View
@@ -23,7 +23,7 @@ type Directory struct {
 	local peer.Peer
 
 	mu      sync.Mutex // guards what follows
-	view    *ring.View // that members are of
+	view    *ring.View // the view that members was built from
 	members []peer.Member
 	clients map[portion.Identity]*Client
 	closed  bool
@@ -32,8 +32,9 @@ type Directory struct {
 
 var _ peer.Directory = (*Directory)(nil)
 
-// NewDirectory returns the ingesters of a ring, as ring.Ring.View has it. local is the
-// one of this process, with the identity self; nil if there is none. Close the directory.
+// NewDirectory returns a Directory for the ring that view describes, usually ring.Ring.View. local is this
+// process's ingester, with the identity self, or nil if there is none. The caller must close the
+// directory.
 func NewDirectory(net *rpc.Net, view func() *ring.View, self portion.Identity, local peer.Peer) *Directory {
 	return &Directory{net: net, ring: view, self: self, local: local, clients: map[portion.Identity]*Client{}}
 }
@@ -46,7 +47,7 @@ func (d *Directory) Members() []peer.Member {
 	return d.members
 }
 
-// refresh takes in a new view of the ring. The caller holds the lock.
+// refresh updates the directory if the ring view has changed. The caller holds the lock.
 func (d *Directory) refresh() {
 	v := d.ring()
 	if v == d.view {
@@ -63,11 +64,11 @@ func (d *Directory) refresh() {
 	addresses := map[portion.Identity]string{}
 	for _, m := range v.Members() {
 		id := portion.Identity{Name: m.Name}
-		id.Incarnation, _ = uuid.FromBytes(m.Incarnation) // of a member without one: none
+		id.Incarnation, _ = uuid.FromBytes(m.Incarnation) // zero if the member has no incarnation
 		d.members = append(d.members, peer.Member{Identity: id, Zone: m.Zone, Alive: m.Alive, Active: m.State == ring.Active, Leaving: m.State == ring.Leaving})
 		addresses[id] = m.Address
 		if c := d.clients[id]; c != nil && m.Alive && gone[m.Name] {
-			c.conn.ResetConnectBackoff() // what failed while it was away says nothing of it
+			c.conn.ResetConnectBackoff() // it is back, so earlier connection failures no longer matter
 		}
 	}
 	for id, c := range d.clients {

@@ -1,19 +1,19 @@
-// Package peergrpc is how ingesters are reached in other processes: a Client is a
-// peer.Peer over gRPC, a Server serves one, and a Directory knows those of the ring.
+// Package peergrpc connects to ingesters in other processes. Client implements peer.Peer over gRPC, Server
+// serves a peer.Peer, and Directory holds the clients for the ring's ingesters.
 //
 //	distributor, ingester, querier ─► Directory ─► Client ══ gRPC ══► Server ─► ingester
 //
-// Portions go through one stream for each pair of processes, many at the same time, and
-// are answered by number. Portions that wait while others are sent go together in the
-// next message. If the stream breaks, what was under way has no known outcome.
+// Each pair of processes uses one stream for pushes. Many pushes are in flight at once, and responses are
+// matched by number. Portions that queue up during a send are batched into the next message. If the stream
+// breaks, the outcome of the pushes in flight is unknown.
 package peergrpc
 
 import (
 	"github.com/clewtrace/clew/cluster/portion"
 )
 
-// identityKey is metadata that says which ingester is meant: one that lost its disk is
-// another one behind the same address.
+// identityKey is the metadata key that names the intended ingester. An ingester that lost its disk has a
+// new identity at the same address.
 const identityKey = "clew-ingester"
 
 func identityText(id portion.Identity) string { return id.Name + "/" + id.Incarnation.String() }

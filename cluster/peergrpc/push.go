@@ -16,17 +16,16 @@ import (
 )
 
 const (
-	// maxBatchBytes is how many bytes of waiting portions go in one message, if there are
-	// several.
+	// maxBatchBytes limits the size of a message that batches several portions.
 	maxBatchBytes = 256 << 10
-	// idleAfter is how long a stream without pushes stays open, to twice that.
+	// idleAfter is how long an unused stream stays open. The actual time is up to twice as long.
 	idleAfter = time.Minute
 )
 
-// errIdle ends a stream that nobody used. It has taken nothing since.
+// errIdle ends an unused stream. A push that gets this error was not sent.
 var errIdle = errors.New("the stream of pushes was idle")
 
-// pushStream takes pushes to one ingester until it breaks.
+// pushStream carries pushes to one ingester until it breaks.
 type pushStream struct {
 	c      *Client
 	cancel context.CancelFunc
@@ -34,21 +33,21 @@ type pushStream struct {
 	wake   chan struct{} // holds a token when something waits
 
 	mu      sync.Mutex
-	last    uint64 // number that was given
+	last    uint64 // the last call number used
 	calls   map[uint64]*call
 	waiting []*call // to be sent
-	err     error   // why it is over
+	err     error   // why the stream has ended
 }
 
-// call is a push under way.
+// call is a push in flight.
 type call struct {
 	number uint64
-	buf    mem.Buffer // of the transport once it is sent
+	buf    mem.Buffer // owned by the transport once it is sent
 	ended  chan struct{}
 	answer *peerpb.PushAnswer // valid once ended is closed; nil: the stream broke
 }
 
-// openPushes returns a stream at once; it takes pushes while it is being opened.
+// openPushes returns a stream immediately. The stream queues pushes while it is being opened.
 func openPushes(c *Client) *pushStream {
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &pushStream{c: c, cancel: cancel, done: make(chan struct{}), wake: make(chan struct{}, 1), calls: map[uint64]*call{}}
@@ -106,7 +105,7 @@ func (s *pushStream) signal() {
 	}
 }
 
-// cancelCall ends a call that nobody waits for. If it still waits, it is not sent.
+// cancelCall abandons a call. If the call is still queued, it is never sent.
 func (s *pushStream) cancelCall(c *call) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -117,7 +116,7 @@ func (s *pushStream) cancelCall(c *call) {
 	}
 }
 
-// next takes what waits, as one message.
+// next removes queued calls and returns them as one message.
 func (s *pushStream) next() (msg sentPushes) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -133,7 +132,7 @@ func (s *pushStream) next() (msg sentPushes) {
 	return msg
 }
 
-// end fails all calls under way, and those to come.
+// end fails all current and future calls.
 func (s *pushStream) end(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -155,8 +154,8 @@ func (s *pushStream) endLocked(err error) {
 	s.cancel()
 }
 
-// endIdle ends the stream if there was no push since the one with number seen. It
-// returns the number of the last.
+// endIdle ends the stream if there has been no push since the call with number seen. It returns the last
+// call number.
 func (s *pushStream) endIdle(seen uint64) uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -201,7 +200,7 @@ func (s *pushStream) answered(r *peerpb.PushResponse) {
 	}
 }
 
-// send sends what waits, until the stream breaks or is idle.
+// send sends queued calls until the stream breaks or is idle.
 func (s *pushStream) send(ctx context.Context, stream grpc.ClientStream) {
 	idle := time.NewTicker(idleAfter)
 	defer idle.Stop()
@@ -214,7 +213,7 @@ func (s *pushStream) send(ctx context.Context, stream grpc.ClientStream) {
 		case <-s.wake:
 			for msg := s.next(); len(msg) > 0; msg = s.next() {
 				if stream.SendMsg(&msg) != nil {
-					return // receiving tells why
+					return // RecvMsg reports the cause
 				}
 			}
 		}

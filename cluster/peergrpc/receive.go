@@ -12,7 +12,7 @@ import (
 	"github.com/clewtrace/clew/cluster/peergrpc/peerpb"
 )
 
-// receiver takes the pushes of one stream, all at the same time.
+// receiver handles the pushes of one stream concurrently.
 type receiver struct {
 	s    *Server
 	wake chan struct{} // holds a token when there are answers
@@ -20,7 +20,7 @@ type receiver struct {
 	mu      sync.Mutex
 	answers []*peerpb.PushAnswer // to be sent
 	pending int                  // pushes without an answer
-	stopped bool                 // takes no more
+	stopped bool                 // accepts no more pushes
 }
 
 // Push implements peerpb.PeerServer.
@@ -42,20 +42,20 @@ func (s *Server) Push(stream grpc.BidiStreamingServer[peerpb.PushRequest, peerpb
 		case <-stop:
 			stop, ended, end = nil, true, errStopping
 		}
-		answers, under := r.takeAnswers(ended)
+		answers, pending := r.takeAnswers(ended)
 		if len(answers) > 0 {
 			if err := stream.Send(&peerpb.PushResponse{Answers: answers}); err != nil {
 				return err
 			}
 		}
-		if ended && under == 0 {
+		if ended && pending == 0 {
 			return end
 		}
 	}
 }
 
-// takeAnswers returns the answers that there are, and how many are to come.
-func (r *receiver) takeAnswers(stop bool) (answers []*peerpb.PushAnswer, under int) {
+// takeAnswers returns the responses that are ready, and the number of pushes still in flight.
+func (r *receiver) takeAnswers(stop bool) (answers []*peerpb.PushAnswer, pending int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	answers, r.answers = r.answers, nil
@@ -78,7 +78,7 @@ func (r *receiver) receive(stream grpc.ServerStream) error {
 		if !r.begin(len(m.pushes)) {
 			m.buf.Free()
 			r.s.memory.Release(size)
-			return nil // the stream ends, and these have no known outcome
+			return nil // the stream is ending, so the sender treats these outcomes as unknown
 		}
 		free := func() {
 			m.buf.Free()

@@ -15,8 +15,8 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Recent implements peerpb.PeerServer. The sources live as long as the call: those of a
-// querier that died go with its connection.
+// Recent implements peerpb.PeerServer. The sources stay open as long as the call lasts, so a dead
+// querier's sources are released when its connection closes.
 func (s *Server) Recent(m *peerpb.RecentRequest, stream grpc.ServerStreamingServer[peerpb.RecentResponse]) error {
 	ctx := stream.Context()
 	if err := s.checkTarget(ctx); err != nil {
@@ -65,14 +65,14 @@ func (s *Server) Recent(m *peerpb.RecentRequest, stream grpc.ServerStreamingServ
 	}
 }
 
-// Sources that are open keep spans in memory which are in blocks by now. So there is a
-// bound to how many queries have some, and for how long.
+// Open sources keep spans in memory even after they are in blocks. These constants limit how many queries
+// may hold sources, and for how long.
 const (
 	maxSearches = 1000
 	maxSearch   = time.Hour
 )
 
-// fromRecent is the answer without its sources.
+// fromRecent converts a response, except for its sources.
 func fromRecent(r *peer.Recent) *peerpb.RecentResponse {
 	out := &peerpb.RecentResponse{Replaying: r.Replaying, Newer: r.Newer, Owners: fromIdentities(r.Owners), Roster: r.Roster}
 	for _, f := range r.Failed {
@@ -81,7 +81,8 @@ func fromRecent(r *peer.Recent) *peerpb.RecentResponse {
 	return out
 }
 
-// toRecent reads an answer but for its sources. What failed is named after the process.
+// toRecent converts a response, except for its sources. It prefixes each failure with the name of the
+// process.
 func toRecent(m *peerpb.RecentResponse, process string) (r *peer.Recent, err error) {
 	r = &peer.Recent{Newer: m.GetNewer(), Roster: m.GetRoster()}
 	r.Replaying = m.GetReplaying()
@@ -103,7 +104,7 @@ func (c *Client) Recent(ctx context.Context, ask *peer.RecentRequest) (*peer.Rec
 	return r, nil
 }
 
-// recent opens the sources. They call end when they are released.
+// recent opens the remote sources. end is called when they are released.
 func (c *Client) recent(ctx context.Context, end func(), ask *peer.RecentRequest) (*peer.Recent, error) {
 	stream, err := c.calls.Recent(ctx, &peerpb.RecentRequest{Tenant: string(ask.Tenant), Version: ask.Version, Asked: fromIdentities(ask.Asked), SinceNanos: uint64(max(ask.Since, 0))})
 	if err != nil {

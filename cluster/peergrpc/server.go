@@ -20,42 +20,42 @@ import (
 	"github.com/clewtrace/clew/storage/remote"
 )
 
-// maxReceived is how many bytes of messages are worked on at the same time. While there
-// are more, no further ones are read, and their senders wait.
+// maxReceived limits the total bytes of messages that are processed concurrently. At the limit the server
+// stops reading, which makes senders wait.
 const maxReceived = 256 << 20
 
-// Server answers for an ingester.
+// Server serves an ingester over gRPC.
 type Server struct {
 	peerpb.UnimplementedPeerServer
 	id      portion.Identity
 	peer    peer.Peer
 	sources *remote.Server
-	memory  *semaphore.Weighted // of maxReceived
+	memory  *semaphore.Weighted // enforces maxReceived
 
 	mu       sync.Mutex
-	queries  int // calls of Recent under way
+	queries  int // Recent calls in flight
 	draining bool
 
 	stop     chan struct{} // closed when streams are to end
 	stopOnce sync.Once
 }
 
-// NewServer returns a server for an ingester with an identity. What it counts for queriers is charged to
-// queries, which may be nil.
+// NewServer returns a server for the ingester with the given identity. The memory for pushed-down queries
+// is charged to queries, which may be nil.
 func NewServer(id portion.Identity, p peer.Peer, queries *memory.Budget) *Server {
 	return &Server{id: id, peer: p, sources: remote.NewServer(pushdown.Evaluate, queries), memory: semaphore.NewWeighted(maxReceived), stop: make(chan struct{})}
 }
 
-// Register adds the services to s, which must have been made with the options of an
+// Register registers the services with a gRPC server, which must have been created with the options of an
 // rpc.Net.
 func (s *Server) Register(to *grpc.Server) {
 	peerpb.RegisterPeerServer(to, s)
 	s.sources.Register(to)
 }
 
-// Drain refuses new queries, and returns when those before have ended, or with the error of ctx.
-// A query that is refused asks the other ingesters in place of this one. One that was answered
-// cannot: it lacks what it has not read by Stop.
+// Drain refuses new queries and waits for running ones to finish, or returns the error of ctx. A refused
+// query falls back to the other ingesters. A running query cannot, so it misses whatever it has not read
+// before Stop.
 func (s *Server) Drain(ctx context.Context) error {
 	s.mu.Lock()
 	s.draining = true
@@ -75,7 +75,7 @@ func (s *Server) Drain(ctx context.Context) error {
 	}
 }
 
-// beginQuery counts a query until done is called, unless the server is drained.
+// beginQuery counts a query as running until done is called. It fails if the server is draining.
 func (s *Server) beginQuery() (done func(), err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -90,11 +90,11 @@ func (s *Server) beginQuery() (done func(), err error) {
 	}, nil
 }
 
-// Stop ends all streams when what they brought so far is answered. gRPC's GracefulStop
-// waits for them: call Stop before.
+// Stop ends each stream once the pushes that it has delivered are answered. Call it before gRPC's
+// GracefulStop, which waits for the streams.
 func (s *Server) Stop() { s.stopOnce.Do(func() { close(s.stop) }) }
 
-// checkTarget refuses what is for another ingester.
+// checkTarget rejects calls that are meant for another ingester.
 func (s *Server) checkTarget(ctx context.Context) error {
 	md, _ := metadata.FromIncomingContext(ctx)
 	if id := md.Get(identityKey); len(id) > 0 && id[0] != identityText(s.id) {
@@ -121,7 +121,7 @@ var errStopping = status.Error(codes.Unavailable, "this ingester is stopping")
 
 func invalidArgument(err error) error { return status.Error(codes.InvalidArgument, err.Error()) }
 
-// sets reads a request that is about sets of portions.
+// sets checks and converts a request for sets of portions.
 func (s *Server) sets(ctx context.Context, m *peerpb.SetsRequest) ([]portion.Set, error) {
 	if err := s.checkTarget(ctx); err != nil {
 		return nil, err

@@ -18,8 +18,8 @@ const (
 	fieldPayload = 3
 )
 
-// encodePush returns a push as an element of PushRequest.pushes. It is all that is
-// copied of the payload.
+// encodePush encodes a push as an element of PushRequest.pushes. This is the only copy that is made of the
+// payload.
 func encodePush(buffers *rpc.Buffers, number uint64, p *portion.Portion) (mem.Buffer, error) {
 	head := &peerpb.Portion{
 		Stream: fromStream(&p.Stream), Seq: p.Seq, Owners: fromIdentities(p.Owners),
@@ -55,7 +55,7 @@ func (p *sentPushes) Wire() (mem.BufferSlice, error) { return mem.BufferSlice(*p
 // Parse implements rpc.Message.
 func (*sentPushes) Parse(mem.Buffer) error { panic("a request is not received by clients") }
 
-// receivedPushes is a PushRequest that was received. Payloads lie in buf.
+// receivedPushes is a received PushRequest. The payloads point into buf.
 type receivedPushes struct {
 	pushes []receivedPush
 	buf    mem.Buffer
@@ -64,7 +64,7 @@ type receivedPushes struct {
 type receivedPush struct {
 	number uint64
 	*portion.Portion
-	err error // why there is no portion
+	err error // why the portion could not be decoded
 }
 
 var _ rpc.Message = (*receivedPushes)(nil)
@@ -82,7 +82,8 @@ func (r *receivedPushes) Parse(buf mem.Buffer) (err error) {
 	return nil
 }
 
-// fields calls yield with each field of a message. Those of scalars come as numbers.
+// fields calls yield for each field of a message. Varints are passed in scalar, and length-delimited
+// fields in bytes.
 func fields(b []byte, yield func(num protowire.Number, scalar uint64, bytes []byte) error) error {
 	for len(b) > 0 {
 		num, typ, n := protowire.ConsumeTag(b)
@@ -97,7 +98,7 @@ func fields(b []byte, yield func(num protowire.Number, scalar uint64, bytes []by
 			scalar, n = protowire.ConsumeVarint(b)
 		case protowire.BytesType:
 			bytes, n = protowire.ConsumeBytes(b)
-		default: // of a newer version
+		default: // a field from a newer version
 			n = protowire.ConsumeFieldValue(num, typ, b)
 		}
 		if n < 0 {

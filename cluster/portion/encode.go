@@ -10,19 +10,18 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// version of the record form of a portion.
+// version is the version of a portion's record encoding.
 const version = 1
 
-// ErrRecord reports bytes that are not the record form of a portion.
+// ErrRecord reports bytes that are not a valid portion record.
 var ErrRecord = errors.New("not a portion record")
 
 // maxOwners bounds the owner list; replication factors are small.
 const maxOwners = 32
 
-// AppendHeader appends the record form of p but for its payload, which follows
-// it: version u8 | tenant | boot 16 | builder | seq | spans | raw size |
-// received u64 | owner count | owners; strings with a uvarint length, numbers as
-// uvarint, an identity is name and incarnation 16.
+// AppendHeader appends the record encoding of p, except for the payload, which follows it: version u8 |
+// tenant | boot 16 | builder | seq | spans | raw size | received u64 | owner count | owners. Strings have
+// a uvarint length, numbers are uvarints, and an identity is a name followed by a 16-byte incarnation.
 func (p *Portion) AppendHeader(dst []byte) []byte {
 	dst = append(dst, version)
 	dst = appendString(dst, string(p.Stream.Tenant))
@@ -47,7 +46,7 @@ func appendIdentity(dst []byte, id Identity) []byte {
 	return append(appendString(dst, id.Name), id.Incarnation[:]...)
 }
 
-// reader takes a record apart; after a mistake it yields zeros and keeps err.
+// reader decodes a record. After malformed input it sets bad and returns zeros.
 type reader struct {
 	b   []byte
 	bad bool

@@ -1,6 +1,6 @@
-// Package portion defines the unit of the write path: the traces of one push
-// that have the same ordered owner list. Distributor and ingester share it, and
-// the ingester's log keeps it. See docs/components/replication.md for why it is whole and numbered.
+// Package portion defines the unit of the write path: the traces of one push that have the same ordered
+// list of owners. Distributors send portions, and ingesters store them in the WAL.
+// docs/components/replication.md explains why portions are indivisible and numbered.
 package portion
 
 import (
@@ -23,8 +23,8 @@ type Identity struct {
 // String is the name and the beginning of the incarnation.
 func (i Identity) String() string { return i.Name + "/" + i.Incarnation.String()[:8] }
 
-// Stream is what numbers portions: one tenant, one start of a distributor, one
-// designated builder.
+// Stream is the scope of sequence numbers: one tenant, one run of a distributor and one designated
+// builder.
 type Stream struct {
 	Tenant  tenant.ID
 	Boot    uuid.UUID // random per start of the distributor
@@ -46,25 +46,25 @@ type Portion struct {
 	Payload []byte
 	// RawSize is the size of the payload once decompressed, in bytes.
 	RawSize int
-	// Raw is the payload decompressed, if the sender has it at hand (one
-	// process); else nil. It is never sent or logged.
+	// Raw is the decompressed payload if the sender is in the same process and has it, and otherwise nil.
+	// It is never sent or written to the WAL.
 	Raw []byte
-	// ReceivedUnixNano is the distributor's clock at arrival; it tells late
-	// spans from wrong clocks, and no safety rule reads it.
+	// ReceivedUnixNano is the arrival time by the distributor's clock. It distinguishes late spans from
+	// clock skew. No safety rule depends on it.
 	ReceivedUnixNano uint64
 }
 
-// Receipt answers a push.
+// Receipt is an ingester's response to a push.
 type Receipt struct {
-	// Builds is true if the ingester builds the portion: its spans can be found.
+	// Builds is true if the ingester builds the portion, which means that its spans are queryable.
 	Builds bool
-	// Rejected counts spans that could not be decoded, by reason. They are in
-	// the log but will be in no block; the others are safe.
+	// Rejected counts the spans that could not be decoded, by reason. They are in the WAL but will not
+	// reach a block. The other spans are safe.
 	Rejected map[string]int
 }
 
-// Refusal is an error that is safe to retry: nothing of the push was accepted
-// for good. RetryAfter is a hint.
+// Refusal is an error that is safe to retry, because no part of the push was acknowledged. RetryAfter is a
+// hint.
 type Refusal struct {
 	Reason     string // a metric label: live_bytes, log_bytes, disk_full, starting, stopping, owners, quorum
 	Detail     string // what is full, how much of what limit, and which key changes it
@@ -75,27 +75,27 @@ func (r *Refusal) Error() string {
 	return fmt.Sprintf("refused (%s): %s; retry after %s", r.Reason, r.Detail, r.RetryAfter)
 }
 
-// ID names a portion for ever.
+// ID identifies a portion permanently.
 type ID struct {
 	Stream
 	Seq uint64
 }
 
-// ID returns the name of p.
+// ID returns the ID of p.
 func (p *Portion) ID() ID { return ID{p.Stream, p.Seq} }
 
-// Set is some portions of one stream.
+// Set is a set of portions of one stream.
 type Set struct {
 	Stream
 	Seqs block.Intervals
 }
 
-// Coverage names the stream in lists of blocks; its Intervals are empty.
+// Coverage returns the stream's identity as manifests store it, with empty Intervals.
 func (s Stream) Coverage() block.Coverage {
 	return block.Coverage{Boot: s.Boot, Builder: s.Builder.Name, Incarnation: s.Builder.Incarnation}
 }
 
-// Covered returns the portions of a tenant that an entry in a list of blocks covers.
+// Covered returns the portions of a tenant that a coverage entry of a manifest covers.
 func Covered(id tenant.ID, c *block.Coverage) Set {
 	return Set{Stream{Tenant: id, Boot: c.Boot, Builder: Identity{Name: c.Builder, Incarnation: c.Incarnation}}, c.Intervals}
 }

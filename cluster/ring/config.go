@@ -12,41 +12,40 @@ import (
 	"github.com/clewtrace/clew/storage/setting"
 )
 
-// Config of the ring.
+// Config configures the ring.
 type Config struct {
-	// Enabled makes the process a member of the ring. One process alone needs none.
+	// Enabled makes the process a member of the ring. A single process needs no ring.
 	Enabled bool `yaml:"enabled"`
-	// Name is that of this process, unique in the ring, and the same after each
-	// restart. Empty: the name stored in an ingester's data directory, or else the
-	// name of the host. An ingester refuses to start under another name than the
-	// stored one.
+	// Name is the name of this process. It must be unique in the ring and stay the same across restarts.
+	// The default is the name stored in the ingester's data directory, or else the host name. An ingester
+	// refuses to start under a name that differs from the stored one.
 	Name string `yaml:"name"`
-	// Zone is what fails together with this process, such as a data centre. Replicas
-	// of a span are in different zones. Empty: a zone of its own.
+	// Zone is the failure domain of this process, such as a data centre. The replicas of a span are in
+	// different zones. If it is empty, the process is a zone of its own.
 	Zone string `yaml:"zone"`
-	// Port is for gossip, TCP and UDP. 0 takes any free one.
+	// Port is the TCP and UDP port for gossip. 0 selects any free port.
 	Port int `yaml:"port" min:"0" max:"65535"`
-	// AdvertiseHost is where the other members reach this one. Empty: listen_host, or
-	// the first private address if that is 0.0.0.0.
+	// AdvertiseHost is the host at which other members reach this one. The default is listen_host, or the
+	// first private address if listen_host is 0.0.0.0.
 	AdvertiseHost string `yaml:"advertise_host"`
-	// Join are members to ask for the ring, as host:port. A host may stand for
-	// several. Empty: this is the first one.
+	// Join lists members to contact in order to join the ring, as host:port. A host may resolve to several
+	// addresses. Leave it empty on the first member.
 	Join []string `yaml:"join"`
-	// Keys encrypt gossip, each 16, 24 or 32 bytes in base64. The first one encrypts;
-	// all of them decrypt.
+	// Keys are the gossip encryption keys, each 16, 24 or 32 bytes in base64. The first key encrypts, and
+	// all keys decrypt.
 	Keys []setting.Secret `yaml:"keys"`
 	// ReplicationFactor is the number of ingesters that get each span.
 	ReplicationFactor int `yaml:"replication_factor" min:"1" max:"7"`
-	// ForgetAfter is how long a member that is gone keeps its place.
+	// ForgetAfter is how long an unreachable member stays in the ring.
 	ForgetAfter time.Duration `yaml:"forget_after" min:"10s"`
 }
 
-// DefaultConfig is no ring.
+// DefaultConfig returns the defaults, in which the ring is disabled.
 func DefaultConfig() Config {
 	return Config{Port: 7946, ReplicationFactor: 3, ForgetAfter: 10 * time.Minute}
 }
 
-// Validate reports every value that cannot work, by its key.
+// Validate reports every invalid value and names its key.
 func (c *Config) Validate() error {
 	var errs []error
 	for _, v := range append(setting.CheckAll(c), c.Check()...) {
@@ -55,7 +54,7 @@ func (c *Config) Validate() error {
 	return errors.Join(errs...)
 }
 
-// Check reports the values that are within their limits and cannot work.
+// Check reports values that are within their ranges but still invalid.
 func (c *Config) Check() (out []*setting.Violation) {
 	wrong := func(key, format string, args ...any) {
 		out = append(out, &setting.Violation{Key: key, Problem: fmt.Sprintf(format, args...)})
@@ -79,7 +78,7 @@ func (c *Config) Check() (out []*setting.Violation) {
 	return out
 }
 
-// MemberName is Name, or the name of the host.
+// MemberName returns Name, or the host name if Name is empty.
 func (c *Config) MemberName() (string, error) {
 	if c.Name != "" {
 		return c.Name, nil
@@ -91,7 +90,7 @@ func (c *Config) MemberName() (string, error) {
 	return host, nil
 }
 
-// decodeKey reads a key. Errors do not repeat it.
+// decodeKey decodes a key. Its errors never include the key.
 func decodeKey(k setting.Secret) ([]byte, error) {
 	b, err := base64.StdEncoding.DecodeString(string(k))
 	if err != nil {

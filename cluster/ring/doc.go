@@ -1,18 +1,17 @@
-// Package ring knows which processes a cluster has, what each does and which of them
-// are alive, and says which ingesters take the spans of a trace. Its members tell
-// each other by gossip (hashicorp/memberlist); there is no server that must be up.
+// Package ring tracks the processes of a cluster, their roles and their liveness, and assigns traces to
+// ingesters. Members exchange this state by gossip (hashicorp/memberlist), so there is no central server.
 //
-//	gossip ─► receive.go ─► records.go ─► view.go      who there is, at one moment
-//	              │                          ├► Owners  of a trace, for distributors
-//	              │                          ├► With    the processes of a role
-//	              ▼                          └► First   who does a piece of work
-//	          notices.go                     what has changed in the store, for those who need it
+//	gossip ─► receive.go ─► records.go ─► view.go   a snapshot of the members
+//	              │                       ├► Owners  the ingesters of a trace, for distributors
+//	              │                       ├► With    the processes that have a role
+//	              ▼                       └► First   the process that runs a job
+//	         notices.go   notifications of changes in the store
 //
-// Each process is one record, which spreads by gossip and merges to the same
-// everywhere, whatever the order of messages (records.go). Who is alive is found
-// out by each member for itself. Both make a View, which does not change; a new
-// one takes its place. cmd/clew opens the ring, and gives views to the parts of a process.
+// Each process has one record. Records spread by gossip, and merge to the same state everywhere regardless
+// of message order (records.go). Each member detects liveness on its own. Records and liveness together
+// form an immutable View, which is replaced on every change. cmd/clew opens the ring and passes views to
+// the components of a process.
 //
-// The ring decides where to write. It does not say whom to read: an ingester
-// that the ring has forgotten may still hold spans, and is in the roster.
+// The ring decides where to write, but not which ingesters to query. An ingester that the ring has
+// forgotten may still hold spans, and the roster lists it.
 package ring

@@ -13,11 +13,11 @@ import (
 )
 
 const (
-	// retransmits, times the logarithm of the members, is how often a message goes
-	// out from each member.
+	// retransmits, multiplied by the logarithm of the member count, is how many times each member sends a
+	// message.
 	retransmits = 4
-	// maxPacket is what surely fits into a packet of gossip, beside the cluster's
-	// name and what encryption adds. Larger messages go over TCP.
+	// maxPacket is the message size that is sure to fit in a gossip packet, together with the cluster name
+	// and the encryption overhead. Larger messages are sent over TCP.
 	maxPacket    = 1000
 	leaveTimeout = time.Second
 )
@@ -45,8 +45,8 @@ func (r *Ring) gossipConfig() (*memberlist.Config, error) {
 	c.SuspicionMult, c.SuspicionMaxTimeoutMult = 2, 2
 	c.TCPTimeout = 5 * time.Second
 	c.PushPullInterval = r.timing.syncEvery
-	// Compressing allocates 64 KiB for each packet, ping or not: collecting that is most of what
-	// an idle process does. Members still read what others have compressed.
+	// Compression allocates 64 KiB for every packet, including pings. Collecting that garbage would be
+	// most of an idle process's work. Members can still read compressed packets from others.
 	c.EnableCompression = false
 	for i, k := range r.cfg.Keys {
 		key, err := decodeKey(k)
@@ -78,8 +78,8 @@ func resolve(key, host string) (net.IP, error) {
 	return ip.IP, nil
 }
 
-// portError says what to do about a port that cannot be opened. memberlist gives
-// no more than the text of an error.
+// portError explains what to do about a port that cannot be opened. It matches the error text, because
+// memberlist returns nothing more specific.
 func portError(err error, host string, port int) error {
 	if strings.Contains(err.Error(), "address already in use") {
 		return fmt.Errorf("ring: port %d on %s is in use by another program: stop that one, or choose another port with --set ring.port=PORT", port, host)
@@ -87,8 +87,8 @@ func portError(err error, host string, port int) error {
 	return fmt.Errorf("ring: listen on port %d of %s (key ring.port): %w", port, host, err)
 }
 
-// logWriter passes on what memberlist logs. It is for debugging: what matters to
-// operators is said by the ring itself.
+// logWriter forwards memberlist's log output at debug level. The ring itself logs what operators need to
+// know.
 type logWriter struct{ log *slog.Logger }
 
 // Write implements io.Writer.
@@ -99,10 +99,11 @@ func (w logWriter) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// delegate takes and gives messages for memberlist. None of it may block.
+// delegate exchanges messages with memberlist. Its methods must not block.
 type delegate struct{ r *Ring }
 
-// NodeMeta implements memberlist.Delegate: records do not fit there.
+// NodeMeta implements memberlist.Delegate. It returns nothing, because records are too large for node
+// metadata.
 func (delegate) NodeMeta(int) []byte { return nil }
 
 // NotifyMsg implements memberlist.Delegate.
@@ -113,7 +114,7 @@ func (d delegate) GetBroadcasts(overhead, limit int) [][]byte {
 	return d.r.queue.GetBroadcasts(overhead, limit)
 }
 
-// LocalState implements memberlist.Delegate: all records, for one other member.
+// LocalState implements memberlist.Delegate. It returns all records for a full sync with one member.
 func (d delegate) LocalState(bool) []byte {
 	d.r.mu.Lock()
 	defer d.r.mu.Unlock()
@@ -127,8 +128,8 @@ func (d delegate) LocalState(bool) []byte {
 // MergeRemoteState implements memberlist.Delegate.
 func (d delegate) MergeRemoteState(b []byte, _ bool) { d.r.receive(b, true) }
 
-// events tells who is alive. memberlist holds a lock meanwhile: nothing here may
-// call it.
+// events receives liveness changes. memberlist holds a lock during these calls, so they must not call
+// memberlist.
 type events struct{ r *Ring }
 
 // NotifyJoin implements memberlist.EventDelegate.
@@ -140,8 +141,7 @@ func (e events) NotifyLeave(n *memberlist.Node) { e.r.memberChanged(n.Name, fals
 // NotifyUpdate implements memberlist.EventDelegate.
 func (events) NotifyUpdate(*memberlist.Node) {}
 
-// broadcast is a message in the queue of gossip. A newer one of its name takes
-// its place.
+// broadcast is a message in the gossip queue. A newer message with the same name replaces it.
 type broadcast struct {
 	name string
 	b    []byte
@@ -154,9 +154,8 @@ func (b *broadcast) Finished()                             {}
 // Name implements memberlist.NamedBroadcast.
 func (b *broadcast) Name() string { return b.name }
 
-// gossipRecord gives a record to the others. One that is too large for a packet goes
-// over TCP, from its author to each member; whom it does not reach gets it with
-// the next exchange of all records.
+// gossipRecord broadcasts a record. If the record is too large for a packet, its author sends it to each
+// member over TCP. A member that misses it gets it at the next full sync.
 func (r *Ring) gossipRecord(i *Instance) {
 	b := (&message{sender: r.member, records: []*Instance{i}}).encode()
 	if len(b) <= maxPacket {
@@ -166,13 +165,13 @@ func (r *Ring) gossipRecord(i *Instance) {
 	}
 }
 
-// gossipHeartbeat gives a heartbeat to the others.
+// gossipHeartbeat broadcasts a heartbeat.
 func (r *Ring) gossipHeartbeat(p heartbeat) {
 	r.queue.QueueBroadcast(&broadcast{"heartbeat " + p.name, (&message{sender: r.member, heartbeats: []heartbeat{p}}).encode()})
 }
 
-// send gives a message to each member over TCP, and returns when all have it or
-// could not be reached, or ctx ends.
+// send sends a message to every member over TCP. It returns when every send has succeeded or failed, or
+// when ctx ends.
 func (r *Ring) send(ctx context.Context, b []byte) {
 	done := make(chan struct{})
 	members := r.gossip.Members()

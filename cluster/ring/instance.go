@@ -10,22 +10,22 @@ import (
 	"github.com/clewtrace/clew/storage/versions"
 )
 
-// State is what a member says of itself.
+// State is the state that a member reports for itself.
 type State uint8
 
-// A member goes through these in order. An ingester that is stopped to be started
-// again stays LEAVING until then; LEFT gives up the place. Records have these numbers.
+// A member passes through these states in order. An ingester that stops for a restart stays LEAVING until
+// it starts again. LEFT gives up its place in the ring. The numbers are part of the wire format.
 const (
-	Joining State = 1 // takes no work yet
-	Active  State = 2 // takes work: an ingester spans, a querier queries
-	Leaving State = 3 // takes no new work
-	Left    State = 4 // gone for good: what remains is a tombstone
+	Joining State = 1 // accepts no work yet
+	Active  State = 2 // accepts work, such as spans or queries
+	Leaving State = 3 // accepts no new work
+	Left    State = 4 // permanently gone; the record is a tombstone
 )
 
 var stateNames = []string{Joining: "JOINING", Active: "ACTIVE", Leaving: "LEAVING", Left: "LEFT"}
 
-// String is the name in capitals. A state that only a newer version knows is
-// shown by its number, and takes no spans.
+// String returns the name in upper case. A state from a newer version is shown as a number, and a member
+// in that state receives no spans.
 func (s State) String() string {
 	if int(s) < len(stateNames) && s > 0 {
 		return stateNames[s]
@@ -33,29 +33,28 @@ func (s State) String() string {
 	return fmt.Sprintf("STATE %d", uint8(s))
 }
 
-// Instance is the record of one process. Only the process itself changes it,
-// but for the tombstone that others may write when it is gone. Records are
-// shared: nobody changes one, nor its slices.
+// Instance is the record of one process. Only that process changes it, except that other members may write
+// a tombstone once it is gone. Records are shared, so a record and its slices must never be modified.
 type Instance struct {
 	Name        string // unique in the ring
 	Address     string // host:port where the others reach it
-	Zone        string // empty: a zone of its own
+	Zone        string // empty means a zone of its own
 	State       State
 	Roles       Roles
-	Registered  time.Time    // when it first came, by its own clock, in seconds; for people
-	Tokens      []uint32     // of an ingester, ascending: where on the ring it begins to answer
-	Incarnation []byte       // of an ingester's data directory; opaque here
-	Reads       versions.Set // a process of a version that did not say it reads the oldest
-	Topics      Topic        // changes that it tells the others, and hears
+	Registered  time.Time    // when it first joined, by its own clock, in seconds; informational
+	Tokens      []uint32     // an ingester's positions on the ring, ascending
+	Incarnation []byte       // identifies an ingester's data directory; opaque to this package
+	Reads       versions.Set // the versions that it reads; unset means the oldest
+	Topics      Topic        // the notifications that it sends and receives
 
-	member     string // the run of the process, as memberlist names it
+	member     string // memberlist's name for this run of the process
 	version    uint64 // the higher one is newer
-	expires    int64  // of a tombstone: Unix seconds after which it may be dropped
+	expires    int64  // for a tombstone, the Unix time after which it may be dropped
 	heartbeats uint64 // counts up while the process runs
-	unknown    []byte // fields of newer versions, passed on as they came
+	unknown    []byte // fields from newer versions, forwarded unchanged
 }
 
-// Limits of a record, which comes from the network.
+// Limits for records, which arrive from the network.
 const (
 	maxText        = 255
 	maxTokens      = 4096
@@ -64,12 +63,12 @@ const (
 	maxVersion     = 1 << 62 // leaves room to count up
 )
 
-// wellFormed reports whether s can be shown, in logs and as a label of metrics.
+// wellFormed reports whether s is safe to use in logs and metric labels.
 func wellFormed(s string) bool {
 	return len(s) <= maxText && utf8.ValidString(s) && !strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) })
 }
 
-// check says what is wrong with a record.
+// check returns an error if a record is invalid.
 func (i *Instance) check() error {
 	switch {
 	case i.Name == "":

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// joinProblem says what came of the tries to join, and what to do.
+// joinProblem describes why joining has failed so far, and what to do.
 func (r *Ring) joinProblem() string {
 	if r.joinErr == nil {
 		return fmt.Sprintf("this member is alone: none of ring.join (%s) has answered yet", strings.Join(r.cfg.Join, ", "))
@@ -30,8 +30,8 @@ func (r *Ring) joinProblem() string {
 	return "this member is alone: no other was found through ring.join: " + strings.Join(parts, "; ")
 }
 
-// explain adds to an error of memberlist, which has only its text, what it means
-// here.
+// explain adds the likely cause to a memberlist error. It matches the error text, because memberlist
+// returns nothing more specific.
 func (r *Ring) explain(err error) string {
 	text := err.Error()
 	for _, e := range []struct{ has, means string }{

@@ -10,13 +10,13 @@ import (
 	"github.com/clewtrace/clew/storage/versions"
 )
 
-// Run joins the ring, makes this member ACTIVE, and keeps both so until ctx
-// ends. address is where the others reach it, as host:port.
+// Run joins the ring, makes this member ACTIVE, and maintains its membership until ctx ends. address is
+// the host:port at which other members reach it.
 func (r *Ring) Run(ctx context.Context, address string) {
 	r.mu.Lock()
 	r.address = address
 	r.mu.Unlock()
-	// Not waited for: a try to reach a host that is gone cannot be cut short.
+	// Run does not wait for this goroutine, because an attempt to reach a dead host cannot be canceled.
 	go r.join(ctx)
 	ticks := time.NewTicker(r.timing.tick)
 	defer ticks.Stop()
@@ -34,8 +34,8 @@ func (r *Ring) Run(ctx context.Context, address string) {
 	}
 }
 
-// join asks the configured members for the ring, again and again: two halves of a
-// ring that were cut apart for long do not find together by themselves.
+// join contacts the configured members periodically. Without that, two halves of a ring would not merge
+// again after a long partition.
 func (r *Ring) join(ctx context.Context) {
 	for ctx.Err() == nil && len(r.cfg.Join) > 0 {
 		_, err := r.gossip.Join(r.cfg.Join)
@@ -53,7 +53,7 @@ func (r *Ring) join(ctx context.Context) {
 	}
 }
 
-// tick does what time asks for.
+// tick does the periodic work: it sends heartbeats, forgets dead members and refreshes the view.
 func (r *Ring) tick(now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -76,8 +76,8 @@ func (r *Ring) tick(now time.Time) {
 	r.logProblem(now)
 }
 
-// step moves this member on, and speaks up where another has written its
-// record.
+// step advances this member's phase. It also republishes the member's record if another member has
+// overwritten it.
 func (r *Ring) step(now time.Time) {
 	if r.opts.Roles == 0 || r.address == "" || r.phase == hasLeft {
 		return
@@ -85,9 +85,9 @@ func (r *Ring) step(now time.Time) {
 	before := r.phase
 	switch there := r.known[r.cfg.Name]; {
 	case !r.synced && len(r.cfg.Join) > 0:
-		return // its record could win over that of another with its name
+		return // its record could override that of another process with the same name
 	case there != nil && there.State != Left && there.member != r.member && r.isAlive(there, now):
-		// Perhaps this one itself, before a crash that nobody has noticed yet.
+		// This may be a previous run of this process whose crash has not been detected yet.
 		r.phase = nameTaken
 		return
 	case r.phase == notJoined || r.phase == nameTaken:
@@ -103,7 +103,7 @@ func (r *Ring) step(now time.Time) {
 	}
 }
 
-// whyJoining returns why this member takes no work yet, though it is in the ring; empty: it does.
+// whyJoining returns why this member must stay JOINING, or "" if it can become ACTIVE.
 func (r *Ring) whyJoining(now time.Time) string {
 	if r.opts.NotReady != nil {
 		if err := r.opts.NotReady(); err != nil {
@@ -118,8 +118,8 @@ func (r *Ring) whyJoining(now time.Time) string {
 	return ""
 }
 
-// announce gives the record of this member, which is ACTIVE, to each of the others: gossip may
-// take longer, and whoever stops the next process relies on this one.
+// announce sends this member's ACTIVE record directly to every other member. Gossip may be slower, and a
+// rolling restart relies on this member as soon as it stops the next one.
 func (r *Ring) announce(i *Instance) {
 	r.send(context.Background(), (&message{sender: r.member, records: []*Instance{i}}).encode())
 	r.mu.Lock()
@@ -127,8 +127,8 @@ func (r *Ring) announce(i *Instance) {
 	r.announced = true
 }
 
-// Accepted returns why this member has not got its name yet, nil if it has: it is in the ring,
-// and the others had time to object.
+// Accepted returns why this member does not own its name yet. It returns nil once the member is in the
+// ring and the others have had time to object.
 func (r *Ring) Accepted() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -143,7 +143,7 @@ func (r *Ring) Accepted() error {
 
 var errNotYet = errors.New("the ring has not answered yet")
 
-// ownRecord returns the record of this ingester as this run of it wrote it, or nil.
+// ownRecord returns this member's record if the current run of the process wrote it, and otherwise nil.
 func (r *Ring) ownRecord() *Instance {
 	if i := r.known[r.cfg.Name]; i != nil && i.member == r.member {
 		return i
@@ -151,11 +151,11 @@ func (r *Ring) ownRecord() *Instance {
 	return nil
 }
 
-// publish writes the record of this member and gives it to the others.
+// publish writes this member's record and broadcasts it.
 func (r *Ring) publish(now time.Time) *Instance {
 	i := &Instance{
 		Name: r.cfg.Name, Address: r.address, Zone: r.cfg.Zone, State: Joining, Roles: r.opts.Roles, Registered: r.own.Registered, Tokens: r.own.Tokens,
-		Incarnation: r.opts.Incarnation, Reads: versions.Newest(), Topics: allTopics, member: r.member, version: uint64(now.UnixMilli()), // above that of the run before
+		Incarnation: r.opts.Incarnation, Reads: versions.Newest(), Topics: allTopics, member: r.member, version: uint64(now.UnixMilli()), // higher than in the previous run
 	}
 	switch r.phase {
 	case active:
@@ -183,14 +183,13 @@ func (r *Ring) writeTombstone(name string, now time.Time) {
 	r.gossipRecord(t)
 }
 
-// Leave tells the others that this member takes no more work, and gives what
-// they have sent before a moment to arrive; call it before its ports are closed.
-// It returns early if ctx ends. An ingester's tokens are kept for the next start,
-// unless PrepareShutdown was called.
+// Leave tells the other members that this one accepts no more work, and waits briefly for requests that
+// are already in flight. Call it before closing the ports. It returns early if ctx ends. An ingester keeps
+// its tokens for the next start, unless PrepareShutdown was called.
 func (r *Ring) Leave(ctx context.Context) {
 	r.mu.Lock()
 	if r.ownRecord() == nil || r.phase == hasLeft {
-		r.phase = hasLeft // so that it does not enter now
+		r.phase = hasLeft // prevents a late join
 		r.mu.Unlock()
 		return
 	}
@@ -204,7 +203,7 @@ func (r *Ring) Leave(ctx context.Context) {
 	r.refresh(now)
 	r.mu.Unlock()
 	if r.nodes.Load() < 2 {
-		return // nobody is there to be told
+		return // there is no other member to tell
 	}
 	r.send(ctx, b)
 	select {
@@ -213,8 +212,8 @@ func (r *Ring) Leave(ctx context.Context) {
 	}
 }
 
-// LeaveGossip has the others take this member for stopped: no query asks it any more. Call it after
-// Leave, when the others can do without it.
+// LeaveGossip makes the other members treat this one as stopped, so that queries no longer ask it. Call it
+// after Leave, once the others no longer need it.
 func (r *Ring) LeaveGossip() {
 	if err := r.gossip.Leave(leaveTimeout); err != nil {
 		r.log.Debug("the others find out by themselves that this member has stopped", "err", err)
@@ -227,8 +226,8 @@ var ErrNotInRing = errors.New("not in the ring")
 // ErrAlive says that a member is alive.
 var ErrAlive = errors.New("alive")
 
-// PrepareShutdown makes this ingester LEAVING at once, and gives up its place when
-// the process stops. Without a stop it stays so; a start makes it ACTIVE again.
+// PrepareShutdown makes this ingester LEAVING immediately, and makes it give up its place in the ring when
+// the process stops. It stays LEAVING until then. The next start makes it ACTIVE again.
 func (r *Ring) PrepareShutdown() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -244,8 +243,8 @@ func (r *Ring) PrepareShutdown() error {
 	return nil
 }
 
-// Forget removes a member that is gone from the ring, before Config.ForgetAfter
-// does. One that is alive after all comes back by itself.
+// Forget removes a dead member from the ring without waiting for Config.ForgetAfter. A member that turns
+// out to be alive rejoins by itself.
 func (r *Ring) Forget(name string) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()

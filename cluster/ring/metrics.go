@@ -32,7 +32,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 	}
 }
 
-// show sets what follows from a view; name is this ingester's.
+// show updates the gauges from a view. name is this member's name.
 func (m *metrics) show(v *View, name string) {
 	m.members.Reset()
 	m.roles.Reset()

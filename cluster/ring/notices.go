@@ -7,20 +7,20 @@ import (
 	"time"
 )
 
-// Topic is a kind of change in the store that members notify each other of, so that nobody
-// has to look for it again and again. The record of a member has its topics, as one bit each.
+// Topic is a kind of change in the store that members notify each other of, so that they need not poll for
+// it. A member's record lists the topics that it supports, one bit each.
 type Topic uint32
 
-// The kinds, each about a tenant, with the bits that records and messages have.
+// Each topic concerns one tenant. The values are part of the wire format.
 const (
 	LimitsChanged Topic = 1 // limits were set
-	BlocksChanged Topic = 2 // the list of blocks was changed, or is about to be
+	BlocksChanged Topic = 2 // the manifest has changed, or is about to
 )
 
-// allTopics is what this version tells and hears.
+// allTopics is the set of topics that this version sends and receives.
 const allTopics = LimitsChanged | BlocksChanged
 
-// String is the name that metrics have.
+// String returns the topic's label value in metrics.
 func (n Topic) String() string {
 	if n == LimitsChanged {
 		return "limits"
@@ -28,7 +28,8 @@ func (n Topic) String() string {
 	return "blocks"
 }
 
-// publishers are the roles that make such changes, subscribers those that want to know of them.
+// publishers returns the roles that make such changes, and subscribers the roles that need to know of
+// them.
 func (n Topic) publishers() Roles {
 	if n == LimitsChanged {
 		return Frontend
@@ -43,27 +44,27 @@ func (n Topic) subscribers() Roles {
 	return Compactor
 }
 
-// notice says that something of a tenant has changed.
+// notice reports a change for one tenant.
 type notice struct {
 	topic  Topic
 	tenant string
 }
 
-// noticesEvery is how often a member is told of lists of blocks at most. New limits do not
-// wait.
+// noticesEvery is the minimum interval between manifest notices to one member. Notices about limits are
+// sent immediately.
 const noticesEvery = 10 * time.Second
 
-// outbox is what others are still to be told.
+// outbox holds the notices that have not been sent yet.
 type outbox struct {
 	mu          sync.Mutex
-	unaddressed map[notice]bool            // from before this member knew whom to tell
+	unaddressed map[notice]bool            // queued before the recipients were known
 	to          map[string]*pendingNotices // by the name of the member
 }
 
-// pendingNotices is for one member. A tenant is there once, however often it changes.
+// pendingNotices holds the notices for one member. Repeated changes for a tenant collapse into one notice.
 type pendingNotices struct {
 	notices map[notice]bool
-	after   time.Time // not to be sent before, unless there is something urgent
+	after   time.Time // earliest time to send, unless a notice is urgent
 	sending bool
 }
 
@@ -75,8 +76,8 @@ func (l *pendingNotices) due(now time.Time) bool {
 	return !l.sending && len(l.notices) > 0 && (urgent || !now.Before(l.after))
 }
 
-// Notify has all members told that need to know of a change. It does not wait for them. One
-// that is not reached is told later, as long as it is in the ring.
+// Notify queues a notice for every member that subscribes to the topic. It does not wait for delivery.
+// Delivery to an unreachable member is retried as long as that member is in the ring.
 func (r *Ring) Notify(of Topic, tenant string) {
 	r.outbox.mu.Lock()
 	r.outbox.unaddressed[notice{of, tenant}] = true
@@ -86,16 +87,16 @@ func (r *Ring) Notify(of Topic, tenant string) {
 	}
 }
 
-// HearsAll reports whether this member hears of all changes of a kind: it knows the others,
-// and each of them that makes such changes tells of them. Those of earlier versions do not.
-// Who can set limits and is not reached may do so all the same.
+// HearsAll reports whether this member is notified of every change in a topic. It must know all other
+// members, and every publisher among them must send notices, which earlier versions do not. For limits,
+// every publisher must also be reachable, because an unreachable one can still set limits.
 func (r *Ring) HearsAll(of Topic) bool {
 	return r.Complete() && !slices.ContainsFunc(r.View().all, func(m Member) bool {
 		return m.hasRole(of.publishers()) && (m.Topics&of == 0 || of == LimitsChanged && !m.Alive && m.State != Leaving)
 	})
 }
 
-// addressNotices puts notices into the outboxes of those who need them. The caller holds the lock of the outbox.
+// addressNotices assigns the queued notices to their subscribers. The caller holds the outbox lock.
 func (r *Ring) addressNotices(v *View) {
 	for i := range v.all {
 		m := &v.all[i]
@@ -117,7 +118,7 @@ func (r *Ring) addressNotices(v *View) {
 	clear(r.outbox.unaddressed)
 }
 
-// flushOutbox sends what has waited, as this member ends.
+// flushOutbox sends the waiting notices at shutdown.
 func (r *Ring) flushOutbox() {
 	r.outbox.mu.Lock()
 	for _, l := range r.outbox.to {
@@ -148,7 +149,7 @@ func (r *Ring) sendDue(now time.Time) {
 	}
 }
 
-// sendNotices gives notices to a member. What does not reach it waits for the next time.
+// sendNotices sends notices to a member. After a failure they are queued again.
 func (r *Ring) sendNotices(l *pendingNotices, member string, notices map[notice]bool) {
 	m := &message{sender: r.member}
 	for n := range notices {
@@ -179,7 +180,7 @@ func (r *Ring) sendNotices(l *pendingNotices, member string, notices map[notice]
 
 var errGone = errors.New("gossip does not reach it")
 
-// receiveNotices passes notices on to who wants to know. The caller holds no lock.
+// receiveNotices passes notices to Options.OnNotice. The caller must not hold a lock.
 func (r *Ring) receiveNotices(notices []notice) {
 	for _, n := range notices {
 		r.metrics.updates.WithLabelValues(n.topic.String(), "heard").Inc()

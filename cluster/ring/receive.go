@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// receive takes in a message; full is one with all that its sender knows.
+// receive processes a message. full is true if the message holds all of the sender's records.
 func (r *Ring) receive(b []byte, full bool) {
 	m, err := decodeMessage(b)
 	if err != nil {
@@ -21,13 +21,14 @@ func (r *Ring) receive(b []byte, full bool) {
 		return
 	}
 	if m.sender == r.member {
-		return // this one is among those that it was told to join
+		return // ring.join includes this member itself
 	}
 	r.receiveNotices(m.notices)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := r.now()
-	// What the first one tells a new member, the others know already.
+	// The other members already know the records of a new member's first full sync, so do not gossip
+	// those.
 	pass := !full || r.synced
 	r.synced, r.lastMessage = r.synced || full, now
 	for _, i := range m.records {
@@ -54,7 +55,7 @@ func (r *Ring) receive(b []byte, full bool) {
 	}
 }
 
-// memberChanged takes in what memberlist says of a member.
+// memberChanged records a liveness change that memberlist has reported.
 func (r *Ring) memberChanged(member string, alive bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -67,9 +68,9 @@ func (r *Ring) memberChanged(member string, alive bool) {
 	r.refresh(r.now())
 }
 
-// now returns the time. If this process stood still since the last call, as its
-// machine was suspended or it was told to, then what it has not heard meanwhile
-// says nothing of the others: the time does not count for them.
+// now returns the current time. If the process was paused since the last call, for example because its
+// machine was suspended, it could not hear from other members. The pause therefore does not count toward
+// their timeouts.
 func (r *Ring) now() time.Time {
 	now := time.Now()
 	if still := now.Sub(r.lastRun); !r.lastRun.IsZero() && still > r.timing.deadAfter/4 {
@@ -81,13 +82,13 @@ func (r *Ring) now() time.Time {
 	return now
 }
 
-// isAlive reports whether an ingester runs, as far as this member can tell:
-// memberlist reaches its process, and the ring in it goes on.
+// isAlive reports whether a member appears to be running: memberlist reaches its process, and its
+// heartbeats continue.
 func (r *Ring) isAlive(i *Instance, now time.Time) bool {
 	return i.member == r.member || r.alive[i.member] && now.Sub(r.lastSeen[i.Name]) < r.timing.deadAfter
 }
 
-// refresh makes a new view if anything in it has changed, and logs what has.
+// refresh builds a new view if anything has changed, and logs the changes.
 func (r *Ring) refresh(now time.Time) {
 	old := r.view.Load()
 	if r.outdated(old, now) {
@@ -99,8 +100,7 @@ func (r *Ring) refresh(now time.Time) {
 	r.metrics.setLastUpdate(r.lastMessage)
 }
 
-// outdated reports whether v says what is no longer so. A heartbeat alone changes
-// nothing.
+// outdated reports whether v no longer matches the records. A heartbeat alone does not outdate a view.
 func (r *Ring) outdated(v *View, now time.Time) bool {
 	n := 0
 	for _, i := range r.known {
@@ -137,8 +137,8 @@ func (r *Ring) logChanges(old, v *View) {
 	}
 }
 
-// logProblem logs what is wrong once it has been so for a while: starts and
-// restarts pass through problems that are none.
+// logProblem logs a problem once it has lasted for a while. Starts and restarts cause brief problems that
+// are harmless.
 func (r *Ring) logProblem(now time.Time) {
 	p := r.problem()
 	if p.kind != r.problemKind {
@@ -166,9 +166,9 @@ const (
 	fewZones = "zones"
 )
 
-// problem is what keeps the ring from doing its work.
+// problem describes what keeps the ring from working.
 type problem struct {
-	kind, text string // empty: nothing
+	kind, text string // empty if there is no problem
 	refuses    bool   // this process cannot do its work
 }
 

@@ -6,14 +6,13 @@ import (
 	"time"
 )
 
-// records are what a member knows, by the name of the process. Two such sets
-// merge to the newer record of each ingester. Newer is a total order, so that it
-// does not matter in which order members hear of changes, nor how often: what has
-// heard of the same records has the same records.
+// records holds a member's known records, by process name. Merging keeps the newer record of each process.
+// Because newer is a total order, the order and repetition of messages do not matter. Members that have
+// received the same records have the same state.
 type records map[string]*Instance
 
-// newer orders two records of one ingester: by version, then by what they say,
-// then by their heartbeats. Versions are equal only when two members wrote at once.
+// newer compares two records of one process by version, then content, then heartbeats. Versions are equal
+// only if two members wrote at the same time.
 func newer(a, b *Instance) int {
 	if c := cmp.Compare(a.version, b.version); c != 0 {
 		return c
@@ -29,11 +28,11 @@ type change uint8
 
 const (
 	nothing    change = iota
-	stillAlive        // it says the same, but its ingester was alive later
+	stillAlive        // same content, but a later heartbeat
 	changed
 )
 
-// merge takes in one record.
+// merge merges one record.
 func (r records) merge(in *Instance) change {
 	old := r[in.Name]
 	switch {
@@ -48,14 +47,15 @@ func (r records) merge(in *Instance) change {
 	return changed
 }
 
-// heartbeat says that a member runs: its record of that version, with more heartbeats.
+// heartbeat shows that a member is running. It raises the heartbeat count of the member's record with that
+// version.
 type heartbeat struct {
 	name           string
 	version, count uint64
 }
 
-// mergeHeartbeat takes in a sign of life. One for a version that is not here is of no use:
-// the record itself is on its way.
+// mergeHeartbeat merges a heartbeat. It ignores a heartbeat for an unknown version, because the record
+// itself will arrive.
 func (r records) mergeHeartbeat(p heartbeat) change {
 	old := r[p.name]
 	if old == nil || old.version != p.version || old.heartbeats >= p.count {
@@ -67,20 +67,20 @@ func (r records) mergeHeartbeat(p heartbeat) change {
 	return stillAlive
 }
 
-// tombstoneLife is how long the others remember that an ingester has left. One
-// that was cut off for longer brings its record back; then it is forgotten anew.
+// tombstoneLife is how long members keep the tombstone of a member that has left. A member that was
+// partitioned for longer reintroduces the old record, which is then forgotten again.
 const tombstoneLife = time.Hour
 
-// tombstone is the record that ends i.
+// tombstone returns the tombstone that replaces i.
 func (i *Instance) tombstone(now time.Time) *Instance {
 	return &Instance{Name: i.Name, Zone: i.Zone, State: Left, Roles: i.Roles, Registered: i.Registered, Incarnation: i.Incarnation,
 		version: i.version + 1, expires: now.Add(tombstoneLife).Unix()}
 }
 
-// isExpired reports whether nobody needs the tombstone any more.
+// isExpired reports whether i is an expired tombstone.
 func (i *Instance) isExpired(now time.Time) bool { return i.State == Left && i.expires <= now.Unix() }
 
-// dropExpired removes the tombstones that are over.
+// dropExpired removes the expired tombstones.
 func (r records) dropExpired(now time.Time) {
 	for name, i := range r {
 		if i.isExpired(now) {

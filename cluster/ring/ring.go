@@ -16,24 +16,25 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// Options of a member.
+// Options configures a member.
 type Options struct {
-	// Cluster is the ID of the cluster: members of others are not heard.
+	// Cluster is the cluster ID. Messages from other clusters are ignored.
 	Cluster string
 	// ListenHost is the address that the port is opened on.
 	ListenHost string
-	// Roles are those of the process. Without any, the member only looks.
+	// Roles are the roles of the process. A member without roles only observes the ring.
 	Roles Roles
-	// NotReady returns why the member takes no work yet: it stays JOINING until that is nil.
-	// The function may be nil. It is called often, and must not block.
+	// NotReady returns why the member cannot accept work yet. The member stays JOINING until it returns
+	// nil. The function may be nil. It is called often and must not block.
 	NotReady func() error
-	// Replaying reports whether the member should take no work yet if enough others do: it stays
-	// JOINING for up to half a minute then. It may be nil, and is called like Wait.
+	// Replaying reports whether the ingester is replaying its WAL. If enough other ingesters accept spans,
+	// the member then stays JOINING for up to half a minute. The function may be nil, and is called like
+	// NotReady.
 	Replaying func() bool
-	// OnNotice is called with what other members tell: see Tell. It may be nil, and must not
+	// OnNotice is called for each notice from another member. See Notify. It may be nil, and must not
 	// block.
 	OnNotice func(of Topic, tenant string)
-	// Incarnation is that of an ingester's data directory.
+	// Incarnation identifies an ingester's data directory.
 	Incarnation []byte
 	// Disk and Dir are where the ingester keeps its tokens.
 	Disk       vfs.FS
@@ -42,7 +43,7 @@ type Options struct {
 	Registerer prometheus.Registerer // may be nil
 }
 
-// Ring is a member of the ring. Its methods may be called at the same time.
+// Ring is a member of the ring. It is safe for concurrent use.
 type Ring struct {
 	cfg       Config
 	opts      Options
@@ -52,7 +53,7 @@ type Ring struct {
 	member    string // this run of the process
 	gossip    *memberlist.Memberlist
 	queue     memberlist.TransmitLimitedQueue
-	sends     sync.WaitGroup // records that go over TCP
+	sends     sync.WaitGroup // TCP sends in flight
 	closeOnce func() error   // close, once
 	view      atomic.Pointer[View]
 	nodes     atomic.Int64 // members that memberlist knows to be alive
@@ -65,53 +66,52 @@ type Ring struct {
 	alive         map[string]bool      // members, by memberlist's name
 	lastSeen      map[string]time.Time // by member: when it was last known to run
 	lastRun       time.Time            // when this process was last known to run
-	synced        bool                 // another member has told what it knows
+	synced        bool                 // a full sync from another member has arrived
 	opened        time.Time
-	lastMessage   time.Time // when another member was last heard of
+	lastMessage   time.Time // when the last message from another member arrived
 	phase         phase     // of this member
 	joiningSince  time.Time // of JOINING
 	activeSince   time.Time
 	announced     bool      // the others have been told that this member is ACTIVE
-	joinErr       error     // of the last try
-	problemKind   string    // of the problem that there is
-	problemSince  time.Time // since when
-	loggedProblem string    // kind of the one that was logged last
-	wasComplete   bool      // there was a time without any
+	joinErr       error     // error of the last attempt to join
+	problemKind   string    // kind of the current problem
+	problemSince  time.Time // when the current problem began
+	loggedProblem string    // kind of the last logged problem
+	wasComplete   bool      // the ring has been free of problems at some time
 }
 
-// phase is what this member wants to be.
+// phase is this member's own lifecycle state.
 type phase uint8
 
 const (
-	notJoined      phase = iota // says nothing of itself
-	joining                     // is JOINING, until others had time to object
-	active                      // is ACTIVE
-	leaving                     // is LEAVING, and comes back
-	leavingForGood              // is LEAVING, and will leave for good
-	hasLeft                     // has said LEFT
+	notJoined      phase = iota // has published no record
+	joining                     // JOINING, until the others have had time to object
+	active                      // ACTIVE
+	leaving                     // LEAVING for a restart
+	leavingForGood              // LEAVING permanently
+	hasLeft                     // has published LEFT
 	nameTaken                   // another member has its name
 )
 
-// timing is how fast a member does things. All are of its own clock.
+// timing holds a member's intervals and timeouts. All are measured on its own clock.
 type timing struct {
-	tick          time.Duration // between two looks at itself and the others
-	heartbeat     time.Duration // between two signs of life
-	announceFor   time.Duration // until all others know that one is ACTIVE, when they were told
-	maxReplayWait time.Duration // JOINING, while enough others take work
-	deadAfter     time.Duration // without any, an ingester is dead, whatever memberlist says
-	joinFor       time.Duration // JOINING
-	logAfter      time.Duration // before a problem is logged
-	logAfterStart time.Duration // before it is logged that there are too few ingesters, if there never were enough
-	leaveDelay    time.Duration // between saying that one leaves and closing the ports
-	rejoinEvery   time.Duration // between two tries to join those of the configuration
-	syncEvery     time.Duration // between two exchanges of all records with one other
+	tick          time.Duration // interval of the periodic checks
+	heartbeat     time.Duration // interval of heartbeats
+	announceFor   time.Duration // time allowed for all members to learn of an announced ACTIVE state
+	maxReplayWait time.Duration // longest time in JOINING during replay, if enough others accept spans
+	deadAfter     time.Duration // time without heartbeats after which a member is dead, whatever memberlist says
+	joinFor       time.Duration // minimum time in JOINING
+	logAfter      time.Duration // delay before a problem is logged
+	logAfterStart time.Duration // delay before too few ingesters are logged, if there never were enough
+	leaveDelay    time.Duration // delay between announcing a leave and closing the ports
+	rejoinEvery   time.Duration // interval of attempts to join the configured members
+	syncEvery     time.Duration // interval of full syncs with one other member
 }
 
 // defaultTiming is slow enough to cost nothing, and finds a dead member in about 2 s.
 var defaultTiming = timing{tick: 500 * time.Millisecond, heartbeat: 5 * time.Second, deadAfter: time.Minute, joinFor: time.Second, announceFor: time.Second, maxReplayWait: 30 * time.Second, logAfter: 3 * time.Second, logAfterStart: time.Minute, leaveDelay: 200 * time.Millisecond, rejoinEvery: 30 * time.Second, syncEvery: 10 * time.Second}
 
-// Open opens the port of gossip. The ring is joined by Run. Close the member when
-// it is no longer needed.
+// Open opens the gossip port. Call Run to join the ring, and Close when the member is no longer needed.
 func Open(cfg Config, opts Options) (*Ring, error) {
 	r, conf, err := newRing(cfg, opts, defaultTiming)
 	if err != nil {
@@ -123,7 +123,7 @@ func Open(cfg Config, opts Options) (*Ring, error) {
 	return r, nil
 }
 
-// newRing returns a member whose port is not open yet, and what opens it.
+// newRing returns a member whose port is not open yet, and the memberlist configuration that opens it.
 func newRing(cfg Config, opts Options, pace timing) (*Ring, *memberlist.Config, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, nil, err
@@ -167,8 +167,8 @@ func (r *Ring) listen(conf *memberlist.Config) (err error) {
 	return nil
 }
 
-// Close ends the gossip; closing twice is allowed. Others take an ingester that
-// has not said Leave for dead, and find out at once.
+// Close stops gossiping, and may be called twice. If the ingester has not called Leave, the other members
+// immediately consider it dead.
 func (r *Ring) Close() error { return r.closeOnce() }
 
 func (r *Ring) close() error {
@@ -184,14 +184,14 @@ func (r *Ring) close() error {
 // View returns the ring as it is known now.
 func (r *Ring) View() *View { return r.view.Load() }
 
-// Complete reports whether this member knows all others: one of them has told it whom it
-// knows. A member that was told to join nobody may have been there before, and waits until
-// the others have tried to find it again.
+// Complete reports whether this member knows all other members, which it does after a full sync. A member
+// with an empty ring.join may have been in a ring before, so it waits until the others have had time to
+// contact it again.
 func (r *Ring) Complete() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.synced || len(r.cfg.Join) == 0 && time.Since(r.opened) > 2*r.timing.rejoinEvery
 }
 
-// Address is the host and port of gossip that other members use.
+// Address returns the gossip host and port that other members use.
 func (r *Ring) Address() string { return r.gossip.LocalNode().Address() }

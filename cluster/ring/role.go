@@ -6,23 +6,23 @@ import (
 	"strings"
 )
 
-// Roles are what a process does, as one bit each. A bit that only a newer version
-// knows is passed on.
+// Roles is a bit set of the components that a process runs. Bits from newer versions are forwarded
+// unchanged.
 type Roles uint32
 
-// The roles of a cluster, with the bits that records have.
+// The roles in a cluster. The values are part of the wire format.
 const (
-	Distributor Roles = 1  // takes spans from clients, and hands them to ingesters
+	Distributor Roles = 1  // receives spans from clients and sends them to ingesters
 	Ingester    Roles = 2  // makes spans durable, and builds blocks
 	Frontend    Roles = 4  // answers clients' queries, with the help of queriers
 	Querier     Roles = 8  // reads blocks, and asks ingesters
 	Compactor   Roles = 16 // merges blocks
-	Gateway     Roles = 32 // lets clients in who may; it needs no ring
+	Gateway     Roles = 32 // authenticates and authorizes clients; needs no ring
 )
 
 var roleNames = []string{"distributor", "ingester", "frontend", "querier", "compactor", "gateway"}
 
-// String has the names, with commas between them.
+// String returns the comma-separated role names.
 func (r Roles) String() string {
 	var names []string
 	for i, name := range roleNames {
@@ -36,11 +36,11 @@ func (r Roles) String() string {
 	return strings.Join(names, ",")
 }
 
-// OnlyTakeSpans reports whether a process is of no use to clients when no spans can be written.
-// One with an ingester is needed for others to write some, and a frontend answers queries.
+// OnlyTakeSpans reports whether a process is useless to clients when no spans can be written. That is not
+// true of an ingester, which others need in order to write, or of a frontend, which still answers queries.
 func (r Roles) OnlyTakeSpans() bool { return r&Distributor != 0 && r&(Ingester|Frontend) == 0 }
 
-// Names are the names of the roles, each alone.
+// Names returns the name of each role.
 func (r Roles) Names() []string {
 	if r == 0 {
 		return []string{}
@@ -48,12 +48,11 @@ func (r Roles) Names() []string {
 	return strings.Split(r.String(), ",")
 }
 
-// hasRole reports whether the process has one of some roles. A record of a version
-// that knew no roles is that of an ingester.
+// hasRole reports whether the process has any of the given roles. A record without roles comes from an
+// older version, and is an ingester.
 func (i *Instance) hasRole(r Roles) bool { return i.Roles&r != 0 || i.Roles == 0 && r&Ingester != 0 }
 
-// With returns the live members that have one of some roles and are ACTIVE, by
-// name.
+// With returns the live, ACTIVE members that have any of the given roles, sorted by name.
 func (v *View) With(r Roles) []*Instance {
 	var out []*Instance
 	for i := range v.all {
@@ -64,9 +63,9 @@ func (v *View) With(r Roles) []*Instance {
 	return out
 }
 
-// First returns the name of the live member with one of some roles that work of a name
-// falls to; empty if there is none. When a member comes or goes, only work that falls to
-// it changes hands.
+// First returns the name of the live member with any of the given roles that should run the named work, or
+// "" if there is none. It uses rendezvous hashing, so when a member joins or leaves, only that member's
+// work moves.
 func (v *View) First(r Roles, work string) (name string) {
 	most := uint64(0)
 	for _, i := range v.With(r) {

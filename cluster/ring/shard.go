@@ -7,14 +7,14 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// Shard returns the view for a tenant that has size ingesters to itself and some
-// others: a tenant that overloads its own leaves most others alone. They are
-// spread evenly over the zones, so size is rounded up to a multiple of their
-// number; it should not be below the replication factor. 0 is all of them.
+// Shard returns a view that restricts a tenant to size ingesters (shuffle sharding), so that a tenant that
+// overloads its ingesters affects few other tenants. The ingesters are spread evenly across zones, so size
+// is rounded up to a multiple of the number of zones. size should not be below the replication factor, and
+// 0 means all ingesters.
 //
-// Which ones is the same on every member. When an ingester comes or goes, at most
-// one of its zone changes. Making a shard takes microseconds, and Owners less than
-// one: keep it as long as the view.
+// Every member computes the same shard. When an ingester joins or leaves, at most one ingester in its zone
+// changes. Building a shard takes microseconds and Owners takes less than one, so cache the shard as long
+// as the view is current.
 func (v *View) Shard(tenant string, size int) *View {
 	if size <= 0 || size >= len(v.writable) {
 		return v
@@ -33,8 +33,7 @@ func (v *View) Shard(tenant string, size int) *View {
 	return out
 }
 
-// first returns the n elements with the highest weight. One more element takes
-// the place of at most one.
+// first returns the n elements with the highest weight. Adding an element displaces at most one of them.
 func first[T any](all []T, n int, weight func(T) uint64) []T {
 	if len(all) <= n {
 		return all
@@ -55,7 +54,7 @@ func first[T any](all []T, n int, weight func(T) uint64) []T {
 	return out
 }
 
-// weight is a hash of some strings, with their borders.
+// weight hashes some strings, including the boundaries between them.
 func weight(parts ...string) uint64 {
 	var h xxhash.Digest
 	h.Reset()

@@ -5,29 +5,29 @@ import (
 	"time"
 )
 
-// Status is the ring for people and programs.
+// Status describes the ring for status pages and the JSON API.
 type Status struct {
 	Name              string         `json:"name"` // of this member
 	Cluster           string         `json:"cluster"`
-	Address           string         `json:"address"` // of gossip
+	Address           string         `json:"address"` // gossip address
 	ReplicationFactor int            `json:"replication_factor"`
 	Problem           string         `json:"problem"` // empty if there is none
 	Refuses           bool           `json:"refuses"` // this process cannot do its work
 	Members           []MemberStatus `json:"members"`
 }
 
-// MemberStatus is one process.
+// MemberStatus describes one process.
 type MemberStatus struct {
 	Name        string    `json:"name"`
 	Roles       []string  `json:"roles"`
 	Address     string    `json:"address"`
 	Zone        string    `json:"zone"`
-	State       string    `json:"state"`     // as it says itself
-	Condition   string    `json:"condition"` // the same, or stopped or dead
-	Share       float64   `json:"share"`     // of all traces
+	State       string    `json:"state"`     // as reported by the member
+	Condition   string    `json:"condition"` // State, or "stopped" or "dead"
+	Share       float64   `json:"share"`     // fraction of all traces that it builds
 	Tokens      int       `json:"tokens"`
 	Registered  time.Time `json:"registered"`
-	Heard       float64   `json:"heard_seconds"` // since its last sign of life
+	Heard       float64   `json:"heard_seconds"` // seconds since its last heartbeat
 	Incarnation string    `json:"incarnation"`   // in hexadecimal
 }
 
@@ -47,10 +47,10 @@ func (r *Ring) Status() Status {
 	return out
 }
 
-// Ready says in words what is wrong with the ring, and reports whether this process
-// can do its work: whether it is in the ring, and the others have heard of it, as who restarts
-// one process after the other goes on to the next when this says so. A distributor that is
-// nothing else also needs ingesters that take spans.
+// Ready describes the ring's problem, if any, and reports whether this process can do its work. The
+// process must be in the ring and known to the other members, because a rolling restart moves on to the
+// next process as soon as this one is ready. A process that is only a distributor also needs ingesters
+// that accept spans.
 func (r *Ring) Ready() (problem string, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

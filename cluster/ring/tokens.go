@@ -17,8 +17,8 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// Token is the place of a trace on the ring. All members must agree on it, or the
-// spans of a trace go to several builders, which costs queries time and nothing else.
+// Token returns the position of a trace on the ring. If members disagree on it, the spans of a trace go to
+// several builders, which slows queries but is otherwise harmless.
 func Token(of tenant.ID, id trace.ID) uint32 {
 	var b [8 + len(id)]byte
 	binary.LittleEndian.PutUint64(b[:], xxhash.Sum64String(string(of)))
@@ -29,8 +29,8 @@ func Token(of tenant.ID, id trace.ID) uint32 {
 // tokensEach is how many tokens an ingester has on the ring.
 const tokensEach = 128
 
-// newTokens returns n tokens: one at random in each of n equal parts of the ring,
-// so that they are ascending and differ.
+// newTokens returns n distinct, ascending tokens. It picks one at random in each of n equal parts of the
+// ring.
 func newTokens(rng *rand.Rand, n int) []uint32 {
 	out := make([]uint32, n)
 	for i := range out {
@@ -40,8 +40,8 @@ func newTokens(rng *rand.Rand, n int) []uint32 {
 	return out
 }
 
-// ownTokens is what an ingester keeps on its disk, so that it has the same tokens
-// after a restart. Losing it moves traces to other ingesters, and loses nothing.
+// ownTokens is stored on an ingester's disk, so that it keeps its tokens across restarts. Losing the file
+// moves traces to other ingesters, but loses no data.
 type ownTokens struct {
 	Registered time.Time `json:"registered"`
 	Tokens     []uint32  `json:"tokens"`
@@ -49,8 +49,8 @@ type ownTokens struct {
 
 const tokensFile, tokensTemp = "ring.json", "ring.tmp"
 
-// loadTokens reads the place of an ingester from dir, or makes one. A file that
-// cannot be read is replaced, and problem says why.
+// loadTokens reads an ingester's tokens from dir, or generates them. It replaces an unreadable file, and
+// returns the read error as problem.
 func loadTokens(disk vfs.FS, dir string, rng *rand.Rand, now time.Time) (p *ownTokens, problem, err error) {
 	p, err = readTokens(disk, path.Join(dir, tokensFile))
 	if err == nil {
@@ -93,7 +93,7 @@ func readTokens(disk vfs.FS, name string) (*ownTokens, error) {
 	return p, nil
 }
 
-// write puts p in the place of what was there, at once and durably.
+// write replaces the token file atomically and durably.
 func (p *ownTokens) write(disk vfs.FS, dir string) error {
 	b, err := json.Marshal(p)
 	if err != nil {

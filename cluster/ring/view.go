@@ -9,40 +9,39 @@ import (
 	"strings"
 )
 
-// View is the ring as one member saw it at one moment. It does not change.
+// View is an immutable snapshot of the ring as one member saw it.
 type View struct {
-	all         []Member // without those that have left: the ingesters by name, then the others
-	members     []Member // of all, the ingesters
-	tokens      []uint32 // of the members that take spans, ascending
-	tokenOwners []uint32 // of each token: index in members
-	lookup      lookup   // of tokens
-	owners      []owners // of each member, as the builder; nil if it is not taken
-	writable    []uint32 // members that sets has: those that take spans, by name
+	all         []Member // members that have not left: ingesters sorted by name, then the others
+	members     []Member // the ingesters in all
+	tokens      []uint32 // tokens of the writable members, ascending
+	tokenOwners []uint32 // for each token, an index into members
+	lookup      lookup   // index over tokens
+	owners      []owners // for each member, its owner lists as a builder; nil if it receives no spans
+	writable    []uint32 // indexes of the members that receive spans, sorted by name
 }
 
 // Member is a process in a view.
 type Member struct {
 	*Instance
 	Alive bool
-	Share float64 // of all traces: those that it builds blocks of
+	Share float64 // fraction of all traces that it builds
 }
 
 // isWritable reports whether the member gets new spans.
 func (m *Member) isWritable() bool { return m.Alive && m.State == Active }
 
-// variants is the number of lists of followers that a builder has. More would
-// spread the load of a dead builder further, and cut pushes into more portions.
+// variants is the number of follower lists per builder. More lists would spread a dead builder's load more
+// widely, but would split pushes into more portions.
 const variants = 2
 
-// owners are the owners of the traces that one ingester builds: itself, then its
-// followers, each in another zone.
+// owners holds the owner lists for the traces that one ingester builds. Each list has the builder and then
+// its followers, all in different zones.
 type owners [variants][]*Instance
 
-// maxOwners is the highest replication factor that there is.
+// maxOwners is the maximum replication factor.
 const maxOwners = 7
 
-// NewView returns the view of some ingesters, each with a name of its own, without
-// gossip: for tests and simulations.
+// NewView builds a view of uniquely named ingesters without gossip, for tests and simulations.
 func NewView(instances []*Instance, alive func(*Instance) bool) *View {
 	known := records{}
 	for _, i := range instances {
@@ -51,7 +50,7 @@ func NewView(instances []*Instance, alive func(*Instance) bool) *View {
 	return newView(known, alive)
 }
 
-// newView builds the view of what records say and alive knows.
+// newView builds a view from records and a liveness function.
 func newView(known records, alive func(*Instance) bool) *View {
 	v := &View{}
 	var others []Member
@@ -77,7 +76,7 @@ func newView(known records, alive func(*Instance) bool) *View {
 	}
 	slices.Sort(pairs)
 	for _, p := range pairs {
-		// A token that two have is that of the first by name, everywhere.
+		// If two members have the same token, the first by name gets it, on every member.
 		if t := uint32(p >> 32); len(v.tokens) == 0 || v.tokens[len(v.tokens)-1] != t {
 			v.tokens, v.tokenOwners = append(v.tokens, t), append(v.tokenOwners, uint32(p))
 		}
@@ -96,28 +95,25 @@ func newView(known records, alive func(*Instance) bool) *View {
 	return v
 }
 
-// Members returns the ingesters of the ring by name, without those that have
-// left. The slice is the view's.
+// Members returns the ingesters that have not left, sorted by name. The caller must not modify the slice.
 func (v *View) Members() []Member { return v.members }
 
-// All returns the processes of all roles, likewise: first the ingesters, then the
-// others.
+// All is like Members, but returns the processes of all roles. Ingesters come first.
 func (v *View) All() []Member { return v.all }
 
-// Owners returns the ingesters that take the spans of a trace, each in another
-// zone. The first one builds the blocks: it is the next on the ring that takes
-// spans. The others follow from it and from token mod 2, so that the traces of a
-// push go to few sets of ingesters.
+// Owners returns the ingesters that receive the spans of a trace, each in a different zone. The first is
+// the builder, which is the next writable ingester on the ring. The followers depend only on the builder
+// and on token mod 2, so that the traces of a push go to few sets of ingesters.
 //
-// With less than rf zones there are less owners. Less than a quorum, rf/2+1, are
-// an error that says why. The slice is the view's. rf is at most 7.
+// With fewer than rf zones there are fewer owners. If there are fewer than a quorum (rf/2+1), Owners
+// returns an error that explains why. rf is at most 7. The caller must not modify the slice.
 func (v *View) Owners(token uint32, rf int) ([]*Instance, error) {
 	if len(v.writable) == 0 {
 		return nil, v.tooFew(0, rf)
 	}
 	at := v.after(token)
 	set := &v.owners[v.tokenOwners[at]]
-	for set[0] == nil { // left out of the shard
+	for set[0] == nil { // not in the shard
 		if at++; at == len(v.tokenOwners) {
 			at = 0
 		}
@@ -133,9 +129,9 @@ func (v *View) Owners(token uint32, rf int) ([]*Instance, error) {
 	return out, nil
 }
 
-// lookup finds tokens without a binary search, which misses the cache and the
-// branch predictor at each step: the ring is cut into about as many equal parts as
-// there are tokens, and starts has the first token of each.
+// lookup finds tokens without a binary search, which would cause a cache miss and a branch misprediction
+// at each step. It divides the ring into about as many equal parts as there are tokens. starts holds the
+// index of the first token in each part.
 type lookup struct {
 	shift  int
 	starts []uint32
@@ -154,7 +150,7 @@ func newLookup(tokens []uint32) lookup {
 	return l
 }
 
-// after returns the index of the first token above t, or 0 behind the last.
+// after returns the index of the first token above t. It wraps around to 0.
 func (v *View) after(t uint32) int {
 	at := int(v.lookup.starts[uint64(t)>>v.lookup.shift])
 	for at < len(v.tokens) && v.tokens[at] <= t {
@@ -169,7 +165,7 @@ func (v *View) after(t uint32) int {
 // quorum is how many of rf owners must have a span before it is acknowledged.
 func quorum(rf int) int { return rf/2 + 1 }
 
-// zone is what fails together: those of a name, or one ingester without any.
+// zone is a failure domain: either a named zone, or a single ingester that has no zone.
 type zone struct{ name, single string }
 
 func (i *Instance) zone() zone {
@@ -183,8 +179,7 @@ func compareZones(a, b zone) int {
 	return cmp.Or(cmp.Compare(a.name, b.name), cmp.Compare(a.single, b.single))
 }
 
-// byZone returns some members by their zones, and the zones in order. Members
-// keep their order.
+// byZone groups members by zone, preserving their order, and also returns the sorted zones.
 func (v *View) byZone(members []uint32) (map[zone][]uint32, []zone) {
 	in := map[zone][]uint32{}
 	for _, m := range members {
@@ -194,11 +189,10 @@ func (v *View) byZone(members []uint32) (map[zone][]uint32, []zone) {
 	return in, slices.SortedFunc(maps.Keys(in), compareZones)
 }
 
-// ownersOf makes the lists of owners among some members. The followers of the
-// builder that is the nth of its zone are the nth of the others', or the one
-// after it: where zones are equal, so is what their members follow. The second
-// list goes through the zones backwards, so that the first follower, which builds
-// where the builder is silent, is another one.
+// ownersOf builds the owner lists for some members. The nth builder of a zone is followed by the nth
+// ingester of each other zone, or by the one after it in the second list. With zones of equal size, all
+// ingesters therefore get the same follower load. The second list visits the zones in reverse, so that it
+// has a different first follower, which is the one that takes over from a silent builder.
 func (v *View) ownersOf(members []uint32) []owners {
 	sets := make([]owners, len(v.members))
 	in, zones := v.byZone(members)
@@ -224,13 +218,13 @@ func (v *View) ownersOf(members []uint32) []owners {
 	return sets
 }
 
-// tooFew says why there is no quorum.
+// tooFew returns the error for a missing quorum.
 func (v *View) tooFew(found, rf int) error {
 	return fmt.Errorf("%d ingesters in different zones must take a span (ring.replication_factor is %d), and there are %d: %s%s", quorum(rf), rf, found, v.describe(), v.remedy(rf))
 }
 
-// remedy says what to do if there are too few zones for the replicas of a span even when all
-// ingesters of the ring are there; else nothing.
+// remedy returns advice if there would be too few zones for the replicas even with all of the ring's
+// ingesters up. Otherwise it returns "".
 func (v *View) remedy(rf int) string {
 	zones := map[zone]bool{}
 	for i := range v.members {
@@ -242,12 +236,12 @@ func (v *View) remedy(rf int) string {
 	return ""
 }
 
-// describe says who is in the ring, by zone and state.
+// describe summarizes the ring's ingesters by zone and state.
 func (v *View) describe() string {
 	if len(v.members) == 0 {
 		return "the ring is empty"
 	}
-	const most = 8 // zones that are named
+	const most = 8 // maximum number of zones to list
 	counts := map[zone]map[string]int{}
 	for i := range v.members {
 		m := &v.members[i]
@@ -275,7 +269,7 @@ func (v *View) describe() string {
 	return strings.Join(parts, "; ")
 }
 
-// Condition is the state of the member, or what became of it without a word.
+// Condition returns the member's state if it is alive, and otherwise "stopped" or "dead".
 func (m *Member) Condition() string {
 	if m.Alive {
 		return m.State.String()

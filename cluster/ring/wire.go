@@ -11,8 +11,8 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// A message is in protobuf, so that newer versions can add fields. Fields that a
-// member does not know are kept and passed on: a record stays whole on its way
+// message is encoded as protobuf, so that newer versions can add fields. A member keeps and
+// forwards unknown fields, so a record stays intact when it passes
 // through older members.
 //
 //	message Message {
@@ -38,7 +38,7 @@ type message struct {
 	records    []*Instance
 	heartbeats []heartbeat
 	notices    []notice
-	refused    []error // of records that could not be used
+	refused    []error // errors for records that could not be used
 }
 
 const (
@@ -64,9 +64,8 @@ func appendNumber(b []byte, field protowire.Number, v uint64) []byte {
 	return protowire.AppendVarint(protowire.AppendTag(b, field, protowire.VarintType), v)
 }
 
-// appendContent appends a record without its heartbeats. Equal records have equal
-// bytes, also among versions: fields are in the order of their numbers, and those
-// of newer versions come last.
+// appendContent appends a record without its heartbeat count. Equal records encode to equal bytes, even
+// across versions, because fields are in numeric order and fields from newer versions come last.
 func appendContent(b []byte, i *Instance) []byte {
 	b = appendText(b, fieldName, i.Name)
 	b = appendText(b, fieldAddress, i.Address)
@@ -106,7 +105,7 @@ func (m *message) encode() []byte {
 	return b
 }
 
-// field is one field of a message: text or number has its value.
+// field is one field of a message. Its value is in text or number.
 type field struct {
 	num    protowire.Number
 	typ    protowire.Type
@@ -143,8 +142,8 @@ func eachField(b []byte, fn func(field) error) error {
 	return nil
 }
 
-// decodeMessage reads a message. What it returns does not refer to b. A record
-// that cannot be used is left out alone: a newer version may have allowed it.
+// decodeMessage decodes a message. The result does not refer to b. An invalid record is skipped without
+// failing the message, because it may be valid in a newer version.
 func decodeMessage(b []byte) (*message, error) {
 	m := &message{}
 	err := eachField(b, func(f field) error {
@@ -166,7 +165,7 @@ func decodeMessage(b []byte) (*message, error) {
 		case f.num == fieldNotice && f.typ == protowire.BytesType:
 			if n, err := decodeNotice(f.text); err != nil {
 				m.refused = append(m.refused, err)
-			} else if n.topic == LimitsChanged || n.topic == BlocksChanged { // others are of newer versions
+			} else if n.topic == LimitsChanged || n.topic == BlocksChanged { // other topics are from newer versions
 				m.notices = append(m.notices, n)
 			}
 		}
@@ -212,7 +211,7 @@ func decodeHeartbeat(b []byte) (p heartbeat, err error) {
 	return p, err
 }
 
-// types of the known fields of a record.
+// recordTypes holds the wire types of a record's known fields.
 var recordTypes = map[protowire.Number]protowire.Type{
 	fieldName: protowire.BytesType, fieldAddress: protowire.BytesType, fieldZone: protowire.BytesType, fieldState: protowire.VarintType,
 	fieldRegistered: protowire.VarintType, fieldTokens: protowire.BytesType, fieldIncarnation: protowire.BytesType, fieldMember: protowire.BytesType,
@@ -220,7 +219,7 @@ var recordTypes = map[protowire.Number]protowire.Type{
 	fieldReadsRPC: protowire.VarintType, fieldReadsLog: protowire.VarintType, fieldReadsBlock: protowire.VarintType, fieldTopics: protowire.VarintType,
 }
 
-// latest is the last point in time that a record can name: the year 9999.
+// latest is the latest time that a record can hold, in the year 9999.
 const latest = 253402300799
 
 func decodeInstance(b []byte) (*Instance, error) {

@@ -13,23 +13,23 @@ import (
 	"github.com/clewtrace/clew/storage/versions"
 )
 
-// Join puts an ingester into the roster, or finds it there. Other incarnations of its
-// name are lost from then on. If it is Joining, it waits before it Serves.
+// Join adds an ingester to the roster, unless it is already there, and marks other incarnations of its
+// name as lost. If the entry is Joining, the ingester must wait before it calls Serve.
 func (r *Roster) Join(ctx context.Context, id portion.Identity, zone string) (*List, error) {
 	return r.change(ctx, "put "+id.String()+" into", withEntry(Entry{Identity: id, Zone: zone, State: Joining, Reads: versions.Newest()}))
 }
 
-// Serve is Join for an ingester that may take spans.
+// Serve is like Join, for an ingester that may now accept spans.
 func (r *Roster) Serve(ctx context.Context, id portion.Identity, zone string) (*List, error) {
 	return r.change(ctx, "let "+id.String()+" serve in", withEntry(Entry{Identity: id, Zone: zone, State: Serving, Reads: versions.Newest()}))
 }
 
-// MarkLeaving says that an ingester takes no new spans.
+// MarkLeaving records that an ingester accepts no new spans.
 func (r *Roster) MarkLeaving(ctx context.Context, id portion.Identity) (*List, error) {
 	return r.change(ctx, "let "+id.String()+" leave", withState(id, Leaving))
 }
 
-// MarkLost says that an incarnation may lack spans that it had.
+// MarkLost records that an incarnation may have lost spans.
 func (r *Roster) MarkLost(ctx context.Context, id portion.Identity) (*List, error) {
 	return r.change(ctx, "mark "+id.String()+" as lost in", withState(id, Lost))
 }
@@ -39,26 +39,26 @@ func (r *Roster) SetPosition(ctx context.Context, id portion.Identity, position 
 	return r.change(ctx, "record the WAL position of "+id.String()+" in", withPosition(id, position))
 }
 
-// Remove takes an incarnation out of the roster: nobody needs anything of it.
+// Remove removes an incarnation whose data is no longer needed.
 func (r *Roster) Remove(ctx context.Context, id portion.Identity) (*List, error) {
 	return r.change(ctx, "take "+id.String()+" out of", withoutEntry(id))
 }
 
-// Clear says that nothing which an ingester has, or will take, names one that was lost in
-// a version or before. The lost of whom all others say that are gone, unless as many disks
-// were lost with theirs as acknowledge a span: that is the quorum.
+// Clear records that no current or future portion of an ingester names an ingester that was lost in the
+// given version or earlier. A lost ingester is removed once all others have confirmed this. It stays if
+// the number of disks that were lost together reaches the quorum.
 func (r *Roster) Clear(ctx context.Context, id portion.Identity, version uint64, quorum int) (*List, error) {
 	return r.change(ctx, "clear "+id.String()+" in", withCleared(id, version, quorum))
 }
 
-// GiveUp takes those of a name out that are lost, or not alive, and returns them. What only
-// they had is given up with them: answers do not say any more that it is missing. Nor do they
-// because of others that were lost with them.
+// GiveUp removes and returns the lost or dead incarnations of a name. This accepts the loss of any spans
+// that only they had. Query results no longer report those spans as missing, either for them or for
+// ingesters that were lost together with them.
 func (r *Roster) GiveUp(ctx context.Context, name string, alive func(portion.Identity) bool, quorum int) (gone []portion.Identity, err error) {
 	_, err = r.change(ctx, "give up "+name+" in", func(list []Entry) []Entry {
 		list = slices.DeleteFunc(list, func(e Entry) bool {
 			given := e.Name == name && (e.State == Lost || !alive(e.Identity))
-			if given && !slices.Contains(gone, e.Identity) { // it may be tried more than once
+			if given && !slices.Contains(gone, e.Identity) { // the change may be retried
 				gone = append(gone, e.Identity)
 			}
 			return given
@@ -69,13 +69,13 @@ func (r *Roster) GiveUp(ctx context.Context, name string, alive func(portion.Ide
 	return gone, err
 }
 
-// Expire takes those out that were lost before a time: nobody keeps spans that are so old.
+// Expire removes the ingesters that were lost before the given time, because their spans are past
+// retention.
 func (r *Roster) Expire(ctx context.Context, before time.Time) (*List, error) {
 	return r.change(ctx, "take those out that were lost before "+before.UTC().Format(time.RFC3339)+" of", withoutExpired(before))
 }
 
-// lastWritten returns the newest list that there is a trace of: the copy, or the one that this
-// process knows.
+// lastWritten returns the newer of the roster's backup copy and the version that this process knows.
 func (r *Roster) lastWritten(ctx context.Context, known *List) *List {
 	raw, _, err := r.store.Read(ctx, CopyKey, "")
 	if errors.Is(err, backend.ErrNotFound) { // older versions write none
@@ -95,11 +95,11 @@ func (r *Roster) lastWritten(ctx context.Context, known *List) *List {
 	return l
 }
 
-// maxSwaps is how often a change is tried while others make theirs.
+// maxSwaps is how many times a change is attempted when it conflicts with other changes.
 const maxSwaps = 50
 
-// change replaces the list by a changed one. Changes are such that making one twice is
-// making it once: after an error nobody needs to know whether it was made.
+// change applies fn to the roster with a compare-and-swap. Changes are idempotent, so after an error it
+// does not matter whether the change was made.
 func (r *Roster) change(ctx context.Context, what string, fn func([]Entry) []Entry) (*List, error) {
 	if r.store == nil {
 		return r.list, nil
@@ -126,10 +126,10 @@ func (r *Roster) change(ctx context.Context, what string, fn func([]Entry) []Ent
 		r.mu.Lock()
 		old, tag, newest := r.list, r.tag, r.newest
 		r.mu.Unlock()
-		anew := err != nil // unless another one has done so meanwhile
-		if anew || old.Version == 0 {
+		recreate := err != nil // recreate the roster, unless another process has done so meanwhile
+		if recreate || old.Version == 0 {
 			last := r.lastWritten(ctx, old)
-			anew = anew || last.Version > 0 // it vanished before this process began
+			recreate = recreate || last.Version > 0 // the roster disappeared before this process started
 			old, tag = last, ""
 		}
 		next := &List{Version: max(old.Version, newest) + 1, Entries: old.with(fn)}
@@ -143,7 +143,7 @@ func (r *Roster) change(ctx context.Context, what string, fn func([]Entry) []Ent
 			}
 		}
 		next.Gone = old.goneAfter(next.Entries)
-		if !anew && slices.Equal(next.Entries, old.Entries) {
+		if !recreate && slices.Equal(next.Entries, old.Entries) {
 			return old, nil
 		}
 		began, raw := time.Now(), encode(next)
@@ -159,7 +159,7 @@ func (r *Roster) change(ctx context.Context, what string, fn func([]Entry) []Ent
 			r.log.Info("roster of ingesters changed", "change", what, "version", next.Version, "ingesters", len(next.Entries))
 			return next, nil
 		}
-		last = err // another one was faster, or the answer was lost: reading tells
+		last = err // a conflict or a lost response; the next read shows which
 	}
 	return nil, fmt.Errorf("%s the roster of ingesters: others change it all the time: %w", what, last)
 }

@@ -15,12 +15,12 @@ import (
 	"github.com/clewtrace/clew/storage/backend"
 )
 
-// Key is the object that has the roster.
+// Key is the object key of the roster.
 const Key = "roster.json"
 
-// CopyKey is the object that has the roster as it was written last. If the other one vanishes, it
-// is made anew from this: what the processes know may be older, and would bring those back that
-// have left since.
+// CopyKey is the object key of a backup of the last written roster. If the roster disappears, it is
+// restored from this backup. The version that a process has in memory may be older, and would bring back
+// ingesters that have left since.
 const CopyKey = "roster-copy.json"
 
 // format is the version of the object.
@@ -31,8 +31,8 @@ type stored struct {
 	Format    int     `json:"format"`
 	Version   uint64  `json:"version"`
 	Ingesters []entry `json:"ingesters"`
-	// Gone is lost when an ingester changes the roster that does not know it. Then answers
-	// may name those that have left for some minutes more.
+	// An older ingester that does not know Gone drops it when it updates the roster. Query results may
+	// then report departed ingesters as missing for a few more minutes.
 	Gone []identity `json:"gone,omitempty"`
 }
 
@@ -41,18 +41,18 @@ type identity struct {
 	Incarnation uuid.UUID `json:"incarnation"`
 }
 
-// Roster reads and changes the list. It is safe for concurrent use.
+// Roster reads and updates the stored roster. It is safe for concurrent use.
 type Roster struct {
-	store backend.Store // nil: the list never changes
+	store backend.Store // nil if the roster never changes
 	log   *slog.Logger
 
-	// Who puts something into reading reads, or changes, until he takes it out.
+	// busy is a semaphore that serializes reads and changes of the object.
 	busy   chan struct{}
 	mu     sync.Mutex // guards what follows
 	list   *List
 	tag    backend.Tag
-	readAt time.Time // before the read of list began
-	newest uint64    // version that was ever read: one that was written anew goes on from there
+	readAt time.Time // when the read of list started
+	newest uint64    // highest version ever read; a recreated roster continues from it
 }
 
 // New returns the roster that is in a store.
@@ -60,7 +60,7 @@ func New(store backend.Store, log *slog.Logger) *Roster {
 	return &Roster{store: store, log: log, list: &List{}, busy: make(chan struct{}, 1)}
 }
 
-// Alone is the roster of a process that has the only ingester. It is in no store.
+// Alone returns an in-memory roster for a process that has the only ingester.
 func Alone(id portion.Identity) *Roster {
 	return &Roster{list: &List{Version: 1, Entries: []Entry{{Identity: id, State: Serving}}}}
 }
@@ -68,15 +68,15 @@ func Alone(id portion.Identity) *Roster {
 // String names the store of the roster.
 func (r *Roster) String() string { return fmt.Sprint(r.store) }
 
-// Known returns the last list that was read, and reads nothing.
+// Known returns the last version that was read. It does no I/O.
 func (r *Roster) Known() *List {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.list
 }
 
-// Read returns a list that was the roster at some time since maxAge ago; 0 reads it
-// now. If it cannot be read, the last known list comes with the error.
+// Read returns a version of the roster that was current at most maxAge ago. A maxAge of 0 forces a read.
+// If the read fails, Read returns the last known version together with the error.
 func (r *Roster) Read(ctx context.Context, maxAge time.Duration) (*List, error) {
 	if r.store == nil {
 		return r.list, nil
@@ -91,7 +91,7 @@ func (r *Roster) Read(ctx context.Context, maxAge time.Duration) (*List, error) 
 	case <-ctx.Done():
 		return r.Known(), fmt.Errorf("read the roster of ingesters: %w", context.Cause(ctx))
 	}
-	if l := r.knownSince(since); l != nil { // another one has read it meanwhile
+	if l := r.knownSince(since); l != nil { // another goroutine has read it meanwhile
 		return l, nil
 	}
 	err := r.refresh(ctx)
@@ -107,8 +107,7 @@ func (r *Roster) knownSince(t time.Time) *List {
 	return r.list
 }
 
-// refresh reads the object, if it is not the one that is known. The caller holds
-// reading.
+// refresh reads the object if it has changed. The caller holds busy.
 func (r *Roster) refresh(ctx context.Context) error {
 	began := time.Now()
 	r.mu.Lock()
@@ -144,11 +143,11 @@ func (r *Roster) set(l *List, tag backend.Tag, read time.Time) {
 	r.list, r.tag, r.readAt, r.newest = l, tag, read, max(r.newest, l.Version)
 }
 
-// ErrGone says that the object was there, and is no more.
+// ErrGone reports that the roster object existed and has disappeared.
 var ErrGone = errors.New(Key + " is gone")
 
-// errDamaged is what a flipped bit comes to: a roster without an ingester would have its
-// spans left out of answers, and nobody told.
+// errDamaged reports a checksum mismatch. A corrupt roster that lacks an ingester would silently exclude
+// that ingester's spans from query results.
 var errDamaged = errors.New("it is damaged")
 
 func parse(raw []byte) (*List, error) {
@@ -183,7 +182,7 @@ func encode(l *List) []byte {
 	}
 	raw, err := json.MarshalIndent(s, "", "  ")
 	if err != nil {
-		panic(err) // it has text and numbers alone
+		panic(err) // it contains only strings and numbers
 	}
 	return backend.Seal(raw)
 }

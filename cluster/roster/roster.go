@@ -1,11 +1,11 @@
-// Package roster is the list of the ingesters that may hold spans which are in no block
-// yet. It is an object in the store: gossip says where to write, and forgets the dead;
-// the roster says whom to read, and forgets nobody who may have something.
+// Package roster maintains the list of ingesters that may hold spans that are not in a block yet. The
+// roster is an object in the store. The gossip ring decides where to write, and forgets dead members. The
+// roster decides which ingesters to query, and never forgets one that may still have data.
 //
-// An ingester is in it before it takes its first span, and until nothing that it holds
-// is needed. One that lost its disk comes back as another incarnation; the old one is
-// then Lost, not gone, until nobody has a portion that names it, and for good if nobody else
-// can have had its spans. Rules R1, R2, R16 and R17 of docs/components/replication.md.
+// An ingester is in the roster from before its first span until none of its data is needed. An ingester
+// that lost its disk comes back as a new incarnation. The old incarnation stays in the roster as Lost
+// until no portion names it, or permanently if it may have held the only replica of some spans. See rules
+// R1, R2, R16 and R17 in docs/components/replication.md.
 package roster
 
 import (
@@ -24,15 +24,15 @@ type State string
 
 // States.
 const (
-	Joining State = "joining" // takes spans as soon as no query goes by an older roster
+	Joining State = "joining" // accepts spans once no query can use an older roster
 	Serving State = "serving"
-	Leaving State = "leaving" // takes no new spans, and is gone when all that it holds is in blocks
+	Leaving State = "leaving" // accepts no new spans, and is removed once all its spans are in blocks
 	Lost    State = "lost"    // its data directory is gone, or may lack spans
 )
 
-// MaxAge is how old a list may be that a query goes by. An ingester that was in none
-// before waits for longer than that before it takes its first span: if all owners of a
-// trace were new, nobody would ask them. Both are durations on one clock each.
+// MaxAge is the maximum age of a roster that a query may use. A new ingester waits for the longer
+// JoinDelay before it accepts spans. Otherwise a query could miss a trace whose owners are all new. Each
+// duration is measured on a single clock.
 const (
 	MaxAge    = 5 * time.Second
 	JoinDelay = 6 * time.Second
@@ -41,38 +41,36 @@ const (
 // Entry is one incarnation of an ingester.
 type Entry struct {
 	portion.Identity
-	Zone  string // what fails together with it; empty: itself alone
+	Zone  string // its failure domain; empty means a zone of its own
 	State State
-	// Since is the version in which it was lost, and LostAt about when that was, in Unix
-	// seconds. An ingester of a version that does not know the latter takes it out: then it is
-	// set again, later.
+	// Since is the roster version in which the ingester was lost, and LostAt is the approximate time in
+	// Unix seconds. Older versions drop LostAt, and it is then set again to a later time.
 	Since  uint64
 	LostAt int64
-	// Clear is the newest version of which it knows that nothing in its log names an
-	// ingester that was lost then.
+	// Clear is the newest roster version for which the ingester has confirmed that nothing in its WAL
+	// names an ingester that was lost by then.
 	Clear uint64
-	// Reads is what the process reads that was in its place last. An ingester of a version
-	// that does not know it takes it out when it changes the roster: then the oldest counts.
+	// Reads holds the format versions that the ingester's latest process can read. Older versions drop the
+	// field when they update the roster, and the oldest versions are then assumed.
 	Reads versions.Set
-	// Position is one that the ingester's WAL has durably reached. A data directory whose WAL
-	// ends before it is an outdated copy. Older versions drop the field: then it is 0.
+	// Position is a position that the ingester's WAL has durably reached. A data directory whose WAL ends
+	// before it is an outdated copy. It is 0 if an older version has dropped the field.
 	Position uint64
 }
 
-// List is a version of the roster. It does not change.
+// List is one immutable version of the roster.
 type List struct {
-	Version uint64 // counts up with each change; 0: nobody was ever in it
+	Version uint64 // incremented by each change; 0 if the roster never had an entry
 	Entries []Entry
-	// Gone are the last incarnations that were taken out, the latest at the end: no answer
-	// lacks anything without them. Others may still hold portions that name them.
+	// Gone lists the most recently removed incarnations, latest last. Query results are complete without
+	// them, although other ingesters may still hold portions that name them.
 	Gone []portion.Identity
 }
 
-// maxGone bounds Gone. Portions name an ingester that left for as long as it takes until they
-// are in blocks.
+// maxGone limits the length of Gone. Portions name a departed ingester only until they are in blocks.
 const maxGone = 100
 
-// Find returns the entry of an incarnation, nil if it has none.
+// Find returns the entry of an incarnation, or nil.
 func (l *List) Find(id portion.Identity) *Entry {
 	for i := range l.Entries {
 		if l.Entries[i].Identity == id {
@@ -82,10 +80,10 @@ func (l *List) Find(id portion.Identity) *Entry {
 	return nil
 }
 
-// IsGone reports whether an incarnation was taken out.
+// IsGone reports whether an incarnation was removed.
 func (l *List) IsGone(id portion.Identity) bool { return slices.Contains(l.Gone, id) }
 
-// goneAfter returns who is gone when next are the entries.
+// goneAfter returns the value of Gone after the entries have changed to next.
 func (l *List) goneAfter(next []Entry) []portion.Identity {
 	isThere := func(id portion.Identity) bool {
 		return slices.ContainsFunc(next, func(e Entry) bool { return e.Identity == id })
@@ -99,7 +97,7 @@ func (l *List) goneAfter(next []Entry) []portion.Identity {
 	return out[max(0, len(out)-maxGone):]
 }
 
-// with returns the entries after a change, sorted, so that equal lists are equal bytes.
+// with returns the entries after a change. It sorts them, so that equal rosters encode to equal bytes.
 func (l *List) with(change func(entries []Entry) []Entry) []Entry {
 	out := change(slices.Clone(l.Entries))
 	slices.SortFunc(out, func(a, b Entry) int {
@@ -111,9 +109,9 @@ func (l *List) with(change func(entries []Entry) []Entry) []Entry {
 	return out
 }
 
-// withEntry puts an incarnation into the list, and makes all others of its name lost. One
-// that was there need not join again. One that came to another zone has spans that were
-// placed by the old one: it counts as a zone of its own from then on.
+// withEntry adds an incarnation, and marks all other incarnations of its name as lost. An incarnation that
+// was already in the roster does not go through Joining again. An ingester that has changed its zone holds
+// spans that were placed by the old zone, so from then on it counts as a zone of its own.
 func withEntry(e Entry) func([]Entry) []Entry {
 	return func(list []Entry) []Entry {
 		found := false
@@ -161,8 +159,8 @@ func withPosition(id portion.Identity, position uint64) func([]Entry) []Entry {
 	}
 }
 
-// withCleared notes what an ingester knows, and takes the lost out of the list that nobody has
-// to ask for any more (R17).
+// withCleared records an ingester's Clear version, and removes the lost ingesters that queries no longer
+// need (R17).
 func withCleared(id portion.Identity, version uint64, quorum int) func([]Entry) []Entry {
 	return func(list []Entry) []Entry {
 		for i := range list {
@@ -176,9 +174,9 @@ func withCleared(id portion.Identity, version uint64, quorum int) func([]Entry) 
 	}
 }
 
-// clearable returns the lost of whom all others have said that they hold nothing which names
-// them. Those in done are not needed any more. Those in forGood may have had the only copies
-// of acknowledged spans, alone or with others that are lost: answers go on to name them.
+// clearable returns the lost ingesters that, as all others have confirmed, no portion names any more.
+// Those in done are no longer needed. Those in forGood may have held the only replicas of acknowledged
+// spans, alone or together with other lost ingesters. Query results keep reporting them.
 func clearable(list []Entry, quorum int) (done, forGood []portion.Identity) {
 	var others []uint64
 	for i := range list {
@@ -210,8 +208,8 @@ func clearable(list []Entry, quorum int) (done, forGood []portion.Identity) {
 	return done, forGood
 }
 
-// mayShare reports whether two that are lost may both have had a portion that was in no
-// block: the second was lost before it could say that it had none of the first.
+// mayShare reports whether two lost ingesters may have shared an unflushed portion. That is possible if
+// the second was lost before it confirmed that it had no portion of the first.
 func mayShare(a, b *Entry) bool {
 	if a.Since > b.Since {
 		a, b = b, a
@@ -219,7 +217,7 @@ func mayShare(a, b *Entry) bool {
 	return b.Clear < a.Since
 }
 
-// Zone is what fails together with an ingester: its zone, or it alone if that has no name.
+// Zone returns an ingester's failure domain. An ingester without a zone is a domain of its own.
 func Zone(name, zone string) string {
 	if zone == "" {
 		return "/" + name
@@ -227,8 +225,9 @@ func Zone(name, zone string) string {
 	return zone
 }
 
-// latestOfEach leaves one of the incarnations of a name and zone that are lost for good: the last,
-// which then stands for all. An ingester that loses its disk at each start adds no more.
+// latestOfEach keeps only the latest permanently lost incarnation for each name and zone, which then
+// represents all of them. This keeps the roster from growing when an ingester loses its disk at every
+// start.
 func latestOfEach(list []Entry, forGood []portion.Identity) []Entry {
 	type place struct{ name, zone string }
 	last := map[place]*Entry{}
@@ -251,20 +250,21 @@ func latestOfEach(list []Entry, forGood []portion.Identity) []Entry {
 	return slices.DeleteFunc(list, func(e Entry) bool { return slices.Contains(forGood, e.Identity) && !keep[e.Identity] })
 }
 
-// Unneeded returns the lost whom the next Clear takes out, as the last who held it up has left.
+// Unneeded returns the lost ingesters that the next Clear will remove, because the last ingester that had
+// not confirmed them has left.
 func (l *List) Unneeded(quorum int) []portion.Identity {
 	out, _ := clearable(l.Entries, quorum)
 	return out
 }
 
-// LostForGood returns those of which answers say that they are missing until they are given
-// up: nobody else has what they may have had.
+// LostForGood returns the lost ingesters that may have held the only replicas of some spans. Query results
+// report them as missing until an operator gives them up.
 func (l *List) LostForGood(quorum int) []portion.Identity {
 	_, out := clearable(l.Entries, quorum)
 	return out
 }
 
-// withoutExpired takes out those that were lost before a time.
+// withoutExpired removes the ingesters that were lost before the given time.
 func withoutExpired(before time.Time) func([]Entry) []Entry {
 	return func(list []Entry) []Entry {
 		return slices.DeleteFunc(list, func(e Entry) bool { return e.State == Lost && e.LostAt > 0 && e.LostAt < before.Unix() })
