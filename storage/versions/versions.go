@@ -1,6 +1,6 @@
-// Package versions says which versions of messages between processes, of the log and of
-// blocks this process knows. While a cluster is updated its processes know different
-// ones, and write what all can read: rule R19 of docs/components/replication.md.
+// Package versions defines which versions of RPC messages, the WAL and blocks this process supports.
+// During an upgrade, the processes of a cluster support different versions, and they write the newest that
+// all can read. See rule R19 in docs/components/replication.md.
 package versions
 
 import (
@@ -8,24 +8,24 @@ import (
 	"log/slog"
 )
 
-// TraceIndex is the newest version of the objects that say which blocks have which traces.
-// Nobody agrees on it: who cannot read them does without.
+// TraceIndex is the newest version of the trace index. It is not negotiated, because a process that cannot
+// read the index works without it.
 const TraceIndex = 1
 
-// CopiesTable is the same for the object that says which spans several blocks have.
+// CopiesTable is the newest version of the duplicate index. It is not negotiated either.
 const CopiesTable = 1
 
-// Corrections is the same for the objects that correct the edges of blocks.
+// Corrections is the newest version of the cross-block edge deltas. It is not negotiated either.
 const Corrections = 1
 
-// Set has a version of each. Whoever reads one reads all before it, too.
+// Set holds one version for each format. A process that reads a version also reads all earlier ones.
 type Set struct {
 	RPC   int `json:"rpc"`   // messages between processes
 	Log   int `json:"log"`   // segments of the write-ahead log
 	Block int `json:"block"` // blocks
 }
 
-// Oldest is what a process reads that does not say what it does.
+// Oldest is assumed for a process that does not announce its versions.
 var Oldest = Set{RPC: 1, Log: 1, Block: 1}
 
 // newest is a variable so that tests can link a program that knows other versions, as one
@@ -41,13 +41,13 @@ func parse(s string) (v Set) {
 	return v
 }
 
-// Newest is what this process reads.
+// Newest returns the newest versions that this process reads.
 func Newest() Set { return own }
 
-// known has the oldest version where none is named.
+// known replaces unset versions with the oldest version.
 func (s Set) known() Set { return Set{max(s.RPC, 1), max(s.Log, 1), max(s.Block, 1)} }
 
-// Common is what both read. A version that is not named is the oldest.
+// Common returns the newest versions that both sets support. An unset version counts as the oldest.
 func (s Set) Common(o Set) Set {
 	s, o = s.known(), o.known()
 	return Set{min(s.RPC, o.RPC), min(s.Log, o.Log), min(s.Block, o.Block)}
@@ -58,7 +58,7 @@ func (s Set) LogValue() slog.Value {
 	return slog.GroupValue(slog.Int("rpc", s.RPC), slog.Int("log", s.Log), slog.Int("block", s.Block))
 }
 
-// String is for people.
+// String returns a human-readable form of the set.
 func (s Set) String() string {
 	return fmt.Sprintf("messages %d, log %d, blocks %d", s.RPC, s.Log, s.Block)
 }
