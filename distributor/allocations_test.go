@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// TestAllocationsOfARequest holds what a request over gRPC allocates to a quarter
-// of its size, the client's share included.
+// TestAllocationsOfARequest checks that a gRPC request allocates at most a quarter of its size, including
+// the client's allocations.
 func TestAllocationsOfARequest(t *testing.T) {
 	conn, req := dialWire(t, newDistributor(t, nullPusher{}, false)), ordinaryRequest(t)
 	run := func(n int) {

@@ -9,8 +9,8 @@ import (
 	"github.com/clewtrace/clew/cluster/portion"
 )
 
-// TestKeptReasons has refusals of ingesters of other releases mean what they do here: an
-// ingester that goes away is not one without room, and clients are told to come back.
+// TestKeptReasons checks that refusal reasons from other releases keep their meaning. A departing ingester
+// does not count as overloaded, and clients are told to retry.
 func TestKeptReasons(t *testing.T) {
 	for reason, want := range map[string]int{
 		"starting": 503, "stopping": 503, "leaving": 503, "owners": 503,

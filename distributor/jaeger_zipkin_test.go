@@ -52,8 +52,8 @@ func compactProtocol(t thrift.TTransport) thrift.TProtocol {
 	return thrift.NewTCompactProtocolConf(t, nil)
 }
 
-// TestForeignHTTP posts what clients of Jaeger and Zipkin do. How bodies are read is the
-// same code as for OTLP, and tested there.
+// TestForeignHTTP posts requests as Jaeger and Zipkin clients do. The code that reads bodies is shared
+// with OTLP, and tested there.
 func TestForeignHTTP(t *testing.T) {
 	const span = `{"traceId":"0000000000000001","id":"0000000000000001","name":"good","timestamp":5}`
 	thriftBatch := string(jaegerThrift(binaryProtocol, false))
@@ -202,8 +202,8 @@ func TestPackets(t *testing.T) {
 	}
 }
 
-// TestPacketsWaitInBounds has packets come and nobody push them: some wait, and what is more
-// is dropped.
+// TestPacketsWaitInBounds sends packets while nothing pushes them. The queue fills up, and further packets
+// are dropped.
 func TestPacketsWaitInBounds(t *testing.T) {
 	d := newDistributor(t, nullPusher{}, false)
 	p := d.newUDPReceiver(nil, "test", formats.JaegerBinary, tenant.Single)

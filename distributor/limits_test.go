@@ -26,8 +26,8 @@ import (
 	"github.com/clewtrace/clew/storage/testseed"
 )
 
-// TestBucket sends requests of random sizes, as soon as they are taken, by a clock of its
-// own: what comes through in the end is what the limit allows.
+// TestBucket sends requests of random sizes as fast as they are accepted, on a fake clock. The total must
+// match the rate limit.
 func TestBucket(t *testing.T) {
 	seed := testseed.New(t)
 	rng := rand.New(rand.NewPCG(seed, 0))
@@ -87,7 +87,7 @@ func limitedDistributor(t testing.TB, in limits.Ingest, o Options, to replicate.
 	return d
 }
 
-// TestRateIsRefusedRetryably looks at what clients get to see.
+// TestRateIsRefusedRetryably checks the response that a rate-limited client gets.
 func TestRateIsRefusedRetryably(t *testing.T) {
 	reg := prometheus.NewRegistry()
 	d := limitedDistributor(t, limits.Ingest{RateBytes: 1, BurstBytes: 1, RateStrategy: "global"}, Options{Registerer: reg, Distributors: func() int { return 4 }}, new(recorder))
@@ -124,7 +124,7 @@ func TestRateIsRefusedRetryably(t *testing.T) {
 	}
 }
 
-// TestRefusalsAreLogged has a client come again and again: that is one line in the log.
+// TestRefusalsAreLogged checks that repeated refusals of one client produce one log line.
 func TestRefusalsAreLogged(t *testing.T) {
 	var log strings.Builder
 	d := limitedDistributor(t, limits.Ingest{RateBytes: 1}, Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, new(recorder))
@@ -136,7 +136,8 @@ func TestRefusalsAreLogged(t *testing.T) {
 	}
 }
 
-// TestRefusedBytesAreGivenBack has ingesters refuse what was taken.
+// TestRefusedBytesAreGivenBack checks that a push that ingesters refuse does not count toward the rate
+// limit.
 func TestRefusedBytesAreGivenBack(t *testing.T) {
 	body := wireOf(t, false)
 	full := &portion.Refusal{Reason: "live_bytes", RetryAfter: time.Second}
@@ -149,7 +150,7 @@ func TestRefusedBytesAreGivenBack(t *testing.T) {
 	}
 }
 
-// TestRulesAndUsage pushes what a tenant's rules change, and what its usage is counted by.
+// TestRulesAndUsage pushes spans that a tenant's rules modify, and checks its usage metrics.
 func TestRulesAndUsage(t *testing.T) {
 	to := new(recorder)
 	d := limitedDistributor(t, limits.Ingest{MaxSpanAge: time.Hour, DropAttributes: []string{"span.secret"}, UsageAttribute: "team"}, Options{}, to)

@@ -99,8 +99,8 @@ func (s slowPusher) Push(ctx context.Context, p *portion.Portion) (portion.Recei
 	return portion.Receipt{}, nil
 }
 
-// TestRequestsWaitForRoom sends, from many clients at once, requests of many
-// sizes that together are several times as large as may be in flight.
+// TestRequestsWaitForRoom sends concurrent requests of many sizes, which together are several times the
+// in-flight limit.
 func TestRequestsWaitForRoom(t *testing.T) {
 	cfg := DefaultConfig()
 	cfg.MaxRequestBytes, cfg.MaxInFlightBytes, cfg.PushTimeout = 1<<20, 2<<20, time.Minute
@@ -159,8 +159,8 @@ func TestRequestsWaitForRoom(t *testing.T) {
 	}
 }
 
-// TestRefusedBeforeItIsRead fills what may be in flight; then both doors must
-// refuse requests of which nothing but the header has come.
+// TestRefusedBeforeItIsRead exhausts the in-flight limit. Both receivers must then refuse a request as
+// soon as its headers have arrived.
 func TestRefusedBeforeItIsRead(t *testing.T) {
 	cfg := DefaultConfig()
 	cfg.MaxRequestBytes, cfg.MaxInFlightBytes, cfg.PushTimeout = 1<<20, 1<<20, 50*time.Millisecond

@@ -54,7 +54,8 @@ func slowClients(t *testing.T, maxReading time.Duration) (web *httptest.Server, 
 	return web, conn, calls
 }
 
-// TestSlowClients has others be served meanwhile. They may be slow too, on a busy machine.
+// TestSlowClients checks that slow clients do not block others. The others may be slow too on a busy
+// machine.
 func TestSlowClients(t *testing.T) {
 	web, conn, _ := slowClients(t, time.Minute)
 	for range 3 {
@@ -71,7 +72,7 @@ func TestSlowClients(t *testing.T) {
 	}
 }
 
-// TestSlowCallsEnd waits for the end of calls whose message never comes.
+// TestSlowCallsEnd checks that a call ends if its message never arrives.
 func TestSlowCallsEnd(t *testing.T) {
 	_, _, calls := slowClients(t, 50*time.Millisecond)
 	for _, s := range calls {
@@ -81,7 +82,7 @@ func TestSlowCallsEnd(t *testing.T) {
 	}
 }
 
-// TestIdleConnections has a client that connects and asks for nothing.
+// TestIdleConnections tests a client that connects and sends no request.
 func TestIdleConnections(t *testing.T) {
 	d, err := New(DefaultConfig(), replicate.Alone(portion.Identity{Name: "i", Incarnation: uuid.New()}, nullPusher{}), Options{})
 	if err != nil {
@@ -103,8 +104,8 @@ func TestIdleConnections(t *testing.T) {
 	}
 }
 
-// TestManyBombs has many small requests become large at the same time, while there is no
-// room for them. One may wait.
+// TestManyBombs sends many small requests that expand hugely, while there is no memory for them. One of
+// them may wait.
 func TestManyBombs(t *testing.T) {
 	cfg := DefaultConfig()
 	cfg.MaxRequestBytes, cfg.MaxInFlightBytes, cfg.PushTimeout = 1<<20, 2<<20-2*minExpected, time.Minute // not enough for two

@@ -37,8 +37,8 @@ func (f *fullDisk) Promote(context.Context, portion.ID) (portion.Receipt, error)
 
 func (f *fullDisk) Abort(context.Context, []portion.Set) error { return nil }
 
-// TestWritable has a distributor say that no spans can be written when that has been so for a
-// while, and that they can be again, without a push: load balancers send none.
+// TestWritable checks that a distributor reports an outage after a grace period. It must report recovery
+// without a push, because load balancers send it none.
 func TestWritable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var to fullDisk
@@ -205,7 +205,7 @@ func (*renamedRing) Promote(context.Context, portion.ID) (portion.Receipt, error
 
 func (*renamedRing) Abort(context.Context, []portion.Set) error { return nil }
 
-// TestOneIngesterFailsAllPushes has a quorum pass the probe while no push succeeds.
+// TestOneIngesterFailsAllPushes covers a quorum that passes the probe while no push succeeds.
 func TestOneIngesterFailsAllPushes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var r renamedRing

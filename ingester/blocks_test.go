@@ -41,7 +41,7 @@ func wantSpans(t *testing.T, in *ingestertest.Instance, id tenant.ID, k uint64, 
 	}
 }
 
-// TestCuts holds each rule for when a head becomes a block.
+// TestCuts checks each rule for when a head becomes a block.
 func TestCuts(t *testing.T) {
 	for _, c := range []struct {
 		name   string
@@ -86,8 +86,8 @@ func TestCuts(t *testing.T) {
 	}
 }
 
-// TestCoveredIsDropped moves everything into blocks: memory and log must be
-// given back, and a start must not read it again.
+// TestCoveredIsDropped flushes everything. Memory and WAL space must be freed, and a restart must not
+// replay the spans.
 func TestCoveredIsDropped(t *testing.T) {
 	fs := vfs.NewMemory()
 	in := ingestertest.Open(t, fs, "data", smallConfig())
@@ -114,9 +114,8 @@ func TestCoveredIsDropped(t *testing.T) {
 	}
 }
 
-// TestDiskFullWhileBuilding lets building fail for a while: nothing is lost,
-// pushes go on until the budget is reached, then are refused, and blocks are
-// built when there is room again.
+// TestDiskFullWhileBuilding makes builds fail for a while. Nothing is lost, pushes are accepted until the
+// budget is reached, and blocks are built once there is space again.
 func TestDiskFullWhileBuilding(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		var full atomic.Bool
@@ -158,8 +157,8 @@ func TestDiskFullWhileBuilding(t *testing.T) {
 	})
 }
 
-// TestNoGapNoDouble reads without pause while heads become blocks: a trace that
-// was acknowledged is found whole, every time.
+// TestNoGapNoDouble reads continuously while heads become blocks. Every read must find an acknowledged
+// trace complete.
 func TestNoGapNoDouble(t *testing.T) {
 	cfg := smallConfig()
 	cfg.Block.MaxBytes = 64 << 10
@@ -201,8 +200,8 @@ func TestNoGapNoDouble(t *testing.T) {
 	t.Logf("%d reads beside %d blocks", checks, len(blocksOf(in, "a")))
 }
 
-// TestLogLargerThanMemory starts on a log that does not fit the budget of live
-// spans: blocks are built while it is read.
+// TestLogLargerThanMemory starts with a WAL that exceeds the memory budget for live spans. Blocks must be
+// built during replay.
 func TestLogLargerThanMemory(t *testing.T) {
 	fs := vfs.NewMemory()
 	in := ingestertest.Open(t, fs, "data", ingester.DefaultConfig())
@@ -231,9 +230,9 @@ func TestLogLargerThanMemory(t *testing.T) {
 	}
 }
 
-// TestUndecodablePortion restarts on a log with a portion whose payload is no payload,
-// though its checksum is right: it is named in answers and goes into quarantine as it
-// was, and its neighbours are served and become blocks.
+// TestUndecodablePortion restarts with a WAL record that has a valid checksum but an invalid payload.
+// Query results report the portion, and it is quarantined unchanged. Its neighbours are served and become
+// blocks.
 func TestUndecodablePortion(t *testing.T) {
 	fs := vfs.NewMemory()
 	in := ingestertest.Open(t, fs, "data", smallConfig())

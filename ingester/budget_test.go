@@ -18,8 +18,8 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// TestManySmallTenants fills the budget with heads that are each too small to be
-// cut: they are cut all the same, so that nobody is kept out for minutes.
+// TestManySmallTenants fills the budget with heads that are each too small to be cut. They must be cut
+// anyway, so that pushes are not blocked for minutes.
 func TestManySmallTenants(t *testing.T) {
 	for _, c := range []struct {
 		name   string
@@ -69,8 +69,8 @@ func TestManySmallTenants(t *testing.T) {
 	}
 }
 
-// TestProbeSeesFullMemory fills the live memory while no block can be written. A distributor's
-// probe is refused like a push, and passes again when there is room.
+// TestProbeSeesFullMemory fills the live memory while no block can be written. A distributor's probe is
+// refused like a push, and passes again when memory is free.
 func TestProbeSeesFullMemory(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		var broken atomic.Bool
@@ -99,7 +99,8 @@ func TestProbeSeesFullMemory(t *testing.T) {
 	})
 }
 
-// TestBudgetIsHeld pushes from many clients at once: what is under way counts.
+// TestBudgetIsHeld pushes from many clients at once, and checks that pushes in flight count toward the
+// budget.
 func TestBudgetIsHeld(t *testing.T) {
 	cfg := ingester.DefaultConfig()
 	cfg.Log.MinFreeBytes, cfg.MaxLiveBytes, cfg.Block.MaxBytes = 0, 2<<20, 2<<20
@@ -127,8 +128,8 @@ func TestBudgetIsHeld(t *testing.T) {
 	}
 }
 
-// TestDamageIsInAnswers damages the log below the synced mark: whose spans they
-// were cannot be known, so every tenant's answers say so.
+// TestDamageIsInAnswers damages the WAL below the synced position. The affected tenant is unknown, so
+// every tenant's query results must report the damage.
 func TestDamageIsInAnswers(t *testing.T) {
 	fs := vfs.NewMemory()
 	in := ingestertest.Open(t, fs, "data", smallConfig())

@@ -10,7 +10,7 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// TestFollowersForget has blocks built once, and every log emptied by that.
+// TestFollowersForget checks that blocks are built once, and that this empties every replica's WAL.
 func TestFollowersForget(t *testing.T) {
 	withCluster(t, func(c *cluster) {
 		for k := range uint64(30) {
@@ -37,8 +37,8 @@ func TestFollowersForget(t *testing.T) {
 	})
 }
 
-// TestLeaderDies kills the builder of spans: they are found again in seconds, and are
-// built once by whoever is there after a while.
+// TestLeaderDies kills a builder. Its spans must be queryable again within seconds, and later be built
+// once by a surviving replica.
 func TestLeaderDies(t *testing.T) {
 	for _, back := range []bool{false, true} {
 		t.Run(fmt.Sprint("back ", back), func(t *testing.T) {
@@ -83,7 +83,7 @@ func TestLeaderDies(t *testing.T) {
 	}
 }
 
-// TestDiskLost starts the builder again without its disk: the others build at once.
+// TestDiskLost restarts the builder without its disk. The followers must take over immediately.
 func TestDiskLost(t *testing.T) {
 	withCluster(t, func(c *cluster) {
 		for k := range uint64(30) {
@@ -110,8 +110,8 @@ func TestDiskLost(t *testing.T) {
 	})
 }
 
-// TestLeave lets an ingester go for good: it takes nothing more, and is gone when its
-// portions are in blocks, those of others too.
+// TestLeave removes an ingester permanently. It accepts no more spans, and leaves once all of its
+// portions, including those it follows, are in blocks.
 func TestLeave(t *testing.T) {
 	withCluster(t, func(c *cluster) {
 		for k := range uint64(30) {
@@ -143,7 +143,7 @@ func TestLeave(t *testing.T) {
 	})
 }
 
-// TestPromoted promotes a follower, and restarts it: it goes on, and no other owner builds.
+// TestPromoted promotes a follower and restarts it. It must keep building, and no other owner may build.
 func TestPromoted(t *testing.T) {
 	withCluster(t, func(c *cluster) {
 		c.setReachable(0, false)
@@ -171,8 +171,8 @@ func TestPromoted(t *testing.T) {
 	})
 }
 
-// TestRoleKept restarts a follower that builds in place of another one: no answer lacks what
-// it had taken over, from the moment on when it has read its log.
+// TestRoleKept restarts a follower that has taken over portions. Once it has replayed its WAL, no query
+// result may lack those portions.
 func TestRoleKept(t *testing.T) {
 	withCluster(t, func(c *cluster) {
 		c.setReachable(0, false)
@@ -195,8 +195,8 @@ func TestRoleKept(t *testing.T) {
 	})
 }
 
-// TestDamagedLog damages the log of the builder: answers say so, until it is started again
-// as another ingester. Then the others have what it lacks.
+// TestDamagedLog damages the builder's WAL. Query results report that until it restarts as a new
+// incarnation. The followers then serve the missing spans.
 func TestDamagedLog(t *testing.T) {
 	withCluster(t, func(c *cluster) {
 		for k := range uint64(10) {

@@ -36,8 +36,8 @@ func TestConfigValidate(t *testing.T) {
 	}
 }
 
-// TestMinFree holds log.min_free_bytes on a disk with 64 MiB left, and 0 to be
-// none rather than the default.
+// TestMinFree checks log.min_free_bytes on a disk with 64 MiB free, and that 0 means no minimum instead of
+// the default.
 func TestMinFree(t *testing.T) {
 	for minFree, want := range map[setting.Bytes]string{0: "", 32 << 20: "", 128 << 20: "disk_full"} {
 		fs := vfs.NewMemory()

@@ -80,12 +80,10 @@ func smallConfig() ingester.Config {
 
 var errPower = errors.New("power cut")
 
-// TestPowerCuts cuts the power at a random operation on the disk, again and
-// again on the same data: while pushing, cutting, building, committing blocks,
-// dropping log records, and while starting. In every second history blocks go to a
-// store elsewhere: they are staged, uploaded and added, and a request that is under
-// way when the power goes may be carried out. Every acknowledged span must be there,
-// once, and no block may be half there.
+// TestPowerCuts repeatedly cuts the power at a random disk operation on the same data: during pushes,
+// cuts, builds, block commits, WAL drops and startup. Every second history uses a remote store, so blocks
+// are staged, uploaded and added, and a request in flight at the power cut may still take effect. Every
+// acknowledged span must be present exactly once, and no block may be partial.
 func TestPowerCuts(t *testing.T) {
 	histories := 60
 	if testing.Short() {

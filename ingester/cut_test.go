@@ -11,9 +11,9 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// TestTrickle has a tenant send a span now and then, for hours, while the ingester is killed
-// and started again. There is at most one block in 5 minutes, each span is found as soon as it
-// is acknowledged, once, and what has no block yet stays little.
+// TestTrickle sends occasional spans for hours, while the ingester is killed and restarted. There must be
+// at most one block per 5 minutes, each span must be found exactly once as soon as it is acknowledged, and
+// the unflushed data must stay small.
 func TestTrickle(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		mem := vfs.NewMemory()
@@ -52,8 +52,8 @@ func TestTrickle(t *testing.T) {
 	})
 }
 
-// TestTrickleInLog has a tenant send a span now and then while another fills the log: what is
-// in blocks leaves it all the same.
+// TestTrickleInLog sends occasional spans for one tenant while another fills the WAL. Flushed records must
+// still leave the WAL.
 func TestTrickleInLog(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		cfg := ingester.DefaultConfig()
@@ -85,8 +85,8 @@ func TestTrickleInLog(t *testing.T) {
 	})
 }
 
-// TestBurst has a tenant send much and then nothing: its memory is given back soon. So is that
-// of all tenants once it becomes scarce.
+// TestBurst checks that a tenant's memory is freed soon after a burst ends, and that all tenants' memory
+// is freed when memory is scarce.
 func TestBurst(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		cfg := ingester.DefaultConfig()

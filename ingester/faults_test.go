@@ -14,8 +14,8 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// TestPowerCutInTakeover cuts the power of a follower before each operation on its disk with
-// which it takes over: a role counts after that if it was durable, and everything is built.
+// TestPowerCutInTakeover cuts a follower's power before each disk operation of a takeover. A role that was
+// durable must survive, and every portion must be built.
 func TestPowerCutInTakeover(t *testing.T) {
 	cuts, step := map[string]int{}, 1
 	if testing.Short() {
@@ -81,9 +81,9 @@ func TestPowerCutInTakeover(t *testing.T) {
 	}
 }
 
-// TestFaults kills ingesters, cuts them off, and takes a disk away, at random. An answer
-// has all acknowledged spans, or says that some are missing. When all is well again all of
-// them are in blocks, and the logs are empty.
+// TestFaults randomly kills and partitions ingesters, and removes a disk. A query result must have all
+// acknowledged spans or report that some are missing. After recovery all spans must be in blocks, and the
+// WALs must be empty.
 func TestFaults(t *testing.T) {
 	rounds := 10
 	if testing.Short() {

@@ -12,8 +12,8 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// TestIncarnationFlips has every bit of the file wrong once. An ingester that took itself for the
-// one before would hide what it has lost.
+// TestIncarnationFlips flips each bit of the file. An ingester that fell back to its previous incarnation
+// would hide its data loss.
 func TestIncarnationFlips(t *testing.T) {
 	disk := vfs.NewMemory()
 	want := newIncarnation{Incarnation: uuid.New(), Damage: [][2]wal.Position{{5, 9}}}

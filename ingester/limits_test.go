@@ -31,8 +31,8 @@ func openLimited(t *testing.T, in limits.Ingest) (*ingestertest.Instance, *prome
 	return i, reg
 }
 
-// TestLiveBytesOfOneTenant has one tenant send until it is refused. Others are not, and it
-// goes on once its spans are in a block.
+// TestLiveBytesOfOneTenant sends for one tenant until it is refused. Other tenants are not refused, and
+// the tenant can continue once its spans are in a block.
 func TestLiveBytesOfOneTenant(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		in, _ := openLimited(t, limits.Ingest{MaxLiveBytes: 600 << 10})

@@ -22,8 +22,8 @@ func (d unreachable) Peer(id portion.Identity) (peer.Peer, error) {
 	return d.cluster.Peer(id)
 }
 
-// TestQuerierMissesBuilder asks without a builder that goes on, for all others reach it: the
-// followers keep up with it, and answers are whole.
+// TestQuerierMissesBuilder queries without a builder that all other processes can still reach. The
+// followers must keep up with it, and results must be complete.
 func TestQuerierMissesBuilder(t *testing.T) {
 	withCluster(t, func(c *cluster) {
 		c.ask = recent.New(newRoster(c.store), unreachable{c, c.nodes[0].id}, 3)

@@ -14,7 +14,8 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// TestQueriesRetainLiveColumnsWithinTheBudget has two queries begin before each block is built, and not end.
+// TestQueriesRetainLiveColumnsWithinTheBudget starts two queries before each block is built, and never
+// finishes them.
 func TestQueriesRetainLiveColumnsWithinTheBudget(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		cfg := smallConfig()

@@ -14,8 +14,8 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// TestTakenForLost has the ingesters taken for lost by processes with their names, which came
-// from a ring of their own, and the roster deleted: each time writes go on by themselves.
+// TestTakenForLost lets processes with the same names, from a separate ring, mark the ingesters as lost.
+// It also deletes the roster. In both cases writes must resume automatically.
 func TestTakenForLost(t *testing.T) {
 	withCluster(t, func(c *cluster) {
 		c.push(1, 0, 1, 2)
@@ -54,8 +54,8 @@ func TestTakenForLost(t *testing.T) {
 	})
 }
 
-// TestNameOfAnother starts a process with the name of an ingester that is there. The ring does
-// not accept it, and it changes nothing.
+// TestNameOfAnother starts a process with the name of a running ingester. The ring must not accept it, and
+// it must change nothing.
 func TestNameOfAnother(t *testing.T) {
 	withCluster(t, func(c *cluster) {
 		before := c.roster()

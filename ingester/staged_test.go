@@ -77,8 +77,8 @@ func searchable(t *testing.T, in *ingestertest.Instance, from, to uint64) {
 	}
 }
 
-// TestStoreDown stops the store while blocks are cut, over a restart: they wait
-// on the disk, where they are searched, and arrive once each.
+// TestStoreDown takes the store down while blocks are cut, and across a restart. The blocks stay queryable
+// on the local disk, and each is uploaded once.
 func TestStoreDown(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		store, down := bucket()
@@ -127,8 +127,8 @@ func TestStoreDown(t *testing.T) {
 	})
 }
 
-// TestStartWithoutStore starts while the store is down: what is in the log is
-// searched, and what was in blocks already is there once afterwards.
+// TestStartWithoutStore starts while the store is down. Spans in the WAL are queryable, and spans that
+// were already in blocks appear once afterwards.
 func TestStartWithoutStore(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		store, down := bucket()
@@ -155,9 +155,8 @@ func TestStartWithoutStore(t *testing.T) {
 	})
 }
 
-// TestStagedIsBuiltAgain takes away the ways in which a staged block can be added:
-// another one is built from the log. It is spoilt while nothing runs, or before the
-// process that has built it can upload it.
+// TestStagedIsBuiltAgain makes a staged block impossible to add, so that it must be rebuilt from the WAL.
+// The block is spoiled either while the ingester is down or before the upload.
 func TestStagedIsBuiltAgain(t *testing.T) {
 	type spoil func(t *testing.T, mem *vfs.Memory, store backend.Store, b ulid.ULID)
 	cases := map[string]spoil{"given up as an orphan": func(t *testing.T, _ *vfs.Memory, store backend.Store, b ulid.ULID) {
@@ -222,8 +221,9 @@ func builtAgain(t *testing.T, restart bool, spoil func(*testing.T, *vfs.Memory, 
 	in.Stop()
 }
 
-// TestListedIsReadLocally reads a block that has just come into the list, as a query does that was
-// planned before. It is read as a file, page by page, which would be many requests for each trace.
+// TestListedIsReadLocally reads a block that has just entered the manifest, as a query that was planned
+// earlier does. The read must use the local copy, because reading page by page from the store would take
+// many requests per trace.
 func TestListedIsReadLocally(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		var requests atomic.Int64

@@ -16,7 +16,7 @@ import (
 	"github.com/clewtrace/clew/storage/testwait"
 )
 
-// TestPush pushes at the same time, and compares what arrives and what is answered.
+// TestPush sends concurrent pushes, and checks both what the server receives and the responses.
 func TestPush(t *testing.T) {
 	want := map[uint64]*portion.Portion{}
 	refusal := &portion.Refusal{Reason: "live_bytes", Detail: "full", RetryAfter: 3 * time.Second}
@@ -66,8 +66,8 @@ func TestPush(t *testing.T) {
 	}
 }
 
-// TestPushWithoutAnswer: deadlines hold, and a broken connection fails what is under way
-// at once. The next push makes another one.
+// TestPushWithoutAnswer checks that deadlines are honored, and that a broken connection immediately fails
+// the pushes in flight. The next push opens a new connection.
 func TestPushWithoutAnswer(t *testing.T) {
 	n := newNet()
 	taken := make(chan uint64, 100)
@@ -114,7 +114,7 @@ func TestPushWithoutAnswer(t *testing.T) {
 	})
 }
 
-// TestStop: a server that stops answers what it has taken, and ends its streams.
+// TestStop checks that a stopping server answers the pushes it has accepted, and then ends its streams.
 func TestStop(t *testing.T) {
 	n := newNet()
 	taken, proceed := make(chan struct{}), make(chan struct{})
@@ -139,8 +139,7 @@ func TestStop(t *testing.T) {
 	s.grpc.GracefulStop()
 }
 
-// TestOtherIncarnation: what is for an ingester that lost its disk is not for the one
-// that came after it.
+// TestOtherIncarnation checks that calls for an ingester that lost its disk do not reach its successor.
 func TestOtherIncarnation(t *testing.T) {
 	n := newNet()
 	s := serve(t, n, anyIdentity("ingester-0"), "", &scripted{})

@@ -118,8 +118,8 @@ func TestRecent(t *testing.T) {
 	}
 }
 
-// TestStopKeepsWhatWasAnswered stops an ingester while it answers a query. The others leave out
-// what it has answered for, so that must stay readable; who comes later is refused, and asks them.
+// TestStopKeepsWhatWasAnswered stops an ingester during a query. The other ingesters omit the spans that
+// it serves, so its sources must stay readable. Later queries are refused and fall back to the others.
 func TestStopKeepsWhatWasAnswered(t *testing.T) {
 	asked, answer := make(chan struct{}), make(chan struct{})
 	s := &searched{open: make(chan int, 100), asked: sync.OnceFunc(func() { close(asked); <-answer })}

@@ -17,8 +17,8 @@ import (
 	"github.com/clewtrace/clew/storage/rpc"
 )
 
-// TestVersion1 reads messages as the first version wrote them. They stay as they are:
-// while a cluster is updated, half of its processes speak like that. R19.
+// TestVersion1 reads messages as the first version wrote them. They must not change, because old processes
+// still send them during an upgrade (R19).
 func TestVersion1(t *testing.T) {
 	id := func(name string, n byte) portion.Identity {
 		return portion.Identity{Name: name, Incarnation: uuid.UUID{15: n}}

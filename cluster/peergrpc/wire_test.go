@@ -16,8 +16,8 @@ import (
 	"github.com/clewtrace/clew/storage/rpc"
 )
 
-// TestWireIsProtobuf holds what is written and read by hand against the generated code,
-// also where another version has fields that this one does not know.
+// TestWireIsProtobuf compares the hand-written encoder and decoder with the generated code, including
+// messages with unknown fields from another version.
 func TestWireIsProtobuf(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	p := anyPortion(rng, 7, 3000)
@@ -48,8 +48,7 @@ func TestWireIsProtobuf(t *testing.T) {
 	}
 }
 
-// TestAllTravels: a field that is added here must be added to the messages, and to what
-// writes and reads them.
+// TestAllTravels fails if a new struct field is missing from the messages or from their conversion code.
 func TestAllTravels(t *testing.T) {
 	for typ, fields := range map[reflect.Type]int{
 		reflect.TypeFor[portion.Portion](): 8, // Raw stays here
@@ -97,7 +96,7 @@ func FuzzParsePushes(f *testing.F) {
 	})
 }
 
-// FuzzMessages reads the other messages; what is accepted is written as it was.
+// FuzzMessages decodes the other messages, and checks that accepted input survives a round trip.
 func FuzzMessages(f *testing.F) {
 	f.Add([]byte{10, 2, 18, 0})
 	f.Fuzz(func(t *testing.T, b []byte) {

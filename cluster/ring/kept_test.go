@@ -10,9 +10,8 @@ import (
 	"github.com/clewtrace/clew/storage/wiretest"
 )
 
-// TestKept reads what members of release f494173 told each other, which wrote the file:
-// members in each state and of each role. The same records have the same bytes in every
-// release, as members compare them.
+// TestKept reads gossip recorded from release f494173, with members in each state and role. A record must
+// encode to the same bytes in every release, because members compare the bytes.
 func TestKept(t *testing.T) {
 	const file = "testdata/f494173.txt"
 	said := map[string]*message{"pulse": {sender: "run 7", heartbeats: []heartbeat{{"in-0", 3, 4}}}}

@@ -33,8 +33,8 @@ func (e *ears) heard() string {
 	return strings.Join(e.all, ", ")
 }
 
-// TestNotices has members told of what concerns them, also one that is not reached at first, and
-// one of an earlier version in the ring.
+// TestNotices checks that members receive the notices they subscribe to. One member is unreachable at
+// first, and another runs an earlier version.
 func TestNotices(t *testing.T) {
 	l := newLab(t)
 	var of [3]ears
@@ -82,8 +82,8 @@ func TestNotices(t *testing.T) {
 
 const everyRole = Distributor | Ingester | Frontend | Querier | Compactor
 
-// TestNoticesAreDue holds the rules for when a member is told: limits at once, blocks seldom, and
-// what does not reach it again.
+// TestNoticesAreDue checks when notices are sent: immediately for limits, rate-limited for blocks, and
+// again after a failed delivery.
 func TestNoticesAreDue(t *testing.T) {
 	now := time.Now()
 	l := &pendingNotices{notices: map[notice]bool{}}
@@ -107,7 +107,7 @@ func TestNoticesAreDue(t *testing.T) {
 	}
 }
 
-// TestNoticesOnTheWire has notices of later versions passed over, and bad ones.
+// TestNoticesOnTheWire checks that invalid notices and notices from later versions are skipped.
 func TestNoticesOnTheWire(t *testing.T) {
 	m := &message{sender: "s", notices: []notice{{LimitsChanged, "x"}, {1 << 20, "x"}, {BlocksChanged, ""}, {BlocksChanged, "a\x00b"}, {BlocksChanged, strings.Repeat("n", 150)}}}
 	got, err := decodeMessage(m.encode())

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// TestWarnings has a cluster start, and never get as many zones as replicas: a warning says so
-// a minute after the start, with the numbers and the key. Once all were there, it is quick.
+// TestWarnings starts a cluster with fewer zones than replicas. A warning with the numbers and the key
+// must appear after a minute. If the ring was complete before, it must appear quickly.
 func TestWarnings(t *testing.T) {
 	var log bytes.Buffer
 	c := DefaultConfig()

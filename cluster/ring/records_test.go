@@ -88,9 +88,8 @@ func TestMergeLaws(t *testing.T) {
 	}
 }
 
-// TestConvergence has members that change records, and lose, repeat and reorder
-// each other's messages. Exchanges of all records along any path that connects
-// them make them equal.
+// TestConvergence lets members change records while their messages are lost, repeated and reordered. Full
+// syncs along any path that connects the members must make their states equal.
 func TestConvergence(t *testing.T) {
 	rng := seeded(t)
 	for range 500 {
@@ -150,8 +149,8 @@ func TestConvergence(t *testing.T) {
 	}
 }
 
-// TestTombstone checks that an ingester that was forgotten stays so, until the
-// tombstone is over, and that it can speak up.
+// TestTombstone checks that a forgotten ingester stays forgotten until its tombstone expires, and that it
+// can rejoin.
 func TestTombstone(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	i := &Instance{Name: "a", State: Active, version: 5}

@@ -17,8 +17,8 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// TestLife takes a ring through what happens to one: members come, one is killed,
-// one is started again, one leaves for good, one is forgotten.
+// TestLife covers the life of a ring: members join, and one each is killed, restarts, leaves permanently
+// and is forgotten.
 func TestLife(t *testing.T) {
 	l := newLab(t)
 	a, b := l.start("a", "1"), l.start("b", "2")
@@ -78,8 +78,8 @@ func withCluster(id string) options { return func(_ *Config, o *Options) { o.Clu
 
 func withJoin(addr ...string) options { return func(c *Config, _ *Options) { c.Join = addr } }
 
-// TestStrangers starts members that must not get into a ring though they know
-// its address, and reads what they say of it.
+// TestStrangers starts members that know the ring's address but must not be able to join, and checks the
+// problems that they report.
 func TestStrangers(t *testing.T) {
 	for _, c := range []struct {
 		name           string
@@ -112,7 +112,7 @@ func TestStrangers(t *testing.T) {
 	}
 }
 
-// TestWrongAddress joins where nobody is, until somebody is.
+// TestWrongAddress joins an address where no member listens at first.
 func TestWrongAddress(t *testing.T) {
 	l := newLab(t)
 	addr, free := porttest.Closed(t)
@@ -130,8 +130,7 @@ func TestWrongAddress(t *testing.T) {
 	sees(t, "a ACTIVE, b ACTIVE", a, b)
 }
 
-// TestKeyRotation has the pairs of members that meet while keys are changed, one
-// member after the other.
+// TestKeyRotation tests each pair of key lists that can meet during a rolling key rotation.
 func TestKeyRotation(t *testing.T) {
 	steps := [][]setting.Secret{{keyOne}, {keyOne, keyTwo}, {keyTwo, keyOne}, {keyTwo}}
 	l := newLab(t)
@@ -142,8 +141,8 @@ func TestKeyRotation(t *testing.T) {
 	}
 }
 
-// TestCut takes one member away from the others, by other keys, until both sides
-// have forgotten each other. Then it is given back.
+// TestCut partitions one member, by changing its keys, until both sides have forgotten each other. Then it
+// heals the partition.
 func TestCut(t *testing.T) {
 	l := newLab(t)
 	a, b, c := l.start("a", "1", withKeys(keyOne)), l.start("b", "2", withKeys(keyOne)), l.start("c", "3", withKeys(keyOne))
@@ -172,8 +171,7 @@ func TestCut(t *testing.T) {
 	sees(t, "a ACTIVE, b ACTIVE, c ACTIVE", a, b, c)
 }
 
-// TestSameList starts three members at once that all have the same list to join,
-// with themselves in it.
+// TestSameList starts three members at once with the same join list, which includes themselves.
 func TestSameList(t *testing.T) {
 	l := newLab(t)
 	var rings []*Ring
@@ -198,7 +196,7 @@ func TestSameList(t *testing.T) {
 	sees(t, "a ACTIVE, b ACTIVE, c ACTIVE", nodes...)
 }
 
-// TestLargeRecord spreads records that fit into no packet.
+// TestLargeRecord spreads records that are too large for a packet.
 func TestLargeRecord(t *testing.T) {
 	l := newLab(t)
 	nodes := []*node{l.start("a", "1"), l.start("b", "2"), l.start("c", "3")}
@@ -238,7 +236,7 @@ func TestSameName(t *testing.T) {
 	testwait.Until(t, "it is accepted", func() bool { return other.Accepted() == nil })
 }
 
-// TestLook has a member without an ingester.
+// TestLook tests a member without an ingester.
 func TestLook(t *testing.T) {
 	l := newLab(t)
 	a := l.start("a", "1")
@@ -251,8 +249,8 @@ func TestLook(t *testing.T) {
 	w.quit()
 }
 
-// TestAutoForget lets eleven minutes pass on one member's clock. It forgets all
-// the others; the one that is alive comes back.
+// TestAutoForget advances one member's clock by eleven minutes. It forgets all other members, and the live
+// one rejoins.
 func TestAutoForget(t *testing.T) {
 	l := newLab(t)
 	a, b, c := l.start("a", "1"), l.start("b", "2"), l.start("c", "3")
@@ -263,8 +261,8 @@ func TestAutoForget(t *testing.T) {
 	sees(t, "a ACTIVE, b ACTIVE", a, b)
 }
 
-// TestStoodStill has a member that wakes up after eleven minutes. It must not take
-// the others for dead, nor forget them.
+// TestStoodStill resumes a member after a pause of eleven minutes. It must neither consider the others
+// dead nor forget them.
 func TestStoodStill(t *testing.T) {
 	l := newLab(t)
 	a, b := l.start("a", "1"), l.start("b", "2")
@@ -292,7 +290,7 @@ func TestPortInUse(t *testing.T) {
 	}
 }
 
-// TestReadyOnceOthersKnow holds readiness back until the others have heard of a member.
+// TestReadyOnceOthersKnow checks that a member is not ready until the others know of it.
 func TestReadyOnceOthersKnow(t *testing.T) {
 	l := newLab(t)
 	a, b := l.start("a", "1"), l.start("b", "2")

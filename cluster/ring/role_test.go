@@ -31,8 +31,8 @@ func finds(t *testing.T, n *node, role Roles, want string) {
 	})
 }
 
-// TestRoles has processes of several kinds in one ring. Only ingesters own traces,
-// and only a distributor needs a quorum of them.
+// TestRoles puts processes with different roles in one ring. Only ingesters own traces, and only a
+// distributor needs a quorum of them.
 func TestRoles(t *testing.T) {
 	l := newLab(t)
 	i := l.start("i", "1", withRoles(Ingester))
@@ -68,7 +68,7 @@ func TestRoleNames(t *testing.T) {
 	}
 }
 
-// TestFirst shares work among members, and takes one away.
+// TestFirst distributes work among members, and then removes a member.
 func TestFirst(t *testing.T) {
 	var all []*Instance
 	for i := range 5 {
@@ -94,7 +94,7 @@ func TestFirst(t *testing.T) {
 	}
 }
 
-// TestWait has a member that is not ready to take work.
+// TestWait tests a member that is not ready to accept work.
 func TestWait(t *testing.T) {
 	l := newLab(t)
 	var ready atomic.Bool
@@ -114,8 +114,8 @@ func TestWait(t *testing.T) {
 	sees(t, "a ACTIVE, b ACTIVE", a, b)
 }
 
-// TestRest has an ingester read its log while the others take its spans, and then while there
-// are too few others.
+// TestRest lets an ingester replay its WAL, first while other ingesters accept its spans, and then while
+// there are too few others.
 func TestRest(t *testing.T) {
 	l := newLab(t)
 	reads := func(_ *Config, o *Options) { o.Replaying = func() bool { return true } }
@@ -133,8 +133,8 @@ func TestRest(t *testing.T) {
 	sees(t, "a ACTIVE, b dead, c ACTIVE", a, c)
 }
 
-// TestPart has a member be taken for stopped while it still runs, as queries that it answers
-// may go on.
+// TestPart checks that a member can appear stopped while it still runs, so that its running queries can
+// finish.
 func TestPart(t *testing.T) {
 	l := newLab(t)
 	a, b := l.start("a", "1"), l.start("b", "2")

@@ -34,7 +34,7 @@ func TestPlaceOutlivesPowerCuts(t *testing.T) {
 	}
 }
 
-// TestDamagedTokens replaces a file that cannot be used, and says so.
+// TestDamagedTokens checks that an unusable token file is replaced and reported.
 func TestDamagedTokens(t *testing.T) {
 	for _, text := range []string{"", "{", `{"tokens":[]}`, `{"tokens":[2,1]}`, `{"tokens":[-1]}`} {
 		disk := vfs.NewMemory()

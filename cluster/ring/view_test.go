@@ -105,7 +105,7 @@ func nextOnRing(r records, alive func(*Instance) bool, token uint32) (name strin
 	return name
 }
 
-// TestFollowersAreEven counts whom ingesters follow.
+// TestFollowersAreEven checks that the follower load is spread evenly.
 func TestFollowersAreEven(t *testing.T) {
 	v := newView(ringOf(seeded(t), 30, 3), allAlive)
 	follows, sets := map[string]int{}, map[string]bool{}
@@ -133,8 +133,7 @@ func TestFollowersAreEven(t *testing.T) {
 	}
 }
 
-// TestTokenConflict gives a token to the first by name among those that take
-// spans.
+// TestTokenConflict checks that a shared token goes to the first writable ingester by name.
 func TestTokenConflict(t *testing.T) {
 	r := records{}
 	for _, name := range []string{"b", "a", "c"} {
@@ -149,7 +148,7 @@ func TestTokenConflict(t *testing.T) {
 	}
 }
 
-// TestTooFew reads why there is no quorum.
+// TestTooFew checks the error for a missing quorum.
 func TestTooFew(t *testing.T) {
 	if _, err := newView(nil, nil).Owners(1, 3); err == nil || !strings.Contains(err.Error(), "the ring is empty") {
 		t.Error(err)
@@ -168,8 +167,7 @@ func TestTooFew(t *testing.T) {
 	}
 }
 
-// TestShard checks the sizes of shards, and what changes in them when an ingester
-// comes.
+// TestShard checks the sizes of shards, and how they change when an ingester joins.
 func TestShard(t *testing.T) {
 	rng := seeded(t)
 	for range 300 {

@@ -25,8 +25,8 @@ func TestWire(t *testing.T) {
 	}
 }
 
-// TestNewerRecord passes on what a newer version has added, and what is said of
-// equality holds between the versions.
+// TestNewerRecord checks that fields from a newer version are forwarded, and that both versions agree on
+// which records are equal.
 func TestNewerRecord(t *testing.T) {
 	i := &Instance{Name: "a", State: Active, Registered: time.Unix(5, 0), version: 1, heartbeats: 7}
 	b := appendNumber(appendContent(nil, i), 99, 99) // the newer version writes its field before the beat, or behind it
@@ -70,8 +70,7 @@ func TestBadRecords(t *testing.T) {
 	}
 }
 
-// FuzzMessage checks that what is accepted is written so that it is read as the
-// same.
+// FuzzMessage checks that accepted messages survive a round trip.
 func FuzzMessage(f *testing.F) {
 	rng := seeded(f)
 	for range 20 {

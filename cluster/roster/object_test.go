@@ -18,8 +18,8 @@ import (
 	"github.com/clewtrace/clew/storage/versions"
 )
 
-// TestRead reads the store only for a copy that is too old, and gives the last one if
-// the store does not answer.
+// TestRead checks that the store is read only when the cached roster is too old, and that the cached
+// roster is returned if the store fails.
 func TestRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		reads, away := 0, error(nil)
@@ -60,7 +60,7 @@ func TestRead(t *testing.T) {
 	})
 }
 
-// TestUnreadable reads objects that are no roster of this version.
+// TestUnreadable reads objects that are not a valid roster for this version.
 func TestUnreadable(t *testing.T) {
 	for name, c := range map[string]struct{ raw, want string }{
 		"newer":   {`{"format": 2, "version": 7, "ingesters": []}`, "format 2"},
@@ -91,7 +91,7 @@ func TestUnreadable(t *testing.T) {
 	}
 }
 
-// TestKept reads rosters as each version wrote them: they are never changed here.
+// TestKept reads rosters as each version wrote them. Never change these fixtures.
 func TestKept(t *testing.T) {
 	want := List{Version: 7, Entries: []Entry{
 		{Identity: id("a", 1), Zone: "z1", State: Serving, Clear: 5, Reads: versions.Set{RPC: 1, Log: 1, Block: 2}},
@@ -106,8 +106,8 @@ func TestKept(t *testing.T) {
 	}
 }
 
-// TestFlips flips each bit of the object: no ingester is forgotten, and the error names
-// what is damaged.
+// TestFlips flips each bit of the object. No ingester may be dropped, and the error must name the damaged
+// object.
 func TestFlips(t *testing.T) {
 	store := &backendtest.Memory{}
 	for n := range byte(3) {
@@ -131,8 +131,8 @@ func TestFlips(t *testing.T) {
 	}
 }
 
-// TestVanished deletes the roster after somebody has left, of which those who write it anew have
-// not heard: nobody comes back, and those who were lost are not forgotten.
+// TestVanished deletes the roster after an ingester has left, and lets processes that missed the departure
+// recreate it. The departed ingester must not return, and lost ingesters must not be forgotten.
 func TestVanished(t *testing.T) {
 	store := &backendtest.Memory{}
 	r, stale := open(store), open(store)
@@ -169,8 +169,8 @@ func TestVanished(t *testing.T) {
 	}
 }
 
-// TestBefore has an ingester change the roster that does not know who is gone, nor when one was
-// lost: it keeps what it knows, and the next change says when again.
+// TestBefore lets an older ingester, which knows neither Gone nor LostAt, update the roster. The other
+// fields survive, and the next change sets LostAt again.
 func TestBefore(t *testing.T) {
 	r := open(&backendtest.Memory{})
 	for _, n := range []byte{1, 2} {
@@ -223,7 +223,7 @@ func TestBefore(t *testing.T) {
 	}
 }
 
-// FuzzParse reads anything as a roster.
+// FuzzParse parses arbitrary bytes as a roster.
 func FuzzParse(f *testing.F) {
 	f.Add(encode(&List{Version: 3, Entries: []Entry{{id("a", 1), "z", Serving, 0, 0, 2, versions.Newest(), 9}, {id("b", 2), "", Lost, 3, 4, 0, versions.Set{}, 0}}, Gone: []portion.Identity{id("c", 1)}}))
 	f.Add([]byte(`{"ingesters":[null]}`))

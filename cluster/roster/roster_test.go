@@ -30,7 +30,7 @@ func id(name string, incarnation byte) portion.Identity {
 
 func open(s backend.Store) *Roster { return New(s, slog.New(slog.DiscardHandler)) }
 
-// TestChanges makes each change, and reads the list as another process does.
+// TestChanges applies each kind of change, and reads the result as another process would.
 func TestChanges(t *testing.T) {
 	store, ctx := &backendtest.Memory{}, t.Context()
 	r, other := open(store), open(store)
@@ -85,8 +85,8 @@ func text(l *List) string {
 	return fmt.Sprintf("%d: %s", l.Version, strings.Join(out, ", "))
 }
 
-// TestLost loses disks, and has all others say that they hold nothing of the lost: these go
-// unless the only copies of a span may have been among them.
+// TestLost loses disks, and lets all other ingesters confirm that they do not need the lost ones. The lost
+// ingesters are removed unless they may have held the only replicas of a span.
 func TestLost(t *testing.T) {
 	type step func(r *Roster) error
 	serve := func(name string, incarnation byte, zone string) step {
@@ -169,7 +169,7 @@ func TestLost(t *testing.T) {
 	}
 }
 
-// TestGone keeps who has left, for some time, until he is back.
+// TestGone checks that a departed ingester stays in Gone for a while, or until it returns.
 func TestGone(t *testing.T) {
 	r := open(&backendtest.Memory{})
 	there := func(n byte, want bool) {
@@ -198,9 +198,8 @@ func TestGone(t *testing.T) {
 	there(7, true)
 }
 
-// TestLostReplies has several ingesters come, lose their disks and leave at the same
-// time, in a store that loses requests and replies. Each finds what it did, and nothing
-// that it did not.
+// TestLostReplies lets ingesters join, lose their disks and leave concurrently, on a store that drops
+// requests and responses. Each must find exactly the changes that it made.
 func TestLostReplies(t *testing.T) {
 	rounds := 200
 	if n, err := strconv.Atoi(os.Getenv("CLEW_ROSTER_ROUNDS")); err == nil {

@@ -25,7 +25,7 @@ type does struct {
 	wont    error
 }
 
-// TestDecision gives a portion to three owners, a, b and c, of which a is to build it.
+// TestDecision sends a portion to the owners a, b and c, where a is the designated builder.
 func TestDecision(t *testing.T) {
 	const ms = time.Millisecond
 	never := time.Hour
@@ -105,7 +105,7 @@ func TestDecision(t *testing.T) {
 	}
 }
 
-// TestPanic has a call hit a bug: the others decide, and the bytes are not used again.
+// TestPanic makes one call panic. The other owners decide the outcome, and the buffer is not reused.
 func TestPanic(t *testing.T) {
 	c := newCluster(t, DefaultConfig(), 3, 3)
 	c.ingesters[0].push = func(*portion.Portion) (time.Duration, error) { panic("test") }
@@ -120,7 +120,7 @@ func TestPanic(t *testing.T) {
 	}
 }
 
-// TestErrorNamesEachOnce reads what a client is told.
+// TestErrorNamesEachOnce checks that the client's error names each ingester once.
 func TestErrorNamesEachOnce(t *testing.T) {
 	c := newCluster(t, DefaultConfig(), 3, 3)
 	b := c.ingesters[1].id.String()

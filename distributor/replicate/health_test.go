@@ -11,8 +11,8 @@ import (
 	"github.com/clewtrace/clew/cluster/portion"
 )
 
-// TestHealth has ingesters stop to take spans, and take some again. Portions that were only
-// late say nothing of it.
+// TestHealth lets ingesters stop and resume accepting spans. Portions that were merely late must not
+// affect their health.
 func TestHealth(t *testing.T) {
 	full := &portion.Refusal{Reason: "disk_full", Detail: "the disk is full"}
 	for name, tc := range map[string]struct {

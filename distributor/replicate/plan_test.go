@@ -28,8 +28,8 @@ func randomTraces(t testing.TB, n int) []trace.ID {
 	return out
 }
 
-// TestPlan gives each builder one portion of a push, with owners that change with the
-// push. A trace has the same builder each time.
+// TestPlan checks that a push has one portion per builder, that followers vary between pushes, and that a
+// trace always has the same builder.
 func TestPlan(t *testing.T) {
 	c := newCluster(t, DefaultConfig(), 6, 3)
 	traces := randomTraces(t, 500)
@@ -71,7 +71,7 @@ func TestPlan(t *testing.T) {
 	}
 }
 
-// TestTenantsHaveTheirOwn leaves each tenant some ingesters.
+// TestTenantsHaveTheirOwn checks that each tenant is restricted to its shard of the ingesters.
 func TestTenantsHaveTheirOwn(t *testing.T) {
 	cfg := DefaultConfig()
 	cfg.IngestersPerTenant = 3
@@ -136,8 +136,7 @@ func (c *cluster) builderOf(t *testing.T) (string, error) {
 	}
 }
 
-// TestSuspect has others build in the place of an ingester that is silent, until it is
-// not.
+// TestSuspect checks that other ingesters build in place of an unresponsive one until it recovers.
 func TestSuspect(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, DefaultConfig(), 3, 3)
@@ -183,8 +182,7 @@ func TestSuspect(t *testing.T) {
 	})
 }
 
-// TestRefusalIsRemembered tells clients for a second what a builder has said, without
-// asking it.
+// TestRefusalIsRemembered checks that a builder's refusal is cached for a second.
 func TestRefusalIsRemembered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, DefaultConfig(), 3, 3)
@@ -206,7 +204,7 @@ func TestRefusalIsRemembered(t *testing.T) {
 	})
 }
 
-// TestElsewhere has others build from when an ingester says that it takes nothing.
+// TestElsewhere checks that other ingesters build as soon as one says that it accepts no spans.
 func TestElsewhere(t *testing.T) {
 	for reason := range localReasons {
 		c := newCluster(t, DefaultConfig(), 3, 3)
@@ -224,7 +222,7 @@ func TestElsewhere(t *testing.T) {
 	}
 }
 
-// TestBytesUnderWay has a hung ingester hold no more than it may.
+// TestBytesUnderWay checks that the bytes in flight to a hung ingester stay within the limit.
 func TestBytesUnderWay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := DefaultConfig()

@@ -17,8 +17,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// TestRandom has clients push to ingesters of which each does what it likes, and holds
-// every outcome against what the ingesters have.
+// TestRandom pushes to ingesters that behave randomly, and checks every outcome against what the ingesters
+// hold.
 func TestRandom(t *testing.T) {
 	rounds := 300
 	if n, err := strconv.Atoi(os.Getenv("CLEW_QUORUM_ROUNDS")); err == nil {

@@ -10,9 +10,8 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// TestSmallTenant has tenants that send little: each has one builder, whichever distributor
-// takes its spans, and not all have the same. One that sends much has all, until it is small
-// again.
+// TestSmallTenant checks that a low-volume tenant has one builder on every distributor, and that tenants
+// get different builders. A high-volume tenant uses all builders until its volume falls again.
 func TestSmallTenant(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, DefaultConfig(), 6, 3)

@@ -34,7 +34,7 @@ func only(seqs ...uint64) (out block.Intervals) {
 
 func id(seq uint64) portion.ID { return portion.ID{Stream: ofO0, Seq: seq} }
 
-// TestArrivals brings the same portion again at each point of its life.
+// TestArrivals repeats a portion at each stage of its life.
 func TestArrivals(t *testing.T) {
 	testwait.Bubble(t, func(t *testing.T) {
 		l := New(self)
@@ -91,8 +91,8 @@ func TestArrivals(t *testing.T) {
 	})
 }
 
-// TestGaps holds silence to its rule (R12), for each set of owners that a query asks, and
-// each that may build.
+// TestGaps checks when a follower may omit a portion (R12), for each set of owners that a query asks and
+// each possible builder.
 func TestGaps(t *testing.T) { testwait.Bubble(t, testGaps) }
 
 func testGaps(t *testing.T) {
@@ -130,8 +130,8 @@ func testGaps(t *testing.T) {
 	}
 }
 
-// TestSecondFollower is silent where the first one cannot be: it has the portion too, and
-// had it before the query asked.
+// TestSecondFollower checks that the second follower omits a portion that the first must serve, because
+// the first had it before the query asked.
 func TestSecondFollower(t *testing.T) {
 	testwait.Bubble(t, func(t *testing.T) {
 		first, l := named("f2"), New(self)
@@ -151,7 +151,7 @@ func TestSecondFollower(t *testing.T) {
 	})
 }
 
-// TestLedger does everything to a ledger at random, and compares it with one state for each
+// TestLedger applies random operations to a ledger, and compares it with a model that has one state per
 // portion.
 func TestLedger(t *testing.T) {
 	seed := testseed.New(t)
@@ -222,7 +222,7 @@ func TestLedger(t *testing.T) {
 	})
 }
 
-// TestSettled asks about new portions too, but says which have had their time.
+// TestSettled checks that Groups includes new portions, but marks only old ones as settled.
 func TestSettled(t *testing.T) {
 	testwait.Bubble(t, func(t *testing.T) {
 		l := New(self)

@@ -6,8 +6,8 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// TestAttempts ends the process again and again while a portion is decoded: after the
-// second time it is left alone, and what came before it is not.
+// TestAttempts repeatedly crashes the process while it decodes a portion. After the second crash that
+// portion is skipped, and earlier portions are not.
 func TestAttempts(t *testing.T) {
 	disk := vfs.NewMemory()
 	if err := disk.MkdirAll("data"); err != nil {

@@ -10,8 +10,8 @@ import (
 	"github.com/clewtrace/clew/cluster/roster"
 )
 
-// TestMissingSince has the ring forget an ingester, and know it again: only one that it does
-// not know for a minute without a break is lost.
+// TestMissingSince lets an ingester disappear from the ring and return. It is lost only after a continuous
+// minute of absence.
 func TestMissingSince(t *testing.T) {
 	a, b := portion.Identity{Name: "a"}, portion.Identity{Name: "b"}
 	both := []roster.Entry{{Identity: a}, {Identity: b}}

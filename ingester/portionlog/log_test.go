@@ -44,7 +44,7 @@ func appendPortion(t *testing.T, l *Log, p *portion.Portion) (wal.Position, erro
 	return pos, nil
 }
 
-// TestTenantBytes fills what one tenant may have in the log: others go on, and so does it when
+// TestTenantBytes fills one tenant's WAL limit. Other tenants can continue, and so can that tenant once
 // its records are dropped.
 func TestTenantBytes(t *testing.T) {
 	l := openLog(t, vfs.NewMemory())
@@ -67,8 +67,7 @@ func TestTenantBytes(t *testing.T) {
 	}
 }
 
-// TestRoles takes a portion over, and reads the log as after a start: the role is there until
-// its portion is dropped.
+// TestRoles takes over a portion and replays the WAL. The role must persist until its portion is dropped.
 func TestRoles(t *testing.T) {
 	disk := vfs.NewMemory()
 	l := openLog(t, disk)

@@ -31,8 +31,8 @@ var large = []world{
 	{name: "a disk is lost, one comes, one leaves", zones: []uint8{0, 1, 2, 0}, owners: [][]int{{3, 1, 2}}, losses: 1, late: 0b1000, leave: 0b0011},
 }
 
-// TestRules walks through all states of some small clusters: whatever order things come
-// in, nothing that was acknowledged is lost, and no query lacks it without saying so.
+// TestRules explores all states of some small clusters. In any order of events, no acknowledged span is
+// lost, and no query misses one without reporting that.
 func TestRules(t *testing.T) {
 	all := worlds
 	if os.Getenv("CLEW_MODEL") == "large" {
@@ -51,8 +51,8 @@ func TestRules(t *testing.T) {
 	}
 }
 
-// TestEachRule takes each rule away, and prints the shortest way to what it prevents. A
-// rule without which nothing goes wrong is not needed, or the model is too weak.
+// TestEachRule removes each rule in turn, and prints the shortest path to a violation. If there is none,
+// either the rule is unnecessary or the model is too weak.
 func TestEachRule(t *testing.T) {
 	for off := none + 1; off < rules; off++ {
 		if why := without(off); why != "" {

@@ -8,7 +8,7 @@ import (
 	"github.com/clewtrace/clew/storage/testwait"
 )
 
-// TestSkipped has queries do without an ingester, for as long as it takes to be believed.
+// TestSkipped checks how long queries must skip an ingester before it counts as skipped.
 func TestSkipped(t *testing.T) {
 	testwait.Bubble(t, func(t *testing.T) {
 		var s skipped

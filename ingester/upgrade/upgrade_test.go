@@ -14,7 +14,7 @@ import (
 	"github.com/clewtrace/clew/storage/versions"
 )
 
-// TestCommon asks what can be written, with processes of several versions.
+// TestCommon checks which versions can be written in a mixed-version cluster.
 func TestCommon(t *testing.T) {
 	newest := versions.Newest()
 	member := func(name string, reads versions.Set) *ring.Instance {
@@ -46,8 +46,8 @@ func TestCommon(t *testing.T) {
 	}
 }
 
-// TestChoice goes through an update, and back: what is new is written later, what is old
-// at once.
+// TestChoice goes through an upgrade and a rollback. Newer versions are written after a delay, and older
+// versions immediately.
 func TestChoice(t *testing.T) {
 	newest, now := versions.Newest(), time.Unix(1000, 0)
 	c := New(false, slog.New(slog.DiscardHandler), nil)

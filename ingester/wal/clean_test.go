@@ -25,9 +25,8 @@ func counted(c prometheus.Counter) float64 {
 	return all[0].Metric[0].Counter.GetValue()
 }
 
-// A tenant that keeps one record in fifty for ever does not keep the segments:
-// the log stays small, and each of its records comes back once, under the
-// position it always had.
+// A tenant that never drops one record in fifty must not pin the segments. The WAL stays small, and each
+// of those records is replayed once, with its original position.
 func TestSlowTenantDoesNotPinTheLog(t *testing.T) {
 	const budget = 400_000
 	mem := vfs.NewMemory()
@@ -99,8 +98,8 @@ func TestSlowTenantDoesNotPinTheLog(t *testing.T) {
 	l.Close()
 }
 
-// A power cut before any operation of cleaning, of the first and of a second
-// move of the same records, loses nothing and doubles nothing.
+// A power cut before any step of cleaning must neither lose nor duplicate records, whether they are moved
+// for the first or the second time.
 func TestCleaningIsCutAnywhere(t *testing.T) { testwait.Bubble(t, cleaningIsCutAnywhere) }
 
 func cleaningIsCutAnywhere(t *testing.T) {
@@ -235,8 +234,7 @@ func (f watchedFile) WriteAt(b []byte, off int64) (int, error) {
 	return f.File.WriteAt(b, off)
 }
 
-// Cleaning moves at most 1 MiB at a time; what is dropped on the way stays
-// dropped.
+// Cleaning moves at most 1 MiB at a time. Records that are dropped meanwhile stay dropped.
 func TestCleaningInPortions(t *testing.T) { testwait.Bubble(t, cleaningInPortions) }
 
 func cleaningInPortions(t *testing.T) {
@@ -296,7 +294,7 @@ func cleaningInPortions(t *testing.T) {
 	}
 }
 
-// Damage that cleaning comes upon keeps the segment, and is named at replay.
+// If cleaning finds damage, the segment is kept and replay reports the damage.
 func TestCleaningFindsDamage(t *testing.T) {
 	mem := vfs.NewMemory()
 	l := open(t, mem, Options{})

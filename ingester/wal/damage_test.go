@@ -100,8 +100,8 @@ func TestMissingSegmentIsNamed(t *testing.T) {
 	}
 }
 
-// A segment whose records were all dropped is gone without a word, also when a
-// power cut brings its file back.
+// A segment whose records were all dropped is not reported as missing, even if a power cut restores its
+// file.
 func TestDeletedSegmentIsNotMissed(t *testing.T) {
 	mem, all := filled(t)
 	l := open(t, mem, Options{})
@@ -151,8 +151,7 @@ func readAll(t *testing.T, f vfs.FS, name string) []byte {
 	return b
 }
 
-// The end of a sealed segment is proven: wherever it is cut, also between two
-// records, the rest is named.
+// The end of a sealed segment is proven, so any truncation is reported, even one between two records.
 func TestCutSegmentIsNamed(t *testing.T) {
 	mem, all := filled(t)
 	name := segments(t, mem)[2]
@@ -202,8 +201,7 @@ func sum(records []string) (n int) {
 	return n
 }
 
-// A page of an unsynced batch that did not reach the disk is no damage, now or
-// later; a bad page below the synced mark is.
+// A missing page of an unsynced batch is never damage. A bad page below the synced position is.
 func TestTornPageBeforeSoundRecord(t *testing.T) {
 	for _, synced := range []bool{false, true} {
 		mem := vfs.NewMemory()

@@ -43,7 +43,7 @@ func TestDropEarly(t *testing.T) {
 	eventually(t, l, "all old records are dropped", func(st Stats) bool { return st.Segments == 1 && st.LiveBytes == recordHeader+4 })
 }
 
-// The record of a deletion must not make the next thing to delete, for ever.
+// A deletion record must not itself cause another deletion, which would loop forever.
 func TestDeletionComesToRest(t *testing.T) {
 	l := open(t, vfs.NewMemory(), Options{SegmentBytes: 1})
 	defer l.Close()

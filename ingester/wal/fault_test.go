@@ -42,9 +42,8 @@ func newFailing(mem *vfs.Memory, at int, err error, part int) *failing {
 	return f
 }
 
-// Whatever operation fails, at whatever point: the log refuses or ends as
-// documented, nothing hangs, and afterwards all that was acknowledged is there,
-// after a restart and after a power cut.
+// Whichever operation fails, the WAL refuses appends or fails as documented, and nothing hangs. All
+// acknowledged records survive both a restart and a power cut.
 func TestEveryOperationFails(t *testing.T) { testwait.Bubble(t, everyOperationFails) }
 
 func everyOperationFails(t *testing.T) {

@@ -46,7 +46,8 @@ func TestSegmentHeader(t *testing.T) {
 	}
 }
 
-// A segment of a later version is refused by name, not taken for damage.
+// A segment of a later version is refused with an error that names the version, and is not treated as
+// damage.
 func TestLaterVersion(t *testing.T) {
 	mem, _ := filled(t)
 	name := segments(t, mem)[3]
@@ -114,7 +115,7 @@ func FuzzSegmentHeader(f *testing.F) {
 	})
 }
 
-// Whatever is in the files, the log opens or says why, replays, and works.
+// With any file contents, the WAL either reports an error or opens, replays and works.
 func FuzzReplay(f *testing.F) {
 	head, _ := encodeSegmentHeader(segmentHead{Header: Header{"c", "n", uuid.UUID{1}}, version: 1, base: 1})
 	one := encodeRecord(recordHead{kind: 1, pos: 1, origin: 1}, 1, 1, "data")

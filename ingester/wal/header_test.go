@@ -10,7 +10,7 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// TestOtherCluster opens a log under another cluster ID. It warns until it has written a segment.
+// TestOtherCluster opens a WAL under another cluster ID. It warns until it has written a segment.
 func TestOtherCluster(t *testing.T) {
 	mem := vfs.NewMemory()
 	for n, tc := range []struct {
@@ -35,7 +35,7 @@ func TestOtherCluster(t *testing.T) {
 	}
 }
 
-// TestSegmentsOfTwoLogs has the segment of one ingester moved into the folder of another.
+// TestSegmentsOfTwoLogs moves one ingester's segment into another's directory.
 func TestSegmentsOfTwoLogs(t *testing.T) {
 	mem := vfs.NewMemory()
 	var last string

@@ -34,8 +34,8 @@ func lookAll(t testing.TB, f vfs.FS) map[Position]string {
 	return got
 }
 
-// TestLookBesideWriter looks again and again at a log that is written, cleaned and
-// shortened: it finds all that was acknowledged before and is still needed.
+// TestLookBesideWriter repeatedly inspects a WAL while it is written, cleaned and truncated. Each
+// inspection must find every record that was acknowledged before it and is still needed.
 func TestLookBesideWriter(t *testing.T) {
 	mem := vfs.NewMemory()
 	l := open(t, mem, Options{SegmentBytes: 2000})
@@ -79,7 +79,7 @@ func TestLookBesideWriter(t *testing.T) {
 	}
 }
 
-// TestLookChangesNothing looks at a log with everything that Open would settle.
+// TestLookChangesNothing inspects a WAL that has every problem that Open would repair.
 func TestLookChangesNothing(t *testing.T) {
 	mem, all := filled(t)
 	names := segments(t, mem)

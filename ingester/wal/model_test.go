@@ -167,8 +167,8 @@ func (c *cutter) isCut() bool {
 	return c.after != nil
 }
 
-// Random appends, drops, rotations, full disks, ends and power cuts, over
-// several lives of one log. CLEW_WAL_ROUNDS sets the number of logs.
+// Random appends, drops, rotations, full disks, shutdowns and power cuts, across several restarts of one
+// WAL. CLEW_WAL_ROUNDS sets the number of WALs.
 func TestCampaign(t *testing.T) {
 	rounds := 400
 	if testing.Short() {

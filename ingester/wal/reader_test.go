@@ -41,7 +41,7 @@ func (f badFile) ReadAt(b []byte, off int64) (int, error) {
 	return f.File.ReadAt(b, off)
 }
 
-// A read error costs the records in its pages and no more.
+// A read error loses only the records in the affected pages.
 func TestReadErrorIsPassedOver(t *testing.T) {
 	mem := vfs.NewMemory()
 	l := open(t, mem, Options{})
@@ -110,7 +110,7 @@ func TestReadErrorIsPassedOver(t *testing.T) {
 	})
 }
 
-// A segment that cannot be opened is named; the log opens and goes on.
+// A segment that cannot be opened is reported, and the WAL still opens and works.
 func TestSegmentThatCannotBeOpened(t *testing.T) {
 	for n := range 6 {
 		for _, cause := range []error{fs.ErrPermission, syscall.EIO, fs.ErrNotExist} {

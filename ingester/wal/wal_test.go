@@ -82,7 +82,7 @@ func TestReplayGivesBackInOrder(t *testing.T) {
 	}
 }
 
-// A log has its identity for life, also if the power goes before the first record.
+// A WAL keeps its identity, even if the power fails before the first record.
 func TestIdentityIsDurable(t *testing.T) {
 	mem := vfs.NewMemory()
 	for life := range byte(3) {
@@ -179,8 +179,7 @@ func checkAcked(t *testing.T, round uint64, acked, got []string) {
 	}
 }
 
-// A flipped bit anywhere in a log that was closed is found and named; all
-// records but the one it hit survive.
+// A flipped bit anywhere in a cleanly closed WAL is detected and reported. All other records survive.
 func TestBitFlips(t *testing.T) {
 	fs := vfs.NewMemory()
 	l := open(t, fs, Options{})

@@ -14,7 +14,7 @@ func TestCommon(t *testing.T) {
 	}
 }
 
-// TestLinked refuses what a build may have got wrong.
+// TestLinked checks that invalid linker-set versions are rejected.
 func TestLinked(t *testing.T) {
 	if got := parse("3 1 2"); got != (Set{RPC: 3, Log: 1, Block: 2}) {
 		t.Errorf("got %v", got)
