@@ -88,8 +88,8 @@ func (i *Ingester) classifyDamage(found []wal.Damage) (named []storage.FailedSou
 	}
 	i.renewed.Incarnation = uuid.New()
 	if err := i.renewed.write(i.disk, i.dir); err != nil {
-		return named, fmt.Errorf("note that the log is damaged: %w", err)
+		return named, fmt.Errorf("record that the WAL is damaged: %w", err)
 	}
-	i.logger.Error("the log is damaged: start this ingester again, and others answer for what it has lost", "ranges", len(found))
+	i.logger.Error("the WAL is damaged; restart this ingester so that its replicas serve the spans it has lost", "ranges", len(found))
 	return named, nil
 }

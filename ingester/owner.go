@@ -18,7 +18,7 @@ func (i *Ingester) Abort(_ context.Context, of []portion.Set) error {
 	return nil
 }
 
-var errReplaying = errors.New("this ingester still reads its log")
+var errReplaying = errors.New("this ingester is still replaying its WAL")
 
 // Holds implements peer.Peer.
 func (i *Ingester) Holds(ctx context.Context, ask []portion.Set) ([]peer.Held, error) {

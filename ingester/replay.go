@@ -32,7 +32,7 @@ func (i *Ingester) replay(ctx context.Context) error {
 	_ = i.flushed.Sync(ctx) // Journal.Run reports a failure, and tries again
 	i.spans.EndReplay()
 	if rep.Records > 0 || len(rep.Damaged) > 0 {
-		i.logger.Info("log replayed", "records", rep.Records, "bytes", rep.Bytes, "damaged", len(rep.Damaged), "torn", len(rep.Torn), "took", time.Since(start).Round(time.Millisecond))
+		i.logger.Info("WAL replayed", "records", rep.Records, "bytes", rep.Bytes, "damaged", len(rep.Damaged), "torn", len(rep.Torn), "took", time.Since(start).Round(time.Millisecond))
 	}
 	return nil
 }
@@ -72,11 +72,11 @@ func (i *Ingester) readRecord(ctx context.Context, r wal.Record, decodeQueue cha
 	case portionlog.KindRole:
 		return i.log.ReplayRole(r)
 	default:
-		return fmt.Errorf("log record at %d has kind %d, which this version does not know: run the version that wrote it, or a later one", r.Position, r.Kind)
+		return fmt.Errorf("WAL record at %d has kind %d, which this version does not know: run the version that wrote it, or a later one", r.Position, r.Kind)
 	}
 	p, err := portion.Parse(r.Data)
 	if err != nil {
-		return fmt.Errorf("log record at %d: %w", r.Position, err)
+		return fmt.Errorf("WAL record at %d: %w", r.Position, err)
 	}
 	id, size := p.Stream.Tenant, wal.RecordSize(len(r.Data))
 	i.log.AddBytes(id, size)

@@ -23,23 +23,23 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Client is a Querier in another process. It is safe for concurrent use. If that process
-// gives no answer, the error is an *Unavailable, unless the context has ended.
+// Client is a Querier in another process. It is safe for concurrent use. If that process does not respond,
+// the error is an *Unavailable, unless the context has ended.
 type Client struct {
 	name           string
 	conn           grpc.ClientConnInterface
 	maxAnswerBytes int
 }
 
-// NewClient returns the querier that a connection leads to. Answers of more than so many
-// bytes are refused.
+// NewClient returns a client for the querier at the other end of conn. It rejects responses larger than
+// maxAnswerBytes.
 func NewClient(name string, conn grpc.ClientConnInterface, maxAnswerBytes int) *Client {
 	return &Client{name, conn, maxAnswerBytes}
 }
 
 var _ Querier = (*Client)(nil)
 
-// ask calls a method. interim, if not nil, gets answers before the last one.
+// ask calls a method. If interims is not nil, it receives the interim responses before the final one.
 func ask[A any](ctx context.Context, c *Client, method string, id tenant.ID, req []byte, interims func(*A)) (*A, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // ends the stream
@@ -54,7 +54,7 @@ func ask[A any](ctx context.Context, c *Client, method string, id tenant.ID, req
 	return out, err
 }
 
-// outgoing is the context of a call.
+// outgoing returns the context for a call, with the request's metadata.
 func outgoing(ctx context.Context, id tenant.ID) context.Context {
 	ctx = metadata.AppendToOutgoingContext(ctx, tenantKey, string(id))
 	if age := blocklist.MaxAge(ctx); age > 0 {
@@ -66,11 +66,11 @@ func outgoing(ctx context.Context, id tenant.ID) context.Context {
 	return ctx
 }
 
-// decodedCounts is what a byte of an answer with counts takes while it is decoded: a small count is one, and
-// becomes eight.
+// decodedCounts is the memory needed per response byte while counts are decoded. A small count takes one
+// byte on the wire and eight once it is decoded.
 const decodedCounts = 1 + 8
 
-// streamError is an error of gRPC.
+// streamError is a transport or protocol error.
 type streamError struct{ err error }
 
 func (e *streamError) Error() string { return e.err.Error() }
@@ -85,13 +85,13 @@ func receive[A any](ctx context.Context, c *Client, method string, req []byte, i
 		return nil, &streamError{err}
 	}
 	m := message(req)
-	if err := s.SendMsg(&m); err != nil && !errors.Is(err, io.EOF) { // then receiving tells why
+	if err := s.SendMsg(&m); err != nil && !errors.Is(err, io.EOF) { // on EOF, RecvMsg reports the cause
 		return nil, &streamError{err}
 	}
 	if err := s.CloseSend(); err != nil {
 		return nil, &streamError{err}
 	}
-	var pieces [][]byte // of an answer
+	var pieces [][]byte // the messages of the current response
 	held, size := memory.NewMeter(ctx), 0
 	defer held.Release()
 	for {
@@ -110,7 +110,7 @@ func receive[A any](ctx context.Context, c *Client, method string, req []byte, i
 		}
 		kind := b[0]
 		pieces, size = append(pieces, b[1:]), size+len(b)-1
-		if err := held.Reach(2 * size); err != nil { // and as much to join, then to decode them
+		if err := held.Reach(2 * size); err != nil { // joining and decoding them needs as much again
 			return nil, err
 		}
 		if kind == kindPart {
@@ -142,7 +142,7 @@ func receive[A any](ctx context.Context, c *Client, method string, req []byte, i
 	}
 }
 
-// Traces implements Querier. They are charged to the account of ctx.
+// Traces implements Querier. The traces are charged to the memory account of ctx.
 func (c *Client) Traces(ctx context.Context, id tenant.ID, ids []trace.ID, within storage.TimeRange) ([]*trace.Trace, storage.Completeness, error) {
 	a, err := call[answer[[]byte]](ctx, c, "Traces", id, lookup{ids, within})
 	if err != nil {
@@ -217,7 +217,7 @@ func (c *Client) TagValues(ctx context.Context, id tenant.ID, r *traceql.TagValu
 	return callTraceQL(ctx, c, "TagValues", id, *r, textOf(r.Filter), r.Progress)
 }
 
-// callTraceQL asks a request of traceql.
+// callTraceQL sends a TraceQL request together with its query text.
 func callTraceQL[R, A any](ctx context.Context, c *Client, method string, id tenant.ID, r R, text string, progress func(*A)) (*A, error) {
 	b, err := wire.Encoding.Marshal(traceqlRequest[R]{r, text, progress != nil})
 	if err != nil {

@@ -22,17 +22,17 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// tenantKey is the metadata with the tenant of a request.
+// tenantKey is the metadata key for the tenant of a request.
 const tenantKey = "clew-tenant"
 
-// readerKey is the metadata with the namespaces that the reader sees whole.
+// readerKey is the metadata key for the namespaces that a namespace-restricted user sees unredacted.
 const readerKey = "clew-namespaces-bin"
 
 // manifestAgeKey is the metadata for blocklist.WithMaxAge. Older queriers ignore it.
 const manifestAgeKey = "clew-manifest-age"
 
-// Register gives q to the clients of a server. Who reaches the server reads the spans of
-// all tenants. Answers count in budget, which may be nil, until they are sent.
+// Register serves q on a gRPC server. Any client that can reach the server can read the spans of all
+// tenants. Responses are charged to budget, which may be nil, until they are sent.
 func Register(s grpc.ServiceRegistrar, q Querier, budget *memory.Budget, log *slog.Logger) {
 	for _, as := range []string{service, limitedService} {
 		d := &grpc.ServiceDesc{ServiceName: as, HandlerType: (*any)(nil)}
@@ -51,7 +51,7 @@ func Register(s grpc.ServiceRegistrar, q Querier, budget *memory.Budget, log *sl
 	}
 }
 
-// readerOf returns the context of what a reader asks.
+// readerOf adds the request's namespace restriction, if it has one, to ctx.
 func readerOf(ctx context.Context, limited bool) (context.Context, error) {
 	values := metadata.ValueFromIncomingContext(ctx, readerKey)
 	switch {
@@ -72,11 +72,10 @@ func withManifestAge(ctx context.Context) context.Context {
 	return ctx
 }
 
-// serve answers a request. It may call interim with answers before the last one; that is an
-// error when the client is gone.
+// serve handles a request. It may call interim to send results before the final one.
 type serve func(ctx context.Context, q Querier, id tenant.ID, req []byte, interim func(any)) (any, error)
 
-// methods are those of Querier.
+// methods maps the name of each Querier method to its handler.
 var methods = map[string]serve{
 	"Traces": func(ctx context.Context, q Querier, id tenant.ID, b []byte, _ func(any)) (any, error) {
 		var r lookup
@@ -183,8 +182,8 @@ func read[R any](b []byte) (out traceqlRequest[R], err error) {
 	return out, err
 }
 
-// handle answers one call. What goes wrong is said in the stream: an error of gRPC means
-// that the querier has not answered.
+// handle serves one call. It reports query errors inside the stream, because a gRPC error means that the
+// querier did not answer.
 func handle(ctx context.Context, stream grpc.ServerStream, name string, q Querier, serve serve, log *slog.Logger) (err error) {
 	values := metadata.ValueFromIncomingContext(ctx, tenantKey)
 	if len(values) != 1 {

@@ -39,7 +39,7 @@ func (r *Ring) gossipConfig() (*memberlist.Config, error) {
 		}
 		c.AdvertiseAddr = ip.String()
 	} else if bind.IsUnspecified() && bind.To4() == nil {
-		return nil, fmt.Errorf("ring.advertise_host: say where the others reach this member: listen_host %s does not", r.opts.ListenHost)
+		return nil, fmt.Errorf("ring.advertise_host: set the host at which other members reach this one, because listen_host %s is not a usable address", r.opts.ListenHost)
 	}
 	c.ProbeInterval, c.ProbeTimeout = 500*time.Millisecond, 200*time.Millisecond
 	c.SuspicionMult, c.SuspicionMaxTimeoutMult = 2, 2
@@ -179,7 +179,7 @@ func (r *Ring) send(ctx context.Context, b []byte) {
 		r.sends.Go(func() {
 			if n.Name != r.member {
 				if err := r.gossip.SendReliable(n, b); err != nil {
-					r.log.Debug("a member of the ring did not take a record", "address", n.Address(), "err", err)
+					r.log.Debug("cannot send a record to a ring member", "address", n.Address(), "err", err)
 				}
 			}
 			select {

@@ -66,7 +66,7 @@ func (r *Ring) tick(now time.Time) {
 	}
 	for _, m := range r.view.Load().all {
 		if !r.isAlive(m.Instance, now) && now.Sub(r.lastSeen[m.Name]) >= r.cfg.ForgetAfter {
-			r.log.Info("member forgotten by the ring: it was gone for too long", "name", m.Name, "after", r.cfg.ForgetAfter)
+			r.log.Info("removed a member from the ring because it was unreachable for too long", "name", m.Name, "after", r.cfg.ForgetAfter)
 			r.writeTombstone(m.Name, now)
 		}
 	}
@@ -216,7 +216,7 @@ func (r *Ring) Leave(ctx context.Context) {
 // after Leave, once the others no longer need it.
 func (r *Ring) LeaveGossip() {
 	if err := r.gossip.Leave(leaveTimeout); err != nil {
-		r.log.Debug("the others find out by themselves that this member has stopped", "err", err)
+		r.log.Debug("cannot announce that this member has stopped; the others will detect it", "err", err)
 	}
 }
 

@@ -24,11 +24,11 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 	}
 	return &metrics{
 		members: f.NewGaugeVec(gauge("members", "Ingesters in the ring, by zone and state: joining, active, leaving, stopped (to be started again) or dead."), []string{"zone", "state"}),
-		roles:   f.NewGaugeVec(gauge("live_members", "Processes of the cluster that take work, by role. One with several roles counts for each."), []string{"role"}),
-		owned:   f.NewGauge(gauge("owned_ratio", "Share of all traces that this ingester builds blocks of.")),
-		last:    f.NewGauge(gauge("gossip_timestamp_seconds", "When another member of the ring was last heard of.")),
-		refused: f.NewCounter(prometheus.CounterOpts{Name: "clew_ingester_ring_refused_records_total", Help: "Records of the ring that could not be used, as they were damaged or of a newer version. The log says why at level debug."}),
-		updates: f.NewCounterVec(prometheus.CounterOpts{Name: "clew_ingester_ring_news_total", Help: "Tenants whose limits or lists of blocks have changed in the store, by what it was (limits, blocks) and whether this process has told another one of it or heard of it (told, heard)."}, []string{"of", "way"}),
+		roles:   f.NewGaugeVec(gauge("live_members", "Active processes in the cluster, by role. A process with several roles counts once for each."), []string{"role"}),
+		owned:   f.NewGauge(gauge("owned_ratio", "Fraction of all traces for which this ingester is the builder.")),
+		last:    f.NewGauge(gauge("gossip_timestamp_seconds", "Time of the last gossip message from another ring member.")),
+		refused: f.NewCounter(prometheus.CounterOpts{Name: "clew_ingester_ring_refused_records_total", Help: "Ring records that were ignored because they were invalid or from a newer version. The reason is logged at debug level."}),
+		updates: f.NewCounterVec(prometheus.CounterOpts{Name: "clew_ingester_ring_news_total", Help: "Notifications that a tenant's limits or manifest changed, by topic (limits, blocks) and by whether this process sent them (told) or received them (heard)."}, []string{"of", "way"}),
 	}
 }
 

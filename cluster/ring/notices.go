@@ -166,7 +166,7 @@ func (r *Ring) sendNotices(l *pendingNotices, member string, notices map[notice]
 	defer r.outbox.mu.Unlock()
 	l.sending = false
 	if err != nil {
-		r.log.Debug("a member of the ring was not told of changes; it is tried again", "member", member, "err", err)
+		r.log.Debug("cannot notify a ring member of changes; retrying", "member", member, "err", err)
 		for n := range notices {
 			l.notices[n] = true
 		}

@@ -144,7 +144,7 @@ func newRing(cfg Config, opts Options, pace timing) (*Ring, *memberlist.Config, 
 			return nil, nil, err
 		}
 		if problem != nil {
-			r.log.Warn("the tokens on the disk cannot be used: this ingester gets new ones, and other traces", "err", problem)
+			r.log.Warn("cannot read the stored tokens; this ingester gets new tokens and will own different traces", "err", problem)
 		}
 		r.own = *p
 	}

@@ -86,7 +86,7 @@ func (r *Roster) lastWritten(ctx context.Context, known *List) *List {
 		l, err = parse(raw)
 	}
 	if err != nil {
-		r.log.Warn("the copy of the roster cannot be read: the roster is made anew from what this process knows", "err", err)
+		r.log.Warn("cannot read the copy of the roster; recreating the roster from this process's last known version", "err", err)
 		return known
 	}
 	if l.Version < known.Version {
@@ -154,12 +154,12 @@ func (r *Roster) change(ctx context.Context, what string, fn func([]Entry) []Ent
 		if err == nil {
 			r.set(next, tag, began)
 			if err := r.store.Put(ctx, CopyKey, raw); err != nil {
-				r.log.Warn("the copy of the roster is old: it counts if the roster is deleted before its next change", "err", err)
+				r.log.Warn("cannot update the copy of the roster; the outdated copy is used if the roster is deleted before its next change", "err", err)
 			}
 			r.log.Info("roster of ingesters changed", "change", what, "version", next.Version, "ingesters", len(next.Entries))
 			return next, nil
 		}
 		last = err // a conflict or a lost response; the next read shows which
 	}
-	return nil, fmt.Errorf("%s the roster of ingesters: others change it all the time: %w", what, last)
+	return nil, fmt.Errorf("%s the roster of ingesters: too many conflicting updates: %w", what, last)
 }

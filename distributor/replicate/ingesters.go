@@ -92,7 +92,7 @@ func (r *Replicator) suspect(i *ingester, id portion.Identity, why string) {
 	i.suspectUntil = time.Now().Add(suspectFor)
 	if !i.suspect {
 		i.suspect = true
-		r.log.Warn("an ingester is not in time: others build in its place until it is", "ingester", id, "why", why)
+		r.log.Warn("ingester is slow or unavailable; others build in its place until it recovers", "ingester", id, "why", why)
 	}
 }
 
@@ -104,7 +104,7 @@ func (r *Replicator) inTime(id portion.Identity) {
 	i.misses = 0
 	if i.suspect && !time.Now().Before(i.suspectUntil) {
 		i.suspect = false
-		r.log.Info("an ingester is in time again, and builds", "ingester", id)
+		r.log.Info("ingester has recovered and builds again", "ingester", id)
 	}
 }
 

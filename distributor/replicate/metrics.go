@@ -22,11 +22,11 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		return f.NewCounterVec(prometheus.CounterOpts{Name: "clew_distributor_" + name, Help: help}, []string{label})
 	}
 	return &metrics{
-		portions:   vec("portions_total", "Portions by what was decided: safe, refused by the ingester that is to build it, or given up (no quorum).", "outcome"),
-		promotions: vec("promotions_total", "Ingesters asked to build in the place of another one, by reason (late, failed, full).", "reason"),
+		portions:   vec("portions_total", "Portions by outcome: safe, refused by the builder, or given up (no quorum).", "outcome"),
+		promotions: vec("promotions_total", "Followers promoted to builder, by reason (late, failed, full).", "reason"),
 		misses:     vec("ingester_misses_total", "Portions that an ingester did not have on disk in time.", "ingester"),
-		sending:    f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_distributor_sending_bytes", Help: "Bytes under way to an ingester, compressed."}, []string{"ingester"}),
-		seconds: f.NewHistogram(prometheus.HistogramOpts{Name: "clew_distributor_quorum_seconds", Help: "Time until enough ingesters had a portion on disk.",
+		sending:    f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_distributor_sending_bytes", Help: "Compressed bytes in flight to an ingester."}, []string{"ingester"}),
+		seconds: f.NewHistogram(prometheus.HistogramOpts{Name: "clew_distributor_quorum_seconds", Help: "Time until a quorum of ingesters had a portion on disk.",
 			Buckets: prometheus.ExponentialBuckets(0.0005, 2, 13)}),
 	}
 }

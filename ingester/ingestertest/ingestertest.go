@@ -105,7 +105,7 @@ func OpenWith(t testing.TB, fs vfs.FS, dir string, cfg ingester.Config, o Option
 	select {
 	case err := <-i.done:
 		cancel()
-		return nil, errors.Join(fmt.Errorf("ingester ended while it read its log: %w", err), i.close())
+		return nil, errors.Join(fmt.Errorf("ingester stopped during WAL replay: %w", err), i.close())
 	case <-in.Replayed():
 		return i, nil
 	}

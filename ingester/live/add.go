@@ -61,7 +61,7 @@ func (s *Spans) rebuild(ctx context.Context, b *stagedBlock, why error) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	s.logger.Warn("a block cannot be used and is built again from the log", "tenant", b.tenant.id, "block", b.meta.Block, "err", why)
+	s.logger.Warn("block is unusable; rebuilding it from the WAL", "tenant", b.tenant.id, "block", b.meta.Block, "err", why)
 	b.mu.Lock()
 	records := slices.Clone(b.records)
 	b.mu.Unlock()

@@ -81,6 +81,6 @@ func (s *Spans) dropIfCovered(ctx context.Context, t *tenantState, h *Head) bool
 	t.removeHead(h)
 	s.dropBuilt(t.id, h.coverage(), h.records, list.Version)
 	s.Release(h)
-	s.logger.Info("live spans are in blocks of other ingesters", "tenant", t.id, "spans", h.rows)
+	s.logger.Info("dropped live spans that other ingesters have already stored in blocks", "tenant", t.id, "spans", h.rows)
 	return true
 }

@@ -107,7 +107,7 @@ func (s *Spans) Flush(ctx context.Context) error {
 	select {
 	case <-s.replayed:
 	case <-ctx.Done():
-		return fmt.Errorf("flush: the log is still being read: %w", ctx.Err())
+		return fmt.Errorf("flush: the WAL is still being replayed: %w", ctx.Err())
 	}
 	for {
 		rebuilt := s.rebuilt.Load()

@@ -78,6 +78,6 @@ func (s *Spans) discardLocalCopy(m *block.Meta) {
 		return
 	}
 	if err := s.blocks.Discard(s.stage, m.Tenant, m.Block); err != nil {
-		s.logger.Warn("local copy of a block is left behind until the next start", "tenant", m.Tenant, "block", m.Block, "err", err)
+		s.logger.Warn("cannot delete the local copy of a block; it stays until the next start", "tenant", m.Tenant, "block", m.Block, "err", err)
 	}
 }

@@ -66,7 +66,7 @@ func (s *Spans) IsInBlock(ctx context.Context, p *portion.Portion, pos wal.Posit
 		}
 		if err != nil && ctx.Err() == nil {
 			s.coverageUnknown = true
-			s.logger.Warn("what is in blocks already is not known; more of the log than needed is read into memory", "err", err)
+			s.logger.Warn("cannot read the manifest; replaying more of the WAL than necessary", "err", err)
 		}
 	}
 	if journaled { // LearnDropped keeps queries from planning with too old a manifest

@@ -111,11 +111,11 @@ func Open(fs vfs.FS, dir string, o Options) (*Spans, error) {
 		return nil, err
 	}
 	s.builds = newQueue[*sealedHead](o.Logger, "building blocks recovered",
-		"a block cannot be built; its spans stay in memory and in the log", func() { s.m.buildFailures.Inc() })
+		"a block cannot be built; its spans stay in memory and in the WAL", func() { s.m.buildFailures.Inc() })
 	s.adds = newQueue[*stagedBlock](o.Logger, "adding blocks to the store recovered",
-		"a block cannot be added to the store; it stays on the local disk, and its spans in the log", func() { s.m.addFailures.Inc() })
+		"a block cannot be added to the store; it stays on the local disk, and its spans stay in the WAL", func() { s.m.addFailures.Inc() })
 	s.quarantines = newQueue[*poisonPortion](o.Logger, "putting portions into quarantine recovered",
-		"a portion that cannot be decoded cannot be put into quarantine; it stays in the log", func() { s.m.addFailures.Inc() })
+		"cannot quarantine an undecodable portion; it stays in the WAL", func() { s.m.addFailures.Inc() })
 	s.m = newMetrics(o.Registerer, s)
 	if err := s.loadStaged(context.Background()); err != nil {
 		return nil, errors.Join(err, s.Close())

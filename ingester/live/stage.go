@@ -149,7 +149,7 @@ func (s *Spans) loadStagedBlock(ctx context.Context, id tenant.ID, name string) 
 	}
 	if err != nil {
 		if !errors.Is(err, fs.ErrNotExist) {
-			s.logger.Warn("a block that was not in the store yet cannot be read and is built again from the log", "tenant", id, "block", bid, "err", err)
+			s.logger.Warn("cannot read a staged block; rebuilding it from the WAL", "tenant", id, "block", bid, "err", err)
 		}
 		return s.blocks.Discard(s.stage, id, bid)
 	}

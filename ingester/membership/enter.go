@@ -45,7 +45,7 @@ func (m *Member) enter(ctx context.Context) error {
 				starting = explained
 			}
 		}
-		m.Logger.Warn("this ingester cannot be put into the roster, and takes no spans until it is there", "again_in", pause, "err", err)
+		m.Logger.Warn("cannot join the roster; this ingester accepts no spans until it has joined", "again_in", pause, "err", err)
 		if !sleep(ctx, pause) {
 			return nil
 		}
@@ -108,15 +108,15 @@ func (m *Member) reenter(ctx context.Context) error {
 	case errors.Is(err, roster.ErrGone), err == nil && e != nil && e.State == roster.Lost:
 		if _, err := m.cluster.Roster.Serve(ctx, m.Self, m.cluster.Zone); err != nil {
 			if ctx.Err() == nil {
-				m.Logger.Error("this ingester is taken for lost, and cannot change that: its spans are refused; tried again", "err", err)
+				m.Logger.Error("this ingester is marked as lost and cannot update the roster, so its spans are refused; retrying", "err", err)
 			}
 			return nil
 		}
-		m.Logger.Warn("this ingester was not in the roster any more, or taken for lost, and is there again: look whether another process has its name, ring.name", "name", m.Self.Name)
+		m.Logger.Warn("this ingester was missing from the roster or marked as lost, and has rejoined; check whether another process has the same ring.name", "name", m.Self.Name)
 	case err == nil && e == nil: // queries may be using a roster without it
 		again := &portion.Refusal{Reason: reasons.Starting, Detail: "this ingester was not in the roster any more, and enters it again", RetryAfter: time.Second}
 		if m.refusal.CompareAndSwap(nil, again) {
-			m.Logger.Warn("this ingester was not in the roster any more: it takes no spans until it is there again", "name", m.Self.Name)
+			m.Logger.Warn("this ingester is missing from the roster; it accepts no spans until it has rejoined", "name", m.Self.Name)
 			return m.enter(ctx)
 		}
 	}

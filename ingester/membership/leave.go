@@ -37,7 +37,7 @@ func (m *Member) Leave(ctx context.Context) error {
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("leave the cluster: %d bytes of the log are in no block yet: %w", m.Log.Stats().LiveBytes, ctx.Err())
+			return fmt.Errorf("leave the cluster: %d bytes of the WAL are not in a block yet: %w", m.Log.Stats().LiveBytes, ctx.Err())
 		case <-tick.C:
 		}
 	}
@@ -76,7 +76,7 @@ func (m *Member) askToCut(ctx context.Context) {
 			cancel()
 		}
 		if err != nil {
-			m.Logger.Debug("an ingester was not asked to cut blocks", "ingester", id, "err", err)
+			m.Logger.Debug("cannot ask an ingester to cut blocks", "ingester", id, "err", err)
 		}
 	}
 }

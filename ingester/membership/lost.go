@@ -64,12 +64,12 @@ func (m *Member) declareLost(ctx context.Context, missing missingSince) {
 	for _, id := range lost {
 		if _, err := m.cluster.Roster.MarkLost(ctx, id); err != nil {
 			if ctx.Err() == nil {
-				m.Logger.Warn("an ingester does not come back, and cannot be marked as lost in the roster; tried again", "ingester", id, "err", err)
+				m.Logger.Warn("cannot mark a missing ingester as lost in the roster; retrying", "ingester", id, "err", err)
 			}
 			return
 		}
 		delete(missing, id)
-		m.Logger.Info("an ingester does not come back, and counts as lost until it does: the others build what they have of its spans", "ingester", id)
+		m.Logger.Info("marked a missing ingester as lost until it returns; its replicas build its spans", "ingester", id)
 	}
 }
 
@@ -131,7 +131,7 @@ func (m *Member) clearLost(ctx context.Context, c *clearing) {
 		c.clear = !m.Log.NeedsBelow(c.upTo)
 	default:
 		if _, err := m.cluster.Roster.Clear(ctx, m.Self, newest, quorum); err != nil && ctx.Err() == nil {
-			m.Logger.Warn("the roster cannot be told that a lost ingester is not needed any more; tried again", "err", err)
+			m.Logger.Warn("cannot record in the roster that a lost ingester is no longer needed; retrying", "err", err)
 		}
 	}
 }
@@ -143,7 +143,7 @@ func (m *Member) warnOfLost(list *roster.List, c *clearing, newest uint64) {
 	}
 	if lost := list.LostForGood(m.cluster.Quorum()); len(lost) > 0 {
 		c.warned = newest
-		m.Logger.Warn("the only copies of spans may be on disks that are lost or away: answers name their ingesters until these are back, or given up with POST /ring/forget and the parameters name and spans=lost", "ingesters", lost)
+		m.Logger.Warn("the only replicas of some spans may be on lost or unavailable disks; query results report these ingesters as missing until they return or are given up with POST /ring/forget and the parameters name and spans=lost", "ingesters", lost)
 	}
 }
 

@@ -54,7 +54,7 @@ func (l *Log) Append(p *portion.Portion) (pos wal.Position, size int64, c *wal.C
 	id := p.Stream.Tenant
 	if have := l.tenantBytes(id); l.MaxTenantBytes > 0 && have+size > l.MaxTenantBytes {
 		return 0, 0, nil, &wal.Full{Reason: reasons.TenantLogBytes,
-			Detail: fmt.Sprintf("the log has %d bytes of tenant %s that are in no block yet, of at most %d; it shrinks as blocks are stored, or raise ingester.log.max_tenant_bytes", have, id, l.MaxTenantBytes)}
+			Detail: fmt.Sprintf("the WAL has %d bytes of tenant %s that are in no block yet, of at most %d; it shrinks as blocks are stored, or raise ingester.log.max_tenant_bytes", have, id, l.MaxTenantBytes)}
 	}
 	pos, c, err = l.WAL.Append(KindPortion, header, p.Payload)
 	return pos, size, c, err
@@ -93,7 +93,7 @@ func (l *Log) ReadRecord(pos wal.Position) ([]byte, error) {
 		return nil, err
 	}
 	if kind != KindPortion {
-		return nil, fmt.Errorf("log record at %d has kind %d, and should be a portion", pos, kind)
+		return nil, fmt.Errorf("WAL record at %d has kind %d, and should be a portion", pos, kind)
 	}
 	return data, nil
 }
@@ -106,7 +106,7 @@ func (l *Log) Read(pos wal.Position) (*portion.Portion, error) {
 	}
 	p, err := portion.Parse(data)
 	if err != nil {
-		return nil, fmt.Errorf("log record at %d: %w", pos, err)
+		return nil, fmt.Errorf("WAL record at %d: %w", pos, err)
 	}
 	return p, nil
 }

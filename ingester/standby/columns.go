@@ -81,12 +81,12 @@ func (f *Follower) readKept(ctx context.Context) {
 func (f *Follower) logChanges(before, now map[portion.Identity]bool) {
 	for id := range now {
 		if !before[id] {
-			f.logger.Info("queries are answered in place of another ingester, from the log", "ingester", id)
+			f.logger.Info("answering queries from the WAL on behalf of another ingester", "ingester", id)
 		}
 	}
 	for id := range before {
 		if !now[id] {
-			f.logger.Info("queries are not answered in place of another ingester any more", "ingester", id)
+			f.logger.Info("stopped answering queries on behalf of another ingester", "ingester", id)
 		}
 	}
 }

@@ -15,9 +15,9 @@ type metrics struct {
 func newMetrics(reg prometheus.Registerer) *metrics {
 	f := promauto.With(reg)
 	return &metrics{
-		takenOver:    f.NewCounter(prometheus.CounterOpts{Name: "clew_ingester_portions_taken_over_total", Help: "Portions built in place of an ingester that was away for long, or did not have them."}),
-		keptPortions: f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_ingester_kept_portions", Help: "Portions that are in the log alone, because another ingester builds their blocks, by its name and what is known of it (building, unknown, taken over: this one will)."}, []string{"builder", "state"}),
-		keptBytes:    f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_ingester_kept_bytes", Help: "Bytes of the log with these portions."}, []string{"builder", "state"}),
+		takenOver:    f.NewCounter(prometheus.CounterOpts{Name: "clew_ingester_portions_taken_over_total", Help: "Portions taken over from a builder that was unavailable for too long or did not have them."}),
+		keptPortions: f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_ingester_kept_portions", Help: "Portions that are only in the WAL because another ingester builds their blocks, by builder and state (building, unknown, or taken over by this ingester)."}, []string{"builder", "state"}),
+		keptBytes:    f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_ingester_kept_bytes", Help: "Size in the WAL of the portions in clew_ingester_kept_portions."}, []string{"builder", "state"}),
 	}
 }
 

@@ -58,13 +58,13 @@ func (f *Follower) takeOver(ctx context.Context, questions []*question, since ti
 	for id, n := range took {
 		if n > 0 {
 			f.m.takenOver.Add(float64(n))
-			f.logger.Info("portions of another ingester are built here", "builder", id, "portions", n)
+			f.logger.Info("took over portions from another ingester", "builder", id, "portions", n)
 			f.wakeReader()
 		}
 	}
 	for id, err := range failed {
 		if ctx.Err() == nil {
-			f.logger.Warn("portions of another ingester should be built here, and cannot yet", "builder", id, "err", err)
+			f.logger.Warn("cannot take over portions from another ingester yet", "builder", id, "err", err)
 		}
 	}
 }
@@ -119,7 +119,7 @@ func (f *Follower) ReadTaken(ctx context.Context) {
 		}
 		if err != nil {
 			// The other owners also have the portion, and will learn that this ingester does not.
-			f.logger.Error("portion cannot be read from the log; another owner has to build it", "tenant", t.Tenant, "seq", t.Seq, "err", err)
+			f.logger.Error("portion cannot be read from the WAL; another owner has to build it", "tenant", t.Tenant, "seq", t.Seq, "err", err)
 			f.ledger.Drop(t.Stream, seqs)
 			continue
 		}

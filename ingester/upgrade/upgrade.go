@@ -51,7 +51,7 @@ type Status struct {
 // writes the oldest versions until Follow has learned what the others read.
 func New(alone bool, log *slog.Logger, reg prometheus.Registerer) *Choice {
 	c := &Choice{log: log, metric: promauto.With(reg).NewGaugeVec(prometheus.GaugeOpts{Name: "clew_ingester_upgrade_written_version",
-		Help: "Version that this process writes of messages between processes (rpc), the log and blocks: the newest that all processes of the cluster read."}, []string{"of"})}
+		Help: "Format version that this process writes for RPC messages (rpc), the WAL (log) and blocks (block). It is the newest version that all processes in the cluster can read."}, []string{"of"})}
 	s := &Status{Writes: versions.Oldest, Reads: versions.Newest(), Older: []string{}}
 	if alone {
 		s.Writes = s.Reads
@@ -132,7 +132,7 @@ func (c *Choice) step(now time.Time, reads versions.Set, older []string, all boo
 		next.Writes = reads
 	}
 	if next.Writes != old.Writes {
-		c.log.Info("other versions are written from now on", "writes", next.Writes, "before", old.Writes, "reads", next.Reads, "older", older)
+		c.log.Info("changed the format versions that this process writes", "writes", next.Writes, "before", old.Writes, "reads", next.Reads, "older", older)
 	}
 	if next.Writes != old.Writes || !slices.Equal(older, old.Older) {
 		c.set(&next)

@@ -36,9 +36,9 @@ func (l *Log) budgetLocked(n int64) *Full {
 	}
 	switch {
 	case full != nil && l.full == 0:
-		l.opts.Logger.Warn("log refuses pushes", "reason", full.Reason, "detail", full.Detail)
+		l.opts.Logger.Warn("WAL refuses pushes", "reason", full.Reason, "detail", full.Detail)
 	case full == nil && l.full != 0:
-		l.opts.Logger.Info("log takes pushes again", "dir", l.dir)
+		l.opts.Logger.Info("WAL accepts pushes again", "dir", l.dir)
 	}
 	if l.full = 0; full != nil {
 		l.full = n

@@ -34,7 +34,7 @@ func (l *Log) wakeCleaner() {
 	}
 }
 
-var errStopping = errors.New("log is closing")
+var errStopping = errors.New("WAL is closing")
 
 // runCleaner deletes and cleans segments until the WAL is closed.
 func (l *Log) runCleaner() {
@@ -109,7 +109,7 @@ func (l *Log) appendInternal(add func()) error {
 func (l *Log) cleanSegment(s *segment) error {
 	f, err := l.fs.Open(s.name)
 	if err != nil {
-		return fmt.Errorf("clean log segment: %w", err)
+		return fmt.Errorf("clean WAL segment: %w", err)
 	}
 	defer f.Close()
 	moved := 0
@@ -138,7 +138,7 @@ func (l *Log) cleanSegment(s *segment) error {
 			return nil
 		}
 		if err := l.moveRecords(s, part, buf); err != nil {
-			return fmt.Errorf("clean log segment %s: %w", s.name, err)
+			return fmt.Errorf("clean WAL segment %s: %w", s.name, err)
 		}
 		moved += n
 		l.m.cleaned.Add(float64(n))
@@ -153,7 +153,7 @@ func (l *Log) cleanSegment(s *segment) error {
 		l.markDamaged(s, fmt.Errorf("%d of its records are needed after all were moved", left))
 		return nil
 	}
-	l.opts.Logger.Info("log segment cleaned", "segment", s.name, "bytes", s.size, "moved", moved)
+	l.opts.Logger.Info("WAL segment cleaned", "segment", s.name, "bytes", s.size, "moved", moved)
 	return nil
 }
 
@@ -191,7 +191,7 @@ func (l *Log) moveRecords(s *segment, part []rec, buf []byte) error {
 // markDamaged marks a segment as damaged. The file is left unchanged.
 func (l *Log) markDamaged(s *segment, err error) {
 	l.m.damaged.Inc()
-	l.opts.Logger.Error("log is damaged; the segment is not cleaned, and replay will name what is lost", "segment", s.name, "err", err)
+	l.opts.Logger.Error("WAL is damaged; the segment is not cleaned, and replay will report what is lost", "segment", s.name, "err", err)
 	l.mu.Lock()
 	s.damaged = true
 	l.mu.Unlock()

@@ -86,7 +86,7 @@ func (l *Log) removeDeleted() error {
 		failpoint.Reach("remove-segment")
 		spare, err := l.removeFile(s)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			l.opts.Logger.Warn("delete a segment of the log", "segment", s.name, "err", err)
+			l.opts.Logger.Warn("cannot delete a WAL segment", "segment", s.name, "err", err)
 			failed = err
 			continue
 		}
@@ -101,7 +101,7 @@ func (l *Log) removeDeleted() error {
 		l.m.segments.Set(float64(len(l.segs)))
 		l.mu.Unlock()
 		l.m.dropped.Inc()
-		l.opts.Logger.Debug("log segment deleted", "segment", s.name, "bytes", s.size)
+		l.opts.Logger.Debug("WAL segment deleted", "segment", s.name, "bytes", s.size)
 	}
 	return failed
 }

@@ -13,7 +13,7 @@ import (
 func ReadHeader(disk vfs.FS, dir string) (Header, error) {
 	l := &Log{fs: disk, dir: dir, readOnly: true}
 	if _, err := l.findSegments(); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return Header{}, fmt.Errorf("open log %s: %w", dir, err)
+		return Header{}, fmt.Errorf("open WAL %s: %w", dir, err)
 	}
 	return l.opts.Header, nil
 }

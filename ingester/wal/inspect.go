@@ -43,12 +43,12 @@ func Inspect(ctx context.Context, fs vfs.FS, dir string, reset func(), fn func(R
 	for try := 1; ; try++ {
 		before, err := fs.ReadDir(dir)
 		if err != nil {
-			return nil, fmt.Errorf("inspect log %s: %w", dir, err)
+			return nil, fmt.Errorf("inspect WAL %s: %w", dir, err)
 		}
 		reset()
 		found, err := inspectOnce(ctx, fs, dir, fn)
 		if err != nil {
-			return nil, fmt.Errorf("inspect log %s: %w", dir, err)
+			return nil, fmt.Errorf("inspect WAL %s: %w", dir, err)
 		}
 		after, err := fs.ReadDir(dir)
 		if len(found.Report.Damaged) == 0 || try == maxInspections || err == nil && slices.Equal(before, after) {

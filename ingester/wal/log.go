@@ -42,7 +42,7 @@ type Position uint64
 type Kind uint8
 
 // ErrClosed reports an append to a closed WAL.
-var ErrClosed = errors.New("log is closed")
+var ErrClosed = errors.New("WAL is closed")
 
 // Options configures a WAL. A zero field takes the default given in its comment.
 type Options struct {
@@ -179,7 +179,7 @@ func (l *Log) append(kind Kind, budget bool, parts [][]byte) (Position, *Commit,
 		h.dataCRC = crc32.Update(h.dataCRC, castagnoli, p)
 	}
 	if kind >= kindInternal || h.length > maxData {
-		return 0, nil, fmt.Errorf("append a record of kind %d and %d bytes to the log: kinds end below %d, records at %d bytes", kind, h.length, kindInternal, maxData)
+		return 0, nil, fmt.Errorf("append a record of kind %d and %d bytes to the WAL: the kind must be below %d and the size at most %d bytes", kind, h.length, kindInternal, maxData)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

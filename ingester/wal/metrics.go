@@ -25,20 +25,20 @@ func newMetrics(reg prometheus.Registerer, free func() (int64, error)) *metrics 
 		return f.NewGauge(prometheus.GaugeOpts{Name: "clew_ingester_log_" + name, Help: help})
 	}
 	m := &metrics{
-		written: counter("written_bytes_total", "Bytes written to the log, headers included."),
-		records: counter("records_total", "Records made durable."),
-		dropped: counter("segments_deleted_total", "Segments deleted because nothing in them was needed."),
-		cleaned: counter("cleaned_bytes_total", "Bytes of records moved on so that their segments can be deleted."),
-		damaged: counter("damaged_ranges_total", "Ranges of the log that could not be read."),
-		refused: f.NewCounterVec(prometheus.CounterOpts{Name: "clew_ingester_log_refused_total", Help: "Appends refused, by reason."}, []string{"reason"}),
-		fsync: f.NewHistogram(prometheus.HistogramOpts{Name: "clew_ingester_log_fsync_seconds", Help: "Duration of fsync.",
+		written: counter("written_bytes_total", "Bytes written to the WAL, including headers."),
+		records: counter("records_total", "WAL records written and fsynced."),
+		dropped: counter("segments_deleted_total", "WAL segments deleted because none of their records were needed."),
+		cleaned: counter("cleaned_bytes_total", "Bytes of WAL records that were rewritten so that their segments can be deleted."),
+		damaged: counter("damaged_ranges_total", "Ranges of the WAL that could not be read."),
+		refused: f.NewCounterVec(prometheus.CounterOpts{Name: "clew_ingester_log_refused_total", Help: "WAL appends refused, by reason."}, []string{"reason"}),
+		fsync: f.NewHistogram(prometheus.HistogramOpts{Name: "clew_ingester_log_fsync_seconds", Help: "Duration of WAL fsyncs.",
 			Buckets: prometheus.ExponentialBuckets(0.0001, 2, 14)}),
-		bytes:    gauge("bytes", "Size of the log on disk."),
-		budget:   gauge("limit_bytes", "Most that the log may take on disk (ingester.log.max_bytes)."),
-		reserve:  gauge("reserved_bytes", "Space that the log leaves free on its disk (ingester.log.min_free_bytes)."),
-		segments: gauge("segments", "Segments of the log."),
+		bytes:    gauge("bytes", "Size of the WAL on disk."),
+		budget:   gauge("limit_bytes", "Disk budget of the WAL (ingester.log.max_bytes)."),
+		reserve:  gauge("reserved_bytes", "Space that the WAL leaves free on its disk (ingester.log.min_free_bytes)."),
+		segments: gauge("segments", "Number of WAL segments."),
 	}
-	f.NewGaugeFunc(prometheus.GaugeOpts{Name: "clew_ingester_log_free_bytes", Help: "Free space on the disk of the log; NaN if the disk does not say."}, func() float64 {
+	f.NewGaugeFunc(prometheus.GaugeOpts{Name: "clew_ingester_log_free_bytes", Help: "Free space on the WAL's disk, or NaN if it is unknown."}, func() float64 {
 		n, err := free()
 		if err != nil {
 			return math.NaN()

@@ -23,11 +23,11 @@ import (
 func Open(fs vfs.FS, dir string, opts Options) (*Log, error) {
 	opts.setDefaults()
 	if err := fs.MkdirAll(dir); err != nil {
-		return nil, fmt.Errorf("open log %s: %w", dir, err)
+		return nil, fmt.Errorf("open WAL %s: %w", dir, err)
 	}
 	lock, err := Lock(fs, dir)
 	if err != nil {
-		return nil, fmt.Errorf("open log %s: is another clew running on this data directory? %w", dir, err)
+		return nil, fmt.Errorf("open WAL %s: is another clew running on this data directory? %w", dir, err)
 	}
 	l := newLog(fs, dir, opts, lock)
 	err = l.load()
@@ -37,7 +37,7 @@ func Open(fs vfs.FS, dir string, opts Options) (*Log, error) {
 	}
 	if err != nil {
 		lock.Close()
-		return nil, fmt.Errorf("open log %s: %w", dir, err)
+		return nil, fmt.Errorf("open WAL %s: %w", dir, err)
 	}
 	l.start()
 	return l, nil
@@ -154,7 +154,7 @@ func (l *Log) findSegments() ([]segmentFile, error) {
 		case !known:
 			l.opts.Header, known = f.header.Header, true
 		case f.header.Incarnation != l.opts.Header.Incarnation:
-			return nil, fmt.Errorf("segment %s belongs to another log (incarnation %s, not %s): the folder holds files of two ingesters; move one's away", f.name, f.header.Incarnation, l.opts.Header.Incarnation)
+			return nil, fmt.Errorf("segment %s belongs to another WAL (incarnation %s, not %s): the folder holds files of two ingesters; move the files of one of them away", f.name, f.header.Incarnation, l.opts.Header.Incarnation)
 		}
 	}
 	return files, nil
@@ -165,10 +165,10 @@ func (l *Log) removeLeftover(name string) {
 		return
 	}
 	if err := l.fs.Remove(name); err != nil {
-		l.opts.Logger.Warn("delete what an earlier run left in the log", "file", name, "err", err)
+		l.opts.Logger.Warn("cannot delete a leftover WAL file", "file", name, "err", err)
 		return
 	}
-	l.opts.Logger.Info("deleted what an earlier run left in the log", "file", name)
+	l.opts.Logger.Info("deleted a leftover WAL file", "file", name)
 }
 
 // readHead reads the size and header of a segment. It sets noHeader if the header is unreadable. It
@@ -260,13 +260,13 @@ func (l *Log) recoverEnd(s *segment, scan endScan) error {
 		}
 		d := Damage{Segment: s.name, Offset: b.off, Bytes: b.end - b.off, From: from, To: s.at(b.end), Reason: "half written when the process ended"}
 		l.torn = append(l.torn, d)
-		l.opts.Logger.Warn("torn range of the log given up; nothing in it was acknowledged", "segment", d.Segment, "offset", d.Offset, "bytes", d.Bytes)
+		l.opts.Logger.Warn("discarded a torn range of the WAL; nothing in it was acknowledged", "segment", d.Segment, "offset", d.Offset, "bytes", d.Bytes)
 	}
 	if scan.end < s.size {
 		if err := f.Truncate(scan.end); err != nil {
 			return fmt.Errorf("cut the torn tail of %s: %w", s.name, err)
 		}
-		l.opts.Logger.Info("unwritten tail of the log cut", "segment", s.name, "bytes", s.size-scan.end)
+		l.opts.Logger.Info("truncated the unwritten tail of the WAL", "segment", s.name, "bytes", s.size-scan.end)
 	}
 	// Sync even if nothing was truncated. The records that a killed process left will be replayed, so a
 	// later power failure must not lose them. The next header will also prove this segment's end.

@@ -57,7 +57,7 @@ func (l *Log) Replay(ctx context.Context, fn func(Record) error) (Report, error)
 	sc := scanner{fs: l.fs}
 	for _, s := range segs {
 		if err := l.replaySegment(ctx, &sc, s, &rep, fn); err != nil {
-			return rep, fmt.Errorf("replay log %s: %w", l.dir, err)
+			return rep, fmt.Errorf("replay WAL %s: %w", l.dir, err)
 		}
 	}
 	slices.SortStableFunc(rep.Damaged, func(a, b Damage) int { return cmp.Compare(a.From, b.From) })
@@ -154,5 +154,5 @@ func (l *Log) registerReplayed(s *segment, r record) bool {
 func (l *Log) damaged(rep *Report, d Damage) {
 	rep.Damaged = append(rep.Damaged, d)
 	l.m.damaged.Inc()
-	l.opts.Logger.Error("log is damaged", "segment", d.Segment, "offset", d.Offset, "bytes", d.Bytes, "from", d.From, "to", d.To, "reason", d.Reason)
+	l.opts.Logger.Error("WAL is damaged", "segment", d.Segment, "offset", d.Offset, "bytes", d.Bytes, "from", d.From, "to", d.To, "reason", d.Reason)
 }

@@ -46,7 +46,7 @@ func (l *Log) seal() error {
 		}
 	}
 	if err := s.file.Close(); err != nil {
-		l.opts.Logger.Warn("close a sealed segment", "segment", s.name, "err", err)
+		l.opts.Logger.Warn("cannot close a sealed WAL segment", "segment", s.name, "err", err)
 	}
 	l.mu.Lock()
 	s.sealed, s.file, l.active = true, nil, nil

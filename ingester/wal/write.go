@@ -84,7 +84,7 @@ func (l *Log) complete(b *batch, err error) {
 	} else if err != nil {
 		if !errors.As(err, &full) && l.err == nil {
 			l.err = fmt.Errorf("log %s has failed and takes nothing more: %w", l.dir, err)
-			l.opts.Logger.Error("log failed", "dir", l.dir, "err", err)
+			l.opts.Logger.Error("WAL failed", "dir", l.dir, "err", err)
 			close(l.failed)
 		}
 		if full == nil {
@@ -212,7 +212,7 @@ func (l *Log) writeCleanEnd() {
 		err = l.seal()
 	}
 	if err != nil {
-		l.opts.Logger.Warn("close the log; the next start takes it for a crash", "segment", s.name, "err", err)
+		l.opts.Logger.Warn("cannot close the WAL; the next start treats this as a crash", "segment", s.name, "err", err)
 		s.file.Close()
 	}
 }
