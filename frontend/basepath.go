@@ -7,8 +7,9 @@ import (
 	"strings"
 )
 
-// StripBasePath removes base from paths that begin with it. Others are served as they are, for proxies that
-// have removed it and for health checks. A path that is only the base becomes empty: see RedirectBelow.
+// StripBasePath removes base from paths that start with it. Other paths are served unchanged, for health
+// checks and for proxies that already removed it. A path that equals base becomes empty: see
+// RedirectBelow.
 func StripBasePath(base string, h http.Handler) http.Handler {
 	base = strings.TrimRight(path.Clean("/"+base), "/")
 	if base == "" {
@@ -24,9 +25,8 @@ func StripBasePath(base string, h http.Handler) http.Handler {
 	})
 }
 
-// RelativeBase returns the relative path from the requested page to the root of the web app,
-// for the base element. It is right behind any number of proxies,
-// whatever they remove from the path.
+// RelativeBase returns the relative path from the requested page to the root of the web app, for the HTML
+// base element. It works behind any proxy, whatever prefix the proxy strips.
 func RelativeBase(r *http.Request) string {
 	if up := strings.Repeat("../", strings.Count(r.URL.EscapedPath(), "/")-1); up != "" {
 		return up
@@ -34,10 +34,9 @@ func RelativeBase(r *http.Request) string {
 	return "./"
 }
 
-// RedirectBelow sends the client to a place below the path asked for, such as ""
-// where a prefix came without its slash and relative links would miss. It does
-// not use http.Redirect, which makes the address absolute from what is left of
-// the path.
+// RedirectBelow redirects the client to place, relative to the requested path. An empty place adds the
+// trailing slash that relative links need. It avoids http.Redirect, which would build an absolute URL from
+// the stripped path.
 func RedirectBelow(w http.ResponseWriter, r *http.Request, place string, code int) {
 	if r.URL.Path == "" {
 		place = path.Base(requestedPath(r)) + "/" + place
@@ -46,7 +45,7 @@ func RedirectBelow(w http.ResponseWriter, r *http.Request, place string, code in
 	w.WriteHeader(code)
 }
 
-// requestedPath is the path as the client sent it, before prefixes were taken away.
+// requestedPath returns the path as the client sent it, before any prefix was stripped.
 func requestedPath(r *http.Request) string {
 	if u, err := url.ParseRequestURI(r.RequestURI); err == nil {
 		return u.EscapedPath()

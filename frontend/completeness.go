@@ -8,17 +8,17 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// CompletenessHeader says what is missing from a response. Complete ones do not have it.
+// CompletenessHeader says what is missing from a response. Complete responses omit it.
 const CompletenessHeader = "Clew-Completeness"
 
-// ReadsHeader has the cost of a query: how many objects of the store it read, how many bytes, and the
-// horizon if there is one, see storage.Completeness.
+// ReadsHeader reports the cost of a query: the number of reads from the store, the bytes read, and the
+// horizon if there is one. See storage.Completeness.
 const ReadsHeader = "Clew-Reads"
 
-// maxSourcesNamed bounds the names of failed sources in a message.
+// maxSourcesNamed limits the number of failed sources that a message names.
 const maxSourcesNamed = 5
 
-// IncompleteMessage says what is missing from an answer; it is empty for a complete one.
+// IncompleteMessage says what is missing from a result. It returns "" for a complete result.
 func IncompleteMessage(c *storage.Completeness) string {
 	if c.Complete() {
 		return ""
@@ -35,7 +35,7 @@ func IncompleteMessage(c *storage.Completeness) string {
 		if n > maxSourcesNamed {
 			named = append(named, fmt.Sprintf("and %d more", n-maxSourcesNamed))
 		}
-		if c.SourcesPlanned == 0 { // readers of some namespaces are not told how many there are
+		if c.SourcesPlanned == 0 { // the count is hidden from namespace-restricted users
 			parts = append(parts, strings.Join(named, ", ")+" could not be read")
 		} else {
 			parts = append(parts, fmt.Sprintf("%d of %d sources could not be read: %s", n, c.SourcesPlanned, strings.Join(named, ", ")))
@@ -44,8 +44,7 @@ func IncompleteMessage(c *storage.Completeness) string {
 	return "incomplete answer: " + strings.Join(parts, "; ")
 }
 
-// SetCompleteness puts ReadsHeader on an answer, and CompletenessHeader on an
-// incomplete one.
+// SetCompleteness sets ReadsHeader on a response, and CompletenessHeader if the result is incomplete.
 func SetCompleteness(h http.Header, c *storage.Completeness) {
 	reads := fmt.Sprintf("gets=%d; bytes=%d", c.Gets, c.Bytes)
 	if c.Horizon > 0 {
@@ -68,7 +67,7 @@ func SetCompleteness(h http.Header, c *storage.Completeness) {
 	h.Set(CompletenessHeader, v)
 }
 
-// MergeCompleteness returns the Completeness of an answer that needed two queries.
+// MergeCompleteness returns the Completeness of a result that took two queries.
 func MergeCompleteness(a, b *storage.Completeness) storage.Completeness {
 	c := storage.Completeness{
 		SourcesPlanned: max(a.SourcesPlanned, b.SourcesPlanned),
@@ -94,8 +93,8 @@ func MergeCompleteness(a, b *storage.Completeness) storage.Completeness {
 	return c
 }
 
-// NotFoundError is the error for a trace that was not found: status 404, or 503 if some sources could not
-// be read, since it may be there.
+// NotFoundError returns the error for a trace that was not found. Its status is 404, or 503 if the result
+// is incomplete, because the trace may then exist.
 func NotFoundError(c *storage.Completeness) error {
 	if c.Complete() {
 		return &Error{http.StatusNotFound, "trace not found"}

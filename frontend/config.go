@@ -8,59 +8,57 @@ import (
 	"github.com/clewtrace/clew/storage/setting"
 )
 
-// Config of the query APIs.
+// Config configures the query APIs.
 type Config struct {
-	// QueryTimeout ends a request that has no answer yet.
+	// QueryTimeout is the longest time that a query may run.
 	QueryTimeout time.Duration `yaml:"query_timeout" min:"1ms"`
-	// SlowQuery is how long a query takes that is logged, with what it read; 0 logs
-	// none.
+	// SlowQuery is the duration from which a query is logged, with how much it read. 0 disables the slow
+	// query log.
 	SlowQuery time.Duration `yaml:"slow_query" min:"0s"`
-	// MaxResults is the most traces that a search of Jaeger's API returns; a request
-	// for more gets so many.
+	// MaxResults is the maximum number of traces that a search in Jaeger's API returns. A larger limit in
+	// a request is lowered to this value.
 	MaxResults int `yaml:"max_results" min:"1"`
-	// MaxTraceQLResults is the same for searches in TraceQL.
+	// MaxTraceQLResults is the maximum number of traces that a TraceQL search returns.
 	MaxTraceQLResults int `yaml:"max_traceql_results" min:"1" max:"1000000"`
-	// MaxTraceIDs is the most traces that one request may name.
+	// MaxTraceIDs is the maximum number of trace IDs in one request.
 	MaxTraceIDs int `yaml:"max_trace_ids" min:"1"`
-	// MaxURLBytes bounds path and parameters of a request. Over gRPC a query may have as much,
-	// and 1 MiB at least. A gateway in a process of its own goes by the value that it has.
+	// MaxURLBytes limits the path and parameters of a request. It also limits gRPC requests, which may
+	// always have 1 MiB. A gateway in a separate process applies its own value.
 	MaxURLBytes setting.Bytes `yaml:"max_url_bytes" min:"1KiB"`
-	// MaxUploadBytes bounds the body of a request, such as an uploaded trace.
+	// MaxUploadBytes limits the body of a request, such as an uploaded trace.
 	MaxUploadBytes setting.Bytes `yaml:"max_upload_bytes" min:"1KiB"`
 	// MaxListBytes bounds the estimated size of responses that have no limit of their own: the
 	// series of Jaeger's Monitor API, dependencies, and lists of services, operations, tag names
 	// and tag values. A longer list is truncated, and the header Clew-Truncated says what is left
 	// out.
 	MaxListBytes setting.Bytes `yaml:"max_list_bytes" min:"1KiB"`
-	// MultiTenantQueries lets X-Scope-OrgID name several tenants. A query is then answered as
-	// if all of their spans were one tenant's. A gateway passes on only those that its user
-	// may read.
+	// MultiTenantQueries lets X-Scope-OrgID name several tenants. The query then treats all of their spans
+	// as one data set. A gateway passes on only the tenants that its user may read.
 	MultiTenantQueries bool `yaml:"multi_tenant_queries"`
-	// TempoPrefix is a path under which Tempo's API is served too, such as /tempo, for
-	// proxies that pass it on. Proxies that take it away need no setting.
+	// TempoPrefix is an additional URL prefix for Tempo's API, such as /tempo, if a proxy forwards that
+	// prefix. Proxies that strip the prefix need no setting.
 	TempoPrefix string `yaml:"tempo_prefix"`
-	// ZipkinQueries has Zipkin's query API on the port that takes Zipkin's spans, as Zipkin
-	// has it. Turn it off if those who send spans there may not read any.
+	// ZipkinQueries serves Zipkin's query API on the port that receives Zipkin spans, as Zipkin does. Turn
+	// it off if clients that send spans there must not read them.
 	ZipkinQueries bool `yaml:"zipkin_queries"`
-	// ZipkinCORSAllowedOrigins are the origins of browsers that may use the port of Zipkin's
-	// spans and queries, so that Zipkin's UI works from another host; * stands for any run of
-	// characters. Zipkin allows all. Pages cannot name a tenant, so with tenants they read
-	// nothing. Empty: none.
+	// ZipkinCORSAllowedOrigins are the web origins that may use the Zipkin port, so that Zipkin's UI works
+	// from another host; * matches any run of characters. Zipkin itself allows all origins. Web pages
+	// cannot send the tenant header, so they can read nothing with multitenancy. Empty: none.
 	ZipkinCORSAllowedOrigins []string `yaml:"zipkin_cors_allowed_origins"`
-	// MCP answers language models at /api/mcp of Tempo's API, by the Model Context Protocol.
-	// They see what that API shows to whoever asks.
+	// MCP serves the Model Context Protocol at /api/mcp on the Tempo port, for language models. A model
+	// can read exactly what its caller can read through that API.
 	MCP bool `yaml:"mcp"`
 	// MCPAllowedOrigins are the web origins that may use /api/mcp besides Clew's own, such as
 	// https://app.example.com; one * matches any run of characters. A request with another Origin
 	// header gets 403. Clients other than browsers send no such header.
 	MCPAllowedOrigins []string `yaml:"mcp_allowed_origins"`
-	// PromQL bounds the queries of Prometheus's API.
+	// PromQL sets the limits of PromQL queries.
 	PromQL promeval.Config `yaml:"promql"`
-	// Queriers says how queries are divided among queriers in other processes.
+	// Queriers configures how a frontend distributes queries among the queriers of a cluster.
 	Queriers dispatch.Config `yaml:"queriers"`
 }
 
-// DefaultConfig is 30 s, 1500 traces, the most that Jaeger's UI asks for, and 262144,
+// DefaultConfig returns the defaults. 1500 results is the most that Jaeger's UI requests, and 262144 is
 // the most that Tempo allows.
 func DefaultConfig() Config {
 	return Config{
@@ -81,7 +79,7 @@ func DefaultConfig() Config {
 	}
 }
 
-// Validate reports the first value that cannot work, by its key.
+// Validate reports the first invalid value, with its key.
 func (c *Config) Validate() error {
 	if problems := c.Check(); len(problems) > 0 {
 		return problems[0]

@@ -14,7 +14,7 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Dependency is an edge as Jaeger and Zipkin have it: between two names.
+// Dependency is an edge in the form that Jaeger and Zipkin use: between two names.
 type Dependency struct {
 	Parent, Child string
 	Calls, Errors uint64
@@ -64,17 +64,18 @@ func (f *Frontend) Dependencies(ctx context.Context, g *Graph) (out []Dependency
 	return out
 }
 
-// MaxMetricsRange is how much time a metrics query of a tenant may ask for; 0: any.
+// MaxMetricsRange returns the longest time range of a tenant's metrics queries. 0 means no limit.
 func (f *Frontend) MaxMetricsRange(id tenant.ID) time.Duration {
 	return cmp.Or(f.MaxMinutesRange(id), f.opts.MaxMetricsRange)
 }
 
-// MaxMinutesRange is the same for a query that the minutes answer: the tenant's own limit alone.
+// MaxMinutesRange is like MaxMetricsRange for queries that the rollups answer. Only the tenant's own limit
+// applies to them.
 func (f *Frontend) MaxMinutesRange(id tenant.ID) time.Duration {
 	return f.opts.Limits.Of(id).Query.MaxMetricsRange
 }
 
-// These headers have Graph.Lookback and Graph.DirectLookback. A range that is shorter than requested is
+// These headers report Graph.Lookback and Graph.DirectLookback. A range that is shorter than requested is
 // not reported as an error in the body, because Grafana would then show only the error.
 const (
 	LookbackHeader       = "Clew-Lookback"
@@ -101,7 +102,8 @@ func LookbackParams(v url.Values, now time.Time) (end uint64, back time.Duration
 	return uint64(at), back, err
 }
 
-// MillisParam reads a parameter in milliseconds, more than 0; want says so to who sends something else.
+// MillisParam parses a parameter as a positive number of milliseconds. want describes the expected value
+// in the error.
 func MillisParam(v url.Values, name, want string, otherwise time.Duration) (time.Duration, error) {
 	s := v.Get(name)
 	if s == "" {

@@ -14,11 +14,11 @@ import (
 	"github.com/clewtrace/clew/storage/setting"
 )
 
-// StatusClientGone is the status of a request whose client left before the
-// answer; nobody but logs and metrics sees it.
+// StatusClientGone is the status of a request whose client disconnected before the response. It appears
+// only in logs and metrics.
 const StatusClientGone = 499
 
-// Error is an error with an HTTP status of its own.
+// Error is an error with an HTTP status.
 type Error struct {
 	Code int
 	Msg  string
@@ -29,12 +29,12 @@ func (e *Error) Error() string { return e.Msg }
 // HTTPStatus is the status of the response.
 func (e *Error) HTTPStatus() int { return e.Code }
 
-// BadParam is the error for a parameter that cannot be used: status 400.
+// BadParam returns an error with status 400 for an invalid parameter.
 func BadParam(name, format string, args ...any) error {
 	return &Error{http.StatusBadRequest, "parameter " + name + ": " + fmt.Sprintf(format, args...)}
 }
 
-// BoolParam is the parameter name of v, false if it is not there. Its errors are BadParam's.
+// BoolParam parses a boolean parameter, which is false if absent. Errors have status 400.
 func BoolParam(v url.Values, name string) (bool, error) {
 	s := v.Get(name)
 	if s == "" {
@@ -47,8 +47,8 @@ func BoolParam(v url.Values, name string) (bool, error) {
 	return b, nil
 }
 
-// DurationParam is the parameter name of v, which may be in days and weeks, 0 if it is not
-// there. Its errors are BadParam's.
+// DurationParam parses a duration parameter, which is 0 if absent. It also accepts days and weeks. Errors
+// have status 400.
 func DurationParam(v url.Values, name string) (time.Duration, error) {
 	s := v.Get(name)
 	if s == "" {
@@ -61,9 +61,8 @@ func DurationParam(v url.Values, name string) (time.Duration, error) {
 	return d, nil
 }
 
-// Status returns the HTTP status and the text for an error met while a request
-// was answered: 499 if the client is gone, 504 if the time is up, what the error
-// itself says with HTTPStatus, else 500.
+// Status returns the HTTP status and the message for an error of a request: 499 if the client
+// disconnected, 504 after a timeout, the error's own HTTPStatus if it has one, and otherwise 500.
 func (f *Frontend) Status(r *http.Request, err error) (code int, msg string) {
 	return f.status(r.Context(), r.Method+" "+r.URL.Path, err)
 }
@@ -92,7 +91,7 @@ func (f *Frontend) status(ctx context.Context, what string, err error) (code int
 	} else {
 		f.opts.Logger.Error("query failed", "request", what, "err", err)
 	}
-	if redact.FromContext(ctx) != nil { // the text may have names that are hidden from the reader
+	if redact.FromContext(ctx) != nil { // the message may contain names that this user must not see
 		msg = "something could not be read: try again, or ask whoever runs Clew"
 	}
 	return code, msg

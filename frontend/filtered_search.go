@@ -14,13 +14,14 @@ import (
 const (
 	// filterBatch is how many whole traces are read at once.
 	filterBatch = 50
-	// maxFilteredResults bounds the results of one search, of about 1 KB each.
+	// maxFilteredResults limits the results of one search. Each takes about 1 KB.
 	maxFilteredResults = 10_000
 )
 
-// SearchFiltered finds traces by a condition that TraceQL cannot express. req selects candidates, which are
-// read whole, newest first; yield gets those that fit, at most req.Limit. fits gets the time range in which
-// a span must start. SearchFiltered changes req. Who keeps a trace charges for it, see KeepTrace.
+// SearchFiltered finds traces by a condition that TraceQL cannot express. req selects the candidates,
+// which are read whole, newest first. fits tests each candidate, given the time range in which a span must
+// start, and yield receives at most req.Limit matches. SearchFiltered modifies req. A caller that keeps a
+// trace must charge for it with KeepTrace.
 func (f *Frontend) SearchFiltered(ctx context.Context, q Querier, ql TraceQL, id tenant.ID, req *traceql.SearchRequest,
 	fits func(*trace.Trace, storage.TimeRange) bool, yield func(*trace.Trace, *storage.Summary) error) (c storage.Completeness, err error) {
 	wanted, most := req.Limit, min(f.cfg.MaxTraceQLResults, maxFilteredResults)
@@ -56,12 +57,13 @@ func (f *Frontend) SearchFiltered(ctx context.Context, q Querier, ql TraceQL, id
 		if found.Next == nil || req.After != nil && *found.Next == *req.After {
 			return c, nil
 		}
-		// Few fit: take more at once, since each search costs as much again.
+		// Few candidates match. Fetch more per search, because every search has the same cost.
 		req.After, req.Limit = found.Next, min(4*req.Limit, most)
 	}
 }
 
-// eachWhole calls yield with those traces of a list that are still there. They count until it returns.
+// eachWhole fetches the listed traces and calls yield for those that still exist. Their memory is charged
+// until it returns.
 func eachWhole(ctx context.Context, q Querier, id tenant.ID, list []traceql.TraceMatch, yield func(*trace.Trace, *storage.Summary) error) (storage.Completeness, error) {
 	ctx, done := memory.Step(ctx)
 	defer done()
@@ -75,7 +77,7 @@ func eachWhole(ctx context.Context, q Querier, id tenant.ID, list []traceql.Trac
 	return c, err
 }
 
-// KeepTrace charges the request for a trace of SearchFiltered.
+// KeepTrace charges a trace from SearchFiltered to the request's memory budget.
 func KeepTrace(ctx context.Context, t *trace.Trace) error { return memory.Of(ctx).Keep(t.Bytes()) }
 
 // IDsAndRange returns the IDs of traces, and the time range of all of them, for Querier.Traces.
@@ -86,7 +88,7 @@ func IDsAndRange(list []traceql.TraceMatch) (ids []trace.ID, within storage.Time
 		if i == 0 {
 			within.Start = t.Start
 		}
-		// Spans may end before they start; the end of a range is not in it.
+		// A span may end before it starts, and the end of a range is exclusive.
 		within.Start, within.End = min(within.Start, t.Start), max(within.End, t.Start+1, t.End+1)
 	}
 	return ids, within

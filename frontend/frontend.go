@@ -1,16 +1,16 @@
-// Package frontend has what the query APIs have in common. Each API is a package below it: jaegerapi,
-// tempoapi, zipkinapi, promapi, clewapi, and mcpapi for language models. cmd/clew gives them a Querier, which is package
-// querier itself or, for several processes, package dispatch.
+// Package frontend contains what the query APIs share. Each API is a subpackage: jaegerapi, tempoapi,
+// zipkinapi, promapi, clewapi, and mcpapi for language models. cmd/clew gives them a Querier, which comes
+// from package querier or, in a cluster, from package dispatch.
 //
-// What a request meets, in this order:
+// A request passes through these steps:
 //
-//	Wrap      deadline, account of memory, compression, limit of the URL, recovery from panics, metrics, log of slow queries
-//	Route     tenant and namespaces from the headers, a slot of the tenant (limits.query.concurrency)
-//	the API   reads parameters, and asks the Querier
-//	limits    WithLimits holds the query to the limits of its tenant
-//	the API   renders the answer, with headers that say whether it is complete (SetCompleteness)
+//	Wrap        timeout, memory accounting, compression, URL limit, panic recovery, metrics, slow query log
+//	Route       reads the tenant and namespaces, and waits for a slot (limits.query.concurrency)
+//	the API     parses the parameters and calls the Querier
+//	WithLimits  enforces the tenant's limits
+//	the API     writes the response, with headers that say whether it is complete (SetCompleteness)
 //
-// Queries over gRPC take the same way through CallGRPC.
+// gRPC requests pass through the same steps in CallGRPC.
 package frontend
 
 import (
@@ -34,34 +34,33 @@ import (
 
 // Options are what an API gets from the process.
 type Options struct {
-	// Logger may be nil: then nothing is logged.
+	// Logger may be nil, which disables logging.
 	Logger *slog.Logger
-	// Metrics are shared by the APIs of a process; nil measures nothing.
+	// Metrics are shared by the APIs of a process. If nil, no metrics are exported.
 	Metrics *Metrics
-	// Queries are shared by the APIs of a process; nil: those of this one alone.
+	// Queries is shared by the APIs of a process. If nil, this API tracks only its own queries.
 	Queries *Queries
-	// Multitenancy requires the header X-Scope-OrgID on every request. Without
-	// it all requests are of one tenant, and the header is ignored.
+	// Multitenancy requires the header X-Scope-OrgID on every request. Without it there is one tenant, and
+	// the header is ignored.
 	Multitenancy bool
-	// Limits are those of the tenants; nil: there are none but those of Config.
+	// Limits are the per-tenant limits. If nil, only the limits in Config apply.
 	Limits *limits.Source
-	// Memory is where requests are charged for their answers, until these are sent; nil: nowhere.
+	// Memory is charged for each response until it has been sent. It may be nil.
 	Memory *memory.Budget
-	// MaxMetricsRange is querier.max_metrics_range, for tenants without a limit of their own;
-	// 0: none.
+	// MaxMetricsRange is querier.max_metrics_range. It applies to tenants without a limit of their own. 0
+	// means no limit.
 	MaxMetricsRange time.Duration
-	// Ready reports whether the process is ready, and why not; nil: it always is.
+	// Ready reports whether the process is ready, and if not, why. If nil, it is always ready.
 	Ready func() (text string, ok bool)
-	// Version of the program, and the Revision of its source with the Time of
-	// that, for clients that ask; what is not known is empty.
+	// Version, Revision and Time describe the build to clients. Unknown values are empty.
 	Version, Revision, Time string
-	// Own answers Clew's own API (package clewapi), which Tempo's API serves beside itself so that
-	// language models reach it; nil: it is not served.
+	// Own serves Clew's own API (package clewapi). Tempo's API mounts it too, so that the MCP tools can
+	// reach it. It may be nil.
 	Own http.Handler
 }
 
-// Frontend is what the APIs of a process share. It is safe for concurrent use
-// and keeps no goroutine.
+// Frontend holds the state that the APIs of a process share. It is safe for concurrent use and starts no
+// goroutines.
 type Frontend struct {
 	cfg      Config
 	opts     Options
@@ -81,15 +80,15 @@ func New(cfg Config, o Options) *Frontend {
 	}
 	compress, err := gzhttp.NewWrapper(gzhttp.MinSize(1024), gzhttp.CompressionLevel(1))
 	if err != nil {
-		panic(err) // constants
+		panic(err) // the options are constant
 	}
 	return &Frontend{cfg, o, compress}
 }
 
-// Version is that of the program.
+// Version returns Clew's version.
 func (f *Frontend) Version() string { return f.opts.Version }
 
-// Ready reports whether the process is ready, with a text for people.
+// Ready reports whether the process is ready, with a human-readable text.
 func (f *Frontend) Ready() (text string, ok bool) {
 	if f.opts.Ready == nil {
 		return "ready", true
@@ -97,13 +96,13 @@ func (f *Frontend) Ready() (text string, ok bool) {
 	return f.opts.Ready()
 }
 
-// Revision is that of the program's source, with its time; empty if not known.
+// Revision returns the source revision and its time. Both are empty if unknown.
 func (f *Frontend) Revision() (revision, time string) { return f.opts.Revision, f.opts.Time }
 
 // errTimeout is the cause of a context that ran into QueryTimeout.
 var errTimeout = fmt.Errorf("query timeout: %w", context.DeadlineExceeded)
 
-// beginRequest starts a request of an API. end must be called with its status.
+// beginRequest starts an API request. The caller must call end with the response status.
 func (f *Frontend) beginRequest(parent context.Context, api string) (ctx context.Context, q *query, end func(code int)) {
 	f.opts.Metrics.inflight.Inc()
 	ctx, stop := context.WithTimeoutCause(parent, f.cfg.QueryTimeout, errTimeout)
@@ -139,8 +138,8 @@ func (f *Frontend) recordPanic(q *query, p any) {
 
 const panicMessage = "internal error: see the log of the server"
 
-// Wrap returns h behind everything that the APIs have in common. api names it in
-// metrics and logs. The routes in h are made with Route or Open.
+// Wrap adds the middleware that all APIs share to h. api names the API in metrics and logs. Every route in
+// h must use Route or PublicRoute.
 func (f *Frontend) Wrap(api string, h http.Handler) http.Handler {
 	h = f.compress(f.limitURL(h))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -162,7 +161,7 @@ func (f *Frontend) Wrap(api string, h http.Handler) http.Handler {
 				panic(p)
 			}
 			f.recordPanic(q, p)
-			if rec.status != 0 { // the answer has begun: abort it, so that the client notices
+			if rec.status != 0 { // the response has started: abort it, so that the client notices
 				panic(http.ErrAbortHandler)
 			}
 			http.Error(w, panicMessage, http.StatusInternalServerError)
@@ -171,10 +170,10 @@ func (f *Frontend) Wrap(api string, h http.Handler) http.Handler {
 	})
 }
 
-// maxQueryText is how much of a query is kept for the log and the list of queries.
+// maxQueryText limits the query text that is kept for the log and the list of running queries.
 const maxQueryText = 4096
 
-// queryText returns path and parameters without escapes, for people.
+// queryText returns the path and parameters unescaped, for display.
 func queryText(path, parameters string) string {
 	if plain, err := url.QueryUnescape(parameters); err == nil {
 		parameters = plain
@@ -183,9 +182,9 @@ func queryText(path, parameters string) string {
 	return strings.ToValidUTF8(s[:min(len(s), maxQueryText)], "")
 }
 
-// Route wraps the handler of one route: it names the route in metrics, puts the tenant and the
-// redaction for its reader into the context, and waits for a slot of the tenant. Without a tenant it answers 401, with an invalid
-// one 400, in plain text as Tempo does.
+// Route wraps the handler of one route. It names the route in metrics, puts the tenant and the user's
+// redaction into the context, and waits for a concurrency slot. It responds with 401 if the tenant is
+// missing and with 400 if it is invalid, in plain text as Tempo does.
 func (f *Frontend) Route(name string, h http.HandlerFunc) http.HandlerFunc {
 	return f.PublicRoute(name, func(w http.ResponseWriter, r *http.Request) {
 		ctx, err := f.startQuery(r.Context(), Caller{r.Header.Get(tenant.Header), r.Header.Values(tenant.NamespacesHeader)})
@@ -200,7 +199,7 @@ func (f *Frontend) Route(name string, h http.HandlerFunc) http.HandlerFunc {
 	})
 }
 
-// Caller is who sends a query, by headers or metadata.
+// Caller identifies the sender of a query, from HTTP headers or gRPC metadata.
 type Caller struct {
 	Org        string   // tenant.Header
 	Namespaces []string // tenant.NamespacesHeader
@@ -244,7 +243,7 @@ func (f *Frontend) parseTenants(org string) (tenant.ID, error) {
 	return id, err
 }
 
-// PublicRoute is Route for requests without a tenant.
+// PublicRoute is like Route, for requests that need no tenant.
 func (f *Frontend) PublicRoute(name string, h http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if q, ok := r.Context().Value(queryKey{}).(*query); ok {
@@ -254,9 +253,8 @@ func (f *Frontend) PublicRoute(name string, h http.HandlerFunc) http.HandlerFunc
 	}
 }
 
-// Call answers a query that comes over something else than HTTP, with what Wrap and
-// Route do for those. parameters are those that the query would have in an address. The
-// status is that of HTTP: 200, or that of the error.
+// Call runs a query that did not arrive over HTTP, with the same handling as Wrap and Route. parameters is
+// the equivalent URL query string. It returns an HTTP status: 200, or the status of the error.
 func (f *Frontend) Call(ctx context.Context, api, route string, c Caller, parameters string, h func(context.Context) error) (code int, msg string) {
 	ctx, q, end := f.beginRequest(ctx, api)
 	q.route, q.text = route, queryText(route, parameters)

@@ -15,39 +15,40 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Graph is the service graph of a time.
+// Graph is the service graph of a time range.
 type Graph struct {
-	Edges []Edge // by client, then server
-	// Lookback is the length of the time range that was asked for, or less if a limit of the tenant is.
+	Edges []Edge // sorted by client, then by server
+	// Lookback is the length of the requested time range, capped by the tenant's limit.
 	Lookback time.Duration
 	// DirectLookback is the newest part of Lookback in which direct links were counted; 0 if they were not.
 	DirectLookback time.Duration
-	// Counted is that of the whole minutes which it touches, up to now: calls over it are a rate.
+	// Counted is the length of the whole minutes that the range touches, up to now. Divide calls by it to
+	// get a rate.
 	Counted time.Duration
 	storage.Completeness
 }
 
-// Edge is the calls from one node to another. Of its Key it has what edges have.
+// Edge holds the calls from one node to another. Only the edge fields of its Key are set.
 type Edge struct {
 	minutes.Key
 	minutes.Point
 }
 
-// GraphRequest asks for the calls in the minutes of a time: within Back before End, which is in
-// nanoseconds since the Unix epoch.
+// GraphRequest selects the calls in the minutes that overlap the range of length Back before End. End is
+// in nanoseconds since the Unix epoch.
 type GraphRequest struct {
 	End       uint64
 	Back      time.Duration
 	Links     Links
-	Durations bool // are wanted
-	// Service, unless it is empty, leaves the edges that lead to it or from it in Depth steps at most.
+	Durations bool // include latency histograms
+	// Service, if not empty, keeps only the edges within Depth hops upstream or downstream of it.
 	Service string
 	Depth   int
 }
 
 func (r *GraphRequest) start() uint64 { return r.End - min(r.End, uint64(r.Back)) }
 
-// maxDepth is more than any chain of calls has.
+// maxDepth exceeds the length of any real call chain.
 const maxDepth = 100
 
 // GraphParams reads the parameters endTs, lookback, service and depth.
@@ -67,8 +68,9 @@ func GraphParams(v url.Values, now time.Time) (r GraphRequest, err error) {
 	return r, nil
 }
 
-// Graph counts who calls whom. Clients such as Jaeger's UI ask for a week whatever the tenant's
-// limits.query.max_metrics_range is, and get the newest part instead of an error.
+// Graph returns the service graph. Clients such as Jaeger's UI request a week regardless of
+// limits.query.max_metrics_range, so a range that is too long is cut to its newest part instead of being
+// refused.
 func (f *Frontend) Graph(ctx context.Context, q Counter, id tenant.ID, r GraphRequest) (g *Graph, err error) {
 	if most := f.MaxMinutesRange(id); most > 0 {
 		r.Back = min(r.Back, most)
@@ -113,8 +115,9 @@ func graphOfMinutes(ctx context.Context, q minutes.Source, id tenant.ID, r Graph
 	return g, nil
 }
 
-// nameApart adds its kind to the name of a database, cache, queue or user that is named as a service is:
-// clients know nodes by their names. An external one of that name is the service, whose span is missing.
+// nameApart appends the kind to the name of a database, cache, queue or user that has the same name as a
+// service, because clients identify nodes by name. An external node keeps its name: it is that service,
+// with a missing span.
 func nameApart(edges []Edge) {
 	services := map[string]bool{}
 	for _, pass := range []func(*minutes.Node){
@@ -132,8 +135,8 @@ func nameApart(edges []Edge) {
 	}
 }
 
-// neighbourhood returns the edges by which a node is called, or calls, within so many steps. Others who
-// call the same database are no neighbours.
+// neighbourhood returns the edges within depth hops upstream or downstream of a node. It never changes
+// direction, so other callers of the same database are not included.
 func neighbourhood(edges []Edge, name string, depth int) []Edge {
 	near := map[minutes.Key]bool{}
 	for _, ends := range []func(*Edge) (from, to string){

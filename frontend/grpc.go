@@ -18,10 +18,10 @@ import (
 )
 
 const (
-	// MaxMessage is how long a message over gRPC should be: clients take 4 MiB by default,
-	// and some proxies less. Queries may be longer only where Config.MaxURLBytes is.
+	// MaxMessage is the target size of a gRPC message. Clients accept 4 MiB by default, and some proxies
+	// less. Requests may be larger only if Config.MaxURLBytes is.
 	MaxMessage = 1 << 20
-	// maxStreams bounds the queries of one connection.
+	// maxStreams limits the concurrent queries on one connection.
 	maxStreams = 128
 )
 
@@ -35,7 +35,8 @@ func NewGRPCServer(c Config, o ...grpc.ServerOption) *grpc.Server {
 	}, o...)...)
 }
 
-// CallGRPC is Call for a query over gRPC, with the Caller of its metadata. The error has a status.
+// CallGRPC is like Call for a gRPC request. It takes the Caller from the metadata, and returns a gRPC
+// status error.
 func (f *Frontend) CallGRPC(ctx context.Context, api, route, parameters string, h func(context.Context) error) error {
 	md, _ := metadata.FromIncomingContext(ctx)
 	who := Caller{Namespaces: md.Get(tenant.NamespacesHeader)}
@@ -52,11 +53,11 @@ func (f *Frontend) CallGRPC(ctx context.Context, api, route, parameters string, 
 // grpcHeaderSetter returns a function that adds response metadata to the gRPC call of ctx.
 func grpcHeaderSetter(ctx context.Context) func(name, value string) {
 	return func(name, value string) {
-		_ = grpc.SetHeader(ctx, metadata.Pairs(name, value)) // fails once a stream has begun, after which the response has no place for it
+		_ = grpc.SetHeader(ctx, metadata.Pairs(name, value)) // fails after the first message, when headers can no longer be sent
 	}
 }
 
-// grpcCode is the gRPC status for one of HTTP.
+// grpcCode maps an HTTP status to a gRPC code.
 func grpcCode(code int) codes.Code {
 	switch code {
 	case 401:
@@ -76,7 +77,7 @@ func grpcCode(code int) codes.Code {
 	return codes.InvalidArgument
 }
 
-// Codec sends and receives []byte as encoded messages, and leaves others to Fallback.
+// Codec passes []byte through as already encoded messages, and uses Fallback for other types.
 type Codec struct{ Fallback encoding.CodecV2 }
 
 // Name implements encoding.CodecV2.

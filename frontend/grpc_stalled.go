@@ -9,8 +9,9 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// endStalled ends calls whose client does not take a message in time: they would hold their memory for
-// ever. A server can end SendMsg only by returning from the call, so the handler has a goroutine of its own.
+// endStalled ends calls whose client does not read a message in time, because they would hold their memory
+// forever. A server can interrupt SendMsg only by returning from the call, so the handler runs in its own
+// goroutine.
 func endStalled(patience time.Duration) grpc.StreamServerInterceptor {
 	return func(srv any, s grpc.ServerStream, _ *grpc.StreamServerInfo, next grpc.StreamHandler) error {
 		watched := &watchedStream{ServerStream: s, patience: patience, stalled: time.NewTimer(patience)}
@@ -26,7 +27,7 @@ func endStalled(patience time.Duration) grpc.StreamServerInterceptor {
 	}
 }
 
-// watchedStream has a timer run while it sends.
+// watchedStream runs a timer during each send.
 type watchedStream struct {
 	grpc.ServerStream
 	patience time.Duration
@@ -39,16 +40,17 @@ func (s *watchedStream) SendMsg(m any) error {
 	return s.ServerStream.SendMsg(m)
 }
 
-// OverHTTP has a server of NewGRPCServer answer on a port of HTTP. There a client that does not read stalls the
-// goroutine of the request, which only a deadline ends.
+// OverHTTP serves a server from NewGRPCServer on an HTTP port. There a client that stops reading blocks
+// the request's goroutine, and only a write deadline can unblock it.
 func OverHTTP(c Config, s *grpc.Server) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		s.ServeHTTP(&watchedWriter{w, http.NewResponseController(w), c.sendTimeout()}, r)
 	})
 }
 
-// watchedWriter has a deadline from a write until it is flushed: streams may be silent for any time. Errors are
-// those of writers without deadlines, or come again with the next write.
+// watchedWriter sets a deadline at each write and clears it after the flush, because a stream may be idle
+// for any time. It ignores errors: either the writer does not support deadlines, or the next write fails
+// too.
 type watchedWriter struct {
 	http.ResponseWriter
 	control  *http.ResponseController

@@ -11,14 +11,14 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Instrument returns q with the cost of its answers added to the query in the context, for metrics and the
-// log of slow queries. Spans are those of the answers. From readers of some namespaces it hides the cost,
-// see redact.Reader.Completeness.
+// Instrument wraps q so that the cost of each result is added to the query in the context, for metrics and
+// the slow query log. It counts the spans that are returned. It hides the cost from namespace-restricted
+// users: see redact.Reader.Completeness.
 func Instrument(q Querier) Querier { return instrumented{q} }
 
 type instrumented struct{ Querier }
 
-// recordAnswer adds the cost of an answer to its query, and returns the Completeness for the reader.
+// recordAnswer adds the cost of a result to its query, and returns the Completeness that the user may see.
 func recordAnswer(ctx context.Context, c *storage.Completeness, spans int64) storage.Completeness {
 	addQueryStats(ctx, c, spans)
 	return redact.FromContext(ctx).Completeness(*c)
@@ -64,7 +64,7 @@ func spanCount(t *trace.Trace) int64 {
 	return int64(len(t.Spans))
 }
 
-// InstrumentCounter is InstrumentTraceQL and InstrumentMinutes.
+// InstrumentCounter combines InstrumentTraceQL and InstrumentMinutes.
 func InstrumentCounter(c Counter) Counter {
 	return struct {
 		TraceQL
@@ -72,7 +72,7 @@ func InstrumentCounter(c Counter) Counter {
 	}{InstrumentTraceQL(c), InstrumentMinutes(c)}
 }
 
-// InstrumentMinutes is Instrument for minutes.
+// InstrumentMinutes is like Instrument, for rollup queries.
 func InstrumentMinutes(s minutes.Source) minutes.Source { return instrumentedMinutes{s} }
 
 type instrumentedMinutes struct{ minutes.Source }
@@ -88,7 +88,7 @@ func (q instrumentedMinutes) Minutes(ctx context.Context, t tenant.ID, req *minu
 	return a, nil
 }
 
-// InstrumentTraceQL is Instrument for TraceQL queries. Spans are those that were scanned.
+// InstrumentTraceQL is like Instrument, for TraceQL queries. It counts the spans that are scanned.
 func InstrumentTraceQL(ql TraceQL) TraceQL { return instrumentedTraceQL{ql} }
 
 type instrumentedTraceQL struct{ TraceQL }
@@ -99,7 +99,8 @@ type traceQLAnswer[A any] interface {
 	RestsOn() *traceql.Completeness
 }
 
-// recordTraceQL is recordAnswer for the answer of ask, and for the partial ones that progress gets.
+// recordTraceQL applies recordAnswer to the result of ask. It also redacts the partial results that are
+// passed to progress.
 func recordTraceQL[A any, P traceQLAnswer[A]](ctx context.Context, progress *func(*A), ask func() (*A, error)) (*A, error) {
 	r := redact.FromContext(ctx)
 	less := func(c *traceql.Completeness) {
@@ -127,7 +128,7 @@ func recordTraceQL[A any, P traceQLAnswer[A]](ctx context.Context, progress *fun
 func (q instrumentedTraceQL) SearchTraceQL(ctx context.Context, t tenant.ID, req *traceql.SearchRequest) (*traceql.SearchAnswer, error) {
 	a, err := recordTraceQL(ctx, &req.Progress, func() (*traceql.SearchAnswer, error) { return q.TraceQL.SearchTraceQL(ctx, t, req) })
 	if err == nil && redact.FromContext(ctx) != nil {
-		a.Plan = nil // it names blocks, and says how long each took
+		a.Plan = nil // it reveals block names and timings
 	}
 	return a, err
 }

@@ -17,8 +17,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// WithLimits returns q with the limits of Options.Limits. A query beyond one is refused with an error that
-// names its key.
+// WithLimits wraps q to enforce Options.Limits. A query that exceeds a limit is refused with an error that
+// names the configuration key.
 func WithLimits(q FullQuerier, o Options) FullQuerier {
 	if o.Limits == nil {
 		return q
@@ -37,7 +37,8 @@ type limitedQuerier struct {
 	opts Options
 }
 
-// limitRange refuses a time range above limits.query.max_range. One without a start gets the newest part.
+// limitRange refuses a time range longer than limits.query.max_range. A range without a start is cut to
+// its newest part.
 func (l *limitedQuerier) limitRange(id tenant.ID, start, end *uint64) error {
 	most := l.opts.Limits.Of(id).Query.MaxRange
 	if most == 0 {
@@ -65,7 +66,7 @@ func (l *limitedQuerier) Search(ctx context.Context, id tenant.ID, query *storag
 	if err := l.limitRange(id, &own.Start, &own.End); err != nil {
 		return nil, storage.Completeness{}, err
 	}
-	if most := l.opts.Limits.Of(id).Query.MaxResults; most > 0 { // without an error, as frontend.max_results
+	if most := l.opts.Limits.Of(id).Query.MaxResults; most > 0 { // lowered silently, like frontend.max_results
 		limit = min(limit, most)
 	}
 	return l.FullQuerier.Search(ctx, id, &own, limit)
@@ -82,8 +83,9 @@ func (l *limitedQuerier) SearchTraceQL(ctx context.Context, id tenant.ID, req *t
 	return l.FullQuerier.SearchTraceQL(ctx, id, req)
 }
 
-// QueryMetrics has a query over more than querier.max_metrics_range go without exemplars, if the minutes
-// answer it then: Grafana always asks for some, and no spans are read for so long a time.
+// QueryMetrics drops the exemplars of a query longer than querier.max_metrics_range, if the rollups can
+// then answer it. Grafana always requests exemplars, but they require reading spans, which is not allowed
+// over such a range.
 func (l *limitedQuerier) QueryMetrics(ctx context.Context, id tenant.ID, req *traceql.MetricsRequest) (*traceql.MetricsAnswer, error) {
 	asked := storage.TimeRange{Start: req.Start, End: req.End}.Length(time.Now())
 	if most := l.opts.MaxMetricsRange; req.Exemplars > 0 && most > 0 && asked > uint64(most) && l.opts.Limits.Of(id).Query.MaxMetricsRange == 0 {
@@ -110,7 +112,7 @@ func (l *limitedQuerier) TagValues(ctx context.Context, id tenant.ID, req *trace
 	return l.FullQuerier.TagValues(ctx, id, req)
 }
 
-// countRefusal counts a query beyond a limit, and logs that once a minute.
+// countRefusal counts a query that exceeded a limit, and logs it at most once a minute.
 func (o *Options) countRefusal(id tenant.ID, reason, key string) {
 	o.Metrics.refused.WithLabelValues(string(id), reason).Inc()
 	if o.Metrics.logLimit.Allow(string(id) + reason) {
@@ -136,10 +138,11 @@ func (f *Frontend) waitForSlot(ctx context.Context, id tenant.ID, q *query) *Err
 	return &Error{http.StatusTooManyRequests, fmt.Sprintf("tenant %s has %d queries under way, as many as it may (limits.query.concurrency): try again when some have ended", id, f.opts.Limits.Of(id).Query.Concurrency)}
 }
 
-// LargeTraceHeader is on an answer with a trace that is larger than limits.ingest.max_trace_bytes.
+// LargeTraceHeader marks a response whose trace is larger than limits.ingest.max_trace_bytes.
 const LargeTraceHeader = "Clew-Large-Trace"
 
-// LargeTraceWarning returns a warning about a large trace, and sets LargeTraceHeader. It is empty for others.
+// LargeTraceWarning sets LargeTraceHeader and returns a warning if t exceeds the limit. Otherwise it
+// returns "".
 func (f *Frontend) LargeTraceWarning(h http.Header, id tenant.ID, t *trace.Trace) string {
 	most := f.opts.Limits.Of(id).Ingest.MaxTraceBytes
 	if most == 0 || t == nil {

@@ -5,5 +5,5 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Links returns those by which the traces of a tenant lead to other tools. Do not write to them.
+// Links returns the tenant's links from traces to other tools. The caller must not modify them.
 func (f *Frontend) Links(id tenant.ID) *limits.Links { return &f.opts.Limits.Of(id).Links }

@@ -2,8 +2,8 @@ package frontend
 
 import "github.com/clewtrace/clew/storage/tenant"
 
-// MaxResults is how many traces a list may have for a tenant: frontend.max_results, or its own limit
-// if that is less.
+// MaxResults returns the maximum number of traces in a list: the smaller of frontend.max_results and the
+// tenant's own limit.
 func (f *Frontend) MaxResults(id tenant.ID) int {
 	if most := f.opts.Limits.Of(id).Query.MaxResults; most > 0 {
 		return min(most, f.cfg.MaxResults)

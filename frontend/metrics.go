@@ -12,14 +12,14 @@ import (
 	"github.com/clewtrace/clew/storage/loglimit"
 )
 
-// Metrics of the query APIs of a process.
+// Metrics are the Prometheus metrics of the query APIs of a process.
 type Metrics struct {
 	duration   *prometheus.HistogramVec
 	incomplete *prometheus.CounterVec
 	inflight   prometheus.Gauge
 	panics     prometheus.Counter
 	refused    *prometheus.CounterVec
-	logLimit   loglimit.Limiter // of refusals
+	logLimit   loglimit.Limiter // rate-limits the log lines about refusals
 }
 
 // NewMetrics returns Metrics, registered with reg unless it is nil.
@@ -40,7 +40,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 	return m
 }
 
-// observe counts one answered request. No route is "other": nothing matched.
+// observe records a finished request. A request that matched no route gets the route "other".
 func (m *Metrics) observe(ctx context.Context, q *query, status int, took time.Duration) {
 	route := q.route
 	if route == "" {

@@ -6,7 +6,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// OfService returns the condition of TraceQL for spans of a service, also for trace.UnknownService.
+// OfService returns a TraceQL condition that selects the spans of a service. For trace.UnknownService it
+// also selects spans without a service name.
 func OfService(name string) string {
 	is := "resource.service.name = " + strconv.Quote(name)
 	if name == trace.UnknownService {

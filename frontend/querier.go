@@ -10,21 +10,20 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Querier answers queries of one tenant. Its answers are exact over what could
-// be read, and the Completeness says what could not; an error means that there
-// is no answer. An error with a method HTTPStatus() int chooses the status of
-// the response. Slices and traces belong to the caller, who does not write to
-// traces.
+// Querier runs the queries of one tenant. Results are exact for the data that could be read, and the
+// Completeness says what could not be read. An error means that there is no result. An error with a method
+// HTTPStatus() int sets the status of the response. The caller owns the returned slices and traces, but
+// must not modify a trace.
 type Querier interface {
-	// Trace returns one whole trace, nil if there is none. within is the time of all its spans, if
-	// that is known for sure: blocks without spans of that time are skipped. The time range of a
-	// client's request is not: a trace can go on outside of it.
+	// Trace returns one whole trace, or nil if it does not exist. Blocks outside within are skipped, so
+	// pass a range only if it is known to contain all spans of the trace. The range of a client's request
+	// gives no such guarantee.
 	Trace(ctx context.Context, t tenant.ID, id trace.ID, within storage.TimeRange) (*trace.Trace, storage.Completeness, error)
 	// Search returns at most limit traces that match, newest first: start
 	// descending, then ID ascending.
 	Search(ctx context.Context, t tenant.ID, q *storage.Query, limit int) ([]storage.Summary, storage.Completeness, error)
-	// Traces returns whole traces in the order of ids, nil where there is none.
-	// within is as for Trace, for all of them.
+	// Traces returns whole traces in the order of ids, with nil for a trace that does not exist. within is
+	// as for Trace, and must cover all of the traces.
 	Traces(ctx context.Context, t tenant.ID, ids []trace.ID, within storage.TimeRange) ([]*trace.Trace, storage.Completeness, error)
 	// Services returns the names of services, sorted.
 	Services(context.Context, tenant.ID) ([]string, storage.Completeness, error)
@@ -32,7 +31,7 @@ type Querier interface {
 	Operations(ctx context.Context, t tenant.ID, service string) ([]storage.Operation, storage.Completeness, error)
 }
 
-// TraceQL answers TraceQL queries of one tenant, with the contract of Querier.
+// TraceQL runs the TraceQL queries of one tenant, with the same contract as Querier.
 type TraceQL interface {
 	SearchTraceQL(context.Context, tenant.ID, *traceql.SearchRequest) (*traceql.SearchAnswer, error)
 	QueryMetrics(context.Context, tenant.ID, *traceql.MetricsRequest) (*traceql.MetricsAnswer, error)
@@ -42,7 +41,7 @@ type TraceQL interface {
 	TagValues(context.Context, tenant.ID, *traceql.TagValuesRequest) (*traceql.TagValuesAnswer, error)
 }
 
-// Counter answers what takes more than finding traces.
+// Counter runs TraceQL and rollup queries.
 type Counter interface {
 	TraceQL
 	minutes.Source

@@ -16,22 +16,21 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Queries are the queries that the APIs of a process are answering. It is safe for
-// concurrent use.
+// Queries tracks the running queries of all APIs of a process. It is safe for concurrent use.
 type Queries struct {
-	mu      sync.Mutex // guards what follows
+	mu      sync.Mutex // guards the fields below
 	lastID  uint64
 	running map[uint64]*query
 	slots   *fairqueue.Queue
 }
 
-// NewQueries returns empty Queries. of has the limits of the tenants; nil: there are none.
+// NewQueries returns an empty Queries. of provides the per-tenant limits, and may be nil.
 func NewQueries(of *limits.Source) *Queries {
 	each := func(id tenant.ID) int { return of.Of(id).Query.Concurrency }
 	return &Queries{running: map[uint64]*query{}, slots: fairqueue.New(func() int { return math.MaxInt }, each)}
 }
 
-// query is a request from its arrival to its end.
+// query is the state of one request.
 type query struct {
 	id          uint64 // 0: not listed
 	api         string
@@ -40,12 +39,12 @@ type query struct {
 	text        string // path and parameters
 	started     time.Time
 	cancel      context.CancelCauseFunc
-	releaseSlot func() // gives the slot of waitForSlot back; nil before there is one
-	// The cost of its answers: spans that were scanned, and bytes that were read of blocks.
+	releaseSlot func() // releases the slot from waitForSlot; nil until one is acquired
+	// The cost of the query: the spans scanned, and the bytes read from blocks.
 	spans, bytes atomic.Int64
-	incomplete   atomic.Pointer[string] // the reason why the answer is; nil: it is complete
+	incomplete   atomic.Pointer[string] // why the result is incomplete; nil if it is complete
 
-	setHeader func(name, value string) // of the response
+	setHeader func(name, value string) // sets a response header
 	truncated string                   // see LimitList
 }
 
@@ -54,7 +53,7 @@ type queryKey struct{}
 // errCanceled is the cause of a context whose query was ended with Cancel.
 var errCanceled = &Error{http.StatusServiceUnavailable, "the query was canceled by an operator"}
 
-// RunningQuery is a query that has no answer yet.
+// RunningQuery describes a query that has not finished.
 type RunningQuery struct {
 	ID     uint64    `json:"id"`
 	API    string    `json:"api"`
@@ -65,7 +64,7 @@ type RunningQuery struct {
 	Began time.Time `json:"began"`
 }
 
-// List returns the queries that run, the oldest first.
+// List returns the running queries, oldest first.
 func (q *Queries) List() []RunningQuery {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -77,8 +76,8 @@ func (q *Queries) List() []RunningQuery {
 	return list
 }
 
-// Cancel ends a query: its client gets an error that says so. ok is false if no such
-// query runs.
+// Cancel cancels a query, and its client gets an error that says so. ok is false if no such query is
+// running.
 func (q *Queries) Cancel(id uint64) (ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -114,8 +113,8 @@ func addQueryStats(ctx context.Context, c *storage.Completeness, spans int64) {
 	}
 }
 
-// markIncomplete notes that the answer is incomplete: failed if a source could not be read, else because an
-// ingester is replaying its log.
+// markIncomplete records why the result is incomplete: a source could not be read (failed), or else an
+// ingester is replaying its WAL.
 func (q *query) markIncomplete(failed bool) {
 	reason := "replaying"
 	if failed {

@@ -5,20 +5,20 @@ import (
 	"time"
 )
 
-// recorder remembers the status of a response, and ends one that the client does not read: it would hold
-// its memory for ever.
+// recorder records the status of a response. It aborts a response that the client stops reading, which
+// would otherwise hold its memory forever.
 type recorder struct {
 	http.ResponseWriter
 	status   int
-	patience time.Duration // for sendWindow bytes
-	left     int           // of these
+	patience time.Duration // the time allowed for sendWindow bytes
+	left     int           // the bytes left in the current window
 }
 
-// sendWindow is how many bytes a client has to take within Config.sendTimeout.
+// sendWindow is how many bytes a client must read within Config.sendTimeout.
 const sendWindow = 256 << 10
 
-// sendTimeout is how long a client may take for a piece of an answer. A short time for queries does not
-// make networks quicker.
+// sendTimeout is how long a client may take to read one part of a response. It has a floor, because a
+// short query timeout does not make the network faster.
 func (c *Config) sendTimeout() time.Duration { return max(c.QueryTimeout, minSendTimeout) }
 
 const minSendTimeout = 10 * time.Second
@@ -37,7 +37,7 @@ func (r *recorder) Write(b []byte) (written int, err error) {
 	for {
 		if r.left == 0 {
 			r.left = sendWindow
-			_ = http.NewResponseController(r.ResponseWriter).SetWriteDeadline(time.Now().Add(r.patience)) // only connections have one
+			_ = http.NewResponseController(r.ResponseWriter).SetWriteDeadline(time.Now().Add(r.patience)) // fails if the writer is not a connection
 		}
 		n, err := r.ResponseWriter.Write(b[written:min(len(b), written+r.left)])
 		if written, r.left = written+n, r.left-n; err != nil || written == len(b) {

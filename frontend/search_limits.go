@@ -6,8 +6,9 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// SearchLimits are the time and the traces that a search of a tenant may ask for; 0: any. They are for
-// searches that Clew words itself, which nobody could make smaller if they were refused.
+// SearchLimits returns a tenant's limits on the time range and the results of a search. 0 means no limit.
+// Searches that Clew builds itself use them to stay within the limits, because the user could not narrow a
+// refused one.
 func (f *Frontend) SearchLimits(id tenant.ID) (maxRange time.Duration, maxResults int) {
 	l := f.opts.Limits.Of(id).Query
 	return l.MaxRange, l.MaxResults

@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// TimeParam reads a time: whole seconds, milliseconds, microseconds or nanoseconds since
-// 1970, told apart by their size, seconds with a fraction, or RFC 3339. set is false
-// if it is absent.
+// TimeParam parses a time parameter. It accepts RFC 3339, Unix seconds with a fraction, and whole Unix
+// seconds, milliseconds, microseconds or nanoseconds, which it tells apart by magnitude. set is false if
+// the parameter is absent.
 func TimeParam(v url.Values, name string) (n uint64, set bool, err error) {
 	s := v.Get(name)
 	if s == "" {
@@ -37,7 +37,7 @@ func TimeParam(v url.Values, name string) (n uint64, set bool, err error) {
 			return sec*uint64(time.Second) + f, true, nil
 		}
 	}
-	// The plus of a zone that was not escaped arrives as a space.
+	// An unescaped plus sign in the zone offset arrives as a space.
 	t, err := time.Parse(time.RFC3339Nano, strings.ReplaceAll(s, " ", "+"))
 	if err != nil || t.Year() < 1970 || t.Year() > 2261 {
 		return 0, false, bad

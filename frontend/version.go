@@ -2,9 +2,9 @@ package frontend
 
 import "encoding/json"
 
-// JaegerVersion is what Jaeger's server writes into the page of its UI behind
-// `const JAEGER_VERSION = `, in a form that may stand within a script or a comment.
-// Programs such as Kiali read it there, up to a semicolon.
+// JaegerVersion returns the JSON that Jaeger's server writes into its UI page after `const JAEGER_VERSION
+// = `. It is safe inside a script or a comment. Programs such as Kiali read it from the page, up to the
+// semicolon.
 func JaegerVersion(version string) []byte {
 	b, err := json.Marshal(struct {
 		Commit  string `json:"gitCommit"`
@@ -12,7 +12,7 @@ func JaegerVersion(version string) []byte {
 		Built   string `json:"buildDate"`
 	}{Version: version})
 	if err != nil {
-		panic(err) // three strings
+		panic(err) // strings always marshal
 	}
 	return b
 }

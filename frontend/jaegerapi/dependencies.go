@@ -63,7 +63,7 @@ func (e encoder) beginDependency(parent, child string, calls uint64) {
 	e.Uint(calls)
 }
 
-// edge writes one that was counted over so many seconds.
+// edge writes an edge with its details. seconds is the time over which it was counted.
 func (e encoder) edge(d *frontend.Edge, seconds float64) {
 	e.beginDependency(d.Client.Name, d.Server.Name, d.Calls)
 	e.Key("errorCount")
@@ -81,7 +81,7 @@ func (e encoder) edge(d *frontend.Edge, seconds float64) {
 	e.EndObject()
 }
 
-// latency writes what one side of an edge has measured, if anything.
+// latency writes the latencies that one side of an edge measured, if there are any.
 func (e encoder) latency(key string, h *minutes.Histogram) {
 	n := h.Count()
 	if n == 0 {

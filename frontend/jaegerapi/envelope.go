@@ -19,7 +19,7 @@ type apiError struct {
 	msg, traceID string
 }
 
-// beginEnvelope starts an answer in the envelope; its data comes next.
+// beginEnvelope starts a response in Jaeger's envelope. The caller writes the data next.
 func beginEnvelope(w http.ResponseWriter, c *storage.Completeness) encoder {
 	setHeaders(w, c)
 	e := encoder{jsonenc.New(w)}
@@ -28,7 +28,7 @@ func beginEnvelope(w http.ResponseWriter, c *storage.Completeness) encoder {
 	return e
 }
 
-// setHeaders sets what every answer with a body has.
+// setHeaders sets the headers that every JSON response has.
 func setHeaders(w http.ResponseWriter, c *storage.Completeness) {
 	h := w.Header()
 	h.Set("Content-Type", "application/json")
@@ -38,7 +38,7 @@ func setHeaders(w http.ResponseWriter, c *storage.Completeness) {
 	}
 }
 
-// endEnvelope ends the envelope. Errors of writing are ignored: the client has gone.
+// endEnvelope closes the envelope. It ignores write errors, which mean that the client has disconnected.
 func (e encoder) endEnvelope(total int, errs []apiError) {
 	e.Key("total")
 	e.Int(int64(total))

@@ -25,8 +25,8 @@ const (
 	ServiceV3 = "jaeger.api_v3.QueryService"
 )
 
-// call is a request over gRPC. All methods are registered as streams: on the wire a unary method is one with a
-// single message.
+// call is a gRPC request. All methods are registered as streams, because on the wire a unary method is a
+// stream with one message.
 type call struct {
 	*api
 	ctx    context.Context
@@ -35,8 +35,8 @@ type call struct {
 	stream grpc.ServerStream
 }
 
-// message is a gogo/protobuf message, as Jaeger's are. The gRPC codec does not know them, so they are sent as
-// bytes.
+// message is a gogo/protobuf message, which Jaeger uses. The gRPC codec does not support these messages,
+// so they are sent as bytes.
 type message interface {
 	Marshal() ([]byte, error)
 	Unmarshal([]byte) error
@@ -81,7 +81,7 @@ func (c *call) setHeader(h http.Header) error {
 	return c.stream.SetHeader(md)
 }
 
-// reply sends a single answer.
+// reply sends the response of a unary method.
 func (c *call) reply(m message, on *storage.Completeness) error {
 	if err := c.sendCompleteness(on); err != nil {
 		return err
@@ -89,7 +89,7 @@ func (c *call) reply(m message, on *storage.Completeness) error {
 	return c.send(m)
 }
 
-// NewGRPCServer returns a server of both versions of the API.
+// NewGRPCServer returns a gRPC server for both versions of the API.
 func (a *API) NewGRPCServer(o ...grpc.ServerOption) *grpc.Server {
 	s := frontend.NewGRPCServer(a.cfg, o...)
 	well := health.NewServer()
@@ -130,7 +130,7 @@ func (a *api) method(name string, do func(*call) error) grpc.StreamHandler {
 	}
 }
 
-// nanos is a time as spans have it; 0 if it is not set.
+// nanos converts t to Unix nanoseconds. It returns 0 if t is unset or out of range.
 func nanos(t time.Time) uint64 {
 	if t.Unix() < 0 || t.Year() > 2261 {
 		return 0
@@ -138,8 +138,8 @@ func nanos(t time.Time) uint64 {
 	return uint64(t.UnixNano())
 }
 
-// parameters reads what a search asks for. Messages of both versions have the same fields,
-// but v3 has more, and wants times.
+// parameters parses a search request. The v3 message has the fields of v2 and some more, and it requires a
+// start time.
 func (c *call) parameters() (*api_v2.TraceQueryParameters, request, error) {
 	var r request
 	var m api_v2.FindTracesRequest
@@ -167,7 +167,7 @@ func (c *call) parameters() (*api_v2.TraceQueryParameters, request, error) {
 	if q.End == 0 {
 		q.End = frontend.OpenEnd(uint64(c.now().UnixNano()), c.now())
 	} else {
-		q.End++ // the last time is included
+		q.End++ // the request's end is inclusive
 	}
 	for k, v := range p.Tags {
 		q.Tags = append(q.Tags, storage.Tag{Key: k, Value: v})
@@ -185,7 +185,7 @@ func (c *call) sendFound(r request, send func(*trace.Trace, bool) error) error {
 		err = c.sendCompleteness(&on)
 	}
 	for i := 0; i < len(whole) && err == nil; i++ {
-		if whole[i] != nil { // else it was deleted meanwhile
+		if whole[i] != nil { // nil if it was deleted after the search
 			err = send(whole[i], r.raw)
 		}
 		whole[i] = nil // free memory
@@ -193,7 +193,8 @@ func (c *call) sendFound(r request, send func(*trace.Trace, bool) error) error {
 	return err
 }
 
-// sendTrace calls send with the requested trace. A time range in the request is ignored: the trace is whole.
+// sendTrace calls send with the requested trace. It ignores the request's time range and always returns
+// the whole trace.
 func (c *call) sendTrace(id trace.ID, raw bool, send func(*trace.Trace, bool) error) error {
 	t, on, err := c.q.Trace(c.ctx, c.tenant, id, storage.TimeRange{})
 	if err != nil {

@@ -121,7 +121,7 @@ func eachModelSpan(t *trace.Trace, raw bool, yield func(*model.Span) error) erro
 	return nil
 }
 
-// valid replaces invalid UTF-8, for which clients would refuse the whole message.
+// valid replaces invalid UTF-8, which would make clients reject the whole message.
 func valid(s string) string { return strings.ToValidUTF8(s, "\uFFFD") }
 
 func validAll(list []string) []string {
@@ -133,7 +133,7 @@ func validAll(list []string) []string {
 }
 
 func modelTraceID(id pcommon.TraceID) (out model.TraceID) {
-	_ = out.Unmarshal(id[:]) // has the length that it wants
+	_ = out.Unmarshal(id[:]) // cannot fail: the length is right
 	return out
 }
 

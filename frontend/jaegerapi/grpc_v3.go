@@ -10,10 +10,10 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// There is no Go code for the messages of v3. Most have the same encoding as those of v2; others are encoded here
-// by field number.
+// The v3 messages have no generated Go code. Most are wire-compatible with those of v2, and the others are
+// encoded here by field number.
 
-// traceV3 differs from v2 in the ID, which is text.
+// traceV3 is like traceV2, but the trace ID is a string.
 func (c *call) traceV3() error {
 	text, rest, err := cutField(c.req, 1)
 	if err != nil {
@@ -31,8 +31,8 @@ func (c *call) traceV3() error {
 	return c.sendTrace(id, m.RawTraces, c.sendOTLP)
 }
 
-// cutField returns the last field with a number, which is text or a message, and the
-// message without it.
+// cutField returns the last length-delimited field with the number want, and the message without that
+// field.
 func cutField(b []byte, want protowire.Number) (field, rest []byte, err error) {
 	for len(b) > 0 {
 		num, typ, n := protowire.ConsumeField(b)
@@ -50,7 +50,7 @@ func cutField(b []byte, want protowire.Number) (field, rest []byte, err error) {
 	return field, rest, nil
 }
 
-// parametersV3 reads the parameters of a search. page is the requested page size; 0: there is none.
+// parametersV3 parses a search request. page is the requested page size, or 0 without pagination.
 func (c *call) parametersV3() (r request, page int, err error) {
 	p, r, err := c.parameters()
 	if err != nil {
@@ -104,7 +104,7 @@ func (c *call) tracesV3() error {
 	return c.sendFound(r, c.sendOTLP)
 }
 
-// sendOTLP sends a trace as TracesData, in several if it is long.
+// sendOTLP sends a trace as TracesData, split into several messages if it is large.
 func (c *call) sendOTLP(t *trace.Trace, raw bool) error {
 	if !raw {
 		t = t.Unshare()
@@ -141,7 +141,7 @@ func (c *call) summariesV3() error {
 	return c.sendBytes(b)
 }
 
-// summaryV3 is a TraceSummary.
+// summaryV3 encodes a TraceSummary.
 func summaryV3(s *storage.Summary) (b []byte) {
 	text := func(num protowire.Number, v string) {
 		b = protowire.AppendString(protowire.AppendTag(b, num, protowire.BytesType), valid(v))
@@ -162,7 +162,7 @@ func summaryV3(s *storage.Summary) (b []byte) {
 	return b
 }
 
-// appendCounts appends numbers as the fields from first on.
+// appendCounts appends counts as consecutive fields, starting at the number first.
 func appendCounts(b []byte, first protowire.Number, counts ...int) []byte {
 	for i, n := range counts {
 		b = protowire.AppendVarint(protowire.AppendTag(b, first+protowire.Number(i), protowire.VarintType), uint64(n))

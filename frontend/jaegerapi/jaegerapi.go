@@ -1,8 +1,9 @@
-// Package jaegerapi serves Jaeger's query API: version 2 over HTTP below /api/, for Kiali, Grafana and older
-// UIs, version 3 below /api/v3/, for today's UI, and both over gRPC. Trace IDs have 32 digits in every answer.
+// Package jaegerapi serves Jaeger's query API. Version 2 is under /api/, for Kiali, Grafana and older UIs.
+// Version 3 is under /api/v3/, for the current UI. Both are also served over gRPC. Trace IDs in responses
+// always have 32 digits.
 //
-// params.go reads requests of both versions into a request, find and search ask the querier, and model.go
-// converts traces into Jaeger's model, for JSON and for protobuf.
+// params.go parses the requests of both versions, find and search call the querier, and model.go converts
+// traces to Jaeger's model for JSON and protobuf.
 package jaegerapi
 
 import (
@@ -41,8 +42,7 @@ func New(cfg frontend.Config, q frontend.FullQuerier, o frontend.Options) *API {
 	return a
 }
 
-// ServeHTTP answers the paths under /api/. What it does not know it answers with a plain
-// 404.
+// ServeHTTP serves the paths under /api/. Unknown paths get a plain 404.
 func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) { a.handler.ServeHTTP(w, r) }
 
 func (a *api) routes() http.Handler {
@@ -71,7 +71,7 @@ func (a *api) routes() http.Handler {
 	return mux
 }
 
-// tenantOf is the tenant that frontend.Route fixed.
+// tenantOf returns the tenant that frontend.Route put into the context.
 func tenantOf(r *http.Request) tenant.ID {
 	id, err := tenant.FromContext(r.Context())
 	if err != nil {
@@ -126,8 +126,8 @@ func (a *api) serviceOperations(w http.ResponseWriter, r *http.Request) {
 	e.endEnvelope(len(names), listErrors(r, &c))
 }
 
-// possibleNames returns what a name in a path may stand for, itself first: some clients escape names twice, or
-// write a space as a plus.
+// possibleNames returns the names that a path segment may stand for, starting with the segment itself.
+// Some clients escape names twice, or encode a space as a plus sign.
 func possibleNames(name string) []string {
 	list := []string{name}
 	for _, unescape := range []func(string) (string, error){url.PathUnescape, url.QueryUnescape} {
@@ -141,8 +141,8 @@ func possibleNames(name string) []string {
 // operation is a span name and kind as Jaeger's clients see it.
 type operation struct{ name, kind string }
 
-// listOperations keeps the operations of the given kind, if any. Those without a kind get
-// the one that is named.
+// listOperations returns the distinct operations, filtered by kind unless that is empty. Operations that
+// have no kind get the kind given in without.
 func listOperations(ops []storage.Operation, kind, without string) []operation {
 	var out []operation
 	seen := map[operation]bool{}
@@ -215,7 +215,7 @@ func (a *api) traces(w http.ResponseWriter, r *http.Request) {
 	e.Array()
 	for i, t := range whole {
 		if t == nil {
-			if len(req.ids) > 0 { // a found trace may have been deleted since
+			if len(req.ids) > 0 { // a search result may have been deleted since, which is not an error
 				errs = append(errs, apiError{msg: "trace not found", traceID: ids[i].String()})
 			}
 			continue
@@ -245,7 +245,7 @@ func listErrors(r *http.Request, c *storage.Completeness) []apiError {
 	return errs
 }
 
-// fail answers with an error in the envelope of version 2.
+// fail writes an error response in the envelope of version 2.
 func (a *api) fail(w http.ResponseWriter, r *http.Request, err error) {
 	code, msg := a.fe.Status(r, err)
 	var tooLarge *http.MaxBytesError

@@ -12,10 +12,10 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// trace writes a whole trace as Jaeger's UI, Kiali and Grafana read it. Unless raw it is adjusted as Jaeger does:
-// SERVER spans that share the ID of a CLIENT span get one of their own, links without a trace ID are removed,
-// attributes are sorted, and warnings are added. Times are never changed. notes are warnings about the trace;
-// empty ones are left out.
+// trace writes a whole trace in the format that Jaeger's UI, Kiali and Grafana read. Unless raw is set, it
+// applies Jaeger's adjustments: a SERVER span that shares its ID with a CLIENT span gets a new ID, links
+// without a trace ID are removed, attributes are sorted, and warnings are added. Timestamps are never
+// changed. notes are warnings about the whole trace; empty ones are omitted.
 func (e encoder) trace(t *trace.Trace, raw bool, notes ...string) {
 	resources := decodeResources(t)
 	var warn *warnings
@@ -29,7 +29,7 @@ func (e encoder) trace(t *trace.Trace, raw bool, notes ...string) {
 	e.Str(id)
 	e.Key("spans")
 	e.Array()
-	process := make([]int, len(t.Resources)) // number by resource, 0 = none yet
+	process := make([]int, len(t.Resources)) // each resource's process number; 0 if not assigned yet
 	var numbered []int
 	for s := range byStart(t) {
 		r := int(t.Scopes[t.Spans[s.index].Scope].Resource)
@@ -52,7 +52,7 @@ func (e encoder) trace(t *trace.Trace, raw bool, notes ...string) {
 	e.EndObject()
 }
 
-// span is a decoded span and its place in the trace.
+// span is a decoded span and its index in the trace.
 type span struct {
 	ptrace.Span
 	scope pcommon.InstrumentationScope
@@ -68,8 +68,8 @@ func decodeResources(t *trace.Trace) []pcommon.Map {
 	return out
 }
 
-// byStart yields the spans of a trace in the order in which they are written: by (start, place). Each is
-// valid until the next one.
+// byStart yields the spans of a trace ordered by start time, then by index. Each span is valid only until
+// the next is yielded.
 func byStart(t *trace.Trace) iter.Seq[*span] {
 	return func(yield func(*span) bool) {
 		scopes := make([]pcommon.InstrumentationScope, len(t.Scopes))
@@ -145,7 +145,7 @@ func (e encoder) span(s *span, traceID string, process int, warn *warnings) {
 	e.EndObject()
 }
 
-// warnings writes a list without its empty members, null if there is none.
+// warnings writes the non-empty strings as an array, or null if there are none.
 func (e encoder) warnings(list ...string) {
 	list = slices.DeleteFunc(list, func(s string) bool { return s == "" })
 	if len(list) == 0 {
@@ -198,7 +198,7 @@ func (e encoder) logs(events ptrace.SpanEventSlice, raw bool) {
 	e.EndArray()
 }
 
-// eventsOf lists events, by time unless raw.
+// eventsOf returns the events, sorted by time unless raw is set.
 func eventsOf(events ptrace.SpanEventSlice, raw bool) []ptrace.SpanEvent {
 	order := make([]ptrace.SpanEvent, 0, events.Len())
 	for _, ev := range events.All() {

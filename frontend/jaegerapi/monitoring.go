@@ -13,15 +13,15 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 )
 
-// The Monitor tab of Jaeger's UI asks how often a service was called, how often that failed and how
-// long it took. Jaeger has that from a Prometheus; here it is counted from the spans.
+// The Monitor tab of Jaeger's UI shows the call rate, error rate and latency of services. Jaeger reads
+// them from Prometheus. Clew computes them from the spans.
 
-// monitored is one of these questions.
+// monitored describes one of the three metrics.
 type monitored struct {
-	name, operationName string // of the answer
+	name, operationName string // the metric's name by service, and by operation
 	help                string
-	counts              string // the function of TraceQL that counts spans, by service and this
-	// value is that of a point, of the spans in the time up to it.
+	counts              string // the TraceQL aggregation, with its by clause left open
+	// value computes one point from the spans in the window of length in before it.
 	value func(q *monitorRequest, s *monitoredSpans, in time.Duration) float64
 }
 
@@ -37,7 +37,7 @@ var (
 		}}
 )
 
-// monitor answers one of the questions.
+// monitor returns the handler of one metric.
 func (a *api) monitor(what *monitored) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		q, err := newMonitorRequest(r.URL.Query(), a.now(), a.fe.MaxMetricsRange(tenantOf(r)), a.fe.MaxMinutesRange(tenantOf(r)))
@@ -84,8 +84,8 @@ const (
 	pointBytes = 100
 )
 
-// monitored writes the answer as Jaeger does: that of OpenMetrics, in protobuf's JSON. That format has no
-// field for warnings, so the help text says what was truncated.
+// monitored writes the response as Jaeger does: an OpenMetrics metric family in protobuf JSON. That format
+// has no field for warnings, so the help text says what was truncated.
 func (e encoder) monitored(what *monitored, q *monitorRequest, list []monitoredSeries, truncated string) {
 	name, help := what.name, what.help+", by service"
 	if q.byOperation {
@@ -151,7 +151,7 @@ func (e encoder) gauge(at time.Time, v float64) {
 	e.EndObject()
 }
 
-// minStep answers with the shortest step that a graph should have, in milliseconds.
+// minStep returns the shortest step that a chart should use, in milliseconds.
 func (a *api) minStep(w http.ResponseWriter, _ *http.Request) {
 	e := beginEnvelope(w, nil)
 	e.Int(time.Second.Milliseconds())

@@ -8,18 +8,18 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// monitoredOperation is how many spans of a service, or of one of its operations, there were up to the
-// end of each step, behind a 0.
+// monitoredOperation holds cumulative span counts of a service or an operation. Each slice starts with 0,
+// followed by the total at the end of each step.
 type monitoredOperation struct {
 	calls, failed []float64
-	upTo          []float64   // bounds of durations in seconds, ascending
-	within        [][]float64 // for each of them
+	upTo          []float64   // the upper bounds of the duration buckets in seconds, ascending
+	within        [][]float64 // the cumulative counts of each bucket
 }
 
-// monitoredSpans are those of a time.
+// monitoredSpans holds the span counts of one window.
 type monitoredSpans struct {
 	calls, failed float64
-	upTo, within  []float64 // as those of monitoredOperation
+	upTo, within  []float64 // the duration buckets, as in monitoredOperation
 }
 
 // monitoredSeries has the TraceQL series of one service or operation: one for each status or duration bucket.
@@ -58,7 +58,8 @@ func groupMonitored(series []traceql.Series) (out []monitoredSeries) {
 	return out
 }
 
-// count adds up the series. The result has a number for every step, so callers hold one at a time.
+// count adds up the series. The result has a value for every step, so callers should hold only one at a
+// time.
 func (m *monitoredSeries) count(q *monitorRequest) *monitoredOperation {
 	steps := q.points() - 1 + int(q.ratePer/q.step)
 	from := q.first.Add(-q.ratePer).UnixMilli()
@@ -94,7 +95,7 @@ func (m *monitoredSeries) count(q *monitorRequest) *monitoredOperation {
 	return o
 }
 
-// spansAt returns the spans that point n stands for.
+// spansAt returns the counts in the window of point n.
 func (o *monitoredOperation) spansAt(n int, q *monitorRequest) *monitoredSpans {
 	to := n + int(q.ratePer/q.step)
 	s := &monitoredSpans{calls: o.calls[to] - o.calls[n], failed: o.failed[to] - o.failed[n], upTo: o.upTo, within: make([]float64, len(o.upTo))}

@@ -10,21 +10,21 @@ import (
 	"github.com/clewtrace/clew/frontend"
 )
 
-// monitorRequest is a question of the Monitor tab. Points stand a step apart and on whole steps, each
-// for the spans of the time ratePer before it. The step that is not over counts up to now.
+// monitorRequest is a request from the Monitor tab. Points are aligned to multiples of step, and each
+// covers the window ratePer before it. The current, unfinished step covers the time up to now.
 type monitorRequest struct {
-	services, kinds string // conditions of TraceQL
+	services, kinds string // TraceQL conditions
 	byOperation     bool
 	quantile        float64
-	first, last     time.Time // points
+	first, last     time.Time // the times of the first and last point
 	step, ratePer   time.Duration
 	now             time.Time
 }
 
-// newMonitorRequest reads a question. It may look at most so far back, if that is not 0; mostMinutes holds
-// for steps of whole minutes. Who asks for more gets the newest of it.
+// newMonitorRequest parses a request. most limits the time range, or mostMinutes if the step is a whole
+// number of minutes; 0 means no limit. A longer range is cut to its newest part.
 func newMonitorRequest(v url.Values, now time.Time, most, mostMinutes time.Duration) (*monitorRequest, error) {
-	// What Jaeger takes if a request does not say.
+	// These are Jaeger's defaults.
 	q, back, end := &monitorRequest{quantile: 0.95, step: 5 * time.Second, ratePer: 10 * time.Minute}, time.Hour, time.Duration(now.UnixNano())
 	services := slices.DeleteFunc(slices.Clone(v["service"]), func(s string) bool { return s == "" })
 	if len(services) == 0 {
@@ -73,7 +73,7 @@ func newMonitorRequest(v url.Values, now time.Time, most, mostMinutes time.Durat
 // points returns the number of points of each series.
 func (q *monitorRequest) points() int { return int(q.last.Sub(q.first)/q.step) + 1 }
 
-// ofKinds returns the condition of TraceQL for spans of some kinds, servers if there are none.
+// ofKinds returns a TraceQL condition for the given span kinds. The default is server.
 func ofKinds(kinds []string) (string, error) {
 	if len(kinds) == 0 {
 		kinds = []string{"server"}

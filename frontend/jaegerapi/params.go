@@ -21,9 +21,10 @@ import (
 // request has the parameters of a search.
 type request struct {
 	query storage.Query
-	// alternativeTags are other readings of the tags of query, for when those find nothing.
+	// alternativeTags are other ways to parse the tags of query. They are tried if the first finds
+	// nothing.
 	alternativeTags [][]storage.Tag
-	// filter, if not nil, replaces all conditions of query but the time range.
+	// filter, if not nil, replaces all conditions of query except the time range.
 	filter *filter.Filter
 	limit  int
 	ids    []trace.ID
@@ -57,7 +58,8 @@ func traceID(param, s string) (trace.ID, error) {
 	return id, frontend.BadParam(param, "%s", err)
 }
 
-// limitParam reads how many traces are wanted: 0 is the default. It is capped at frontend.max_results.
+// limitParam parses the number of traces to return. 0 selects the default, and the value is capped at
+// frontend.max_results.
 func limitParam(v url.Values, name string, cfg frontend.Config) (int, error) {
 	s := v.Get(name)
 	if s == "" || s == "0" {
@@ -91,8 +93,7 @@ func durationParams(v url.Values, minName, maxName string) (lo, hi time.Duration
 	return lo, hi, nil
 }
 
-// tagsFromJSON reads an object of strings; numbers and booleans count as their
-// text.
+// tagsFromJSON parses a JSON object of strings. Numbers and booleans are converted to strings.
 func tagsFromJSON(name, s string) ([]storage.Tag, error) {
 	bad := frontend.BadParam(name, `%.100q: want a JSON object of strings, such as {"http.method":"GET"}`, s)
 	var m map[string]any
@@ -127,7 +128,8 @@ func timeParam(v url.Values, name string) (nanos uint64, set bool, err error) {
 	return uint64(n) * 1000, true, nil
 }
 
-// byID reads the parameters of /api/traces/{id}. A time range is checked and ignored: the trace is whole.
+// byID parses the parameters of /api/traces/{id}. A time range is validated but ignored: the whole trace
+// is always returned.
 func byID(r *http.Request) (id trace.ID, f format, err error) {
 	v := r.URL.Query()
 	if id, err = traceID("traceID", r.PathValue("id")); err != nil {
@@ -142,8 +144,8 @@ func byID(r *http.Request) (id trace.ID, f format, err error) {
 	return id, f, err
 }
 
-// legacyRequest reads the parameters of /api/traces. Times are inclusive:
-// the microsecond that end names counts.
+// legacyRequest parses the parameters of /api/traces. Both ends of the time range are inclusive, to the
+// microsecond.
 func legacyRequest(v url.Values, cfg frontend.Config, now time.Time) (r request, err error) {
 	if r.limit, err = limitParam(v, "limit", cfg); err != nil {
 		return r, err
@@ -192,7 +194,7 @@ func legacyRequest(v url.Values, cfg frontend.Config, now time.Time) (r request,
 	return r, nil
 }
 
-// traceIDs reads IDs, each once.
+// traceIDs parses trace IDs and removes duplicates.
 func traceIDs(list []string, cfg frontend.Config) (ids []trace.ID, err error) {
 	if len(list) > cfg.MaxTraceIDs {
 		return nil, frontend.BadParam("traceID", "%d IDs, at most %d are accepted (frontend.max_trace_ids)", len(list), cfg.MaxTraceIDs)
@@ -209,11 +211,11 @@ func traceIDs(list []string, cfg frontend.Config) (ids []trace.ID, err error) {
 	return ids, nil
 }
 
-// maxAlternatives bounds the further searches with alternativeTags.
+// maxAlternatives limits the additional searches for alternativeTags.
 const maxAlternatives = 32
 
-// tagParams reads the conditions on attributes, key:value. Keys may have colons too, so readings has the
-// further ways to split them.
+// tagParams parses the attribute conditions, written as key:value. A key may contain colons too, so
+// readings holds the other ways to split them.
 func tagParams(v url.Values) (all []storage.Tag, readings [][]storage.Tag, err error) {
 	readings = [][]storage.Tag{nil}
 	for _, s := range v["tag"] {

@@ -2,7 +2,7 @@ package jaegerapi
 
 import "net/http"
 
-// pretty returns a writer that indents the JSON that is written to it, if asked to.
+// pretty returns a writer that indents JSON if on is set, and otherwise w.
 func pretty(w http.ResponseWriter, on bool) http.ResponseWriter {
 	if !on {
 		return w
@@ -10,7 +10,7 @@ func pretty(w http.ResponseWriter, on bool) http.ResponseWriter {
 	return &prettyWriter{ResponseWriter: w}
 }
 
-// prettyWriter does what json.Indent does to JSON without white space, but does not need all of it at once.
+// prettyWriter is a streaming json.Indent. Its input must contain no white space between tokens.
 type prettyWriter struct {
 	http.ResponseWriter
 	buf             []byte

@@ -10,7 +10,7 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// find returns the whole traces that a request names or searches.
+// find returns the whole traces that a request names or searches for.
 func (a *api) find(ctx context.Context, id tenant.ID, req request) ([]*trace.Trace, []trace.ID, storage.Completeness, error) {
 	ids := req.ids
 	var c storage.Completeness
@@ -34,7 +34,7 @@ func (a *api) find(ctx context.Context, id tenant.ID, req request) ([]*trace.Tra
 			if i == 0 {
 				within.Start = found[i].Start
 			}
-			// Spans may end before they start; the end of a range is not in it.
+			// A span may end before it starts, and the end of a range is exclusive.
 			within.Start, within.End = min(within.Start, found[i].Start), max(within.End, found[i].Start+1, found[i].End+1)
 		}
 		if len(ids) == 0 {
@@ -51,7 +51,7 @@ func (a *api) find(ctx context.Context, id tenant.ID, req request) ([]*trace.Tra
 	return whole, ids, frontend.MergeCompleteness(&c, &second), nil
 }
 
-// search returns the traces that a request searches for, each in a line.
+// search returns the summaries of the traces that match a request.
 func (a *api) search(ctx context.Context, id tenant.ID, req request) (found []storage.Summary, c storage.Completeness, err error) {
 	if req.filter != nil {
 		c, err = a.searchFiltered(ctx, id, req, func(_ *trace.Trace, s *storage.Summary) error {

@@ -9,14 +9,14 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 )
 
-// tagWriter receives tags one by one: the encoder for JSON, and keyValues for protobuf.
+// tagWriter receives tags one at a time. encoder implements it for JSON, and keyValues for protobuf.
 type tagWriter interface {
 	text(key, value string)
 	boolean(key string, value bool)
 	value(key string, value pcommon.Value)
 }
 
-// processTags writes the attributes of a resource without its service, which is the name of the process.
+// processTags writes the attributes of a resource, except service.name, which is the name of the process.
 func processTags(to tagWriter, service string, attributes pcommon.Map, raw bool) {
 	named := false
 	for _, a := range attributesOf(attributes, raw) {
@@ -28,7 +28,7 @@ func processTags(to tagWriter, service string, attributes pcommon.Map, raw bool)
 	}
 }
 
-// warningsAttribute holds the warnings of a span that came from a Jaeger.
+// warningsAttribute holds the warnings of a span that was exported from Jaeger.
 const warningsAttribute = "@jaeger@warnings"
 
 // tags writes the attributes, and the fields that Jaeger shows as tags. A field with the same value as an
@@ -100,7 +100,7 @@ type attribute struct {
 	value pcommon.Value
 }
 
-// attributesOf lists a map, by key unless raw.
+// attributesOf returns the entries of a map, sorted by key unless raw is set.
 func attributesOf(m pcommon.Map, raw bool) []attribute {
 	list := make([]attribute, 0, m.Len())
 	for k, v := range m.All() {
@@ -141,7 +141,7 @@ func (e encoder) value(key string, v pcommon.Value) {
 			e.Int(n)
 		}
 	case pcommon.ValueTypeDouble:
-		if d := v.Double(); math.IsNaN(d) || math.IsInf(d, 0) { // no numbers in JSON
+		if d := v.Double(); math.IsNaN(d) || math.IsInf(d, 0) { // JSON numbers cannot represent these
 			e.tag(key, "string")
 		} else {
 			e.tag(key, "float64")
@@ -157,7 +157,7 @@ func (e encoder) value(key string, v pcommon.Value) {
 	e.EndObject()
 }
 
-// tag opens a tag up to its value.
+// tag writes the start of a tag. The caller writes the value and closes the object.
 func (e encoder) tag(key, typ string) {
 	e.Object()
 	e.Key("key")
@@ -167,7 +167,7 @@ func (e encoder) tag(key, typ string) {
 	e.Key("value")
 }
 
-// kindName is a span kind of OTLP as Jaeger spells it, "" for none.
+// kindName returns Jaeger's name for an OTLP span kind, or "" if it has none.
 func kindName(kind int32) string {
 	switch kind {
 	case 1:

@@ -16,8 +16,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// transform renders OTLP JSON that a user uploads, one entry for each trace by
-// ID. The content type does not matter.
+// transform converts uploaded OTLP JSON to Jaeger's format, with one entry for each trace ID. It ignores
+// the content type.
 func (a *api) transform(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(&chargedReader{Reader: http.MaxBytesReader(w, r.Body, int64(a.cfg.MaxUploadBytes)), held: memory.NewMeter(r.Context())})
 	if errors.As(err, new(*memory.FullError)) {
@@ -47,11 +47,11 @@ func (a *api) transform(w http.ResponseWriter, r *http.Request) {
 	e.endEnvelope(len(traces), nil)
 }
 
-// uploadFactor is how many times its bytes an upload takes: as it came, without its envelope, decoded, as
-// protobuf and as traces.
+// uploadFactor is the memory that an upload needs, as a multiple of its size. It is held as received,
+// without its envelope, decoded, as protobuf and as traces.
 const uploadFactor = 5
 
-// chargedReader charges for what will be made of the bytes that it reads.
+// chargedReader charges uploadFactor times the bytes that it reads to the memory budget.
 type chargedReader struct {
 	io.Reader
 	held memory.Meter
@@ -64,8 +64,8 @@ func (r *chargedReader) Read(b []byte) (int, error) {
 	return n, cmp.Or(r.held.Reach(uploadFactor*r.read), err)
 }
 
-// parseOTLP reads OTLP JSON. A decoder that panics on odd input must not take
-// more than this request.
+// parseOTLP parses OTLP JSON. It turns a panic of the decoder into an error, so that malformed input fails
+// only this request.
 func parseOTLP(body []byte) (traces []*trace.Trace, err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -76,7 +76,7 @@ func parseOTLP(body []byte) (traces []*trace.Trace, err error) {
 		Result json.RawMessage `json:"result"`
 	}
 	if json.Unmarshal(body, &wrapped) == nil && len(wrapped.Result) > 0 {
-		body = wrapped.Result // as /api/v3/traces answers
+		body = wrapped.Result // the envelope of /api/v3/traces
 	}
 	td, err := (&ptrace.JSONUnmarshaler{}).UnmarshalTraces(body)
 	if err != nil {

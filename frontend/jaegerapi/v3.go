@@ -15,7 +15,7 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// failV3 answers with the errors of the v3 API.
+// failV3 writes an error response in the format of the v3 API.
 func (a *api) failV3(w http.ResponseWriter, r *http.Request, err error) {
 	code, msg := a.fe.Status(r, err)
 	setHeaders(w, nil)
@@ -71,7 +71,7 @@ func (a *api) v3Operations(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	_, kind := v3Param(v, "spanKind", "span_kind")
-	// Over HTTP Jaeger says internal of those without a kind, as its UI wants one.
+	// Over HTTP, Jaeger reports operations without a kind as internal, because its UI requires a kind.
 	e := beginV3(w, &c, "operations")
 	e.operations(listOperations(ops, strings.ToLower(kind), "internal"))
 	e.endV3()
@@ -97,8 +97,7 @@ func (a *api) v3Summaries(w http.ResponseWriter, r *http.Request) {
 	e.endV3()
 }
 
-// summary writes a trace in one line. Clients insist on 32 digits and on times
-// as strings.
+// summary writes a trace summary. Clients require 32-digit IDs, and times as strings.
 func (e encoder) summary(s *storage.Summary) {
 	count := func(key string, n int) {
 		if n != 0 {
@@ -200,7 +199,7 @@ func (a *api) v3Answer(w http.ResponseWriter, r *http.Request, traces []*trace.T
 func resourceSpansJSON(t *trace.Trace) []byte {
 	b, err := (&ptrace.JSONMarshaler{}).MarshalTraces(t.Data())
 	list, ok := bytes.CutPrefix(b, []byte(`{"resourceSpans":[`))
-	if err != nil || !ok { // it writes to memory, and a trace has spans
+	if err != nil || !ok { // cannot happen: it writes to memory, and a trace has spans
 		panic(fmt.Errorf("OTLP JSON begins with %.40q: %w", b, err))
 	}
 	return bytes.TrimSuffix(list, []byte("]}"))

@@ -11,7 +11,7 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// v3Param returns a parameter of the v3 API by its present name, else by its old one.
+// v3Param returns a parameter of the v3 API by its current name, or else by its old name.
 func v3Param(v url.Values, camel, snake string) (name, value string) {
 	if s := v.Get(camel); s != "" {
 		return camel, s
@@ -28,7 +28,7 @@ func v3Time(v url.Values, camel, snake string) (nanos uint64, set bool, err erro
 	if s == "" {
 		return 0, false, nil
 	}
-	// The plus of a zone that was not escaped arrives as a space.
+	// An unescaped plus sign in the zone offset arrives as a space.
 	t, err := time.Parse(time.RFC3339Nano, strings.ReplaceAll(s, " ", "+"))
 	if err != nil || t.Year() > 2261 {
 		return 0, false, frontend.BadParam(name, "%.60q: want a time such as 2026-01-02T15:04:05.678Z", s)
@@ -39,7 +39,7 @@ func v3Time(v url.Values, camel, snake string) (nanos uint64, set bool, err erro
 	return uint64(t.UnixNano()), true, nil
 }
 
-// v3ByID reads the parameters of /api/v3/traces/{id}. The time is as for byID.
+// v3ByID parses the parameters of /api/v3/traces/{id}. Like byID, it validates and ignores the time range.
 func v3ByID(r *http.Request) (id trace.ID, raw bool, err error) {
 	v := r.URL.Query()
 	if id, err = traceID("trace_id", r.PathValue("id")); err != nil {

@@ -9,11 +9,11 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// warnings are those about the spans of a trace, in Jaeger's words. Clock skew is reported and never adjusted,
-// which is Jaeger's default.
+// warnings holds the warnings about the spans of a trace, in Jaeger's wording. Clock skew is reported but
+// never adjusted, which is Jaeger's default.
 type warnings struct{ bySpan map[int][]string }
 
-// all returns the warnings of a span: the stored ones and, unless w is nil, ours.
+// all returns the stored warnings of a span and, unless w is nil, the computed ones.
 func (w *warnings) all(span int, stored []string, linkDropped bool) []string {
 	if w != nil {
 		stored = append(stored, w.bySpan[span]...)
@@ -28,8 +28,8 @@ func (w *warnings) add(span int, format string, args ...any) {
 	w.bySpan[span] = append(w.bySpan[span], fmt.Sprintf(format, args...))
 }
 
-// newWarnings finds duplicate span IDs, missing parents, and spans of another host that do not lie within their
-// parent.
+// newWarnings finds duplicate span IDs, missing parents, and spans that are on another host than their
+// parent and lie outside its time range.
 func newWarnings(t *trace.Trace, resources []pcommon.Map) *warnings {
 	w := &warnings{bySpan: map[int][]string{}}
 	ids := make(map[trace.SpanID]bool, len(t.Spans))
@@ -79,11 +79,11 @@ func (w *warnings) skew(t *trace.Trace, resources []pcommon.Map) {
 	}
 }
 
-// skewOf returns by how much the child must move to be centered in its parent, 0 if it lies within. A child longer
-// than its parent must only not begin first.
+// skewOf returns the shift that would center the child in its parent, or 0 if it already lies within. A
+// child that is longer than its parent is shifted only if it starts first.
 func skewOf(child, parent *trace.Span) time.Duration {
 	length := func(s *trace.Span) int64 { return trace.Duration(s.Start, s.End) }
-	late := int64(child.Start - parent.Start) // wraps as it must
+	late := int64(child.Start - parent.Start) // the unsigned subtraction wraps to the right negative value
 	room := length(parent) - length(child)
 	switch {
 	case room < 0 && late < 0:
@@ -94,7 +94,7 @@ func skewOf(child, parent *trace.Span) time.Duration {
 	return time.Duration(room/2 - late)
 }
 
-// hostOf returns an identifier of the host; "" is unknown, and two unknown hosts are different.
+// hostOf returns an identifier of the host, or "" if it is unknown. Two unknown hosts count as different.
 func hostOf(resource pcommon.Map) string {
 	for _, key := range []string{"host.id", "host.ip", "host.name"} {
 		v, ok := resource.Get(key)

@@ -19,21 +19,21 @@ import (
 	"github.com/clewtrace/clew/frontend"
 )
 
-// maxAnswer bounds what one call keeps in memory. No model reads more.
+// maxAnswer limits the response that one tool call buffers. No model can read more.
 const maxAnswer = 4 << 20
 
-// maxRequest bounds a message of a client, beside the query that it has.
+// maxRequest limits a client's message, not counting the query in it.
 const maxRequest = 1 << 20
 
-// New returns the handler. tempo answers Tempo's API, and finds out by the headers of a
-// request who asks. version is that of the program.
+// New returns the MCP handler. tempo serves Tempo's API, and identifies the caller by the request headers.
+// version is Clew's version.
 func New(tempo http.Handler, version string, cfg frontend.Config) http.Handler {
 	described := make([]*mcp.Tool, len(tools))
 	for i := range tools {
 		described[i] = tools[i].definition()
 	}
-	// A server for each request, which knows who asks: there are no sessions, so any
-	// frontend can answer.
+	// Each request gets its own server, which is bound to the caller. There are no sessions, so any
+	// frontend can serve any request.
 	server := func(r *http.Request) *mcp.Server {
 		s := mcp.NewServer(&mcp.Implementation{Name: "clew", Version: version}, &mcp.ServerOptions{
 			Capabilities: &mcp.ServerCapabilities{Tools: &mcp.ToolCapabilities{}},
@@ -85,7 +85,7 @@ func writeError(w http.ResponseWriter, code int, msg string) {
 	_ = json.NewEncoder(w).Encode(map[string]any{"jsonrpc": "2.0", "error": jsonrpc.Error{Code: jsonrpc.CodeInvalidRequest, Message: msg}}) // the client may be gone
 }
 
-// call answers a call that came with r.
+// call runs a tool call that arrived in r.
 func (t *tool) call(r *http.Request, tempo http.Handler, call *mcp.CallToolRequest) (string, error) {
 	given, err := t.parseArguments(call.Params.Arguments)
 	if err != nil || t.request == nil {
@@ -98,7 +98,7 @@ func (t *tool) call(r *http.Request, tempo http.Handler, call *mcp.CallToolReque
 	return get(t.request(given))
 }
 
-// ask returns the answer of a route of the API to the client of r.
+// ask sends a GET request to the API on behalf of the client of r, and returns the response body.
 func ask(r *http.Request, tempo http.Handler, path string, v url.Values) (string, error) {
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
@@ -122,7 +122,7 @@ func ask(r *http.Request, tempo http.Handler, path string, v url.Values) (string
 
 var errTooLong = fmt.Errorf("the answer has more than %d MiB: ask for a shorter time, or for fewer spans", maxAnswer>>20)
 
-// response keeps the response of a request to Tempo's API.
+// response buffers the response to a request to Tempo's API.
 type response struct {
 	header  http.Header
 	status  int
@@ -148,8 +148,8 @@ func (a *response) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// serve calls a handler. One that aborts the response panics, which nothing else would catch: the library calls
-// tools on goroutines of its own.
+// serve calls h and recovers from the panic with which a handler aborts its response. Nothing else would
+// recover it, because the library runs tools in its own goroutines.
 func (a *response) serve(h http.Handler, r *http.Request) (err error) {
 	defer func() {
 		broken := recover() != nil

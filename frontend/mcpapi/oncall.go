@@ -5,8 +5,8 @@ import (
 	"net/url"
 )
 
-// onCall are the jobs of the web app's pages. Each is a route of package clewapi, whose parameters have the
-// names of the arguments.
+// onCall are the tools that correspond to the pages of the web app. Each calls a route of package clewapi,
+// whose parameters have the same names as the arguments.
 var onCall = []tool{{
 	name:        "get-findings",
 	description: "Says what is wrong: services that are slower or fail more than before, since when, and what the affected calls share, with an example trace. The cause comes first. Nothing is wrong if the list is empty. To be asked first.",
@@ -45,7 +45,8 @@ var onCall = []tool{{
 	request:     own("find", nil),
 }}
 
-// own asks a route of Clew's own API with the arguments that were given, and more parameters.
+// own returns a request builder for a route of Clew's own API. It sends the given arguments and the
+// parameters in more.
 func own(route string, more url.Values) func(map[string]string) (string, url.Values) {
 	return func(a map[string]string) (string, url.Values) {
 		v := url.Values{}

@@ -15,14 +15,13 @@ import (
 type tool struct {
 	name, description string
 	arguments         []argument
-	// request returns the path and the parameters that answer; arguments that were not given
-	// are empty.
+	// request returns the path and parameters of the API request. Omitted arguments are empty.
 	request func(map[string]string) (string, url.Values)
-	// text is the answer, if nothing is asked.
+	// text is the fixed result of a tool that has no request.
 	text string
 }
 
-// argument of a tool; all are strings.
+// argument describes an argument of a tool. All arguments are strings.
 type argument struct {
 	name, description string
 	required          bool
@@ -42,7 +41,7 @@ var tempoTools = []tool{{
 	arguments:   []argument{{"query", "What to select, as in { resource.service.name = \"checkout\" && status = error }", true}, startArgument, endArgument, {name: "next", description: "The field next of the last answer to the same query."}},
 	request: func(a map[string]string) (string, url.Values) {
 		v := queryParams(a)
-		v.Set("next", a["next"]) // which has a time of its own
+		v.Set("next", a["next"]) // the cursor carries its own time range
 		return "/api/search", v
 	},
 }, {
@@ -87,7 +86,7 @@ var tempoTools = []tool{{
 	text:        docs.TraceQL,
 }}
 
-// queryParams are the parameters of a query in a time.
+// queryParams returns the parameters of a query with a time range.
 func queryParams(a map[string]string) url.Values {
 	v := url.Values{"q": {a["query"]}, "completeness": {"true"}}
 	if a["end"] != "" {
@@ -101,7 +100,7 @@ func queryParams(a map[string]string) url.Values {
 	return v
 }
 
-// definition is the tool as clients see it.
+// definition returns the tool's description for MCP clients.
 func (t *tool) definition() *mcp.Tool {
 	properties, must := map[string]any{}, []string{}
 	for _, a := range t.arguments {

@@ -12,28 +12,28 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// cursor is the position behind an answer, with a hash of the query. It is encoded as the numbers in their
-// order. K is traceql.Key or traceql.SeriesKey.
+// cursor is the position after a page of results, with a hash of the query. It is encoded as its numeric
+// fields in order. K is traceql.Key or traceql.SeriesKey.
 type cursor[K any] struct {
-	QueryHash  uint64 // a sum over everything but the time
+	QueryHash  uint64 // covers everything except the time range
 	Start, End uint64
 	Key        K
 }
 
-// encodeCursor returns the parameter next for the following page; empty if there is none.
+// encodeCursor returns the parameter next for the following page, or "" if there is none.
 func encodeCursor[K any](k *K, asked, start, end uint64) string {
 	if k == nil {
 		return ""
 	}
 	b, err := binary.Append(nil, binary.BigEndian, cursor[K]{asked, start, end, *k})
 	if err != nil {
-		panic(err) // K has a number without a size
+		panic(err) // K has a field without a fixed size
 	}
 	return base64.RawURLEncoding.EncodeToString(b)
 }
 
-// decodeCursor reads the parameter next, nil if it is absent. It sets the time range of the first page too:
-// "the last hour" is another one with every request.
+// decodeCursor parses the parameter next, and returns nil if it is absent. It also restores the time range
+// of the first page, because "the last hour" changes with every request.
 func decodeCursor[K any](v url.Values, asked uint64, start, end *uint64) (*K, error) {
 	s := v.Get("next")
 	if s == "" {
@@ -54,7 +54,7 @@ func decodeCursor[K any](v url.Values, asked uint64, start, end *uint64) (*K, er
 	return &c.Key, nil
 }
 
-// queryHash is a hash of all that must be the same on the next page. step is 0 for all but series over time.
+// queryHash hashes everything that must stay the same between pages. step is 0 except for range queries.
 func queryHash(who tenant.ID, q *traceql.Query, instant bool, step uint64) uint64 {
 	h := fnv.New64a()
 	fmt.Fprintf(h, "%s %t %d %s", who, instant, step, q)

@@ -17,17 +17,17 @@ import (
 type answer struct {
 	tempopb.Answer
 	completeness *traceql.Completeness
-	// next continues behind the answer; empty: there is no more.
+	// next is the cursor of the following page, or empty on the last page.
 	next  string
-	bytes int64 // of memory
+	bytes int64 // the memory that the result holds
 }
 
-// endpoint reads the parameters of a request, and answers it. progress, if not nil, gets partial answers now
-// and then.
+// endpoint parses the parameters of a request and runs the query. If progress is not nil, it receives
+// partial results periodically.
 type endpoint func(ctx context.Context, a *api, who tenant.ID, v url.Values, progress func(tempopb.Answer)) (answer, error)
 
-// run calls an endpoint, and makes its errors those of a parameter where one is wrong. The request is
-// charged for the answer.
+// run calls an endpoint and charges the result to the request's memory budget. It converts errors about
+// the request to errors that name the parameter.
 func (a *api) run(ctx context.Context, q endpoint, who tenant.ID, v url.Values, progress func(tempopb.Answer)) (answer, error) {
 	got, err := q(ctx, a, who, v, progress)
 	if err != nil {
@@ -36,7 +36,7 @@ func (a *api) run(ctx context.Context, q endpoint, who tenant.ID, v url.Values, 
 	return got, memory.Of(ctx).Keep(got.bytes)
 }
 
-// badRequest turns an error of the engine about the request into one that names the parameter.
+// badRequest converts a traceql.RequestError to an error that names the parameter.
 func badRequest(err error) error {
 	var bad *traceql.RequestError
 	if errors.As(err, &bad) {
@@ -111,7 +111,7 @@ func (a *api) metrics(ctx context.Context, who tenant.ID, v url.Values, instant 
 
 func tagNames(ctx context.Context, a *api, who tenant.ID, v url.Values, progress func(tempopb.Answer)) (answer, error) {
 	return a.tagNames(ctx, who, v, progress, func(scopes []tempopb.ScopedNames, c *traceql.Completeness) tempopb.Answer {
-		// Only who asks for intrinsic fields gets them: their names go with a scope.
+		// Intrinsic fields are returned only on request, because their names need a scope.
 		if v.Get("scope") != scopeIntrinsic {
 			scopes = withoutIntrinsic(scopes)
 		}
@@ -148,7 +148,8 @@ func (a *api) tagNames(ctx context.Context, who tenant.ID, v url.Values, progres
 	return answer{render(got), &got.Completeness, "", got.MemoryUsed()}, nil
 }
 
-// tagValues answers with texts, for a name without a scope: tagNames has those of all scopes.
+// tagValues returns the values of an unscoped name as strings. It searches all scopes, because tagNames
+// lists the names of all scopes.
 func tagValues(ctx context.Context, a *api, who tenant.ID, v url.Values, progress func(tempopb.Answer)) (answer, error) {
 	return a.tagValues(ctx, who, v, unscopedField, true, progress, func(t *traceql.TagValuesAnswer) tempopb.Answer {
 		return tempopb.TagValues{Values: textValues(t.Values), Completeness: &t.Completeness}
@@ -183,7 +184,7 @@ func (a *api) tagValues(ctx context.Context, who tenant.ID, v url.Values, field 
 		if got, err = a.ql.TagValues(ctx, who, req); err != nil {
 			return answer{}, err
 		}
-		// Nothing has a name with such escapes in it: then they are none of the name.
+		// If the name has no values, the client may have escaped it twice. Try it unescaped.
 		if again, err := field(unescapeName(name)); len(got.Values) == 0 && err == nil && *again != *f {
 			if req.Field = again; hasUsefulValues(again) {
 				if got, err = a.ql.TagValues(ctx, who, req); err != nil {
@@ -196,7 +197,7 @@ func (a *api) tagValues(ctx context.Context, who tenant.ID, v url.Values, field 
 	return answer{as(got), &got.Completeness, "", got.MemoryUsed()}, nil
 }
 
-// unescapeName removes the escapes of a name. Some clients escape it twice.
+// unescapeName unescapes a name repeatedly, because some clients escape it twice.
 func unescapeName(name string) string {
 	for strings.Contains(name, "%") {
 		plain, err := url.PathUnescape(name)

@@ -19,8 +19,9 @@ type filter struct {
 	relatives engine.Relatives
 }
 
-// readFilter reads q and the parameters that belong to it; nil if the whole trace is wanted. As in Tempo, the
-// others are ignored without q, and ancestor_depth without keep_hierarchy.
+// readFilter parses q and its related parameters. It returns nil if the whole trace is wanted. As in
+// Tempo, the related parameters are ignored without q, and ancestor_depth is ignored without
+// keep_hierarchy.
 func readFilter(v url.Values) (*filter, error) {
 	text := strings.TrimSpace(v.Get("q"))
 	if text == "" {
@@ -47,7 +48,7 @@ func readFilter(v url.Values) (*filter, error) {
 	return f, err
 }
 
-// levelsParam reads how many levels of a tree are wanted; -1 is all of them.
+// levelsParam parses a number of tree levels. -1 means all levels.
 func levelsParam(v url.Values, name string, absent int) (int, error) {
 	s := v.Get(name)
 	if s == "" {
@@ -60,7 +61,7 @@ func levelsParam(v url.Values, name string, absent int) (int, error) {
 	return n, nil
 }
 
-// apply returns the selected spans of a trace. less is true if there are others.
+// apply returns the selected spans of a trace. less reports whether any span was left out.
 func (f *filter) apply(ctx context.Context, t *trace.Trace) (out *trace.Trace, less bool, err error) {
 	if t == nil {
 		return nil, false, nil

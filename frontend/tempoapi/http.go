@@ -21,7 +21,7 @@ const (
 
 func wantsProto(r *http.Request) bool { return strings.Contains(r.Header.Get("Accept"), typeProto) }
 
-// parameters are those of the URL.
+// parameters parses the query string of a request.
 func parameters(r *http.Request) (url.Values, error) {
 	v, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
@@ -39,14 +39,14 @@ func tenantOf(r *http.Request) tenant.ID {
 	return id
 }
 
-// fail answers with an error in plain text.
+// fail writes an error response in plain text.
 func (a *api) fail(w http.ResponseWriter, r *http.Request, err error) {
 	code, msg := a.fe.Status(r, err)
 	http.Error(w, msg, code)
 }
 
-// Headers of answers to queries in TraceQL. They are always there: the JSON has
-// the same only on request.
+// These headers are set on TraceQL responses without being requested. The JSON body has the same
+// information only on request.
 const (
 	coverageHeader = "Clew-Coverage"
 	nextHeader     = "Clew-Next"
@@ -100,7 +100,7 @@ func (a *api) answer(ask endpoint) http.HandlerFunc {
 	}
 }
 
-// coverageJSON returns a Completeness as JSON for a header: ASCII, with few failed sources.
+// coverageJSON encodes a Completeness for a header: as ASCII-only JSON, with at most five failed sources.
 func coverageJSON(c *traceql.Completeness) string {
 	const sources, text = 5, 200
 	short := *c

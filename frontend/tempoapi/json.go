@@ -144,7 +144,7 @@ func (e encoder) code(c ptrace.StatusCode) {
 	}
 }
 
-// enum writes value v, from 1 on, by name; what has no name as a number.
+// enum writes v by name, where names[0] is the name of 1. It writes other values as numbers.
 func (e encoder) enum(v int32, names ...string) {
 	if v < 1 || int(v) > len(names) {
 		e.Int(int64(v))

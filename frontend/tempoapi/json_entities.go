@@ -2,7 +2,8 @@ package tempoapi
 
 import "github.com/clewtrace/clew/storage/trace"
 
-// entityRefs writes those of a resource, given as trace.Resource.Raw: pdata does not show them.
+// entityRefs writes the entity references of a resource. It decodes them from trace.Resource.Raw, because
+// pdata does not expose them.
 func (e encoder) entityRefs(resourceSpans []byte) {
 	var refs [][]byte
 	for _, resource := range occurrences(resourceSpans, 1) {
@@ -35,7 +36,7 @@ func (e encoder) list(key string, elements [][]byte, write func([]byte)) {
 	e.EndArray()
 }
 
-// occurrences returns the texts or messages that a message has in a field.
+// occurrences returns every value of a length-delimited field of a protobuf message.
 func occurrences(message []byte, num uint32) (out [][]byte) {
 	trace.EachOccurrence(message, num, func(data []byte) { out = append(out, data) })
 	return out

@@ -13,8 +13,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// typeLLM is the media type of Tempo for language models: JSON with attributes as members and IDs in
-// hexadecimal. There is one for traces and for tag values, both in version 2.
+// typeLLM is Tempo's media type for language models: JSON with attributes as object members and IDs in
+// hexadecimal. The v2 routes for traces and tag values support it.
 const typeLLM = "application/vnd.grafana.llm"
 
 func wantsLLM(r *http.Request) bool {
@@ -25,7 +25,7 @@ func wantsLLM(r *http.Request) bool {
 // llmEncoder writes typeLLM.
 type llmEncoder struct{ encoder }
 
-// writeLLM writes a trace; partial is why spans are missing, if any are.
+// writeLLM writes a trace. partial says why spans are missing, or is empty.
 func writeLLM(w io.Writer, t *trace.Trace, inspected int64, partial string) {
 	e := llmEncoder{encoder{jsonenc.New(w)}}
 	defer e.Close()
@@ -141,7 +141,8 @@ func (e llmEncoder) span(s ptrace.Span) {
 	e.EndObject()
 }
 
-// members writes attributes under a key, if there are any besides one.
+// members writes the attributes of m, except but, as an object under key. It writes nothing if there are
+// none.
 func (e llmEncoder) members(key string, m pcommon.Map, but string) {
 	_, there := m.Get(but)
 	if m.Len() == 0 || m.Len() == 1 && there {
@@ -151,7 +152,7 @@ func (e llmEncoder) members(key string, m pcommon.Map, but string) {
 	e.object(m, but)
 }
 
-// object writes attributes as members. Of several with one name the first counts.
+// object writes attributes as object members. If a name is repeated, the first value wins.
 func (e llmEncoder) object(m pcommon.Map, but string) {
 	seen := map[string]bool{but: but != ""}
 	e.Object()

@@ -11,7 +11,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 )
 
-// tag is a condition of the parameter tags, which searches had before TraceQL.
+// tag is a condition in the parameter tags, the search syntax that predates TraceQL.
 type tag struct{ key, value string }
 
 // readTags reads logfmt: key=value, separated by spaces; values may be in quotes.
@@ -46,10 +46,10 @@ func readTags(s string) (tags []tag, err error) {
 	return tags, nil
 }
 
-// knownParams are parameters that are no tags.
+// knownParams are the parameters that are not tags.
 var knownParams = []string{"q", "query", "since", "tags", "minDuration", "maxDuration", "limit", "spss", "start", "end", "next", "explain", "completeness"}
 
-// tagsFromParams returns parameters that are tags themselves, as in the first version of the API.
+// tagsFromParams treats unknown parameters as tags, as the first version of the API did.
 func tagsFromParams(v url.Values) (tags []tag) {
 	for k, values := range v {
 		if k != "" && values[0] != "" && !slices.Contains(knownParams, k) {
@@ -67,7 +67,7 @@ var legacyNames = map[string]traceql.Intrinsic{
 	"root.service.name": traceql.TraceRootService, "rootServiceName": traceql.TraceRootService,
 }
 
-// unscopedField is the field that a key without a scope stands for.
+// unscopedField returns the field that an unscoped key refers to.
 func unscopedField(key string) (*traceql.Field, error) {
 	if key == "" {
 		return nil, fmt.Errorf("is empty")
@@ -78,7 +78,7 @@ func unscopedField(key string) (*traceql.Field, error) {
 	return &traceql.Field{Name: key}, nil
 }
 
-// tagQuery is `{ … }` with all tags.
+// tagQuery returns a span filter that requires all tags.
 func tagQuery(tags []tag) *traceql.Filter {
 	f := &traceql.Filter{Expr: &traceql.Literal{Value: traceql.Value{Type: traceql.Bool, N: 1}}}
 	for i, t := range tags {
@@ -91,7 +91,7 @@ func tagQuery(tags []tag) *traceql.Filter {
 	return f
 }
 
-// condition holds for spans whose value has the text of t.
+// condition returns a condition for spans whose value, as text, equals the tag's value.
 func (t tag) condition() traceql.FieldExpr {
 	field, _ := unscopedField(t.key)
 	equal := func(v traceql.Value) traceql.FieldExpr {
@@ -101,7 +101,7 @@ func (t tag) condition() traceql.FieldExpr {
 		if i := slices.Index(names, strings.ToLower(t.value)); i >= 0 {
 			return equal(traceql.Value{Type: typ, N: int64(i)})
 		}
-		return equal(traceql.Value{Type: traceql.String, S: t.value}) // which the language refuses
+		return equal(traceql.Value{Type: traceql.String, S: t.value}) // TraceQL refuses this comparison
 	}
 	switch {
 	case t.key == "error" && t.value == "true":

@@ -9,14 +9,14 @@ import (
 	"github.com/clewtrace/clew/frontend"
 )
 
-// wholeSecond returns the second that has a time. Clients round start and end down to seconds, so that both
+// wholeSecond returns the second that contains at. Clients round start and end down to seconds, so both
 // are equal for short ranges.
 func wholeSecond(at uint64) (start, end uint64) {
 	start = at - at%uint64(time.Second)
 	return start, start + uint64(time.Second)
 }
 
-// rangeParams reads start and end, which need not be there. An end of 0 is none.
+// rangeParams parses the optional parameters start and end. An end of 0 means no end.
 func rangeParams(v url.Values) (start, end uint64, err error) {
 	if start, _, err = frontend.TimeParam(v, "start"); err != nil {
 		return 0, 0, err
@@ -35,8 +35,8 @@ func rangeParams(v url.Values) (start, end uint64, err error) {
 	return start, end, nil
 }
 
-// metricsRangeParams reads the time of a metrics query, which has both ends: end is now if it is
-// absent, and start lies since before it, an hour if that is absent too.
+// metricsRangeParams parses the time range of a metrics query. end defaults to now. start defaults to the
+// duration since before the end, and since defaults to an hour.
 func metricsRangeParams(v url.Values, now time.Time) (start, end uint64, err error) {
 	since := time.Hour
 	if v.Get("since") != "" {
@@ -68,7 +68,7 @@ func metricsRangeParams(v url.Values, now time.Time) (start, end uint64, err err
 	return start, end, nil
 }
 
-// durationParam is frontend.DurationParam, or seconds without a unit.
+// durationParam is like frontend.DurationParam, but also accepts seconds without a unit.
 func durationParam(v url.Values, name string) (time.Duration, error) {
 	if f, err := strconv.ParseFloat(v.Get(name), 64); err == nil && f >= 0 && f < math.MaxInt64/1e9 {
 		return time.Duration(f * 1e9), nil
@@ -76,8 +76,7 @@ func durationParam(v url.Values, name string) (time.Duration, error) {
 	return frontend.DurationParam(v, name)
 }
 
-// countParam reads a whole number; absent is what it is if it is absent, and more than most
-// counts as most.
+// countParam parses a whole number and caps it at most. It returns absent if the parameter is missing.
 func countParam(v url.Values, name string, absent, most int) (int, error) {
 	s := v.Get(name)
 	if s == "" {

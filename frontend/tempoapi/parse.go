@@ -7,7 +7,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 )
 
-// parse reads the query that a parameter has.
+// parse parses the TraceQL query in a parameter.
 func parse(name, text string) (*traceql.Query, error) {
 	q, err := traceql.Parse(text)
 	if err != nil {
@@ -16,7 +16,7 @@ func parse(name, text string) (*traceql.Query, error) {
 	return q, nil
 }
 
-// parseField reads the name of a field as it stands in queries.
+// parseField parses a field name in TraceQL syntax.
 func parseField(name string) (*traceql.Field, error) {
 	q, err := traceql.Parse("{} | select(" + name + ")")
 	if err == nil && q.Pipeline != nil && len(q.Pipeline.Stages) == 2 {

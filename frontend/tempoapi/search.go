@@ -49,7 +49,7 @@ func (a *api) searchRequest(who tenant.ID, v url.Values) (*traceql.SearchRequest
 	return r, err
 }
 
-// queryOf returns the query, and the parameter that has it: q, or query, its older name.
+// queryOf returns the name and value of the query parameter: q, or its older name query.
 func queryOf(v url.Values) (name, text string) {
 	if v.Get("q") == "" && v.Get("query") != "" {
 		return "query", v.Get("query")
@@ -57,8 +57,8 @@ func queryOf(v url.Values) (name, text string) {
 	return "q", v.Get("q")
 }
 
-// searchQuery reads what a search looks for: a query in q, else tags. Durations are
-// those of the trace, and go with both.
+// searchQuery builds the query of a search from q, or else from tags. minDuration and maxDuration refer to
+// the whole trace, and apply in both cases.
 func searchQuery(v url.Values) (*traceql.Query, error) {
 	name, text := queryOf(v)
 	var tags []tag
@@ -98,8 +98,9 @@ func searchQuery(v url.Values) (*traceql.Query, error) {
 	return withDuration(q, lo, hi), nil
 }
 
-// withDuration adds to a query that the trace lasts at least lo and, if hi is not 0, at most hi. The condition
-// holds for all spans of a trace or for none, so behind the first stage it does not change which spans match.
+// withDuration restricts a query to traces that last at least lo and, if hi is not 0, at most hi. The
+// condition is the same for all spans of a trace, so inserting it after the first stage does not change
+// which spans match.
 func withDuration(q *traceql.Query, lo, hi time.Duration) *traceql.Query {
 	var cond traceql.FieldExpr
 	bound := func(op traceql.Op, d time.Duration) {
@@ -122,8 +123,7 @@ func withDuration(q *traceql.Query, lo, hi time.Duration) *traceql.Query {
 	return &traceql.Query{Pipeline: &traceql.Pipeline{Stages: stages}, Hints: q.Hints}
 }
 
-// maxExemplars is how many exemplars a metrics query has if it does not say, and at
-// most.
+// maxExemplars is both the default and the maximum number of exemplars of a metrics query.
 const maxExemplars = 100
 
 // metricsRequest reads the parameters of a metrics query.
@@ -173,9 +173,8 @@ func (a *api) metricsRequest(ctx context.Context, who tenant.ID, v url.Values, i
 	return r, err
 }
 
-// exemplars is how many exemplars a query gets: what the query itself says counts more
-// than the parameter. compare() has none unless somebody asks: they take whole traces, and Tempo
-// gives none.
+// exemplars returns the number of exemplars for a query. A hint in the query overrides the parameter. The
+// default for compare() is 0, because exemplars require reading whole traces and Tempo returns none.
 func exemplars(v url.Values, q *traceql.Query) (int, error) {
 	unasked := maxExemplars
 	if p, ok := q.Metrics.(*traceql.MetricsPipeline); ok && p.Compare != nil {

@@ -6,8 +6,8 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 )
 
-// sentSeries has the series of a metrics query that were sent before the last answer. Clients such as Grafana
-// keep them, so the last answer must have them too, even if a limit on series would drop them by then.
+// sentSeries holds the series that were streamed in partial results. Clients such as Grafana keep them, so
+// the final result must include them even if the series limit would drop them.
 type sentSeries map[string]*traceql.Series
 
 func (t sentSeries) add(series []traceql.Series) {
@@ -16,8 +16,8 @@ func (t sentSeries) add(series []traceql.Series) {
 	}
 }
 
-// missing returns the sent series that an answer lacks, in any order. Their points are right, but may not be
-// all.
+// missing returns the streamed series that are not in from, in any order. Their points are correct, but
+// may be incomplete.
 func (t sentSeries) missing(from []traceql.Series) (out []traceql.Series) {
 	if len(t) == 0 {
 		return nil

@@ -14,19 +14,19 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// StreamingService is the gRPC service that streams answers: new results now and then, and the whole answer
-// at the end. Clients merge the messages and never drop results, so a message need not repeat those of
-// earlier ones.
+// StreamingService is the gRPC service that streams results: new ones periodically, and the whole result
+// at the end. Clients merge the messages and never drop results, so a message need not repeat earlier
+// ones.
 const StreamingService = "tempopb.StreamingQuerier"
 
 // maxSingleMessage is just below gRPC's default limit for a received message, 4 MiB.
 const maxSingleMessage = 4<<20 - 1<<10
 
-// progressInterval is the least time between two messages before the last answer.
+// progressInterval is the minimum time between two partial results.
 const progressInterval = 500 * time.Millisecond
 
-// NewGRPCServer returns a server of StreamingService. It can take connections itself or
-// serve requests of an http.Server, but not both: it cannot stop gracefully then.
+// NewGRPCServer returns a server for StreamingService. Use it either on its own listener or behind an
+// http.Server. A server that does both cannot stop gracefully.
 func (a *API) NewGRPCServer(o ...grpc.ServerOption) *grpc.Server {
 	s := frontend.NewGRPCServer(a.cfg, o...)
 	desc := &grpc.ServiceDesc{ServiceName: StreamingService, HandlerType: (*any)(nil), Metadata: "tempo.proto"}
@@ -34,7 +34,7 @@ func (a *API) NewGRPCServer(o ...grpc.ServerOption) *grpc.Server {
 		name string
 		req  *tempopb.Request
 		ask  endpoint
-		most int // bytes of a message
+		most int // the maximum message size
 	}{
 		{"Search", &tempopb.SearchRequest, search, frontend.MaxMessage},
 		{"SearchTags", &tempopb.TagNamesRequest, tagNames, frontend.MaxMessage},
@@ -42,7 +42,7 @@ func (a *API) NewGRPCServer(o ...grpc.ServerOption) *grpc.Server {
 		{"SearchTagValues", &tempopb.TagValuesRequest, tagValues, frontend.MaxMessage},
 		{"SearchTagValuesV2", &tempopb.TagValuesRequest, tagValuesV2, frontend.MaxMessage},
 		{"MetricsQueryRange", &tempopb.RangeRequest, metricsRange, frontend.MaxMessage},
-		// Grafana shows only the last message of these, so all should be in one.
+		// Grafana shows only the last message of this method, so the result should fit in one.
 		{"MetricsQueryInstant", &tempopb.InstantRequest, metricsInstant, maxSingleMessage},
 	} {
 		desc.Streams = append(desc.Streams, grpc.StreamDesc{StreamName: m.name, ServerStreams: true, Handler: a.stream(m.name, m.req, m.ask, m.most)})
@@ -78,7 +78,7 @@ func (a *api) stream(name string, fields *tempopb.Request, ask endpoint, most in
 func (a *api) send(ctx context.Context, s grpc.ServerStream, most int, ask func(progress func(tempopb.Answer)) (answer, error)) error {
 	out := tempopb.Stream{Max: most}
 	last := a.now()
-	var failed error // of the stream: the context of the query ends with it
+	var failed error // a send error, which also cancels the query's context
 	got, err := ask(func(so tempopb.Answer) {
 		if failed != nil || a.now().Sub(last) < progressInterval {
 			return

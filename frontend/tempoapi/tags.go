@@ -9,7 +9,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 )
 
-// maxTags bounds names and values for those who ask for more.
+// maxTags caps the limit parameter of requests for names and values.
 const maxTags = 1 << 30
 
 const scopeIntrinsic = "intrinsic"
@@ -27,8 +27,8 @@ var intrinsicNames = []string{
 	"span:statusMessage", "status", "statusMessage", "trace:duration", "trace:id", "trace:rootName", "trace:rootService", "traceDuration",
 }
 
-// hasUsefulValues reports whether values of a field are suggested. Those that differ for nearly every span,
-// such as IDs, are not.
+// hasUsefulValues reports whether the values of a field are worth suggesting. Fields that differ for
+// almost every span, such as IDs, are not.
 func hasUsefulValues(f *traceql.Field) bool {
 	switch f.Intrinsic {
 	case traceql.NotIntrinsic, traceql.SpanName, traceql.SpanStatus, traceql.SpanStatusMessage, traceql.SpanKind, traceql.TraceRootName,
@@ -38,8 +38,8 @@ func hasUsefulValues(f *traceql.Field) bool {
 	return false
 }
 
-// tagNamesRequest reads the parameters of a request for names. intrinsic says that the
-// names of intrinsic fields belong to the answer; r is nil if they are all of it.
+// tagNamesRequest parses a request for tag names. intrinsic reports whether the result includes the
+// intrinsic fields. r is nil if only those are requested.
 func tagNamesRequest(v url.Values) (r *traceql.TagNamesRequest, intrinsic bool, err error) {
 	name := v.Get("scope")
 	if name == scopeIntrinsic {
@@ -57,7 +57,8 @@ func tagNamesRequest(v url.Values) (r *traceql.TagNamesRequest, intrinsic bool, 
 	return r, scope == traceql.ScopeNone, err
 }
 
-// withScopeNames names the scopes, and adds that of intrinsic fields.
+// withScopeNames converts scopes to their names, and adds the scope of the intrinsic fields if intrinsic
+// is set.
 func withScopeNames(found []traceql.ScopeNames, intrinsic bool) []tempopb.ScopedNames {
 	var out []tempopb.ScopedNames
 	for _, s := range found {
@@ -73,7 +74,7 @@ func withoutIntrinsic(list []tempopb.ScopedNames) []tempopb.ScopedNames {
 	return slices.DeleteFunc(list, func(s tempopb.ScopedNames) bool { return s.Scope == scopeIntrinsic })
 }
 
-// union is the names of all scopes, sorted, each once.
+// union returns the distinct names of all scopes, sorted.
 func union(list []tempopb.ScopedNames) []string {
 	var out []string
 	for _, s := range list {
@@ -83,7 +84,7 @@ func union(list []tempopb.ScopedNames) []string {
 	return slices.Compact(out)
 }
 
-// textValues is values without their types, sorted, each once.
+// textValues returns the distinct values as strings, sorted.
 func textValues(list []traceql.Value) []string {
 	out := make([]string, len(list))
 	for i := range list {

@@ -70,8 +70,8 @@ func New(cfg frontend.Config, q frontend.Querier, ql frontend.TraceQL, o fronten
 	return a
 }
 
-// withMCP adds the endpoint for language models, whose tools send requests to h. The endpoint itself is not
-// behind frontend.Wrap: it would take a slot of the tenant beside the queries that it sends.
+// withMCP adds the MCP endpoint, whose tools send requests to h. The endpoint itself is outside
+// frontend.Wrap, because it would otherwise take a concurrency slot in addition to its queries.
 func withMCP(h http.Handler, version string, cfg frontend.Config) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("/api/mcp", mcpapi.New(h, version, cfg))
@@ -79,8 +79,7 @@ func withMCP(h http.Handler, version string, cfg frontend.Config) http.Handler {
 	return mux
 }
 
-// ServeHTTP answers the paths under /api/, and /status/services. What it does not know
-// it answers with a plain 404.
+// ServeHTTP serves the paths under /api/, and /status/services. Unknown paths get a plain 404.
 func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) { a.handler.ServeHTTP(w, r) }
 
 // services lists the names of services, for Kiali.
@@ -106,11 +105,10 @@ func echo(w http.ResponseWriter, _ *http.Request) {
 	fmt.Fprint(w, "echo")
 }
 
-// apiVersion is the version of Tempo whose API this is. Clients go by it to know what
-// they can ask for.
+// apiVersion is the Tempo version whose API Clew implements. Clients use it to detect features.
 const apiVersion = "3.1.0"
 
-// fullVersion is apiVersion with Clew's own as build metadata, which may have letters,
+// fullVersion returns apiVersion with Clew's version as SemVer build metadata, which allows only letters,
 // digits, dots and hyphens.
 func fullVersion(own string) string {
 	return strings.TrimSuffix(apiVersion+"+clew."+strings.Map(func(r rune) rune {

@@ -11,13 +11,13 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// fetchTrace asks for the trace, nil if there is none; ok is false if the answer has been
-// written.
+// fetchTrace returns the requested trace, or nil if it does not exist. If ok is false, it has already
+// written an error response.
 func (a *api) fetchTrace(w http.ResponseWriter, r *http.Request, v url.Values) (t *trace.Trace, c storage.Completeness, ok bool) {
 	t, c, err := a.queryTrace(r, v)
 	frontend.SetCompleteness(w.Header(), &c)
 	if err == nil && t == nil && !c.Complete() {
-		err = frontend.NotFoundError(&c) // nobody knows whether it exists
+		err = frontend.NotFoundError(&c) // the trace may be in a source that could not be read
 	}
 	if err != nil {
 		a.fail(w, r, err)
@@ -32,7 +32,7 @@ func (a *api) queryTrace(r *http.Request, v url.Values) (t *trace.Trace, c stora
 	if err != nil {
 		return nil, c, frontend.BadParam("traceID", "%s", err)
 	}
-	if _, _, err := rangeParams(v); err != nil { // else they change nothing: the trace is whole
+	if _, _, err := rangeParams(v); err != nil { // validated but ignored: the whole trace is returned
 		return nil, c, err
 	}
 	return a.q.Trace(r.Context(), tenantOf(r), id, storage.TimeRange{})
@@ -52,7 +52,7 @@ func (a *api) traceV1(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusNotFound)
 	case wantsProto(r):
 		w.Header().Set("Content-Type", typeProto)
-		_, _ = t.WriteTo(w) // the client is gone
+		_, _ = t.WriteTo(w) // fails only if the client disconnected
 	default:
 		w.Header().Set("Content-Type", typeJSON)
 		e := encoder{jsonenc.New(w)}
@@ -64,10 +64,10 @@ func (a *api) traceV1(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// filteredMessage tells that a filter has left spans out.
+// filteredMessage reports that a filter has left spans out.
 const filteredMessage = "the trace has more spans than q selects"
 
-// traceV2 answers a trace that is not there with an empty one and status 200.
+// traceV2 returns an empty trace with status 200 if the trace does not exist.
 func (a *api) traceV2(w http.ResponseWriter, r *http.Request) {
 	v, err := parameters(r)
 	var f *filter
@@ -139,7 +139,7 @@ func writeResponseV2(w http.ResponseWriter, t *trace.Trace, inspected int64, par
 		t = &trace.Trace{}
 	}
 	w.Write(binary.AppendUvarint([]byte{1<<3 | 2}, uint64(t.WireSize())))
-	_, _ = t.WriteTo(w) // the client is gone
+	_, _ = t.WriteTo(w) // fails only if the client disconnected
 	var metrics []byte
 	if inspected > 0 {
 		metrics = binary.AppendUvarint([]byte{1 << 3}, uint64(inspected))

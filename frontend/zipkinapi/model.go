@@ -14,8 +14,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// encoder writes Zipkin's JSON. That of the library zipkin-go lowers the case of names, by which a search would
-// not find them, and refuses some times.
+// encoder writes Zipkin's JSON. The encoder of zipkin-go is not used, because it refuses some timestamps
+// and converts names to lower case, and a search would not find those names.
 type encoder struct{ *jsonenc.Encoder }
 
 // writeTrace writes a trace as a list of its spans.
@@ -33,12 +33,14 @@ func (e encoder) writeTrace(t *trace.Trace) {
 	e.EndArray()
 }
 
-// writeSpans writes the spans of a part of a trace. clients has the IDs of all clients of the trace.
+// writeSpans writes the spans of one part of a trace. clients holds the IDs of all client spans of the
+// trace.
 func (e encoder) writeSpans(t *trace.Trace, clients map[trace.SpanID]bool) {
 	i := 0
 	for r, rs := range t.Data().ResourceSpans().All() {
 		for _, ss := range rs.ScopeSpans().All() {
-			// One scope at a time: the translator gives spans the names of earlier ones too.
+			// Translate one scope at a time, because the translator leaks the names of earlier scopes into
+			// later spans.
 			td := ptrace.NewTraces()
 			one := td.ResourceSpans().AppendEmpty()
 			rs.Resource().CopyTo(one.Resource())
@@ -53,7 +55,7 @@ func (e encoder) writeSpans(t *trace.Trace, clients map[trace.SpanID]bool) {
 				}
 			}
 			list, err := zipkinv2.FromTranslator{}.FromTraces(td)
-			if err != nil { // spans without an ID, which are not let in
+			if err != nil { // only for spans without an ID, which ingestion rejects
 				panic(err)
 			}
 			for k, s := range list {
@@ -67,7 +69,7 @@ func (e encoder) writeSpans(t *trace.Trace, clients map[trace.SpanID]bool) {
 	}
 }
 
-// restore sets the tag error to its text, which the translator replaces.
+// restore restores the original text of the tag error, which the translator overwrites.
 func restore(s *zipkin.SpanModel, from ptrace.Span) {
 	if v, ok := from.Attributes().Get("error"); ok && from.Status().Code() == ptrace.StatusCodeError && v.Type() == pcommon.ValueTypeStr && v.Str() != "" {
 		s.Tags["error"] = v.Str()
@@ -118,7 +120,7 @@ func (e encoder) span(s *zipkin.SpanModel, own *trace.Span) {
 		e.Key("timestamp")
 		e.Uint(at)
 	}
-	if own.End > own.Start { // less than a microsecond is one
+	if own.End > own.Start { // round durations below a microsecond up to 1
 		e.Key("duration")
 		e.Uint(max(1, (own.End-own.Start)/1000))
 	}

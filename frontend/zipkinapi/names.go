@@ -23,7 +23,7 @@ func (a *api) remoteServices(w http.ResponseWriter, r *http.Request) error {
 	return a.listValues(w, r, q.Pipeline.Stages[0].(*traceql.Filter), &traceql.Field{Scope: traceql.ScopeSpan, Name: "service.peer.name"}, &traceql.Field{Scope: traceql.ScopeSpan, Name: "peer.service"})
 }
 
-// values lists those of a tag.
+// values lists the values of a tag.
 func (a *api) values(w http.ResponseWriter, r *http.Request) error {
 	key := r.URL.Query().Get("key")
 	if key == "" {
@@ -55,7 +55,7 @@ func (a *api) listValues(w http.ResponseWriter, r *http.Request, filter *traceql
 	return writeNames(w, &c, slices.Compact(list))
 }
 
-// keys lists those of tags.
+// keys lists the tag names.
 func (a *api) keys(w http.ResponseWriter, r *http.Request) error {
 	req := &traceql.TagNamesRequest{Limit: maxNames}
 	req.Start, req.End = a.recent()

@@ -17,19 +17,19 @@ const (
 	defaultLimit = 10
 	// recentWindow is the time range of lists of remote services, keys and values.
 	recentWindow = time.Hour
-	// maxNames bounds such a list.
+	// maxNames limits the length of those lists.
 	maxNames = 1000
 )
 
-// searchRequest reads the parameters of a search. As in Zipkin, conditions may be true for different spans of the
-// service. lists are conditions on the text of list attributes, which TraceQL cannot express: they are checked on
-// whole traces.
+// searchRequest parses the parameters of a search. As in Zipkin, each condition may match a different span
+// of the service. lists are conditions on the text form of list attributes. TraceQL cannot express them,
+// so they are checked on whole traces.
 func (a *api) searchRequest(v url.Values) (req *traceql.SearchRequest, lists []*filter.Filter, err error) {
 	end, back, err := frontend.LookbackParams(v, a.now())
 	if err != nil {
 		return nil, nil, err
 	}
-	// Clients cut times to milliseconds, so the last one is included.
+	// Clients truncate times to milliseconds, so the last millisecond is included.
 	req = &traceql.SearchRequest{Start: end - min(end, uint64(back)), End: frontend.OpenEnd(end, a.now()) + uint64(time.Millisecond), Limit: defaultLimit, SpansPerSpanset: 1}
 	if s := v.Get("limit"); s != "" {
 		if req.Limit, err = strconv.Atoi(s); err != nil || req.Limit <= 0 {
@@ -52,12 +52,12 @@ func (a *api) searchRequest(v url.Values) (req *traceql.SearchRequest, lists []*
 		conditions[i] = "{ " + of + "(" + c + ") }"
 	}
 	if req.Query, err = traceql.Parse(strings.Join(conditions, " && ")); err != nil {
-		return nil, nil, frontend.BadParam("annotationQuery", "%s", err) // too much of it, or no UTF-8
+		return nil, nil, frontend.BadParam("annotationQuery", "%s", err) // too long, or not UTF-8
 	}
 	return req, lists, nil
 }
 
-// conditionsOf returns the conditions of a search in TraceQL, and lists as searchRequest.
+// conditionsOf returns the TraceQL conditions of a search. lists is as in searchRequest.
 func conditionsOf(v url.Values) (list []string, lists []*filter.Filter, err error) {
 	if s := v.Get("spanName"); s != "" && s != "all" {
 		list = append(list, "name = "+strconv.Quote(s))
@@ -95,12 +95,12 @@ func conditionsOf(v url.Values) (list []string, lists []*filter.Filter, err erro
 	return list, lists, nil
 }
 
-// maxKeyEnds bounds the readings of a part of annotationQuery.
+// maxKeyEnds limits the ways in which one term of annotationQuery is split into key and value.
 const maxKeyEnds = 8
 
-// annotation returns the TraceQL condition for a part of an annotationQuery, key or key=value. Keys may have equals
-// signs and spaces too, so there are several readings, one of which must be true. If a value may be the text of a
-// list, lists has the tags of all readings.
+// annotation returns the TraceQL condition for one term of annotationQuery: key or key=value. A key may
+// contain equals signs and spaces, so the condition matches any of the possible splits. If a value may be
+// the text form of a list, lists holds the tags of all splits.
 func annotation(part string) (condition string, lists []storage.Tag) {
 	var ways []string
 	var tags []storage.Tag

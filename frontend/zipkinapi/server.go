@@ -7,15 +7,15 @@ import (
 	"github.com/clewtrace/clew/frontend/jsonenc"
 )
 
-// Defaults of Zipkin's UI, as Zipkin's server has them: traces of the last 15 minutes, and other colours for calls
-// with at least these shares of errors.
+// These are the defaults that Zipkin's server gives its UI: the initial time range, and the error rates at
+// which a dependency changes colour.
 const (
 	uiLookback    = 15 * time.Minute
 	lowErrorRate  = 0.5
 	highErrorRate = 0.75
 )
 
-// config answers Zipkin's UI with its configuration, without which it shows nothing.
+// config serves the configuration of Zipkin's UI, which shows nothing without it.
 func (a *api) config(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Cache-Control", "max-age=600")
 	e := beginStatus(w, http.StatusOK)
@@ -79,7 +79,7 @@ func (a *api) health(w http.ResponseWriter, _ *http.Request) {
 	e.Close()
 }
 
-// beginStatus begins an answer without data of spans.
+// beginStatus starts a JSON response that contains no span data.
 func beginStatus(w http.ResponseWriter, code int) *jsonenc.Encoder {
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("X-Content-Type-Options", "nosniff")

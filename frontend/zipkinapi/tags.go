@@ -19,7 +19,7 @@ var enumTags = map[string]map[string]string{
 	"span.kind":        {"internal": "kind = internal"},
 }
 
-// attribute returns an attribute in TraceQL.
+// attribute returns the TraceQL syntax of an attribute.
 func attribute(scope traceql.Scope, key string) string {
 	return (&traceql.Field{Scope: scope, Name: key}).String()
 }
@@ -27,7 +27,7 @@ func attribute(scope traceql.Scope, key string) string {
 // fieldsOfTag returns the fields that may have the value of a tag.
 func fieldsOfTag(key string) []string {
 	list := []string{attribute(traceql.ScopeNone, key), attribute(traceql.ScopeInstrumentation, key)}
-	if key == "http.status_code" { // which newer spans have under another name
+	if key == "http.status_code" { // newer semantic conventions use another name
 		list = append(list, attribute(traceql.ScopeNone, "http.response.status_code"))
 	}
 	return list

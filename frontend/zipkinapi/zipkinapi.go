@@ -1,6 +1,6 @@
-// Package zipkinapi serves Zipkin's query API below /api/v2/, and below /zipkin/ for Zipkin's UI. query.go
-// translates searches into TraceQL, model.go spans into Zipkin's, by the rules of the OpenTelemetry Collector
-// that package distributor uses for Zipkin's spans in the other direction.
+// Package zipkinapi serves Zipkin's query API under /api/v2/, and under /zipkin/ for Zipkin's UI. query.go
+// translates searches to TraceQL. model.go converts spans to Zipkin's model by the rules of the
+// OpenTelemetry Collector, which package distributor applies in the other direction.
 package zipkinapi
 
 import (
@@ -63,7 +63,7 @@ func (a *api) handler() http.Handler {
 	return a.fe.Wrap("zipkin", frontend.StripBasePath("/zipkin", mux))
 }
 
-// badRequest turns an error of the engine about the request into one with status 400.
+// badRequest converts a traceql.RequestError to an error with status 400.
 func badRequest(err error) error {
 	var bad *traceql.RequestError
 	if errors.As(err, &bad) {
@@ -72,7 +72,7 @@ func badRequest(err error) error {
 	return err
 }
 
-// tenantOf is the tenant that frontend.Route fixed.
+// tenantOf returns the tenant that frontend.Route put into the context.
 func tenantOf(r *http.Request) tenant.ID {
 	id, err := tenant.FromContext(r.Context())
 	if err != nil {
@@ -81,7 +81,7 @@ func tenantOf(r *http.Request) tenant.ID {
 	return id
 }
 
-// begin starts an answer.
+// begin starts a JSON response.
 func begin(w http.ResponseWriter, c *storage.Completeness) *jsonenc.Encoder {
 	frontend.SetCompleteness(w.Header(), c)
 	w.Header().Set("Content-Type", "application/json")
@@ -89,7 +89,7 @@ func begin(w http.ResponseWriter, c *storage.Completeness) *jsonenc.Encoder {
 	return jsonenc.New(w)
 }
 
-// writeNames answers with a list of texts, without empty ones.
+// writeNames writes the non-empty strings of list as a JSON array.
 func writeNames(w http.ResponseWriter, c *storage.Completeness, list []string) error {
 	e := begin(w, c)
 	e.Array()
@@ -211,7 +211,7 @@ func (a *api) traces(w http.ResponseWriter, r *http.Request) error {
 	return writeTraces(w, &c, whole)
 }
 
-// writeTraces answers with the traces that exist: Zipkin's UI needs at least one span in each.
+// writeTraces writes the traces that exist. Zipkin's UI needs at least one span in each trace.
 func writeTraces(w http.ResponseWriter, c *storage.Completeness, whole []*trace.Trace) error {
 	e := encoder{begin(w, c)}
 	e.Array()

@@ -12,7 +12,7 @@ import (
 
 // compiler turns calls into predicates.
 type compiler struct {
-	bound []string // levels of the `some` operators around
+	bound []string // the levels of the enclosing `some` operators
 	depth int
 }
 
@@ -170,7 +170,7 @@ func (c *compiler) reference(t *term) (reference, error) {
 	return nil, fmt.Errorf("wants attr or field as its first arg")
 }
 
-// mirrored has the operator for which `b op a` is the same as `a op b`.
+// mirrored maps an operator to the one that gives the same result with swapped operands.
 var mirrored = map[string]string{"gt": "lt", "lt": "gt", "gte": "lte", "lte": "gte"}
 
 func (c *compiler) comparison(op string, args []term) (predicate, error) {

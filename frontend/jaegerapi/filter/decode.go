@@ -76,10 +76,10 @@ func readCall(b []byte, depth int) (*call, error) {
 	return c, err
 }
 
-// readTerm reads an Expression. Of several members the last one counts.
+// readTerm decodes an Expression. If several members are set, the last one wins.
 func readTerm(b []byte, depth int) (t term, err error) {
 	err = fields(b, func(num protowire.Number, v []byte) (err error) {
-		var text [3]string // of the first two fields
+		var text [3]string // the values of fields 1 and 2
 		if num < 5 {
 			err = fields(v, func(num protowire.Number, v []byte) error {
 				if num < 3 {

@@ -15,7 +15,7 @@ import (
 type field struct {
 	*expression.Field
 	of      func(*span) []value
-	ql      traceql.Intrinsic // NotIntrinsic: TraceQL has none
+	ql      traceql.Intrinsic // NotIntrinsic if TraceQL has no such field
 	always  bool              // every span has it
 	isBound bool
 }
@@ -80,7 +80,7 @@ func textOf(of func(*span) string) func(*span) []value {
 	return func(s *span) []value { return one(value{kind: text, text: of(s)}) }
 }
 
-// optional returns no value for an empty text.
+// optional is like textOf, but treats an empty string as missing.
 func optional(of func(*span) string) func(*span) []value {
 	return func(s *span) []value {
 		if t := of(s); t != "" {
@@ -112,7 +112,7 @@ func eachLink(of func(ptrace.SpanLink) string) func(*span) []value {
 	}
 }
 
-// builtinFields has the fields by level and name.
+// builtinFields maps "level.name" to a field.
 var builtinFields = map[string]field{
 	"span.traceID":      {of: textOf(func(s *span) string { return trace.ID(s.TraceID()).String() }), ql: traceql.TraceID, always: true},
 	"span.spanID":       {of: textOf(func(s *span) string { return trace.SpanID(s.SpanID()).String() }), ql: traceql.SpanID, always: true},
@@ -122,7 +122,7 @@ var builtinFields = map[string]field{
 	"span.kind":         {of: textOf(func(s *span) string { return kindWord(s.Kind()) }), ql: traceql.SpanKind, always: true},
 	"span.startTime":    {of: numberOf(instant, func(s *span) int64 { return int64(s.StartTimestamp()) }), always: true},
 	"span.endTime":      {of: numberOf(instant, func(s *span) int64 { return int64(s.EndTimestamp()) }), always: true},
-	"span.duration": {of: numberOf(duration, func(s *span) int64 { // of a span that ends before it starts it is 0
+	"span.duration": {of: numberOf(duration, func(s *span) int64 { // 0 if the span ends before it starts
 		return int64(max(s.EndTimestamp(), s.StartTimestamp()) - s.StartTimestamp())
 	}), ql: traceql.SpanDuration, always: true},
 	"span.status":        {of: textOf(func(s *span) string { return strings.ToLower(s.Status().Code().String()) }), ql: traceql.SpanStatus, always: true},

@@ -67,8 +67,8 @@ type (
 // predicate is a condition on a span.
 type predicate interface {
 	matches(s *span) bool
-	// superset returns a TraceQL condition that is true for every span that matches, and maybe for
-	// others; subset one that is true for matching spans only, but maybe not for all.
+	// superset returns a TraceQL condition that is true for every matching span, and possibly for others.
+	// subset returns a condition that is true only for matching spans, but possibly not for all of them.
 	superset() traceql.FieldExpr
 	subset() traceql.FieldExpr
 }
@@ -79,7 +79,7 @@ func (f *Filter) Superset() *traceql.Query {
 	if said, err := traceql.Parse(q.String()); err == nil {
 		return said
 	}
-	return &traceql.Query{Pipeline: &traceql.Pipeline{Stages: []traceql.Stage{&traceql.Filter{Expr: boolLiteral(true)}}}} // too long for the language
+	return &traceql.Query{Pipeline: &traceql.Pipeline{Stages: []traceql.Stage{&traceql.Filter{Expr: boolLiteral(true)}}}} // the query exceeds TraceQL's limits
 }
 
 // Matches reports whether the trace has a matching span that starts within a time range.
@@ -108,8 +108,8 @@ var errTooDeep = fmt.Errorf("its calls lie in each other more than %d deep", max
 
 var errTerm = errors.New("an argument wants exactly one of attr, field, nested, scalar, list and call")
 
-// HasAnyTag returns a filter for spans that have one of some tags, as an attribute of the span, its resource or
-// its scope. With a service, only its spans match.
+// HasAnyTag returns a filter for spans that have any of the tags as an attribute of the span, its resource
+// or its scope. If service is not empty, only its spans match.
 func HasAnyTag(service string, tags []storage.Tag) *Filter {
 	var any disjunction
 	for _, t := range tags {

@@ -56,7 +56,8 @@ func pattern(ref reference, s *scalarTerm) (predicate, error) {
 	return c, nil
 }
 
-// portable refuses expressions that Jaeger refuses, since its stores differ on them.
+// portable refuses the regular expressions that Jaeger refuses because its storage backends disagree on
+// them.
 func portable(re *syntax.Regexp) error {
 	switch re.Op {
 	case syntax.OpBeginLine, syntax.OpEndLine, syntax.OpBeginText, syntax.OpEndText:

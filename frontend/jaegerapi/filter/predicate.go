@@ -13,13 +13,13 @@ type (
 	disjunction []predicate
 	not         struct{ p predicate }
 	exists      struct{ l reference }
-	// anyElement matches if p does for one event, or for one link.
+	// anyElement matches if p matches for at least one event, or at least one link.
 	anyElement struct {
 		event bool
 		p     predicate
 	}
-	// comparison compares a reference with constants, one of which must be equal, less and so on. If
-	// negated it matches where there is a value, and none of the constants fits.
+	// comparison matches if a value of the reference satisfies op with any of the constants. If negated,
+	// it matches if the reference has a value and no constant satisfies op.
 	comparison struct {
 		op      string
 		negated bool
@@ -31,8 +31,8 @@ type (
 		negated bool
 		l, r    reference
 	}
-	// textMatch tests the texts of a reference. A text that passes test matches all patterns, which are
-	// regular expressions of TraceQL.
+	// textMatch applies test to the string values of a reference. patterns are TraceQL regular
+	// expressions, and every string that passes test matches all of them.
 	textMatch struct {
 		l        reference
 		test     func(string) bool
@@ -81,8 +81,8 @@ func (p *comparison) matches(s *span) bool {
 	return p.negated && len(has) > 0 || !p.negated && p.noError(s)
 }
 
-// noError reports whether the comparison is error=false, and the span has no error. There is no such tag on
-// spans, but Jaeger finds them.
+// noError reports whether the comparison is error=false and the span has no error. Spans have no such tag,
+// but Jaeger matches them.
 func (p *comparison) noError(s *span) bool {
 	a, ok := p.l.(*attribute)
 	return ok && a.key == "error" && a.ofSpan() && p.op == "eq" && s.Status().Code() != 2 &&
@@ -103,8 +103,9 @@ func (p *textMatch) matches(s *span) bool {
 	return slices.ContainsFunc(p.l.values(s), func(v value) bool { return v.kind == text && p.test(v.text) })
 }
 
-// What follows translates predicates into TraceQL. A condition on events there is true if any event matches, so
-// two conditions within `some` may be true by different events: the subset is always empty.
+// The methods below translate predicates to TraceQL. There a condition on events is true if any event
+// matches, so two conditions inside `some` could match different events. The subset of `some` is therefore
+// always empty.
 
 func (p always) superset() traceql.FieldExpr { return boolLiteral(bool(p)) }
 func (p always) subset() traceql.FieldExpr   { return boolLiteral(bool(p)) }
@@ -170,7 +171,7 @@ func (p *comparison) subset() traceql.FieldExpr {
 	return narrow
 }
 
-// traceQL returns where one of the constants fits.
+// traceQL returns the superset and the subset condition of the comparison, ignoring negation.
 func (p *comparison) traceQL() (wide, narrow traceql.FieldExpr) {
 	wide, narrow = boolLiteral(false), boolLiteral(false)
 	in := p.l.fields()

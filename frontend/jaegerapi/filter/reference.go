@@ -10,13 +10,13 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 )
 
-// span is a span with its surroundings, on which predicates are evaluated.
+// span is a span with its scope and resource. Predicates are evaluated on it.
 type span struct {
 	ptrace.Span
 	scope    ptrace.ScopeSpans
 	resource ptrace.ResourceSpans
 	service  string
-	// boundEvent and boundLink are the element that `some` looks at; nil: all elements count.
+	// boundEvent and boundLink are the element that `some` is testing. If nil, all elements are used.
 	boundEvent *ptrace.SpanEvent
 	boundLink  *ptrace.SpanLink
 }
@@ -46,10 +46,10 @@ func (s *span) links() []ptrace.SpanLink {
 // reference is the left side of a predicate: an attribute or a field. A span may have several values of it.
 type reference interface {
 	values(s *span) []value
-	// fields returns the TraceQL fields that have all of its values; nil if there are none.
+	// fields returns the TraceQL fields that hold its values, or nil if there are none.
 	fields() []*traceql.Field
-	// fromSpan returns a TraceQL condition for the values that are not attributes but follow from the
-	// span, such as error from its status, where `op v` is true. ok is false if there is no such condition.
+	// fromSpan returns a TraceQL condition for `op v` on values that are derived from the span instead of
+	// stored as attributes, such as error from the status. ok is false if there is no such condition.
 	fromSpan(op string, v value) (e traceql.FieldExpr, ok bool)
 	// exists returns a TraceQL condition for spans that have a value; exact is false if others satisfy it too.
 	exists() (e traceql.FieldExpr, exact bool)
@@ -112,7 +112,7 @@ func (a *attribute) fields() []*traceql.Field {
 	return out
 }
 
-// ofSpan reports whether the tags count that Jaeger derives from fields of a span.
+// ofSpan reports whether the attribute also refers to the tags that Jaeger derives from span fields.
 func (a *attribute) ofSpan() bool { return a.level == "" || a.level == expression.LevelSpan }
 
 func (a *attribute) fromSpan(op string, v value) (traceql.FieldExpr, bool) {
@@ -148,10 +148,10 @@ func compareStatus(op traceql.Op, code int64, asked bool) traceql.FieldExpr {
 	return &traceql.Binary{Op: op, L: &traceql.Field{Intrinsic: traceql.SpanStatus}, R: literal(traceql.Value{Type: traceql.Status, N: code})}
 }
 
-// shownTag is a field that Jaeger shows as a tag, so that people search for the tag.
+// shownTag is a span field that Jaeger displays as a tag, so users search for it as a tag.
 type shownTag struct {
-	of func(*span) string // empty: there is none
-	// the intrinsic field of TraceQL, and its values if it is an enum
+	of func(*span) string // returns "" if the span has no value
+	// field is the TraceQL intrinsic. If it is an enum, words holds its values.
 	field traceql.Intrinsic
 	words map[string]traceql.Value
 }

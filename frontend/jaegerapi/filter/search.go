@@ -15,8 +15,9 @@ const maxWord = 255
 
 func inWord(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) || unicode.IsMark(r) }
 
-// search returns a full-text predicate: all words are in the text, for a phrase in a row. Words are runs of
-// letters, digits and marks. Case does not matter; there are no stemming and no stop words.
+// search returns a full-text predicate that matches if the text contains all words, and for a phrase
+// consecutively. A word is a run of letters, digits and marks. Matching ignores case, and uses no stemming
+// or stop words.
 func search(phrase bool, ref reference, l *listTerm) (predicate, error) {
 	if _, ok := ref.(*attribute); !ok {
 		return nil, fmt.Errorf("looks into attributes, not into fields")

@@ -7,7 +7,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 )
 
-// operators are the comparisons of TraceQL by their names in filters.
+// operators maps the comparison operators of filters to those of TraceQL.
 var operators = map[string]traceql.Op{"eq": traceql.OpEqual, "gt": traceql.OpGreater, "lt": traceql.OpLess, "gte": traceql.OpGreaterEqual, "lte": traceql.OpLessEqual}
 
 func literal(v traceql.Value) *traceql.Literal { return &traceql.Literal{Value: v} }
@@ -77,11 +77,11 @@ func anyOf(in []*traceql.Field, say func(*traceql.Field) traceql.FieldExpr) trac
 	return e
 }
 
-// validText reports whether a text can stand in a query.
+// validText reports whether a string can be written in a TraceQL query.
 func validText(s string) bool { return utf8.ValidString(s) }
 
-// traceQLComparison returns conditions for spans whose field compares to a constant as op says: wide is true for
-// all of them, narrow for no others.
+// traceQLComparison translates the comparison `f op v`. wide is true for every span that satisfies it, and
+// narrow is true only for such spans.
 func traceQLComparison(f *traceql.Field, op string, v value) (wide, narrow traceql.FieldExpr) {
 	compared := func(v traceql.Value) traceql.FieldExpr {
 		return &traceql.Binary{Op: operators[op], L: f, R: literal(v)}

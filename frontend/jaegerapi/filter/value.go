@@ -13,19 +13,20 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 )
 
-// kind is the type of a value. Values of different kinds are not comparable, but for the two of numbers.
+// kind is the type of a value. Values of different kinds are not comparable, except for integer and
+// double.
 type kind uint8
 
 const (
 	untyped  kind = iota // a constant that takes the kind of what it is compared with
-	text                 // also the words of span.kind and span.status
+	text                 // also the enum names of span.kind and span.status
 	integer              // in n
 	double               // in f
 	boolean              // n is 0 or 1
 	duration             // n nanoseconds
 	instant              // n nanoseconds since 1970
-	listText             // the text of a list, which only untyped constants equal
-	opaque               // bytes and maps, which are there and equal nothing
+	listText             // a list as text; only untyped constants can equal it
+	opaque               // bytes and maps, which exist but equal nothing
 )
 
 type value struct {
@@ -33,7 +34,7 @@ type value struct {
 	text string
 	n    int64
 	f    float64
-	// strict is a constant with a declared type: it matches only values that are stored with that type.
+	// strict marks a constant with a declared type. It matches only values of that type.
 	strict bool
 }
 
@@ -121,8 +122,8 @@ func satisfies(op string, a, b value) bool {
 	return order <= 0
 }
 
-// appendValues appends the values of an attribute: for a list each element, and its own text. One without a
-// value counts as missing.
+// appendValues appends the values of an attribute. A list contributes each element and its own text form.
+// An attribute without a value counts as missing.
 func appendValues(dst []value, v pcommon.Value) []value {
 	switch v.Type() {
 	case pcommon.ValueTypeEmpty:
@@ -139,7 +140,7 @@ func appendValues(dst []value, v pcommon.Value) []value {
 		for _, e := range v.Slice().All() {
 			dst = appendValues(dst, e)
 		}
-		if s := v.AsString(); s != "" { // else there is a number in it that JSON does not have
+		if s := v.AsString(); s != "" { // empty if the list has a number that JSON cannot represent
 			dst = append(dst, value{kind: listText, text: s})
 		}
 		return dst
