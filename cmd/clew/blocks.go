@@ -13,7 +13,7 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// openBlocks opens the store, the lists of blocks, and the cache of what is read.
+// openBlocks opens the store, the manifests and the block cache.
 func (p *process) openBlocks(ctx context.Context) error {
 	var err error
 	if p.cache, err = block.NewCache(int64(p.c.Storage.CacheBytes), p.reg); err != nil {
@@ -37,13 +37,12 @@ func (p *process) openBlocks(ctx context.Context) error {
 	return p.refuseClusterBucket(ctx)
 }
 
-// claimStores is the last step of a start. If an earlier one fails, the store and the data
-// directory stay as they were.
+// claimStores is the last step of startup, so that a failure in an earlier step leaves the store and the
+// data directory unchanged.
 func (p *process) claimStores(ctx context.Context) error { return p.stores.Claim(ctx) }
 
-// mergeDiskSpace returns what tells how many bytes merges may add to the disk of a local
-// store: the log keeps what it needs, and as much again three times. A bucket has no
-// such bound.
+// mergeDiskSpace returns a function that reports how many bytes merges may write to a local store. It
+// reserves four times the WAL's minimum free space. For a bucket it returns nil, which means no limit.
 func mergeDiskSpace(c *config, store backend.Store) func() (int64, error) {
 	if !store.Local() {
 		return nil

@@ -10,12 +10,12 @@ import (
 	"github.com/clewtrace/clew/storage/backend/stores"
 )
 
-// rosterRetry is how long it takes until a bucket that could not be read is asked again.
+// rosterRetry is the delay before a failed read of the roster is retried.
 const rosterRetry = 5 * time.Second
 
-// refuseClusterBucket ends a process without a ring whose bucket is that of a cluster: its
-// answers would lack what the cluster has live, and nobody would find what it has live itself.
-// A bucket that is away at the start is asked later.
+// refuseClusterBucket stops a standalone process whose bucket belongs to a cluster. Its queries would miss
+// the cluster's live spans, and the cluster would miss its live spans. If the bucket is unreachable at
+// startup, the check is retried in the background.
 func (p *process) refuseClusterBucket(ctx context.Context) error {
 	if p.c.Ring.Enabled || !p.c.Storage.Shared() {
 		close(p.bucketIsOwn)

@@ -11,14 +11,14 @@ import (
 	"github.com/clewtrace/clew/storage/backend/stores"
 )
 
-// clewAPI answers what the web app and language models ask.
+// clewAPI returns Clew's own API, which the UI and language models use.
 func (p *process) clewAPI(q frontend.FullQuerier, o frontend.Options) http.Handler {
 	routes := clewapi.SavedQueries(p.savedQueries(), o.Logger)
 	return clewapi.New(p.c.Frontend, q, o, routes...)
 }
 
-// savedQueries returns how the team's queries are reached: in the store, once that is known to be this
-// process's.
+// savedQueries returns an accessor for the saved queries. The accessor fails until the store is known to
+// belong to this process.
 func (p *process) savedQueries() func() (*savedqueries.Store, error) {
 	s := savedqueries.New(p.store)
 	return func() (*savedqueries.Store, error) {

@@ -23,34 +23,33 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// cluster is how a process and the others of its ring reach each other.
+// cluster connects a process to the other members of its ring.
 type cluster struct {
 	ring   *ring.Ring
 	net    *rpc.Net
 	peers  *peergrpc.Directory
-	roster *roster.Roster // nil where blocks are not read
+	roster *roster.Roster // nil if the process reads no blocks
 	log    *slog.Logger
-	server *grpc.Server // what others ask of this process
+	server *grpc.Server // serves the other members
 }
 
-// messageOverhead is what messages take beside the portions and queries that they carry.
+// messageOverhead is the allowance for the envelope around a portion or query in a message.
 const messageOverhead = 1 << 20
 
-// minMaxMessage is what messages may have however little is allowed here: others may have
-// larger queries and answers.
+// minMaxMessage is the floor of the message size limit. Other members may be configured for larger queries
+// and results than this process.
 const minMaxMessage = 64 << 20
 
 // lastReportTimeout bounds how long a stopping ingester waits for the roster.
 const lastReportTimeout = 500 * time.Millisecond
 
-// maxMessage is how long messages between processes may be. A query is longer there than in
-// the URL that it came in.
+// maxMessage returns the size limit of messages between processes. An encoded query is longer than the URL
+// that it came from.
 func (c *config) maxMessage() int {
 	return int(max(c.Ingester.MaxPortionBytes, min(4*c.Frontend.MaxURLBytes, 1<<30), minMaxMessage)) + messageOverhead
 }
 
-// joinCluster makes the process a member of the ring, if there is one, and opens the
-// port for the others.
+// joinCluster joins the ring, if it is enabled, and opens the internal port.
 func (p *process) joinCluster(context.Context) error {
 	if !p.c.Ring.Enabled {
 		if warning := p.c.checkReplicas(); warning != "" {
@@ -70,7 +69,7 @@ func (p *process) joinCluster(context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.atEnd(func() error { _ = r.Close(); return nil }) // whom it does not reach any more finds out
+	p.atEnd(func() error { _ = r.Close(); return nil }) // members that miss the goodbye detect it later
 	var secure credentials.TransportCredentials
 	if p.certs != nil {
 		secure = p.certs.Member(p.c.TLS.ServerName)
@@ -113,7 +112,7 @@ func (p *process) joinCluster(context.Context) error {
 			stop(ctx)
 		}
 	}
-	// Others reach the port on the host that the ring tells them.
+	// Other members connect to the host that the ring advertises.
 	host, _, _ := net.SplitHostPort(r.Address())
 	_, port, _ := net.SplitHostPort(d.socket.Addr().String())
 	p.background(func(ctx context.Context) error { r.Run(ctx, net.JoinHostPort(host, port)); return nil })
@@ -122,7 +121,7 @@ func (p *process) joinCluster(context.Context) error {
 	return nil
 }
 
-// queriers are the addresses of those that are there, by name.
+// queriers returns the addresses of the available queriers, by name.
 func (c *cluster) queriers() map[string]string {
 	out := map[string]string{}
 	for _, i := range c.ring.View().With(ring.Querier) {
@@ -131,7 +130,7 @@ func (c *cluster) queriers() map[string]string {
 	return out
 }
 
-// died reports whether a process is gone without having said so.
+// died reports whether a process disappeared without leaving the ring.
 func (c *cluster) died(name string) bool {
 	return slices.ContainsFunc(c.ring.View().All(), func(m ring.Member) bool { return m.Name == name && !m.Alive })
 }

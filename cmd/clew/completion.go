@@ -9,32 +9,32 @@ import (
 	"github.com/clewtrace/clew/storage/setting"
 )
 
-// choices are the values of flags that have a few, by the flag's name.
+// choices lists the allowed values of enumerated flags, by flag name.
 var choices = map[string][]string{
 	"protocol":    {"grpc", "http/protobuf", "http/json"},
 	"compression": {"none", "gzip", "zstd", "snappy"},
 }
 
-// completeValues tells shells what may follow a flag or a command, for the scripts that
-// clew completion prints: files where one is named, the keys of the configuration, a choice,
-// and nothing else. root has all of its commands by then.
+// completeValues registers shell completions for flag values and arguments: file names, configuration keys
+// or fixed choices. Everything else gets no completion. Call it after all commands have been added to
+// root.
 func completeValues(root *cobra.Command) {
 	root.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
-	done := map[*pflag.Flag]bool{} // root and clew run share theirs
+	done := map[*pflag.Flag]bool{} // root and clew run share their flags
 	eachCommand(root, func(c *cobra.Command) {
 		if _, args, _ := strings.Cut(c.Use, " "); args != "" {
 			c.ValidArgsFunction = completeFile
 		}
 		c.Flags().VisitAll(func(f *pflag.Flag) {
 			if complete := completionOf(f); complete != nil && !done[f] {
-				_ = c.RegisterFlagCompletionFunc(f.Name, complete) // f is a flag of c, and new
+				_ = c.RegisterFlagCompletionFunc(f.Name, complete) // cannot fail: f is a flag of c and not yet registered
 			}
 			done[f] = true
 		})
 	})
 }
 
-// eachCommand calls fn for c and all below it.
+// eachCommand calls fn for c and all of its subcommands.
 func eachCommand(c *cobra.Command, fn func(*cobra.Command)) {
 	fn(c)
 	for _, sub := range c.Commands() {
@@ -42,7 +42,7 @@ func eachCommand(c *cobra.Command, fn func(*cobra.Command)) {
 	}
 }
 
-// completionOf is what completes the values of a flag; nil: nothing does.
+// completionOf returns the completion function for a flag's values, or nil.
 func completionOf(f *pflag.Flag) cobra.CompletionFunc {
 	switch f.Name {
 	case "config", "from-config", "ca", "cert", "key", "out", "rebuild-index":
@@ -69,7 +69,7 @@ func completeFile(_ *cobra.Command, args []string, _ string) ([]string, cobra.Sh
 	return nil, cobra.ShellCompDirectiveDefault
 }
 
-// completeKey names the keys of the configuration, up to their values.
+// completeKey completes a configuration key, including the equals sign.
 func completeKey(_ *cobra.Command, _ []string, begun string) (keys []string, _ cobra.ShellCompDirective) {
 	c := defaultConfig()
 	meanings := configMeanings()
@@ -82,7 +82,7 @@ func completeKey(_ *cobra.Command, _ []string, begun string) (keys []string, _ c
 	return keys, cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace
 }
 
-// completeTarget names the parts of a cluster, of which there may be several with commas.
+// completeTarget completes the last name in a comma-separated list of components.
 func completeTarget(_ *cobra.Command, _ []string, begun string) (targets []string, _ cobra.ShellCompDirective) {
 	before := begun[:strings.LastIndexByte(begun, ',')+1]
 	for _, name := range append(everything.Names(), "all") {

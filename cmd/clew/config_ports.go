@@ -6,7 +6,7 @@ import (
 	"github.com/clewtrace/clew/cluster/ring"
 )
 
-// checkPorts reports the ports that this process would open twice.
+// checkPorts reports ports that this process would open twice.
 func (c *config) checkPorts() (errs []error) {
 	type port struct {
 		number int

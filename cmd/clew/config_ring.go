@@ -2,8 +2,8 @@ package main
 
 import "fmt"
 
-// checkReplicas says if more replicas were asked for than there can be: a process without a
-// ring is alone. How many others a ring has no configuration tells; the ring itself warns.
+// checkReplicas returns a warning if a process without a ring is configured for more than one replica. The
+// size of a ring is not known from the configuration, so the ring issues its own warning.
 func (c *config) checkReplicas() (warning string) {
 	from, set := c.origins["ring.replication_factor"]
 	if n := c.Ring.ReplicationFactor; set && n > 1 && !c.Ring.Enabled {
@@ -12,7 +12,7 @@ func (c *config) checkReplicas() (warning string) {
 	return ""
 }
 
-// needs says what the ring must have for the replicas that are configured.
+// needs describes how many zones the configured replication factor requires.
 func (c *config) needs() string {
 	n := c.Ring.ReplicationFactor
 	return fmt.Sprintf("ring.replication_factor is %d: that many zones (ring.zone) must have ingesters; with less than %d no spans are taken", n, n/2+1)

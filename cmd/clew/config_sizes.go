@@ -2,8 +2,9 @@ package main
 
 import "github.com/clewtrace/clew/storage/setting"
 
-// fitSizes has the default of what a request may take follow the bounds that were set around
-// it, and theirs follow a request that was set: who sets one of them needs no other.
+// fitSizes keeps the size limits consistent, so that an operator needs to set only one. The default
+// request limit shrinks to fit the related limits that are set, and the related defaults grow to fit the
+// request limit.
 func (c *config) fitSizes() {
 	request := &c.Distributor.MaxRequestBytes
 	around := map[string]*setting.Bytes{
@@ -22,7 +23,7 @@ func (c *config) fitSizes() {
 			*v = max(*v, *request)
 		}
 	}
-	if _, set := c.origins["gateway.max_body_bytes"]; !set { // it lets through what those behind it take
+	if _, set := c.origins["gateway.max_body_bytes"]; !set { // the gateway must pass what the backends accept
 		c.Gateway.MaxBodyBytes = min(max(c.Gateway.MaxBodyBytes, *request, c.Frontend.MaxUploadBytes), 1<<30)
 	}
 }

@@ -71,7 +71,7 @@ overrides.per_tenant_override_config, and what is printed the one for limits.fil
 	return cmd
 }
 
-// fromTempo makes Clew's configuration of Tempo's.
+// fromTempo converts a Tempo configuration to a Clew configuration.
 func fromTempo(doc []byte) ([]byte, []fromtempo.Note, error) {
 	found, err := fromtempo.Convert(doc)
 	if err != nil {
@@ -84,7 +84,7 @@ func fromTempo(doc []byte) ([]byte, []fromtempo.Note, error) {
 	return out.Bytes(), c.Notes, nil
 }
 
-// tenantsFromTempo makes the file of limits.file of Tempo's limits of single tenants.
+// tenantsFromTempo converts Tempo's per-tenant overrides to a file for limits.file.
 func tenantsFromTempo(doc []byte) ([]byte, []fromtempo.Note, error) {
 	found, err := fromtempo.Tenants(doc)
 	if err != nil {
@@ -132,16 +132,16 @@ func readAll(stdin io.Reader, name string) ([]byte, error) {
 	return os.ReadFile(name)
 }
 
-// converted is a configuration that was Tempo's.
+// converted is the result of converting a Tempo configuration.
 type converted struct {
 	*fromtempo.Result
-	fields []setting.Field // those that have Settings, in the order of Clew's configuration
+	fields []setting.Field // the fields that have Settings, in configuration order
 }
 
-// dependentKeys are keys that others must be there for.
+// dependentKeys are valid only together with other keys, so check applies them last.
 var dependentKeys = []string{"storage.backend", "storage.prefix", "ring.enabled", "target"}
 
-// check leaves out, and names, what Clew would refuse.
+// check removes the settings that Clew would refuse, and adds a note for each.
 func (c *converted) check() {
 	var keys []string
 	valid := defaultConfig()
@@ -170,14 +170,14 @@ func (c *converted) check() {
 	}
 }
 
-// variable is one of the environment, in either of the forms that are known here.
+// variable matches ${NAME} and ${NAME:-default}.
 var variable = regexp.MustCompile(`\$\{[A-Za-z_][A-Za-z0-9_]*(?::-[^}]*)?\}`)
 
-// standIn is for the value of a variable, which is not known before Clew runs. It is good
-// for any text, and for a key.
+// standIn replaces a variable, whose value is unknown until Clew runs. It is valid both as a string and as
+// a base64 encryption key.
 const standIn = "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA="
 
-// try sets a key as the file would, and says what is wrong with it.
+// try sets a key as a configuration file would, and validates the result.
 func try(c *config, key string, s fromtempo.Setting) error {
 	text := s.Text
 	if s.List != nil {
@@ -193,7 +193,7 @@ func try(c *config, key string, s fromtempo.Setting) error {
 	}
 	if _, err := conf.Set(c, key+"="+known); err != nil {
 		if known != text {
-			return nil // a number, a list or the like: it shows when Clew runs
+			return nil // not a string setting; it can only be checked at startup
 		}
 		return err
 	}
@@ -202,7 +202,7 @@ func try(c *config, key string, s fromtempo.Setting) error {
 
 func oneLine(err error) string { return strings.ReplaceAll(err.Error(), "\n", "; ") }
 
-// plainKey is a key of the file that was read, in one line whatever it is.
+// plainKey quotes and truncates a key from the input, if that is needed to print it on one line.
 func plainKey(key string) string {
 	if q := strconv.Quote(key); q != `"`+key+`"` || len(key) > 200 {
 		return fmt.Sprintf("%.200q", key)
@@ -210,7 +210,7 @@ func plainKey(key string) string {
 	return key
 }
 
-// notesAsComments are the comments above what is printed.
+// notesAsComments returns the comment header of the converted file.
 func notesAsComments(notes []fromtempo.Note) []byte {
 	var out bytes.Buffer
 	out.WriteString("# Made by clew config from-tempo.\n")
@@ -223,9 +223,9 @@ func notesAsComments(notes []fromtempo.Note) []byte {
 	return out.Bytes()
 }
 
-// print writes the settings below a section, "" or one that ends in a dot, as YAML.
+// print writes the settings of a section as YAML. section is empty or ends with a dot.
 func (c *converted) print(out *bytes.Buffer, section, indent string) {
-	var open []string // sections
+	var open []string // the sections that are currently open
 	for _, f := range c.fields {
 		key, ok := strings.CutPrefix(f.Key, section)
 		if !ok {
@@ -245,8 +245,7 @@ func (c *converted) print(out *bytes.Buffer, section, indent string) {
 	}
 }
 
-// value is the YAML of a setting, in one line. Variables stay what they are, and secrets
-// are there.
+// value returns a setting as one line of YAML. It preserves variables and does not hide secrets.
 func (c *converted) value(f *setting.Field) string {
 	s := c.Settings[f.Key]
 	switch {
@@ -258,7 +257,7 @@ func (c *converted) value(f *setting.Field) string {
 	return conf.Text(f.Value)
 }
 
-// variables takes back what package conf does to texts that are none.
+// variables undoes the escaping of ${ that package conf applies to strings.
 func variables(yaml string) string { return strings.ReplaceAll(yaml, "$${", "${") }
 
 func yamlToJSON(doc []byte) ([]byte, error) {

@@ -49,7 +49,7 @@ means in comments; secrets are not printed.
 //go:embed config_docs.txt
 var configDocs string
 
-// configMeanings says what each key and section means.
+// configMeanings returns the description of each key and section.
 func configMeanings() map[string]string {
 	out := map[string]string{}
 	for line := range strings.Lines(configDocs) {
@@ -59,8 +59,8 @@ func configMeanings() map[string]string {
 	return out
 }
 
-// configComments are the comments of a printed configuration: what the keys
-// mean, their limits, and the default of those that have another value.
+// configComments returns the comments for a printed configuration: each key's description, its limits, and
+// its default if the value differs.
 func configComments(c *config) map[string]string {
 	d := defaultConfig()
 	fields, defaults := setting.Fields(c), setting.Fields(&d)

@@ -21,7 +21,7 @@ type configFlags struct {
 	listenHost      string
 }
 
-// configHelp says in the help of a command how its configuration comes about.
+// configHelp is the help text that explains the precedence of configuration sources.
 const configHelp = `Configuration is the defaults, over them the file of --config, over it each
 --set in their order, and over all --target, --data-dir and --listen-host. A key that does
 not exist is an error. In the file, ${NAME} in a value is the environment
@@ -38,7 +38,7 @@ func (o *configFlags) register(f *pflag.FlagSet) {
 	f.StringVar(&o.listenHost, "listen-host", d.ListenHost, "address to listen on; 0.0.0.0 is all, without login (key listen_host)")
 }
 
-// load puts the configuration together and checks it.
+// load merges all configuration sources and validates the result.
 func (o *configFlags) load(f *pflag.FlagSet) (*config, error) {
 	c := defaultConfig()
 	c.fromEnvironment(os.LookupEnv)
@@ -77,7 +77,7 @@ func (o *configFlags) load(f *pflag.FlagSet) (*config, error) {
 	return &c, nil
 }
 
-// fromEnvironment takes the defaults that a container image has in place of clew's own.
+// fromEnvironment applies the defaults that a container image sets in the environment.
 func (c *config) fromEnvironment(lookup conf.Lookup) {
 	for _, v := range []struct {
 		name, key string
@@ -89,8 +89,8 @@ func (c *config) fromEnvironment(lookup conf.Lookup) {
 	}
 }
 
-// report prints what --verify-config found: where each value comes from that
-// is not the default, and what may go wrong with values that are valid.
+// report prints the result of --verify-config: the source of each non-default value, and warnings about
+// values that are valid but risky.
 func (c *config) report(w io.Writer, m memoryLimit) error {
 	fmt.Fprintln(w, "configuration is valid")
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
@@ -113,7 +113,7 @@ func (c *config) report(w io.Writer, m memoryLimit) error {
 	if c.Ring.Enabled && c.Ring.ReplicationFactor > 1 {
 		fmt.Fprintln(w, c.needs())
 	}
-	rules, _ := c.checkRuleFiles() // validateFiles has said what is wrong
+	rules, _ := c.checkRuleFiles() // validateFiles has already reported errors
 	for _, line := range rules {
 		fmt.Fprintln(w, line)
 	}

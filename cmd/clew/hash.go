@@ -59,7 +59,7 @@ kept there itself.`,
 	return cmd
 }
 
-// firstLine reads a line without its end.
+// firstLine reads one line and strips the line ending.
 func firstLine(r io.Reader) (string, error) {
 	line, err := bufio.NewReader(io.LimitReader(r, 64<<10)).ReadString('\n')
 	if err != nil && !errors.Is(err, io.EOF) {

@@ -10,33 +10,35 @@ import (
 	"time"
 )
 
-// Live columns fill the heap for some minutes, and go at once when their block is built. Left alone, the
-// runtime then gives their pages back to the kernel and collects garbage often, as the heap is small, only to
-// get each page again by a fault. So the heap keeps the size that it has needed lately: its peak is the same.
+// Live spans fill the heap for several minutes and are freed all at once when their block is built. By
+// default the runtime would then return the pages to the kernel, collect garbage often because the heap is
+// small, and fault each page in again. To avoid that, the heap stays at the size that it needed recently.
+// Peak memory is the same.
 
 const (
-	// gcPercent is by how much the heap may exceed what is in use. Live columns hold no pointers, so collecting
-	// often costs little and keeps the process near what it really holds.
+	// gcPercent is the GOGC value. Live columns contain no pointers, so frequent collections are cheap,
+	// and they keep the process close to its live size.
 	gcPercent = 50
-	// keptMinutes is how long a size is kept: for two blocks of the default age.
+	// keptMinutes is how long the heap keeps a size. It covers two blocks of the default age.
 	keptMinutes = 11
-	// maxKeptHeap bounds it, so that what a large query has taken goes back soon.
+	// maxKeptHeap caps the kept size, so that the memory of a large query is released soon.
 	maxKeptHeap = 512 << 20
 )
 
 // heapKeeper decides when garbage is collected.
 type heapKeeper struct {
-	limit int64              // of the process
-	sizes [keptMinutes]int64 // the largest that the heap has needed in each minute, the present one first
+	limit int64              // the memory limit of the process
+	sizes [keptMinutes]int64 // the peak heap size of each minute, newest first
 }
 
-// next begins another minute.
+// next starts a new minute.
 func (k *heapKeeper) next() {
 	copy(k.sizes[1:], k.sizes[:])
 	k.sizes[0] = 0
 }
 
-// settings returns those of the runtime for some live bytes. others is what it takes beside the heap.
+// settings returns the GC percentage and the memory limit for a live heap size. others is the runtime's
+// memory outside the heap.
 func (k *heapKeeper) settings(live, others int64) (percent int, limit int64) {
 	needed := live + live/100*gcPercent
 	k.sizes[0] = max(k.sizes[0], min(needed, maxKeptHeap))
@@ -47,7 +49,8 @@ func (k *heapKeeper) settings(live, others int64) (percent int, limit int64) {
 	if kept == needed || kept+others >= k.limit {
 		return gcPercent, k.limit
 	}
-	// With a percentage the runtime collects every two minutes, and keeps no more than was in use then.
+	// Turn the percentage off. With one, the runtime collects every two minutes and shrinks the heap to
+	// what is in use.
 	return -1, kept + others
 }
 
@@ -84,7 +87,8 @@ func (m memoryLimit) keepHeap(ctx context.Context) error {
 	}
 }
 
-// readHeap returns what the last collection found in use, and about what the runtime takes beside objects.
+// readHeap returns the live heap size at the last collection, and an estimate of the runtime's other
+// memory.
 func readHeap() (live, others int64) {
 	s := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/objects:bytes"},
 		{Name: "/memory/classes/heap/free:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}

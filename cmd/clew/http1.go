@@ -17,8 +17,8 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// answerHTTP1 has the connections of a port for gRPC answer requests in HTTP/1, which would
-// only see bytes that they cannot read. message returns what is wrong with a request to a path.
+// answerHTTP1 wraps a gRPC listener so that HTTP/1 clients get a readable error instead of HTTP/2 frames.
+// say returns the error message for a request path.
 func answerHTTP1(l net.Listener, say func(path string) string) net.Listener {
 	return &http1Listener{Listener: l, message: say}
 }
@@ -36,19 +36,19 @@ func (l *http1Listener) Accept() (net.Conn, error) {
 	return &http1Conn{Conn: c, message: l.message}, nil
 }
 
-// http1Conn looks at the first bytes that come. Until then it keeps back what the server says,
-// which speaks first.
+// http1Conn detects the protocol from the first bytes that the client sends. The gRPC server writes first,
+// so its output is buffered until then.
 type http1Conn struct {
 	net.Conn
 	message func(path string) string
 
-	mu      sync.Mutex // guards what follows
-	known   bool       // that it is HTTP/2, or something else that is the server's to refuse
+	mu      sync.Mutex // guards the fields below
+	known   bool       // the client does not speak HTTP/1, so the server handles it
 	waiting []byte
-	read    []byte // has come, and was not read by the server yet
+	read    []byte // received bytes that the server has not read yet
 }
 
-// preface is how HTTP/2 begins. No request in HTTP/1 begins with its first 4 bytes.
+// preface is the start of the HTTP/2 connection preface. No HTTP/1 request starts with these 4 bytes.
 const preface = "PRI "
 
 func (c *http1Conn) Read(b []byte) (int, error) {
@@ -107,15 +107,15 @@ func isMethod(b []byte) bool {
 }
 
 const (
-	http1Time = 5 * time.Second // for the rest of a request that is only refused
+	http1Time = 5 * time.Second // the time allowed to read a request that will be refused
 	http1Head = 16 << 10
-	http1Body = 1 << 20 // is read, so that the client does not fail before it reads the answer
+	http1Body = 1 << 20 // drained, so that the client can finish sending and read the response
 )
 
-// answer reads a request that begins with first, and refuses it in the form that its sender
-// prints: OTLP exporters read a google.rpc.Status in the encoding of their request.
+// answer reads the request that starts with first, and refuses it in a format that the client will print.
+// OTLP exporters expect a google.rpc.Status in the encoding of their request.
 func (c *http1Conn) answer(first []byte) {
-	_ = c.SetDeadline(time.Now().Add(http1Time)) // fails on a connection that is gone
+	_ = c.SetDeadline(time.Now().Add(http1Time)) // fails only if the connection is closed
 	in := bufio.NewReader(io.MultiReader(bytes.NewReader(first), io.LimitReader(c.Conn, http1Head+http1Body)))
 	r, err := http.ReadRequest(in)
 	if err != nil {
@@ -141,6 +141,6 @@ func (c *http1Conn) answer(first []byte) {
 		Header: http.Header{"Content-Type": {kind}}, Body: io.NopCloser(bytes.NewReader(body)),
 	}
 	if out.Write(c.Conn) == nil {
-		_, _ = io.Copy(io.Discard, io.LimitReader(r.Body, http1Body)) // the client may leave
+		_, _ = io.Copy(io.Discard, io.LimitReader(r.Body, http1Body)) // the client may disconnect
 	}
 }

@@ -24,10 +24,10 @@ status is then 1.`,
 	return cmd
 }
 
-// errDamage ends a command with exit status 1 after it has printed what it found.
+// errDamage makes a command exit with status 1 after it has printed its findings.
 var errDamage = errors.New("damage was found")
 
-// inspectFlags are those of all inspect commands.
+// inspectFlags are the flags that all inspect commands share.
 type inspectFlags struct {
 	config configFlags
 	output string
@@ -52,13 +52,13 @@ func (o *inspectFlags) store(cmd *cobra.Command) (backend.Store, error) {
 	return stores.OpenReadOnly(&c.Storage, c.DataDir)
 }
 
-// readLists opens the manifests of a store that is open for reading. A LIST finds
-// them in whichever way they were written.
+// readLists opens the manifests of a read-only store. It uses list mode, which finds manifests written in
+// either mode.
 func readLists(store backend.Store) (*manifest.Manifests, error) {
 	return manifest.Open(store, manifest.Options{ListMode: true})
 }
 
-// print prints a view in the form that was asked for.
+// print prints a view in the format that --output selects.
 func (o *inspectFlags) print(cmd *cobra.Command, v *status.View) error {
 	switch o.output {
 	case "text":
@@ -74,17 +74,17 @@ func (o *inspectFlags) print(cmd *cobra.Command, v *status.View) error {
 	return fmt.Errorf("--output %s: want text or json", o.output)
 }
 
-// shorten cuts a table to the limit, and says so in its last row.
+// shorten truncates a table to --limit rows and adds a row that counts the rest.
 func (o *inspectFlags) shorten(t *status.Table) {
 	if more := len(t.Rows) - o.limit; o.limit > 0 && more > 0 {
 		t.Rows = append(t.Rows[:o.limit:o.limit], []status.Cell{status.Text(fmt.Sprintf("… and %s more", status.Count(more).Text))})
 	}
 }
 
-// maxKey is how much of a key fits into a table.
+// maxKey is the longest key that a table shows, in runes.
 const maxKey = 40
 
-// keyCell is a cell with a key, which may be of any length.
+// keyCell returns a table cell with a key, truncated to maxKey.
 func keyCell(s string) status.Cell {
 	if s == "" {
 		s = `""`
@@ -94,7 +94,7 @@ func keyCell(s string) status.Cell {
 	return status.Code(s)
 }
 
-// damageTable lists what is wrong.
+// damageTable returns a table with one row for each problem.
 func damageTable(problems []string) *status.Table {
 	t := &status.Table{Columns: []string{"Damage"}, Empty: "No damage."}
 	for _, p := range problems {
@@ -103,7 +103,7 @@ func damageTable(problems []string) *status.Table {
 	return t
 }
 
-// plural is a number of things.
+// plural formats a count with its noun, such as "3 blocks".
 func plural[T ~int | ~uint64](n T, thing string) string {
 	if n != 1 {
 		thing += "s"

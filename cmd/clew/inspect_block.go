@@ -59,7 +59,7 @@ A block is a ULID in the configured store, or a folder.`,
 	return cmd
 }
 
-// storedBlock is a block that was found, as block.LocalObjects.
+// storedBlock is a block in a store. It implements block.LocalObjects.
 type storedBlock struct {
 	store  backend.Store
 	prefix string
@@ -104,7 +104,7 @@ func (o *inspectFlags) openBlock(cmd *cobra.Command, name, of string) (*storedBl
 	return b, nil
 }
 
-// readBlock reads what a block says of itself.
+// readBlock reads a block's meta.json.
 func readBlock(ctx context.Context, store backend.Store, prefix string) (*storedBlock, error) {
 	raw, _, err := store.Read(ctx, prefix+block.MetaObject, "")
 	if err != nil {
@@ -114,7 +114,7 @@ func readBlock(ctx context.Context, store backend.Store, prefix string) (*stored
 	return &storedBlock{store, prefix, m}, err
 }
 
-// check returns all that is wrong with the block, without its name.
+// check verifies the block and returns its problems, without the block ID as a prefix.
 func (b *storedBlock) check(ctx context.Context) []string {
 	out := []string{}
 	for _, err := range block.Check(ctx, b, b.meta) {
@@ -123,7 +123,7 @@ func (b *storedBlock) check(ctx context.Context) []string {
 	return out
 }
 
-// verifyBlock prints what is wrong with a block.
+// verifyBlock verifies a block and prints the problems.
 func (o *inspectFlags) verifyBlock(cmd *cobra.Command, b *storedBlock) error {
 	data := struct {
 		Block   ulid.ULID `json:"block"`
@@ -173,7 +173,7 @@ func (b *storedBlock) rebuildIndex(cmd *cobra.Command, name string) error {
 	return err
 }
 
-// blockSections shows a report, the most important first.
+// blockSections formats a block report, with the most important sections first.
 func blockSections(r *block.Report) []status.Section {
 	m := r.Meta
 	total := uint64(0)
@@ -224,7 +224,7 @@ func blockSections(r *block.Report) []status.Section {
 	return []status.Section{{Facts: facts}, {Table: blockObjects(r, share)}, {Table: attributes}, {Table: columns}, {Table: services}, {Table: blockBlooms(r)}}
 }
 
-// blockObjects lists the objects, the index with its sections.
+// blockObjects returns a table of the block's objects. The row of the index lists its sections.
 func blockObjects(r *block.Report, share func(uint64) status.Cell) *status.Table {
 	t := &status.Table{Columns: []string{"Object", "Size", "Share", "Holds"}}
 	tables := make([]string, 0, len(r.Tables))
@@ -257,8 +257,7 @@ func blockBlooms(r *block.Report) *status.Table {
 	return t
 }
 
-// about is a cell with a number of distinct values, which is an estimate from
-// some size on.
+// about returns a cell with a distinct count. It marks large counts as estimates.
 func about(n uint64) status.Cell {
 	c := status.Count(n)
 	if n > block.ExactDistinct {

@@ -32,24 +32,24 @@ type storeReport struct {
 	Objects int             `json:"objects"`
 	Bytes   int64           `json:"bytes"`
 	Tenants []*tenantReport `json:"tenants"`
-	// Unlisted are blocks that are in no list: being written, or left by a crash.
+	// Unlisted are blocks that no manifest lists. They are being written, or a crash left them.
 	Unlisted []unlistedBlock `json:"unlisted"`
-	// Unknown are keys that are none of Clew's.
+	// Unknown are object keys that Clew did not write.
 	Unknown []string `json:"unknown"`
 	Damage  []string `json:"damage"`
 
-	live []liveBlock // to verify
+	live []liveBlock // the blocks that --verify reads
 }
 
-// tenantReport sums up the objects of a tenant.
+// tenantReport summarizes the objects of a tenant.
 type tenantReport struct {
 	Tenant     tenant.ID `json:"tenant"`
 	Spans      uint64    `json:"spans"`
-	OldestSpan time.Time `json:"oldest_span,omitzero"` // of those with normal times
+	OldestSpan time.Time `json:"oldest_span,omitzero"` // excludes out-of-window traces
 	Live       share     `json:"live"`
-	Removed    share     `json:"removed"`  // wait to be deleted
-	Unlisted   share     `json:"unlisted"` // in no list
-	Manifest   share     `json:"manifest"` // objects, not blocks
+	Removed    share     `json:"removed"`  // waiting to be deleted
+	Unlisted   share     `json:"unlisted"` // not in the manifest
+	Manifest   share     `json:"manifest"` // counts objects, not blocks
 }
 
 // share is a number of blocks and their size.
@@ -64,7 +64,7 @@ type unlistedBlock struct {
 	Tenant   tenant.ID `json:"tenant"`
 	Block    ulid.ULID `json:"block"`
 	Bytes    int64     `json:"bytes"`
-	Whole    bool      `json:"whole"` // has its last object
+	Whole    bool      `json:"whole"` // meta.json, which is written last, exists
 	Modified time.Time `json:"modified"`
 }
 
@@ -73,7 +73,7 @@ type liveBlock struct {
 	block  ulid.ULID
 }
 
-// listed is what a LIST tells of a tenant.
+// listed holds the objects of one tenant that a LIST request returned.
 type listed struct {
 	blocks   map[ulid.ULID]*listedObjects
 	manifest share
@@ -85,8 +85,8 @@ type listedObjects struct {
 	modified time.Time
 }
 
-// surveyStore lists a store between two readings of each manifest, so that what
-// changes meanwhile is no damage.
+// surveyStore lists all objects of a store. It reads each manifest before and after the listing, so that
+// concurrent changes are not reported as damage.
 func surveyStore(ctx context.Context, store backend.Store, of string) (*storeReport, error) {
 	r := &storeReport{Store: store.String(), Tenants: []*tenantReport{}, Unlisted: []unlistedBlock{}, Unknown: []string{}, Damage: []string{}}
 	var err error
@@ -128,7 +128,7 @@ func surveyStore(ctx context.Context, store backend.Store, of string) (*storeRep
 	return r, nil
 }
 
-// sort puts an object where it belongs.
+// sort classifies an object and adds it to found or to the unknown keys.
 func (r *storeReport) sort(found map[tenant.ID]*listed, o backend.Object) {
 	r.Objects++
 	r.Bytes += o.Size
@@ -167,8 +167,7 @@ func (r *storeReport) sort(found map[tenant.ID]*listed, o backend.Object) {
 	}
 }
 
-// tenant holds what was found of a tenant against its list, of which known says
-// whether it could be read.
+// tenant compares a tenant's objects with its manifest. known reports whether the manifest could be read.
 func (r *storeReport) tenant(id tenant.ID, found *listed, before, after *manifest.State, known bool) {
 	t := &tenantReport{Tenant: id, Manifest: found.manifest}
 	r.Tenants = append(r.Tenants, t)
@@ -194,7 +193,7 @@ func (r *storeReport) tenant(id tenant.ID, found *listed, before, after *manifes
 			t.OldestSpan = at
 		}
 		if before.Block(e.ID) == nil {
-			continue // its objects may have come after they were listed
+			continue // its objects may have been written after the listing
 		}
 		r.live = append(r.live, liveBlock{id, e.ID})
 		if err := missing(e, id, found.blocks[e.ID]); err != nil {
@@ -203,7 +202,7 @@ func (r *storeReport) tenant(id tenant.ID, found *listed, before, after *manifes
 	}
 }
 
-// missing compares the objects of a block with those that there should be.
+// missing returns an error if an object of a block is absent or has the wrong size.
 func missing(e *manifest.Entry, id tenant.ID, f *listedObjects) error {
 	if f == nil {
 		return errors.New("all objects are missing")
@@ -225,7 +224,7 @@ func missing(e *manifest.Entry, id tenant.ID, f *listedObjects) error {
 	return errors.New(strings.Join(errs, ", "))
 }
 
-// verify reads all blocks that are in a list.
+// verify reads and checks every block that a manifest lists.
 func (r *storeReport) verify(ctx context.Context, store backend.Store) error {
 	var mu sync.Mutex // guards r.Damage
 	g, ctx := errgroup.WithContext(ctx)

@@ -39,7 +39,7 @@ func (r *storeReport) sections() []status.Section {
 	return append(out, status.Section{Table: damageTable(r.Damage)})
 }
 
-// cell is the number of blocks and their size.
+// cell formats the number of blocks and their size.
 func (s *share) cell() status.Cell {
 	if s.Blocks == 0 {
 		return status.Cell{Text: "–", Number: true}

@@ -14,7 +14,7 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// manifestChange is what clew inspect manifest is to change.
+// manifestChange holds the flags of clew inspect manifest that modify a manifest.
 type manifestChange struct {
 	pin, unpin       string
 	rebuild, replace bool
@@ -22,7 +22,7 @@ type manifestChange struct {
 
 func (w *manifestChange) any() bool { return w.pin != "" || w.unpin != "" || w.rebuild || w.replace }
 
-// check reports flags that do not go together.
+// check reports invalid combinations of flags.
 func (w *manifestChange) check(of string) error {
 	switch {
 	case w.replace && !w.rebuild:
@@ -35,7 +35,7 @@ func (w *manifestChange) check(of string) error {
 	return nil
 }
 
-// changeManifests makes the changes, to one tenant's manifest or to all.
+// changeManifests applies w to the manifest of one tenant, or of all tenants.
 func (o *inspectFlags) changeManifests(cmd *cobra.Command, of string, w *manifestChange) error {
 	if err := w.check(of); err != nil {
 		return err
@@ -101,8 +101,8 @@ func (w *manifestChange) ops() (ops []manifest.Op) {
 	return ops
 }
 
-// writableStore opens the configured store to change manifests, and tells whether it
-// ignores the conditions of writes. A folder can be changed by one process at a time.
+// writableStore opens the configured store for changing manifests, and reports whether it lacks
+// conditional writes. Only one process at a time can write to a local store.
 func (o *inspectFlags) writableStore(cmd *cobra.Command) (store backend.Store, unconditional bool, err error) {
 	c, err := o.config.load(cmd.Flags())
 	if err != nil {

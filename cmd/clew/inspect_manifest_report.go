@@ -43,21 +43,21 @@ type levelReport struct {
 	Blocks int       `json:"blocks"`
 	Spans  uint64    `json:"spans"`
 	Bytes  uint64    `json:"bytes"`
-	Start  time.Time `json:"start,omitzero"` // of spans with normal times
+	Start  time.Time `json:"start,omitzero"` // excludes out-of-window traces
 	End    time.Time `json:"end,omitzero"`
 }
 
 type listedBlock struct {
 	Block ulid.ULID `json:"block"`
 	levelReport
-	Stored time.Time `json:"stored"` // the newest of its data, by the clock of the store
+	Stored time.Time `json:"stored"` // when its newest data was stored, by the store's clock
 }
 
 type removedBlock struct {
 	Block   ulid.ULID `json:"block"`
 	Why     string    `json:"why"`
-	Version uint64    `json:"version"`      // the first one without it
-	Job     ulid.ULID `json:"job,omitzero"` // what removed it
+	Version uint64    `json:"version"`      // the first manifest version without the block
+	Job     ulid.ULID `json:"job,omitzero"` // the job that removed the block
 }
 
 type coverReport struct {
@@ -78,8 +78,8 @@ type pinReport struct {
 	Version uint64 `json:"version"`
 }
 
-// readManifests reads the manifest of one tenant, or of all. One that cannot be read
-// is damage.
+// readManifests reads the manifest of one tenant, or of all tenants. It reports an unreadable manifest as
+// damage.
 func readManifests(ctx context.Context, store backend.Store, of string, verify bool) (manifestsReport, error) {
 	lists, err := readLists(store)
 	if err != nil {
@@ -110,7 +110,7 @@ func readManifests(ctx context.Context, store backend.Store, of string, verify b
 	return out, nil
 }
 
-// tenants returns the tenant that was asked for, or all.
+// tenants returns the named tenant, or all tenants if of is empty.
 func tenants(ctx context.Context, lists *manifest.Manifests, of string) ([]tenant.ID, error) {
 	if of == "" {
 		return lists.Tenants(ctx)
@@ -183,7 +183,7 @@ func reasonText(r manifest.Reason) string {
 	return fmt.Sprintf("reason %d", r)
 }
 
-// sizes finds out how large the root and its chunks are.
+// sizes records the sizes of the manifest's root and chunks.
 func (r *manifestReport) sizes(ctx context.Context, store backend.Store) error {
 	prefix := string(r.Tenant) + "/manifest/"
 	return store.List(ctx, prefix, func(o backend.Object) error {
@@ -200,10 +200,10 @@ func (r manifestsReport) damaged() bool {
 	return slices.ContainsFunc(r, func(m *manifestReport) bool { return len(m.Damage) > 0 })
 }
 
-// verifyReads is how many blocks are asked at once.
+// verifyReads is the number of meta.json objects that are read concurrently.
 const verifyReads = 16
 
-// verify compares the list with what each of its blocks says of itself.
+// verify compares each manifest entry with the block's meta.json.
 func (r *manifestReport) verify(ctx context.Context, store backend.Store, s *manifest.State) error {
 	var mu sync.Mutex // guards r.Damage
 	g, ctx := errgroup.WithContext(ctx)

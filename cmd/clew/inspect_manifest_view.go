@@ -6,7 +6,7 @@ import (
 	"github.com/clewtrace/clew/cmd/internal/status"
 )
 
-// view shows a line for each tenant, or all of the only one that was asked for.
+// view shows one row for each tenant, or the details of the tenant that of names.
 func (r manifestsReport) view(of string) *status.View {
 	if of != "" {
 		return &status.View{Data: r, Sections: r[0].sections()}

@@ -57,14 +57,14 @@ type walReport struct {
 	Ingester    string          `json:"ingester"`
 	Incarnation string          `json:"incarnation"`
 	Bytes       int64           `json:"bytes"`
-	SpareBytes  int64           `json:"spare_bytes"` // of a file that waits to be written over
+	SpareBytes  int64           `json:"spare_bytes"` // the size of the file that is kept for reuse
 	Next        uint64          `json:"next"`        // position of the next record
 	Tenants     []*walTenant    `json:"tenants"`
 	Segments    []segmentStatus `json:"segments"`
 	Damage      []damageStatus  `json:"damage"`
-	Torn        []damageStatus  `json:"torn"`       // half written at a crash: nothing in them was acknowledged
-	Unreadable  []string        `json:"unreadable"` // sound records that hold no portion
-	// Unknown is why it is not known what is in blocks.
+	Torn        []damageStatus  `json:"torn"`       // partly written during a crash, and never acknowledged
+	Unreadable  []string        `json:"unreadable"` // intact records that contain no valid portion
+	// Unknown is the error that prevented reading which portions are in blocks.
 	Unknown string `json:"unknown_coverage,omitempty"`
 
 	flushed  *flushed.Journal
@@ -73,7 +73,7 @@ type walReport struct {
 	scratch  []byte
 }
 
-// walTenant is what the log holds of a tenant. Waiting portions are in no block.
+// walTenant summarizes a tenant's portions in the WAL. Waiting portions are not in a block yet.
 type walTenant struct {
 	Tenant          tenant.ID `json:"tenant"`
 	Portions        int       `json:"portions"`
@@ -86,7 +86,7 @@ type walTenant struct {
 	// RecoverableSpans were flushed, and the manifest no longer covers them.
 	RecoverableSpans int `json:"recoverable_spans"`
 
-	list *manifest.State // nil if it cannot be read
+	list *manifest.State // nil if the manifest cannot be read
 }
 
 type segmentStatus struct {
@@ -95,11 +95,11 @@ type segmentStatus struct {
 	Records int    `json:"records"`
 	From    uint64 `json:"from"`
 	To      uint64 `json:"to"`
-	Tail    int64  `json:"tail_bytes"` // behind the last record
+	Tail    int64  `json:"tail_bytes"` // bytes after the last record
 	Damaged bool   `json:"damaged"`
 }
 
-// readLog reads the log of the configured data directory.
+// readLog reads the WAL in the configured data directory.
 func (o *inspectFlags) readLog(cmd *cobra.Command) (*walReport, error) {
 	c, err := o.config.load(cmd.Flags())
 	if err != nil {
@@ -143,7 +143,7 @@ func (o *inspectFlags) readLog(cmd *cobra.Command) (*walReport, error) {
 // add counts one record.
 func (r *walReport) add(ctx context.Context, lists *manifest.Manifests, rec wal.Record) {
 	if rec.Kind == portionlog.KindRole {
-		return // about another record, which is counted
+		return // refers to another record, which is counted itself
 	}
 	p, err := portion.Parse(rec.Data)
 	if err == nil && r.verify {
@@ -251,7 +251,7 @@ func (r *walReport) sections() []status.Section {
 	return out
 }
 
-// damageRows shows damaged ranges of the log.
+// damageRows returns a table of the damaged ranges of the WAL.
 func damageRows(list []damageStatus) *status.Table {
 	t := &status.Table{Columns: []string{"Segment", "Offset", "Bytes", "Positions", "Reason"}, Empty: "No damage."}
 	for _, d := range list {

@@ -50,7 +50,7 @@ same time. Only one that does not come back leaves for good.`,
 				if back {
 					return l.awaitOtherZones(cmd.Context())
 				}
-				if err != nil { // to leave for good takes longer, and is never wrong
+				if err != nil { // leaving permanently takes longer, but is always safe
 					fmt.Fprintln(cmd.ErrOrStderr(), "clew: the ingester leaves for good, as it is not known whether it comes back:", err)
 				}
 			}
@@ -62,7 +62,7 @@ same time. Only one that does not come back leaves for good.`,
 	return cmd
 }
 
-// comesBack asks Kubernetes whether this pod is started again.
+// comesBack asks Kubernetes whether this pod will be restarted.
 func comesBack(ctx context.Context, c *config, set string) (bool, error) {
 	server, err := kube.Open("")
 	if err != nil {
@@ -79,12 +79,12 @@ func comesBack(ctx context.Context, c *config, set string) (bool, error) {
 	return server.PodReturns(ctx, namespace, set, pod)
 }
 
-// leaver speaks to the ingester on this machine.
+// leaver is an HTTP client for the ingester on this machine.
 type leaver struct {
 	client *http.Client
-	base   string // URL of its port of /status
+	base   string // the base URL of the port that serves /status
 	pause  time.Duration
-	// notice is how long members need, with a margin, to hear that one of them leaves.
+	// notice is the time that gossip needs to spread a member's departure, plus a margin.
 	notice time.Duration
 }
 
@@ -106,7 +106,7 @@ func newLeaver(c *config) (*leaver, error) {
 	return l, nil
 }
 
-// leave returns when nobody needs the ingester any more, or ctx ends.
+// leave returns when the ingester can be removed safely, or when ctx ends.
 func (l *leaver) leave(ctx context.Context, out io.Writer) error {
 	for {
 		text, code, err := l.ask(ctx, http.MethodPost, "/ring/prepare-shutdown")
@@ -116,7 +116,7 @@ func (l *leaver) leave(ctx context.Context, out io.Writer) error {
 		case code == http.StatusOK:
 			_, err := out.Write(text)
 			return err
-		case code != http.StatusServiceUnavailable: // which passes
+		case code != http.StatusServiceUnavailable: // 503 is temporary
 			return fmt.Errorf("the ingester does not leave: %s", strings.TrimSpace(string(text)))
 		}
 		if err := l.wait(ctx); err != nil {
@@ -125,10 +125,11 @@ func (l *leaver) leave(ctx context.Context, out io.Writer) error {
 	}
 }
 
-// awaitOtherZones returns when this ingester may stop for a while: when those of all other zones
-// are there, and had the time to say that they stop too. The first zone goes first.
+// awaitOtherZones returns when this ingester can restart safely: the ingesters of all other zones are
+// active, and have had time to announce that they are stopping too. Zones take turns in the order of their
+// names.
 func (l *leaver) awaitOtherZones(ctx context.Context) error {
-	var allThereSince time.Time // since when they are all there
+	var allThereSince time.Time // zero while another zone has an inactive ingester
 	for {
 		text, code, err := l.ask(ctx, http.MethodGet, "/status/ring")
 		if err == nil && code != http.StatusOK {
@@ -160,8 +161,8 @@ func (l *leaver) awaitOtherZones(ctx context.Context) error {
 	}
 }
 
-// zoneOrder returns the place of a member's zone among those of ingesters, and whether the
-// ingesters of all other zones are there.
+// zoneOrder returns the index of this member's zone among the sorted ingester zones, and whether the
+// ingesters of all other zones are active.
 func zoneOrder(st *ring.Status) (place int, there bool) {
 	var own string
 	var zones []string

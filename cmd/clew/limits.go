@@ -15,11 +15,11 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// limited are the roles that hold tenants to their limits.
+// limited are the roles that enforce per-tenant limits.
 const limited = ring.Distributor | ring.Ingester | ring.Querier | ring.Frontend
 
-// openLimits finds out what each tenant may do. A process that keeps no blocks reads that
-// from the bucket too, if it knows one.
+// openLimits loads the per-tenant limits. A process that reads no blocks still opens the bucket for the
+// overrides, if one is configured.
 func (p *process) openLimits(context.Context) error {
 	switch {
 	case p.stores != nil:
@@ -40,11 +40,11 @@ func (p *process) openLimits(context.Context) error {
 	return nil
 }
 
-// maxOverrides bounds the body of a request for other limits.
+// maxOverrides limits the body of a request to /api/overrides.
 const maxOverrides = 256 << 10
 
-// overrides shows and changes the limits of one tenant. ETags keep two writers from undoing
-// what the other one did.
+// overrides reads and changes the overrides of one tenant. ETags prevent concurrent writers from
+// overwriting each other.
 func (o *ops) overrides(w http.ResponseWriter, r *http.Request) {
 	id, code, err := o.tenantOf(r)
 	if err != nil {
@@ -101,7 +101,7 @@ func (o *ops) serveOverrides(w http.ResponseWriter, r *http.Request, id tenant.I
 	return nil
 }
 
-// tenantOf is whom a request is about. On an error it returns the status.
+// tenantOf returns the tenant of a request. On an error it also returns the HTTP status.
 func (o *ops) tenantOf(r *http.Request) (tenant.ID, int, error) {
 	if !o.c.Multitenancy {
 		return tenant.Single, 0, nil
@@ -115,7 +115,7 @@ func (o *ops) tenantOf(r *http.Request) (tenant.ID, int, error) {
 
 var errNoState = errors.New("header If-Match is missing: put the ETag of GET /api/overrides there, or 0 if nothing was set yet")
 
-// etagOf is the ETag of what was set, "0" if that is nothing.
+// etagOf returns the ETag of the stored overrides, or "0" if there are none.
 func etagOf(tag backend.Tag) string {
 	if tag == "" {
 		return `"0"`
@@ -123,12 +123,12 @@ func etagOf(tag backend.Tag) string {
 	return `"` + hex.EncodeToString([]byte(tag)) + `"`
 }
 
-// knownState reads the state that a client wants to change: an ETag, or 0 for none.
+// knownState parses If-Match, which is an ETag, or 0 if the client expects no overrides.
 func knownState(ifMatch []string) (backend.Tag, bool) {
 	if len(ifMatch) != 1 || ifMatch[0] == "" {
 		return "", false
 	}
-	etag := strings.Trim(strings.TrimPrefix(ifMatch[0], "W/"), `"`) // proxies that compress weaken it
+	etag := strings.Trim(strings.TrimPrefix(ifMatch[0], "W/"), `"`) // compressing proxies make ETags weak
 	if etag == "0" {
 		return "", true
 	}

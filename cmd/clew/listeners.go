@@ -19,7 +19,7 @@ type listener struct {
 	name, key string
 	socket    socket
 	serve     func() error
-	// stop takes no more requests and waits for those under way until ctx ends.
+	// stop refuses new requests and waits for the running ones until ctx ends.
 	stop func(ctx context.Context)
 }
 
@@ -29,7 +29,7 @@ type socket interface {
 	Close() error
 }
 
-// listen opens a port. One that is in use is an error that says what to do.
+// listen opens a TCP port. If the port is in use, the error names the key to change.
 func listen(host string, port int, name, key string) (net.Listener, error) {
 	addr := net.JoinHostPort(host, strconv.Itoa(port))
 	l, err := net.Listen("tcp", addr)
@@ -46,8 +46,8 @@ func inUse(name string, port int, host, key string) error {
 	return fmt.Errorf("%s: port %d on %s is in use by another program: stop that one, or choose another port with --set %s=PORT", name, port, host, key)
 }
 
-// openHTTP opens a port for an HTTP handler, with TLS if other machines reach it and the
-// components have certificates.
+// openHTTP opens a port for an HTTP handler. It uses TLS if certificates are configured and the port is
+// not on loopback.
 func (p *process) openHTTP(name, key string, port int, h http.Handler) error {
 	l, err := listen(p.c.ListenHost, port, name, key)
 	if err == nil {
@@ -61,14 +61,15 @@ func (p *process) openHTTP(name, key string, port int, h http.Handler) error {
 	return err
 }
 
-// openGRPC is the same for a gRPC server.
+// openGRPC is like openHTTP, for a gRPC server.
 func (p *process) openGRPC(name, key string, port int, s *grpc.Server) error {
 	return p.openGRPCBeside(name, key, port, s, func(string) string {
 		return fmt.Sprintf("this port (%s) speaks gRPC alone: %s", key, name)
 	})
 }
 
-// openGRPCBeside is openGRPC with an answer to requests in HTTP/1, by their paths.
+// openGRPCBeside is like openGRPC, with a custom error for HTTP/1 requests. toHTTP1 returns the message
+// for a path.
 func (p *process) openGRPCBeside(name, key string, port int, s *grpc.Server, toHTTP1 func(path string) string) error {
 	l, err := listen(p.c.ListenHost, port, name, key)
 	if err == nil {
@@ -82,8 +83,7 @@ func (p *process) openGRPCBeside(name, key string, port int, s *grpc.Server, toH
 
 const readHeaderTimeout = 10 * time.Second
 
-// newHTTPServer returns a server that waits for nobody for long: neither for headers, nor for
-// bodies, nor for the next request.
+// newHTTPServer returns a server with timeouts for headers, bodies and idle connections.
 func newHTTPServer(h http.Handler, secure *tls.Config, limit headLimit) *http.Server {
 	protocols := new(http.Protocols)
 	protocols.SetHTTP1(true)

@@ -11,7 +11,7 @@ import (
 	"github.com/clewtrace/clew/distributor"
 )
 
-// packetSocket is a UDP socket as a listener has it.
+// packetSocket adapts a UDP connection to the socket interface.
 type packetSocket struct{ *net.UDPConn }
 
 func (s packetSocket) Addr() net.Addr { return s.LocalAddr() }

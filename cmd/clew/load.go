@@ -123,7 +123,7 @@ One line a second goes to standard error, the report to standard output.`,
 	return cmd
 }
 
-// complete checks the flags that belong together.
+// complete validates the flags and their combinations.
 func (o *loadFlags) complete() error {
 	if o.output != "text" && o.output != "json" {
 		return fmt.Errorf("--output %s: want text or json", o.output)
@@ -137,7 +137,7 @@ func (o *loadFlags) complete() error {
 	return o.targetFlags.complete()
 }
 
-// traffic turns the flags into what to make and how to send it.
+// traffic converts the flags to the configurations of the generator and the sender.
 func (o *loadFlags) traffic(now time.Time) (gen loadgen.Config, run drive.Config, err error) {
 	at := now
 	if o.at != "now" {
@@ -180,7 +180,7 @@ func (o *loadFlags) traffic(now time.Time) (gen loadgen.Config, run drive.Config
 	return gen, run, nil
 }
 
-// parseFaults reads --fault, and refuses one that the traffic would never meet.
+// parseFaults parses --fault. It refuses a fault whose time range is outside the traffic.
 func (o *loadFlags) parseFaults(at time.Time) (faults []loadgen.Fault, err error) {
 	for _, text := range o.faults {
 		f, err := loadgen.ParseFault(text, at)
@@ -239,7 +239,7 @@ func (o *loadFlags) run(ctx context.Context, stdout, stderr io.Writer) (err erro
 	return errors.Join(err, full.print(stdout, o.output))
 }
 
-// open makes the connections, or the file that takes their place.
+// open returns the senders: one for each connection, or one that writes to --out.
 func (o *loadFlags) open(ctx context.Context, m *drive.Meter) ([]drive.Sender, error) {
 	if o.out == "" {
 		return drive.Open(ctx, &o.target, m, o.connections, o.replay)
@@ -269,7 +269,7 @@ type loadReport struct {
 	Protocol string `json:"protocol"`
 	Endpoint string `json:"endpoint"`
 	*drive.Report
-	// Made is what the generator made; left out if not all of it was sent.
+	// Made describes the generated traffic. It is omitted unless all of it was sent.
 	Made *madeReport `json:"made,omitempty"`
 }
 

@@ -22,7 +22,7 @@ func newLogLevel(name string) (*slog.LevelVar, error) {
 	return v, nil
 }
 
-// parseLevel reads the name of a level. slog itself knows more, such as warn+2.
+// parseLevel parses a level name. It is stricter than slog, which also accepts forms such as warn+2.
 func parseLevel(s string) (l slog.Level, err error) {
 	switch s {
 	case "debug", "info", "warn", "error":
@@ -33,9 +33,9 @@ func parseLevel(s string) (l slog.Level, err error) {
 
 func levelName(l slog.Level) string { return strings.ToLower(l.String()) }
 
-// newLogLevelHandler tells the level (GET) and changes it until the process ends
-// (PUT or POST). The level is the parameter log_level, as in Loki, or the body:
-// debug, log_level=debug or {"log_level":"debug"}.
+// newLogLevelHandler reports the log level (GET) or changes it until the process exits (PUT or POST). The
+// new level is in the parameter log_level, as in Loki, or in the body: debug, log_level=debug or
+// {"log_level":"debug"}.
 func newLogLevelHandler(level *slog.LevelVar, log *slog.Logger) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodGet && r.Method != http.MethodHead {
@@ -49,7 +49,7 @@ func newLogLevelHandler(level *slog.LevelVar, log *slog.Logger) http.Handler {
 				return
 			}
 			from := level.Level()
-			level.Set(min(from, to)) // so that the line is seen
+			level.Set(min(from, to)) // so that the next line is logged
 			log.Log(r.Context(), max(slog.LevelInfo, min(from, to)), "log level changed", "from", levelName(from), "to", levelName(to), "client", r.RemoteAddr)
 			level.Set(to)
 		}

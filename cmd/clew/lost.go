@@ -11,8 +11,8 @@ import (
 	"github.com/clewtrace/clew/cluster/portion"
 )
 
-// giveUp takes those with a name out of the roster that are lost or dead. One that is alive
-// stays: it has come back with another disk. forgotten is what the ring said of the name.
+// giveUp removes the lost or dead incarnations of an ingester from the roster. A live incarnation stays,
+// because it is the same name with a new disk. forgotten is the result of removing the name from the ring.
 func (o *ops) giveUp(w http.ResponseWriter, r *http.Request, name string, forgotten error) {
 	if o.cluster.roster == nil {
 		http.Error(w, "this process does not know whose spans there are: ask an ingester, a querier or a compactor", http.StatusNotFound)
@@ -35,12 +35,12 @@ func (o *ops) giveUp(w http.ResponseWriter, r *http.Request, name string, forgot
 	}
 }
 
-// expireEvery is how often a compactor looks for lost ingesters whose spans would be deleted
-// by now, and by how much clocks may differ.
+// expireEvery is how often a compactor looks for lost ingesters whose spans are past retention. It is also
+// the allowance for clock skew.
 const expireEvery = time.Hour
 
-// expireLost takes ingesters out of the roster that were lost longer ago than any span is kept:
-// nothing is missing without them. It returns when ctx ends.
+// expireLost removes ingesters from the roster once they have been lost for longer than the retention,
+// because their spans would have been deleted by then. It returns when ctx ends.
 func (c *cluster) expireLost(ctx context.Context, retention time.Duration) {
 	if retention == 0 {
 		return

@@ -1,5 +1,5 @@
-// Command clew is a distributed tracing backend: every component in one
-// process on local disk, or each in processes of its own, and the tools around it.
+// Command clew is a distributed tracing backend and its tools. It runs all components in one process on a
+// local disk, or as separate processes in a cluster.
 package main
 
 import (
@@ -17,7 +17,7 @@ import (
 )
 
 func main() {
-	if os.Getenv("GRPC_GO_LOG_SEVERITY_LEVEL") == "" { // else gRPC's own log was asked for
+	if os.Getenv("GRPC_GO_LOG_SEVERITY_LEVEL") == "" { // otherwise the user wants gRPC's own log
 		grpclog.SetLoggerV2(grpclog.NewLoggerV2(io.Discard, io.Discard, libraryLog{}))
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -29,7 +29,7 @@ func main() {
 	}
 }
 
-// libraryLog takes lines of a log for the default logger.
+// libraryLog forwards a library's log lines to the default logger as errors.
 type libraryLog struct{}
 
 func (libraryLog) Write(line []byte) (int, error) {

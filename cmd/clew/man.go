@@ -21,11 +21,10 @@ func newManCommand() *cobra.Command {
 	}
 }
 
-// manualPage is clew(1), in the language of man(7). The flags that say how a configuration
-// comes about stand there once.
+// manualPage returns clew(1) in man(7) format. The shared configuration flags are listed only once.
 func manualPage(root *cobra.Command, b buildInfo) []byte {
 	var p page
-	day, _, _ := strings.Cut(b.Time, "T") // of the source, so that the same source gives the same page
+	day, _, _ := strings.Cut(b.Time, "T") // the commit date, so that the page is reproducible
 	p.macro("TH", "CLEW", "1", day, "clew "+b.Version, "Clew")
 	p.macro("SH", "NAME")
 	p.text("clew - " + root.Short)
@@ -54,13 +53,13 @@ func manualPage(root *cobra.Command, b buildInfo) []byte {
 	return p.Bytes()
 }
 
-// page is a page that grows.
+// page accumulates a manual page.
 type page struct{ bytes.Buffer }
 
-// roff has a text come out as it is.
+// roff escapes the characters that roff would interpret.
 var roff = strings.NewReplacer(`\`, `\e`, "-", `\-`, "'", `\(aq`, "`", `\(ga`, "^", `\(ha`, "~", `\(ti`)
 
-// macro writes a request with its arguments.
+// macro writes a roff macro with its arguments.
 func (p *page) macro(name string, args ...string) {
 	fmt.Fprintf(p, ".%s", name)
 	for _, a := range args {
@@ -69,7 +68,7 @@ func (p *page) macro(name string, args ...string) {
 	p.WriteByte('\n')
 }
 
-// text writes paragraphs, which are filled, and lines that are indented, which are not.
+// text writes paragraphs. Indented paragraphs keep their line breaks, and the others are filled.
 func (p *page) text(s string) {
 	for i, part := range strings.Split(strings.Trim(s, "\n"), "\n\n") {
 		if i > 0 {
@@ -88,20 +87,20 @@ func (p *page) text(s string) {
 func (p *page) lines(s string) {
 	for line := range strings.SplitSeq(s, "\n") {
 		if strings.HasPrefix(line, ".") {
-			p.WriteString(`\&`) // else it is a request
+			p.WriteString(`\&`) // otherwise roff reads the line as a macro
 		}
 		p.WriteString(roff.Replace(line) + "\n")
 	}
 }
 
-// item writes a term and what it means.
+// item writes a term and its description.
 func (p *page) item(term, meaning string) {
 	p.macro("TP")
 	p.macro("B", term)
 	p.text(meaning)
 }
 
-// flags writes those that are not in but.
+// flags writes the flags of all that are not in but.
 func (p *page) flags(all, but *pflag.FlagSet) {
 	all.VisitAll(func(f *pflag.Flag) {
 		if f.Name == "help" || but != nil && but.Lookup(f.Name) != nil {
@@ -115,12 +114,12 @@ func (p *page) flags(all, but *pflag.FlagSet) {
 	})
 }
 
-// command writes what a command does, unless it only has others below it.
+// command writes the section of a command. It skips commands that only group subcommands.
 func (p *page) command(c *cobra.Command, configuring *pflag.FlagSet) {
 	if !c.Runnable() || c.Hidden || c.Name() == "help" {
 		return
 	}
-	p.macro("SS", strings.TrimSuffix(c.UseLine(), " [flags]")) // which follow
+	p.macro("SS", strings.TrimSuffix(c.UseLine(), " [flags]")) // the flags are listed below
 	long := strings.ReplaceAll(c.Long, configHelp, "")
 	if long == "" {
 		long = c.Short + "."

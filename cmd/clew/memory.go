@@ -17,25 +17,24 @@ import (
 	"github.com/clewtrace/clew/storage/setting"
 )
 
-// cgroupPercent is the part of a cgroup's memory that the Go heap may take. The
-// rest is for what the runtime does not count: stacks of the system, files of
-// the log that the kernel is writing.
+// cgroupPercent is the share of the cgroup's memory limit that the Go heap may use. The rest is for memory
+// that the runtime does not count, such as system stacks and dirty pages of the WAL.
 const cgroupPercent = 90
 
-// machinePercent is the part of a machine's memory that it may take where no cgroup has a limit. The rest is
-// for other processes, and for the pages of files that the kernel keeps.
+// machinePercent is the share of the machine's memory that the heap may use if there is no cgroup limit.
+// The rest is for other processes and the page cache.
 const machinePercent = 50
 
 // memoryLimit is the soft limit of the Go heap.
 type memoryLimit struct {
 	bytes setting.Bytes // 0: none
-	from  string        // where it comes from
-	apply bool          // the Go runtime does not know it yet
+	from  string        // the source of the limit
+	apply bool          // the limit must still be passed to the Go runtime
 	err   error         // why the cgroup's limit could not be read
 }
 
-// findMemoryLimit looks for the limit: in memory_limit_bytes, in what GOMEMLIMIT
-// has set (runtime, as debug.SetMemoryLimit returns it), in the cgroup, in the machine.
+// findMemoryLimit returns the first limit that it finds in memory_limit_bytes, GOMEMLIMIT, the cgroup and
+// the machine's memory. runtime is the current limit, as returned by debug.SetMemoryLimit.
 func findMemoryLimit(c *config, runtime int64, goMemLimit string, cgroup, machine memlimit.Provider) memoryLimit {
 	if c.MemoryLimitBytes > 0 {
 		return memoryLimit{bytes: c.MemoryLimitBytes, from: "memory_limit_bytes", apply: true}
@@ -62,17 +61,17 @@ func findMemoryLimit(c *config, runtime int64, goMemLimit string, cgroup, machin
 	return m
 }
 
-// partOf is a limit that follows from the memory of something.
+// partOf returns a limit that is a percentage of n bytes. of names the source of n.
 func partOf(n uint64, percent setting.Bytes, of string) memoryLimit {
 	all := setting.Bytes(min(n, math.MaxInt64))
 	limit := all - all/100*(100-percent)
 	if limit > 1<<20 {
-		limit &^= 1<<20 - 1 // MiB, to be read easily
+		limit &^= 1<<20 - 1 // round down to whole MiB for readability
 	}
 	return memoryLimit{bytes: limit, apply: true, from: fmt.Sprintf("%d %% of the %s of %s", percent, all, of)}
 }
 
-// String is the limit and where it comes from, in words.
+// String describes the limit and its source.
 func (m memoryLimit) String() string {
 	if m.bytes == 0 {
 		return "none (" + m.from + ")"
@@ -80,8 +79,8 @@ func (m memoryLimit) String() string {
 	return fmt.Sprintf("%s (%s)", m.bytes, m.from)
 }
 
-// check compares the budgets of memory with the limit. It returns what is
-// wrong, by the keys to change, or nothing.
+// check returns a warning that names the keys to lower if the memory budgets add up to more than the
+// limit. Otherwise it returns "".
 func (m memoryLimit) check(c *config) string {
 	budgets := []struct {
 		key  string
@@ -98,7 +97,7 @@ func (m memoryLimit) check(c *config) string {
 		if c.roles()&b.part == 0 {
 			continue
 		}
-		sum += float64(b.of) // which cannot overflow
+		sum += float64(b.of) // a float cannot overflow
 		words = append(words, fmt.Sprintf("%s (%s)", b.key, b.of))
 	}
 	if m.bytes == 0 || sum <= float64(m.bytes) {
@@ -107,14 +106,14 @@ func (m memoryLimit) check(c *config) string {
 	return fmt.Sprintf("%s may take more than the memory limit, which is %s: lower them, or the process may be killed when they are used up", strings.Join(words, ", "), m)
 }
 
-// processMemoryLimit is the limit of this process. The budgets that nobody has set follow it.
+// processMemoryLimit returns the memory limit of this process, and derives the unset budgets of c from it.
 func processMemoryLimit(c *config) memoryLimit {
 	m := findMemoryLimit(c, debug.SetMemoryLimit(-1), os.Getenv("GOMEMLIMIT"), memlimit.FromCgroup, memlimit.FromSystem)
 	c.fitBudgets(m)
 	return m
 }
 
-// use puts the limit in force, and says so.
+// use applies the limit and logs it.
 func (m memoryLimit) use(c *config, log *slog.Logger) {
 	memory.SetLimit(int64(m.bytes))
 	if m.apply {
@@ -122,7 +121,7 @@ func (m memoryLimit) use(c *config, log *slog.Logger) {
 	}
 	switch {
 	case m.err != nil:
-		// In many containers it cannot be; nothing is wrong with Clew then.
+		// Many containers cannot read their cgroup, so this is not a warning.
 		log.Info("the memory limit of the cgroup is not known: memory_limit_bytes or GOMEMLIMIT can set one", "limit", m.bytes, "from", m.from, "cgroup", m.err)
 	case m.bytes > 0:
 		log.Info("memory limit", "limit", m.bytes, "from", m.from, "live", c.Ingester.MaxLiveBytes, "cache", c.Storage.CacheBytes, "queries", c.Querier.MaxTotalMemoryBytes)

@@ -7,16 +7,16 @@ import (
 )
 
 const (
-	// mergeBytes is what merging blocks takes beside them.
+	// mergeBytes is the working memory of compaction.
 	mergeBytes = 128 << 20
-	// minCounted is what a query may hold while it counts, however little memory there is: some thousand series.
+	// minCounted is the floor of a query's default memory budget. It fits a few thousand series.
 	minCounted = 16 << 20
-	// maxDefaultCache is the largest cache unless a larger one is configured.
+	// maxDefaultCache caps the default size of the block cache.
 	maxDefaultCache = 2 << 30
 )
 
-// fitBudgets has the budgets of memory that nobody has set follow the limit of the process. Queries get what
-// the others leave.
+// fitBudgets derives the unset memory budgets from the memory limit. Queries get what the other budgets
+// leave.
 func (c *config) fitBudgets(m memoryLimit) {
 	limit := m.bytes
 	if limit == 0 {
@@ -31,7 +31,7 @@ func (c *config) fitBudgets(m memoryLimit) {
 		c.Ingester.Block.MaxBytes = min(c.Ingester.Block.MaxBytes, *live/2)
 	}
 	if unset("distributor.max_in_flight_bytes") {
-		least := setting.Bytes(4 << 20) // many batches of OpenTelemetry's clients
+		least := setting.Bytes(4 << 20) // fits many batches from OpenTelemetry clients
 		if !unset("distributor.max_request_bytes") {
 			least = c.Distributor.MaxRequestBytes
 		}
@@ -52,7 +52,7 @@ func (c *config) fitBudgets(m memoryLimit) {
 	}
 }
 
-// heldBesideQueries is what the other parts of the process may hold.
+// heldBesideQueries returns the sum of the memory budgets other than that of queries.
 func (c *config) heldBesideQueries() (sum setting.Bytes) {
 	for _, b := range []struct {
 		of    setting.Bytes

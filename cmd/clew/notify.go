@@ -5,8 +5,8 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// notifier returns what has the other processes of the ring told that something of a tenant has
-// changed in the store; nil if there are none. Call it when the process runs.
+// notifier returns a function that notifies the other ring members that a tenant's data changed in the
+// store. It returns nil without a ring. Call the function only after startup.
 func (p *process) notifier(of ring.Topic) func(tenant.ID) {
 	if !p.c.Ring.Enabled {
 		return nil
@@ -14,8 +14,8 @@ func (p *process) notifier(of ring.Topic) func(tenant.ID) {
 	return func(id tenant.ID) { p.cluster.ring.Notify(of, string(id)) }
 }
 
-// allPeersNotify returns what reports whether all others tell this process of such changes; nil if
-// there are none. Call it when the process runs.
+// allPeersNotify returns a function that reports whether all other members send notifications on a topic.
+// It returns nil without a ring. Call the function only after startup.
 func (p *process) allPeersNotify(of ring.Topic) func() bool {
 	if !p.c.Ring.Enabled {
 		return nil
@@ -23,11 +23,11 @@ func (p *process) allPeersNotify(of ring.Topic) func() bool {
 	return func() bool { return p.cluster.ring.HearsAll(of) }
 }
 
-// notified passes on what other processes tell.
+// notified passes a notification from another member to the component that it concerns.
 func (p *process) notified(of ring.Topic, name string) {
 	id, err := tenant.Parse(name)
 	switch {
-	case err != nil: // a later version may allow it
+	case err != nil: // a later version may allow this tenant name
 	case of == ring.LimitsChanged && p.limits != nil:
 		p.limits.Changed(id)
 	case of == ring.BlocksChanged && p.compactor != nil:

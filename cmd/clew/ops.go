@@ -15,32 +15,32 @@ import (
 	"github.com/clewtrace/clew/frontend/tempoapi"
 )
 
-// ops is what operators look at and change. None of it shows what spans hold:
-// tenants appear with their names and sizes.
+// ops serves the operational endpoints. They expose the names and sizes of tenants, but never the contents
+// of spans.
 type ops struct {
 	*process
-	api    http.Handler // what else the port serves; nil: nothing
-	stream http.Handler // and over gRPC
+	api    http.Handler // the HTTP API on the same port, or nil
+	stream http.Handler // the gRPC API on the same port
 }
 
-// endpoint is one that is no status page.
+// endpoint is an operational route other than a status page.
 type endpoint struct {
-	of                  ring.Roles // any of them has it
+	of                  ring.Roles // served if the process has any of these roles
 	method, path, about string
 	handler             http.Handler
 }
 
-// openOps opens the port for operators, if the frontend has not.
+// openOps opens the port for the operational endpoints, unless the frontend or the gateway has done so.
 func (p *process) openOps(context.Context) error {
-	if p.hasRole(ring.Frontend) || p.roles == ring.Gateway { // those have one
+	if p.hasRole(ring.Frontend) || p.roles == ring.Gateway { // these open their own
 		return nil
 	}
 	return p.openHTTP("/metrics, /status", "ports.tempo", p.c.Ports.Tempo, newOpsHandler(&ops{process: p}))
 }
 
-// endpoints are those that operators use, as /status lists them.
+// endpoints returns the operational routes of this process, in the order that /status lists them.
 func (o *ops) endpoints() []endpoint {
-	sameOrigin := http.NewCrossOriginProtection() // no web page elsewhere may change anything
+	sameOrigin := http.NewCrossOriginProtection() // protects against cross-site request forgery
 	level := newLogLevelHandler(o.level, o.log)
 	all := []endpoint{
 		{everything, "GET", "/ready", "Whether clients may send to this process: always, once the ports are open, unless there is a ring and others can do better. It says what is wrong, and if the log is still being read.", http.HandlerFunc(o.ready)},
@@ -63,7 +63,7 @@ func (o *ops) endpoints() []endpoint {
 	return slices.DeleteFunc(all, func(e endpoint) bool { return !o.hasRole(e.of) })
 }
 
-// newOpsHandler adds to an API what operators look at.
+// newOpsHandler serves the operational endpoints, and o.api if it is set.
 func newOpsHandler(o *ops) http.Handler {
 	mux := http.NewServeMux()
 	if o.api != nil {
@@ -71,7 +71,7 @@ func newOpsHandler(o *ops) http.Handler {
 		mux.Handle("POST /"+tempoapi.StreamingService+"/", o.stream)
 	}
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Location", "status") // relative: there may be a path in front
+		w.Header().Set("Location", "status") // relative, because a proxy may add a prefix
 		w.WriteHeader(http.StatusSeeOther)
 	})
 	for _, e := range o.endpoints() {
@@ -94,14 +94,14 @@ func (o *ops) ready(w http.ResponseWriter, _ *http.Request) {
 	fmt.Fprintln(w, text)
 }
 
-// readiness says whether the process is ready, and what there is to say of it.
+// readiness returns the text of /ready and whether the process is ready.
 func (o *ops) readiness() (text string, ok bool) {
 	if o.stopping.Load() {
 		return "not ready: this process is stopping", false
 	}
 	text = "ready"
 	if o.ingester != nil && o.ingester.Replaying() {
-		// Pushes and queries are served; answers say that they may be incomplete.
+		// Pushes and queries are served, but results are marked incomplete.
 		text += ", reading the log"
 	}
 	problem, ok := "", true
@@ -122,7 +122,7 @@ func (o *ops) readiness() (text string, ok bool) {
 	}
 	if ok && o.cluster != nil && o.hasRole(ring.Frontend) && len(o.cluster.queriers()) == 0 {
 		if ok = o.hasRole(ring.Ingester | ring.Distributor); !ok {
-			problem = "" // writes do not concern a frontend alone
+			problem = "" // write problems are irrelevant to a frontend-only process
 		}
 		problem = joinProblems(problem, "no querier is there")
 	}

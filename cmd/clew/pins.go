@@ -11,8 +11,8 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// pin makes a change of pins in the lists of the given tenants, and says what came
-// of it. While a pin is there, the objects of blocks that leave the list are kept.
+// pin applies pin operations to the manifests of the given tenants and prints the results. While a pin
+// exists, the objects of blocks that leave the manifest are not deleted.
 func pin(ctx context.Context, w io.Writer, lists *manifest.Manifests, ids []tenant.ID, ops ...manifest.Op) error {
 	for _, id := range ids {
 		s, err := lists.Commit(ctx, id, ops...)
@@ -24,7 +24,7 @@ func pin(ctx context.Context, w io.Writer, lists *manifest.Manifests, ids []tena
 	return nil
 }
 
-// pins answers a request that adds or drops the pin whose name is in its path.
+// pins returns a handler that adds or drops the pin named in the request path.
 func (o *ops) pins(change func(name string) manifest.Op) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var out bytes.Buffer

@@ -35,53 +35,54 @@ import (
 	"github.com/clewtrace/clew/storage/memory"
 )
 
-// process is what the parts of one process share, and the parts themselves. Those
-// that its target does not have are nil.
+// process holds the components of one process and their shared state. Components that are not in the
+// target are nil.
 type process struct {
 	c      *config
 	roles  ring.Roles
 	out    io.Writer
-	logs   *slog.Logger // of all components
-	log    *slog.Logger // of this package
+	logs   *slog.Logger // the parent of all component loggers
+	log    *slog.Logger // the logger of this package
 	level  *slog.LevelVar
-	memory memoryLimit // in force
+	memory memoryLimit // the limit in effect
 	reg    *registry
 
-	certs  *certs.Reloader // of the components; nil: they speak without TLS
+	certs  *certs.Reloader // for TLS between components; nil without TLS
 	limits *limits.Source
 	stores *stores.Stores
-	store  backend.Store // that of stores, or the bucket where no blocks are kept; nil: none is known
+	store  backend.Store // stores.Store, or just the bucket if the process reads no blocks; may be nil
 	cache  *block.Cache
 	lists  *manifest.Manifests
 	blocks *blocklist.List
-	// bucketIsOwn is closed when the bucket is known to be no cluster's that others belong to.
+	// bucketIsOwn is closed once the bucket is known not to belong to a cluster that this process is not
+	// in.
 	bucketIsOwn chan struct{}
-	cluster     *cluster // nil: the process is alone
+	cluster     *cluster // nil without a ring
 	writes      *upgrade.Choice
 	compactor   *compactor.Compactor
 	ingester    *ingester.Ingester
 	distributor *distributor.Distributor
-	// zipkinSpans takes those of Zipkin's clients, on a port that the frontend opens.
+	// zipkinSpans receives Zipkin spans when the frontend opens the Zipkin port.
 	zipkinSpans http.Handler
 	querier     *querier.Querier
 	queries     *frontend.Queries
 	duties      *duties
-	remoteWrite *remotewrite.Writer // nil also without targets
+	remoteWrite *remotewrite.Writer // nil without targets
 	ruler       *ruler.Ruler
 	held        *memory.Budget    // see queryMemory
-	local       gateway.Upstreams // what this process answers itself
+	local       gateway.Upstreams // the upstreams that this process serves itself
 
-	tracing     oteltrace.TracerProvider // of Clew's own spans
+	tracing     oteltrace.TracerProvider // for self-tracing
 	stopTracing func(context.Context)
 
-	stopping atomic.Bool // it was told to
+	stopping atomic.Bool // shutdown has begun
 
 	listeners []*listener
-	tasks     []func(context.Context) error // run from start to stop
-	closes    []func() error                // of parts, called in reverse
+	tasks     []func(context.Context) error // run in the background until shutdown
+	closes    []func() error                // called in reverse order at shutdown
 }
 
-// newProcess sets up what every process has: logs, metrics, a bound for memory.
+// newProcess sets up what every process needs: logging, metrics and the memory limit.
 func newProcess(c *config, out io.Writer) (*process, error) {
 	level, err := newLogLevel(c.LogLevel)
 	if err != nil {
@@ -91,7 +92,7 @@ func newProcess(c *config, out io.Writer) (*process, error) {
 	p.logs = slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{Level: level}))
 	p.log = p.component("clew")
 	p.writes = upgrade.New(!c.Ring.Enabled, p.component("upgrade"), p.reg)
-	slog.SetDefault(p.component("library")) // what net/http and OpenTelemetry have to say
+	slog.SetDefault(p.component("library")) // for the logs of net/http and OpenTelemetry
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(gcPercent)
 		if p.hasRole(ring.Ingester) {
@@ -102,19 +103,19 @@ func newProcess(c *config, out io.Writer) (*process, error) {
 	return p, nil
 }
 
-// component returns the logger of a part.
+// component returns the logger of a component.
 func (p *process) component(name string) *slog.Logger { return p.logs.With("component", name) }
 
-// hasRole reports whether the process has one of some roles.
+// hasRole reports whether the process has any of the roles in r.
 func (p *process) hasRole(r ring.Roles) bool { return p.roles&r != 0 }
 
-// background has a task run from the start to the stop; its error ends the process.
+// background registers a task that runs from startup until shutdown. If the task fails, the process stops.
 func (p *process) background(task func(context.Context) error) { p.tasks = append(p.tasks, task) }
 
-// atEnd has a part closed when the process ends, however that comes.
+// atEnd registers a function that is called when the process ends, even after a failed start.
 func (p *process) atEnd(fn func() error) { p.closes = append(p.closes, fn) }
 
-// close closes the listeners and the parts, the last first.
+// close closes the listeners, and then the components in reverse order.
 func (p *process) close() error {
 	for _, d := range p.listeners {
 		d.socket.Close()
@@ -127,8 +128,8 @@ func (p *process) close() error {
 	return errors.Join(errs...)
 }
 
-// serve runs the parts until one fails or ctx ends, and stops them. ready, if not
-// nil, is called when the ports are open.
+// serve runs the components until one fails or ctx ends, and then stops them. If ready is not nil, it is
+// called when the ports are open.
 func (p *process) serve(ctx context.Context, ready func(*process)) error {
 	for _, d := range p.listeners {
 		fmt.Fprintf(p.out, "%-30s %s\n", d.name, d.socket.Addr())

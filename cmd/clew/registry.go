@@ -15,8 +15,8 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// registry is a Prometheus registry that can tell of every metric it was given,
-// also of those that have no value yet.
+// registry is a Prometheus registry that can describe every registered metric, including vectors that have
+// no series yet.
 type registry struct {
 	*prometheus.Registry
 
@@ -49,9 +49,10 @@ func (r *registry) Register(c prometheus.Collector) error {
 	return nil
 }
 
-// readInCollect reads a metric when it is collected. Else the function of a GaugeFunc runs in the one
-// goroutine that takes all metrics of a scrape, and while that waits for a lock, vectors with many series
-// cannot hand them over and stay locked. Whoever adds a series under the first lock would wait for ever.
+// readInCollect evaluates a metric during Collect, to avoid a deadlock. Otherwise the function of a
+// GaugeFunc would run in the single goroutine that receives all metrics of a scrape. While that function
+// waits for a lock, large vectors block on sending and stay locked. A goroutine that adds a series while
+// holding the first lock would then wait forever.
 type readInCollect struct{ prometheus.Metric }
 
 // Describe implements prometheus.Collector.
@@ -64,7 +65,7 @@ func (c readInCollect) Collect(to chan<- prometheus.Metric) {
 	to <- m
 }
 
-// readMetric is a metric with the value that it had.
+// readMetric is a snapshot of a metric's value.
 type readMetric struct {
 	prometheus.Metric
 	value dto.Metric
@@ -86,7 +87,7 @@ func (r *registry) MustRegister(cs ...prometheus.Collector) {
 	}
 }
 
-// metricInfo says what one metric is.
+// metricInfo describes one metric.
 type metricInfo struct {
 	Name   string   `json:"name"`
 	Type   string   `json:"type"` // counter, gauge or histogram
@@ -94,7 +95,7 @@ type metricInfo struct {
 	Help   string   `json:"help"`
 }
 
-// metrics are those that were registered after the process's own, by name.
+// metrics describes the registered metrics, sorted by name. It omits the Go and process collectors.
 func (r *registry) metrics() []metricInfo {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -112,8 +113,8 @@ func (r *registry) metrics() []metricInfo {
 	return out
 }
 
-// descForm is the form in which client_golang prints what it knows of a metric;
-// there is no other way to ask it.
+// descForm parses the output of prometheus.Desc.String. client_golang has no other way to read a
+// description.
 var descForm = regexp.MustCompile(`^Desc\{fqName: ("(?:[^"\\]|\\.)*"), help: ("(?:[^"\\]|\\.)*"), .*constLabels: \{.*\}, variableLabels: \{(.*)\}\}$`)
 
 func parseDesc(s string) (m metricInfo) {

@@ -10,8 +10,8 @@ import (
 
 var errNoRing = errors.New("this process is in no ring: ring.enabled is false")
 
-// prepareShutdown gives up the ingester's place in the ring, and answers when all that it
-// has is in blocks. If the client leaves before, it can ask again.
+// prepareShutdown removes the ingester from the ring permanently, and responds when all of its spans are
+// in blocks. A client that disconnects earlier can repeat the request.
 func (o *ops) prepareShutdown(w http.ResponseWriter, r *http.Request) {
 	err := errNoRing
 	if o.cluster != nil {
@@ -29,8 +29,8 @@ func (o *ops) prepareShutdown(w http.ResponseWriter, r *http.Request) {
 	fmt.Fprintln(w, "nobody needs this ingester any more: stop it; its data directory can be deleted")
 }
 
-// forget removes the ingester that the parameter name has from the ring. With spans=lost it is
-// given up too: answers do not say any more that they lack what only it may have had.
+// forget removes the ingester named by the parameter name from the ring. With spans=lost it also removes
+// it from the roster, so that queries stop reporting its spans as missing.
 func (o *ops) forget(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, 1<<10)
 	name, spans := r.FormValue("name"), r.FormValue("spans")

@@ -61,7 +61,7 @@ func run(ctx context.Context, c *config, out io.Writer, ready func(*process)) er
 	if err != nil {
 		return err
 	}
-	defer p.close() // on the way of errors; after a stop there is nothing left to do
+	defer p.close() // cleans up after an error; does nothing after a normal stop
 	if err := p.openCerts(); err != nil {
 		return err
 	}

@@ -27,8 +27,8 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// ownSpans marks the pushes of Clew's own spans: they are not traced, or each
-// batch would make the next one.
+// ownSpans is a context key that marks pushes of Clew's own spans. They are not traced, because each batch
+// would then produce another.
 type ownSpans struct{}
 
 // selfUpload is an OTLP client that hands spans to the distributor of the same
@@ -50,7 +50,7 @@ func (s selfUpload) UploadTraces(ctx context.Context, spans []*tracepb.ResourceS
 	return err
 }
 
-// traceItself sets up what makes Clew's own spans.
+// traceItself sets up self-tracing.
 func (p *process) traceItself(ctx context.Context) error {
 	c := &p.c.SelfTracing
 	if !c.Enabled || !p.hasRole(ring.Distributor) && c.Endpoint == "" {
@@ -79,7 +79,7 @@ func (p *process) traceItself(ctx context.Context) error {
 			attribute.String("service.name", "clew"), attribute.String("service.version", version))),
 	)
 	p.tracing, p.stopTracing = tp, func(ctx context.Context) {
-		if !p.hasRole(ring.Distributor) { // the one elsewhere may be gone: nothing waits for it
+		if !p.hasRole(ring.Distributor) { // the remote distributor may be gone, so wait only briefly
 			var cancel context.CancelFunc
 			ctx, cancel = context.WithTimeout(ctx, time.Second)
 			defer cancel()
@@ -140,7 +140,8 @@ func (r *statusRecorder) WriteHeader(code int) {
 	r.ResponseWriter.WriteHeader(code)
 }
 
-// tracePushes gives a share of the pushes a span; nil if none gets one.
+// tracePushes returns a function that starts a span for a sample of the pushes, or nil if pushes are not
+// traced.
 func (p *process) tracePushes() func(context.Context) (context.Context, oteltrace.Span) {
 	c := &p.c.SelfTracing
 	if !c.Enabled || c.PushRatio == 0 {

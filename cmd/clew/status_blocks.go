@@ -18,7 +18,7 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// blocksPage sums up each tenant's blocks, or lists those of one.
+// blocksPage summarizes the blocks of each tenant, or lists the blocks of one tenant.
 func (o *ops) blocksPage(r *http.Request) (*status.View, error) {
 	if r.URL.Query().Has("tenant") {
 		return o.tenantBlocksPage(r.Context(), r.URL.Query())
@@ -39,21 +39,21 @@ type blockStatus struct {
 	Committed   time.Time `json:"committed"` // when its newest data were stored
 	Spans       uint64    `json:"spans"`
 	Traces      uint64    `json:"traces"`
-	OutOfWindow uint64    `json:"wild_traces"`    // those of them with times far from when they came; not in the range
-	Start       time.Time `json:"start,omitzero"` // of the first span
-	End         time.Time `json:"end,omitzero"`   // of the last one to end
+	OutOfWindow uint64    `json:"wild_traces"`    // counted in Traces, but not in Start and End
+	Start       time.Time `json:"start,omitzero"` // the earliest span start
+	End         time.Time `json:"end,omitzero"`   // the latest span end
 	Bytes       uint64    `json:"bytes"`
-	Level       int       `json:"level"` // 0: as the ingester cut it
+	Level       int       `json:"level"` // 0: written by an ingester
 }
 
-// Blocks in one answer: unless asked otherwise, and at most.
+// The default and the maximum number of blocks on a page.
 const (
 	defaultBlocks = 100
 	maxBlocks     = 1000
 )
 
-// tenantBlocksPage lists a tenant's blocks, newest first: limit of them, those
-// before the block whose ID is the parameter before.
+// tenantBlocksPage lists a tenant's blocks, newest first. The parameters limit and before (a block ID)
+// select the page.
 func (o *ops) tenantBlocksPage(ctx context.Context, q url.Values) (*status.View, error) {
 	id, err := tenant.Parse(q.Get("tenant"))
 	if err != nil {
@@ -92,7 +92,7 @@ func (o *ops) tenantBlocksPage(ctx context.Context, q url.Values) (*status.View,
 		Tenant tenant.ID     `json:"tenant"`
 		Total  int           `json:"total"`
 		Blocks []blockStatus `json:"blocks"`
-		Before string        `json:"next_before,omitempty"` // where there are more
+		Before string        `json:"next_before,omitempty"` // set if there is another page
 	}{Tenant: id, Total: len(v.Blocks), Blocks: []blockStatus{}}
 	table := &status.Table{Columns: []string{"Block", "Spans", "Traces", "From", "To", "Size", "Level"}, Empty: "There are none."}
 	for _, e := range entries {

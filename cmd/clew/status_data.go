@@ -10,26 +10,26 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// logStatus is the log as /status/log shows it.
+// logStatus is the state of the WAL, as /status/log shows it.
 type logStatus struct {
 	Dir       string         `json:"dir"`
 	Segments  int            `json:"segments"`
 	Bytes     int64          `json:"bytes"`
-	LiveBytes int64          `json:"live_bytes"` // needed: in no block yet
+	LiveBytes int64          `json:"live_bytes"` // not in a block yet
 	MaxBytes  setting.Bytes  `json:"max_bytes"`
 	MinFree   setting.Bytes  `json:"min_free_bytes"`
-	Refusing  bool           `json:"refusing"` // one of the budgets is used up
+	Refusing  bool           `json:"refusing"` // a disk budget is exhausted
 	Replaying bool           `json:"replaying"`
 	Next      uint64         `json:"next"`   // position of the next record
-	Synced    uint64         `json:"synced"` // all below are on disk
+	Synced    uint64         `json:"synced"` // all earlier positions are fsynced
 	Fsyncs    int            `json:"fsyncs"`
-	FsyncP50  float64        `json:"fsync_p50_seconds"` // of the last 1,024
+	FsyncP50  float64        `json:"fsync_p50_seconds"` // over the last 1,024 fsyncs
 	FsyncP99  float64        `json:"fsync_p99_seconds"`
-	Kept      []keptStatus   `json:"kept"` // for other ingesters
+	Kept      []keptStatus   `json:"kept"` // replicas held for other builders
 	Damage    []damageStatus `json:"damage"`
 }
 
-// keptStatus is what the log has of portions of which another ingester builds the blocks.
+// keptStatus summarizes the portions that the WAL holds for another builder.
 type keptStatus struct {
 	Builder     string `json:"builder"`
 	Incarnation string `json:"incarnation"`
@@ -106,7 +106,7 @@ func (o *ops) livePage(*http.Request) (*status.View, error) {
 		Spans    int64         `json:"spans"`
 		Bytes    int64         `json:"bytes"`
 		MaxBytes setting.Bytes `json:"max_bytes"`
-		Waiting  int           `json:"heads_waiting"` // sealed, to become blocks
+		Waiting  int           `json:"heads_waiting"` // sealed heads that are not blocks yet
 		Tenants  []row         `json:"tenants"`
 	}{st.LiveSpans, st.LiveBytes, o.c.Ingester.MaxLiveBytes, st.Waiting, []row{}}
 	table := &status.Table{Columns: []string{"Tenant", "Spans", "Memory", "Open heads", "Sealed heads"}, Empty: "All spans are in blocks."}

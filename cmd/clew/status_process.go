@@ -17,7 +17,7 @@ import (
 func (o *ops) pages(started time.Time) []status.Page {
 	var pages []status.Page
 	for _, p := range []struct {
-		of ring.Roles // any of them has it
+		of ring.Roles // shown if the process has any of these roles
 		status.Page
 	}{
 		{everything, status.Page{Name: "config", Title: "Configuration", About: "The values in force and where they come from. Secrets are hidden.", Load: o.configPage}},
@@ -86,7 +86,7 @@ func (o *ops) indexPage(started time.Time, pages []status.Page) (*status.View, e
 	also := &status.Table{Columns: []string{"Method", "Path", "Does"}}
 	for _, e := range o.endpoints() {
 		path := status.Code(e.path)
-		if e.method == http.MethodGet && !strings.HasPrefix(e.path, "/api/") { // those want a tenant
+		if e.method == http.MethodGet && !strings.HasPrefix(e.path, "/api/") { // the API routes need a tenant header
 			path = status.Link(e.path, strings.TrimPrefix(e.path, "/"))
 		}
 		also.Rows = append(also.Rows, []status.Cell{status.Code(e.method), path, status.Text(e.about)})
@@ -102,7 +102,7 @@ func (o *ops) indexPage(started time.Time, pages []status.Page) (*status.View, e
 	}, nil
 }
 
-// damage sums up what is wrong with data, in words.
+// damage summarizes whether the WAL is damaged.
 func damage(ranges int) status.Cell {
 	if ranges == 0 {
 		return status.Text("none")
@@ -110,7 +110,7 @@ func damage(ranges int) status.Cell {
 	return status.Text("in the log").BadIf(true)
 }
 
-// absolute is a path that says where it is, if that can be found out.
+// absolute returns the absolute form of path, or path itself on an error.
 func absolute(path string) string {
 	if abs, err := filepath.Abs(path); err == nil {
 		return abs

@@ -21,7 +21,7 @@ func (o *ops) queriesPage(*http.Request) (*status.View, error) {
 	return &status.View{Data: list, Sections: []status.Section{{Table: table}}}, nil
 }
 
-// cancelQuery ends the query whose ID the parameter id has.
+// cancelQuery cancels the query named by the parameter id.
 func (o *ops) cancelQuery(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, 1<<10)
 	id, err := strconv.ParseUint(r.FormValue("id"), 10, 64)

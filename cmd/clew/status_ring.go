@@ -11,8 +11,7 @@ import (
 	"github.com/clewtrace/clew/ingester/upgrade"
 )
 
-// ringStatus is the ring as /status/ring shows it; without one it has enabled
-// alone.
+// ringStatus is the ring as /status/ring shows it. Without a ring, only Enabled is present.
 type ringStatus struct {
 	Enabled bool `json:"enabled"`
 	*ring.Status

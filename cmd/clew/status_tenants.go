@@ -26,15 +26,15 @@ type tenantStatus struct {
 	Blocks      int       `json:"blocks"`
 	BlockSpans  uint64    `json:"block_spans"`
 	BlocksBytes uint64    `json:"block_bytes"`
-	OldestSpan  time.Time `json:"oldest_span,omitzero"` // in blocks, without those out of window
-	// Since the process started, and by this process alone:
+	OldestSpan  time.Time `json:"oldest_span,omitzero"` // in blocks, excluding out-of-window traces
+	// These counters cover only this process, since it started.
 	ReceivedSpans int64            `json:"received_spans"`
 	ReceivedBytes int64            `json:"received_bytes"`
 	Refused       map[string]int64 `json:"refused"` // requests, spans and queries, by metric and reason
-	Limits        json.RawMessage  `json:"limits"`  // those in force
+	Limits        json.RawMessage  `json:"limits"`  // the limits in effect
 }
 
-// counted are the metrics that say what was refused, with what they count.
+// counted maps the metrics that count refusals to their units.
 var counted = map[string]string{
 	"clew_distributor_requests_refused_total": "pushes",
 	"clew_distributor_spans_rejected_total":   "spans",
@@ -42,7 +42,7 @@ var counted = map[string]string{
 	"clew_querier_queries_limited_total":      "queries",
 }
 
-// count adds to tenants what the process has counted of them.
+// count copies the per-tenant counters of this process into the status of each tenant.
 func (o *ops) count(of func(tenant.ID) *tenantStatus) error {
 	families, err := o.reg.Gather()
 	if err != nil {
@@ -105,7 +105,7 @@ func (o *ops) tenantsPage(*http.Request) (*status.View, error) {
 		data = append(data, t)
 	}
 	slices.SortFunc(data, func(a, b *tenantStatus) int { return cmp.Compare(a.Tenant, b.Tenant) })
-	var reads errgroup.Group // the store may have to be asked for each
+	var reads errgroup.Group // each tenant may need a read from the store
 	reads.SetLimit(16)
 	for _, t := range data {
 		reads.Go(func() error { o.limits.Of(t.Tenant); return nil })
@@ -130,7 +130,7 @@ func (o *ops) tenantsPage(*http.Request) (*status.View, error) {
 	}}, nil
 }
 
-// limitsText has the limits that there are, in words.
+// limitsText lists the limits that are set.
 func limitsText(l *limits.Limits) string {
 	var parts []string
 	for _, f := range setting.Fields(l) {

@@ -10,19 +10,19 @@ import (
 )
 
 const (
-	// leaveTimeout is how long the others may take to hear that this process leaves.
+	// leaveTimeout limits the wait for other members to learn that this process is leaving.
 	leaveTimeout = time.Second
-	// handOverTime is how long an ingester goes on answering queries after it has said that it
-	// leaves. Others read meanwhile what queries will miss.
+	// handOverTime is how long an ingester keeps serving queries after it announces that it is leaving. In
+	// that time other ingesters load the spans that queries would otherwise miss.
 	handOverTime = 2 * time.Second
-	// requestGrace is how long requests that are under way may take.
+	// requestGrace is how long running requests may take to finish.
 	requestGrace = 5 * time.Second
-	// queryGrace is how long queries may go on that read what an ingester has: part of it.
+	// queryGrace is the part of requestGrace during which queries may keep reading from the ingester.
 	queryGrace = 4 * time.Second
 )
 
-// stop ends the work of the process, in an order in which others are not refused: they hear
-// that it leaves, then have time to go elsewhere, and only then its ports are closed.
+// stop shuts the process down without failing requests. It announces its departure, gives clients time to
+// move to other processes, and only then closes its ports.
 func (p *process) stop() {
 	p.stopping.Store(true)
 	began := time.Now()
@@ -52,10 +52,11 @@ func (p *process) leaveRing() {
 	}
 }
 
-// clientsSendTo are the roles whose ports are for clients.
+// clientsSendTo are the roles that serve clients.
 const clientsSendTo = ring.Distributor | ring.Frontend | ring.Gateway
 
-// shutdownDelay is how long clients may take to go to another process, 0 if there is none.
+// shutdownDelay returns how long clients get to move to another process, or 0 if no other process can take
+// them.
 func (p *process) shutdownDelay() time.Duration {
 	if r := p.roles & clientsSendTo; r == 0 || p.cluster == nil && r != ring.Gateway || p.cluster != nil && len(p.cluster.ring.View().With(r)) == 0 {
 		return 0
@@ -63,8 +64,8 @@ func (p *process) shutdownDelay() time.Duration {
 	return p.c.ShutdownDelay
 }
 
-// closeConnectionsAtEnd has connections end with an answer once the process stops. Clients that keep
-// one for their next request would send that to a closed port.
+// closeConnectionsAtEnd closes each connection after its response once shutdown has begun. Otherwise
+// clients would reuse the connection and send their next request to a closed port.
 func (p *process) closeConnectionsAtEnd(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if p.stopping.Load() {

@@ -10,19 +10,19 @@ import (
 )
 
 const (
-	// everything is what a process does whose target is all.
+	// everything is the set of roles of the target all.
 	everything = ring.Distributor | ring.Ingester | ring.Frontend | ring.Querier | ring.Compactor | ring.Gateway
-	// blockRoles are the roles that have to do with blocks.
+	// blockRoles are the roles that read or write blocks.
 	blockRoles = ring.Ingester | ring.Querier | ring.Compactor
 )
 
-// roles are what the target makes the process do.
+// roles returns the roles that the target selects.
 func (c *config) roles() ring.Roles {
 	r, _ := parseTarget(c.Target)
 	return r
 }
 
-// parseTarget reads names with commas between them.
+// parseTarget parses a comma-separated list of component names.
 func parseTarget(s string) (ring.Roles, error) {
 	var all ring.Roles
 	for name := range strings.SplitSeq(s, ",") {
@@ -38,7 +38,7 @@ func parseTarget(s string) (ring.Roles, error) {
 	return all, nil
 }
 
-// checkTarget reports what is missing for the target, by key.
+// checkTarget reports the settings that the target requires and that are missing.
 func (c *config) checkTarget() (errs []error) {
 	roles, err := parseTarget(c.Target)
 	if err != nil {

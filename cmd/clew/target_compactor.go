@@ -13,13 +13,13 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// buildCompactor merges blocks, and deletes old ones. What a crash has left in a local
-// store is what is older than the compactor: it is made before anything is written.
+// buildCompactor builds the compactor. In a local store it treats objects that are older than itself as
+// leftovers of a crash, so it must be built before anything writes to the store.
 func (p *process) buildCompactor(context.Context) error {
 	var falls func(string) bool
 	informed := p.allPeersNotify(ring.BlocksChanged)
 	if informed == nil {
-		informed = func() bool { return true } // nobody else changes anything
+		informed = func() bool { return true } // no other process changes the store
 	}
 	if p.c.Ring.Enabled {
 		name, err := p.c.Ring.MemberName()

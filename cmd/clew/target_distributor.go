@@ -10,7 +10,7 @@ import (
 	"github.com/clewtrace/clew/distributor/replicate"
 )
 
-// buildDistributor takes spans, over gRPC and HTTP, and hands them to ingesters.
+// buildDistributor builds the distributor and opens its receivers.
 func (p *process) buildDistributor(context.Context) error {
 	var to replicate.Ingesters
 	var distributors func() int

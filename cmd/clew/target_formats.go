@@ -15,12 +15,10 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// rereadFiles is how often the files of sampling strategies and of targets for copies are
-// looked at.
+// rereadFiles is how often the sampling and forwarding files are checked for changes.
 const rereadFiles = 10 * time.Second
 
-// forwardAtEnd is how long copies that wait for other backends may take when the process
-// ends.
+// forwardAtEnd is how long shutdown waits for queued spans to be forwarded.
 const forwardAtEnd = 2 * time.Second
 
 // openFormats opens the ports of a distributor for clients that do not speak OTLP.
@@ -50,7 +48,7 @@ func (p *process) openFormats() error {
 		{"Jaeger spans, UDP compact", "ports.jaeger_compact", ports.JaegerCompact, p.packets(p.distributor.NewJaegerCompactUDP)},
 		{"Jaeger spans, UDP binary", "ports.jaeger_binary", ports.JaegerBinary, p.packets(p.distributor.NewJaegerBinaryUDP)},
 		{"Zipkin spans", "ports.zipkin", ports.Zipkin, func(name, key string, port int) error {
-			if p.answersZipkin() { // the frontend opens it, for both
+			if p.answersZipkin() { // the frontend opens the port for spans and queries
 				p.zipkinSpans = p.distributor.NewZipkinHandler()
 				return nil
 			}
@@ -73,8 +71,8 @@ func (p *process) openFormats() error {
 	return nil
 }
 
-// packets opens a port for packets if it is known whose spans are in them. Where other
-// machines need TLS there is none: packets have no TLS.
+// packets returns a function that opens a UDP receiver. The port stays closed if no tenant is configured
+// for UDP, or if TLS is required, which UDP cannot provide.
 func (p *process) packets(of func(*net.UDPConn, tenant.ID) *distributor.UDPReceiver) func(name, key string, port int) error {
 	to := tenant.Single
 	if p.c.Multitenancy {
@@ -88,7 +86,7 @@ func (p *process) packets(of func(*net.UDPConn, tenant.ID) *distributor.UDPRecei
 	}
 }
 
-// buildForwarder returns what sends copies of spans to other backends.
+// buildForwarder builds the forwarder, which sends copies of spans to other backends.
 func (p *process) buildForwarder() (*forward.Forwarder, error) {
 	c := &p.c.Distributor
 	var targets []forward.Target

@@ -18,7 +18,7 @@ import (
 	"github.com/clewtrace/clew/frontend/zipkinapi"
 )
 
-// fullQuerier returns the querier of this process, or all of the cluster's.
+// fullQuerier returns the local querier or, in a cluster, a dispatcher to all queriers.
 func (p *process) fullQuerier() frontend.FullQuerier {
 	if p.cluster == nil {
 		return p.querier
@@ -28,7 +28,7 @@ func (p *process) fullQuerier() frontend.FullQuerier {
 	return dispatch.New(p.c.Frontend.Queriers, pool.Workers, dispatch.Options{Metrics: p.c.Querier.MetricsOptions(), MaxMemoryBytes: p.c.Querier.MaxMemoryBytes, Logger: p.component("frontend"), Registerer: p.reg})
 }
 
-// buildFrontend answers queries: those of the UI, and of the APIs of Jaeger, Zipkin, Tempo and Prometheus.
+// buildFrontend builds the UI and the Jaeger, Zipkin, Tempo and Prometheus APIs, and opens their ports.
 func (p *process) buildFrontend(context.Context) error {
 	p.queries = frontend.NewQueries(p.limits)
 	build := readBuildInfo()
@@ -70,12 +70,12 @@ func (p *process) buildFrontend(context.Context) error {
 	return p.openGRPC("Tempo API, streaming gRPC", "ports.tempo_grpc", p.c.Ports.TempoGRPC, tempo.NewGRPCServer(traceStreams(p.tracing, "tempo_grpc")))
 }
 
-// prometheusAPI answers PromQL.
+// prometheusAPI returns the handler of the Prometheus API.
 func (p *process) prometheusAPI(q frontend.FullQuerier, o frontend.Options) http.Handler {
 	return promapi.New(p.c.Frontend, q, o, promapi.Options{Extra: p.ruler.Series(q), Routes: p.rulerRoutes()})
 }
 
-// mountAPI has the paths below prefix answered by api on the port of another one, and below the base of that too.
+// mountAPI routes paths under prefix, or under base plus prefix, to api. All other paths go to other.
 func mountAPI(other http.Handler, prefix string, api http.Handler, base string) http.Handler {
 	base = strings.TrimRight(path.Clean("/"+base), "/")
 	api = frontend.StripBasePath(base, api)
@@ -92,8 +92,8 @@ func mountAPI(other http.Handler, prefix string, api http.Handler, base string) 
 	})
 }
 
-// besideUI has the other APIs of its port answered that a gateway passes on: Jaeger's over
-// gRPC, and Zipkin's below /zipkin/.
+// besideUI adds two APIs to the UI's port, so that a gateway can proxy them: Jaeger's gRPC API, and
+// Zipkin's API under /zipkin/.
 func besideUI(app, streams, zipkin http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
@@ -107,12 +107,12 @@ func besideUI(app, streams, zipkin http.Handler) http.Handler {
 	})
 }
 
-// answersZipkin reports whether the port of Zipkin's spans has its query API too.
+// answersZipkin reports whether the Zipkin port serves the query API.
 func (p *process) answersZipkin() bool {
 	return p.hasRole(ring.Frontend) && p.c.Frontend.ZipkinQueries && p.c.Ports.Zipkin >= 0
 }
 
-// openZipkin opens the port for queries and, if this process takes spans, for those.
+// openZipkin opens the Zipkin port for queries and, if this process has a distributor, for spans.
 func (p *process) openZipkin(queries http.Handler) error {
 	name, h := "Zipkin query API", queries
 	if spans := p.zipkinSpans; spans != nil {
@@ -128,7 +128,7 @@ func (p *process) openZipkin(queries http.Handler) error {
 	return p.openHTTP(name, "ports.zipkin", p.c.Ports.Zipkin, p.forPages(h))
 }
 
-// forPages lets pages of other origins use the port of Zipkin's clients, as Zipkin does.
+// forPages adds CORS to the Zipkin port, as Zipkin does.
 func (p *process) forPages(h http.Handler) http.Handler {
 	origins := p.c.Frontend.ZipkinCORSAllowedOrigins
 	if len(origins) == 0 {

@@ -18,7 +18,7 @@ import (
 	"github.com/clewtrace/clew/gateway/relay"
 )
 
-// checkGateway reports what a gateway lacks, by key.
+// checkGateway reports invalid or missing gateway settings.
 func (c *config) checkGateway(roles ring.Roles) (errs []error) {
 	g := &c.Gateway
 	for _, v := range g.Check() {
@@ -42,8 +42,8 @@ func (c *config) checkGateway(roles ring.Roles) (errs []error) {
 // gatewayHost is the address on which the gateway's ports are open.
 func (c *config) gatewayHost() string { return cmp.Or(c.Gateway.ListenHost, c.ListenHost) }
 
-// buildGateway lets in who may. What it lets through is answered in this process, or by
-// the components that the configuration names.
+// buildGateway builds the gateway. It passes authorized requests to the components of this process, or
+// else to the configured upstreams.
 func (p *process) buildGateway(context.Context) error {
 	c := &p.c.Gateway
 	if !c.Enabled() {
@@ -81,8 +81,8 @@ func (p *process) buildGateway(context.Context) error {
 	return p.openHTTP("Gateway: /metrics, /status", "ports.gateway_internal", p.c.Ports.GatewayInternal, inside)
 }
 
-// openGatewayGRPC opens the port for spans over gRPC. A distributor of this process reads
-// them itself; else they pass as they are.
+// openGatewayGRPC opens the gateway's OTLP/gRPC port. If this process has a distributor, that serves the
+// port directly. Otherwise requests are relayed unchanged.
 func (p *process) openGatewayGRPC(host string, secure *tls.Config, g *gateway.Gateway) error {
 	const name, key = "Gateway, OTLP gRPC", "ports.gateway_grpc"
 	l, err := listen(host, p.c.Ports.GatewayGRPC, name, key)
@@ -103,7 +103,7 @@ func (p *process) openGatewayGRPC(host string, secure *tls.Config, g *gateway.Ga
 	return nil
 }
 
-// newRelayListener passes spans over gRPC on to the distributors.
+// newRelayListener relays OTLP/gRPC requests to the distributors.
 func (p *process) newRelayListener(l net.Listener, name, key string, g *gateway.Gateway, secure *tls.Config) *listener {
 	log := p.component("gateway")
 	s := relay.New(relay.Options{

@@ -8,7 +8,7 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// buildIngester makes spans durable, and blocks of them.
+// buildIngester opens the ingester and its WAL.
 func (p *process) buildIngester(context.Context) error {
 	name, err := p.c.ingesterName()
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/clewtrace/clew/storage/memory"
 )
 
-// buildQuerier finds spans: in blocks, and with ingesters.
+// buildQuerier builds the querier, which reads blocks and the live spans of ingesters.
 func (p *process) buildQuerier(context.Context) error {
 	var from *recent.Ingesters
 	if c := p.cluster; c != nil {
@@ -25,8 +25,8 @@ func (p *process) buildQuerier(context.Context) error {
 	return nil
 }
 
-// queryMemory returns the one budget for all that queries hold: in the querier, in answers, in PromQL for
-// clients and rules, and in the ingester for other processes. It is called while the parts are built.
+// queryMemory returns the memory budget that all queries share. It covers the querier, responses, PromQL
+// for clients and rules, and the ingester's work for other processes. It is called during startup.
 func (p *process) queryMemory() *memory.Budget {
 	if p.held == nil {
 		newBudget := memory.New
@@ -38,7 +38,7 @@ func (p *process) queryMemory() *memory.Budget {
 	return p.held
 }
 
-// unusedMemory is what may be live and is not, at the moment.
+// unusedMemory returns the part of the budget for live spans that is currently unused.
 func (p *process) unusedMemory() int64 {
 	if p.ingester == nil {
 		return 0

@@ -30,7 +30,7 @@ func (p *process) buildRuler(context.Context) (err error) {
 	return p.runDuty("ruler.path", func(ctx context.Context) { p.ruler.Run(ctx, p.duties.Runner) })
 }
 
-// rulerRoutes are those of its API, within Prometheus's.
+// rulerRoutes returns the ruler's routes, under the prefix of the Prometheus API.
 func (p *process) rulerRoutes() map[string]http.HandlerFunc {
 	routes := map[string]http.HandlerFunc{}
 	for path, h := range p.ruler.Handlers() {
@@ -39,10 +39,10 @@ func (p *process) rulerRoutes() map[string]http.HandlerFunc {
 	return routes
 }
 
-// hasGateway reports whether the process lets clients log in.
+// hasGateway reports whether this process runs a gateway.
 func (c *config) hasGateway() bool { return c.roles()&ring.Gateway != 0 && c.Gateway.Enabled() }
 
-// rulerConfig returns that of the ruler, with what the rest of the configuration knows.
+// rulerConfig returns the ruler's configuration, with defaults derived from other sections.
 func (c *config) rulerConfig() ruler.Config {
 	cfg := c.Ruler
 	if cfg.ExternalURL == "" {
@@ -50,7 +50,7 @@ func (c *config) rulerConfig() ruler.Config {
 	}
 	if len(cfg.TenantNames) == 0 && c.hasGateway() {
 		cfg.TenantNames = map[string]string{}
-		doc, _ := os.ReadFile(c.Gateway.TenantsFile) // the gateway says what is wrong with it
+		doc, _ := os.ReadFile(c.Gateway.TenantsFile) // the gateway reports errors in this file
 		if file, err := tenantsfile.Parse(doc); err == nil {
 			for _, t := range file.Tenants {
 				cfg.TenantNames[string(t.ID)] = t.Name
@@ -60,7 +60,7 @@ func (c *config) rulerConfig() ruler.Config {
 	return cfg
 }
 
-// ownUI returns where people most likely reach the UI, as ruler.external_url has it.
+// ownUI returns the most likely URL of the UI, as the default of ruler.external_url.
 func (c *config) ownUI() string {
 	scheme, host, port, base := "http://", c.ListenHost, c.Ports.Jaeger, path.Clean(c.UI.BasePath)
 	if c.hasGateway() {
@@ -74,12 +74,12 @@ func (c *config) ownUI() string {
 	return scheme + net.JoinHostPort(host, strconv.Itoa(port)) + base
 }
 
-// checkRuleFiles reads them, and returns lines about them for --verify-config.
+// checkRuleFiles validates the rule files and returns a summary for --verify-config.
 func (c *config) checkRuleFiles() (report []string, err error) {
 	if c.roles()&ring.Frontend == 0 {
 		return nil, nil
 	}
 	cfg := c.rulerConfig()
-	l, _ := limits.New(c.Limits, limits.Options{}) // validateFiles reports what is wrong with them
+	l, _ := limits.New(c.Limits, limits.Options{}) // validateFiles reports errors in the limits
 	return cfg.CheckFiles(ruler.Options{Multitenancy: c.Multitenancy, Limits: l, PromQL: c.Frontend.PromQL, MaxMetricsRange: c.Querier.MaxMetricsRange})
 }

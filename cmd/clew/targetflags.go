@@ -37,7 +37,7 @@ func (o *targetFlags) register(f *pflag.FlagSet) {
 	f.Var(setting.Duration{To: &o.target.RetryFor}, "retry-for", "how long to try again what is refused")
 }
 
-// complete checks the flags, and puts them into the target.
+// complete validates the flags and copies them into the target.
 func (o *targetFlags) complete() error {
 	o.target.Headers = make(map[string]string)
 	for _, h := range o.headers {

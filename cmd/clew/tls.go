@@ -11,25 +11,27 @@ import (
 	"github.com/clewtrace/clew/storage/certs"
 )
 
-// tlsConfig is about TLS between the components.
+// tlsConfig configures mutual TLS between the components.
 type tlsConfig struct {
-	// CertFile has this process's certificate with its chain, in PEM, good for a server and
-	// a client. With it, nothing that other machines can reach speaks without TLS, and who
-	// has no certificate of ca_file is let in nowhere but at the gateway, /ready and
-	// /metrics. The files are read again when they change.
+	// CertFile is this process's certificate chain in PEM. It must be valid for both servers and clients.
+	// When it is set, every port that other machines can reach uses TLS, and a client without a
+	// certificate signed by ca_file can use only the gateway, /ready and /metrics. The files are reloaded
+	// when they change.
 	CertFile string `yaml:"cert_file" path:"file"`
-	// KeyFile has its key.
+	// KeyFile is the private key of cert_file.
 	KeyFile string `yaml:"key_file" path:"file"`
-	// CAFile has the authorities whose certificates the components have, and nobody else.
+	// CAFile contains the certificate authorities that sign the components' certificates. They must not
+	// sign certificates for anyone else.
 	CAFile string `yaml:"ca_file" path:"file"`
-	// ServerName is a DNS name that all components have in their certificates. Empty: any
-	// certificate of ca_file will do.
+	// ServerName is a DNS name that every component's certificate must contain. Empty: any certificate
+	// signed by ca_file is accepted.
 	ServerName string `yaml:"server_name"`
 }
 
 func (c *tlsConfig) enabled() bool { return c.CertFile != "" }
 
-// checkTLS reports what would speak without TLS although there is some, by key.
+// checkTLS reports incomplete TLS settings, and connections that would stay unencrypted although TLS is
+// enabled.
 func (c *config) checkTLS(roles ring.Roles) (errs []error) {
 	t := &c.TLS
 	if (t.CertFile == "") != (t.KeyFile == "") || (t.CertFile == "") != (t.CAFile == "") {
@@ -47,7 +49,7 @@ func (c *config) checkTLS(roles ring.Roles) (errs []error) {
 	return errs
 }
 
-// loopback reports whether a host is this machine, as seen by itself alone.
+// loopback reports whether host is localhost or a loopback address.
 func loopback(host string) bool {
 	ip := net.ParseIP(host)
 	return host == "localhost" || ip != nil && ip.IsLoopback()
@@ -66,7 +68,8 @@ func (p *process) openCerts() (err error) {
 	return nil
 }
 
-// secure returns the TLS of ports for other components, nil if they need none.
+// secure returns the TLS configuration for the ports that other components use, or nil if they need no
+// TLS.
 func (p *process) secure(auth tls.ClientAuthType) *tls.Config {
 	if p.certs == nil || loopback(p.c.ListenHost) {
 		return nil
@@ -74,7 +77,7 @@ func (p *process) secure(auth tls.ClientAuthType) *tls.Config {
 	return p.certs.Server(tls.VersionTLS12, auth)
 }
 
-// clientTLS is how this process speaks to such ports; nil: without TLS.
+// clientTLS returns the TLS configuration for connections to other components, or nil without TLS.
 func (p *process) clientTLS() *tls.Config {
 	if p.certs == nil {
 		return nil
@@ -82,8 +85,8 @@ func (p *process) clientTLS() *tls.Config {
 	return p.certs.Client(p.c.TLS.ServerName)
 }
 
-// forMembers lets in who has shown a certificate, and anybody to what tells nothing of
-// spans: probes and Prometheus have none.
+// forMembers requires a verified client certificate, except for /ready and /metrics. Probes and Prometheus
+// have no certificate, and these two routes expose no span data.
 func forMembers(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.TLS != nil && len(r.TLS.VerifiedChains) == 0 && r.URL.Path != "/ready" && r.URL.Path != "/metrics" {

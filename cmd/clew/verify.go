@@ -126,7 +126,7 @@ func (o *verifyFlags) run(ctx context.Context, stdout, stderr io.Writer) error {
 	return err
 }
 
-// goOn verifies until ctx ends, with metrics on a port.
+// goOn verifies repeatedly until ctx ends, and serves metrics on --listen.
 func (o *verifyFlags) goOn(ctx context.Context, v *verify.Verifier, log *slog.Logger) error {
 	reg := prometheus.NewRegistry()
 	m := verify.NewMetrics(reg)

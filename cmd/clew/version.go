@@ -13,15 +13,15 @@ import (
 // version is set by release builds with -ldflags "-X main.version=…".
 var version = "0.1.0-dev"
 
-// A program that go install has made from a module knows its version by that.
+// A binary built by go install takes its version from the module.
 func init() {
 	if info, ok := debug.ReadBuildInfo(); ok {
 		version = versionOf(version, info)
 	}
 }
 
-// versionOf is the version of a program whose source says that it is of one. Where a module was
-// downloaded, its version counts, if no release build has set another one.
+// versionOf returns the version of the downloaded module if source is a development version. Otherwise it
+// returns source.
 func versionOf(source string, info *debug.BuildInfo) string {
 	if strings.HasSuffix(source, "-dev") && info.Main.Sum != "" && info.Main.Version != "" {
 		return strings.TrimPrefix(info.Main.Version, "v")
@@ -29,13 +29,12 @@ func versionOf(source string, info *debug.BuildInfo) string {
 	return source
 }
 
-// buildInfo says what the program was made from. What the build did not record
-// is empty.
+// buildInfo describes the build. Fields that the build did not record are empty.
 type buildInfo struct {
 	Version   string `json:"version"`
 	Revision  string `json:"revision"`
-	Time      string `json:"revision_time"` // of the revision, as in RFC 3339
-	Modified  bool   `json:"modified"`      // there were changes that no revision has
+	Time      string `json:"revision_time"` // the commit time, in RFC 3339 format
+	Modified  bool   `json:"modified"`      // the working tree had uncommitted changes
 	GoVersion string `json:"go_version"`
 	Platform  string `json:"platform"`
 }
@@ -62,7 +61,7 @@ func (b *buildInfo) addVCS(settings []debug.BuildSetting) {
 	}
 }
 
-// String is one line for a person.
+// String returns a one-line summary.
 func (b buildInfo) String() string {
 	s := fmt.Sprintf("clew %s (%s, %s", b.Version, b.GoVersion, b.Platform)
 	if b.Revision != "" {

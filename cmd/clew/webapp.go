@@ -8,8 +8,8 @@ import (
 	"github.com/clewtrace/clew/frontend/ui"
 )
 
-// newWebApp returns what the Jaeger port serves: the API at /api/, and Clew's
-// web app or the stock Jaeger UI that the configuration names.
+// newWebApp returns the handler of the Jaeger port. It serves the API under /api/, and either Clew's UI or
+// the configured stock Jaeger UI.
 func newWebApp(c *config, api http.Handler, version string, log *slog.Logger) (http.Handler, error) {
 	if c.UI.Path == "" {
 		return ui.Handler(ui.Options{API: api, BasePath: c.UI.BasePath, Version: version}), nil
