@@ -92,7 +92,7 @@ func (f *Frontend) status(ctx context.Context, what string, err error) (code int
 		f.opts.Logger.Error("query failed", "request", what, "err", err)
 	}
 	if redact.FromContext(ctx) != nil { // the message may contain names that this user must not see
-		msg = "something could not be read: try again, or ask whoever runs Clew"
+		msg = "something could not be read: try again, or ask the operator of Clew"
 	}
 	return code, msg
 }

@@ -43,7 +43,7 @@ func (f *Frontend) SearchFiltered(ctx context.Context, q Querier, ql TraceQL, id
 			c = MergeCompleteness(&c, &found.Completeness.Completeness)
 		}
 		for now := range slices.Chunk(found.Traces, filterBatch) {
-			second, err := eachWhole(ctx, q, id, now, func(t *trace.Trace, s *storage.Summary) error {
+			second, err := forEachWholeTrace(ctx, q, id, now, func(t *trace.Trace, s *storage.Summary) error {
 				if wanted == 0 || !fits(t, storage.TimeRange{Start: req.Start, End: req.End}) {
 					return nil
 				}
@@ -62,9 +62,9 @@ func (f *Frontend) SearchFiltered(ctx context.Context, q Querier, ql TraceQL, id
 	}
 }
 
-// eachWhole fetches the listed traces and calls yield for those that still exist. Their memory is charged
+// forEachWholeTrace fetches the listed traces and calls yield for those that still exist. Their memory is charged
 // until it returns.
-func eachWhole(ctx context.Context, q Querier, id tenant.ID, list []traceql.TraceMatch, yield func(*trace.Trace, *storage.Summary) error) (storage.Completeness, error) {
+func forEachWholeTrace(ctx context.Context, q Querier, id tenant.ID, list []traceql.TraceMatch, yield func(*trace.Trace, *storage.Summary) error) (storage.Completeness, error) {
 	ctx, done := memory.Step(ctx)
 	defer done()
 	ids, within := IDsAndRange(list)

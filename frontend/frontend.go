@@ -146,7 +146,7 @@ func (f *Frontend) Wrap(api string, h http.Handler) http.Handler {
 		ctx, q, end := f.beginRequest(r.Context(), api)
 		q.text = queryText(r.URL.Path, r.URL.RawQuery)
 		q.setHeader = w.Header().Set
-		rec := &recorder{ResponseWriter: w, patience: f.cfg.sendTimeout()}
+		rec := &recorder{ResponseWriter: w, timeout: f.cfg.sendTimeout()}
 		defer func() {
 			p := recover()
 			if p == nil {

@@ -77,7 +77,7 @@ func (f *Frontend) Graph(ctx context.Context, q Counter, id tenant.ID, r GraphRe
 	}
 	r.End = min(r.End, 1<<63-1)
 	if r.Links != DirectLinks {
-		g, err = graphOfMinutes(ctx, q, id, r)
+		g, err = graphOfRollups(ctx, q, id, r)
 	}
 	switch {
 	case r.Links == DirectLinks, errors.Is(err, minutes.ErrOldQuerier): // during an upgrade, queriers may have no rollups
@@ -91,14 +91,14 @@ func (f *Frontend) Graph(ctx context.Context, q Counter, id tenant.ID, r GraphRe
 	if err != nil {
 		return nil, err
 	}
-	nameApart(g.Edges)
+	disambiguateNames(g.Edges)
 	if r.Service != "" {
 		g.Edges = neighbourhood(g.Edges, r.Service, r.Depth)
 	}
 	return g, nil
 }
 
-func graphOfMinutes(ctx context.Context, q minutes.Source, id tenant.ID, r GraphRequest) (*Graph, error) {
+func graphOfRollups(ctx context.Context, q minutes.Source, id tenant.ID, r GraphRequest) (*Graph, error) {
 	now := time.Now()
 	from, last := minutes.OfNanos(r.start()), minutes.OfNanos(OpenEnd(r.End, now))
 	a, err := q.Minutes(ctx, id, &minutes.Request{Subject: minutes.Edges, From: from, To: last + 1, Step: uint32(last + 1 - from), By: minutes.ByAll, Durations: r.Durations})
@@ -115,10 +115,10 @@ func graphOfMinutes(ctx context.Context, q minutes.Source, id tenant.ID, r Graph
 	return g, nil
 }
 
-// nameApart appends the kind to the name of a database, cache, queue or user that has the same name as a
+// disambiguateNames appends the kind to the name of a database, cache, queue or user that has the same name as a
 // service, because clients identify nodes by name. An external node keeps its name: it is that service,
 // with a missing span.
-func nameApart(edges []Edge) {
+func disambiguateNames(edges []Edge) {
 	services := map[string]bool{}
 	for _, pass := range []func(*minutes.Node){
 		func(n *minutes.Node) { services[n.Name] = services[n.Name] || n.Kind == minutes.Service },

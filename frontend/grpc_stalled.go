@@ -12,9 +12,9 @@ import (
 // endStalled ends calls whose client does not read a message in time, because they would hold their memory
 // forever. A server can interrupt SendMsg only by returning from the call, so the handler runs in its own
 // goroutine.
-func endStalled(patience time.Duration) grpc.StreamServerInterceptor {
+func endStalled(timeout time.Duration) grpc.StreamServerInterceptor {
 	return func(srv any, s grpc.ServerStream, _ *grpc.StreamServerInfo, next grpc.StreamHandler) error {
-		watched := &watchedStream{ServerStream: s, patience: patience, stalled: time.NewTimer(patience)}
+		watched := &watchedStream{ServerStream: s, timeout: timeout, stalled: time.NewTimer(timeout)}
 		watched.stalled.Stop()
 		done := make(chan error, 1)
 		go func() { done <- next(srv, watched) }()
@@ -22,7 +22,7 @@ func endStalled(patience time.Duration) grpc.StreamServerInterceptor {
 		case err := <-done:
 			return err
 		case <-watched.stalled.C:
-			return status.Errorf(codes.DeadlineExceeded, "the client has not read the answer for %s", patience)
+			return status.Errorf(codes.DeadlineExceeded, "the client has not read the answer for %s", timeout)
 		}
 	}
 }
@@ -30,12 +30,12 @@ func endStalled(patience time.Duration) grpc.StreamServerInterceptor {
 // watchedStream runs a timer during each send.
 type watchedStream struct {
 	grpc.ServerStream
-	patience time.Duration
-	stalled  *time.Timer
+	timeout time.Duration
+	stalled *time.Timer
 }
 
 func (s *watchedStream) SendMsg(m any) error {
-	s.stalled.Reset(s.patience)
+	s.stalled.Reset(s.timeout)
 	defer s.stalled.Stop()
 	return s.ServerStream.SendMsg(m)
 }
@@ -53,12 +53,12 @@ func OverHTTP(c Config, s *grpc.Server) http.Handler {
 // too.
 type watchedWriter struct {
 	http.ResponseWriter
-	control  *http.ResponseController
-	patience time.Duration
+	control *http.ResponseController
+	timeout time.Duration
 }
 
 func (w *watchedWriter) Write(b []byte) (int, error) {
-	_ = w.control.SetWriteDeadline(time.Now().Add(w.patience))
+	_ = w.control.SetWriteDeadline(time.Now().Add(w.timeout))
 	return w.ResponseWriter.Write(b)
 }
 

@@ -25,7 +25,7 @@ func TestStalledClients(t *testing.T) {
 	}
 
 	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		rec := &recorder{ResponseWriter: w, patience: patience}
+		rec := &recorder{ResponseWriter: w, timeout: patience}
 		for err := error(nil); err == nil; {
 			_, err = rec.Write(piece)
 		}

@@ -135,7 +135,7 @@ func (f *Frontend) waitForSlot(ctx context.Context, id tenant.ID, q *query) *Err
 		return &Error{code, msg}
 	}
 	f.opts.countRefusal(id, reasons.QueryConcurrency, "limits.query.concurrency")
-	return &Error{http.StatusTooManyRequests, fmt.Sprintf("tenant %s has %d queries under way, as many as it may (limits.query.concurrency): try again when some have ended", id, f.opts.Limits.Of(id).Query.Concurrency)}
+	return &Error{http.StatusTooManyRequests, fmt.Sprintf("tenant %s has %d queries running, which is its limit (limits.query.concurrency): try again when some have finished", id, f.opts.Limits.Of(id).Query.Concurrency)}
 }
 
 // LargeTraceHeader marks a response whose trace is larger than limits.ingest.max_trace_bytes.

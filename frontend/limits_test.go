@@ -103,7 +103,7 @@ func TestLimited(t *testing.T) {
 		t.Errorf("%d lines in the log: %s", n, log.String())
 	}
 	want := `
-# HELP clew_frontend_queries_refused_total Queries beyond a limit of their tenant, by reason (range, results, concurrency).
+# HELP clew_frontend_queries_refused_total Queries refused because of a tenant limit, by reason (range, results, concurrency).
 # TYPE clew_frontend_queries_refused_total counter
 clew_frontend_queries_refused_total{reason="range",tenant="single-tenant"} 4
 clew_frontend_queries_refused_total{reason="results",tenant="single-tenant"} 1

@@ -31,12 +31,12 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 			Buckets: []float64{.005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30},
 		}, []string{"api", "route", "status"}),
 		incomplete: f.NewCounterVec(prometheus.CounterOpts{
-			Name: "clew_frontend_incomplete_answers_total", Help: "Answers that say they lack something, by API and reason: replaying (an ingester reads its log after a start), failed (a block or an ingester could not be read).",
+			Name: "clew_frontend_incomplete_answers_total", Help: "Query results that were marked incomplete, by API and reason: replaying (an ingester is replaying its WAL), failed (a block or an ingester could not be read).",
 		}, []string{"api", "reason"}),
-		inflight: f.NewGauge(prometheus.GaugeOpts{Name: "clew_frontend_in_flight_requests", Help: "Query requests being answered."}),
-		panics:   f.NewCounter(prometheus.CounterOpts{Name: "clew_frontend_panics_total", Help: "Query requests that met a bug and were answered with status 500."}),
+		inflight: f.NewGauge(prometheus.GaugeOpts{Name: "clew_frontend_in_flight_requests", Help: "Query requests in progress."}),
+		panics:   f.NewCounter(prometheus.CounterOpts{Name: "clew_frontend_panics_total", Help: "Query requests that panicked and failed with status 500."}),
 	}
-	m.refused = f.NewCounterVec(prometheus.CounterOpts{Name: "clew_frontend_queries_refused_total", Help: "Queries beyond a limit of their tenant, by reason (range, results, concurrency)."}, []string{"tenant", "reason"})
+	m.refused = f.NewCounterVec(prometheus.CounterOpts{Name: "clew_frontend_queries_refused_total", Help: "Queries refused because of a tenant limit, by reason (range, results, concurrency)."}, []string{"tenant", "reason"})
 	return m
 }
 

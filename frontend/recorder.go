@@ -9,9 +9,9 @@ import (
 // would otherwise hold its memory forever.
 type recorder struct {
 	http.ResponseWriter
-	status   int
-	patience time.Duration // the time allowed for sendWindow bytes
-	left     int           // the bytes left in the current window
+	status  int
+	timeout time.Duration // the time allowed for sendWindow bytes
+	left    int           // the bytes left in the current window
 }
 
 // sendWindow is how many bytes a client must read within Config.sendTimeout.
@@ -37,7 +37,7 @@ func (r *recorder) Write(b []byte) (written int, err error) {
 	for {
 		if r.left == 0 {
 			r.left = sendWindow
-			_ = http.NewResponseController(r.ResponseWriter).SetWriteDeadline(time.Now().Add(r.patience)) // fails if the writer is not a connection
+			_ = http.NewResponseController(r.ResponseWriter).SetWriteDeadline(time.Now().Add(r.timeout)) // fails if the writer is not a connection
 		}
 		n, err := r.ResponseWriter.Write(b[written:min(len(b), written+r.left)])
 		if written, r.left = written+n, r.left-n; err != nil || written == len(b) {

@@ -81,14 +81,14 @@ func (c *call) parametersV3() (r request, page int, err error) {
 		return r, 0, err
 	}
 	if len(token) > 0 {
-		return r, 0, frontend.BadParam("page_token", "is none of this server, which answers with one page")
+		return r, 0, frontend.BadParam("page_token", "was not issued by this server, which returns only one page")
 	}
 	if num, typ, n := protowire.ConsumeTag(rest); num == 1 && typ == protowire.VarintType {
 		size, _ := protowire.ConsumeVarint(rest[n:])
 		page = int(min(size, uint64(c.cfg.MaxResults)))
 	}
 	if page == 0 || p.SearchDepth != 0 {
-		return r, 0, frontend.BadParam("pagination", "wants a page_size, and no search_depth beside it")
+		return r, 0, frontend.BadParam("pagination", "requires page_size, and cannot be combined with search_depth")
 	}
 	return r, page, nil
 }

@@ -21,9 +21,9 @@ type monitorRequest struct {
 	now             time.Time
 }
 
-// newMonitorRequest parses a request. most limits the time range, or mostMinutes if the step is a whole
+// newMonitorRequest parses a request. most limits the time range, or mostWithRollups if the step is a whole
 // number of minutes; 0 means no limit. A longer range is cut to its newest part.
-func newMonitorRequest(v url.Values, now time.Time, most, mostMinutes time.Duration) (*monitorRequest, error) {
+func newMonitorRequest(v url.Values, now time.Time, most, mostWithRollups time.Duration) (*monitorRequest, error) {
 	// These are Jaeger's defaults.
 	q, back, end := &monitorRequest{quantile: 0.95, step: 5 * time.Second, ratePer: 10 * time.Minute}, time.Hour, time.Duration(now.UnixNano())
 	services := slices.DeleteFunc(slices.Clone(v["service"]), func(s string) bool { return s == "" })
@@ -56,7 +56,7 @@ func newMonitorRequest(v url.Values, now time.Time, most, mostMinutes time.Durat
 	}
 	q.ratePer = max(q.ratePer.Truncate(q.step), q.step)
 	if q.step%time.Minute == 0 {
-		most = mostMinutes
+		most = mostWithRollups
 	}
 	if most > 0 {
 		back = max(0, min(back, most-q.ratePer-2*q.step))

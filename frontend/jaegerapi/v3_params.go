@@ -115,7 +115,7 @@ func v3Request(v url.Values, cfg frontend.Config, now time.Time) (r request, err
 // filterBy sets the filter. As in Jaeger it cannot be combined with other conditions.
 func (r *request) filterBy(param string, f *filter.Filter) error {
 	if q := r.query; q.Service != "" || q.Operation != "" || q.MinDuration != 0 || q.MaxDuration != 0 || len(q.Tags) > 0 {
-		return frontend.BadParam(param, "stands alone: ask for service, operation, duration and attributes in it")
+		return frontend.BadParam(param, "cannot be combined with other conditions: put service, operation, duration and attributes into the filter")
 	}
 	r.filter = f
 	return nil

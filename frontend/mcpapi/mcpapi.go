@@ -156,7 +156,7 @@ func (a *response) serve(h http.Handler, r *http.Request) (err error) {
 		if a.tooLong {
 			err = errTooLong
 		} else if broken {
-			err = errors.New("the answer broke off: see the log of the server")
+			err = errors.New("the response was aborted: see the log of the server")
 		}
 	}()
 	h.ServeHTTP(a, r)

@@ -26,7 +26,7 @@ func TestBroken(t *testing.T) {
 		"breaks off": {func(w http.ResponseWriter, _ *http.Request) {
 			w.Write([]byte("{"))
 			panic(http.ErrAbortHandler)
-		}, "the answer broke off: see the log of the server"},
+		}, "the response was aborted: see the log of the server"},
 		"fails": {func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "why", http.StatusServiceUnavailable) }, "status 503: why\n"},
 	} {
 		t.Run(name, func(t *testing.T) {

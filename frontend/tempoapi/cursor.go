@@ -42,7 +42,7 @@ func decodeCursor[K any](v url.Values, asked uint64, start, end *uint64) (*K, er
 	var c cursor[K]
 	b, err := base64.RawURLEncoding.DecodeString(s)
 	if err != nil || len(b) != binary.Size(c) {
-		return nil, frontend.BadParam("next", "%.100q: want what an answer before had as next", s)
+		return nil, frontend.BadParam("next", "%.100q: want the value of next from the previous response", s)
 	}
 	if _, err := binary.Decode(b, binary.BigEndian, &c); err != nil {
 		return nil, frontend.BadParam("next", "%.100q: %s", s, err)

@@ -32,7 +32,7 @@ func readFilter(v url.Values) (*filter, error) {
 		return nil, err
 	}
 	if q.Pipeline == nil {
-		return nil, frontend.BadParam("q", "is a metrics query: of a trace, spans are selected, as with { status = error }")
+		return nil, frontend.BadParam("q", "is a metrics query: want a query that selects spans, such as { status = error }")
 	}
 	f := &filter{}
 	if f.query, err = engine.New(q.Pipeline, storage.TimeRange{}); err != nil {

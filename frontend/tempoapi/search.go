@@ -137,7 +137,7 @@ func (a *api) metricsRequest(ctx context.Context, who tenant.ID, v url.Values, i
 		return nil, err
 	}
 	if q.Metrics == nil {
-		return nil, frontend.BadParam(name, "is no metrics query: add a function such as | rate(), or ask /api/search")
+		return nil, frontend.BadParam(name, "is not a metrics query: add a function such as | rate(), or ask /api/search")
 	}
 	r := &traceql.MetricsRequest{Query: q, Instant: instant, Partial: true}
 	if r.Start, r.End, err = metricsRangeParams(v, a.now()); err != nil {

@@ -219,7 +219,7 @@ func TestBadParameters(t *testing.T) {
 		"/api/v2/search/tag/a%20b/values":                                "parameter tagName:",
 		"/api/v2/search/tag/status)|select(a/values":                     "parameter tagName:",
 		"/api/metrics/query_range":                                       "parameter q: is required",
-		"/api/metrics/query_range?q={}":                                  "parameter q: is no metrics query",
+		"/api/metrics/query_range?q={}":                                  "parameter q: is not a metrics query",
 		"/api/metrics/query_range?query={":                               "parameter query: column 2:",
 		"/api/metrics/query_range?q={}|rate()&step=0":                    "parameter step:",
 		"/api/metrics/query_range?q={}|rate()&step=1us":                  "parameter step:",

@@ -104,7 +104,7 @@ func (c *compiler) operator(from *call) (predicate, error) {
 		}
 		return search(op == expression.OpPhrase, ref, args[1].List)
 	}
-	return nil, fmt.Errorf("is no operator: want one of %s", words(expression.Operators()))
+	return nil, fmt.Errorf("is not an operator: want one of %s", words(expression.Operators()))
 }
 
 func words[T ~string](list []T) string {
@@ -141,7 +141,7 @@ func (c *compiler) some(args []term) (predicate, error) {
 		return nil, fmt.Errorf("level %.40q: want event or link", level)
 	}
 	if slices.Contains(c.bound, level) {
-		return nil, fmt.Errorf("%s: there is one for this level around it, so nobody could tell which is meant", level)
+		return nil, fmt.Errorf("%s: is nested in another some of the same level, which is ambiguous", level)
 	}
 	c.bound = append(c.bound, level)
 	defer func() { c.bound = c.bound[:len(c.bound)-1] }()

@@ -19,7 +19,7 @@ func FromJSON(text string) (*Filter, error) {
 		return nil, fmt.Errorf("want JSON such as %s: %w", `{"op":"eq","args":[{"attr":{"key":"http.method"}},{"scalar":{"value":"GET"}}]}`, err)
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return nil, errors.New("there is more behind the JSON object")
+		return nil, errors.New("unexpected data after the JSON object")
 	}
 	return compile(&c)
 }

@@ -104,7 +104,7 @@ func (f *Filter) Matches(t *trace.Trace, within storage.TimeRange) bool {
 // maxDepth is how deeply calls may be nested, as in Jaeger.
 const maxDepth = 20
 
-var errTooDeep = fmt.Errorf("its calls lie in each other more than %d deep", maxDepth)
+var errTooDeep = fmt.Errorf("its calls are nested more than %d deep", maxDepth)
 
 var errTerm = errors.New("an argument wants exactly one of attr, field, nested, scalar, list and call")
 

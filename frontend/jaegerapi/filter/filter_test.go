@@ -382,7 +382,7 @@ func TestSupersetFindsAll(t *testing.T) {
 // TestVocabulary has every operator, level and field that Jaeger defines understood.
 func TestVocabulary(t *testing.T) {
 	for _, op := range expression.Operators() {
-		if _, err := FromJSON(write(string(op))); err == nil || strings.Contains(err.Error(), "no operator") {
+		if _, err := FromJSON(write(string(op))); err == nil || strings.Contains(err.Error(), "not an operator") {
 			t.Errorf("%s: %v", op, err)
 		}
 	}
@@ -408,8 +408,8 @@ func TestBadFilters(t *testing.T) {
 	for text, want := range map[string]string{
 		`{`:                          "want JSON such as",
 		`{"op":"eq","argz":[]}`:      "argz",
-		x + x:                        "more behind",
-		`{"op":"matches","args":[]}`: "no operator",
+		x + x:                        "unexpected data",
+		`{"op":"matches","args":[]}`: "not an operator",
 		write("and", x):              "wants 2 args or more",
 		write("not", x, x):           "wants 1 args",
 		write("not", attr("a")):      "wants calls",
@@ -426,22 +426,22 @@ func TestBadFilters(t *testing.T) {
 		write("gt", builtinField("span.kind"), scalar("server")):              "no order",
 		write("gt", attr("a"), scalar("true", "bool")):                        "no order",
 		write("eq", builtinField("span.duration"), builtinField("span.name")): "different types",
-		write("eq", attr("a"), scalar("x", "int")):                            "is no int",
+		write("eq", attr("a"), scalar("x", "int")):                            "is not a valid int",
 		write("eq", attr("a"), scalar("x", "date")):                           "want string, int",
 		write("eq", attr("a"), list("", "x")):                                 "scalars",
 		write("in", attr("a"), scalar("x")):                                   "wants a list",
 		write("in", attr("a"), list("")):                                      "wants a list",
-		write("in", attr("a"), list("int", "x")):                              "is no int",
+		write("in", attr("a"), list("int", "x")):                              "is not a valid int",
 		write("regex", attr("a"), scalar("(")):                                "missing closing",
 		write("regex", attr("a"), scalar("^a")):                               "^ and $",
 		write("regex", attr("a"), scalar(`a\b`)):                              `\b`,
 		write("regex", attr("a"), scalar("a*?")):                              "*?",
 		write("regex", attr("a"), scalar("(?i)a")):                            "(?i)",
 		write("regex", builtinField("span.duration"), scalar("2")):            "not a text",
-		write("some", event, write("not", write("some", event, x))):           "nobody could tell",
+		write("some", event, write("not", write("some", event, x))):           "which is ambiguous",
 		write("some", `{"nested":{"level":"span"}}`, x):                       "want event or link",
 		write("some", attr("a"), x):                                           "wants nested",
-		write("fulltext", builtinField("span.name"), list("", "a")):           "not into fields",
+		write("fulltext", builtinField("span.name"), list("", "a")):           "not to fields",
 		write("phrase", attr("a"), list("", "two words")):                     "want one word",
 		deep: "more than 20 deep",
 	} {

@@ -61,7 +61,7 @@ func pattern(ref reference, s *scalarTerm) (predicate, error) {
 func portable(re *syntax.Regexp) error {
 	switch re.Op {
 	case syntax.OpBeginLine, syntax.OpEndLine, syntax.OpBeginText, syntax.OpEndText:
-		return fmt.Errorf("looks anywhere in the value: ^ and $ are not allowed")
+		return fmt.Errorf("matches anywhere in the value: ^ and $ are not allowed")
 	case syntax.OpWordBoundary, syntax.OpNoWordBoundary:
 		return fmt.Errorf(`\b and \B are not allowed`)
 	}
@@ -69,7 +69,7 @@ func portable(re *syntax.Regexp) error {
 		return fmt.Errorf("asks only whether there is a match: *? and the like are not allowed")
 	}
 	if re.Flags&syntax.FoldCase != 0 {
-		return fmt.Errorf("case counts: (?i) is not allowed")
+		return fmt.Errorf("is case-sensitive: (?i) is not allowed")
 	}
 	for _, sub := range re.Sub {
 		if err := portable(sub); err != nil {

@@ -20,7 +20,7 @@ func inWord(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) || u
 // or stop words.
 func search(phrase bool, ref reference, l *listTerm) (predicate, error) {
 	if _, ok := ref.(*attribute); !ok {
-		return nil, fmt.Errorf("looks into attributes, not into fields")
+		return nil, fmt.Errorf("applies to attributes, not to fields")
 	}
 	if l == nil || len(l.Values) == 0 || l.Type != "" && l.Type != string(expression.ValueTypeString) {
 		return nil, fmt.Errorf("wants a list of words as its second arg")

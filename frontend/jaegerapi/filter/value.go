@@ -169,7 +169,7 @@ func constantOf(s, typ string) (v value, err error) {
 		return v, fmt.Errorf("type %.40q: want string, int, double, bool or none", typ)
 	}
 	if err != nil {
-		return v, fmt.Errorf("%.100q is no %s, as its type says", s, typ)
+		return v, fmt.Errorf("%.100q is not a valid %s, which is its declared type", s, typ)
 	}
 	return v, nil
 }
@@ -179,7 +179,7 @@ func (v value) ofField(f *expression.Field) (value, error) {
 	name := string(f.Level) + "." + f.Name
 	want := kindOf(f.Type)
 	if v.kind != untyped && v.kind != want {
-		return v, fmt.Errorf("%s is a %s: %.100q is none, by its type", name, f.Type, v.text)
+		return v, fmt.Errorf("%s is a %s: %.100q is declared with another type", name, f.Type, v.text)
 	}
 	switch f.Type {
 	case expression.FieldTypeDuration:
