@@ -25,14 +25,14 @@ func (p *process) openBlocks(ctx context.Context) error {
 	}
 	p.atEnd(p.stores.Close)
 	p.background(p.stores.Run)
-	p.lists, err = manifest.Open(p.stores.Store, manifest.Options{Cluster: p.stores.Cluster, ListMode: p.stores.NoConditions, Shared: p.c.Ring.Enabled, Changed: p.notifier(ring.BlocksChanged), Logger: p.component("manifest"), Registerer: p.reg})
+	p.manifests, err = manifest.Open(p.stores.Store, manifest.Options{Cluster: p.stores.Cluster, ListMode: p.stores.NoConditions, Shared: p.c.Ring.Enabled, Changed: p.notifier(ring.BlocksChanged), Logger: p.component("manifest"), Registerer: p.reg})
 	if err != nil {
 		return err
 	}
-	p.blocks = blocklist.New(p.stores.Store, p.lists, blocklist.Options{Cache: p.cache, Logger: p.component("blocks"), Registerer: p.reg})
+	p.blocks = blocklist.New(p.stores.Store, p.manifests, blocklist.Options{Cache: p.cache, Logger: p.component("blocks"), Registerer: p.reg})
 	p.background(func(ctx context.Context) error { p.blocks.Load(ctx); return nil })
-	if copies := p.stores.DiskCache; copies != nil {
-		p.background(func(ctx context.Context) error { p.blocks.ForgetRemoved(ctx, copies); return nil })
+	if diskCache := p.stores.DiskCache; diskCache != nil {
+		p.background(func(ctx context.Context) error { p.blocks.ForgetRemoved(ctx, diskCache); return nil })
 	}
 	return p.refuseClusterBucket(ctx)
 }

@@ -23,13 +23,13 @@ func (p *process) savedQueries() func() (*savedqueries.Store, error) {
 	s := savedqueries.New(p.store)
 	return func() (*savedqueries.Store, error) {
 		if p.store == nil {
-			return nil, fmt.Errorf("the team's queries are kept in the bucket of the cluster, which this frontend does not know: set %s", stores.BucketSettings())
+			return nil, fmt.Errorf("saved queries are stored in the cluster's bucket, which is not configured on this frontend: set %s", stores.BucketSettings())
 		}
 		if p.stores != nil {
 			select {
 			case <-p.bucketIsOwn:
 			default:
-				return nil, errors.New("the team's queries are kept in the bucket, which has not answered since the start: try again later")
+				return nil, errors.New("saved queries are stored in the bucket, which has been unreachable since startup: try again later")
 			}
 		}
 		return s, nil

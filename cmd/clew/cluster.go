@@ -105,7 +105,7 @@ func (p *process) joinCluster(context.Context) error {
 		d.stop = func(ctx context.Context) {
 			queries, over := context.WithTimeout(ctx, queryGrace)
 			if err := s.Drain(queries); err != nil {
-				p.log.Warn("stopping before all queries have ended; their answers say what they lack", "err", err)
+				p.log.Warn("stopping while queries are still running; their results are marked incomplete", "err", err)
 			}
 			over()
 			s.Stop()

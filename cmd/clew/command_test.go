@@ -110,7 +110,7 @@ func TestVerifyConfig(t *testing.T) {
 	out, err := clew(t, "run", "--verify-config", "--config", f, "--set", "log_level=debug", "--data-dir", "here")
 	for _, want := range []string{
 		"configuration is valid\n", "  data_dir", "here", "--data-dir\n", "  ingester.max_live_bytes", "2GiB", f + " line 2\n", "log_level", "debug", "--set\n", " keys", "default\n",
-		"memory limit: 1GiB (memory_limit_bytes)\n", "warning: ingester.max_live_bytes (2GiB), storage.cache_bytes (128MiB), distributor.max_in_flight_bytes (64MiB), querier.max_total_memory_bytes (128MiB) may take more",
+		"memory limit: 1GiB (memory_limit_bytes)\n", "warning: ingester.max_live_bytes (2GiB), storage.cache_bytes (128MiB), distributor.max_in_flight_bytes (64MiB), querier.max_total_memory_bytes (128MiB) add up to more",
 	} {
 		if !strings.Contains(out, want) {
 			t.Errorf("%q is not in\n%s", want, out)
@@ -121,10 +121,10 @@ func TestVerifyConfig(t *testing.T) {
 		"distributor.sampling_file=" + odd: "distributor.sampling_file: " + odd + ": ",
 		"distributor.forward_file=" + odd:  "distributor.forward_file: " + odd + ": ",
 		"distributor.forward_file=none":    "distributor.forward_file: open none: no such file",
-		"ports.otlp_http=4317":             "ports.otlp_http: 4317 is the port of ports.otlp_grpc already: choose another one (--set)",
+		"ports.otlp_http=4317":             "ports.otlp_http: port 4317 is already used by ports.otlp_grpc: choose another one (--set)",
 		"data_dir=" + f:                    "data_dir: " + f + " is not a folder (--set)",
 		"ui.path=" + t.TempDir():           "ui.path: ",
-		"ui.config_file=" + f:              "ui.config_file: is for a stock Jaeger UI",
+		"ui.config_file=" + f:              "ui.config_file: applies only to a stock Jaeger UI",
 		"gateway.tenants_file=" + f:        "gateway.tenants_file: " + f + ": ",
 		"limits.file=" + f:                 "limits.file: " + f + ": ",
 		"ui.base_path=clew":                "ui.base_path: \"clew\" does not begin with a slash (--set)",

@@ -219,7 +219,7 @@ func (c *config) validate() error {
 		errs = append(errs, c.named("ui.base_path", fmt.Errorf("ui.base_path: %q does not begin with a slash", c.UI.BasePath)))
 	}
 	if c.UI.ConfigFile != "" && c.UI.Path == "" {
-		errs = append(errs, c.named("ui.config_file", errors.New("ui.config_file: is for a stock Jaeger UI: set ui.path too")))
+		errs = append(errs, c.named("ui.config_file", errors.New("ui.config_file: applies only to a stock Jaeger UI: set ui.path too")))
 	}
 	// A request becomes one WAL record, which must be readable again.
 	if most := c.Ingester.MaxPortionBytes; c.Distributor.MaxRequestBytes > most {

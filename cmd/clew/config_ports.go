@@ -45,7 +45,7 @@ func (c *config) checkPorts() (errs []error) {
 		}
 		at := port{d.port, d.udp}
 		if first := taken[at]; first != "" {
-			errs = append(errs, c.named(d.key, fmt.Errorf("%s: %d is the port of %s already: choose another one", d.key, d.port, first)))
+			errs = append(errs, c.named(d.key, fmt.Errorf("%s: port %d is already used by %s: choose another one", d.key, d.port, first)))
 			continue
 		}
 		taken[at] = d.key

@@ -7,7 +7,7 @@ import "fmt"
 func (c *config) checkReplicas() (warning string) {
 	from, set := c.origins["ring.replication_factor"]
 	if n := c.Ring.ReplicationFactor; set && n > 1 && !c.Ring.Enabled {
-		return fmt.Sprintf("ring.replication_factor is %d (%s), and spans get 1 replica: this process is alone, as ring.enabled is false", n, from)
+		return fmt.Sprintf("ring.replication_factor is %d (%s), but spans get 1 replica, because ring.enabled is false", n, from)
 	}
 	return ""
 }
@@ -15,5 +15,5 @@ func (c *config) checkReplicas() (warning string) {
 // needs describes how many zones the configured replication factor requires.
 func (c *config) needs() string {
 	n := c.Ring.ReplicationFactor
-	return fmt.Sprintf("ring.replication_factor is %d: that many zones (ring.zone) must have ingesters; with less than %d no spans are taken", n, n/2+1)
+	return fmt.Sprintf("ring.replication_factor is %d: that many zones (ring.zone) must have ingesters; with fewer than %d, pushes fail", n, n/2+1)
 }

@@ -7,8 +7,8 @@ import (
 
 // TestReplicas checks configurations that ask for replicas.
 func TestReplicas(t *testing.T) {
-	const alone = "warning: ring.replication_factor is 2 (--set), and spans get 1 replica: this process is alone, as ring.enabled is false\n"
-	const ring = "ring.replication_factor is 3: that many zones (ring.zone) must have ingesters; with less than 2 no spans are taken\n"
+	const alone = "warning: ring.replication_factor is 2 (--set), but spans get 1 replica, because ring.enabled is false\n"
+	const ring = "ring.replication_factor is 3: that many zones (ring.zone) must have ingesters; with fewer than 2, pushes fail\n"
 	for _, c := range []struct {
 		set  []string
 		want string

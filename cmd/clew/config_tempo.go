@@ -26,14 +26,15 @@ func newFromTempoCommand() *cobra.Command {
 	var output string
 	var tenants bool
 	cmd := &cobra.Command{
-		Use: "from-tempo FILE", Short: "Print the configuration that means what one of Tempo does", Args: cobra.ExactArgs(1),
-		Long: `Read a configuration of Tempo 2 or 3, and print what means the same to Clew. FILE may
-be -, the standard input. Each key that has no counterpart is named, with what to
-do instead: on standard error, and in comments. What the file does not say has
-Clew's defaults. Secrets are printed, as the configuration needs them.
+		Use: "from-tempo FILE", Short: "Convert a Tempo configuration to a Clew configuration", Args: cobra.ExactArgs(1),
+		Long: `Read a Tempo 2 or 3 configuration and print the equivalent Clew configuration.
+FILE may be - for standard input. Keys that have no equivalent are listed, with
+what to do instead, on standard error and in comments. Keys that the file does
+not set get Clew's defaults. Secrets are printed, because the configuration
+needs them.
 
-With --tenants, FILE is the one that Tempo's configuration names in
-overrides.per_tenant_override_config, and what is printed the one for limits.file.`,
+With --tenants, FILE is Tempo's overrides.per_tenant_override_config, and the
+output is the file for limits.file.`,
 		Example: `  clew config from-tempo tempo.yaml > clew.yaml
   clew config from-tempo --tenants overrides.yaml > limits.yaml
   clew run --config clew.yaml --set limits.file=limits.yaml --verify-config`,
@@ -43,7 +44,7 @@ overrides.per_tenant_override_config, and what is printed the one for limits.fil
 			}
 			doc, err := readAll(cmd.InOrStdin(), args[0])
 			if err != nil {
-				return fmt.Errorf("read configuration of Tempo: %w", err)
+				return fmt.Errorf("read the Tempo configuration: %w", err)
 			}
 			convert := fromTempo
 			if tenants {
@@ -51,7 +52,7 @@ overrides.per_tenant_override_config, and what is printed the one for limits.fil
 			}
 			out, notes, err := convert(doc)
 			if err != nil {
-				return fmt.Errorf("configuration of Tempo %s: %w", args[0], err)
+				return fmt.Errorf("convert Tempo configuration %s: %w", args[0], err)
 			}
 			for _, n := range notes {
 				fmt.Fprintf(cmd.ErrOrStderr(), "%s: %s\n", plainKey(n.Key), n.Text)
@@ -66,8 +67,8 @@ overrides.per_tenant_override_config, and what is printed the one for limits.fil
 			return err
 		},
 	}
-	cmd.Flags().BoolVar(&tenants, "tenants", false, "read Tempo's limits of single tenants, and print Clew's")
-	cmd.Flags().StringVar(&output, "output", "yaml", "form: yaml or json, either of which can be the file of --config")
+	cmd.Flags().BoolVar(&tenants, "tenants", false, "convert Tempo's per-tenant overrides instead of its main configuration")
+	cmd.Flags().StringVar(&output, "output", "yaml", "output format: yaml or json, both valid for --config")
 	return cmd
 }
 
@@ -102,7 +103,7 @@ func tenantsFromTempo(doc []byte) ([]byte, []fromtempo.Note, error) {
 			note(n.Key, n.Text)
 		}
 		if _, err := tenant.Parse(name); err != nil || name == "*" {
-			notes = append(notes, fromtempo.Note{Key: "overrides." + name, Text: "is no tenant: put what is for everyone into the section limits of the configuration"})
+			notes = append(notes, fromtempo.Note{Key: "overrides." + name, Text: "is not a tenant: put limits for all tenants into the limits section of the configuration"})
 			continue
 		}
 		limited := false
@@ -111,7 +112,7 @@ func tenantsFromTempo(doc []byte) ([]byte, []fromtempo.Note, error) {
 			case strings.HasPrefix(f.Key, "limits."):
 				limited = true
 			case f.Key == "compactor.retention":
-				note(from, fmt.Sprintf("is for the main configuration, or blocks go when those of all tenants do: compactor: {tenant_retention: {%s: %s}}", name, c.Settings[f.Key].Text))
+				note(from, fmt.Sprintf("belongs in the main configuration, or the default retention applies: compactor: {tenant_retention: {%s: %s}}", name, c.Settings[f.Key].Text))
 			default:
 				note(from, "is the same for all tenants: "+f.Key)
 			}
@@ -157,7 +158,7 @@ func (c *converted) check() {
 		}
 		next := valid
 		if err := try(&next, key, s); err != nil {
-			c.Notes = append(c.Notes, fromtempo.Note{Key: s.From, Text: "cannot be taken over: " + oneLine(err)})
+			c.Notes = append(c.Notes, fromtempo.Note{Key: s.From, Text: "cannot be converted: " + oneLine(err)})
 			delete(c.Settings, key)
 			continue
 		}
@@ -173,9 +174,9 @@ func (c *converted) check() {
 // variable matches ${NAME} and ${NAME:-default}.
 var variable = regexp.MustCompile(`\$\{[A-Za-z_][A-Za-z0-9_]*(?::-[^}]*)?\}`)
 
-// standIn replaces a variable, whose value is unknown until Clew runs. It is valid both as a string and as
+// placeholder replaces a variable, whose value is unknown until Clew runs. It is valid both as a string and as
 // a base64 encryption key.
-const standIn = "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA="
+const placeholder = "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA="
 
 // try sets a key as a configuration file would, and validates the result.
 func try(c *config, key string, s fromtempo.Setting) error {
@@ -187,7 +188,7 @@ func try(c *config, key string, s fromtempo.Setting) error {
 		}
 		text = string(list)
 	}
-	known := variable.ReplaceAllLiteralString(text, standIn)
+	known := variable.ReplaceAllLiteralString(text, placeholder)
 	if strings.Contains(known, "${") || strings.Contains(text, "$${") {
 		return fmt.Errorf("%s: variables are ${NAME} or ${NAME:-default}", key)
 	}

@@ -15,14 +15,14 @@ func newConfigCommand() *cobra.Command {
 	var o configFlags
 	var output string
 	cmd := &cobra.Command{
-		Use: "config", Short: "Print the configuration: the default, or what a file and flags make of it", Args: cobra.NoArgs,
-		Long: `Print every key of the configuration with its value, as clew run would have it
-with the same flags. As YAML it can be the file of --config, with what each key
-means in comments; secrets are not printed.
+		Use: "config", Short: "Print the effective configuration", Args: cobra.NoArgs,
+		Long: `Print every configuration key with the value that clew run would use with the
+same flags. The YAML output is valid for --config, and describes each key in a
+comment. Secrets are not printed.
 
 ` + configHelp,
 		Example: `  clew config > clew.yaml              # all keys, with their defaults
-  clew config --config clew.yaml       # what is in force, and checked
+  clew config --config clew.yaml       # the effective values, validated
   clew config --set ingester.max_live_bytes=2GiB --output json`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := o.load(cmd.Flags())
@@ -41,7 +41,7 @@ means in comments; secrets are not printed.
 		},
 	}
 	o.register(cmd.Flags())
-	cmd.Flags().StringVar(&output, "output", "yaml", "form: yaml or json")
+	cmd.Flags().StringVar(&output, "output", "yaml", "output format: yaml or json")
 	cmd.AddCommand(newFromTempoCommand())
 	return cmd
 }

@@ -22,20 +22,21 @@ type configFlags struct {
 }
 
 // configHelp is the help text that explains the precedence of configuration sources.
-const configHelp = `Configuration is the defaults, over them the file of --config, over it each
---set in their order, and over all --target, --data-dir and --listen-host. A key that does
-not exist is an error. In the file, ${NAME} in a value is the environment
-variable NAME, and ${NAME:-default} has a default for it. CLEW_DATA_DIR and
-CLEW_LISTEN_HOST in the environment are other defaults of data_dir and
-listen_host. clew config prints all keys; docs/configuration.md explains them.`
+const configHelp = `Configuration comes from these sources, and later ones override earlier ones:
+the defaults, the --config file, each --set in order, and the flags --target,
+--data-dir and --listen-host. An unknown key is an error. In the file, ${NAME}
+in a value expands to the environment variable NAME, and ${NAME:-default} gives
+a fallback. The variables CLEW_DATA_DIR and CLEW_LISTEN_HOST change the defaults
+of data_dir and listen_host. clew config prints all keys, and
+docs/configuration.md explains them.`
 
 func (o *configFlags) register(f *pflag.FlagSet) {
 	d := defaultConfig()
 	f.StringVar(&o.file, "config", "", "YAML file with the configuration")
 	f.StringArrayVar(&o.sets, "set", nil, "set one key of the configuration: path.to.key=value; repeatable")
-	f.StringVar(&o.target, "target", d.Target, "what this process does: all, or some of distributor, ingester, frontend, querier, compactor (key target)")
-	f.StringVar(&o.dataDir, "data-dir", d.DataDir, "folder of all data; made if it does not exist (key data_dir)")
-	f.StringVar(&o.listenHost, "listen-host", d.ListenHost, "address to listen on; 0.0.0.0 is all, without login (key listen_host)")
+	f.StringVar(&o.target, "target", d.Target, "components to run: all, or a comma-separated list of distributor, ingester, frontend, querier, compactor, gateway (key target)")
+	f.StringVar(&o.dataDir, "data-dir", d.DataDir, "data directory; created if it does not exist (key data_dir)")
+	f.StringVar(&o.listenHost, "listen-host", d.ListenHost, "address to listen on; 0.0.0.0 means all interfaces, and only the gateway authenticates (key listen_host)")
 }
 
 // load merges all configuration sources and validates the result.

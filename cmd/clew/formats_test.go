@@ -156,7 +156,7 @@ func TestZipkinForPages(t *testing.T) {
 			r.Header.Set("Access-Control-Request-Headers", c.headers)
 		}
 		w := httptest.NewRecorder()
-		p.forPages(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})).ServeHTTP(w, r)
+		p.withZipkinCORS(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})).ServeHTTP(w, r)
 		if got := w.Header().Get("Access-Control-Allow-Origin"); got != c.want {
 			t.Errorf("%v, %s with %q: allowed is %q, want %q", c.origins, c.method, c.headers, got, c.want)
 		}

@@ -15,13 +15,13 @@ import (
 
 func newHashCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "hash", Short: "Make the hash of a token or a password, for the gateway's tenants.yaml",
-		Long: `Make the hash of a token or a password, as tenants.yaml wants it. Neither is
-kept there itself.`,
+		Use: "hash", Short: "Hash a token or a password for the gateway's tenants.yaml",
+		Long: `Hash a token or a password for the gateway's tenants.yaml, which stores only
+hashes.`,
 	}
 	cmd.AddCommand(
 		&cobra.Command{
-			Use: "token", Short: "Hash the token on standard input; without one, make one and print it first", Args: cobra.NoArgs,
+			Use: "token", Short: "Hash the token on standard input; if that is empty, generate a token and print it too", Args: cobra.NoArgs,
 			Example: `  clew hash token < token.txt`,
 			RunE: func(cmd *cobra.Command, _ []string) error {
 				token, err := firstLine(cmd.InOrStdin())

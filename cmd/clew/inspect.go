@@ -14,11 +14,10 @@ import (
 
 func newInspectCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "inspect", Short: "Look into what is stored, and verify it", Args: cobra.NoArgs,
-		Long: `Look into what Clew has stored. Clew may run meanwhile.
-
-With --verify everything is read and checked. Damage is named, and the exit
-status is then 1.`,
+		Use: "inspect", Short: "Inspect and verify stored data", Args: cobra.NoArgs,
+		Long: `Inspect the data that Clew has stored. Clew may be running.
+With --verify, all data is read and checked. If there is damage, it is listed
+and the exit status is 1.`,
 	}
 	cmd.AddCommand(newInspectBlockCommand(), newInspectWALCommand(), newInspectManifestCommand(), newInspectBucketCommand())
 	return cmd
@@ -37,9 +36,9 @@ type inspectFlags struct {
 
 func (o *inspectFlags) register(cmd *cobra.Command, verify string) {
 	f := cmd.Flags()
-	f.StringVar(&o.output, "output", "text", "form: text or json")
+	f.StringVar(&o.output, "output", "text", "output format: text or json")
 	f.BoolVar(&o.verify, "verify", false, verify)
-	f.IntVar(&o.limit, "limit", 20, "rows of each table; 0 is all of them. JSON always has all")
+	f.IntVar(&o.limit, "limit", 20, "maximum rows per table; 0 means all. JSON output is never truncated")
 	o.config.register(f)
 }
 
@@ -52,9 +51,9 @@ func (o *inspectFlags) store(cmd *cobra.Command) (backend.Store, error) {
 	return stores.OpenReadOnly(&c.Storage, c.DataDir)
 }
 
-// readLists opens the manifests of a read-only store. It uses list mode, which finds manifests written in
+// openManifests opens the manifests of a read-only store. It uses list mode, which finds manifests written in
 // either mode.
-func readLists(store backend.Store) (*manifest.Manifests, error) {
+func openManifests(store backend.Store) (*manifest.Manifests, error) {
 	return manifest.Open(store, manifest.Options{ListMode: true})
 }
 

@@ -25,11 +25,11 @@ func newInspectBlockCommand() *cobra.Command {
 	var o inspectFlags
 	var of, index string
 	cmd := &cobra.Command{
-		Use: "block ULID|FOLDER", Short: "What a block consists of, and what takes its space", Args: cobra.ExactArgs(1),
+		Use: "block ULID|FOLDER", Short: "Show a block's contents and what takes up its space", Args: cobra.ExactArgs(1),
 		Long: `Read a whole block and print its attributes, columns and services, the largest
 first, with encodings, distinct values and the state of its bloom filters.
 
-A block is a ULID in the configured store, or a folder.`,
+Name the block by its ULID in the configured store, or by its folder.`,
 		Example: `  clew inspect block 01KE5B3PT000000000000000V1 --tenant acme
   clew inspect block backup/store/acme/blocks/01KE5B3PT000000000000000V1 --verify
   clew inspect block 01KE5B3PT000000000000000V1 --output json | jq '.attributes[:5]'
@@ -53,8 +53,8 @@ A block is a ULID in the configured store, or a folder.`,
 			return o.print(cmd, &status.View{Data: r, Sections: blockSections(r)})
 		},
 	}
-	cmd.Flags().StringVar(&of, "tenant", string(tenant.Single), "whose block it is, if it is named by its ULID")
-	cmd.Flags().StringVar(&index, "rebuild-index", "", "make the block's index again from data.parquet, and write it to this new file")
+	cmd.Flags().StringVar(&of, "tenant", string(tenant.Single), "the block's tenant, if the block is named by its ULID")
+	cmd.Flags().StringVar(&index, "rebuild-index", "", "rebuild the block's index from data.parquet, and write it to this new file")
 	o.register(cmd, "check all objects, and that index and bloom filters agree with data.parquet")
 	return cmd
 }
@@ -167,7 +167,7 @@ func (b *storedBlock) rebuildIndex(cmd *cobra.Command, name string) error {
 	}
 	was, _ := b.meta.Object(block.IndexObject)
 	if crc := crc32.Checksum(index, crc32.MakeTable(crc32.Castagnoli)); crc != was.CRC || uint64(len(index)) != was.Size {
-		return fmt.Errorf("%s says the same as the index of block %s did, but in other bytes (%d, not %d): the block was written by another version of clew; rebuild it with that one", name, b.meta.Block, len(index), was.Size)
+		return fmt.Errorf("%s is equivalent to the original index of block %s, but its bytes differ (%d, not %d): the block was written by another version of clew; rebuild it with that one", name, b.meta.Block, len(index), was.Size)
 	}
 	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s is the index of block %s as it was written\n", name, b.meta.Block)
 	return err
@@ -207,7 +207,7 @@ func blockSections(r *block.Report) []status.Section {
 		columns.Rows = append(columns.Rows, []status.Cell{keyCell(c.Name), status.Bytes(c.Bytes), share(c.Bytes), perSpan(c.Bytes),
 			status.Count(c.Values), about(c.Distinct), status.Text(strings.Join(c.Encodings, ", "))})
 	}
-	attributes := &status.Table{Columns: []string{"Attribute", "Size", "Share", "Values", "Distinct", "Type", "In"}, Empty: "No span has any attributes."}
+	attributes := &status.Table{Columns: []string{"Attribute", "Size", "Share", "Values", "Distinct", "Type", "In"}, Empty: "No span has attributes."}
 	for i := range r.Attributes {
 		a := &r.Attributes[i]
 		in := a.Column

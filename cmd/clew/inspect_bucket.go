@@ -10,13 +10,14 @@ func newInspectBucketCommand() *cobra.Command {
 	var o inspectFlags
 	var of string
 	cmd := &cobra.Command{
-		Use: "bucket", Short: "All objects of the store: what they belong to, and what is missing", Args: cobra.NoArgs,
-		Long: `List all objects of the configured store, a bucket or a folder, and hold them
-against the lists of blocks: what takes how much, what waits to be deleted, what is
-in no list, and which objects are missing or have another size.
+		Use: "bucket", Short: "Compare the objects in the store with the manifests", Args: cobra.NoArgs,
+		Long: `List all objects in the configured store (a bucket or a folder) and compare them
+with the manifests. The report shows each tenant's size, blocks that are waiting
+to be deleted, blocks that no manifest lists, and objects that are missing or
+have the wrong size.
 
-With --verify every block that is in a list is read as by clew inspect block
---verify. That takes as long as reading the store does.`,
+With --verify, every block in a manifest is checked as by clew inspect block
+--verify. This reads the whole store.`,
 		Example: `  clew inspect bucket --config clew.yaml
   clew inspect bucket --data-dir backup --verify --output json`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -41,7 +42,7 @@ With --verify every block that is in a list is read as by clew inspect block
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&of, "tenant", "", "the only tenant to look at")
-	o.register(cmd, "read every block, and end with status 1 if anything is damaged")
+	cmd.Flags().StringVar(&of, "tenant", "", "inspect only this tenant")
+	o.register(cmd, "read every block, and exit with status 1 if anything is damaged")
 	return cmd
 }

@@ -93,17 +93,17 @@ func surveyStore(ctx context.Context, store backend.Store, of string) (*storeRep
 	if r.Cluster, err = backend.Cluster(ctx, store); err != nil {
 		r.Damage = append(r.Damage, err.Error())
 	}
-	lists, err := readLists(store)
+	manifests, err := openManifests(store)
 	if err != nil {
 		return nil, err
 	}
-	ids, err := tenants(ctx, lists, of)
+	ids, err := tenants(ctx, manifests, of)
 	if err != nil {
 		return nil, err
 	}
 	before := map[tenant.ID]*manifest.State{}
 	for _, id := range ids {
-		if before[id], err = lists.Read(ctx, id, 0); err != nil {
+		if before[id], err = manifests.Read(ctx, id, 0); err != nil {
 			r.Damage = append(r.Damage, err.Error())
 		}
 	}
@@ -116,7 +116,7 @@ func surveyStore(ctx context.Context, store backend.Store, of string) (*storeRep
 		return nil, err
 	}
 	for _, id := range ids {
-		after, err := lists.Read(ctx, id, 0)
+		after, err := manifests.Read(ctx, id, 0)
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}

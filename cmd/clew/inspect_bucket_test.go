@@ -104,7 +104,7 @@ func TestInspectBucket(t *testing.T) {
 		t.Errorf("%v, %+v", err, r)
 	}
 	out, err := clew(t, append([]string{"inspect"}, args...)...)
-	if err != nil || !strings.Contains(out, "\nIn no list ") || !strings.Contains(out, "\nNot of Clew\nnotes.txt\n") {
+	if err != nil || !strings.Contains(out, "\nNot in manifest ") || !strings.Contains(out, "\nUnknown object\nnotes.txt\n") {
 		t.Errorf("%v\n%s", err, out)
 	}
 }

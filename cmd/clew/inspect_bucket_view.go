@@ -12,14 +12,14 @@ func (r *storeReport) sections() []status.Section {
 		{Name: "Cluster", Value: status.Text(r.Cluster)},
 		{Name: "Size", Value: status.Text(fmt.Sprintf("%s in %s", status.Bytes(r.Bytes).Text, plural(r.Objects, "object")))},
 	}
-	tenants := &status.Table{Columns: []string{"Tenant", "Blocks", "Spans", "Size", "Removed", "In no list", "Oldest span"}, Empty: "No tenants."}
+	tenants := &status.Table{Columns: []string{"Tenant", "Blocks", "Spans", "Size", "Removed", "Not in manifest", "Oldest span"}, Empty: "No tenants."}
 	for _, t := range r.Tenants {
 		tenants.Rows = append(tenants.Rows, []status.Cell{status.Code(string(t.Tenant)), status.Count(t.Live.Blocks), status.Count(t.Spans), status.Bytes(t.Live.Bytes),
 			t.Removed.cell(), t.Unlisted.cell(), status.Time(t.OldestSpan)})
 	}
 	out := []status.Section{{Facts: facts}, {Table: tenants}}
 	if len(r.Unlisted) > 0 {
-		t := &status.Table{Columns: []string{"In no list", "Tenant", "Size", "Written", "State"}}
+		t := &status.Table{Columns: []string{"Not in manifest", "Tenant", "Size", "Written", "State"}}
 		for _, b := range r.Unlisted {
 			state := "unfinished"
 			if b.Whole {
@@ -30,7 +30,7 @@ func (r *storeReport) sections() []status.Section {
 		out = append(out, status.Section{Table: t})
 	}
 	if len(r.Unknown) > 0 {
-		t := &status.Table{Columns: []string{"Not of Clew"}}
+		t := &status.Table{Columns: []string{"Unknown object"}}
 		for _, key := range r.Unknown {
 			t.Rows = append(t.Rows, []status.Cell{status.Code(key)})
 		}

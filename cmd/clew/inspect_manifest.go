@@ -9,17 +9,17 @@ func newInspectManifestCommand() *cobra.Command {
 	var of string
 	var w manifestChange
 	cmd := &cobra.Command{
-		Use: "manifest", Short: "The list of blocks: levels, times, coverage, what was removed, and pins", Args: cobra.NoArgs,
-		Long: `Read the manifests of the configured store: which blocks there are, by level and
-time, which portions they cover, what was removed, and what is pinned. Without
---tenant there is a line for each tenant.
+		Use: "manifest", Short: "Show, pin or rebuild the manifest, which lists a tenant's blocks", Args: cobra.NoArgs,
+		Long: `Read the manifests of the configured store and show the blocks by level and time,
+the portions that they cover, removed blocks and pins. Without --tenant, print
+one line per tenant.
 
---pin keeps the objects of all blocks that leave the list from then on, so that a
-bucket can be copied while Clew merges and deletes; --unpin ends that. A local
-store is locked while Clew runs: curl -X PUT localhost:3200/pins/NAME does it.
+--pin stops the deletion of blocks that leave the manifest from then on, so that
+a bucket can be copied during compaction. --unpin removes the pin. A local store
+is locked while Clew runs: use curl -X PUT localhost:3200/pins/NAME instead.
 
---rebuild makes a manifest that was lost anew from the blocks. Stop every clew that
-uses the store first. Pins and deletion marks are lost.`,
+--rebuild recreates a lost manifest from the blocks. First stop every Clew process
+that uses the store. Pins and tombstones are lost.`,
 		Example: `  clew inspect manifest --config clew.yaml
   clew inspect manifest --config clew.yaml --tenant acme --verify
   clew inspect manifest --config clew.yaml --pin nightly
@@ -47,11 +47,11 @@ uses the store first. Pins and deletion marks are lost.`,
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&of, "tenant", "", "the only tenant to look at")
-	f.StringVar(&w.pin, "pin", "", "keep the objects of all blocks that are removed from now on, under this name")
-	f.StringVar(&w.unpin, "unpin", "", "let them be deleted again")
-	f.BoolVar(&w.rebuild, "rebuild", false, "make the manifest of --tenant anew from its blocks")
-	f.BoolVar(&w.replace, "replace", false, "with --rebuild: do so even if there is a manifest")
-	o.register(cmd, "compare the list with what each block says of itself")
+	f.StringVar(&of, "tenant", "", "inspect only this tenant")
+	f.StringVar(&w.pin, "pin", "", "add a pin with this name, which keeps the objects of blocks that are removed from now on")
+	f.StringVar(&w.unpin, "unpin", "", "remove the pin with this name")
+	f.BoolVar(&w.rebuild, "rebuild", false, "recreate the manifest of --tenant from its blocks")
+	f.BoolVar(&w.replace, "replace", false, "with --rebuild: replace an existing manifest")
+	o.register(cmd, "compare the manifest with each block's meta.json")
 	return cmd
 }

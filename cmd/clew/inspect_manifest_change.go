@@ -26,9 +26,9 @@ func (w *manifestChange) any() bool { return w.pin != "" || w.unpin != "" || w.r
 func (w *manifestChange) check(of string) error {
 	switch {
 	case w.replace && !w.rebuild:
-		return errors.New("--replace: is for --rebuild")
+		return errors.New("--replace: requires --rebuild")
 	case w.rebuild && (w.pin != "" || w.unpin != ""):
-		return errors.New("--rebuild: goes without --pin and --unpin")
+		return errors.New("--rebuild: cannot be combined with --pin or --unpin")
 	case w.rebuild && of == "":
 		return errors.New("--rebuild: name the tenant with --tenant")
 	}
@@ -49,23 +49,23 @@ func (o *inspectFlags) changeManifests(cmd *cobra.Command, of string, w *manifes
 	if err != nil {
 		return err
 	}
-	lists, err := manifest.Open(store, manifest.Options{Cluster: cluster, ListMode: unconditional})
+	manifests, err := manifest.Open(store, manifest.Options{Cluster: cluster, ListMode: unconditional})
 	if err != nil {
 		return err
 	}
-	ids, err := tenants(cmd.Context(), lists, of)
+	ids, err := tenants(cmd.Context(), manifests, of)
 	if err != nil {
 		return err
 	}
 	if !w.rebuild {
-		return pin(cmd.Context(), cmd.OutOrStdout(), lists, ids, w.ops()...)
+		return pin(cmd.Context(), cmd.OutOrStdout(), manifests, ids, w.ops()...)
 	}
 	if w.replace {
 		if err := o.recordFlushed(cmd, store, ids[0], unconditional); err != nil {
 			return err
 		}
 	}
-	s, err := lists.Rebuild(cmd.Context(), ids[0], w.replace)
+	s, err := manifests.Rebuild(cmd.Context(), ids[0], w.replace)
 	if err != nil {
 		return err
 	}
@@ -80,11 +80,11 @@ func (o *inspectFlags) recordFlushed(cmd *cobra.Command, store backend.Store, id
 	if err != nil {
 		return err
 	}
-	lists, err := manifest.Open(store, manifest.Options{ListMode: listMode})
+	manifests, err := manifest.Open(store, manifest.Options{ListMode: listMode})
 	if err != nil {
 		return err
 	}
-	old, _ := lists.Read(cmd.Context(), id, 0) // a damaged manifest reads as empty
+	old, _ := manifests.Read(cmd.Context(), id, 0) // a damaged manifest reads as empty
 	if err := ingester.RecordFlushed(cmd.Context(), vfs.OS{}, c.ingesterDir(), id, old); err != nil {
 		return fmt.Errorf("record what is flushed in %s: %w", c.ingesterDir(), err)
 	}

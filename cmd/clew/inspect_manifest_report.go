@@ -22,20 +22,20 @@ import (
 type manifestsReport []*manifestReport
 
 type manifestReport struct {
-	Tenant     tenant.ID      `json:"tenant"`
-	Version    uint64         `json:"version"`
-	RootBytes  int64          `json:"root_bytes"`
-	Chunks     int            `json:"chunks"`
-	ChunkBytes int64          `json:"chunk_bytes"`
-	Spans      uint64         `json:"spans"`
-	Bytes      uint64         `json:"bytes"`
-	Levels     []levelReport  `json:"levels"`
-	Blocks     []listedBlock  `json:"blocks"` // newest first
-	Removed    []removedBlock `json:"removed"`
-	Coverage   []coverReport  `json:"coverage"`
-	Marks      []markReport   `json:"marks"`
-	Pins       []pinReport    `json:"pins"`
-	Damage     []string       `json:"damage"`
+	Tenant     tenant.ID         `json:"tenant"`
+	Version    uint64            `json:"version"`
+	RootBytes  int64             `json:"root_bytes"`
+	Chunks     int               `json:"chunks"`
+	ChunkBytes int64             `json:"chunk_bytes"`
+	Spans      uint64            `json:"spans"`
+	Bytes      uint64            `json:"bytes"`
+	Levels     []levelReport     `json:"levels"`
+	Blocks     []listedBlock     `json:"blocks"` // newest first
+	Removed    []removedBlock    `json:"removed"`
+	Coverage   []coverReport     `json:"coverage"`
+	Marks      []tombstoneReport `json:"marks"`
+	Pins       []pinReport       `json:"pins"`
+	Damage     []string          `json:"damage"`
 }
 
 type levelReport struct {
@@ -68,7 +68,7 @@ type coverReport struct {
 	Intervals   [][2]uint64 `json:"intervals"`
 }
 
-type markReport struct {
+type tombstoneReport struct {
 	Seq    uint64 `json:"seq"`
 	Traces int    `json:"traces"`
 }
@@ -81,17 +81,17 @@ type pinReport struct {
 // readManifests reads the manifest of one tenant, or of all tenants. It reports an unreadable manifest as
 // damage.
 func readManifests(ctx context.Context, store backend.Store, of string, verify bool) (manifestsReport, error) {
-	lists, err := readLists(store)
+	manifests, err := openManifests(store)
 	if err != nil {
 		return nil, err
 	}
-	ids, err := tenants(ctx, lists, of)
+	ids, err := tenants(ctx, manifests, of)
 	if err != nil {
 		return nil, err
 	}
 	out := manifestsReport{}
 	for _, id := range ids {
-		s, err := lists.Read(ctx, id, 0)
+		s, err := manifests.Read(ctx, id, 0)
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
@@ -111,9 +111,9 @@ func readManifests(ctx context.Context, store backend.Store, of string, verify b
 }
 
 // tenants returns the named tenant, or all tenants if of is empty.
-func tenants(ctx context.Context, lists *manifest.Manifests, of string) ([]tenant.ID, error) {
+func tenants(ctx context.Context, manifests *manifest.Manifests, of string) ([]tenant.ID, error) {
 	if of == "" {
-		return lists.Tenants(ctx)
+		return manifests.Tenants(ctx)
 	}
 	id, err := tenant.Parse(of)
 	return []tenant.ID{id}, err
@@ -121,7 +121,7 @@ func tenants(ctx context.Context, lists *manifest.Manifests, of string) ([]tenan
 
 func newManifestReport(id tenant.ID, s *manifest.State) *manifestReport {
 	r := &manifestReport{Tenant: id, Version: s.Version, Chunks: len(s.Chunks()), Levels: []levelReport{}, Blocks: []listedBlock{}, Removed: []removedBlock{},
-		Coverage: []coverReport{}, Marks: []markReport{}, Pins: []pinReport{}, Damage: []string{}}
+		Coverage: []coverReport{}, Marks: []tombstoneReport{}, Pins: []pinReport{}, Damage: []string{}}
 	levels := map[uint8]*levelReport{}
 	for _, e := range slices.Backward(s.Blocks) {
 		b := levelReport{Level: e.Level, Blocks: 1, Spans: e.Rows(), Bytes: e.Bytes()}
@@ -151,7 +151,7 @@ func newManifestReport(id tenant.ID, s *manifest.State) *manifestReport {
 		r.Coverage = append(r.Coverage, v)
 	}
 	for _, m := range s.Tombstones {
-		r.Marks = append(r.Marks, markReport{m.Seq, len(m.Traces)})
+		r.Marks = append(r.Marks, tombstoneReport{m.Seq, len(m.Traces)})
 	}
 	for _, p := range s.Pins {
 		r.Pins = append(r.Pins, pinReport(p))

@@ -33,7 +33,7 @@ func (m *manifestReport) sections() []status.Section {
 		facts = append(facts, status.Fact{Name: "Pin", Value: status.Text(fmt.Sprintf("%s, since version %s", p.Name, status.Count(p.Version).Text))})
 	}
 	for _, k := range m.Marks {
-		facts = append(facts, status.Fact{Name: "Hidden", Value: status.Text(fmt.Sprintf("%s, by deletion mark %d", plural(k.Traces, "trace"), k.Seq))})
+		facts = append(facts, status.Fact{Name: "Hidden", Value: status.Text(fmt.Sprintf("%s, by tombstone %d", plural(k.Traces, "trace"), k.Seq))})
 	}
 	levels := &status.Table{Columns: []string{"Level", "Blocks", "Spans", "Size", "From", "To"}, Empty: "No blocks."}
 	for _, l := range m.Levels {
@@ -48,14 +48,14 @@ func (m *manifestReport) sections() []status.Section {
 		out = append(out, status.Section{Table: t})
 	}
 	if len(m.Removed) > 0 {
-		t := &status.Table{Columns: []string{"Removed, and remembered", "Why", "Version"}}
+		t := &status.Table{Columns: []string{"Removed block", "Why", "Version"}}
 		for _, b := range m.Removed {
 			t.Rows = append(t.Rows, []status.Cell{status.Code(b.Block.String()), status.Text(b.Why), status.Count(b.Version)})
 		}
 		out = append(out, status.Section{Table: t})
 	}
 	if len(m.Coverage) > 0 {
-		t := &status.Table{Columns: []string{"Portions of distributor", "For", "In blocks", "Intervals"}}
+		t := &status.Table{Columns: []string{"Portions of distributor", "Builder", "In blocks", "Intervals"}}
 		for _, c := range m.Coverage {
 			t.Rows = append(t.Rows, []status.Cell{status.Code(c.Boot), status.Code(c.Builder), status.Count(c.Portions), status.Count(len(c.Intervals))})
 		}

@@ -25,15 +25,15 @@ import (
 func newInspectWALCommand() *cobra.Command {
 	var o inspectFlags
 	cmd := &cobra.Command{
-		Use: "wal", Short: "What the log holds, of whom, and whether it is damaged", Args: cobra.NoArgs,
+		Use: "wal", Short: "Show the WAL's contents by tenant, and any damage", Args: cobra.NoArgs,
 		Long: `Read the write-ahead log in the data directory: its segments, the portions of
-each tenant, how many of them are in no block yet, and damage.
+each tenant, how many of them are not in a block yet, and damage.
 
-Nothing is changed: a torn tail, which the next start will cut, stays.`,
+Nothing is changed. A torn tail stays until the next start truncates it.`,
 		Example: `  clew inspect wal --data-dir /var/lib/clew
   clew inspect wal --config clew.yaml --verify && echo sound`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			r, err := o.readLog(cmd)
+			r, err := o.readWAL(cmd)
 			if err != nil {
 				return err
 			}
@@ -46,7 +46,7 @@ Nothing is changed: a torn tail, which the next start will cut, stays.`,
 			return nil
 		},
 	}
-	o.register(cmd, "decompress all portions too, and end with status 1 if anything is damaged")
+	o.register(cmd, "decompress all portions too, and exit with status 1 if anything is damaged")
 	return cmd
 }
 
@@ -86,7 +86,7 @@ type walTenant struct {
 	// RecoverableSpans were flushed, and the manifest no longer covers them.
 	RecoverableSpans int `json:"recoverable_spans"`
 
-	list *manifest.State // nil if the manifest cannot be read
+	manifest *manifest.State // nil if the manifest cannot be read
 }
 
 type segmentStatus struct {
@@ -99,8 +99,8 @@ type segmentStatus struct {
 	Damaged bool   `json:"damaged"`
 }
 
-// readLog reads the WAL in the configured data directory.
-func (o *inspectFlags) readLog(cmd *cobra.Command) (*walReport, error) {
+// readWAL reads the WAL in the configured data directory.
+func (o *inspectFlags) readWAL(cmd *cobra.Command) (*walReport, error) {
 	c, err := o.config.load(cmd.Flags())
 	if err != nil {
 		return nil, err
@@ -109,11 +109,11 @@ func (o *inspectFlags) readLog(cmd *cobra.Command) (*walReport, error) {
 	if r.flushed, err = flushed.OpenOffline(vfs.ReadOnly{}, c.ingesterDir()); err != nil {
 		return nil, err
 	}
-	var lists *manifest.Manifests
+	var manifests *manifest.Manifests
 	store, err := o.store(cmd)
 	if err == nil {
 		defer store.Close()
-		lists, err = readLists(store)
+		manifests, err = openManifests(store)
 	}
 	if err != nil {
 		r.Unknown = err.Error()
@@ -121,7 +121,7 @@ func (o *inspectFlags) readLog(cmd *cobra.Command) (*walReport, error) {
 	look, err := wal.Inspect(cmd.Context(), vfs.ReadOnly{}, r.Dir, func() {
 		r.Tenants, r.Unreadable, r.byTenant = []*walTenant{}, []string{}, map[tenant.ID]*walTenant{}
 	}, func(rec wal.Record) error {
-		r.add(cmd.Context(), lists, rec)
+		r.add(cmd.Context(), manifests, rec)
 		return nil
 	})
 	if err != nil {
@@ -141,7 +141,7 @@ func (o *inspectFlags) readLog(cmd *cobra.Command) (*walReport, error) {
 }
 
 // add counts one record.
-func (r *walReport) add(ctx context.Context, lists *manifest.Manifests, rec wal.Record) {
+func (r *walReport) add(ctx context.Context, manifests *manifest.Manifests, rec wal.Record) {
 	if rec.Kind == portionlog.KindRole {
 		return // refers to another record, which is counted itself
 	}
@@ -160,9 +160,9 @@ func (r *walReport) add(ctx context.Context, lists *manifest.Manifests, rec wal.
 	t := r.byTenant[id]
 	if t == nil {
 		t = &walTenant{Tenant: id}
-		if lists != nil {
-			if t.list, err = lists.Read(ctx, id, time.Minute); err != nil {
-				t.list, r.Unknown = nil, err.Error()
+		if manifests != nil {
+			if t.manifest, err = manifests.Read(ctx, id, time.Minute); err != nil {
+				t.manifest, r.Unknown = nil, err.Error()
 			}
 		}
 		r.byTenant[id] = t
@@ -172,11 +172,11 @@ func (r *walReport) add(ctx context.Context, lists *manifest.Manifests, rec wal.
 	t.Spans += p.Spans
 	t.Bytes += int64(len(rec.Data))
 	s := &p.Stream
-	if t.list != nil && t.list.Covered(&block.Coverage{Boot: s.Boot, Builder: s.Builder.Name, Incarnation: s.Builder.Incarnation}, p.Seq) {
+	if t.manifest != nil && t.manifest.Covered(&block.Coverage{Boot: s.Boot, Builder: s.Builder.Name, Incarnation: s.Builder.Incarnation}, p.Seq) {
 		return
 	}
 	if r.flushed.Has(p.ID()) {
-		if t.list != nil {
+		if t.manifest != nil {
 			t.RecoverableSpans += p.Spans
 		}
 		return
@@ -200,17 +200,17 @@ func newDamageStatus(list []wal.Damage) []damageStatus {
 func (r *walReport) sections() []status.Section {
 	var portions, waiting int
 	var bytes int64
-	tenants := &status.Table{Columns: []string{"Tenant", "Portions", "Spans", "Size", "In no block", "Since"}, Empty: "No portions."}
+	tenants := &status.Table{Columns: []string{"Tenant", "Portions", "Spans", "Size", "Not in a block", "Since"}, Empty: "No portions."}
 	for _, t := range r.Tenants {
 		portions, waiting, bytes = portions+t.Portions, waiting+t.WaitingPortions, bytes+t.WaitingBytes
 		tenants.Rows = append(tenants.Rows, []status.Cell{status.Code(string(t.Tenant)), status.Count(t.Portions), status.Count(t.Spans), status.Bytes(t.Bytes),
 			{Text: status.Count(t.WaitingSpans).Text + " spans", Number: true}, status.Time(t.WaitingSince)})
 	}
 	facts := []status.Fact{
-		{Name: "Log", Value: status.Text(r.Dir)},
-		{Name: "Of", Value: status.Text(fmt.Sprintf("%s, incarnation %s", r.Ingester, r.Incarnation))},
+		{Name: "WAL", Value: status.Text(r.Dir)},
+		{Name: "Ingester", Value: status.Text(fmt.Sprintf("%s, incarnation %s", r.Ingester, r.Incarnation))},
 		{Name: "Size", Value: status.Text(fmt.Sprintf("%s in %s", status.Bytes(r.Bytes).Text, plural(len(r.Segments), "segment")))},
-		{Name: "Needed", Value: status.Text(fmt.Sprintf("%s: %s of %s portions are in no block yet", status.Bytes(bytes).Text, status.Count(waiting).Text, status.Count(portions).Text))},
+		{Name: "Needed", Value: status.Text(fmt.Sprintf("%s: %s of %s portions are not in a block yet", status.Bytes(bytes).Text, status.Count(waiting).Text, status.Count(portions).Text))},
 	}
 	if r.Unknown != "" {
 		facts[3].Value = status.Text("not known: " + r.Unknown).BadIf(true)
@@ -231,7 +231,7 @@ func (r *walReport) sections() []status.Section {
 			state = "newest"
 		}
 		if s.Tail > 0 {
-			state += fmt.Sprintf(", %s behind the end", status.Bytes(s.Tail).Text)
+			state += fmt.Sprintf(", %s after the last record", status.Bytes(s.Tail).Text)
 		}
 		segments.Rows = append(segments.Rows, []status.Cell{status.Code(s.Segment), status.Bytes(s.Bytes), status.Count(s.Records), status.Count(s.From), status.Count(s.To),
 			status.Text(state).BadIf(s.Damaged)})

@@ -26,15 +26,16 @@ func newLeaveCommand() *cobra.Command {
 	var o configFlags
 	var set string
 	cmd := &cobra.Command{
-		Use: "leave", Short: "Take the ingester that runs here out of its cluster, before it is stopped", Args: cobra.NoArgs,
-		Long: `Take the ingester that runs on this machine, with the same configuration, out of its
-cluster for good. When this ends, all that it has is in blocks: it can be stopped, and
-its data directory deleted.
+		Use: "leave", Short: "Remove the local ingester from its cluster before stopping it", Args: cobra.NoArgs,
+		Long: `Permanently remove the ingester on this machine from its cluster. Use the same
+configuration as the ingester. When the command ends, all of its spans are in
+blocks: you can stop it and delete its data directory.
 
-With --stateful-set it is what Kubernetes calls before it stops a pod. An ingester that
-will be started again keeps its place and its log. It only waits until those of all
-other zones are there, so that the StatefulSets of several zones can be updated at the
-same time. Only one that does not come back leaves for good.`,
+With --stateful-set, the command is a Kubernetes preStop hook. An ingester that
+will be restarted keeps its place in the ring and its WAL. It only waits until the
+ingesters of all other zones are active, so that the StatefulSets of several zones
+can be updated at the same time. An ingester that will not be restarted leaves
+permanently.`,
 		Example: `  clew leave --config /etc/clew/clew.yaml`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := o.load(cmd.Flags())
@@ -46,24 +47,24 @@ same time. Only one that does not come back leaves for good.`,
 				return err
 			}
 			if set != "" {
-				back, err := comesBack(cmd.Context(), c, set)
+				back, err := podRestarts(cmd.Context(), c, set)
 				if back {
 					return l.awaitOtherZones(cmd.Context())
 				}
 				if err != nil { // leaving permanently takes longer, but is always safe
-					fmt.Fprintln(cmd.ErrOrStderr(), "clew: the ingester leaves for good, as it is not known whether it comes back:", err)
+					fmt.Fprintln(cmd.ErrOrStderr(), "clew: cannot tell whether the pod will be restarted, so the ingester leaves permanently:", err)
 				}
 			}
 			return l.leave(cmd.Context(), cmd.OutOrStdout())
 		},
 	}
 	o.register(cmd.Flags())
-	cmd.Flags().StringVar(&set, "stateful-set", "", "the StatefulSet of this pod: leave for good only if it does not start the pod again")
+	cmd.Flags().StringVar(&set, "stateful-set", "", "the StatefulSet of this pod: leave permanently only if it will not restart the pod")
 	return cmd
 }
 
-// comesBack asks Kubernetes whether this pod will be restarted.
-func comesBack(ctx context.Context, c *config, set string) (bool, error) {
+// podRestarts asks Kubernetes whether this pod will be restarted.
+func podRestarts(ctx context.Context, c *config, set string) (bool, error) {
 	server, err := kube.Open("")
 	if err != nil {
 		return false, err

@@ -69,9 +69,9 @@ func (o *ops) serveOverrides(w http.ResponseWriter, r *http.Request, id tenant.I
 	case http.MethodPatch:
 		doc, tag, err = o.limits.Patch(r.Context(), id, doc)
 	case http.MethodPost, http.MethodDelete:
-		old, ok := knownState(r.Header.Values("If-Match"))
+		old, ok := parseIfMatch(r.Header.Values("If-Match"))
 		if !ok {
-			return errNoState
+			return errNoIfMatch
 		}
 		if r.Method == http.MethodDelete {
 			doc = nil
@@ -87,7 +87,7 @@ func (o *ops) serveOverrides(w http.ResponseWriter, r *http.Request, id tenant.I
 			}
 			doc = o.limits.Of(id).JSON()
 		default:
-			return &limits.Unusable{Err: errors.New("parameter scope: want api, what was set here, or merged, what holds")}
+			return &limits.Unusable{Err: errors.New("parameter scope: want api (the overrides set through this API) or merged (the effective limits)")}
 		}
 	}
 	if err != nil {
@@ -113,7 +113,7 @@ func (o *ops) tenantOf(r *http.Request) (tenant.ID, int, error) {
 	return id, http.StatusBadRequest, err
 }
 
-var errNoState = errors.New("header If-Match is missing: put the ETag of GET /api/overrides there, or 0 if nothing was set yet")
+var errNoIfMatch = errors.New("header If-Match is missing: put the ETag of GET /api/overrides there, or 0 if nothing was set yet")
 
 // etagOf returns the ETag of the stored overrides, or "0" if there are none.
 func etagOf(tag backend.Tag) string {
@@ -123,8 +123,8 @@ func etagOf(tag backend.Tag) string {
 	return `"` + hex.EncodeToString([]byte(tag)) + `"`
 }
 
-// knownState parses If-Match, which is an ETag, or 0 if the client expects no overrides.
-func knownState(ifMatch []string) (backend.Tag, bool) {
+// parseIfMatch parses If-Match, which is an ETag, or 0 if the client expects no overrides.
+func parseIfMatch(ifMatch []string) (backend.Tag, bool) {
 	if len(ifMatch) != 1 || ifMatch[0] == "" {
 		return "", false
 	}
@@ -142,7 +142,7 @@ func knownState(ifMatch []string) (backend.Tag, bool) {
 func statusOf(err error) int {
 	var bad *limits.Unusable
 	switch {
-	case errors.Is(err, errNoState):
+	case errors.Is(err, errNoIfMatch):
 		return http.StatusPreconditionRequired
 	case errors.Is(err, limits.ErrChanged):
 		return http.StatusPreconditionFailed

@@ -51,10 +51,10 @@ func inUse(name string, port int, host, key string) error {
 func (p *process) openHTTP(name, key string, port int, h http.Handler) error {
 	l, err := listen(p.c.ListenHost, port, name, key)
 	if err == nil {
-		h = p.closeConnectionsAtEnd(h)
+		h = p.closeOnShutdown(h)
 		secure := p.secure(tls.VerifyClientCertIfGiven)
 		if secure != nil {
-			h = forMembers(h)
+			h = requireClientCert(h)
 		}
 		p.listeners = append(p.listeners, newHTTPListener(l, name, key, h, secure, p.c.headLimit()))
 	}

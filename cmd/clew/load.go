@@ -47,41 +47,42 @@ func newLoadCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "load",
 		Short: "Send realistic traffic: the traces of a shop of twenty services",
-		Long: `Send realistic traffic to an OTLP endpoint and report how it was taken.
+		Long: `Send realistic traffic to an OTLP endpoint and report the result.
 
-The spans are those of a shop of twenty services in eight languages: calls over
-HTTP and gRPC, databases, caches, queues, failures with stack traces, links,
-traces from two to more than a thousand spans, and a few spans that arrive long
-after their trace. With --paused-traces some traces go on hours or days later, and
-with --retried some requests are sent twice, as fleets do it. About 20 spans a trace and 435 bytes a span.
+The traffic simulates a shop with twenty services in eight languages: HTTP and
+gRPC calls, databases, caches, queues, failures with stack traces, links, traces
+of two to more than a thousand spans, and a few spans that arrive late. A trace
+has about 20 spans, and a span about 435 bytes. With --paused-traces some traces
+resume hours or days later, and with --retried some requests are sent twice, as
+in real fleets.
 
-Spans go out through the exporter of the OpenTelemetry Go SDK, as those of an
-application do. With --replay they are encoded beforehand and sent as they are,
-so that the load costs little beside the server. The same --seed, --at and
-numbers make the same spans, and with --replay or --out the same bytes.
+Spans are sent by the exporter of the OpenTelemetry Go SDK, as in an application.
+With --replay they are encoded in advance, so that the load generator uses little
+CPU. The same --seed, --at and counts produce the same spans, and with --replay
+or --out the same bytes.
 
-With --rate N, spans carry the time at which they are sent. Flat out (--rate 0,
-the default with --replay) 20,000 spans are one second of the shop's time, or
---window is all of it; either ends at --at, or begins one hour earlier if there
-is no end.
+With --rate N, spans carry the time at which they are sent. At full speed
+(--rate 0, the default with --replay), 20,000 spans cover one second of simulated
+time, or all spans cover --window. The simulated time ends at --at. Without a
+limit on spans or traces, it starts one hour before --at.
 
---fault makes something go wrong. Callers wait for what is slow, and mostly fail
-with what fails. It is a kind (slow, errors, or deploy for a harmless new
-version) and some of these; a wrong name is answered with those that there are:
+--fault injects a fault. Callers wait for a slow service, and usually fail when
+it fails. A fault is a kind (slow, errors, or deploy for a harmless new version)
+followed by any of these options. An unknown name prints the valid ones.
 
-  service=checkout      the calls that it takes; with operation=NAME only these
+  service=checkout      the calls to this service; operation=NAME narrows them
   dependency=pg-orders  a database, cache or outside service
   version=5.2.0         only in this version. A new one arrives when the fault
                         begins, on pods=5 of the 10
   region=us-east-1      only there; pod=3 only on that pod
-  factor=4              slow: how many times as long calls take
-  share=0.3             errors: how many fail, with exception=TYPE message=TEXT
-  from=-10m until=-2m   before or after --at, or times; by default all the time
+  factor=4              slow: the factor by which calls take longer
+  share=0.3             errors: the share that fails, with exception=TYPE message=TEXT
+  from=-10m until=-2m   relative to --at, or absolute times; default: always
 
-One line a second goes to standard error, the report to standard output.`,
+Progress goes to standard error once a second, and the report to standard output.`,
 		Example: `  clew load                                     # 1,000 spans a second until ctrl-C
   clew load --rate 200 --duration 10m --tenant acme
-  clew load --replay --spans 1000000            # as fast as they are taken
+  clew load --replay --spans 1000000            # as fast as possible
   clew load --fault 'errors service=payment region=us-east-1 from=5m'
   clew load --replay --spans 400000 --window 1h --fault 'slow service=checkout version=5.2.0 from=-10m'
   clew load --protocol http/protobuf --endpoint https://otlp.example.com --ca ca.pem
@@ -100,26 +101,26 @@ One line a second goes to standard error, the report to standard output.`,
 	f := cmd.Flags()
 	f.SortFlags = false
 	o.register(f)
-	f.Float64Var(&o.rate, "rate", 1000, "spans per second; 0 is flat out")
-	f.Int64Var(&o.spans, "spans", 0, "end with the trace that makes so many spans; 0 is no end")
-	f.Int64Var(&o.traces, "traces", 0, "end after so many traces; 0 is no end")
-	f.Var(setting.Duration{To: &o.duration}, "duration", "end after this time; 0 is no end")
-	f.IntVar(&o.connections, "connections", 4, "connections, each with one request under way")
-	f.IntVar(&o.spansPerRequest, "spans-per-request", 500, "spans of a full request")
-	f.Uint64Var(&o.seed, "seed", 0, "which traffic to make (default any)")
-	f.StringVar(&o.at, "at", "now", "time to which the spans belong, as in 2026-01-02T03:04:05Z")
-	f.Var(setting.Duration{To: &o.window}, "window", "flat out, spread the spans over so much time")
+	f.Float64Var(&o.rate, "rate", 1000, "spans per second; 0 means full speed")
+	f.Int64Var(&o.spans, "spans", 0, "stop after the trace that reaches this many spans; 0 means no limit")
+	f.Int64Var(&o.traces, "traces", 0, "stop after this many traces; 0 means no limit")
+	f.Var(setting.Duration{To: &o.duration}, "duration", "stop after this time; 0 means no limit")
+	f.IntVar(&o.connections, "connections", 4, "number of connections, each with one request in flight")
+	f.IntVar(&o.spansPerRequest, "spans-per-request", 500, "spans in a full request")
+	f.Uint64Var(&o.seed, "seed", 0, "seed of the traffic generator (default random)")
+	f.StringVar(&o.at, "at", "now", "reference time of the spans, as in 2026-01-02T03:04:05Z")
+	f.Var(setting.Duration{To: &o.window}, "window", "with --rate 0, spread the timestamps over this duration")
 	f.Float64Var(&o.lateTraces, "late-traces", 0.01, "share of traces with spans that arrive seconds to minutes late")
-	f.Float64Var(&o.pausedTraces, "paused-traces", 0, "share of traces that pause, and go on hours or days later, but within --window; real fleets have about 0.001")
-	f.Float64Var(&o.retried, "retried", 0, "share of requests that are sent again some seconds later, as if their answer was lost; a bad network makes it 0.01")
-	f.StringArrayVar(&o.faults, "fault", nil, "what goes wrong, as in 'slow service=checkout factor=4 from=-10m'; may be repeated")
+	f.Float64Var(&o.pausedTraces, "paused-traces", 0, "share of traces that pause and resume hours or days later, but within --window; real fleets have about 0.001")
+	f.Float64Var(&o.retried, "retried", 0, "share of requests that are sent again some seconds later, as if the response was lost; 0.01 simulates a bad network")
+	f.StringArrayVar(&o.faults, "fault", nil, "fault to inject, as in 'slow service=checkout factor=4 from=-10m'; may be repeated")
 	f.BoolVar(&o.regions, "regions", false, "put the pods into four regions, as any --fault does")
 	f.BoolVar(&o.daily, "daily", false, "follow a daily curve: 60 % more than the mean at 15:00 UTC, 60 % less at 03:00")
 	f.BoolVar(&o.replay, "replay", false, "encode requests beforehand and send them without an SDK")
-	f.Int64Var(&o.aheadMiB, "ahead-mib", 256, "memory for requests made beforehand, in MiB")
-	f.StringVar(&o.out, "out", "", "write the requests to this file, each behind its length as a varint, instead of sending them")
-	f.StringVar(&o.output, "output", "text", "form of the report: text or json")
-	f.BoolVar(&o.quiet, "quiet", false, "no line each second")
+	f.Int64Var(&o.aheadMiB, "ahead-mib", 256, "memory for requests that are generated in advance, in MiB")
+	f.StringVar(&o.out, "out", "", "write the requests to this file, each prefixed with its length as a varint, instead of sending them")
+	f.StringVar(&o.output, "output", "text", "format of the report: text or json")
+	f.BoolVar(&o.quiet, "quiet", false, "do not print progress")
 	return cmd
 }
 
@@ -132,7 +133,7 @@ func (o *loadFlags) complete() error {
 		return errors.New("--rate must not be negative, --connections and --ahead-mib must be positive")
 	}
 	if o.window != 0 && (o.rate > 0 || o.spans <= 0 || o.window < 0) {
-		return errors.New("--window spreads a number of --spans that are sent flat out (--rate 0)")
+		return errors.New("--window must be positive, and requires --spans and --rate 0")
 	}
 	return o.targetFlags.complete()
 }

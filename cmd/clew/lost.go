@@ -15,7 +15,7 @@ import (
 // because it is the same name with a new disk. forgotten is the result of removing the name from the ring.
 func (o *ops) giveUp(w http.ResponseWriter, r *http.Request, name string, forgotten error) {
 	if o.cluster.roster == nil {
-		http.Error(w, "this process does not know whose spans there are: ask an ingester, a querier or a compactor", http.StatusNotFound)
+		http.Error(w, "this process does not read the roster: ask an ingester, a querier or a compactor", http.StatusNotFound)
 		return
 	}
 	alive := func(id portion.Identity) bool {
@@ -26,7 +26,7 @@ func (o *ops) giveUp(w http.ResponseWriter, r *http.Request, name string, forgot
 	case err != nil:
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 	case len(gone) > 0:
-		o.log.Warn("ingester given up: answers do not say any more that they lack what only it may have had", "name", name, "incarnations", gone, "client", r.RemoteAddr)
+		o.log.Warn("ingester given up: queries no longer report its spans as missing", "name", name, "incarnations", gone, "client", r.RemoteAddr)
 		fmt.Fprintf(w, "%s is given up: answers do not say any more that they lack what only it may have had\n", name)
 	case forgotten != nil:
 		http.Error(w, forgotten.Error(), ringStatusCode(forgotten))
@@ -47,7 +47,7 @@ func (c *cluster) expireLost(ctx context.Context, retention time.Duration) {
 	}
 	for {
 		if _, err := c.roster.Expire(ctx, time.Now().Add(-retention-expireEvery)); err != nil && ctx.Err() == nil {
-			c.log.Warn("lost ingesters cannot be taken out of the roster, and answers may go on to name them; tried again", "again_in", expireEvery, "err", err)
+			c.log.Warn("cannot remove lost ingesters from the roster, so queries may still report them; will retry", "again_in", expireEvery, "err", err)
 		}
 		select {
 		case <-ctx.Done():

@@ -41,10 +41,10 @@ func newRootCommand() *cobra.Command {
 	run := newRunCommand()
 	root := &cobra.Command{
 		Use:   "clew",
-		Short: "Distributed tracing backend: takes every span, answers any question about it",
-		Long: `Clew takes spans over OTLP, makes them durable before it answers, and finds
-them at once. Without arguments it runs every component in this process, with
-its data in ./clew-data, and listens on loopback only.`,
+		Short: "Distributed tracing backend that stores and queries every span",
+		Long: `Clew receives spans over OTLP and makes them durable before it acknowledges them.
+Queries find them immediately. Without arguments, it runs all components in this
+process, stores its data in ./clew-data and listens on localhost only.`,
 		SilenceUsage: true, SilenceErrors: true,
 		Args: cobra.NoArgs, RunE: run.RunE,
 	}

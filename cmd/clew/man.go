@@ -12,7 +12,7 @@ import (
 
 func newManCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "man", Short: "Print the manual page, made from the help of all commands", Args: cobra.NoArgs,
+		Use: "man", Short: "Print the manual page, generated from the help of all commands", Args: cobra.NoArgs,
 		Example: `  clew man > clew.1 && man ./clew.1`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			_, err := cmd.OutOrStdout().Write(manualPage(cmd.Root(), readBuildInfo()))
@@ -43,11 +43,11 @@ func manualPage(root *cobra.Command, b buildInfo) []byte {
 	p.text(configHelp)
 	p.flags(configuring, nil)
 	p.macro("SH", "FILES")
-	p.item("/etc/clew/clew.yaml", "The configuration of the service, where a package has installed it.")
-	p.item("/etc/default/clew", "Its environment: variables that the configuration names.")
-	p.item("/var/lib/clew", "Its data.")
+	p.item("/etc/clew/clew.yaml", "The configuration of the service, if Clew was installed from a package.")
+	p.item("/etc/default/clew", "Environment variables of the service, for use in the configuration.")
+	p.item("/var/lib/clew", "The data directory of the service.")
 	p.macro("SH", "EXIT STATUS")
-	p.text("0 if all went well, 1 after an error, which is the last line printed.")
+	p.text("0 on success, 1 on an error. The error is printed last.")
 	p.macro("SH", "SEE ALSO")
 	p.text("https://github.com/clewtrace/clew/tree/main/docs")
 	return p.Bytes()
@@ -127,7 +127,7 @@ func (p *page) command(c *cobra.Command, configuring *pflag.FlagSet) {
 	p.text(long)
 	if c.Flags().Lookup("config") != nil {
 		p.macro("PP")
-		p.text("It takes the flags of CONFIGURATION, below.")
+		p.text("It also accepts the flags listed under CONFIGURATION.")
 	} else {
 		configuring = nil
 	}

@@ -103,7 +103,7 @@ func (m memoryLimit) check(c *config) string {
 	if m.bytes == 0 || sum <= float64(m.bytes) {
 		return ""
 	}
-	return fmt.Sprintf("%s may take more than the memory limit, which is %s: lower them, or the process may be killed when they are used up", strings.Join(words, ", "), m)
+	return fmt.Sprintf("%s add up to more than the memory limit, which is %s: lower them, or the process may run out of memory", strings.Join(words, ", "), m)
 }
 
 // processMemoryLimit returns the memory limit of this process, and derives the unset budgets of c from it.

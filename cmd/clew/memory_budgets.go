@@ -9,8 +9,8 @@ import (
 const (
 	// mergeBytes is the working memory of compaction.
 	mergeBytes = 128 << 20
-	// minCounted is the floor of a query's default memory budget. It fits a few thousand series.
-	minCounted = 16 << 20
+	// minQueryMemory is the floor of a query's default memory budget. It fits a few thousand series.
+	minQueryMemory = 16 << 20
 	// maxDefaultCache caps the default size of the block cache.
 	maxDefaultCache = 2 << 30
 )
@@ -45,15 +45,15 @@ func (c *config) fitBudgets(m memoryLimit) {
 		c.Querier.CountsCacheBytes = min(c.Querier.CountsCacheBytes, limit/32)
 	}
 	if c.Querier.MaxTotalMemoryBytes == 0 {
-		c.Querier.MaxTotalMemoryBytes = max((limit/100*memory.HeldPercent-c.heldBesideQueries())&^(1<<20-1), limit/8)
+		c.Querier.MaxTotalMemoryBytes = max((limit/100*memory.HeldPercent-c.nonQueryBudgets())&^(1<<20-1), limit/8)
 	}
 	if unset("querier.max_memory_bytes") {
-		c.Querier.MaxMemoryBytes = max(min(c.Querier.MaxMemoryBytes, c.Querier.MaxTotalMemoryBytes/4), minCounted)
+		c.Querier.MaxMemoryBytes = max(min(c.Querier.MaxMemoryBytes, c.Querier.MaxTotalMemoryBytes/4), minQueryMemory)
 	}
 }
 
-// heldBesideQueries returns the sum of the memory budgets other than that of queries.
-func (c *config) heldBesideQueries() (sum setting.Bytes) {
+// nonQueryBudgets returns the sum of the memory budgets other than that of queries.
+func (c *config) nonQueryBudgets() (sum setting.Bytes) {
 	for _, b := range []struct {
 		of    setting.Bytes
 		roles ring.Roles

@@ -61,7 +61,7 @@ func TestBudgetsFollowLimit(t *testing.T) {
 				t.Errorf("%s with %s: %v", target, limit, err)
 			}
 			queries := c.Querier.MaxTotalMemoryBytes
-			if held := c.heldBesideQueries() + queries; queries < limit/8 || held > limit*3/4 {
+			if held := c.nonQueryBudgets() + queries; queries < limit/8 || held > limit*3/4 {
 				t.Errorf("%s with %s: %s are held, %s of them by queries", target, limit, held, queries)
 			}
 		}

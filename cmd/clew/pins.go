@@ -13,9 +13,9 @@ import (
 
 // pin applies pin operations to the manifests of the given tenants and prints the results. While a pin
 // exists, the objects of blocks that leave the manifest are not deleted.
-func pin(ctx context.Context, w io.Writer, lists *manifest.Manifests, ids []tenant.ID, ops ...manifest.Op) error {
+func pin(ctx context.Context, w io.Writer, manifests *manifest.Manifests, ids []tenant.ID, ops ...manifest.Op) error {
 	for _, id := range ids {
-		s, err := lists.Commit(ctx, id, ops...)
+		s, err := manifests.Commit(ctx, id, ops...)
 		if err != nil {
 			return err
 		}
@@ -28,9 +28,9 @@ func pin(ctx context.Context, w io.Writer, lists *manifest.Manifests, ids []tena
 func (o *ops) pins(change func(name string) manifest.Op) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var out bytes.Buffer
-		ids, err := o.lists.Tenants(r.Context())
+		ids, err := o.manifests.Tenants(r.Context())
 		if err == nil {
-			err = pin(r.Context(), &out, o.lists, ids, change(r.PathValue("name")))
+			err = pin(r.Context(), &out, o.manifests, ids, change(r.PathValue("name")))
 		}
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)

@@ -47,13 +47,13 @@ type process struct {
 	memory memoryLimit // the limit in effect
 	reg    *registry
 
-	certs  *certs.Reloader // for TLS between components; nil without TLS
-	limits *limits.Source
-	stores *stores.Stores
-	store  backend.Store // stores.Store, or just the bucket if the process reads no blocks; may be nil
-	cache  *block.Cache
-	lists  *manifest.Manifests
-	blocks *blocklist.List
+	certs     *certs.Reloader // for TLS between components; nil without TLS
+	limits    *limits.Source
+	stores    *stores.Stores
+	store     backend.Store // stores.Store, or just the bucket if the process reads no blocks; may be nil
+	cache     *block.Cache
+	manifests *manifest.Manifests
+	blocks    *blocklist.List
 	// bucketIsOwn is closed once the bucket is known not to belong to a cluster that this process is not
 	// in.
 	bucketIsOwn chan struct{}

@@ -242,7 +242,7 @@ func loadRecordedData(t *testing.T, addr map[string]string) {
 		t.Fatalf("override: %d %s", code, answer)
 	}
 	send(t, "PUT", tempo+"/api/clew/queries", `{"name":"errors","query":"{ status = error }"}`, tenant.Header, "shop") // not every release has the route
-	testwait.Until(t, "the rules are evaluated", func() bool { // their first evaluation fails if it comes during WAL replay
+	testwait.Until(t, "the rules are evaluated", func() bool {                                                         // their first evaluation fails if it comes during WAL replay
 		code, rules := send(t, "GET", tempo+"/prometheus/api/v1/rules", "", tenant.Header, "shop")
 		_, objectives := send(t, "GET", tempo+"/prometheus/api/v1/objectives", "", tenant.Header, "shop")
 		return code == http.StatusNotFound || strings.Contains(rules, `"firing"`) && !regexp.MustCompile(`"(unknown|err|incomplete)"`).MatchString(rules+objectives)

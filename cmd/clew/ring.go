@@ -21,7 +21,7 @@ func (o *ops) prepareShutdown(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), ringStatusCode(err))
 		return
 	}
-	o.log.Info("this ingester leaves the ring for good when it is stopped", "client", r.RemoteAddr)
+	o.log.Info("this ingester will leave the ring permanently when it is stopped", "client", r.RemoteAddr)
 	if err := o.ingester.Leave(r.Context()); err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
@@ -39,7 +39,7 @@ func (o *ops) forget(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if spans != "" && spans != "lost" {
-		http.Error(w, fmt.Sprintf("parameter spans: %.80q is not lost, which gives up what only this ingester may have had", spans), http.StatusBadRequest)
+		http.Error(w, fmt.Sprintf("parameter spans: %.80q is not valid: want lost, which gives up the spans that only this ingester held", spans), http.StatusBadRequest)
 		return
 	}
 	err := errNoRing

@@ -50,7 +50,7 @@ func TestRing(t *testing.T) {
 			if st := jsonAt[ringStatus](t, a+"/status/ring"); !st.Enabled || len(st.Members) != 2 || st.Members[0].Share+st.Members[1].Share != 1 || st.Members[1].Address != addr["ports.internal"] {
 				t.Errorf("status: %+v", st.Status)
 			}
-			if code, body := send(t, "GET", a+"/status/ring", "", "Accept", "text/html"); code != 200 || !strings.Contains(body, "Last sign of life") {
+			if code, body := send(t, "GET", a+"/status/ring", "", "Accept", "text/html"); code != 200 || !strings.Contains(body, "Last heard") {
 				t.Errorf("page: %d %.200s", code, body)
 			}
 			if _, body := fetch(t, b+"/metrics"); !strings.Contains(body, `clew_ingester_ring_members{state="active",zone="1"} 1`) {

@@ -15,14 +15,15 @@ func newRunCommand() *cobra.Command {
 	var o configFlags
 	var verify bool
 	cmd := &cobra.Command{
-		Use: "run", Short: "Run Clew: every part in this process, or some of a cluster (the default)", Args: cobra.NoArgs,
-		Long: `Run every part of Clew in this process until it is told to stop, by ctrl-C or
-SIGTERM. What is open where is printed first; http://localhost:3200/status shows
-it while Clew runs.
+		Use: "run", Short: "Run all components in this process, or some as part of a cluster (default command)", Args: cobra.NoArgs,
+		Long: `Run all of Clew's components in this process until it gets Ctrl-C or SIGTERM.
+Clew prints its open ports at startup. http://localhost:3200/status shows them
+while it runs.
 
-With --target it runs some parts of a cluster: distributor (receives spans),
-ingester (keeps them, and builds blocks), frontend (UI and query APIs), querier,
-compactor, gateway (lets in who may). They find each other by the ring, and share a bucket: docs/cluster.md.
+With --target, it runs some components of a cluster: distributor (receives spans),
+ingester (stores them and builds blocks), frontend (UI and query APIs), querier,
+compactor and gateway (authentication). The processes find each other through the
+ring and share a bucket: see docs/cluster.md.
 
 ` + configHelp,
 		Example: `  clew run --data-dir /var/lib/clew
@@ -44,7 +45,7 @@ compactor, gateway (lets in who may). They find each other by the ring, and shar
 		},
 	}
 	o.register(cmd.Flags())
-	cmd.Flags().BoolVar(&verify, "verify-config", false, "check the configuration, print where it comes from, and exit: with status 0 if it is valid, else 1")
+	cmd.Flags().BoolVar(&verify, "verify-config", false, "validate the configuration, print the source of each value and exit; the status is 0 if it is valid, else 1")
 	return cmd
 }
 
@@ -76,7 +77,7 @@ func run(ctx context.Context, c *config, out io.Writer, ready func(*process)) er
 		{ring.Compactor, p.buildCompactor},
 		{ring.Ingester, p.buildIngester},
 		{everything, p.joinCluster},
-		{everything, p.traceItself},
+		{everything, p.setUpSelfTracing},
 		{ring.Distributor, p.buildDistributor},
 		{ring.Querier, p.buildQuerier},
 		{ring.Frontend, p.buildDuties},

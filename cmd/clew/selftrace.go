@@ -50,8 +50,8 @@ func (s selfUpload) UploadTraces(ctx context.Context, spans []*tracepb.ResourceS
 	return err
 }
 
-// traceItself sets up self-tracing.
-func (p *process) traceItself(ctx context.Context) error {
+// setUpSelfTracing sets up self-tracing.
+func (p *process) setUpSelfTracing(ctx context.Context) error {
 	c := &p.c.SelfTracing
 	if !c.Enabled || !p.hasRole(ring.Distributor) && c.Endpoint == "" {
 		p.tracing, p.stopTracing = noop.NewTracerProvider(), func(context.Context) {}

@@ -25,7 +25,7 @@ func (o *ops) compactionPage(*http.Request) (*status.View, error) {
 		}
 		tenants.Rows = append(tenants.Rows, append(row, status.Count(t.Debt.Blocks), status.Bytes(t.Debt.Bytes), retention(seconds(t.Retention)), status.Time(t.OldestSpan)))
 	}
-	merges := &status.Table{Columns: []string{"Tenant", "Began", "Took", "Level", "Blocks", "Became", "Spans", "Size", "Failed"}, Empty: "None yet."}
+	merges := &status.Table{Columns: []string{"Tenant", "Began", "Took", "Level", "Inputs", "Outputs", "Spans", "Size", "Failed"}, Empty: "None yet."}
 	for _, m := range st.Last {
 		merges.Rows = append(merges.Rows, []status.Cell{status.Code(string(m.Tenant)), status.Time(m.Began), status.Duration(seconds(m.Seconds)), status.Count(m.Level),
 			status.Count(m.Inputs), status.Count(m.Outputs), status.Count(m.Spans), status.Bytes(m.Bytes), status.Text(m.Error).BadIf(m.Error != "")})
@@ -36,9 +36,9 @@ func (o *ops) compactionPage(*http.Request) (*status.View, error) {
 	}
 	return &status.View{Data: st, Sections: []status.Section{
 		{Facts: []status.Fact{{Name: "Now", Value: now}}},
-		{Title: "By tenant", Note: "Blocks of a level, merged, become some of a higher one.", Table: tenants},
+		{Title: "By tenant", Note: "Merging blocks of one level produces blocks of a higher level.", Table: tenants},
 		{Title: "Last merges", Table: merges},
-		{Title: "Damaged blocks", Note: "They stay as they are, and are in no merge.", Table: damaged},
+		{Title: "Damaged blocks", Note: "Compaction skips these blocks and leaves them unchanged.", Table: damaged},
 	}}, nil
 }
 

@@ -56,9 +56,9 @@ func (o *ops) logPage(*http.Request) (*status.View, error) {
 		Refusing: l.Full, Replaying: st.Replaying, Next: uint64(l.Next), Synced: uint64(l.Synced),
 		Fsyncs: l.Fsyncs, FsyncP50: l.FsyncP50.Seconds(), FsyncP99: l.FsyncP99.Seconds(), Damage: []damageStatus{}, Kept: []keptStatus{},
 	}
-	table := &status.Table{Columns: []string{"Segment", "Offset", "Bytes", "Positions", "Reason"}, Empty: "None was found when the log was read."}
+	table := &status.Table{Columns: []string{"Segment", "Offset", "Bytes", "Positions", "Reason"}, Empty: "None was found when the WAL was replayed."}
 	if st.Replaying {
-		table.Empty = "The log is still being read."
+		table.Empty = "The WAL is still being replayed."
 	}
 	for _, d := range st.Damage {
 		data.Damage = append(data.Damage, damageStatus{d.Segment, d.Offset, d.Bytes, uint64(d.From), uint64(d.To), d.Reason})
@@ -72,24 +72,24 @@ func (o *ops) logPage(*http.Request) (*status.View, error) {
 	}
 	takes := status.Text("pushes")
 	if l.Full {
-		takes = status.Text("nothing: a budget is used up").BadIf(true)
+		takes = status.Text("nothing: a disk budget is exhausted").BadIf(true)
 	}
 	return &status.View{Data: data, Sections: []status.Section{
 		{Facts: []status.Fact{
-			{Name: "Takes", Value: takes},
+			{Name: "Accepts", Value: takes},
 			{Name: "Segments", Value: status.Count(l.Segments)},
 			{Name: "Size", Value: status.Bytes(l.Bytes)},
-			{Name: "Needed, as in no block yet", Value: status.Bytes(l.LiveBytes)},
+			{Name: "Not in a block yet", Value: status.Bytes(l.LiveBytes)},
 			{Name: "Budget (ingester.log.max_bytes)", Value: status.Bytes(int64(limits.MaxBytes))},
-			{Name: "Left free on the disk (ingester.log.min_free_bytes)", Value: status.Bytes(int64(limits.MinFreeBytes))},
+			{Name: "Minimum free disk space (ingester.log.min_free_bytes)", Value: status.Bytes(int64(limits.MinFreeBytes))},
 			{Name: "Next position", Value: status.Count(uint64(l.Next))},
 			{Name: "Synced below", Value: status.Count(uint64(l.Synced))},
 			{Name: "Fsync, median of the last 1,024", Value: status.Duration(l.FsyncP50)},
 			{Name: "Fsync, 99th percentile", Value: status.Duration(l.FsyncP99)},
 			{Name: "Folder", Value: status.Code(absolute(l.Dir))},
 		}},
-		{Title: "Kept for others", Note: "Portions that are in the log alone: another ingester builds their blocks, or none that is known.", Table: kept},
-		{Title: "Damage", Note: "What could not be read in the log, and was passed over: acknowledged spans may be lost there.", Table: table},
+		{Title: "Replicas for other ingesters", Note: "Portions that this ingester keeps only in its WAL. Their builder is another ingester, or is unknown.", Table: kept},
+		{Title: "Damage", Note: "Parts of the WAL that could not be read and were skipped. Acknowledged spans in them may be lost.", Table: table},
 	}}, nil
 }
 
@@ -119,7 +119,7 @@ func (o *ops) livePage(*http.Request) (*status.View, error) {
 			{Name: "Spans", Value: status.Count(st.LiveSpans)},
 			{Name: "Memory", Value: status.Bytes(st.LiveBytes)},
 			{Name: "Budget (ingester.max_live_bytes)", Value: status.Bytes(int64(o.c.Ingester.MaxLiveBytes))},
-			{Name: "Heads that wait to become blocks", Value: status.Count(st.Waiting)},
+			{Name: "Sealed heads waiting to become blocks", Value: status.Count(st.Waiting)},
 		}},
 		{Title: "By tenant", Note: "Spans go into an open head until it is sealed; a sealed one becomes a block.", Table: table},
 	}}, nil
@@ -127,7 +127,7 @@ func (o *ops) livePage(*http.Request) (*status.View, error) {
 
 func (o *ops) cachesPage(*http.Request) (*status.View, error) {
 	st := o.cache.Stats()
-	table := &status.Table{Columns: []string{"Part", "Kept", "Hits", "Misses", "Hit rate"}}
+	table := &status.Table{Columns: []string{"Part", "Cached", "Hits", "Misses", "Hit rate"}}
 	for _, p := range st.Parts {
 		rate := "–"
 		if n := p.Hits + p.Misses; n > 0 {
@@ -137,7 +137,7 @@ func (o *ops) cachesPage(*http.Request) (*status.View, error) {
 	}
 	return &status.View{Data: map[string]block.CacheStats{"blocks": st}, Sections: []status.Section{
 		{Facts: []status.Fact{
-			{Name: "Kept", Value: status.Bytes(st.Bytes)},
+			{Name: "Cached", Value: status.Bytes(st.Bytes)},
 			{Name: "Budget (storage.cache_bytes)", Value: status.Bytes(st.MaxBytes)},
 		}},
 		{Title: "Parts of blocks", Table: table},

@@ -20,24 +20,24 @@ func (o *ops) pages(started time.Time) []status.Page {
 		of ring.Roles // shown if the process has any of these roles
 		status.Page
 	}{
-		{everything, status.Page{Name: "config", Title: "Configuration", About: "The values in force and where they come from. Secrets are hidden.", Load: o.configPage}},
-		{everything, status.Page{Name: "version", Title: "Version", About: "What the program was built from, and the limits of its process.", Load: func(*http.Request) (*status.View, error) { return o.versionPage(started) }}},
-		{everything, status.Page{Name: "doors", Title: "Ports", About: "The ports that are open, and the keys that choose them.", Load: o.portsPage}},
-		{ring.Ingester, status.Page{Name: "log", Title: "Log", About: "The write-ahead log: what it holds, how fast the disk is, and what could not be read.", Load: o.logPage}},
-		{ring.Ingester, status.Page{Name: "live", Title: "Live spans", About: "Spans that are in memory and in the log, and in no block yet.", Load: o.livePage}},
-		{everything, status.Page{Name: "ring", Title: "Ring", About: "The processes of the cluster, who is alive, and what share of the traces each ingester has.", Load: o.ringPage}},
+		{everything, status.Page{Name: "config", Title: "Configuration", About: "The effective values and their sources. Secrets are hidden.", Load: o.configPage}},
+		{everything, status.Page{Name: "version", Title: "Version", About: "Build information and the memory limit of this process.", Load: func(*http.Request) (*status.View, error) { return o.versionPage(started) }}},
+		{everything, status.Page{Name: "doors", Title: "Ports", About: "The open ports and their configuration keys.", Load: o.portsPage}},
+		{ring.Ingester, status.Page{Name: "log", Title: "WAL", About: "The write-ahead log: its size, fsync latency and any damage.", Load: o.logPage}},
+		{ring.Ingester, status.Page{Name: "live", Title: "Live spans", About: "Spans that are in memory and in the WAL, but not in a block yet.", Load: o.livePage}},
+		{everything, status.Page{Name: "ring", Title: "Ring", About: "The processes of the cluster, their state, and each ingester's share of the traces.", Load: o.ringPage}},
 		{blockRoles, status.Page{Name: "blocks", Title: "Blocks", About: "Blocks in the store, by tenant.", Load: o.blocksPage}},
-		{ring.Compactor, status.Page{Name: "compaction", Title: "Compaction", About: "Merges of blocks: what was done, what waits, and what is kept how long.", Load: o.compactionPage}},
+		{ring.Compactor, status.Page{Name: "compaction", Title: "Compaction", About: "Recent merges, the compaction backlog and retention.", Load: o.compactionPage}},
 		{blockRoles, status.Page{Name: "caches", Title: "Caches", About: "Decoded parts of blocks that are kept in memory.", Load: o.cachesPage}},
-		{blockRoles | limited, status.Page{Name: "tenants", Title: "Tenants", About: "What each tenant has and sends, what it may do, and what was refused.", Load: o.tenantsPage}},
-		{ring.Frontend, status.Page{Name: "queries", Title: "Queries", About: "Queries that have no answer yet, the oldest first.", Load: o.queriesPage}},
+		{blockRoles | limited, status.Page{Name: "tenants", Title: "Tenants", About: "Each tenant's stored and received data, limits and refused requests.", Load: o.tenantsPage}},
+		{ring.Frontend, status.Page{Name: "queries", Title: "Queries", About: "Running queries, oldest first.", Load: o.queriesPage}},
 		{everything, status.Page{Name: "metrics", Title: "Metrics", About: "Every metric that /metrics may have, also those without a value yet.", Load: o.metricsPage}},
 	} {
 		if o.hasRole(p.of) {
 			pages = append(pages, p.Page)
 		}
 	}
-	index := status.Page{Title: "Status", About: "What this process is, does and holds.", Load: func(*http.Request) (*status.View, error) { return o.indexPage(started, pages) }}
+	index := status.Page{Title: "Status", About: "An overview of this process.", Load: func(*http.Request) (*status.View, error) { return o.indexPage(started, pages) }}
 	return append([]status.Page{index}, pages...)
 }
 
@@ -97,7 +97,7 @@ func (o *ops) indexPage(started time.Time, pages []status.Page) (*status.View, e
 		Sections: []status.Section{
 			{Facts: facts},
 			{Title: "Pages", Table: all},
-			{Title: "Also here", Table: also},
+			{Title: "Other endpoints", Table: also},
 		},
 	}, nil
 }
@@ -107,7 +107,7 @@ func damage(ranges int) status.Cell {
 	if ranges == 0 {
 		return status.Text("none")
 	}
-	return status.Text("in the log").BadIf(true)
+	return status.Text("in the WAL").BadIf(true)
 }
 
 // absolute returns the absolute form of path, or path itself on an error.
@@ -188,7 +188,7 @@ func (o *ops) portsPage(*http.Request) (*status.View, error) {
 
 func (o *ops) metricsPage(*http.Request) (*status.View, error) {
 	all := o.reg.metrics()
-	table := &status.Table{Columns: []string{"Name", "Type", "Labels", "Means"}}
+	table := &status.Table{Columns: []string{"Name", "Type", "Labels", "Description"}}
 	for _, m := range all {
 		table.Rows = append(table.Rows, []status.Cell{status.Code(m.Name), status.Text(m.Type), status.Text(strings.Join(m.Labels, ", ")), status.Text(m.Help)})
 	}

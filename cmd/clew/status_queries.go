@@ -11,7 +11,7 @@ import (
 
 func (o *ops) queriesPage(*http.Request) (*status.View, error) {
 	list := o.queries.List()
-	table := &status.Table{Columns: []string{"ID", "Tenant", "API", "Asked", "Running for"}}
+	table := &status.Table{Columns: []string{"ID", "Tenant", "API", "Query", "Running for"}}
 	for _, q := range list {
 		table.Rows = append(table.Rows, []status.Cell{
 			status.Code(strconv.FormatUint(q.ID, 10)), status.Code(string(q.Tenant)), status.Text(q.API), status.Code(q.Query),

@@ -32,7 +32,7 @@ func (o *ops) ringPage(*http.Request) (*status.View, error) {
 	if len(writes.Older) > 0 {
 		older = status.Text(strings.Join(writes.Older, ", "))
 	}
-	table := &status.Table{Columns: []string{"Name", "Does", "Zone", "State", "Traces", "Tokens", "Address", "Last sign of life", "Registered", "Incarnation"}, Empty: "The ring is empty."}
+	table := &status.Table{Columns: []string{"Name", "Roles", "Zone", "State", "Traces", "Tokens", "Address", "Last heard", "Registered", "Incarnation"}, Empty: "The ring is empty."}
 	for _, m := range st.Members {
 		table.Rows = append(table.Rows, []status.Cell{
 			status.Code(m.Name), status.Text(strings.Join(m.Roles, ", ")), status.Code(m.Zone), status.Text(m.Condition).BadIf(m.Condition == "dead"), {Text: fmt.Sprintf("%.1f %%", 100*m.Share), Number: true}, status.Count(m.Tokens),
@@ -48,8 +48,8 @@ func (o *ops) ringPage(*http.Request) (*status.View, error) {
 			{Name: "Replicas (ring.replication_factor)", Value: status.Count(st.ReplicationFactor)},
 			{Name: "Versions written", Value: status.Text(writes.Writes.String())},
 			{Name: "Versions read here", Value: status.Text(writes.Reads.String())},
-			{Name: "Processes that read less", Value: older},
+			{Name: "Processes that read only older versions", Value: older},
 		}},
-		{Title: "Members", Note: "Traces are those that an ingester builds blocks of.", Table: table},
+		{Title: "Members", Note: "Traces is the share of traces for which an ingester builds the blocks.", Table: table},
 	}}, nil
 }

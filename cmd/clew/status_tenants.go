@@ -125,8 +125,8 @@ func (o *ops) tenantsPage(*http.Request) (*status.View, error) {
 		may.Rows = append(may.Rows, []status.Cell{status.Code(string(t.Tenant)), status.Text(limitsText(l)), status.Text(refusedText(t.Refused)).BadIf(len(t.Refused) > 0)})
 	}
 	return &status.View{Data: data, Sections: []status.Section{
-		{Note: "What was received is counted since this process started, and by this process.", Table: has},
-		{Title: "Limits", Note: "Those in force that differ from none. What was refused is counted since this process started.", Table: may},
+		{Note: "Received spans and bytes are those of this process since it started.", Table: has},
+		{Title: "Limits", Note: "The effective limits that are set. Refusals are counted since this process started.", Table: may},
 	}}, nil
 }
 

@@ -52,21 +52,21 @@ func (p *process) leaveRing() {
 	}
 }
 
-// clientsSendTo are the roles that serve clients.
-const clientsSendTo = ring.Distributor | ring.Frontend | ring.Gateway
+// clientFacingRoles are the roles that serve clients.
+const clientFacingRoles = ring.Distributor | ring.Frontend | ring.Gateway
 
 // shutdownDelay returns how long clients get to move to another process, or 0 if no other process can take
 // them.
 func (p *process) shutdownDelay() time.Duration {
-	if r := p.roles & clientsSendTo; r == 0 || p.cluster == nil && r != ring.Gateway || p.cluster != nil && len(p.cluster.ring.View().With(r)) == 0 {
+	if r := p.roles & clientFacingRoles; r == 0 || p.cluster == nil && r != ring.Gateway || p.cluster != nil && len(p.cluster.ring.View().With(r)) == 0 {
 		return 0
 	}
 	return p.c.ShutdownDelay
 }
 
-// closeConnectionsAtEnd closes each connection after its response once shutdown has begun. Otherwise
+// closeOnShutdown closes each connection after its response once shutdown has begun. Otherwise
 // clients would reuse the connection and send their next request to a closed port.
-func (p *process) closeConnectionsAtEnd(h http.Handler) http.Handler {
+func (p *process) closeOnShutdown(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if p.stopping.Load() {
 			w.Header().Set("Connection", "close") // over HTTP/2 this becomes GOAWAY

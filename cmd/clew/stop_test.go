@@ -13,7 +13,7 @@ func TestLastAnswers(t *testing.T) {
 	for name, two := range map[string]bool{"HTTP/1": false, "HTTP/2": true} {
 		t.Run(name, func(t *testing.T) {
 			p := new(process)
-			s := httptest.NewUnstartedServer(p.closeConnectionsAtEnd(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			s := httptest.NewUnstartedServer(p.closeOnShutdown(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				_, _ = w.Write([]byte(r.RemoteAddr)) // a client that left is the test's
 			})))
 			s.EnableHTTP2 = two

@@ -31,7 +31,7 @@ func parseTarget(s string) (ring.Roles, error) {
 			role, ok = ring.ParseRole(name)
 		}
 		if !ok {
-			return 0, fmt.Errorf("%.80q is not all, nor any of %s", name, strings.Join(everything.Names(), ", "))
+			return 0, fmt.Errorf("%.80q is not a target: want all, or any of %s", name, strings.Join(everything.Names(), ", "))
 		}
 		all |= role
 	}
@@ -45,10 +45,10 @@ func (c *config) checkTarget() (errs []error) {
 		return []error{c.named("target", fmt.Errorf("target: %w", err))}
 	}
 	if roles != everything && roles != ring.Gateway && !c.Ring.Enabled {
-		errs = append(errs, c.named("target", fmt.Errorf("target: %s is a part of a cluster, and finds the other parts by the ring: set ring.enabled=true, and ring.join to some of them", c.Target)))
+		errs = append(errs, c.named("target", fmt.Errorf("target: %s is a part of a cluster, and needs the ring to find the other components: set ring.enabled=true, and set ring.join to some of their addresses", c.Target)))
 	}
 	if c.Ring.Enabled && roles&blockRoles != 0 && !c.Storage.Shared() {
-		errs = append(errs, c.named("ring.enabled", fmt.Errorf("ring.enabled: the processes of a cluster share their blocks, in a bucket: set %s", stores.BucketSettings())))
+		errs = append(errs, c.named("ring.enabled", fmt.Errorf("ring.enabled: the processes of a cluster must share their blocks in a bucket: set %s", stores.BucketSettings())))
 	}
 	return append(errs, slices.Concat(c.checkGateway(roles), c.checkTLS(roles))...)
 }

@@ -16,7 +16,7 @@ import (
 // buildCompactor builds the compactor. In a local store it treats objects that are older than itself as
 // leftovers of a crash, so it must be built before anything writes to the store.
 func (p *process) buildCompactor(context.Context) error {
-	var falls func(string) bool
+	var owns func(string) bool
 	informed := p.allPeersNotify(ring.BlocksChanged)
 	if informed == nil {
 		informed = func() bool { return true } // no other process changes the store
@@ -26,11 +26,11 @@ func (p *process) buildCompactor(context.Context) error {
 		if err != nil {
 			return err
 		}
-		falls = func(work string) bool { return p.cluster.ring.View().First(ring.Compactor, work) == name }
+		owns = func(work string) bool { return p.cluster.ring.View().First(ring.Compactor, work) == name }
 	}
 	var err error
-	p.compactor, err = compactor.New(p.lists, p.stores.Store, p.c.Compactor, compactor.Options{
-		Owns: falls, AllPeersNotify: informed, ClusterID: p.stores.Cluster, Scratch: p.stores.MergeDir, DiskSpace: mergeDiskSpace(p.c, p.stores.Store),
+	p.compactor, err = compactor.New(p.manifests, p.stores.Store, p.c.Compactor, compactor.Options{
+		Owns: owns, AllPeersNotify: informed, ClusterID: p.stores.Cluster, Scratch: p.stores.MergeDir, DiskSpace: mergeDiskSpace(p.c, p.stores.Store),
 		Busy: func() bool { return p.ingester != nil && p.ingester.Behind() },
 		Correct: func(ctx context.Context, blocks *blocklist.List, budget *memory.Budget, id tenant.ID, notes corrections.Notes) (bool, error) {
 			return querier.NoteCorrections(ctx, blocks, budget, id, notes)

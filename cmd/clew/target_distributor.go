@@ -20,12 +20,12 @@ func (p *process) buildDistributor(context.Context) error {
 	} else {
 		to = replicate.Alone(p.ingester.Identity(), p.ingester)
 	}
-	copies, err := p.buildForwarder()
+	forwarder, err := p.buildForwarder()
 	if err != nil {
 		return err
 	}
 	p.distributor, err = distributor.New(p.c.Distributor, to, distributor.Options{
-		Logger: p.component("distributor"), Registerer: p.reg, Multitenancy: p.c.Multitenancy, Forward: copies,
+		Logger: p.component("distributor"), Registerer: p.reg, Multitenancy: p.c.Multitenancy, Forward: forwarder,
 		Limits: p.limits, Distributors: distributors, Trace: p.tracePushes(),
 	})
 	if err != nil {

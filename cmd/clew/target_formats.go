@@ -15,11 +15,11 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// rereadFiles is how often the sampling and forwarding files are checked for changes.
-const rereadFiles = 10 * time.Second
+// reloadInterval is how often the sampling and forwarding files are checked for changes.
+const reloadInterval = 10 * time.Second
 
-// forwardAtEnd is how long shutdown waits for queued spans to be forwarded.
-const forwardAtEnd = 2 * time.Second
+// forwardDrainTimeout is how long shutdown waits for queued spans to be forwarded.
+const forwardDrainTimeout = 2 * time.Second
 
 // openFormats opens the ports of a distributor for clients that do not speak OTLP.
 func (p *process) openFormats() error {
@@ -27,11 +27,11 @@ func (p *process) openFormats() error {
 	if err != nil {
 		return err
 	}
-	p.background(func(ctx context.Context) error { s.Run(ctx, rereadFiles); return nil })
-	collector, advice := grpc.NewServer(p.distributor.GRPCOptions()...), grpc.NewServer(p.distributor.GRPCOptions()...)
+	p.background(func(ctx context.Context) error { s.Run(ctx, reloadInterval); return nil })
+	collector, samplingServer := grpc.NewServer(p.distributor.GRPCOptions()...), grpc.NewServer(p.distributor.GRPCOptions()...)
 	p.distributor.RegisterJaeger(collector)
 	s.Register(collector) // as on Jaeger's collector
-	s.Register(advice)
+	s.Register(samplingServer)
 
 	ports := &p.c.Ports
 	for _, d := range []struct {
@@ -48,17 +48,17 @@ func (p *process) openFormats() error {
 		{"Jaeger spans, UDP compact", "ports.jaeger_compact", ports.JaegerCompact, p.packets(p.distributor.NewJaegerCompactUDP)},
 		{"Jaeger spans, UDP binary", "ports.jaeger_binary", ports.JaegerBinary, p.packets(p.distributor.NewJaegerBinaryUDP)},
 		{"Zipkin spans", "ports.zipkin", ports.Zipkin, func(name, key string, port int) error {
-			if p.answersZipkin() { // the frontend opens the port for spans and queries
+			if p.servesZipkinQueries() { // the frontend opens the port for spans and queries
 				p.zipkinSpans = p.distributor.NewZipkinHandler()
 				return nil
 			}
-			return p.openHTTP(name, key, port, p.forPages(p.distributor.NewZipkinHandler()))
+			return p.openHTTP(name, key, port, p.withZipkinCORS(p.distributor.NewZipkinHandler()))
 		}},
 		{"Jaeger sampling, HTTP", "ports.sampling_http", ports.SamplingHTTP, func(name, key string, port int) error {
 			return p.openHTTP(name, key, port, s.Handler())
 		}},
 		{"Jaeger sampling, gRPC", "ports.sampling_grpc", ports.SamplingGRPC, func(name, key string, port int) error {
-			return p.openGRPC(name, key, port, advice)
+			return p.openGRPC(name, key, port, samplingServer)
 		}},
 	} {
 		if d.port < 0 {
@@ -101,8 +101,8 @@ func (p *process) buildForwarder() (*forward.Forwarder, error) {
 		return nil, fmt.Errorf("distributor.forward_file: %w", err)
 	}
 	if c.ForwardFile != "" {
-		p.background(func(ctx context.Context) error { f.Follow(ctx, c.ForwardFile, rereadFiles); return nil })
+		p.background(func(ctx context.Context) error { f.Follow(ctx, c.ForwardFile, reloadInterval); return nil })
 	}
-	p.atEnd(func() error { f.Close(forwardAtEnd); return nil })
+	p.atEnd(func() error { f.Close(forwardDrainTimeout); return nil })
 	return f, nil
 }

@@ -48,7 +48,7 @@ func (p *process) buildFrontend(context.Context) error {
 	prom := traceQueries(p.tracing, "prometheus", p.prometheusAPI(q, o))
 	app = mountAPI(app, clewapi.Prefix, traceQueries(p.tracing, "clew", o.Own), p.c.UI.BasePath)
 	app = mountAPI(app, "/tempo/api", http.StripPrefix("/tempo", tempoHTTP), p.c.UI.BasePath)
-	app = mountAPI(besideUI(app, streams, zipkin), promapi.Prefix, prom, p.c.UI.BasePath)
+	app = mountAPI(withProxiedAPIs(app, streams, zipkin), promapi.Prefix, prom, p.c.UI.BasePath)
 	if err := p.openHTTP("UI, Jaeger query API", "ports.jaeger", p.c.Ports.Jaeger, app); err != nil {
 		return err
 	}
@@ -57,7 +57,7 @@ func (p *process) buildFrontend(context.Context) error {
 			return err
 		}
 	}
-	if p.answersZipkin() {
+	if p.servesZipkinQueries() {
 		if err := p.openZipkin(zipkin); err != nil {
 			return err
 		}
@@ -92,9 +92,9 @@ func mountAPI(other http.Handler, prefix string, api http.Handler, base string) 
 	})
 }
 
-// besideUI adds two APIs to the UI's port, so that a gateway can proxy them: Jaeger's gRPC API, and
+// withProxiedAPIs adds two APIs to the UI's port, so that a gateway can proxy them: Jaeger's gRPC API, and
 // Zipkin's API under /zipkin/.
-func besideUI(app, streams, zipkin http.Handler) http.Handler {
+func withProxiedAPIs(app, streams, zipkin http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc"):
@@ -107,8 +107,8 @@ func besideUI(app, streams, zipkin http.Handler) http.Handler {
 	})
 }
 
-// answersZipkin reports whether the Zipkin port serves the query API.
-func (p *process) answersZipkin() bool {
+// servesZipkinQueries reports whether the Zipkin port serves the query API.
+func (p *process) servesZipkinQueries() bool {
 	return p.hasRole(ring.Frontend) && p.c.Frontend.ZipkinQueries && p.c.Ports.Zipkin >= 0
 }
 
@@ -125,11 +125,11 @@ func (p *process) openZipkin(queries http.Handler) error {
 			}
 		})
 	}
-	return p.openHTTP(name, "ports.zipkin", p.c.Ports.Zipkin, p.forPages(h))
+	return p.openHTTP(name, "ports.zipkin", p.c.Ports.Zipkin, p.withZipkinCORS(h))
 }
 
-// forPages adds CORS to the Zipkin port, as Zipkin does.
-func (p *process) forPages(h http.Handler) http.Handler {
+// withZipkinCORS adds CORS to the Zipkin port, as Zipkin does.
+func (p *process) withZipkinCORS(h http.Handler) http.Handler {
 	origins := p.c.Frontend.ZipkinCORSAllowedOrigins
 	if len(origins) == 0 {
 		return h

@@ -29,12 +29,12 @@ func (c *config) checkGateway(roles ring.Roles) (errs []error) {
 	case roles&ring.Gateway == 0:
 	case !g.Enabled():
 		if roles == ring.Gateway {
-			errs = append(errs, c.named("gateway.tenants_file", errors.New("gateway.tenants_file: a gateway needs one: it says who the tenants are, and how their users log in")))
+			errs = append(errs, c.named("gateway.tenants_file", errors.New("gateway.tenants_file: a gateway needs this file, which defines the tenants and how their users log in")))
 		}
 	case roles != ring.Gateway && !c.Multitenancy:
 		errs = append(errs, c.named("multitenancy", errors.New("multitenancy: a gateway passes on the tenant of each request: set multitenancy=true")))
 	case roles == ring.Gateway && g.Upstreams == gateway.UpstreamsConfig{}:
-		errs = append(errs, c.named("gateway.upstreams", errors.New("gateway.upstreams: say where the distributors and frontends are")))
+		errs = append(errs, c.named("gateway.upstreams", errors.New("gateway.upstreams: set the addresses of the distributors and frontends")))
 	}
 	return errs
 }
@@ -74,7 +74,7 @@ func (p *process) buildGateway(context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.listeners = append(p.listeners, newHTTPListener(l, "Gateway", "ports.gateway", p.closeConnectionsAtEnd(g), secure, p.c.headLimit()))
+	p.listeners = append(p.listeners, newHTTPListener(l, "Gateway", "ports.gateway", p.closeOnShutdown(g), secure, p.c.headLimit()))
 	inside := http.NewServeMux()
 	inside.Handle("/", newOpsHandler(&ops{process: p}))
 	inside.Handle(authn.RenewalPath, g.RenewalHandler())

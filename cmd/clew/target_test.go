@@ -29,7 +29,7 @@ func TestTargetNeeds(t *testing.T) {
 		want   string // in the error; empty: there is none
 	}{
 		{"all", func(*config) {}, ""},
-		{"ingestor", func(*config) {}, "target: \"ingestor\" is not all, nor any of distributor, ingester"},
+		{"ingestor", func(*config) {}, "target: \"ingestor\" is not a target: want all, or any of distributor, ingester"},
 		{"compactor", func(*config) {}, "set ring.enabled=true"},
 		{"compactor", func(c *config) { c.Ring.Enabled = true }, "storage.cluster_id"},
 		{"compactor", func(c *config) { c.Ring.Enabled, c.Storage.ClusterID = true, "lab" }, "set storage.backend=s3"},

@@ -32,9 +32,9 @@ func (o *targetFlags) register(f *pflag.FlagSet) {
 	f.StringVar(&o.key, "key", "", "file with the client's private key; implies --tls")
 	f.BoolVar(&o.insecure, "insecure-skip-verify", false, "trust any certificate; implies --tls")
 	o.target.Timeout = 30 * time.Second
-	f.Var(setting.Duration{To: &o.target.Timeout}, "timeout", "time for one attempt")
+	f.Var(setting.Duration{To: &o.target.Timeout}, "timeout", "timeout of one attempt")
 	o.target.RetryFor = time.Minute
-	f.Var(setting.Duration{To: &o.target.RetryFor}, "retry-for", "how long to try again what is refused")
+	f.Var(setting.Duration{To: &o.target.RetryFor}, "retry-for", "how long to retry a refused request")
 }
 
 // complete validates the flags and copies them into the target.

@@ -35,13 +35,13 @@ func (c *tlsConfig) enabled() bool { return c.CertFile != "" }
 func (c *config) checkTLS(roles ring.Roles) (errs []error) {
 	t := &c.TLS
 	if (t.CertFile == "") != (t.KeyFile == "") || (t.CertFile == "") != (t.CAFile == "") {
-		return []error{c.named("tls.cert_file", errors.New("tls.cert_file: goes with tls.key_file and tls.ca_file"))}
+		return []error{c.named("tls.cert_file", errors.New("tls.cert_file: must be set together with tls.key_file and tls.ca_file"))}
 	}
 	if !t.enabled() {
 		return nil
 	}
 	if !loopback(c.ListenHost) && c.Ring.Enabled && len(c.Ring.Keys) == 0 {
-		errs = append(errs, c.named("ring.keys", errors.New("ring.keys: gossip is encrypted with keys of its own, which tls needs: make one with openssl rand -base64 32")))
+		errs = append(errs, c.named("ring.keys", errors.New("ring.keys: with tls, gossip must be encrypted too, and it uses its own keys: create one with openssl rand -base64 32")))
 	}
 	if c.Gateway.Enabled() && roles&ring.Gateway != 0 && !loopback(c.gatewayHost()) && c.Gateway.TLS.CertFile == "" {
 		errs = append(errs, c.named("gateway.tls.cert_file", errors.New("gateway.tls.cert_file: the gateway's clients need TLS too: give it a certificate that they trust")))
@@ -85,12 +85,12 @@ func (p *process) clientTLS() *tls.Config {
 	return p.certs.Client(p.c.TLS.ServerName)
 }
 
-// forMembers requires a verified client certificate, except for /ready and /metrics. Probes and Prometheus
+// requireClientCert requires a verified client certificate, except for /ready and /metrics. Probes and Prometheus
 // have no certificate, and these two routes expose no span data.
-func forMembers(h http.Handler) http.Handler {
+func requireClientCert(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.TLS != nil && len(r.TLS.VerifiedChains) == 0 && r.URL.Path != "/ready" && r.URL.Path != "/metrics" {
-			http.Error(w, "this port is for other components: show a certificate of tls.ca_file, or go to the gateway", http.StatusForbidden)
+			http.Error(w, "this port is for other components: present a client certificate signed by tls.ca_file, or use the gateway", http.StatusForbidden)
 			return
 		}
 		h.ServeHTTP(w, r)

@@ -42,18 +42,19 @@ func newVerifyCommand() *cobra.Command {
 metrics queries and by the values of tags, and compare all of it with what was
 written: every attribute, event and link.
 
-Once, it prints a report, and exits with status 1 if anything is not as it should
-be. With --every it goes on until it is stopped: each time it also reads what it
-wrote before, which has moved from memory to blocks meanwhile. What is wrong is
-logged, and counted by /metrics on --listen.
+By default it runs once, prints a report, and exits with status 1 if any check
+fails. With --every it repeats until it is stopped. Each round also rereads older
+traces, which have moved from memory to blocks by then. Failures are logged, and
+counted in /metrics on --listen.
 
-An answer is wrong if something is missing from it, or in it that was never
-written, and it does not say so. It is incomplete if it says so. With --wait 0
-what was acknowledged must be there at once.
+A result is wrong if it lacks data or has data that was never written, and does
+not say so. It is incomplete if it does say so. With --wait 0, acknowledged spans
+must be visible immediately.
 
-Each time takes two pushes (four with --retried) and eight questions, and eight more with --every. They go
-through Tempo's API, so any server that has it can be verified. The services of
-these traces are clew-verify-edge, clew-verify-orders and clew-verify-payment.`,
+Each round makes two pushes (four with --retried) and eight queries, and eight more
+with --every. The queries use Tempo's API, so any server that has it can be
+verified. The traces have the services clew-verify-edge, clew-verify-orders and
+clew-verify-payment.`,
 		Example: `  clew verify
   clew verify --endpoint otlp.example.com:4317 --query https://tempo.example.com --tenant acme
   clew verify --every 30s --wait 0`,
@@ -66,15 +67,15 @@ these traces are clew-verify-edge, clew-verify-orders and clew-verify-payment.`,
 	f.SortFlags = false
 	o.register(f)
 	f.StringVar(&o.query, "query", "http://localhost:3200", "URL of Tempo's API, to read from")
-	f.IntVar(&o.traces, "traces", 3, "traces to write each time")
+	f.IntVar(&o.traces, "traces", 3, "traces to write in each round")
 	o.wait = 5 * time.Second
-	f.Var(setting.Duration{To: &o.wait}, "wait", "how long an answer may be wrong before it counts")
-	f.Var(setting.Duration{To: &o.every}, "every", "go on, and write and read so often")
+	f.Var(setting.Duration{To: &o.wait}, "wait", "how long a result may be wrong before the check fails")
+	f.Var(setting.Duration{To: &o.every}, "every", "repeat at this interval until stopped")
 	o.keep = 24 * time.Hour
-	f.Var(setting.Duration{To: &o.keep}, "keep", "with --every: how old traces may be that are read again; less than the retention")
+	f.Var(setting.Duration{To: &o.keep}, "keep", "with --every: maximum age of the traces that are reread; must be below the retention")
 	f.StringVar(&o.listen, "listen", "127.0.0.1:3290", "with --every: address of /metrics; empty: none")
-	f.BoolVar(&o.retried, "retried", false, "send each push twice, as clients do that missed the answer: its spans must count once")
-	f.StringVar(&o.output, "output", "text", "form of the report: text or json")
+	f.BoolVar(&o.retried, "retried", false, "send each push twice, like a client that missed the response; its spans must count once")
+	f.StringVar(&o.output, "output", "text", "format of the report: text or json")
 	return cmd
 }
 
@@ -102,7 +103,7 @@ func (o *verifyFlags) run(ctx context.Context, stdout, stderr io.Writer) error {
 	v := verify.New(verify.Config{Query: o.query, Headers: o.target.Headers, Traces: o.traces, Wait: o.wait, Retried: o.retried,
 		Client: &http.Client{Transport: transport, Timeout: o.target.Timeout}}, senders[0])
 	if o.every > 0 {
-		return o.goOn(ctx, v, slog.New(slog.NewTextHandler(stderr, nil)))
+		return o.verifyRepeatedly(ctx, v, slog.New(slog.NewTextHandler(stderr, nil)))
 	}
 	r := verify.NewRound()
 	write := v.Write(ctx, r)
@@ -126,8 +127,8 @@ func (o *verifyFlags) run(ctx context.Context, stdout, stderr io.Writer) error {
 	return err
 }
 
-// goOn verifies repeatedly until ctx ends, and serves metrics on --listen.
-func (o *verifyFlags) goOn(ctx context.Context, v *verify.Verifier, log *slog.Logger) error {
+// verifyRepeatedly verifies repeatedly until ctx ends, and serves metrics on --listen.
+func (o *verifyFlags) verifyRepeatedly(ctx context.Context, v *verify.Verifier, log *slog.Logger) error {
 	reg := prometheus.NewRegistry()
 	m := verify.NewMetrics(reg)
 	at := ""

@@ -76,7 +76,7 @@ func (b buildInfo) String() string {
 func newVersionCommand() *cobra.Command {
 	var output string
 	cmd := &cobra.Command{
-		Use: "version", Short: "Print the version, and what it was built from", Args: cobra.NoArgs,
+		Use: "version", Short: "Print the version and build information", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			b := readBuildInfo()
 			switch output {
@@ -91,6 +91,6 @@ func newVersionCommand() *cobra.Command {
 			return fmt.Errorf("--output %s: want text or json", output)
 		},
 	}
-	cmd.Flags().StringVar(&output, "output", "text", "form: text or json")
+	cmd.Flags().StringVar(&output, "output", "text", "output format: text or json")
 	return cmd
 }
