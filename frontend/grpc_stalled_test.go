@@ -12,7 +12,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 )
 
-// TestStalledClients has clients that read nothing of an endless answer: its handler ends.
+// TestStalledClients checks that a handler ends when its client stops reading an endless response.
 func TestStalledClients(t *testing.T) {
 	const patience = 50 * time.Millisecond
 	piece, ended := make([]byte, 1<<20), make(chan struct{}, 1)

@@ -15,8 +15,8 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// TestLimitedReadersSeeNoCost: how much was read, and of what, depends on what readers of
-// some namespaces do not see. They learn that something is missing, also while a query runs.
+// TestLimitedReadersSeeNoCost checks that namespace-restricted users do not see the cost of a query, which
+// depends on hidden data. They still learn that a result is incomplete, including partial results.
 func TestLimitedReadersSeeNoCost(t *testing.T) {
 	fake := &ft.TraceQL{SendProgress: func(call func()) { call() }}
 	ql := frontend.InstrumentTraceQL(fake)
@@ -51,7 +51,7 @@ func TestLimitedReadersSeeNoCost(t *testing.T) {
 	}
 }
 
-// TestErrorsForLimitedReaders: what went wrong in storage may tell of what is there.
+// TestErrorsForLimitedReaders checks that storage errors, which may reveal hidden data, are masked.
 func TestErrorsForLimitedReaders(t *testing.T) {
 	f := frontend.New(frontend.DefaultConfig(), frontend.Options{})
 	bad := fmt.Errorf("page 7 of 8123 bytes: %w", errors.New("checksum"))

@@ -40,7 +40,7 @@ type both struct {
 	frontend.Counter
 }
 
-// TestExemplarsOfWeeks has a query go without exemplars only where that lets the minutes answer it.
+// TestExemplarsOfWeeks checks that exemplars are dropped only if the rollups can then answer the query.
 func TestExemplarsOfWeeks(t *testing.T) {
 	ql := &ft.TraceQL{}
 	l := frontend.WithLimits(both{&ft.Querier{}, ql}, frontend.Options{Limits: limitsOf(t, func(*limits.Config) {}), MaxMetricsRange: 24 * time.Hour})
@@ -60,7 +60,7 @@ func TestExemplarsOfWeeks(t *testing.T) {
 	}
 }
 
-// TestLimited asks for more than a tenant may.
+// TestLimited exceeds a tenant's query limits.
 func TestLimited(t *testing.T) {
 	of := limitsOf(t, func(c *limits.Config) { c.Query = limits.Query{MaxRange: time.Hour, MaxResults: 10} })
 	jaeger, ql := &ft.Querier{}, &ft.TraceQL{}

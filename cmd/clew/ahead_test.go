@@ -12,9 +12,8 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 )
 
-// TestAhead asks every API for the last hour of a service whose clock is 20 minutes ahead,
-// while its spans are live and when they are in a block. One whose clock is years ahead stays
-// away.
+// TestAhead queries the last hour through every API for a service whose clock is 20 minutes ahead, with
+// its spans live and in a block. Spans that are years ahead are not returned.
 func TestAhead(t *testing.T) {
 	c := testConfig(t)
 	c.SelfTracing.Enabled = false

@@ -59,7 +59,7 @@ func packed(t *testing.T, open func(io.Writer) (io.WriteCloser, error)) string {
 	return b.String()
 }
 
-// TestBombs sends little that would become much, in every encoding that there is.
+// TestBombs sends decompression bombs in every supported encoding.
 func TestBombs(t *testing.T) {
 	c := gatewayConfig(t)
 	c.SelfTracing.Enabled = false
@@ -142,8 +142,8 @@ func nested(levels int) string {
 	return string(b[at:])
 }
 
-// TestDepths sends what lies a hundred thousand levels deep to everything that reads
-// something nested. A stack that overflows would end the process.
+// TestDepths sends input nested a hundred thousand levels deep to every parser of nested data. A stack
+// overflow would kill the process.
 func TestDepths(t *testing.T) {
 	const levels = 100_000
 	c := gatewayConfig(t)
@@ -234,8 +234,7 @@ func streamedQuery(ctx context.Context, t *testing.T, addr, q string) codes.Code
 	return status.Code(err)
 }
 
-// TestLargeHeaders sends more of them than anybody needs, over both versions of HTTP and
-// over gRPC, to every port.
+// TestLargeHeaders sends oversized headers to every port, over HTTP/1, HTTP/2 and gRPC.
 func TestLargeHeaders(t *testing.T) {
 	c := gatewayConfig(t)
 	c.SelfTracing.Enabled = false

@@ -22,8 +22,8 @@ func cacheRequests(t *testing.T, tempo string) map[string]int {
 	return out
 }
 
-// TestCacheMetrics asks the same again and again: /metrics shows what was not in memory
-// at first, and then hits of everything that the query needs of a block.
+// TestCacheMetrics repeats a query. /metrics must show misses at first, and then hits for every part of
+// the block that the query needs.
 func TestCacheMetrics(t *testing.T) {
 	c := testConfig(t)
 	c.SelfTracing.Enabled = false

@@ -35,7 +35,7 @@ func file(t *testing.T, text string) string {
 	return name
 }
 
-// TestPrecedence sets one key everywhere, and takes the places away one by one.
+// TestPrecedence sets one key in every configuration source, and removes the sources one by one.
 func TestPrecedence(t *testing.T) {
 	t.Setenv("DIR", "from-the-environment")
 	t.Setenv("CLEW_DATA_DIR", "image")
@@ -73,8 +73,8 @@ func TestPrecedence(t *testing.T) {
 	}
 }
 
-// TestRefusedConfiguration has the mistakes that only show when all is put
-// together; those of single values are tested in package conf.
+// TestRefusedConfiguration covers errors that appear only in the merged configuration. Package conf tests
+// errors in single values.
 func TestRefusedConfiguration(t *testing.T) {
 	f := file(t, "ingester:\n  max_live_bytes: 100MiB\nports: {tempo: 70000}\nself_tracing:\n  tenant: a/b\n  push_ratio: 2\n")
 	for _, c := range []struct {
@@ -184,8 +184,7 @@ func TestVersionCommand(t *testing.T) {
 	}
 }
 
-// TestHelp asks every command for help: it has a sentence, what it does with its
-// flags, and --output where it prints data.
+// TestHelp checks that every command has a summary and describes its flags.
 func TestHelp(t *testing.T) {
 	var walk func(cmd *cobra.Command, path []string)
 	walk = func(cmd *cobra.Command, path []string) {

@@ -56,7 +56,7 @@ func TestCompletion(t *testing.T) {
 	}
 }
 
-// TestCompletedValues gives what shells offer to the program, which must take all of it.
+// TestCompletedValues checks that Clew accepts every value that shell completion offers.
 func TestCompletedValues(t *testing.T) {
 	keys, _ := completed(t, "run", "--set", "")
 	if len(keys) < 100 {
@@ -95,7 +95,8 @@ func TestCompletedValues(t *testing.T) {
 	})
 }
 
-// TestManualPage looks for every command and flag; integration has man read it.
+// TestManualPage checks that the page covers every command and flag. An integration test renders it with
+// man.
 func TestManualPage(t *testing.T) {
 	out, err := clew(t, "man")
 	if err != nil {

@@ -6,8 +6,8 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// TestSizesFit has people set one of the bounds around a request, as they could when a request
-// was smaller by default, or the request alone.
+// TestSizesFit sets either the request size limit or one of the related limits. The latter was valid when
+// the default request limit was smaller.
 func TestSizesFit(t *testing.T) {
 	const mib = 1 << 20
 	for _, c := range []struct {
@@ -39,8 +39,8 @@ func TestSizesFit(t *testing.T) {
 	}
 }
 
-// TestGatewayTakesWhatOthersTake has people set what is taken behind the gateway, or the
-// gateway's own bound.
+// TestGatewayTakesWhatOthersTake sets either the size limits behind the gateway or the gateway's own
+// limit.
 func TestGatewayTakesWhatOthersTake(t *testing.T) {
 	const mib = 1 << 20
 	for set, want := range map[string]int64{

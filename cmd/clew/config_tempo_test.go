@@ -33,8 +33,8 @@ func runFromTempo(t *testing.T, stdin string, args ...string) (stdout, stderr st
 	return out.String(), notes.String(), err
 }
 
-// TestFromTempo converts configurations as people have them. What is printed is kept
-// beside them, and is what clew run takes, as YAML and as JSON.
+// TestFromTempo converts realistic configurations and compares the output with golden files. clew run must
+// accept the output, as YAML and as JSON.
 func TestFromTempo(t *testing.T) {
 	t.Setenv("S3_ACCESS_KEY", "key")
 	files, err := filepath.Glob("testdata/tempo/*.yaml")
@@ -79,7 +79,7 @@ func TestFromTempo(t *testing.T) {
 	}
 }
 
-// TestFromTempoByKey has what the files do not: one key at a time, and mistakes.
+// TestFromTempoByKey covers single keys and errors that the sample files lack.
 func TestFromTempoByKey(t *testing.T) {
 	for in, want := range map[string]string{
 		"server: {http_listen_port: 99999}":                                                        "server.http_listen_port: cannot be converted: ports.tempo: 99999 is above the limit of 65535",
@@ -127,8 +127,7 @@ func TestFromTempoByKey(t *testing.T) {
 	}
 }
 
-// TestOddTempo puts odd values into configurations of Tempo: what comes of them is a valid
-// configuration all the same.
+// TestOddTempo checks that unusual values in a Tempo configuration still convert to a valid configuration.
 func TestOddTempo(t *testing.T) {
 	files, err := filepath.Glob("testdata/tempo/*.yaml")
 	if err != nil || len(files) == 0 {
@@ -188,7 +187,7 @@ func oddValues(r *rand.Rand, v any) any {
 	return v
 }
 
-// TestConvertedKeys holds what is converted to the keys that there are.
+// TestConvertedKeys checks the converted keys against Clew's configuration keys.
 func TestConvertedKeys(t *testing.T) {
 	d := defaultConfig()
 	keys := map[string]bool{}

@@ -19,8 +19,8 @@ import (
 	"github.com/clewtrace/clew/storage/testwait"
 )
 
-// TestFormats sends a span to each port for clients that do not speak OTLP, finds all of
-// them, and finds copies in another backend: another Clew.
+// TestFormats sends a span to each non-OTLP receiver. It finds all spans, and their forwarded copies in a
+// second Clew.
 func TestFormats(t *testing.T) {
 	old := testConfig(t)
 	old.SelfTracing.Enabled = false
@@ -94,8 +94,7 @@ func TestFormats(t *testing.T) {
 	})
 }
 
-// TestClosedPorts has ports that are not wanted, and packets of which nobody knows whose
-// they are.
+// TestClosedPorts covers disabled ports, and UDP ports without a tenant.
 func TestClosedPorts(t *testing.T) {
 	c := testConfig(t)
 	c.Multitenancy, c.Ports.Zipkin, c.Ports.JaegerQueryGRPC = true, -1, -1
@@ -111,7 +110,7 @@ func TestClosedPorts(t *testing.T) {
 	})
 }
 
-// TestZipkinQueriesOff has a port that takes spans of Zipkin's clients, and tells nothing.
+// TestZipkinQueriesOff checks that the Zipkin port can receive spans without serving queries.
 func TestZipkinQueriesOff(t *testing.T) {
 	c := testConfig(t)
 	c.Frontend.ZipkinQueries = false
@@ -128,8 +127,7 @@ func TestZipkinQueriesOff(t *testing.T) {
 	})
 }
 
-// TestZipkinForPages has pages of other origins use the port of Zipkin's clients, as far as
-// they may. None names a tenant.
+// TestZipkinForPages checks CORS on the Zipkin port. No web page may send a tenant header.
 func TestZipkinForPages(t *testing.T) {
 	const page = "https://lens.example"
 	for _, c := range []struct {

@@ -36,7 +36,7 @@ func TestHeapKeeper(t *testing.T) {
 	want("when idle", 20, 10, gcPercent, limit)
 }
 
-// TestKeepHeap has the runtime itself follow.
+// TestKeepHeap checks that the settings reach the Go runtime.
 func TestKeepHeap(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(gcPercent))
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(8 << 30))

@@ -245,7 +245,7 @@ func hiddenCalls(at time.Time, spans *told) map[string][]string {
 	return out
 }
 
-// TestHiddenRequests has every route and method that answers queries among the requests.
+// TestHiddenRequests checks that the test requests cover every query route and method.
 func TestHiddenRequests(t *testing.T) {
 	spans := &told{ids: make([]string, 20)}
 	asked := hiddenRequests(time.Now(), spans)

@@ -24,10 +24,10 @@ import (
 // given. Everything else that a reader gets is compared.
 var notOfSpans = regexp.MustCompile(`(?i)\bdate:\[[^]]*\]`)
 
-// TestHidden has two processes with the same spans, but for what readers of the namespace bank
-// do not see. Such a reader gets the same answers from both, to the last byte of every header,
-// wherever the spans are: in memory, read again from the log, in blocks that were cut
-// elsewhere, as larger values have them cut, and merged.
+// TestHidden runs two processes whose spans differ only in data that is hidden from a user restricted to
+// the namespace bank. That user must get byte-identical responses from both, including headers, wherever
+// the spans are: in memory, replayed from the WAL, in blocks whose boundaries differ because of larger
+// values, and after compaction.
 func TestHidden(t *testing.T) {
 	const portions = 24
 	at := time.Now().Add(-10 * time.Minute).Truncate(time.Second)

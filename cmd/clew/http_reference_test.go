@@ -16,7 +16,7 @@ var (
 	registered = regexp.MustCompile(`(?m)^\s*(?:mux\.Handle(?:Func)?\(|\{)?"((?:GET|POST|PUT|PATCH|DELETE) )?(/[^"]+)"[:,]`)
 )
 
-// TestHTTPReference holds docs/http-api.md to the routes that there are.
+// TestHTTPReference checks docs/http-api.md against the actual routes.
 func TestHTTPReference(t *testing.T) {
 	page, err := os.ReadFile(root + "/docs/http-api.md")
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/clewtrace/clew/storage/backend/s3test"
 )
 
-// TestInspectBucketS3 looks into a bucket beside the process that writes to it.
+// TestInspectBucketS3 inspects a bucket while a process writes to it.
 func TestInspectBucketS3(t *testing.T) {
 	t.Run("with conditions", func(t *testing.T) { inspectS3(t, s3test.Start(t), 200) })
 	t.Run("without", func(t *testing.T) {
@@ -48,8 +48,8 @@ func inspectS3(t *testing.T, srv *s3test.Server, limited int) {
 	})
 }
 
-// TestInspectBucket breaks a store in every way that a LIST shows, and in one that
-// only reading does.
+// TestInspectBucket damages a store in every way that a listing reveals, and in one way that only reading
+// reveals.
 func TestInspectBucket(t *testing.T) {
 	c := testConfig(t)
 	c.Multitenancy, c.SelfTracing.Enabled = true, false

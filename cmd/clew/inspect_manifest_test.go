@@ -19,8 +19,8 @@ func inspected[T any](t *testing.T, args ...string) (out T, err error) {
 	return out, err
 }
 
-// TestInspectManifest looks at a list beside the process that has the store open,
-// pins it there and without one, loses it, and makes it anew.
+// TestInspectManifest inspects a manifest while a process has the store open, pins it with and without a
+// running process, deletes it and rebuilds it.
 func TestInspectManifest(t *testing.T) {
 	c := testConfig(t)
 	c.Multitenancy, c.SelfTracing.Enabled = true, false

@@ -29,8 +29,8 @@ func (jaegerMessages) Name() string                    { return "proto" }
 func (jaegerMessages) Marshal(v any) ([]byte, error)   { return v.(jaegerMessage).Marshal() }
 func (jaegerMessages) Unmarshal(b []byte, v any) error { return v.(jaegerMessage).Unmarshal(b) }
 
-// TestJaegerQueryDoor finds the traces that a process makes of itself on the gRPC port of
-// Jaeger's query API. Nobody but their tenant does.
+// TestJaegerQueryDoor finds Clew's own traces through Jaeger's gRPC query port. Only their tenant can see
+// them.
 func TestJaegerQueryDoor(t *testing.T) {
 	c := testConfig(t)
 	c.Multitenancy, c.SelfTracing.Tenant = true, "own"

@@ -43,7 +43,7 @@ func TestTurn(t *testing.T) {
 	}
 }
 
-// TestAwaitTurn has another ingester come back, and only then lets this one stop.
+// TestAwaitTurn checks that an ingester may stop only after another one has come back.
 func TestAwaitTurn(t *testing.T) {
 	var asked atomic.Int32
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

@@ -36,8 +36,8 @@ func ask(t *testing.T, method, url, id, ifMatch, body string) (code int, answer,
 	return resp.StatusCode, string(b), resp.Header.Get("ETag")
 }
 
-// TestLimitsChangeLive changes limits of a running process by the file and by the API, sees
-// them hold, and sees them again after a start.
+// TestLimitsChangeLive changes the limits of a running process through the file and the API. They must
+// take effect and survive a restart.
 func TestLimitsChangeLive(t *testing.T) {
 	c := testConfig(t)
 	c.Multitenancy, c.SelfTracing.Enabled = true, false

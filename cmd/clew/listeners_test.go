@@ -15,8 +15,8 @@ import (
 	"github.com/clewtrace/clew/storage/testwait"
 )
 
-// TestSlowConnections has clients send as little and as late as they can. Their connections
-// end, and others are served meanwhile.
+// TestSlowConnections checks that very slow clients are disconnected, and that other clients are served
+// meanwhile.
 func TestSlowConnections(t *testing.T) {
 	s := newHTTPServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if _, err := io.Copy(io.Discard, r.Body); err != nil {

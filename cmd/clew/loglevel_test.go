@@ -57,7 +57,7 @@ func TestLogLevel(t *testing.T) {
 	}
 }
 
-// TestFlushFromElsewhere checks that no web page of another origin can flush.
+// TestFlushFromElsewhere checks that a cross-origin request cannot flush.
 func TestFlushFromElsewhere(t *testing.T) {
 	c := testConfig(t)
 	runFor(t, c, func(addr map[string]string) {
@@ -74,7 +74,7 @@ func TestFlushFromElsewhere(t *testing.T) {
 	})
 }
 
-// TestLogLines checks that every line of the log says which component it is of.
+// TestLogLines checks that every log line names its component.
 func TestLogLines(t *testing.T) {
 	c := testConfig(t)
 	c.LogLevel, c.SelfTracing.PushRatio = "debug", 1

@@ -33,8 +33,8 @@ func large(bytes int) int {
 	return bytes
 }
 
-// TestLongQueries asks as much at once as frontend.max_url_bytes allows, at every port that
-// takes queries. One byte more is refused by the name of the key.
+// TestLongQueries sends a query of exactly frontend.max_url_bytes to every query port. One more byte is
+// refused with an error that names the key.
 func TestLongQueries(t *testing.T) {
 	size := large(4 << 20)
 	c := gatewayConfig(t)
@@ -93,8 +93,8 @@ func TestLongQueries(t *testing.T) {
 	})
 }
 
-// TestLongQueriesBetweenProcesses is the same where a querier in another process answers, and
-// portions of the log are as small as they can be.
+// TestLongQueriesBetweenProcesses is like TestLongQueries, with a querier in another process and the
+// smallest possible portion size.
 func TestLongQueriesBetweenProcesses(t *testing.T) {
 	size := large(16 << 20)
 	store := s3test.Start(t)

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// TestManyGroups groups by more than the memory of a query has room for: the answer has the
-// first by their labels, and says in the body and in a header that it is a part.
+// TestManyGroups creates more groups than fit in a query's memory budget. The result has the first groups
+// by label, and both the body and a header say that it is partial.
 func TestManyGroups(t *testing.T) {
 	c := testConfig(t)
 	c.Querier.MaxMemoryBytes = 1 << 20

@@ -83,10 +83,9 @@ func marked(marker string) ptraceotlp.ExportRequest {
 	return ptraceotlp.NewExportRequestFromTraces(td)
 }
 
-// TestMarker sends random requests through the gateway in the name of one tenant, and looks
-// for what only another one has said, in every byte of the answers; and in the name of a
-// reader of other namespaces, for what such a reader does not see. The same requests of the
-// other tenant show that there is something to find.
+// TestMarker sends random requests through the gateway as one tenant, and searches every response byte for
+// another tenant's data. It does the same for a namespace-restricted user and hidden data. The same
+// requests from the other tenant prove that the data can be found.
 func TestMarker(t *testing.T) {
 	rounds := 1000
 	if testing.Short() {

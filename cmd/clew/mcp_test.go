@@ -17,7 +17,7 @@ func (a asTenant) RoundTrip(r *http.Request) (*http.Response, error) {
 	return http.DefaultTransport.RoundTrip(r)
 }
 
-// TestModels asks with the protocol's own client, as a language model's program does.
+// TestModels calls the MCP tools with the protocol's official client.
 func TestModels(t *testing.T) {
 	c := testConfig(t)
 	c.Multitenancy, c.Frontend.MCP = true, true

@@ -13,7 +13,7 @@ import (
 	"github.com/clewtrace/clew/storage/setting"
 )
 
-// TestMemoryLimit has every place that a limit may come from.
+// TestMemoryLimit covers every source of the memory limit.
 func TestMemoryLimit(t *testing.T) {
 	none := func() (uint64, error) { return 0, memlimit.ErrNoLimit }
 	machine := memlimit.Limit(16 << 30)
@@ -50,7 +50,7 @@ func TestMemoryLimit(t *testing.T) {
 	}
 }
 
-// TestBudgetsFollowLimit has the budgets that nobody set leave room in any process.
+// TestBudgetsFollowLimit checks that the default budgets fit within the memory limit of any process.
 func TestBudgetsFollowLimit(t *testing.T) {
 	for _, target := range []string{"all", "querier", "ingester", "distributor,ingester", "compactor"} {
 		for _, limit := range []setting.Bytes{100 << 20, 460 << 20, 1843 << 20, 8 << 30, 64 << 30} {
@@ -101,7 +101,7 @@ func TestMemoryBudgets(t *testing.T) {
 	}
 }
 
-// TestMemoryLimitInForce puts a limit in force, and says so.
+// TestMemoryLimitInForce checks that the limit is applied and logged.
 func TestMemoryLimitInForce(t *testing.T) {
 	was := debug.SetMemoryLimit(-1)
 	defer debug.SetMemoryLimit(was)

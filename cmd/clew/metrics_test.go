@@ -31,8 +31,8 @@ var components = []string{"distributor", "ingester", "querier", "frontend", "com
 // units that are no base unit of Prometheus, in any place of a name.
 var wrongUnits = regexp.MustCompile(`_(ms|us|ns|milliseconds|microseconds|nanoseconds|minutes|hours|kb|kib|mb|mib|gb|gib|kilobytes|megabytes|bits|percent|duration|count|sum|bucket)(_|$)`)
 
-// TestMetrics holds all metrics of a running process to the rules for names, and
-// docs/metrics.md to what they say of themselves.
+// TestMetrics checks all metrics of a running process against the naming rules, and docs/metrics.md
+// against their descriptions.
 func TestMetrics(t *testing.T) {
 	var all []metricInfo
 	c := gatewayConfig(t)
@@ -145,7 +145,7 @@ func problems(m metricInfo) (out []string) {
 	return out
 }
 
-// TestProblems checks that the rules find what they are for.
+// TestProblems checks that the naming rules detect violations.
 func TestProblems(t *testing.T) {
 	good := metricInfo{"clew_ingester_log_written_bytes_total", "counter", nil, "Bytes written to the log."}
 	if p := problems(good); p != nil {

@@ -38,8 +38,7 @@ func raw(t *testing.T, addr, text string) int {
 	return resp.StatusCode
 }
 
-// TestNamesLeadNowhere names tenants and blocks so that they might lead out of their folders,
-// over every API and to clew inspect.
+// TestNamesLeadNowhere tries path traversal in tenant and block names, through every API and clew inspect.
 func TestNamesLeadNowhere(t *testing.T) {
 	c := testConfig(t)
 	c.Multitenancy, c.SelfTracing.Enabled = true, false
@@ -109,8 +108,8 @@ func TestNamesLeadNowhere(t *testing.T) {
 	}
 }
 
-// TestClientsChooseNoAddress names another server wherever a request has room for one. Nobody
-// calls it.
+// TestClientsChooseNoAddress puts another server's address into every possible part of a request. Clew
+// must never contact it.
 func TestClientsChooseNoAddress(t *testing.T) {
 	victim, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -18,9 +18,9 @@ import (
 	"github.com/clewtrace/clew/storage/trace/tracetest"
 )
 
-// TestOlderData opens what programs of release f494173 left when they were killed: blocks of
-// versions 1 and 2, spans that are in the log alone, lists of blocks with a pin, and limits of
-// a tenant, beside every request that was pushed. The archive is never made again.
+// TestOlderData opens the data that release f494173 left after being killed: blocks of versions 1 and 2,
+// spans that are only in the WAL, manifests with a pin, and a tenant's overrides. The archive also has
+// every pushed request, and is never regenerated.
 func TestOlderData(t *testing.T) {
 	dir := t.TempDir()
 	unpack(t, "testdata/f494173.tar.zst", dir)

@@ -39,7 +39,8 @@ func promClient(t *testing.T, address, token string) promv1.API {
 	return promv1.NewAPI(c)
 }
 
-// TestPromQL holds every series to what was counted span by span, with Prometheus's client, through the gateway.
+// TestPromQL compares every series with counts computed span by span. It uses Prometheus's client, through
+// the gateway.
 func TestPromQL(t *testing.T) {
 	begin := time.Now().Add(-20 * time.Minute).Truncate(time.Minute)
 	end := begin.Add(10 * time.Minute)

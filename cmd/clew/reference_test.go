@@ -25,8 +25,8 @@ var update = flag.Bool("update", false, "write the references in docs and config
 // root is the folder of the module, from here.
 const root = "../.."
 
-// TestReference holds what docs and clew config say of the configuration to what
-// the structs say. Every key has a comment.
+// TestReference checks the configuration reference and clew config against the structs. Every key must
+// have a comment.
 func TestReference(t *testing.T) {
 	c := defaultConfig()
 	comments := fieldComments(t, &c)
@@ -161,7 +161,7 @@ func keysReference(c *config, comments map[string]string) string {
 	return out.String()
 }
 
-// TestReasons holds what docs say of refusals to storage/reasons.
+// TestReasons checks the documented refusal reasons against storage/reasons.
 func TestReasons(t *testing.T) {
 	var out strings.Builder
 	out.WriteString("| reason | what is refused, or dropped | why | what to do |\n|---|---|---|---|\n")
@@ -190,8 +190,8 @@ func code(s string) string {
 	return regexp.MustCompile(`https?://[a-z0-9{}/:.]*[a-z0-9}]|(?:/[a-z0-9{}]+)+(?:[._][a-z0-9]+)*|[a-z0-9]+(?:[._][a-z0-9]+)+`).ReplaceAllString(s, "`$0`")
 }
 
-// TestSecretKeys checks that what looks like a credential is kept secret. The name of a file that has one
-// is none.
+// TestSecretKeys checks that keys that look like credentials are secrets. The path of a credentials file
+// is not a secret.
 func TestSecretKeys(t *testing.T) {
 	telling := regexp.MustCompile(`(?i)(password|secret|token|credential|authorization|private_key|api_key|headers)`)
 	c := defaultConfig()

@@ -12,8 +12,8 @@ import (
 	"github.com/clewtrace/clew/storage/testwait"
 )
 
-// TestScrapeWhileTenantsCome adds series under a lock that a gauge takes too, as the lists of blocks do.
-// There are more than a scrape holds at a time.
+// TestScrapeWhileTenantsCome adds series under a lock that a gauge also takes, as the block lists do.
+// There are more series than a scrape buffers.
 func TestScrapeWhileTenantsCome(t *testing.T) {
 	const series = 3000
 	r := &registry{Registry: prometheus.NewRegistry()}

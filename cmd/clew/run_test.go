@@ -113,8 +113,8 @@ func TestOwnTracesAndStatus(t *testing.T) {
 	}
 }
 
-// TestSelfTracingOff looks for own traces after a second start: what the first process had made
-// by its end is in the log then.
+// TestSelfTracingOff looks for Clew's own traces after a restart, when all spans of the first process
+// would be in the WAL.
 func TestSelfTracingOff(t *testing.T) {
 	c := testConfig(t)
 	c.SelfTracing.Enabled = false

@@ -511,7 +511,7 @@ func metricChange(was, is string) string {
 	return ""
 }
 
-// TestChanges tells what takes something away from what adds to it.
+// TestChanges checks that breaking changes are told apart from additions.
 func TestChanges(t *testing.T) {
 	c := defaultConfig()
 	const is = "integer; 3200; at least 0, at most 65535" // ports.tempo

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestLastAnswers has connections end with the next answer once a process stops, over HTTP/1
+// TestLastAnswers checks that connections close after the next response once shutdown begins, over HTTP/1
 // and HTTP/2.
 func TestLastAnswers(t *testing.T) {
 	for name, two := range map[string]bool{"HTTP/1": false, "HTTP/2": true} {

@@ -21,7 +21,7 @@ func TestTarget(t *testing.T) {
 	}
 }
 
-// TestTargetNeeds has targets without what they need.
+// TestTargetNeeds covers targets whose required settings are missing.
 func TestTargetNeeds(t *testing.T) {
 	for _, c := range []struct {
 		target string

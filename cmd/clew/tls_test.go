@@ -74,7 +74,7 @@ func nothingPlain(t *testing.T, addr map[string]string) map[string]string {
 	return local
 }
 
-// TestNothingWithoutTLSInRing has a process of a cluster, which has a port for the others.
+// TestNothingWithoutTLSInRing covers the internal port of a cluster member.
 func TestNothingWithoutTLSInRing(t *testing.T) {
 	c := ringConfig(t, s3test.Start(t), "a", "1")
 	c.ListenHost, c.TLS, c.Ring.Keys = "0.0.0.0", componentCerts(t), []setting.Secret{"AAECAwQFBgcICQoLDA0ODw=="}
@@ -88,9 +88,8 @@ func TestNothingWithoutTLSInRing(t *testing.T) {
 	})
 }
 
-// TestNothingWithoutTLS has a process that other machines reach, tries each of its ports
-// without TLS and without a certificate, and then reaches it through a gateway of its own
-// process that has one.
+// TestNothingWithoutTLS tries every port of an exposed process without TLS and without a client
+// certificate. It then connects through a separate gateway that has a certificate.
 func TestNothingWithoutTLS(t *testing.T) {
 	c := testConfig(t)
 	c.ListenHost, c.TLS, c.Multitenancy, c.Frontend.MultiTenantQueries = "0.0.0.0", componentCerts(t), true, true
@@ -129,7 +128,7 @@ func TestNothingWithoutTLS(t *testing.T) {
 	})
 }
 
-// TestTLSIsWhole has configurations that would leave something without TLS.
+// TestTLSIsWhole covers configurations that would leave a connection unencrypted.
 func TestTLSIsWhole(t *testing.T) {
 	for says, change := range map[string]func(*config){
 		"tls.ca_file":           func(c *config) { c.TLS.CAFile = "" },

@@ -23,8 +23,7 @@ import (
 	"github.com/clewtrace/clew/storage/testwait"
 )
 
-// TestVerify has answers of a real process spoilt on their way, each so that one kind of
-// check finds it.
+// TestVerify corrupts the responses of a real process in transit, once for each kind of check.
 func TestVerify(t *testing.T) {
 	inTrace := func(change func(*tracepb.TracesData)) func([]byte) []byte {
 		return func(b []byte) []byte {
@@ -134,7 +133,7 @@ func TestVerify(t *testing.T) {
 	})
 }
 
-// TestVerifyGoesOn has it run until it is stopped, and reads its metrics.
+// TestVerifyGoesOn runs clew verify until it is stopped, and reads its metrics.
 func TestVerifyGoesOn(t *testing.T) {
 	runFor(t, testConfig(t), func(addr map[string]string) {
 		ctx, cancel := context.WithCancel(t.Context())

@@ -25,7 +25,7 @@ func object(t *testing.T, body []byte) map[string]any {
 
 var id32 = regexp.MustCompile(`^[0-9a-f]{32}$`)
 
-// What the schemas of Jaeger's UI insist on in a summary.
+// A summary has the fields that the schemas of Jaeger's UI require.
 func TestSummariesSatisfyTheUI(t *testing.T) {
 	w := ft.Get(defaultHandler(&ft.Querier{Stored: ft.Traces()}), "/api/v3/trace-summaries?"+v3Range)
 	list, ok := object(t, w.Body.Bytes())["summaries"].([]any)
@@ -165,7 +165,7 @@ func TestTagsThatTheUIReads(t *testing.T) {
 	}
 }
 
-// The tree is the same by ID for the UI as by rule for us.
+// The tree that the UI builds from span IDs matches the tree that Clew builds by its own rules.
 func TestSharedIDsMakeOneTree(t *testing.T) {
 	w := ft.Get(defaultHandler(&ft.Querier{Stored: ft.Traces()}), "/api/traces/"+ft.ZipkinID.String())
 	spans := object(t, w.Body.Bytes())["data"].([]any)[0].(map[string]any)["spans"].([]any)

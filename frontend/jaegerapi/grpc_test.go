@@ -229,8 +229,8 @@ func TestGRPCV2(t *testing.T) {
 	}
 }
 
-// TestGRPCOfTenants reads a trace as its tenant, as another one, and as nobody, and finds out
-// from the metadata that something is missing.
+// TestGRPCOfTenants reads a trace as its tenant, as another tenant and without a tenant. It also checks
+// that the metadata reports an incomplete result.
 func TestGRPCOfTenants(t *testing.T) {
 	q := both{&ft.Querier{Tenant: "a", Stored: ft.Traces(), Completeness: ft.Partial().Completeness}, newEvaluated(t)}
 	conn := serveGRPC(t, q, frontend.Options{Multitenancy: true}, jaegerCodec)
@@ -261,7 +261,7 @@ func TestGRPCHealth(t *testing.T) {
 	}
 }
 
-// TestGRPCParts reads a trace that is longer than a message may be.
+// TestGRPCParts reads a trace that exceeds the message size.
 func TestGRPCParts(t *testing.T) {
 	td := ptrace.NewTraces()
 	ft.Shop().Data().CopyTo(td)

@@ -133,8 +133,8 @@ func TestBadParameters(t *testing.T) {
 	}
 }
 
-// What is known of the time of traces goes with the look-up. What the client says of it does
-// not: it may have seen only a part.
+// A lookup uses the known time range of the traces. It does not use the client's range, because the client
+// may have seen only part of a trace.
 func TestTimesOfTraces(t *testing.T) {
 	all := storage.TimeRange{Start: ft.Traces()[0].Spans[0].Start}
 	for _, tr := range ft.Traces() {

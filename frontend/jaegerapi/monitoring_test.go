@@ -179,7 +179,7 @@ func checkMonitored(t *testing.T, route string, calls []monitoredCall, service, 
 	}
 }
 
-// TestMonitoringRange asks for more time than a query may have, unless the minutes answer it.
+// TestMonitoringRange requests a range that is allowed only if the rollups answer the query.
 func TestMonitoringRange(t *testing.T) {
 	q := newCounting(t, []monitoredCall{{service: "a", name: "x", kind: ptrace.SpanKindServer, start: time.Unix(0, int64(ft.Epoch)), took: time.Second}})
 	h := handlerOf(&ft.Querier{}, q, frontend.DefaultConfig(), frontend.Options{MaxMetricsRange: time.Hour})

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// TestPrettyInPieces indents as the library does, wherever the text is cut.
+// TestPrettyInPieces checks that the output matches json.Indent wherever the input is split.
 func TestPrettyInPieces(t *testing.T) {
 	text := []byte(`{"a":[],"b":{},"c":[[1,2],{"d":"\\","e":"\"{[,:"},[{}]],"":null}`)
 	var want bytes.Buffer

@@ -11,8 +11,8 @@ import (
 	"github.com/clewtrace/clew/frontend"
 )
 
-// TestBroken has answers that are too long, and that break off: neither ends the process, or
-// takes more memory.
+// TestBroken checks that oversized and aborted responses neither crash the process nor exceed the memory
+// limit.
 func TestBroken(t *testing.T) {
 	for name, tt := range map[string]struct {
 		answer http.HandlerFunc

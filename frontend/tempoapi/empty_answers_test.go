@@ -35,8 +35,8 @@ func (nothing) TagValues(context.Context, tenant.ID, *traceql.TagValuesRequest) 
 	return &traceql.TagValuesAnswer{}, nil
 }
 
-// Clients read the list and the metrics of an answer without looking whether they are
-// there: Tempo writes them always.
+// Clients read the list and the metrics of a response without checking that they exist, because Tempo
+// always writes them.
 func TestEmptyAnswersAreWhole(t *testing.T) {
 	a := New(frontend.DefaultConfig(), &ft.Querier{}, nothing{}, frontend.Options{})
 	addr := serveBoth(t, a)
@@ -63,7 +63,7 @@ func TestEmptyAnswersAreWhole(t *testing.T) {
 	}
 }
 
-// Of a trace they read the resource, the scope and the status of each span so, too.
+// Clients also assume that each span has a resource, a scope and a status.
 func TestSpansAreWhole(t *testing.T) {
 	id := trace.ID{15: 7}
 	span := protowire.AppendBytes(protowire.AppendTag(nil, 1, 2), id[:])

@@ -44,7 +44,7 @@ func family(t *testing.T) *trace.Trace {
 	return tr
 }
 
-// What Tempo's own tests expect of q and what goes with it, and what Clew allows besides.
+// These are the cases of Tempo's own tests for q and its related parameters, plus Clew's extensions.
 func TestSpansOfATrace(t *testing.T) {
 	h := handler(&ft.Querier{Stored: []*trace.Trace{family(t)}})
 	const c, cd = "{ .http.status_code = 500 }", "{ .http.status_code > 0 }"

@@ -49,7 +49,7 @@ func TestGoldenTraceQL(t *testing.T) {
 	}
 }
 
-// What the engine is asked for, by the parameters of a search.
+// The parameters of a search are translated to the right engine request.
 func TestSearchRequests(t *testing.T) {
 	for parameters, want := range map[string]struct {
 		query              string
@@ -132,8 +132,8 @@ func TestMetricsRequests(t *testing.T) {
 	}
 }
 
-// Grafana cuts times to whole seconds, so that in a short range both ends are the same: then
-// they mean that second, over HTTP and as streams, which read the same parameters.
+// Grafana truncates times to seconds, so both ends of a short range are equal. They then mean that whole
+// second, over HTTP and gRPC.
 func TestOneSecond(t *testing.T) {
 	const start, end = 1700000000e9, 1700000001e9
 	for _, times := range []string{"start=1700000000&end=1700000000", "start=1700000000.25&end=1700000000.25", "start=1700000000000&end=1700000000", "start=2023-11-14T22:13:20Z&end=1700000000"} {
@@ -194,7 +194,7 @@ func TestTagRequests(t *testing.T) {
 	}
 }
 
-// Bad parameters are refused by name, and nothing is asked.
+// Invalid parameters are refused by name, and no query runs.
 func TestBadParameters(t *testing.T) {
 	for target, want := range map[string]string{
 		"/api/search?q={.a=}":                                            "parameter q: column 5:",
@@ -263,8 +263,8 @@ func TestErrorsOfTheEngine(t *testing.T) {
 	}
 }
 
-// What the answer rests on is in headers, and in the JSON only for those who ask:
-// readers that know Tempo's schema refuse more.
+// Completeness is reported in headers, and in the JSON only on request, because clients with Tempo's
+// schema refuse unknown fields.
 func TestCoverage(t *testing.T) {
 	w := ft.Get(asking(&ft.TraceQL{}), "/api/search?q={}")
 	var c struct {
@@ -286,8 +286,7 @@ func TestCoverage(t *testing.T) {
 	}
 }
 
-// What Kiali asks for, and what its client reads of the answer without looking whether
-// it is there.
+// These are Kiali's requests, and the response fields that its client assumes to exist.
 func TestSearchSatisfiesKiali(t *testing.T) {
 	const q = `{ .service.name = "productpage.ns"  && .http.status_code != "200"   } && {  } | select(status, .service_name, .node_id, .component, .upstream_cluster, .http.method, .response_flags, .istio.destination_workload, .istio.destination_namespace, .istio.destination_instance_name, .istio.destination_canonical_service, .istio.source_workload, .istio.source_namespace, .istio.source_instance_name, .istio.source_canonical_service, resource.hostname, name)`
 	ql := &ft.TraceQL{}

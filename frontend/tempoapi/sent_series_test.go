@@ -37,7 +37,8 @@ func seriesOf(names ...string) (out []traceql.Series) {
 	return out
 }
 
-// Clients keep the series of every message: one that later ones push over the limit stays.
+// Clients keep the series of every message, so a streamed series stays even if later ones push it over the
+// limit.
 func TestLastMessageHasSentSeries(t *testing.T) {
 	ql := &counting{first: traceql.MetricsAnswer{Series: seriesOf("kept", "pushed out")}, last: traceql.MetricsAnswer{Series: seriesOf("early", "kept")}}
 	ql.last.Truncated = "there are 3 series"

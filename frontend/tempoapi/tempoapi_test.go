@@ -49,8 +49,7 @@ func TestGolden(t *testing.T) {
 	}
 }
 
-// A trace is looked for everywhere, whatever time the request names: else only a part of it
-// might be found.
+// A trace lookup ignores the request's time range, which might cover only part of the trace.
 func TestTimesOfTraces(t *testing.T) {
 	for _, target := range []string{"/api/traces/1?start=5&end=9", "/api/v2/traces/1?start=5&end=5", "/api/v2/traces/1?start=1700000000000"} {
 		q := &ft.Querier{LastWithin: storage.TimeRange{Start: 1}}

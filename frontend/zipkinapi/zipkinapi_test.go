@@ -308,7 +308,7 @@ func TestListsAreFound(t *testing.T) {
 	}
 }
 
-// TestServer answers what Zipkin's UI and its image ask before any spans.
+// TestServer covers the requests that Zipkin's UI and its image make before any query.
 func TestServer(t *testing.T) {
 	ready := true
 	h := handler(newEngine(t), frontend.Options{Multitenancy: true, Ready: func() (string, bool) { return "not ready: alone", ready }})
@@ -334,7 +334,7 @@ func TestServer(t *testing.T) {
 	}
 }
 
-// TestNoName has spans that lack a name listed by none.
+// TestNoName checks that spans without a name add no entry to the list of names.
 func TestNoName(t *testing.T) {
 	td := ptrace.NewTraces()
 	rs := td.ResourceSpans().AppendEmpty()

@@ -379,7 +379,7 @@ func TestSupersetFindsAll(t *testing.T) {
 	}
 }
 
-// TestVocabulary has every operator, level and field that Jaeger defines understood.
+// TestVocabulary checks that every operator, level and field that Jaeger defines is supported.
 func TestVocabulary(t *testing.T) {
 	for _, op := range expression.Operators() {
 		if _, err := FromJSON(write(string(op))); err == nil || strings.Contains(err.Error(), "not an operator") {
