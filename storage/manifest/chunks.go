@@ -14,34 +14,34 @@ import (
 const (
 	// maxChunk bounds a chunk in bytes.
 	maxChunk = 8 << 20
-	// maxRewrites bounds the chunks that one change writes anew.
+	// maxRewrites limits how many chunks one commit rewrites.
 	maxRewrites = 8
-	// readsAtOnce bounds the requests for chunks.
+	// readsAtOnce limits concurrent reads of chunks.
 	readsAtOnce = 8
 )
 
-// limits say what is kept in chunks.
+// limits control when items move into chunks and when chunks are deleted.
 type limits struct {
-	// chunkItems bounds a chunk. One with less than half as many is written anew when
-	// there is reason to write any, and so is one of which a quarter is gone.
+	// chunkItems is the maximum number of items in a chunk. A spill also rewrites chunks that are less
+	// than half full, or of whose items more than a quarter are dropped.
 	chunkItems int
-	// rootBytes is the size of a root from which on it holds nothing that can be in a chunk:
-	// the root is written with each version.
+	// rootBytes is the size above which a root spills all its items into chunks. The root must stay small
+	// because every version rewrites it.
 	rootBytes int
-	// orphanAge is how old a chunk is at least that is deleted because no root names it.
+	// orphanAge is the minimum age at which Sweep deletes an unreferenced chunk.
 	orphanAge time.Duration
 }
 
 var defaultLimits = limits{chunkItems: 4000, rootBytes: 64 << 10, orphanAge: 6 * time.Hour}
 
-// open reads a root, and the chunks that the old version does not have.
-func (l *list) open(ctx context.Context, name string, b []byte, old *State) (*root, error) {
+// open decodes a root and reads its chunks, reusing those that old has already loaded.
+func (l *tenantManifest) open(ctx context.Context, name string, b []byte, old *State) (*root, error) {
 	r, err := decodeRoot(b)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	if r.tenant != l.id {
-		return nil, fmt.Errorf("%s is that of tenant %s: the objects were moved", name, r.tenant)
+		return nil, fmt.Errorf("%s belongs to tenant %s: the objects were moved", name, r.tenant)
 	}
 	have := map[ulid.ULID]*items{}
 	for _, c := range old.chunks {
@@ -59,14 +59,14 @@ func (l *list) open(ctx context.Context, name string, b []byte, old *State) (*ro
 	return r, g.Wait()
 }
 
-func (l *list) readChunk(ctx context.Context, c *Chunk) error {
+func (l *tenantManifest) readChunk(ctx context.Context, c *Chunk) error {
 	b, _, err := l.store.Read(ctx, l.key(c.Name.String()), "")
 	if err != nil {
 		return err
 	}
 	_, crc, message, err := unseal(b, chunkMagic)
 	if err == nil && crc != c.CRC {
-		err = corruptf("it is another object than the root names")
+		err = corruptf("the chunk's checksum differs from the one in the root")
 	}
 	if err == nil {
 		c.items, err = decodeItems(message)
@@ -80,9 +80,9 @@ func (l *list) readChunk(ctx context.Context, c *Chunk) error {
 	return nil
 }
 
-// spill moves what is in the root alone to chunks, together with what is left in
-// those that are worth writing anew.
-func (l *list) spill(ctx context.Context, r *root) error {
+// spill moves the root's own items into new chunks, together with the remaining items of chunks that are
+// worth rewriting.
+func (l *tenantManifest) spill(ctx context.Context, r *root) error {
 	pool, old := new(items), r.state.chunks
 	pool.add(r.rest)
 	r.rest, r.state.chunks = new(items), nil
@@ -98,12 +98,12 @@ func (l *list) spill(ctx context.Context, r *root) error {
 	if err := l.writeChunks(ctx, pool, &r.state.chunks); err != nil {
 		return err
 	}
-	// In the order of their blocks they are put together fastest.
+	// Chunks are merged fastest in the order of their block IDs.
 	slices.SortStableFunc(r.state.chunks, func(a, b Chunk) int { return bytes.Compare(a.First[:], b.First[:]) })
 	return nil
 }
 
-func (l *list) writeChunks(ctx context.Context, p *items, out *[]Chunk) error {
+func (l *tenantManifest) writeChunks(ctx context.Context, p *items, out *[]Chunk) error {
 	var b []byte
 	if p.len() <= l.limits.chunkItems {
 		b = p.encode(make([]byte, headerBytes))

@@ -32,7 +32,7 @@ func kept(f testing.TB, magic string) (out [][]byte) {
 	return out
 }
 
-// Every byte of a root and a chunk matters.
+// Damage to any byte of a root or chunk is detected.
 func TestDamage(t *testing.T) {
 	for _, magic := range []string{rootMagic, chunkMagic} {
 		for _, b := range kept(t, magic) {
@@ -50,8 +50,8 @@ func TestDamage(t *testing.T) {
 	}
 }
 
-// A manifest that a newer version has claimed is not written, or not read, and the
-// error says so. Other tenants go on.
+// A manifest in a newer format cannot be written or, if minReader requires, read, and the error says so.
+// Other tenants are unaffected.
 func TestNewer(t *testing.T) {
 	store := &backendtest.Memory{}
 	m, err := Open(store, Options{})
@@ -83,8 +83,7 @@ func TestNewer(t *testing.T) {
 	}
 }
 
-// FuzzRoot reads messages that have a right checksum: what is accepted is written as
-// what it was read as.
+// FuzzRoot decodes messages with a valid checksum. Every accepted message must survive a round trip.
 func FuzzRoot(f *testing.F) {
 	for _, b := range kept(f, rootMagic) {
 		f.Add(b[headerBytes:])

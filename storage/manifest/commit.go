@@ -12,11 +12,11 @@ import (
 	"github.com/clewtrace/clew/storage/failpoint"
 )
 
-// change is a call of Commit that waits.
+// change is a pending call of Commit.
 type change struct {
 	ops   []Op
 	at    time.Time
-	done  chan struct{} // closed when the rest is set
+	done  chan struct{} // closed once state and err are set
 	state *State
 	err   error
 }
@@ -31,9 +31,9 @@ func (c *change) apply(s *State) (*State, error) {
 	return s, nil
 }
 
-// commit waits until its changes are made, by itself or by another caller: each
-// swap takes all that waits.
-func (l *list) commit(ctx context.Context, ops []Op) (*State, error) {
+// commit queues ops and waits until they are committed. It is a group commit: the caller that gets the
+// write lock commits all queued changes in one swap.
+func (l *tenantManifest) commit(ctx context.Context, ops []Op) (*State, error) {
 	c := &change{ops: ops, at: time.Now(), done: make(chan struct{})}
 	l.mu.Lock()
 	l.waiting = append(l.waiting, c)
@@ -59,16 +59,15 @@ func (l *list) commit(ctx context.Context, ops []Op) (*State, error) {
 	return nil, l.unknown(ctx.Err())
 }
 
-func (l *list) unknown(err error) error {
+func (l *tenantManifest) unknown(err error) error {
 	return fmt.Errorf("change manifest of tenant %s: outcome unknown: %w", l.id, err)
 }
 
-// attempts is how often in a row a swap may fail for another reason than a
-// conflict.
+// attempts limits how often a swap may fail for a reason other than a conflict.
 const attempts = 5
 
-// write makes the changes that wait. If ctx ends first they wait on.
-func (l *list) write(ctx context.Context) {
+// write commits the queued changes. If ctx ends first, they stay queued for another caller.
+func (l *tenantManifest) write(ctx context.Context) {
 	failed := 0
 	for round := 0; ctx.Err() == nil; round++ {
 		l.mu.Lock()
@@ -82,7 +81,7 @@ func (l *list) write(ctx context.Context) {
 		if (base.at.IsZero() || l.listMode) && needs.IsZero() {
 			needs = batch[0].at
 		}
-		if base.at.Before(needs) { // what changes nothing must be judged on the newest version
+		if base.at.Before(needs) { // a no-op or refusal is only valid against the newest version
 			if _, err := l.read(ctx, needs); err != nil && ctx.Err() == nil {
 				l.finish(batch, nil, err)
 				return
@@ -110,8 +109,8 @@ func (l *list) write(ctx context.Context) {
 			l.finish(batch, nil, fmt.Errorf("change manifest of tenant %s: %w", l.id, err))
 			return
 		}
-		// Whether it was made is unknown: the next round finds out, as no change is
-		// made twice.
+		// The swap may have succeeded. The next round finds out, and is safe because operations are
+		// idempotent.
 		if !errors.Is(err, backend.ErrConflict) && !errors.Is(err, errListMode) {
 			failed++
 		}
@@ -126,8 +125,8 @@ func (l *list) write(ctx context.Context) {
 	}
 }
 
-// save writes a version in place of the one with the tag.
-func (l *list) save(ctx context.Context, next *State, old backend.Tag) (*State, backend.Tag, error) {
+// save writes next as a new version, replacing the root that has the tag old.
+func (l *tenantManifest) save(ctx context.Context, next *State, old backend.Tag) (*State, backend.Tag, error) {
 	s := *next
 	s.Version, s.Cluster, s.forked = next.Version+1, l.cluster, false
 	if s.format.minWriter > format {
@@ -160,8 +159,8 @@ func (l *list) save(ctx context.Context, next *State, old backend.Tag) (*State, 
 	return &s, tag, err
 }
 
-// apply applies all changes that are not refused. What it returns holds if s was
-// the newest version at the time needs, or later.
+// apply applies every change that is not refused. The result is valid only if s was the newest version at
+// the time needs or later.
 func apply(s *State, batch []*change) (next *State, needs time.Time) {
 	for _, c := range batch {
 		after, err := c.apply(s)
@@ -175,8 +174,9 @@ func apply(s *State, batch []*change) (next *State, needs time.Time) {
 	return s, needs
 }
 
-// finish answers the callers: with err, or with what apply said of each.
-func (l *list) finish(batch []*change, s *State, err error) {
+// finish completes the changes of a batch. Each gets err if that is not nil, and otherwise its result from
+// apply.
+func (l *tenantManifest) finish(batch []*change, s *State, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.waiting = slices.DeleteFunc(l.waiting, func(c *change) bool { return slices.Contains(batch, c) })

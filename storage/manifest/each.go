@@ -6,12 +6,12 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Each calls fn with the last known version of every list that was read.
+// Each calls fn with the cached version of every manifest that this process has read.
 func (m *Manifests) Each(fn func(id tenant.ID, s *State)) {
 	m.mu.Lock()
-	lists := maps.Clone(m.lists)
+	tenants := maps.Clone(m.tenants)
 	m.mu.Unlock()
-	for id, l := range lists {
+	for id, l := range tenants {
 		if s := l.cached().state; s.Version > 0 {
 			fn(id, s)
 		}

@@ -11,48 +11,47 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Entry is what the list says of a block: enough to plan queries and merges,
-// and to open the block without reading anything. Times are nanoseconds since the
-// Unix epoch.
+// Entry is the manifest's record of a block. It has enough information to plan queries and merges, and to
+// open the block without a read. Times are in Unix nanoseconds.
 type Entry struct {
 	ID ulid.ULID
-	// Committed is when the newest data in it was stored, by the clock of the
-	// store: of a merged block the latest of its inputs'. Retention goes by it.
+	// Committed is when the block's newest data was stored, by the store's clock. For a merged block it is
+	// the latest time among the inputs. Retention counts from this time.
 	Committed int64
-	// AppliedTombstones is the sequence number of the last tombstone whose traces the
-	// block is free of.
+	// AppliedTombstones is the sequence number of the last tombstone whose traces are known not to be in
+	// the block.
 	AppliedTombstones   uint64
 	Normal, OutOfWindow Part
-	// IndexBytes and DataBytes are the sizes of these objects.
+	// IndexBytes and DataBytes are the sizes of the index and data objects.
 	IndexBytes, DataBytes uint64
 	Blooms                []Bloom // by number
 	Cuts                  []Cut   `json:",omitempty"`
-	Level                 uint8   // 0: cut by an ingester; merges make higher ones
-	MinReader             uint8   // oldest version that can read it
+	Level                 uint8   // 0 if an ingester built the block; merges produce higher levels
+	MinReader             uint8   // oldest format version that can read the block
 }
 
-// Part sums up the traces of a block in or out of window, as block.PartMeta.
+// Part summarizes a block's normal or out-of-window traces, like block.PartMeta.
 type Part struct {
 	Rows, Traces                              uint64
 	MinStart, MaxStart, MaxEnd, MaxTraceStart uint64
 }
 
-// Bloom says where bloom-N helps.
+// Bloom describes a bloom-N object and the range of trace IDs that it covers.
 type Bloom struct {
 	First, Last uint64 // positions of the smallest and the largest ID
 	Traces      uint32
 	Probe, Size uint32 // see block.BloomMeta
-	OutOfWindow bool   // likewise
+	OutOfWindow bool   // see block.BloomMeta.Wild
 }
 
-// Cut is the smallest ID of a bloom object, where positions do not tell it from the
-// one before: so many IDs begin with the same bytes.
+// Cut is the exact smallest trace ID of a Bloom filter object. It is stored when so many IDs share a
+// prefix that positions cannot separate the object from the previous one.
 type Cut struct {
-	Bloom int // number, above 0
+	Bloom int // index in Entry.Blooms, above 0
 	ID    trace.ID
 }
 
-// NewEntry describes a block that the store took at the given time.
+// NewEntry returns the entry for a block that was stored at the given time.
 func NewEntry(m *block.Meta, committed time.Time) *Entry {
 	e := &Entry{ID: m.Block, Committed: committed.UnixNano(), Normal: newPart(&m.Normal), OutOfWindow: newPart(&m.Wild),
 		Level: uint8(min(m.Level, math.MaxUint8)), MinReader: uint8(min(m.MinReader, math.MaxUint8))}
@@ -80,7 +79,7 @@ func (e *Entry) Rows() uint64 { return e.Normal.Rows + e.OutOfWindow.Rows }
 // Traces is the number of traces.
 func (e *Entry) Traces() uint64 { return e.Normal.Traces + e.OutOfWindow.Traces }
 
-// Bytes is the size of all objects but meta.json.
+// Bytes is the total size of the block's objects, excluding meta.json.
 func (e *Entry) Bytes() uint64 {
 	n := e.IndexBytes + e.DataBytes
 	for i := range e.Blooms {
@@ -89,8 +88,8 @@ func (e *Entry) Bytes() uint64 {
 	return n
 }
 
-// Objects returns the names of all objects, meta.json first: what is left of a
-// deletion that was cut short is no block.
+// Objects returns the names of the block's objects. meta.json comes first, so that an interrupted deletion
+// does not leave something that looks like a complete block.
 func (e *Entry) Objects() []string { return objectsOf(len(e.Blooms)) }
 
 func objectsOf(blooms int) []string {
@@ -101,8 +100,8 @@ func objectsOf(blooms int) []string {
 	return out
 }
 
-// Meta returns what block.Open needs: a meta.json without checksums, coverage and
-// lineage, whose ID ranges are as wide as the list's precision makes them.
+// Meta returns the metadata that block.Open needs. Unlike meta.json it has no checksums, coverage or
+// lineage, and its ID ranges are widened to the manifest's precision.
 func (e *Entry) Meta(id tenant.ID) *block.Meta {
 	m := &block.Meta{Format: int(e.MinReader), MinReader: int(e.MinReader), Block: e.ID, Tenant: id, Level: int(e.Level),
 		Rows: e.Rows(), Traces: e.Traces(), Normal: e.Normal.meta(), Wild: e.OutOfWindow.meta(),

@@ -24,7 +24,7 @@ func (e *Entry) encode() []byte {
 	return putBytes(b, 11, cuts)
 }
 
-// encode writes the other times as differences from the first, modulo 2^64.
+// encode writes the other times as offsets from MinStart, modulo 2^64.
 func (p *Part) encode() []byte {
 	b := putNumber(nil, 1, p.Rows)
 	b = putNumber(b, 2, p.Traces)
@@ -93,12 +93,12 @@ func (p *Part) decode(b []byte) error {
 	return err
 }
 
-// encodeBlooms writes one bloom after the other: the upper 5 bytes of both positions,
-// the others being known, and numbers.
+// encodeBlooms writes, for each Bloom filter, the upper 5 bytes of both positions and then three varints.
+// The lower bytes of the positions are implied (see roundedBits).
 func encodeBlooms(blooms []Bloom) (b []byte) {
 	for i := range blooms {
 		o := &blooms[i]
-		b = appendPlace(appendPlace(b, o.First), o.Last)
+		b = appendPosition(appendPosition(b, o.First), o.Last)
 		outOfWindow := uint64(0)
 		if o.OutOfWindow {
 			outOfWindow = 1
@@ -111,8 +111,8 @@ func encodeBlooms(blooms []Bloom) (b []byte) {
 }
 
 func decodeBlooms(b []byte) ([]Bloom, error) {
-	var room [8]Bloom // most blocks have fewer
-	out := room[:0]
+	var buf [8]Bloom // most blocks have fewer
+	out := buf[:0]
 	for len(b) > 0 {
 		if len(b) < 10 {
 			return nil, corruptf("%d bytes of a bloom", len(b))
@@ -120,22 +120,22 @@ func decodeBlooms(b []byte) ([]Bloom, error) {
 		n := numbers{b: b[10:]}
 		traces, probe, rest := n.next(), uint32(n.next()), uint32(n.next())
 		if n.bad {
-			return nil, corruptf("a bloom ends too soon")
+			return nil, corruptf("truncated Bloom filter entry")
 		}
-		out = append(out, Bloom{First: placeAt(b), Last: placeAt(b[5:]) | roundedBits,
+		out = append(out, Bloom{First: positionAt(b), Last: positionAt(b[5:]) | roundedBits,
 			Traces: uint32(traces >> 1), OutOfWindow: traces&1 == 1, Probe: probe, Size: probe + rest})
 		b = n.b
 	}
 	return slices.Clone(out), nil
 }
 
-// decodeCuts reads numbers and IDs, one behind the other.
+// decodeCuts reads a sequence of pairs: a varint Bloom filter number and a trace ID.
 func decodeCuts(b []byte) (out []Cut, err error) {
 	for len(b) > 0 {
 		n := numbers{b: b}
 		c := Cut{Bloom: int(n.next())}
 		if len(n.b) < len(c.ID) {
-			return nil, corruptf("a cut ends too soon")
+			return nil, corruptf("truncated cut entry")
 		}
 		b = n.b[copy(c.ID[:], n.b):]
 		out = append(out, c)
@@ -143,10 +143,10 @@ func decodeCuts(b []byte) (out []Cut, err error) {
 	return out, nil
 }
 
-func appendPlace(b []byte, p uint64) []byte {
+func appendPosition(b []byte, p uint64) []byte {
 	return append(b, byte(p>>56), byte(p>>48), byte(p>>40), byte(p>>32), byte(p>>24))
 }
 
-func placeAt(b []byte) uint64 {
+func positionAt(b []byte) uint64 {
 	return uint64(b[0])<<56 | uint64(binary.BigEndian.Uint32(b[1:]))<<24
 }

@@ -12,9 +12,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// TestCuts has a block with so many traces that begin with the same 8 bytes, as those of
-// one second do with some clients, that several bloom objects share them. The list still
-// says which object has which IDs.
+// TestCuts uses so many trace IDs with the same first 8 bytes that they span several Bloom filter objects.
+// Some clients generate such IDs within one second. The manifest must still map each ID to its object.
 func TestCuts(t *testing.T) {
 	id := func(n uint64) (id trace.ID) {
 		id[0] = 7

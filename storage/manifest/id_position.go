@@ -10,9 +10,9 @@ import (
 // longIDs is set in the positions of IDs that are longer than 8 bytes.
 const longIDs = 1 << 63
 
-// idPosition is where an ID stands among all, in 63 bits: greater IDs have equal or
-// greater positions. IDs of 8 bytes, which begin with 8 zeros, would all have one
-// position if it were made of first bytes alone; they get half of the room.
+// idPosition maps a trace ID to a 64-bit position that preserves order: a greater ID has an equal or
+// greater position. The ID's leading bytes alone would give all 8-byte IDs the same position, because they
+// start with 8 zero bytes. They therefore get the lower half of the range, and longer IDs the upper half.
 func idPosition(id *trace.ID) uint64 {
 	hi, lo := binary.BigEndian.Uint64(id[:8]), binary.BigEndian.Uint64(id[8:])
 	if hi == 0 {
@@ -21,8 +21,8 @@ func idPosition(id *trace.ID) uint64 {
 	return longIDs | hi>>1
 }
 
-// roundedBits are the bits of positions that a list leaves out, to be small: a range begins with zeros
-// there, and ends with ones.
+// roundedBits are the low bits of a position, which the manifest omits to save space. They are zeros at
+// the start of a range and ones at its end.
 const roundedBits = 1<<24 - 1
 
 // idsBetween is the smallest range that has all IDs whose positions are in [first, last].
@@ -41,7 +41,7 @@ func idsBetween(first, last uint64) (r block.IDRange) {
 	return r
 }
 
-// previousID is the largest ID that is smaller than one.
+// previousID returns id minus one.
 func previousID(id trace.ID) trace.ID {
 	for i := len(id) - 1; i >= 0; i-- {
 		if id[i]--; id[i] != 255 {
@@ -51,8 +51,8 @@ func previousID(id trace.ID) trace.ID {
 	return id
 }
 
-// MayHold reports whether the traces of the block in or out of window may have
-// one with this ID, as far as the list tells.
+// MayHold reports whether the block's normal or out-of-window part may contain the trace, judging by the
+// ID ranges in the manifest.
 func (e *Entry) MayHold(id *trace.ID, outOfWindow bool) bool {
 	at := idPosition(id)
 	for i := range e.Blooms {

@@ -9,8 +9,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// TestPlaces compares random IDs, many of them of 8 bytes or near each other:
-// places keep their order, and a range of places has the IDs that it was made of.
+// TestPlaces compares random IDs, many of them 8 bytes long or close together. Positions must preserve
+// their order, and a range of positions must contain the IDs that it was built from.
 func TestPlaces(t *testing.T) {
 	seed := testseed.New(t)
 	rng := rand.New(rand.NewPCG(seed, 0))

@@ -7,8 +7,8 @@ import (
 	"github.com/google/uuid"
 )
 
-// versionTime says that a version was made after a time, in nanoseconds since the Unix
-// epoch by the clock of the store.
+// versionTime records that a version was written after a given time. The time is in Unix nanoseconds, by
+// the store's clock.
 type versionTime struct {
 	version uint64
 	at      int64
@@ -16,14 +16,14 @@ type versionTime struct {
 
 const (
 	versionTimeInterval = int64(time.Hour)
-	// idleAfter is after what time a start of a distributor is taken to be over, and what
-	// blocks cover of its portions is forgotten. Should one of them still be in a log,
-	// its spans come into a second block, and count once.
+	// idleAfter is how long a distributor process (a boot ID) must be idle before the manifest drops the
+	// coverage of its portions. If one of those portions is still in a WAL, its spans are written to a
+	// second block, and queries count the duplicates once.
 	idleAfter = 7 * 24 * int64(time.Hour)
 )
 
-// expireIdleStreams notes the time at which a block was stored, once in an hour, and forgets the
-// streams of distributors that were idle for long.
+// expireIdleStreams records the commit time of a block, at most once per hour, and drops the streams of
+// distributors that have been idle for idleAfter.
 func (s *State) expireIdleStreams(now int64) {
 	if n := len(s.versionTimes); n > 0 && now < s.versionTimes[n-1].at+versionTimeInterval {
 		return

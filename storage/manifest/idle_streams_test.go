@@ -9,8 +9,7 @@ import (
 	"github.com/clewtrace/clew/storage/block"
 )
 
-// What blocks cover of a distributor's portions is forgotten when nothing of it came
-// for 7 days, and not as long as one of its streams goes on.
+// A distributor's coverage is dropped after 7 idle days, but not while any of its streams is active.
 func TestIdleStreams(t *testing.T) {
 	s := new(State)
 	add := func(day float64, boot byte, builder string, seq uint64) {

@@ -9,8 +9,8 @@ import (
 	"github.com/clewtrace/clew/storage/block"
 )
 
-// items is some of a list, each kind in its order: what is in one chunk, or in the
-// root alone. Items never change; a changed one is another.
+// items is a subset of a manifest: the contents of one chunk, or the items stored in the root itself. Each
+// slice is sorted. An item is immutable, so a change replaces it with a new item.
 type items struct {
 	blocks           []*Entry
 	removed, aborted []Removed
@@ -25,7 +25,7 @@ func (p *items) len() int {
 
 func compareEntries(a, b *Entry) int {
 	if a == b {
-		return 0 // without reading it
+		return 0 // avoids dereferencing the pointers
 	}
 	return bytes.Compare(a.ID[:], b.ID[:])
 }
@@ -38,7 +38,7 @@ func compareTombstones(a, b Tombstone) int { return cmp.Compare(a.Seq, b.Seq) }
 
 func comparePins(a, b Pin) int { return cmp.Compare(a.Name, b.Name) }
 
-// add puts all of o into p. The lists of p must be its own.
+// add merges o into p in place. The slices of p must not be shared.
 func (p *items) add(o *items) {
 	p.blocks = merge(p.blocks, o.blocks, compareEntries)
 	p.removed = merge(p.removed, o.removed, compareRemoved)
@@ -48,8 +48,8 @@ func (p *items) add(o *items) {
 	p.pins = merge(p.pins, o.pins, comparePins)
 }
 
-// merge adds sorted items to a sorted list, which is written to. Where they all
-// come behind it, as newer blocks do, little is read.
+// merge merges the sorted slice add into the sorted slice list, in place. It is cheap when all of add
+// sorts after list, as new blocks do.
 func merge[T any](list, add []T, compare func(a, b T) int) []T {
 	if len(add) == 0 {
 		return list
@@ -68,7 +68,7 @@ func merge[T any](list, add []T, compare func(a, b T) int) []T {
 	return append(append(list, rest...), add...)
 }
 
-// cut takes the first n items off.
+// cut removes the first n items from p and returns them.
 func (p *items) cut(n int) *items {
 	out := new(items)
 	out.blocks, p.blocks, n = cut(p.blocks, n)
@@ -85,7 +85,7 @@ func cut[T any](list []T, n int) (first, rest []T, left int) {
 	return list[:k:k], list[k:], n - k
 }
 
-// bitset is a set of numbers of items: bit i%8 of byte i/8.
+// bitset is a set of item indexes. Index i is bit i%8 of byte i/8.
 type bitset []byte
 
 func (p bitset) has(i int) bool { return i/8 < len(p) && p[i/8]>>(i%8)&1 == 1 }
@@ -104,7 +104,7 @@ func (p *bitset) set(i int) {
 	(*p)[i/8] |= 1 << (i % 8)
 }
 
-// without returns the items whose numbers are not in gone. It shares memory with p.
+// without returns the items whose indexes are not in gone. The result shares memory with p.
 func (p *items) without(gone bitset) *items {
 	if len(gone) == 0 {
 		return p
@@ -128,8 +128,8 @@ func without[T any](list []T, gone bitset, at int) (out []T, next int) {
 	return out, at + len(list)
 }
 
-// split says which items of a version are in which chunk: the numbers of a chunk's
-// items that are gone from it, and what is in no chunk.
+// split compares the items of a version with existing chunks. It returns, for each chunk, the indexes of
+// the items that the version no longer has, and the version's items that are in no chunk.
 func (p *items) split(chunks []Chunk) (gone []bitset, rest *items) {
 	found := make(bitset, p.len()/8+1)
 	for i := range chunks {
@@ -147,12 +147,13 @@ func (p *items) split(chunks []Chunk) (gone []bitset, rest *items) {
 
 type lookup struct {
 	found, gone bitset
-	before      bitset // what was gone already, and need not be looked for
-	at, now     int    // numbers of the first item of a kind, in the chunk and in the version
+	before      bitset // items that were already dropped and need no lookup
+	at, now     int    // index of the current kind's first item, in the chunk and in the version
 }
 
-// seek looks for the items of a chunk among those of the same kind that there are
-// now. Nothing is found twice. Most stand one behind the other in both.
+// seek matches a chunk's items of one kind against the version's items of that kind. An item of the
+// version matches at most once. Most items are consecutive in both slices, so seek tries the next item
+// before it searches.
 func seek[T any](l *lookup, list, now []T, compare func(a, b T) int, same func(a, b T) bool) {
 	k := 0
 	for i, v := range list {

@@ -65,7 +65,7 @@ func one[T any](list []T, f *field, decode func([]byte) (T, error)) ([]T, error)
 	return append(list, v), err
 }
 
-// ascend reports whether each item comes behind the one before it.
+// ascend reports whether list is strictly ascending.
 func ascend[T any](list []T, compare func(a, b T) int) bool {
 	for i := 1; i < len(list); i++ {
 		if compare(list[i-1], list[i]) >= 0 {
@@ -141,7 +141,7 @@ func decodeIntervals(b []byte) (out block.Intervals, err error) {
 		from := end + l.next()
 		end = from + l.next()
 		if l.bad {
-			return nil, corruptf("an interval ends too soon")
+			return nil, corruptf("truncated interval")
 		}
 		out = append(out, block.Interval{From: from, To: end})
 	}

@@ -29,8 +29,8 @@ func heap() uint64 {
 	return m.HeapAlloc
 }
 
-// A list of 100,000 blocks has a root of at most 256 KiB, and takes at most 256
-// bytes for each block in the store, and 64 MiB of memory.
+// A manifest of 100,000 blocks has a root of at most 256 KiB, and needs at most 256 stored bytes per block
+// and 64 MiB of memory.
 func TestLarge(t *testing.T) {
 	store := &backendtest.Memory{}
 	s := fill(t, open(t, store), large)

@@ -11,13 +11,14 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// list is the manifest of one tenant, as this process knows it.
-type list struct {
+// tenantManifest is this process's cached copy of one tenant's manifest, with its pending changes.
+type tenantManifest struct {
 	*Manifests
 	id tenant.ID
-	// Who puts something into these channels reads, or writes, until he takes it out.
+	// reading and writing are locks that can be awaited with a context: a send acquires, a receive
+	// releases.
 	reading, writing chan struct{}
-	// The last read that failed, and when it had; whoever reads has it.
+	// The error and time of the last failed read, guarded by reading.
 	failed   error
 	failedAt time.Time
 
@@ -26,22 +27,22 @@ type list struct {
 	waiting []*change
 }
 
-// snapshot is a version and when it was the newest.
+// snapshot is a manifest version and a time at which it was known to be the newest.
 type snapshot struct {
 	state *State
 	tag   backend.Tag
 	at    time.Time
 }
 
-func (l *list) cached() snapshot {
+func (l *tenantManifest) cached() snapshot {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.latest
 }
 
-// update keeps the newer of two versions, and the later time: whatever is newer
-// than what the store answered was made after it was asked.
-func (l *list) update(k snapshot) snapshot {
+// update caches k unless the cached version is newer. It keeps the later time in either case, because a
+// version newer than the store's response was written after the request started.
+func (l *tenantManifest) update(k snapshot) snapshot {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if k.state.Version > l.latest.state.Version {
@@ -57,18 +58,18 @@ func (l *list) update(k snapshot) snapshot {
 	return l.latest
 }
 
-func (l *list) key(name string) string { return string(l.id) + "/manifest/" + name }
+func (l *tenantManifest) key(name string) string { return string(l.id) + "/manifest/" + name }
 
 const (
 	rootName = "root"
 	// rootTimeout bounds one request for the root. Queries wait for it.
 	rootTimeout = 5 * time.Second
-	// retryAfter is how long a failed read answers those who would ask the same.
+	// retryAfter is how long the error of a failed read is returned to callers that need the same read.
 	retryAfter = 5 * time.Second
 )
 
 // read returns a version that was the newest at the given time or later.
-func (l *list) read(ctx context.Context, at time.Time) (snapshot, error) {
+func (l *tenantManifest) read(ctx context.Context, at time.Time) (snapshot, error) {
 	if k := l.cached(); !k.at.Before(at) {
 		return k, nil
 	}
@@ -79,7 +80,7 @@ func (l *list) read(ctx context.Context, at time.Time) (snapshot, error) {
 		return l.cached(), ctx.Err()
 	}
 	old := l.cached()
-	if !old.at.Before(at) { // whoever read before was asked for the same
+	if !old.at.Before(at) { // the previous holder of the lock has already refreshed it
 		return old, nil
 	}
 	if l.failedAt.After(at) && time.Since(l.failedAt) < retryAfter {
@@ -93,11 +94,11 @@ func (l *list) read(ctx context.Context, at time.Time) (snapshot, error) {
 		k.state, k.tag, err = old.state, old.tag, nil
 	}
 	if err == nil && k.state.Version < old.state.Version {
-		err = fmt.Errorf("version %d was there, and is %d now: after %s was restored, start every process again", old.state.Version, k.state.Version, l.store)
+		err = fmt.Errorf("the version went back from %d to %d: if %s was restored, restart every process", old.state.Version, k.state.Version, l.store)
 	}
 	if err != nil {
 		err = fmt.Errorf("manifest of tenant %s: %w", l.id, err)
-		// An open circuit breaker answers at once, and knows better when to try again.
+		// Do not cache the error of an open circuit breaker: it fails fast and schedules its own retries.
 		if ctx.Err() == nil && !errors.Is(err, backend.ErrUnavailable) {
 			l.failed, l.failedAt = err, time.Now()
 		}
@@ -106,8 +107,8 @@ func (l *list) read(ctx context.Context, at time.Time) (snapshot, error) {
 	return l.update(k), nil
 }
 
-// fetch reads the newest version; if that is old it is backend.ErrNotModified.
-func (l *list) fetch(ctx context.Context, old snapshot) (*State, backend.Tag, error) {
+// fetch reads the newest version. It returns backend.ErrNotModified if old is still the newest.
+func (l *tenantManifest) fetch(ctx context.Context, old snapshot) (*State, backend.Tag, error) {
 	if l.listMode {
 		return l.fetchHeads(ctx, old)
 	}
@@ -116,7 +117,7 @@ func (l *list) fetch(ctx context.Context, old snapshot) (*State, backend.Tag, er
 		if errors.Is(err, backend.ErrNotFound) {
 			s, tag, err := l.rootMissing(ctx, old)
 			if errors.Is(err, backend.ErrConflict) {
-				continue // another process made it
+				continue // another process created the root
 			}
 			return s, tag, err
 		}
@@ -130,30 +131,30 @@ func (l *list) fetch(ctx context.Context, old snapshot) (*State, backend.Tag, er
 		if !errors.Is(err, backend.ErrNotFound) {
 			return nil, "", err
 		}
-		// A chunk is gone: either there is a newer root without it, or it is lost.
+		// A chunk is missing. Either a newer root no longer references it, or it is lost.
 		if _, _, again := l.readRoot(ctx, tag); again != nil {
 			return nil, "", err
 		}
 	}
 }
 
-func (l *list) readRoot(ctx context.Context, known backend.Tag) ([]byte, backend.Tag, error) {
+func (l *tenantManifest) readRoot(ctx context.Context, known backend.Tag) ([]byte, backend.Tag, error) {
 	ctx, cancel := context.WithTimeout(ctx, rootTimeout)
 	defer cancel()
 	return l.store.Read(ctx, l.key(rootName), known)
 }
 
-const toRebuild = "restore it, or make it anew with clew inspect manifest --rebuild"
+const toRebuild = "restore it, or rebuild it with clew inspect manifest --rebuild"
 
-// rootMissing finds out what it means that there is no root. A tenant without blocks
-// has version 0. Those of a local store that were made before there were manifests
-// are put into one.
-func (l *list) rootMissing(ctx context.Context, old snapshot) (*State, backend.Tag, error) {
+// rootMissing handles a tenant that has no root. A tenant without blocks has version 0. A manifest that
+// was written in LIST mode is converted. If a local store has blocks from a release without manifests,
+// rootMissing builds a manifest for them.
+func (l *tenantManifest) rootMissing(ctx context.Context, old snapshot) (*State, backend.Tag, error) {
 	if old.state.Version > 0 {
-		return nil, "", fmt.Errorf("version %d was there, and %s is gone: %s", old.state.Version, l.key(rootName), toRebuild)
+		return nil, "", fmt.Errorf("version %d existed, but %s is now missing: %s", old.state.Version, l.key(rootName), toRebuild)
 	}
 	if !old.at.IsZero() {
-		return old.state, "", nil // nobody writes a block before the root
+		return old.state, "", nil // writers create the root before the first block
 	}
 	roots, err := l.roots(ctx)
 	if err != nil {
@@ -163,7 +164,7 @@ func (l *list) rootMissing(ctx context.Context, old snapshot) (*State, backend.T
 		return nil, "", backend.ErrConflict
 	}
 	if roots != "" {
-		l.log.Info("manifest was written in LIST mode, and is converted", "tenant", l.id)
+		l.log.Info("converting a manifest that was written in LIST mode", "tenant", l.id)
 		s, err := l.openHeads(ctx, split(roots), old.state)
 		if err != nil {
 			return nil, "", err
@@ -174,7 +175,7 @@ func (l *list) rootMissing(ctx context.Context, old snapshot) (*State, backend.T
 	if err != nil || !blocks {
 		return old.state, "", err
 	}
-	// The root is made before the first block: there may be one by now.
+	// The root is created before the first block, so it may exist by now.
 	if roots, err = l.roots(ctx); err != nil {
 		return nil, "", err
 	}
@@ -186,16 +187,16 @@ func (l *list) rootMissing(ctx context.Context, old snapshot) (*State, backend.T
 		return nil, "", err
 	}
 	if chunks || !l.store.Local() {
-		return nil, "", fmt.Errorf("there are blocks, and no %s: %s", l.key(rootName), toRebuild)
+		return nil, "", fmt.Errorf("blocks exist, but %s is missing: %s", l.key(rootName), toRebuild)
 	}
-	l.log.Info("blocks from before there were manifests are put into one", "tenant", l.id)
+	l.log.Info("building a manifest for the blocks of a release without manifests", "tenant", l.id)
 	return l.rebuild(ctx, "")
 }
 
 var errStop = errors.New("stop")
 
 // hasKeys reports whether there are keys with the prefix.
-func (l *list) hasKeys(ctx context.Context, prefix string) (bool, error) {
+func (l *tenantManifest) hasKeys(ctx context.Context, prefix string) (bool, error) {
 	err := l.store.List(ctx, prefix, func(backend.Object) error { return errStop })
 	if errors.Is(err, errStop) {
 		return true, nil

@@ -13,20 +13,19 @@ import (
 	"github.com/clewtrace/clew/storage/block"
 )
 
-// LIST mode, for stores without conditional writes: every version is an object of
-// its own, and names those that it replaces. Of several that do not know each
-// other all count, until the next one is written in place of them. So nothing that
-// was added is lost; but two merges of one block may both be made, and as an object
-// may come to light at any time no block is ever given up: what crashes leave stays
-// in the store.
+// LIST mode supports stores without conditional writes. Every version is a separate object that names the
+// objects it replaces. The roots that nothing replaces are the heads. Concurrent writers can create
+// several heads, and readers join them until the next version replaces them all.
 //
-// The version of a list is the highest that an object has, and one more for each
-// further object that is not replaced. It grows whenever an object appears, so that
-// a list that is no older has all that another one has.
+// No added block is lost, but two merges of the same block may both commit. A new root can also appear at
+// any time, so blocks are never aborted, and the orphans that crashes leave stay in the store.
+//
+// The manifest's version is the highest version of any head, plus one for each additional head. It grows
+// whenever a root appears, so a manifest contains every change of a manifest with a lower or equal
+// version.
 
-// roots lists the names of the versions there are, the newest first. They are the
-// tag of what they hold together.
-func (l *list) roots(ctx context.Context) (backend.Tag, error) {
+// roots lists the names of all roots, newest first. The joined names serve as the manifest's tag.
+func (l *tenantManifest) roots(ctx context.Context) (backend.Tag, error) {
 	var names []string
 	err := l.store.List(ctx, l.key(rootName), func(o backend.Object) error {
 		names = append(names, strings.TrimPrefix(o.Key, l.key("")))
@@ -40,13 +39,13 @@ func split(tag backend.Tag) []string {
 	return strings.FieldsFunc(string(tag), func(r rune) bool { return r == '\n' })
 }
 
-// newRootName is that of a version in LIST mode.
+// newRootName returns a unique object name for a version in LIST mode.
 func newRootName(version uint64) string {
 	return fmt.Sprintf("%s.%016x.%s", rootName, version, ulid.Make())
 }
 
 // fetchHeads is fetch in LIST mode.
-func (l *list) fetchHeads(ctx context.Context, old snapshot) (*State, backend.Tag, error) {
+func (l *tenantManifest) fetchHeads(ctx context.Context, old snapshot) (*State, backend.Tag, error) {
 	for {
 		tag, err := l.roots(ctx)
 		if err != nil {
@@ -55,7 +54,7 @@ func (l *list) fetchHeads(ctx context.Context, old snapshot) (*State, backend.Ta
 		if tag == "" {
 			s, tag, err := l.rootMissing(ctx, old)
 			if errors.Is(err, backend.ErrConflict) {
-				continue // another process made it
+				continue // another process created a root
 			}
 			return s, tag, err
 		}
@@ -66,20 +65,21 @@ func (l *list) fetchHeads(ctx context.Context, old snapshot) (*State, backend.Ta
 		if !errors.Is(err, backend.ErrNotFound) {
 			return s, tag, err
 		}
-		// Replaced and deleted since; or damage, if the list is still the same.
+		// A root was replaced and deleted after the listing. If the listing has not changed, the manifest
+		// is damaged.
 		if again, listed := l.roots(ctx); listed != nil || again == tag {
 			return nil, "", errors.Join(err, listed)
 		}
 	}
 }
 
-// openHeads reads the versions that no other replaces, and joins them.
-func (l *list) openHeads(ctx context.Context, names []string, old *State) (*State, error) {
+// openHeads reads the roots that no other root replaces, and joins them.
+func (l *tenantManifest) openHeads(ctx context.Context, names []string, old *State) (*State, error) {
 	replaced, heads := map[string]bool{}, 0
 	var s *State
 	for _, name := range names {
 		if replaced[name] {
-			continue // by a newer one, which came first
+			continue // by a newer root, which sorts earlier
 		}
 		b, _, err := l.store.Read(ctx, l.key(name), "")
 		if err != nil {
@@ -103,12 +103,12 @@ func (l *list) openHeads(ctx context.Context, names []string, old *State) (*Stat
 	return s, nil
 }
 
-// join returns what two versions hold that do not know each other, the newer one
-// first. What one has removed is removed.
+// join merges two concurrent versions, of which a is the newer. A block that either version has removed
+// stays removed.
 func join(a, b *State) *State {
 	s := *a
 	if b.Version <= a.ForgottenUpTo {
-		return &s // so late that a may have forgotten what it removed; its writer will see
+		return &s // b is so old that a may have forgotten removals since; b's writer will notice
 	}
 	s.Removed, s.Aborted = sorted(slices.Concat(a.Removed, b.Removed)), sorted(slices.Concat(a.Aborted, b.Aborted))
 	s.Blocks = nil
@@ -122,7 +122,8 @@ func join(a, b *State) *State {
 		covered[i] = b.Coverage[i].Coverage
 	}
 	s.Coverage = cover(a.Coverage, covered, a.Version)
-	// Of two tombstones of one number one is left; who made the other makes it again.
+	// If two tombstones have the same sequence number, only one is kept. The writer of the other adds it
+	// again.
 	s.Tombstones = slices.CompactFunc(merge(slices.Clone(a.Tombstones), b.Tombstones, compareTombstones), func(a, b Tombstone) bool { return a.Seq == b.Seq })
 	s.Pins = slices.CompactFunc(merge(slices.Clone(a.Pins), b.Pins, comparePins), func(a, b Pin) bool { return a.Name == b.Name })
 	s.LastTombstone, s.ForgottenUpTo = max(a.LastTombstone, b.LastTombstone), max(a.ForgottenUpTo, b.ForgottenUpTo)
@@ -135,12 +136,12 @@ func join(a, b *State) *State {
 	return &s
 }
 
-// errListMode reports a version that was written in LIST mode: the next list tells
-// what there is with it.
-var errListMode = errors.New("written; others may have been too")
+// errListMode reports that a root was written in LIST mode. The caller must list the roots again to see
+// concurrent writes.
+var errListMode = errors.New("written in LIST mode; concurrent versions may exist")
 
 // deleteReplaced deletes the versions that the newest replaces.
-func (l *list) deleteReplaced(ctx context.Context, k snapshot) {
+func (l *tenantManifest) deleteReplaced(ctx context.Context, k snapshot) {
 	names := split(k.tag)
 	if len(names) < 2 || k.state.forked {
 		return
@@ -150,6 +151,6 @@ func (l *list) deleteReplaced(ctx context.Context, k snapshot) {
 		keys = append(keys, l.key(n))
 	}
 	if err := l.store.Delete(ctx, keys...); err != nil {
-		l.log.Warn("old versions of a manifest cannot be deleted; the next change tries again", "tenant", l.id, "err", err)
+		l.log.Warn("cannot delete old manifest versions; the next change will retry", "tenant", l.id, "err", err)
 	}
 }

@@ -14,23 +14,23 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Options are what Manifests are made with beside their store.
+// Options configure Manifests.
 type Options struct {
-	Cluster string // whose store it is
+	Cluster string // ID of the cluster that owns the store
 	// ListMode is for a store without conditional writes (backend.ErrNoConditions).
 	ListMode bool
-	// Shared has new tenants named in the store, for other processes: see DiscoverTenants. In
-	// ListMode there is no way to do so.
+	// Shared registers new tenants in NamesKey, so that other processes find them with DiscoverTenants. It
+	// has no effect in ListMode.
 	Shared bool
-	// Changed is called when this process has, or may have, changed the list of a tenant, or
-	// begins a block of it. It may be nil, and must not block.
+	// Changed is called when this process has changed, or may have changed, a tenant's manifest, and when
+	// it starts a block for the tenant. It may be nil, and must not block.
 	Changed    func(tenant.ID)
 	Logger     *slog.Logger          // may be nil
 	Registerer prometheus.Registerer // may be nil
 }
 
-// Manifests are the lists of all tenants of a store. It is safe for concurrent
-// use, and keeps no goroutine between calls.
+// Manifests reads, caches and updates the manifests of all tenants in a store. It is safe for concurrent
+// use, and runs no background goroutines.
 type Manifests struct {
 	store    backend.Store
 	cluster  string
@@ -41,10 +41,10 @@ type Manifests struct {
 	log      *slog.Logger
 	m        *metrics
 
-	mu    sync.Mutex
-	lists map[tenant.ID]*list
+	mu      sync.Mutex
+	tenants map[tenant.ID]*tenantManifest
 
-	namesMu     sync.Mutex // guards names; held while they are read and written
+	namesMu     sync.Mutex // guards tenantNames; held during reads and writes of NamesKey
 	tenantNames namesObject
 }
 
@@ -54,51 +54,53 @@ func Open(store backend.Store, o Options) (*Manifests, error) {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
 	if o.ListMode {
-		o.Logger.Warn("the store has no conditional writes: manifests are in LIST mode. Merges may leave spans doubled for a while, and what crashes leave is not deleted", "store", store)
+		o.Logger.Warn("the store has no conditional writes: manifests are in LIST mode. Merges may leave duplicate spans for a while, and orphan blocks from crashes are not deleted", "store", store)
 	}
 	if o.Changed == nil {
 		o.Changed = func(tenant.ID) {}
 	}
-	return &Manifests{store: store, cluster: o.Cluster, listMode: o.ListMode, shared: o.Shared && !o.ListMode, changed: o.Changed, limits: defaultLimits, log: o.Logger, m: newMetrics(o.Registerer, o.ListMode), lists: map[tenant.ID]*list{}}, nil
+	return &Manifests{store: store, cluster: o.Cluster, listMode: o.ListMode, shared: o.Shared && !o.ListMode, changed: o.Changed, limits: defaultLimits, log: o.Logger, m: newMetrics(o.Registerer, o.ListMode), tenants: map[tenant.ID]*tenantManifest{}}, nil
 }
 
-func (m *Manifests) list(id tenant.ID) *list {
+func (m *Manifests) forTenant(id tenant.ID) *tenantManifest {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	l := m.lists[id]
+	l := m.tenants[id]
 	if l == nil {
-		l = &list{Manifests: m, id: id, reading: make(chan struct{}, 1), writing: make(chan struct{}, 1), latest: snapshot{state: new(State)}}
-		m.lists[id] = l
+		l = &tenantManifest{Manifests: m, id: id, reading: make(chan struct{}, 1), writing: make(chan struct{}, 1), latest: snapshot{state: new(State)}}
+		m.tenants[id] = l
 	}
 	return l
 }
 
-// Read returns a version of the tenant's list that was the newest at most maxAge
-// ago; 0 always asks the store, which is one small request if nothing changed. A
-// tenant without a manifest has an empty State of version 0. After an error the
-// State is the last one that was known.
+// Read returns a version of the tenant's manifest that was the newest at most maxAge ago. A maxAge of 0
+// always asks the store, which costs one small request if nothing has changed. A tenant without a manifest
+// has an empty State of version 0. On error, Read also returns the last known State.
 func (m *Manifests) Read(ctx context.Context, id tenant.ID, maxAge time.Duration) (*State, error) {
-	k, err := m.list(id).read(ctx, time.Now().Add(-maxAge))
+	k, err := m.forTenant(id).read(ctx, time.Now().Add(-maxAge))
 	return k.state, err
 }
 
-// Commit makes all of the changes in one version, or none of them, and returns the
-// first version known to have them. What is done already is not done again, so
-// that after an error, which leaves the outcome unknown unless it is ErrRefused,
-// the same call may be repeated. With ErrRefused comes the version that refused
-// them. Without changes it makes sure that the tenant has a manifest: do that
-// before writing its first block.
+// Commit applies ops atomically in one version, and returns the first version known to contain them.
+//
+// With ErrRefused, nothing was changed, and Commit also returns the version that refused the operations.
+// After any other error the outcome is unknown. Operations are idempotent, so the caller may repeat the
+// call.
+//
+// Without ops, Commit creates the tenant's manifest if it does not exist. Call it that way before writing
+// the tenant's first block.
 func (m *Manifests) Commit(ctx context.Context, id tenant.ID, ops ...Op) (*State, error) {
-	l := m.list(id)
+	l := m.forTenant(id)
 	if s := l.cached().state; len(ops) == 0 && s.Version > 0 {
 		m.changed(id)
 		return s, nil
 	}
 	if m.listMode && slices.ContainsFunc(ops, func(o Op) bool { _, is := o.(Abort); return is }) {
-		return l.cached().state, fmt.Errorf("give up blocks of tenant %s: %w: in LIST mode another process may be adding them", id, ErrRefused)
+		return l.cached().state, fmt.Errorf("abort blocks of tenant %s: %w: in LIST mode another process may be adding them", id, ErrRefused)
 	}
 	if m.shared && l.cached().state.Version == 0 {
-		// First, or a crash between the two would leave a tenant that nobody knows.
+		// Register the tenant first. Otherwise a crash could leave a manifest that other processes never
+		// discover.
 		if err := m.nameTenant(ctx, id); err != nil {
 			return l.cached().state, err
 		}
@@ -106,6 +108,6 @@ func (m *Manifests) Commit(ctx context.Context, id tenant.ID, ops ...Op) (*State
 	return l.commit(ctx, ops)
 }
 
-// ListMode reports whether versions are objects of their own, because the store
-// has no conditional writes. What crashes leave in it is then never given up.
+// ListMode reports whether each version is a separate object because the store has no conditional writes.
+// In that mode, the orphans that crashes leave are never aborted.
 func (m *Manifests) ListMode() bool { return m.listMode }

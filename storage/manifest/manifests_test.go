@@ -87,8 +87,8 @@ func TestManyWriters(t *testing.T) {
 	}
 }
 
-// TestFirstBlock reads the list of a tenant whose first block arrives meanwhile: that
-// is no list that was lost.
+// TestFirstBlock reads a manifest while the tenant's first block is being added. The reader must not
+// conclude that the manifest was lost.
 func TestFirstBlock(t *testing.T) {
 	store, begun := &backendtest.Memory{}, false
 	store.Around = func(op, key string, do func() error) error {
@@ -108,8 +108,7 @@ func TestFirstBlock(t *testing.T) {
 	}
 }
 
-// TestStoreHangs asks a store that does not answer: many readers wait for one
-// request, and not for long.
+// TestStoreHangs checks that readers of a hanging store share one request, which times out.
 func TestStoreHangs(t *testing.T) {
 	testwait.Bubble(t, func(t *testing.T) {
 		var hangs atomic.Bool
@@ -161,8 +160,7 @@ func (h hanging) Read(ctx context.Context, key string, known backend.Tag) ([]byt
 	return h.Store.Read(ctx, key, known)
 }
 
-// What a change is refused for, or found done, is looked up in the newest version,
-// however much is known of an older one.
+// A refusal or a no-op is decided against the newest version, not against a cached version.
 func TestJudgedOnNewest(t *testing.T) {
 	store := &backendtest.Memory{}
 	a, b := open(t, store), open(t, store)
@@ -182,7 +180,7 @@ func TestJudgedOnNewest(t *testing.T) {
 	}
 }
 
-// A manifest that is damaged keeps nobody but its tenant.
+// A damaged manifest affects only its own tenant.
 func TestOneDamaged(t *testing.T) {
 	store := &backendtest.Memory{}
 	m := open(t, store)

@@ -24,14 +24,14 @@ func newMetrics(reg prometheus.Registerer, listMode bool) *metrics {
 		return f.NewGaugeVec(prometheus.GaugeOpts{Name: "clew_storage_manifest_" + name, Help: help}, []string{"tenant"})
 	}
 	m := &metrics{
-		reads:     counter("reads_total", "Requests for the newest version of a manifest, by result (changed, unchanged, failed).", "result"),
-		swaps:     counter("swaps_total", "Attempts to replace a manifest by the next version, by result (done, conflict, unknown). All but the first are tried again.", "result"),
-		refusals:  counter("refused_total", "Changes that the manifest did not allow, by reason (covered, aborted, other).", "reason"),
-		version:   gauge("version", "Newest version of the manifest that is known."),
-		rootBytes: gauge("root_bytes", "Size of the object that is written with every version of the manifest."),
-		intervals: gauge("coverage_intervals", "Intervals of portions that blocks cover. More than 10,000 are a sign that blocks are built in no order, or that portions are lost."),
+		reads:     counter("reads_total", "Reads of a manifest from the store, by result (changed, unchanged, failed).", "result"),
+		swaps:     counter("swaps_total", "Compare-and-swap updates of a manifest, by result (done, conflict, unknown). Conflicts and unknown outcomes are retried.", "result"),
+		refusals:  counter("refused_total", "Manifest changes that were refused, by reason (covered, aborted, other).", "reason"),
+		version:   gauge("version", "Newest manifest version that this process knows."),
+		rootBytes: gauge("root_bytes", "Size of the manifest's root object, which every update rewrites."),
+		intervals: gauge("coverage_intervals", "Intervals of portions in the manifest's coverage. More than 10,000 suggest that blocks are built out of order or that portions are lost."),
 	}
-	mode := f.NewGauge(prometheus.GaugeOpts{Name: "clew_storage_manifest_list_mode", Help: "1 if the store has no conditional writes, so that every version of a manifest is an object of its own."})
+	mode := f.NewGauge(prometheus.GaugeOpts{Name: "clew_storage_manifest_list_mode", Help: "1 if the store has no conditional writes, so that each manifest version is a separate object (LIST mode)."})
 	if listMode {
 		mode.Set(1)
 	}
@@ -69,7 +69,8 @@ func (m *metrics) refused(err error) {
 	}
 }
 
-// manyIntervals is an alarm: they stay few while blocks are whole runs of portions.
+// manyIntervals is the threshold for a warning. Coverage has few intervals as long as blocks contain
+// contiguous runs of portions.
 const manyIntervals = 10_000
 
 func intervals(s *State) (n int) {
@@ -79,11 +80,11 @@ func intervals(s *State) (n int) {
 	return n
 }
 
-// observe notes a new version.
+// observe updates the metrics for a new version.
 func (m *Manifests) observe(id tenant.ID, old, s *State) {
 	n := intervals(s)
 	if n > manyIntervals && intervals(old) <= manyIntervals {
-		m.log.Warn("the manifest covers portions in very many intervals: are distributors cut off from an ingester?", "tenant", id, "intervals", n)
+		m.log.Warn("the manifest's coverage is highly fragmented: check that distributors can reach all ingesters", "tenant", id, "intervals", n)
 	}
 	m.m.version.WithLabelValues(string(id)).Set(float64(s.Version))
 	m.m.rootBytes.WithLabelValues(string(id)).Set(float64(s.rootBytes))

@@ -458,8 +458,7 @@ func rounds(t *testing.T, short int) int {
 	return short
 }
 
-// TestModel runs several processes against a store that fails, and looks at the
-// list after every request.
+// TestModel runs several processes against a failing store, and checks the manifest after every request.
 func TestModel(t *testing.T) {
 	first := testseed.New(t)
 	for _, listMode := range []bool{false, true} {

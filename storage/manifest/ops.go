@@ -11,25 +11,25 @@ import (
 )
 
 var (
-	// ErrRefused reports an operation that the list as it is does not allow: it has
-	// no effect, now or later. The error says why.
+	// ErrRefused reports an operation that the current manifest does not allow. The operation has no
+	// effect, now or later. The wrapping error gives the reason.
 	ErrRefused = errors.New("refused")
-	// ErrAborted is ErrRefused for a block that can never be added, as it was, or may
-	// have been, given up as an orphan: build it again under another ID.
+	// ErrAborted is ErrRefused for a block that can never be added, because it was, or may have been,
+	// aborted as an orphan. Build the block again under a new ID.
 	ErrAborted = fmt.Errorf("%w: the block was given up as an orphan", ErrRefused)
-	// ErrCovered is ErrRefused for a block of which every portion is in other blocks:
-	// there is nothing left to do.
+	// ErrCovered is ErrRefused for a block whose portions are all in other blocks. The caller has nothing
+	// left to do.
 	ErrCovered = fmt.Errorf("%w: other blocks cover it", ErrRefused)
 )
 
-// Op is a change of the list. Apply is pure: it returns the state after it, the
-// same one if it is done already, or ErrRefused. The client sets Version.
+// Op is a change to the manifest. Apply is a pure function: it returns the new state, s itself if the
+// change is already applied, or ErrRefused. It does not set Version; Commit does.
 type Op interface {
 	Apply(s *State) (*State, error)
 }
 
-// Add puts a block whose objects are all there into the list; its coverage is in
-// force from then on. It is done if the block is, or was, in the list.
+// Add adds a fully stored block and its coverage to the manifest. It is a no-op if the block is, or once
+// was, in the manifest.
 type Add struct {
 	Block    *Entry
 	Coverage []block.Coverage
@@ -55,8 +55,8 @@ func (a Add) Apply(s *State) (*State, error) {
 	return &n, nil
 }
 
-// Cover says that portions need no block: none of their spans could be decoded, or they
-// are in quarantine.
+// Cover records portions as covered without a block, because none of their spans could be decoded or
+// because they are quarantined.
 type Cover struct{ Coverage []block.Coverage }
 
 // Apply implements Op.
@@ -73,19 +73,19 @@ func hasPortions(cs []block.Coverage) bool {
 	return slices.ContainsFunc(cs, func(c block.Coverage) bool { return len(c.Intervals) > 0 })
 }
 
-// canAdd tells whether a block can still be added: one that was aborted may
-// have lost objects.
-func (s *State) canAdd(id ulid.ULID, opened uint64) error {
+// canAdd returns ErrAborted if the block was, or may have been, aborted. Objects of an aborted block may
+// already be deleted.
+func (s *State) canAdd(id ulid.ULID, begunAt uint64) error {
 	if s.IsAborted(id) {
 		return ErrAborted
 	}
-	if opened < s.ForgottenUpTo {
-		return fmt.Errorf("%w: it was begun at version %d, and those given up before version %d are forgotten", ErrAborted, opened, s.ForgottenUpTo)
+	if begunAt < s.ForgottenUpTo {
+		return fmt.Errorf("%w: it was started at version %d, and the manifest no longer records blocks aborted before version %d", ErrAborted, begunAt, s.ForgottenUpTo)
 	}
 	return nil
 }
 
-// cover returns the streams with those portions too.
+// cover returns a copy of old that also covers the portions in add.
 func cover(old []Stream, add []block.Coverage, version uint64) []Stream {
 	out := slices.Clone(old)
 	for _, c := range block.MergeCoverage(add) {
@@ -102,8 +102,8 @@ func cover(old []Stream, add []block.Coverage, version uint64) []Stream {
 	return out
 }
 
-// Replace puts the outputs of a merge, or none, in place of its inputs, all of
-// which must be in the list.
+// Replace replaces the inputs of a merge with its outputs, which may be empty. All inputs must be in the
+// manifest.
 type Replace struct {
 	Job     ulid.ULID
 	Inputs  []ulid.ULID
@@ -128,7 +128,7 @@ func (r Replace) Apply(s *State) (*State, error) {
 	}
 	for _, id := range r.Inputs {
 		if s.Block(id) == nil {
-			return nil, fmt.Errorf("merge %s: %w: input %s is no longer in the list", r.Job, ErrRefused, id)
+			return nil, fmt.Errorf("merge %s: %w: input %s is no longer in the manifest", r.Job, ErrRefused, id)
 		}
 	}
 	n := s.removeBlocks(r.Inputs, r.Why, r.Job)
@@ -136,7 +136,7 @@ func (r Replace) Apply(s *State) (*State, error) {
 	return n, nil
 }
 
-// done reports whether the merge is in the list, or was.
+// done reports whether the merge has already been committed.
 func (r Replace) done(s *State) bool {
 	for _, e := range r.Outputs {
 		if s.Block(e.ID) != nil || s.WasRemoved(e.ID) {
@@ -151,7 +151,7 @@ func (r Replace) done(s *State) bool {
 	return false
 }
 
-// removeBlocks moves live blocks to Removed. Others are ignored.
+// removeBlocks moves the given blocks to Removed. It ignores blocks that are not live.
 func (s *State) removeBlocks(ids []ulid.ULID, why Reason, job ulid.ULID) *State {
 	gone := make([]Removed, 0, len(ids))
 	for _, id := range ids {
@@ -176,14 +176,13 @@ func (s *State) removeBlocks(ids []ulid.ULID, why Reason, job ulid.ULID) *State 
 	return &n
 }
 
-// sorted sorts a list of blocks by ID and leaves each in it once.
+// sorted sorts blocks by ID and removes duplicates.
 func sorted(list []Removed) []Removed {
 	slices.SortFunc(list, compareRemoved)
 	return slices.CompactFunc(list, func(a, b Removed) bool { return a.ID == b.ID })
 }
 
-// Expire removes blocks whose time has come. Those that are not in the list are
-// passed over.
+// Expire removes blocks that are past their retention. It ignores blocks that are not in the manifest.
 type Expire struct {
 	Job    ulid.ULID
 	Blocks []ulid.ULID
@@ -194,9 +193,8 @@ func (x Expire) Apply(s *State) (*State, error) {
 	return s.removeBlocks(x.Blocks, Expired, x.Job), nil
 }
 
-// Abort makes sure that blocks which are not in the list never will be, so that
-// their objects can be deleted. It is refused if one of them is or was there.
-// Of each ID, Blooms and Job are used.
+// Abort prevents blocks from ever being added to the manifest, so that their objects can be deleted. It is
+// refused if one of them is, or once was, in the manifest. It uses only the fields ID, Blooms and Job.
 type Abort struct{ Blocks []Removed }
 
 // Apply implements Op.
@@ -204,7 +202,7 @@ func (a Abort) Apply(s *State) (*State, error) {
 	var add []Removed
 	for _, r := range a.Blocks {
 		if s.Block(r.ID) != nil || s.WasRemoved(r.ID) {
-			return nil, fmt.Errorf("give up block %s: %w: it was added to the list", r.ID, ErrRefused)
+			return nil, fmt.Errorf("abort block %s: %w: it was added to the manifest", r.ID, ErrRefused)
 		}
 		if !s.IsAborted(r.ID) {
 			add = append(add, Removed{ID: r.ID, Version: s.Version + 1, Blooms: r.Blooms, Why: Orphan, Job: r.Job})
@@ -218,8 +216,9 @@ func (a Abort) Apply(s *State) (*State, error) {
 	return &n, nil
 }
 
-// Forget drops removed and aborted blocks whose objects are gone. What was begun
-// before they left the list can then no longer be added: wait for a day.
+// Forget drops the records of removed and aborted blocks whose objects have been deleted. Afterwards the
+// manifest refuses any block that was started before those removals, so wait a day before forgetting a
+// block.
 type Forget struct{ Blocks []ulid.ULID }
 
 // Apply implements Op.

@@ -18,11 +18,11 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Rebuild makes a tenant's manifest anew from what its blocks say of themselves,
-// where it was lost or damaged. One that is there is replaced only if replace is
-// set. Nothing else may write to the store meanwhile.
+// Rebuild reconstructs a lost or damaged manifest from the meta.json files of the tenant's blocks. It
+// replaces an existing manifest only if replace is set. No other process may write to the store while it
+// runs.
 func (m *Manifests) Rebuild(ctx context.Context, id tenant.ID, replace bool) (*State, error) {
-	l := m.list(id)
+	l := m.forTenant(id)
 	var tag backend.Tag
 	var err error
 	if l.listMode {
@@ -31,7 +31,7 @@ func (m *Manifests) Rebuild(ctx context.Context, id tenant.ID, replace bool) (*S
 		err = nil
 	}
 	if err == nil && tag != "" && !replace {
-		err = errors.New("there is one: confirm with --replace that it is to go")
+		err = errors.New("a manifest already exists: confirm with --replace to overwrite it")
 	}
 	k := snapshot{at: time.Now()}
 	if err == nil {
@@ -43,7 +43,7 @@ func (m *Manifests) Rebuild(ctx context.Context, id tenant.ID, replace bool) (*S
 	return l.update(k).state, nil
 }
 
-func (l *list) rebuild(ctx context.Context, old backend.Tag) (*State, backend.Tag, error) {
+func (l *tenantManifest) rebuild(ctx context.Context, old backend.Tag) (*State, backend.Tag, error) {
 	s, err := l.scanBlocks(ctx)
 	if err != nil {
 		return nil, "", err
@@ -55,15 +55,15 @@ func (l *list) rebuild(ctx context.Context, old backend.Tag) (*State, backend.Ta
 	return s, tag, err
 }
 
-// scannedBlock is a block whose last object is in the store.
+// scannedBlock is a block whose meta.json, the object that is written last, is in the store.
 type scannedBlock struct {
-	sizes    map[string]int64 // of its objects
+	sizes    map[string]int64 // by object name
 	modified time.Time        // of meta.json
 	meta     *block.Meta
 	err      error // why meta is nil
 }
 
-// whole reports whether all objects are there, as far as a LIST can tell.
+// whole reports whether the listing shows every object of the block with its expected size.
 func (f *scannedBlock) whole() bool {
 	if f.meta == nil {
 		return false
@@ -76,17 +76,19 @@ func (f *scannedBlock) whole() bool {
 	return true
 }
 
-// scanBlocks makes a list of all blocks that the store has. A block that cannot be read
-// is in it too, as one that any query may need, so that answers say what is
-// missing. What portions merged blocks cover is known only while their inputs are
-// there; should one of them still be in a log, its spans come into a second block,
-// and count once. Tombstones and pins are lost.
-func (l *list) scanBlocks(ctx context.Context) (*State, error) {
+// scanBlocks builds a manifest from all blocks in the store. It includes an unreadable block with an
+// unlimited time range, so that query results report the block as missing.
+//
+// Tombstones and pins are lost. So is the coverage of a merged block whose inputs were deleted. If one of
+// those portions is still in a WAL, its spans are written to a second block, and queries count the
+// duplicates once.
+func (l *tenantManifest) scanBlocks(ctx context.Context) (*State, error) {
 	blocks, err := l.findBlocks(ctx)
 	if err != nil {
 		return nil, err
 	}
-	// No version before can have been as high: there was less than one in a millisecond.
+	// The time in milliseconds exceeds every earlier version, because a manifest changes less than once
+	// per millisecond.
 	s := &State{Version: max(uint64(time.Now().UnixMilli()), l.cached().state.Version)}
 	s.ForgottenUpTo = s.Version
 	old := mergedInputs(blocks)
@@ -96,7 +98,7 @@ func (l *list) scanBlocks(ctx context.Context) (*State, error) {
 			if f.err == nil {
 				f.err = errors.New("objects are missing")
 			}
-			l.log.Error("block cannot be read; answers will say so", "tenant", l.id, "block", id, "err", f.err)
+			l.log.Error("cannot read a block; query results will report it as missing", "tenant", l.id, "block", id, "err", f.err)
 			s.Blocks = append(s.Blocks, &Entry{ID: id, Committed: f.modified.UnixNano(), Normal: Part{Rows: 1, Traces: 1, MaxStart: 1<<64 - 1, MaxEnd: 1<<64 - 1, MaxTraceStart: 1<<64 - 1}})
 			continue
 		}
@@ -113,8 +115,8 @@ func (l *list) scanBlocks(ctx context.Context) (*State, error) {
 	return s, nil
 }
 
-// findBlocks lists the blocks and reads what they say of themselves.
-func (l *list) findBlocks(ctx context.Context) (map[ulid.ULID]*scannedBlock, error) {
+// findBlocks lists the tenant's blocks and reads their meta.json files.
+func (l *tenantManifest) findBlocks(ctx context.Context) (map[ulid.ULID]*scannedBlock, error) {
 	out := map[ulid.ULID]*scannedBlock{}
 	prefix := string(l.id) + "/blocks/"
 	err := l.store.List(ctx, prefix, func(o backend.Object) error {
@@ -145,12 +147,12 @@ func (l *list) findBlocks(ctx context.Context) (map[ulid.ULID]*scannedBlock, err
 			b, _, err := l.store.Read(ctx, backend.BlockPrefix(l.id, id)+block.MetaObject, "")
 			if f.err = err; err != nil {
 				if l.store.Local() {
-					return nil // a bad disk: another try would find the same
+					return nil // a disk error is permanent, so a retry would not help
 				}
 				return err
 			}
 			if f.meta, f.err = block.ParseMeta(b); f.err == nil && (f.meta.Block != id || f.meta.Tenant != l.id) {
-				f.err = fmt.Errorf("%s is that of block %s of tenant %s: the objects were moved", block.MetaObject, f.meta.Block, f.meta.Tenant)
+				f.err = fmt.Errorf("%s belongs to block %s of tenant %s: the objects were moved", block.MetaObject, f.meta.Block, f.meta.Tenant)
 				f.meta = nil
 			}
 			return nil
@@ -159,8 +161,8 @@ func (l *list) findBlocks(ctx context.Context) (map[ulid.ULID]*scannedBlock, err
 	return out, g.Wait()
 }
 
-// mergedInputs returns the blocks of which every span is in others too, and one of
-// these: the inputs of finished merges.
+// mergedInputs returns the inputs of finished merges, each mapped to one output of its merge. All their
+// spans are also in the outputs.
 func mergedInputs(blocks map[ulid.ULID]*scannedBlock) map[ulid.ULID]ulid.ULID {
 	merges := map[string][]*block.Meta{}
 	for _, f := range blocks {
@@ -183,9 +185,9 @@ func mergedInputs(blocks map[ulid.ULID]*scannedBlock) map[ulid.ULID]ulid.ULID {
 	return out
 }
 
-// finished reports whether the outputs have all spans of their inputs: they have
-// none in common, and are as many. A merge that left out deleted traces is never
-// proved, and its inputs stay.
+// finished reports whether the outputs contain all spans of their inputs: their trace ID ranges do not
+// overlap, and the span counts add up. A merge that dropped deleted traces never passes this check, so its
+// inputs stay in the manifest.
 func finished(outputs []*block.Meta, blocks map[ulid.ULID]*scannedBlock) bool {
 	spans := uint64(0)
 	for i, m := range outputs {

@@ -116,8 +116,8 @@ func TestRebuild(t *testing.T) {
 	}
 }
 
-// Blocks of a local store from before there were manifests are listed by the first
-// who reads the list. One that cannot be read is named, not left out.
+// The first read builds a manifest for a local store that predates manifests. An unreadable block is
+// reported, not omitted.
 func TestOldFolder(t *testing.T) {
 	fs := vfs.NewMemory()
 	store, err := local.Open(fs, "store")

@@ -10,17 +10,16 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Chunk is an immutable object with a part of a list: what most versions have in
-// common. A name is never used twice.
+// Chunk is an immutable object that holds a part of a manifest and is shared by many versions. A chunk's
+// name is never reused.
 type Chunk struct {
 	Name ulid.ULID
 	CRC  uint32
-	// Items are blocks, streams, removed blocks and so on; Gone of them are no
-	// longer in the list.
+	// Items counts the blocks, streams, removed blocks and other items in the chunk. Dropped counts the
+	// items that are no longer in the manifest.
 	Items, Dropped int
 	Blocks         int
-	// First and Last are the smallest and the largest ID of the blocks. Times are
-	// those of their normal traces.
+	// First and Last are the smallest and largest block IDs. The times exclude out-of-window traces.
 	First, Last                     ulid.ULID
 	MinStart, MaxEnd, MaxTraceStart uint64
 
@@ -86,13 +85,14 @@ func decodeChunk(b []byte) (c Chunk, err error) {
 // root is the object that is replaced with each version.
 type root struct {
 	tenant tenant.ID
-	state  State // but for the lists, which are in its chunks and in rest
+	state  State // without the items, which are in the chunks and in rest
 	rest   *items
 	// replaces are the names of older versions, in LIST mode.
 	replaces []string
 }
 
-// newRoot says what of a version is in which chunk.
+// newRoot builds the root for a version: it finds which items are in existing chunks, and keeps the others
+// in rest.
 func newRoot(s *State) *root {
 	r := &root{state: *s}
 	all := &items{s.Blocks, s.Removed, s.Aborted, s.Coverage, s.Tombstones, s.Pins}
@@ -107,7 +107,7 @@ func newRoot(s *State) *root {
 	return r
 }
 
-// version puts the lists together. All chunks must have been read.
+// version assembles the State from the chunks and the root's own items. All chunks must have been read.
 func (r *root) version() *State {
 	all, s := new(items), r.state
 	for i := range s.chunks {
@@ -118,7 +118,7 @@ func (r *root) version() *State {
 	return &s
 }
 
-// encode writes a nonce too: no two roots are equal.
+// encode includes a nonce, so that no two roots have the same bytes.
 func (r *root) encode() []byte {
 	b := putBytes(make([]byte, headerBytes, 64<<10), 1, []byte(r.tenant))
 	b = putBytes(b, 2, []byte(r.state.Cluster))
@@ -165,7 +165,7 @@ func decodeRoot(b []byte) (*root, error) {
 			for l := (numbers{b: f.bytes}); len(l.b) > 0; {
 				r.state.versionTimes = append(r.state.versionTimes, versionTime{l.next(), int64(l.next())})
 				if l.bad {
-					return corruptf("a time ends too soon")
+					return corruptf("truncated version time")
 				}
 			}
 		case 8:

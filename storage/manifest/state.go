@@ -1,14 +1,15 @@
-// Package manifest keeps the list of a tenant's blocks in the store. Whoever reads it has one
-// version of everything: the blocks, the portions that they cover, what was removed, tombstones
-// and pins. All changes are pure operations (Op) on a State, tried again on each newer one.
+// Package manifest stores the versioned list of a tenant's blocks. A reader gets one consistent version of
+// the blocks, the portions they cover, removed blocks, tombstones and pins. Every change is a pure
+// operation (Op) on a State. After a conflict, it is applied again to the newer State.
 //
-//	TENANT/manifest/root   replaced with each version, by one conditional write
-//	       │ names         and has the latest changes itself
+//	TENANT/manifest/root   replaced by one conditional write per version;
+//	       │ references    holds the most recent changes
 //	       ▼
-//	TENANT/manifest/ULID   chunks: immutable, with what most versions have in common
+//	TENANT/manifest/ULID   chunks: immutable, and shared by many versions
 //
-// Ingesters add blocks, compactors replace and remove them, queriers plan with it, through
-// storage/blocklist. storage/FORMAT.md has the bytes, docs/components/manifest.md the reasons.
+// Ingesters add blocks, compactors replace and remove them, and queriers plan queries from the manifest
+// through storage/blocklist. storage/FORMAT.md describes the encoding, and docs/components/manifest.md
+// explains the design.
 package manifest
 
 import (
@@ -21,56 +22,57 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// State is one version of a tenant's list. It never changes: do not write.
+// State is one version of a tenant's manifest. It is immutable: callers must not modify it.
 type State struct {
 	Version uint64   // grows with every change
-	Cluster string   // who wrote it
-	Blocks  []*Entry // the live ones, by ID
-	// Removed are blocks that left the list and whose objects may still be there,
-	// by ID: queries that began before may read them.
+	Cluster string   // ID of the cluster that wrote it
+	Blocks  []*Entry // live blocks, sorted by ID
+	// Removed holds the blocks that left the manifest but whose objects may still exist, sorted by ID.
+	// Queries that started earlier may still read them.
 	Removed []Removed
-	// Aborted are blocks that can never be added, by ID: their objects are, or will
-	// be, deleted.
+	// Aborted holds the blocks that can never be added, sorted by ID. Their objects have been or will be
+	// deleted.
 	Aborted []Removed
-	// ForgottenUpTo is the version up to which Removed and Aborted have forgotten blocks. A
-	// block whose first object was written before it may be one of them.
+	// ForgottenUpTo is the highest version whose entries were dropped from Removed or Aborted. A block
+	// that was started before this version may be one of the forgotten blocks.
 	ForgottenUpTo uint64
 	Tombstones    []Tombstone // by sequence number
-	LastTombstone uint64      // the highest sequence number that was given
+	LastTombstone uint64      // the highest sequence number assigned so far
 	Pins          []Pin       // by name
-	// Coverage says which portions are in blocks, live or not, by stream.
+	// Coverage records, per stream, which portions are in live or removed blocks.
 	Coverage []Stream
 
 	format       header
-	forked       bool // joined from several, in LIST mode
+	forked       bool // joined from several heads in LIST mode
 	rootBytes    int
 	versionTimes []versionTime
-	chunks       []Chunk // where most of it is
+	chunks       []Chunk // hold most of the items
 }
 
-// Chunks are the objects that the version shares with others. Do not write.
+// Chunks returns the chunks that this version references. Callers must not modify them.
 func (s *State) Chunks() []Chunk { return s.chunks }
 
-// Stream is what blocks cover of one stream of portions.
+// Stream is the coverage of one stream of portions.
 type Stream struct {
 	block.Coverage
 	Version uint64 // of the last change
 }
 
-// Removed is a block that is no longer, or never was, in the list.
+// Removed is a block that was removed from the manifest, or aborted before it was added.
 type Removed struct {
 	ID      ulid.ULID
-	Version uint64 // the first one without it
+	Version uint64 // the first version without the block
 	Blooms  uint32 // number of its bloom objects
 	Why     Reason
-	// Job is the merge, or whatever else removed it. Its time tells roughly when.
+	// Job is the ID of the merge or other job that removed the block. Its timestamp is roughly the time of
+	// the removal.
 	Job ulid.ULID
 }
 
 // Reason is why a block was removed.
 type Reason uint8
 
-// Reasons, with the numbers that manifests have.
+// The values of Reason are stored in manifests.
 const (
 	Merged  Reason = 1 // its spans are in another block
 	Expired Reason = 2 // its tenant's retention has passed
@@ -78,14 +80,13 @@ const (
 	Orphan  Reason = 4 // it was never added
 )
 
-// Objects returns the names of the objects that it may have.
+// Objects returns the names of the objects that the block may have.
 func (r *Removed) Objects() []string { return objectsOf(int(r.Blooms)) }
 
-// Tombstone hides traces from all queries until no block has them. Seq numbers them
-// from 1 on.
+// Tombstone hides traces from all queries until no block contains them. Seq starts at 1.
 type Tombstone struct {
 	Seq    uint64
-	ID     ulid.ULID // of the request, by which it is recognised
+	ID     ulid.ULID // identifies the deletion request, so that a retry adds no second tombstone
 	Traces []trace.ID
 }
 
@@ -109,7 +110,7 @@ func (s *State) Block(id ulid.ULID) *Entry {
 	return s.Blocks[i]
 }
 
-// withBlock returns the blocks and one more.
+// withBlock returns a copy of Blocks with e inserted.
 func (s *State) withBlock(e *Entry) []*Entry {
 	i, _ := s.index(e.ID)
 	return slices.Concat(s.Blocks[:i], []*Entry{e}, s.Blocks[i:])
@@ -119,10 +120,10 @@ func find(list []Removed, id ulid.ULID) (int, bool) {
 	return slices.BinarySearchFunc(list, id, func(r Removed, id ulid.ULID) int { return bytes.Compare(r.ID[:], id[:]) })
 }
 
-// WasRemoved reports whether the block was live once, and is remembered.
+// WasRemoved reports whether the block was removed and has not been forgotten yet.
 func (s *State) WasRemoved(id ulid.ULID) bool { _, ok := find(s.Removed, id); return ok }
 
-// IsAborted reports whether the block was aborted, and is remembered.
+// IsAborted reports whether the block was aborted and has not been forgotten yet.
 func (s *State) IsAborted(id ulid.ULID) bool { _, ok := find(s.Aborted, id); return ok }
 
 // IsPinned reports whether a pin keeps the objects of a removed block.
@@ -134,8 +135,8 @@ func (s *State) stream(c *block.Coverage) (int, bool) {
 	return slices.BinarySearchFunc(s.Coverage, c, func(a Stream, b *block.Coverage) int { return block.CompareStreams(&a.Coverage, b) })
 }
 
-// Stream returns what blocks cover of a stream, nil if nothing. The intervals of c are
-// ignored.
+// Stream returns the coverage of the stream that c identifies, or nil if there is none. It ignores the
+// intervals of c.
 func (s *State) Stream(c *block.Coverage) *Stream {
 	if i, found := s.stream(c); found {
 		return &s.Coverage[i]

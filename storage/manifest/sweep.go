@@ -16,19 +16,18 @@ type bumpVersion struct{}
 // Apply implements Op.
 func (bumpVersion) Apply(s *State) (*State, error) { n := *s; return &n, nil }
 
-// Sweep deletes the chunks of a tenant's manifest that its newest version does not
-// name, and returns their number. It costs a LIST. In LIST mode it does nothing.
+// Sweep deletes the chunks that the newest version of a tenant's manifest does not reference, and returns
+// their number. It costs one LIST. In LIST mode it does nothing.
 //
-// A writer may have made a chunk for a version that it is about to write. So a
-// version is made first: whatever was begun before then fails, and is begun again
-// with other chunks.
+// A concurrent writer may have stored a chunk for a version that it has not committed yet. Sweep therefore
+// commits a new version first, which makes that writer fail and retry with new chunks.
 func (m *Manifests) Sweep(ctx context.Context, id tenant.ID) (int, error) {
 	if m.listMode {
 		return 0, nil
 	}
-	l := m.list(id)
+	l := m.forTenant(id)
 	var all []backend.Object
-	var now time.Time // by the clock of the store, or earlier
+	var now time.Time // a lower bound on the store's current time
 	err := m.store.List(ctx, l.key(""), func(o backend.Object) error {
 		all = append(all, o)
 		if o.Modified.After(now) {

@@ -14,19 +14,18 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// NamesKey is the object that names tenants, for processes that look after those that
-// others have made: so they need no LIST to find them. It has those that came since the
-// store is shared.
+// NamesKey is the object that registers tenants, so that a process can find the tenants that other
+// processes created without a LIST. It contains only the tenants created since the store became shared.
 const NamesKey = "tenants.json"
 
-// namesObject is what was last read of it.
+// namesObject is the cached content of NamesKey.
 type namesObject struct {
 	tag backend.Tag
 	ids []tenant.ID
 }
 
-// Tenants returns who has anything in the store, sorted. It costs a LIST: for
-// the start, and for rare sweeps.
+// Tenants returns the sorted IDs of all tenants that have objects in the store. It costs a LIST, so use it
+// only at startup and in infrequent sweeps.
 func (m *Manifests) Tenants(ctx context.Context) ([]tenant.ID, error) {
 	names, err := m.store.Folders(ctx, "")
 	if err != nil {
@@ -41,8 +40,8 @@ func (m *Manifests) Tenants(ctx context.Context) ([]tenant.ID, error) {
 	return out, nil
 }
 
-// DiscoverTenants reads the lists of the tenants that are named in the store and that this process
-// does not know yet. Each then has them.
+// DiscoverTenants reads the manifests of the tenants in NamesKey that this process does not know yet.
+// Afterwards, the method Each includes them.
 func (m *Manifests) DiscoverTenants(ctx context.Context) error {
 	m.namesMu.Lock()
 	defer m.namesMu.Unlock()
@@ -51,7 +50,7 @@ func (m *Manifests) DiscoverTenants(ctx context.Context) error {
 	}
 	var errs []error
 	for _, id := range m.tenantNames.ids {
-		if m.list(id).cached().state.Version == 0 {
+		if m.forTenant(id).cached().state.Version == 0 {
 			_, err := m.Read(ctx, id, time.Minute)
 			errs = append(errs, err)
 		}
@@ -59,7 +58,7 @@ func (m *Manifests) DiscoverTenants(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// nameTenant writes down a tenant that has no list yet.
+// nameTenant registers a tenant in NamesKey before its manifest is created.
 func (m *Manifests) nameTenant(ctx context.Context, id tenant.ID) error {
 	m.namesMu.Lock()
 	defer m.namesMu.Unlock()
@@ -71,12 +70,12 @@ func (m *Manifests) nameTenant(ctx context.Context, id tenant.ID) error {
 			return nil
 		}
 		if n == attempts {
-			return fmt.Errorf("name tenant %s in %s: others change it all the time", id, NamesKey)
+			return fmt.Errorf("register tenant %s in %s: other processes change it all the time", id, NamesKey)
 		}
 		raw := encodeNames(append(slices.Clip(m.tenantNames.ids), id))
-		// Whether it was written is seen when it is read again.
+		// The next iteration reads the object again to see whether the write succeeded.
 		if _, err := m.store.Swap(ctx, NamesKey, raw, m.tenantNames.tag); err != nil && !errors.Is(err, backend.ErrConflict) {
-			return fmt.Errorf("name tenant %s in %s: %w", id, NamesKey, err)
+			return fmt.Errorf("register tenant %s in %s: %w", id, NamesKey, err)
 		}
 	}
 }
@@ -90,7 +89,7 @@ func (m *Manifests) readNames(ctx context.Context) error {
 		m.tenantNames = namesObject{}
 		return nil
 	case err != nil:
-		return fmt.Errorf("read the names of tenants: %w", err)
+		return fmt.Errorf("read the list of tenants: %w", err)
 	}
 	ids, err := decodeNames(raw)
 	if err != nil {
@@ -100,8 +99,8 @@ func (m *Manifests) readNames(ctx context.Context) error {
 	return nil
 }
 
-// sumOf is the last name in the list: the CRC-32C of the list without it. It is no name that
-// a tenant can have, so who knows of no checksum passes over it.
+// sumOf returns the checksum entry that ends the JSON array: the CRC-32C of the array without that entry.
+// It is not a valid tenant ID, so readers that predate the checksum skip it.
 func sumOf(list []byte) tenant.ID {
 	return tenant.ID(fmt.Sprintf("crc32c:%08x", crc32.Checksum(list, crc32.MakeTable(crc32.Castagnoli))))
 }
@@ -112,7 +111,7 @@ func encodeNames(ids []tenant.ID) []byte {
 		list, err = json.Marshal(append(slices.Clip(ids), sumOf(list)))
 	}
 	if err != nil {
-		panic(err) // texts
+		panic(err) // marshalling strings cannot fail
 	}
 	return list
 }
@@ -123,9 +122,9 @@ func decodeNames(raw []byte) ([]tenant.ID, error) {
 		return nil, err
 	}
 	ids := slices.DeleteFunc(slices.Clone(all), func(id tenant.ID) bool { _, err := tenant.Parse(string(id)); return err != nil })
-	// The first ones had no checksum, and no other name that is none.
+	// Early versions of the object have no checksum, and contain only valid tenant IDs.
 	if len(ids) < len(all) && !bytes.Equal(raw, encodeNames(ids)) {
-		return nil, errors.New("it is damaged: its checksum does not fit")
+		return nil, errors.New("it is damaged: its checksum does not match")
 	}
 	return ids, nil
 }

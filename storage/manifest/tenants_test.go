@@ -8,8 +8,8 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// TestNames has the list of tenants as it was first written, as it is now, and with every bit
-// wrong once.
+// TestNames reads the tenant list in its original format, in its current format, and with each bit
+// flipped.
 func TestNames(t *testing.T) {
 	want := []tenant.ID{"acme", "b", "single-tenant"}
 	sound := encodeNames(want)

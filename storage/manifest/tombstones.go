@@ -8,8 +8,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// AddTombstone deletes traces: no query finds them from now on. DropTombstone removes a
-// tombstone whose traces no block has any more.
+// AddTombstone deletes traces: queries no longer find them. DropTombstone removes a tombstone once no
+// block contains its traces.
 type (
 	AddTombstone struct {
 		ID     ulid.ULID
@@ -40,8 +40,8 @@ func (u DropTombstone) Apply(s *State) (*State, error) {
 	return &n, nil
 }
 
-// ApplyTombstones says that live blocks are free of the traces of all tombstones up to Seq.
-// Others are passed over.
+// ApplyTombstones records that the given blocks contain no trace of any tombstone up to Seq. It ignores
+// blocks that are not live.
 type ApplyTombstones struct {
 	Blocks []ulid.ULID
 	Seq    uint64

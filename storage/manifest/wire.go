@@ -9,17 +9,17 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// Roots and chunks are a header and a protobuf message. Fields of unknown numbers
-// are passed over, those that are 0 or empty left out.
+// A root or chunk consists of a header and a protobuf message. The decoder skips unknown fields, and the
+// encoder omits fields that are 0 or empty.
 
-// Versions of the format. A reader older than a root's minReader, and a writer
-// older than its minWriter, must leave it alone.
+// format is the format version that this release reads and writes. A release must not read a root with a
+// higher minReader, or replace a root with a higher minWriter.
 const format = 1
 
 var (
-	// ErrNewer reports a manifest that only newer versions of Clew can read, or write.
+	// ErrNewer reports a manifest that only a newer version of Clew can read or write.
 	ErrNewer = errors.New("the manifest needs a newer version of Clew")
-	// ErrCorrupt reports bytes that are not as they were written.
+	// ErrCorrupt reports a damaged manifest object.
 	ErrCorrupt = errors.New("corrupt")
 )
 
@@ -29,8 +29,8 @@ func corruptf(text string, args ...any) error {
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// header is what all versions have in the same place: 8 bytes of magic, the
-// versions in 2 bytes each, 2 zeros, and the CRC of all else.
+// header has the same layout in every format version: 8 bytes of magic, the three versions in 2 bytes
+// each, 2 zero bytes, and the CRC of all other bytes of the object.
 type header struct{ format, minReader, minWriter uint16 }
 
 const (
@@ -39,8 +39,8 @@ const (
 	chunkMagic  = "CLEWPART"
 )
 
-// seal fills in the header, for which b has room in front of the message, and
-// returns the CRC.
+// seal writes the header into the first headerBytes of b, which the caller has reserved, and returns the
+// CRC.
 func seal(b []byte, magic string, h header) uint32 {
 	copy(b, magic)
 	binary.LittleEndian.PutUint16(b[8:], h.format)
@@ -70,7 +70,7 @@ func unseal(b []byte, magic string) (h header, crc uint32, message []byte, err e
 	return h, crc, b[headerBytes:], nil
 }
 
-// field is one field of a message: a number, or bytes of the message itself.
+// field is one decoded protobuf field. Its bytes alias the message.
 type field struct {
 	num   protowire.Number
 	value uint64
@@ -83,7 +83,7 @@ func fields(b []byte, fn func(f *field) error) error {
 	for len(b) > 0 {
 		num, kind, n := protowire.ConsumeTag(b)
 		if n < 0 {
-			return corruptf("a field without a number")
+			return corruptf("invalid field tag")
 		}
 		b, f = b[n:], field{num: num}
 		switch kind {
@@ -97,7 +97,7 @@ func fields(b []byte, fn func(f *field) error) error {
 			n = protowire.ConsumeFieldValue(num, kind, b)
 		}
 		if n < 0 {
-			return corruptf("field %d ends too soon", num)
+			return corruptf("field %d is truncated", num)
 		}
 		b = b[n:]
 		if err := fn(&f); err != nil {
@@ -107,7 +107,7 @@ func fields(b []byte, fn func(f *field) error) error {
 	return nil
 }
 
-// id reads 16 bytes.
+// id copies a 16-byte ID out of the field.
 func (f *field) id(to *[16]byte) error {
 	if len(f.bytes) != len(to) {
 		return corruptf("field %d: an ID of %d bytes", f.num, len(f.bytes))
@@ -123,7 +123,7 @@ func putNumber(b []byte, num protowire.Number, v uint64) []byte {
 	return protowire.AppendVarint(protowire.AppendTag(b, num, protowire.VarintType), v)
 }
 
-// putFixed is for numbers that take more than 8 bytes otherwise.
+// putFixed appends a fixed64 field. Use it for numbers that would need more than 8 bytes as a varint.
 func putFixed(b []byte, num protowire.Number, v uint64) []byte {
 	if v == 0 {
 		return b

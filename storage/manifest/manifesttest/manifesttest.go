@@ -1,4 +1,4 @@
-// Package manifesttest makes lists of many blocks, for tests and benchmarks.
+// Package manifesttest builds large manifests for tests and benchmarks.
 package manifesttest
 
 import (
@@ -15,8 +15,8 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Meta returns what a block that was stored at a time may say of itself: it has
-// half an hour of spans, and up to 5 objects of 30,000 traces.
+// Meta returns realistic random metadata for a block that was stored at the given time. The block has half
+// an hour of spans and up to 5 Bloom filter objects of 30,000 traces each.
 func Meta(rng *rand.Rand, at time.Time) *block.Meta {
 	m := &block.Meta{Block: ulid.MustNew(uint64(at.UnixMilli()), rngReader{rng}), Format: 1, MinReader: 1, Level: rng.IntN(4)}
 	before := func(d time.Duration) uint64 { return uint64(at.Add(-time.Duration(rng.Int64N(int64(d)))).UnixNano()) }
@@ -44,8 +44,8 @@ func (r rngReader) Read(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// Fill makes a tenant's list that long, with blocks of January 2026 of which every tenth
-// was merged away since.
+// Fill grows a tenant's manifest to at least the given number of blocks, dated January 2026. It also
+// removes some blocks as merged.
 func Fill(ctx context.Context, m *manifest.Manifests, id tenant.ID, blocks int) (*manifest.State, error) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	at := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
