@@ -140,8 +140,8 @@ func TestWriteAndOpenAgain(t *testing.T) {
 	}
 }
 
-// TestFailuresLeaveTheList fails each operation on the disk in turn: what is in
-// the list afterwards is whole, and trying again succeeds.
+// TestFailuresLeaveTheList fails each disk operation in turn. Every block in the manifest must be complete
+// afterwards, and a retry must succeed.
 func TestFailuresLeaveTheList(t *testing.T) {
 	for n, done := 1, false; !done; n++ {
 		count, op := 0, ""
@@ -187,7 +187,7 @@ func TestFailuresLeaveTheList(t *testing.T) {
 	}
 }
 
-// TestUpload copies a block to another store, and finds a damaged copy out.
+// TestUpload copies a block to another store, and checks that a damaged source is detected.
 func TestUpload(t *testing.T) {
 	mem := vfs.NewMemory()
 	stage, err := local.Open(mem, "stage")

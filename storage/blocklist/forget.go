@@ -9,18 +9,19 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Copies are parts of blocks that this process keeps beside the store.
+// Copies is a local cache of parts of blocks, such as the disk cache.
 type Copies interface {
-	// Blocks returns the prefixes of the keys of those blocks of which there is something.
+	// Blocks returns the key prefixes of the blocks that have cached data.
 	Blocks() []string
 	Forget(blocks ...string)
 }
 
-// forgetEvery is how long parts of a block may be kept that has left the list: its objects are
-// deleted about then.
+// forgetEvery is how long a block's data may stay cached after the block has left the manifest. Its
+// objects are deleted after about the same time.
 const forgetEvery = 10 * time.Minute
 
-// ForgetRemoved has copies forgotten of blocks that are in no list any more, until ctx ends.
+// ForgetRemoved periodically evicts the blocks that are no longer in a manifest from a cache, until ctx
+// ends.
 func (l *List) ForgetRemoved(ctx context.Context, of Copies) {
 	tick := time.NewTicker(forgetEvery)
 	defer tick.Stop()
@@ -35,15 +36,15 @@ func (l *List) ForgetRemoved(ctx context.Context, of Copies) {
 }
 
 func (l *List) forgetRemoved(ctx context.Context, of Copies) {
-	kept := map[tenant.ID][]string{}
+	cached := map[tenant.ID][]string{}
 	for _, block := range of.Blocks() {
 		name, _, _ := strings.Cut(block, "/")
-		kept[tenant.ID(name)] = append(kept[tenant.ID(name)], block)
+		cached[tenant.ID(name)] = append(cached[tenant.ID(name)], block)
 	}
-	for id, blocks := range kept {
-		s, err := l.lists.Read(ctx, id, maxAge)
+	for id, blocks := range cached {
+		s, err := l.manifests.Read(ctx, id, maxAge)
 		if err != nil {
-			continue // the next time
+			continue // retried on the next tick
 		}
 		listed := make(map[string]bool, len(s.Blocks))
 		for _, e := range s.Blocks {

@@ -35,7 +35,7 @@ func (c *copies) Forget(blocks ...string) {
 	c.blocks = slices.DeleteFunc(c.blocks, func(b string) bool { return slices.Contains(blocks, b) })
 }
 
-// TestForgetRemoved forgets what there is of a block when it has left the list, and of no other.
+// TestForgetRemoved checks that exactly the blocks that left the manifest are evicted.
 func TestForgetRemoved(t *testing.T) {
 	testwait.Bubble(t, func(t *testing.T) {
 		lists, err := manifest.Open(new(backendtest.Memory), manifest.Options{})

@@ -23,7 +23,7 @@ func newMetrics(reg prometheus.Registerer, l *List) *metrics {
 		blocks:     counter("blocks_written_total", "Blocks written."),
 		spans:      counter("block_written_spans_total", "Spans written into blocks."),
 		bytes:      counter("block_written_bytes_total", "Bytes of all objects of the blocks written."),
-		duplicates: counter("block_duplicate_spans_total", "Equal spans left out while writing blocks."),
+		duplicates: counter("block_duplicate_spans_total", "Duplicate spans dropped while writing blocks."),
 		seconds: f.NewHistogram(prometheus.HistogramOpts{Name: "clew_storage_block_write_seconds", Help: "Duration of building a block and making it durable.",
 			Buckets: prometheus.ExponentialBuckets(0.01, 2, 14)}),
 	}
@@ -35,7 +35,7 @@ func newMetrics(reg prometheus.Registerer, l *List) *metrics {
 			return n
 		})
 	}
-	sum("clew_storage_blocks", "Blocks that queries read, of the tenants that this process knows.", func(t *TenantStats) float64 { return float64(t.Blocks) })
+	sum("clew_storage_blocks", "Blocks in the manifests that this process has read.", func(t *TenantStats) float64 { return float64(t.Blocks) })
 	sum("clew_storage_block_spans", "Spans in blocks.", func(t *TenantStats) float64 { return float64(t.Spans) })
 	sum("clew_storage_block_bytes", "Bytes of blocks in the store.", func(t *TenantStats) float64 { return float64(t.Bytes) })
 	return m

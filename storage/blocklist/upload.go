@@ -16,9 +16,8 @@ const uploadPart = 1 << 20
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// Upload copies the objects of a block from another store, meta.json last. Each
-// is compared with its checksum on the way: ErrCorrupt (block) means that the copy
-// there is damaged.
+// Upload copies a block's objects from another store, meta.json last, and verifies their checksums as it
+// copies. block.ErrCorrupt means that the source is damaged.
 func (l *List) Upload(ctx context.Context, from backend.Store, m *block.Meta) error {
 	prefix := backend.BlockPrefix(m.Tenant, m.Block)
 	for i := range m.Objects {

@@ -1,4 +1,4 @@
-// Package blocklisttest has lists of blocks for tests that need no store.
+// Package blocklisttest provides a fixed set of blocks for tests that need no store.
 package blocklisttest
 
 import (
@@ -13,11 +13,10 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Blocks is the list of the one tenant of a process without tenancy: it never
-// changes.
+// Blocks is an unchanging set of blocks that belongs to tenant.Single.
 type Blocks []*block.Block
 
-// View returns the list; other tenants have none.
+// View returns a manifest of the blocks. Other tenants get an empty manifest.
 func (b Blocks) View(_ context.Context, id tenant.ID, _ uint64) (*manifest.State, error) {
 	s := new(manifest.State)
 	if id != tenant.Single {
@@ -30,12 +29,12 @@ func (b Blocks) View(_ context.Context, id tenant.ID, _ uint64) (*manifest.State
 	return s, nil
 }
 
-// Open returns a block of the list.
+// Open returns the block of a manifest entry.
 func (b Blocks) Open(_ tenant.ID, e *manifest.Entry) (*block.Block, error) {
 	for _, b := range b {
 		if b.Meta().Block == e.ID {
 			return b, nil
 		}
 	}
-	return nil, fmt.Errorf("open block %s: it is not in the list", e.ID)
+	return nil, fmt.Errorf("open block %s: it is not in the manifest", e.ID)
 }
