@@ -1,18 +1,18 @@
-// Package backend is where blocks and manifests are kept: a folder of the local
-// disk (backend/local) or a bucket (backend/s3), behind one small interface. One
-// suite of tests, backend/backendtest, holds for each.
+// Package backend defines the interface to the store that holds blocks and manifests: a folder on the
+// local disk (backend/local) or a bucket (backend/s3). Every implementation passes the test suite in
+// backend/backendtest.
 //
 // Keys are slash-separated paths without "." and "..":
 //
-//	clew.json                          which store this is, and whose
-//	TENANT/manifest/root               the tenant's list of blocks, replaced by Swap
-//	TENANT/manifest/…                  its immutable parts
+//	clew.json                          the store's ID and the cluster that owns it
+//	TENANT/manifest/root               the root of the manifest, replaced by Swap
+//	TENANT/manifest/…                  the manifest's immutable chunks
 //	TENANT/blocks/ULID/OBJECT          the objects of a block
-//	TENANT/traces/…                    which blocks have which traces
-//	TENANT/copies                      which spans several blocks have
-//	TENANT/corrections/…               calls between the spans of several blocks
-//	TENANT/overrides.json              limits that were set for the tenant, replaced by Swap
-//	TENANT/state/DUTY                  where remote write and rules are, replaced by Swap
+//	TENANT/traces/…                    the trace index
+//	TENANT/copies                      the duplicate index
+//	TENANT/corrections/…               cross-block edge deltas
+//	TENANT/overrides.json              the tenant's limit overrides, replaced by Swap
+//	TENANT/state/DUTY                  the state of remote write and rules, replaced by Swap
 package backend
 
 import (
@@ -27,11 +27,11 @@ var (
 	// ErrNotFound reports that there is no such object; errors.Is(err,
 	// fs.ErrNotExist) holds too.
 	ErrNotFound = fs.ErrNotExist
-	// ErrNotModified reports that an object is as the caller knows it.
+	// ErrNotModified reports that an object still has the tag that the caller passed.
 	ErrNotModified = errors.New("not modified")
-	// ErrConflict reports that Swap found another object than it was to replace.
-	// Whether an earlier attempt of the same call was applied is not known.
-	ErrConflict = errors.New("the object is another one than was read")
+	// ErrConflict reports that the object did not have the tag that Swap expected. An earlier attempt of
+	// the same call may have been applied.
+	ErrConflict = errors.New("the object has changed since it was read")
 	// ErrNoConditions reports a store that ignores the condition of Swap.
 	ErrNoConditions = errors.New("the store does not support conditional writes")
 	// ErrUnavailable reports that a circuit breaker is open: the request was not sent, or was
@@ -39,11 +39,11 @@ var (
 	ErrUnavailable = errors.New("the circuit breaker is open")
 )
 
-// Tag is the state of an object, as the store tells it: equal tags mean equal
-// bytes. The zero value stands for an object that does not exist.
+// Tag identifies the content of an object, like an ETag: equal tags mean equal bytes. The zero value
+// stands for an object that does not exist.
 type Tag string
 
-// Object is what List tells of an object.
+// Object describes a stored object.
 type Object struct {
 	Key  string
 	Size int64
@@ -51,65 +51,62 @@ type Object struct {
 	Modified time.Time
 }
 
-// Store keeps objects. Methods are safe for concurrent use. An error names the
-// operation, the store and the key, and what to do where something can be done.
+// Store is an object store. Its methods are safe for concurrent use. An error names the operation, the
+// store and the key, and gives a remedy if there is one.
 //
-// An object is there as a whole or not at all, and what was written is durable
-// and read by everyone when the call returns.
+// Writes are atomic. When a write returns, the object is durable and visible to all readers.
 type Store interface {
 	// String names the store in messages, without secrets.
 	String() string
-	// Local reports whether objects are files at hand, of which a read costs next
-	// to nothing.
+	// Local reports whether objects are local files, which are very cheap to read.
 	Local() bool
 
-	// ReadRange returns the length bytes of an object from off on. The caller may
-	// keep them, and does not write. Fewer bytes are an error.
+	// ReadRange returns length bytes of an object, starting at off. A short read is an error. The caller
+	// may keep the bytes but must not modify them.
 	ReadRange(ctx context.Context, key string, off, length int64) ([]byte, error)
-	// Read returns a whole object of at most 64 MiB and its tag. If known is the
-	// object's tag, it is ErrNotModified.
+	// Read returns a whole object of at most 64 MiB and its tag. It returns ErrNotModified if the object's
+	// tag equals known.
 	Read(ctx context.Context, key string, known Tag) ([]byte, Tag, error)
-	// Stat returns what List would.
+	// Stat describes one object, as List does.
 	Stat(ctx context.Context, key string) (Object, error)
 
-	// Create makes an object of any size, replacing one of that name.
+	// Create starts writing an object of any size. It replaces an existing object.
 	Create(ctx context.Context, key string) (Writer, error)
-	// Put makes a small object at once, replacing one of that name.
+	// Put writes a small object in one call. It replaces an existing object.
 	Put(ctx context.Context, key string, data []byte) error
-	// Swap replaces an object if its tag is old, in one step; with the zero Tag it
-	// makes one if there is none. An error other than ErrNoConditions means that
-	// the outcome is unknown: read the object to find out. It is never tried again
-	// by itself. data is at most 5 MiB. Some servers make an object anew that was
-	// deleted since it had the tag: what Swap writes is not deleted.
+	// Swap is a compare-and-swap: it atomically replaces an object if its tag is old. With the zero Tag,
+	// it creates the object if none exists. data is at most 5 MiB.
+	//
+	// After any error other than ErrNoConditions the outcome is unknown: read the object to find out. Swap
+	// never retries a write that may have been applied. Do not delete objects that Swap writes, because
+	// some servers accept the old tag of a deleted object and recreate it.
 	Swap(ctx context.Context, key string, data []byte, old Tag) (Tag, error)
-	// Delete deletes objects. One that does not exist is no error.
+	// Delete deletes objects. A missing object is not an error.
 	Delete(ctx context.Context, keys ...string) error
 
-	// List calls fn for every object whose key begins with prefix, and returns its
-	// error. The order is that of the keys, or of the names in them: some servers
-	// have what is in the folder a before what is in a-b.
+	// List calls fn for every object whose key starts with prefix, and stops with fn's first error.
+	// Objects are sorted either by whole key or by path element: some servers list the folder a before the
+	// folder a-b.
 	List(ctx context.Context, prefix string, fn func(Object) error) error
-	// Folders returns the names before the next slash of the keys that begin with
-	// prefix, which is empty or ends with a slash; sorted. Some servers go on to name
-	// those whose keys are deleted.
+	// Folders returns the sorted names of the folders directly under prefix, which is empty or ends with a
+	// slash. Some servers still list a folder after all its objects are deleted.
 	Folders(ctx context.Context, prefix string) ([]string, error)
 
-	// Close gives the store back.
+	// Close releases the store's resources.
 	Close() error
 }
 
-// Writer is an object being made. Exactly one of Commit and Abort ends it. Not
-// for concurrent use.
+// Writer writes one object. The caller must end it with Commit or Abort. It is not safe for concurrent
+// use.
 type Writer interface {
 	Write(b []byte) (int, error)
-	// Commit makes the object appear, durable. After an error it may be there.
+	// Commit makes the object visible and durable. After an error, the object may or may not exist.
 	Commit() error
-	// Abort gives up what was written. It does nothing after Commit.
+	// Abort discards what was written. It does nothing after Commit.
 	Abort()
 }
 
-// ValidatePrefix reports whether prefix can stand before all keys of a bucket: it is empty, or
-// a path.
+// ValidatePrefix returns an error unless prefix is a valid key prefix for a bucket: empty, or a path.
 func ValidatePrefix(prefix string) error {
 	if prefix != "" && (!fs.ValidPath(prefix) || prefix == ".") {
 		return fmt.Errorf("%q: want a path such as traces or team/traces, without a slash at its ends", prefix)

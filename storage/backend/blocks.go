@@ -10,13 +10,14 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// BlockPrefix is what the keys of the objects of a block begin with.
+// BlockPrefix returns the key prefix of a block's objects.
 func BlockPrefix(id tenant.ID, b ulid.ULID) string {
 	return string(id) + "/blocks/" + b.String() + "/"
 }
 
-// BlockObjects reads the objects of a block, as block.LocalObjects. They are a block.RangeReader or
-// block.CachedObjects if the store is, whose objects are named by their keys.
+// BlockObjects returns a reader of a block's objects, which implements block.LocalObjects. It also
+// implements block.RangeReader or block.CachedObjects if the store does. The store's methods receive full
+// keys as object names.
 func BlockObjects(s Store, id tenant.ID, b ulid.ULID) block.Objects {
 	o := objects{s, BlockPrefix(id, b)}
 	switch r := s.(type) {
@@ -61,7 +62,7 @@ func (o cachedObjects) Cached(ctx context.Context, object string, off, length in
 	return o.c.Cached(ctx, o.prefix+object, off, length)
 }
 
-// BlockOutput makes the objects of a block, as block.Output.
+// BlockOutput returns a block.Output that writes a block's objects to a store.
 func BlockOutput(ctx context.Context, s Store, id tenant.ID, b ulid.ULID) block.Output {
 	return output{ctx, s, BlockPrefix(id, b)}
 }
@@ -81,11 +82,11 @@ func (o output) Create(name string) (block.OutputObject, error) {
 	return outputObject{w, name}, nil
 }
 
-// DeferredSyncWriter is a Writer of a store that can save time where an object is only the
-// first of several in a folder.
+// DeferredSyncWriter is a Writer that can skip the directory sync when more objects follow in the same
+// folder.
 type DeferredSyncWriter interface {
-	// CommitEarly makes the object appear. It is durable when a later Commit in its
-	// folder returns; if what that one made is there after a power cut, so is this.
+	// CommitEarly makes the object visible. It becomes durable when a later Commit in the same folder
+	// returns. If that later object survives a power cut, so does this object.
 	CommitEarly() error
 }
 
@@ -94,7 +95,7 @@ type outputObject struct {
 	name string
 }
 
-// Sync implements block.OutputObject: the object appears.
+// Sync implements block.OutputObject. It commits the object.
 func (o outputObject) Sync() error {
 	failpoint.Reach("build-object")
 	if w, ok := o.Writer.(DeferredSyncWriter); ok && o.name != block.MetaObject {

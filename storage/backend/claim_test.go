@@ -60,8 +60,8 @@ func TestClaim(t *testing.T) {
 	}
 }
 
-// TestDamagedClaim flips each bit of the object: nobody takes the store for another
-// cluster's, or for nobody's, and the error names what is damaged.
+// TestDamagedClaim flips each bit of the identity object. The store must never appear unowned or owned by
+// another cluster, and the error must name the damaged object.
 func TestDamagedClaim(t *testing.T) {
 	s := &backendtest.Memory{}
 	if err := claim(t, s, "production"); err != nil {

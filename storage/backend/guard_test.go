@@ -13,8 +13,8 @@ import (
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 )
 
-// Writers wait for one check together; a writer that leaves does not decide for the
-// others; once it has succeeded it is not run again.
+// Concurrent writers share one check. A cancelled writer does not fail the others, and a check that has
+// succeeded is not repeated.
 func TestGuard(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		away := errors.New("away")

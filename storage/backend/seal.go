@@ -8,39 +8,39 @@ import (
 	"hash/crc32"
 )
 
-// sealOf is the end of a small JSON object: a last field that has the CRC-32C of all bytes
-// before it. A flipped bit in a name would otherwise make a field one that nobody knows.
+// sealOf returns the suffix of a sealed JSON object: a final field with the CRC-32C of all preceding
+// bytes. Without a checksum, a flipped bit in a field name would silently turn it into an unknown field.
 func sealOf(before []byte) string {
 	return fmt.Sprintf(",\"crc32c\":\"%08x\"}\n", crc32.Checksum(before, crc32.MakeTable(crc32.Castagnoli)))
 }
 
-// Seal returns a JSON object, which has fields, with its checksum.
+// Seal appends a checksum field to a non-empty JSON object.
 func Seal(object []byte) []byte {
 	b := bytes.TrimRight(bytes.TrimSuffix(bytes.TrimSpace(object), []byte("}")), " \n")
 	return append(b[:len(b):len(b)], sealOf(b)...)
 }
 
-// Sealed reports whether an object is as Seal returned it.
+// Sealed reports whether an object ends with a valid checksum field.
 func Sealed(raw []byte) bool {
 	n := bytes.LastIndexByte(raw, ',')
 	return n >= 0 && string(raw[n:]) == sealOf(raw[:n])
 }
 
-// Unseal returns the object that Seal was given. One that never had a checksum is returned as
-// it is: whoever reads it must refuse fields that he does not know.
+// Unseal verifies and removes the checksum field. It returns an object without a checksum unchanged, and
+// the caller must then reject unknown fields.
 func Unseal(raw []byte) ([]byte, error) {
 	n := bytes.LastIndexByte(raw, ',')
 	if n < 0 || !bytes.HasPrefix(raw[n:], []byte(",\"crc32c\":")) {
 		return raw, nil
 	}
 	if !Sealed(raw) {
-		return nil, errors.New("it is damaged: its checksum does not fit")
+		return nil, errors.New("it is damaged: its checksum does not match")
 	}
 	return append(raw[:n:n], '}'), nil
 }
 
-// KnowsAllFields reads an object into v and reports whether v has all of its fields. That is how
-// damage shows where the first versions wrote no checksum.
+// KnowsAllFields decodes an object into v and reports whether that succeeded without unknown fields. This
+// detects damage in objects that early releases wrote without a checksum.
 func KnowsAllFields(v any, raw []byte) bool {
 	d := json.NewDecoder(bytes.NewReader(raw))
 	d.DisallowUnknownFields()

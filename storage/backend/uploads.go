@@ -5,10 +5,9 @@ import (
 	"time"
 )
 
-// Uploads is implemented by stores in which an upload that was cut short takes space
-// that no List shows.
+// Uploads is implemented by stores in which an interrupted upload uses space that List does not show.
 type Uploads interface {
-	// DropUploads gives up the uploads of blocks that began before a time by the clock
-	// of the store, and returns how many.
+	// DropUploads aborts the block uploads that started before the given time, by the store's clock, and
+	// returns their number.
 	DropUploads(ctx context.Context, before time.Time) (int, error)
 }

@@ -1,4 +1,4 @@
-// Package backendtest is what every backend.Store must do. Test runs it on one.
+// Package backendtest is the conformance test suite for backend.Store. Test runs it against a store.
 package backendtest
 
 import (
@@ -17,19 +17,19 @@ import (
 	"github.com/clewtrace/clew/storage/backend"
 )
 
-// Allow is what some S3 servers do otherwise, and backend.Store lets them.
+// Allow lists the deviations of some S3 servers that the contract of backend.Store permits.
 type Allow struct {
 	Unconditional bool // Swap returns backend.ErrNoConditions
-	Revived       bool // Swap makes an object anew that was deleted
-	Remains       bool // Folders names those that are empty
-	SlowRaces     bool // writers who meet wait for each other for seconds
+	Revived       bool // Swap recreates an object that was deleted
+	Remains       bool // Folders lists empty folders
+	SlowRaces     bool // concurrent writers block each other for seconds
 }
 
-// Test holds a store to the contract of backend.Store. It must be empty, and is
-// left with objects in it.
+// Test checks a store against the contract of backend.Store. The store must be empty, and Test leaves
+// objects in it.
 func Test(t *testing.T, s backend.Store) { TestServer(t, s, Allow{}) }
 
-// TestServer is Test for a store on a server that may do some things otherwise.
+// TestServer is like Test, but permits the given deviations.
 func TestServer(t *testing.T, s backend.Store, may Allow) {
 	t.Run("Objects", func(t *testing.T) { testObjects(t, s) })
 	t.Run("Ranges", func(t *testing.T) { testRanges(t, s) })
@@ -86,10 +86,10 @@ func expect(t *testing.T, s backend.Store, key string, want []byte) {
 	}
 }
 
-// An object is there whole after Commit, not before, with any size and name.
+// An object of any size and name is invisible before Commit, and complete afterwards.
 func testObjects(t *testing.T, s backend.Store) {
 	sizes := []int{0, 1, 4096, 1 << 20, 8 << 20, 16 << 20, 17<<20 + 3}
-	if testing.Short() { // with one that is uploaded in parts all the same
+	if testing.Short() { // still includes a multipart upload
 		sizes = []int{0, 1, 4096, 8<<20 + 1}
 	}
 	for i, size := range sizes {
@@ -108,7 +108,7 @@ func testObjects(t *testing.T, s backend.Store) {
 		if err != nil || o.Key != key || o.Size != int64(size) || time.Since(o.Modified).Abs() > time.Minute {
 			t.Fatalf("%d bytes: stat %+v, %v", size, o, err)
 		}
-		create(t, s, key, data[:size/2]) // in its place
+		create(t, s, key, data[:size/2]) // replaces the object
 		expect(t, s, key, data[:size/2])
 		must(t, s.Put(t.Context(), key, []byte("put")))
 		expect(t, s, key, []byte("put"))
@@ -299,12 +299,12 @@ func testSwap(t *testing.T, s backend.Store, revived bool) {
 		t.Fatal(err)
 	}
 	expect(t, s, key, big)
-	for range 10 { // the condition holds for large ones too, and refusals do not disturb each other
+	for range 10 { // the condition also applies to large objects, and one rejection does not affect the next
 		swap("x", "", backend.ErrConflict)
 	}
 }
 
-// Of writers that know the same state one wins, each time.
+// Exactly one of several writers with the same tag succeeds.
 func testSwapRace(t *testing.T, s backend.Store, slow bool) {
 	writers, rounds := 16, 8
 	if slow {
@@ -334,8 +334,7 @@ func testSwapRace(t *testing.T, s backend.Store, slow bool) {
 	}
 }
 
-// What a call wrote, replaced or deleted is so for all calls after it, from
-// others too.
+// Every write, replacement and deletion is visible to all later calls, including those of other callers.
 func testReadAfterWrite(t *testing.T, s backend.Store) {
 	var wg sync.WaitGroup
 	for w := range 4 {

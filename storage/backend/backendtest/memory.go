@@ -13,28 +13,27 @@ import (
 	"github.com/clewtrace/clew/storage/backend"
 )
 
-// Memory is a Store in memory, for tests that need one to fail in every way.
+// Memory is an in-memory Store with fault injection, for tests.
 type Memory struct {
-	// Around is called for every request to the store, with the name of the method
-	// and the key or prefix. do carries the request out: not to call it is a lost
-	// request, to return another error than it did a lost reply. May be nil; do not
-	// change it while the store is used.
+	// Around wraps every request. It receives the method name and the key or prefix, and do executes the
+	// request. Skipping do simulates a lost request, and returning a different error simulates a lost
+	// response. Around may be nil. Do not change it while the store is in use.
 	Around func(op, key string, do func() error) error
 	// Now is the clock of the store; time.Now if nil.
 	Now func() time.Time
 
-	of      *Memory // whose objects these are; nil: its own
+	of      *Memory // the store that holds the objects; nil if this one does
 	mu      sync.Mutex
 	objects map[string]object
 	tags    uint64
 }
 
-// Client returns another way to the same objects, for one of several processes.
+// Client returns another client of the same objects, to simulate a separate process.
 func (m *Memory) Client(around func(op, key string, do func() error) error) *Memory {
 	return &Memory{Around: around, Now: m.Now, of: m}
 }
 
-// home is where the objects are.
+// home returns the store that holds the objects.
 func (m *Memory) home() *Memory {
 	if m.of != nil {
 		return m.of

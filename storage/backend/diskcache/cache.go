@@ -18,14 +18,14 @@ import (
 	"github.com/clewtrace/clew/storage/loglimit"
 )
 
-// DefaultBytes is the budget unless the configuration says otherwise.
+// DefaultBytes is the default size limit of the cache.
 const DefaultBytes = 10 << 30
 
-// Cache has parts of blocks in a folder. It is safe for concurrent use.
+// Cache stores parts of blocks in a folder. It is safe for concurrent use.
 type Cache struct {
 	dir      string
 	max      int64
-	free     func() (int64, error) // bytes on the disk
+	free     func() (int64, error) // returns the free disk space in bytes
 	log      *slog.Logger
 	logLimit loglimit.Limiter
 	m        *metrics
@@ -36,31 +36,31 @@ type Cache struct {
 	wg     sync.WaitGroup
 
 	mu     sync.Mutex
-	blocks map[string]map[string][]*part // by prefix of the block's keys, and by key; sorted by off
+	blocks map[string]map[string][]*part // by block prefix, then by object key; sorted by off
 	order  *list.List                    // of *part, the newest first
-	hand   *list.Element                 // where eviction goes on; nil: at the oldest
+	hand   *list.Element                 // the next eviction candidate; nil means the oldest part
 	held   int64                         // bytes of files
-	limit  int64                         // max, or less if the disk has no more
+	limit  int64                         // max, or less if the disk is short of space
 	queued int64                         // bytes that wait to be written
-	paused time.Time                     // nothing is written before
+	paused time.Time                     // writes are paused until this time
 }
 
 // part is a range of an object in a file of its own.
 type part struct {
 	key         string
 	off, length int64
-	asked       bool // since the hand passed it
+	visited     bool // read since the hand last passed it
 	place       *list.Element
 }
 
-// fileOverhead is counted for each file, beside its bytes: what file systems and this cache need.
+// fileOverhead is added to the size of each file, for the metadata of the file system and of this cache.
 const fileOverhead = 4 << 10
 
 func (p *part) size() int64 { return storedBytes(p.length) + fileOverhead }
 
-// Open returns a cache of at most so many bytes in a folder, which is made when it is needed, with
-// what is there. free tells what the disk has left: the cache takes no more than that. It
-// looks at names and sizes alone, in the background. Close ends its goroutines.
+// Open returns a cache of at most the given size in dir, which it creates when needed. free reports the
+// free disk space, and the cache never uses more than that. Open loads existing files in the background,
+// using only their names and sizes. Close stops the goroutines.
 func Open(dir string, bytes int64, free func() (int64, error), reg prometheus.Registerer, log *slog.Logger) *Cache {
 	c := &Cache{dir: dir, max: bytes, limit: bytes, free: free, log: log, m: newMetrics(reg), writes: make(chan write, maxQueued),
 		blocks: map[string]map[string][]*part{}, order: list.New()}
@@ -72,7 +72,7 @@ func Open(dir string, bytes int64, free func() (int64, error), reg prometheus.Re
 	return c
 }
 
-// Close returns when nothing is written any more. What waited to be written is lost.
+// Close waits until the cache has stopped writing. It discards queued writes.
 func (c *Cache) Close() error {
 	c.cancel()
 	c.wg.Wait()
@@ -100,18 +100,18 @@ func (c *Cache) scan() {
 		}
 		info, err := e.Info()
 		if err != nil {
-			return nil // it has just gone
+			return nil // the file was just deleted
 		}
 		key, off, err := parseName(name)
 		if length := partBytes(info.Size()); err == nil && length > 0 {
 			all = append(all, found{&part{key: key, off: off, length: length}, info.ModTime()})
 			return nil
 		}
-		_ = os.Remove(path) // cut short, or of another version
+		_ = os.Remove(path) // truncated, or in another version's layout
 		return nil
 	})
 	if err != nil && !errors.Is(err, fs.ErrNotExist) && c.ctx.Err() == nil {
-		c.failed("look for what is there", err)
+		c.failed("scan", err)
 	}
 	slices.SortFunc(all, func(a, b found) int { return a.modified.Compare(b.modified) })
 	c.mu.Lock()
@@ -119,21 +119,22 @@ func (c *Cache) scan() {
 		c.add(f.part)
 	}
 	c.mu.Unlock()
-	c.follow()
+	c.resize()
 	c.mu.Lock()
 	files, held, limit := c.order.Len(), c.held, c.limit
 	c.mu.Unlock()
 	c.log.Info("parts of blocks that were read stay on the local disk", "folder", c.dir, "files", files, "bytes", held, "max_bytes", limit, "took", time.Since(began).Round(time.Millisecond))
 }
 
-// blockOf is the prefix of the keys of a block's objects.
+// blockOf returns the block prefix of an object key.
 func blockOf(key string) string { return key[:strings.LastIndexByte(key, '/')+1] }
 
-// add notes a part whose file is there, unless others have some of its bytes. c.mu is held.
+// add indexes a part whose file exists. It returns false if the part overlaps another. The caller holds
+// c.mu.
 func (c *Cache) add(p *part) bool {
 	block := blockOf(p.key)
 	parts := c.blocks[block][p.key]
-	at := firstBehind(parts, p.off)
+	at := firstEndingAfter(parts, p.off)
 	if at < len(parts) && parts[at].off < p.off+p.length {
 		return false
 	}
@@ -147,7 +148,7 @@ func (c *Cache) add(p *part) bool {
 	return true
 }
 
-// drop forgets a part. c.mu is held.
+// drop removes a part from the index, but does not delete its file. The caller holds c.mu.
 func (c *Cache) drop(p *part) {
 	if p.place == nil {
 		return
@@ -160,7 +161,7 @@ func (c *Cache) drop(p *part) {
 	c.held -= p.size()
 	c.m.bytes.Set(float64(c.held))
 	block := blockOf(p.key)
-	at := firstBehind(c.blocks[block][p.key], p.off)
+	at := firstEndingAfter(c.blocks[block][p.key], p.off)
 	parts := slices.Delete(c.blocks[block][p.key], at, at+1)
 	if c.blocks[block][p.key] = parts; len(parts) == 0 {
 		if delete(c.blocks[block], p.key); len(c.blocks[block]) == 0 {
@@ -169,16 +170,16 @@ func (c *Cache) drop(p *part) {
 	}
 }
 
-// evict forgets parts until the others fit, and returns them. The hand goes from old parts to new ones,
-// and spares those that were asked for since it passed. c.mu is held.
+// evict drops parts until the cache is within its limit, and returns them. The hand moves from old parts
+// to new ones, and skips parts that were visited since it last passed. The caller holds c.mu.
 func (c *Cache) evict() (gone []*part) {
 	for c.held > c.limit && c.order.Len() > 0 {
 		if c.hand == nil {
 			c.hand = c.order.Back()
 		}
 		p := c.hand.Value.(*part)
-		if p.asked {
-			p.asked = false
+		if p.visited {
+			p.visited = false
 			c.hand = c.hand.Prev()
 			continue
 		}
@@ -189,7 +190,7 @@ func (c *Cache) evict() (gone []*part) {
 	return gone
 }
 
-// remove deletes files of parts that were forgotten.
+// remove deletes the files of dropped parts.
 func (c *Cache) remove(gone []*part) {
 	for _, p := range gone {
 		if err := os.Remove(c.fileName(p.key, p.off)); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -198,7 +199,7 @@ func (c *Cache) remove(gone []*part) {
 	}
 }
 
-// Blocks returns the prefixes of the keys of those blocks of which there is something.
+// Blocks returns the key prefixes of the blocks that have cached parts.
 func (c *Cache) Blocks() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -209,7 +210,7 @@ func (c *Cache) Blocks() []string {
 	return out
 }
 
-// Forget removes what there is of blocks, which are given as Blocks returns them.
+// Forget evicts all parts of the given blocks, which are key prefixes as Blocks returns them.
 func (c *Cache) Forget(blocks ...string) {
 	var gone []*part
 	c.mu.Lock()
@@ -228,10 +229,10 @@ func (c *Cache) Forget(blocks ...string) {
 	}
 }
 
-// failed counts and logs what went wrong with the disk. Queries go on.
+// failed counts and logs a disk error. Such errors do not fail queries.
 func (c *Cache) failed(what string, err error) {
 	c.m.errors.Inc()
 	if c.logLimit.Allow(what) {
-		c.log.Warn("the disk cache of blocks goes on without a file", "step", what, "err", err)
+		c.log.Warn("disk cache operation failed; queries read from the bucket instead", "step", what, "err", err)
 	}
 }

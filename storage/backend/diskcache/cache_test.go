@@ -86,8 +86,8 @@ func TestStore(t *testing.T) {
 	backendtest.Test(t, open(t, t.TempDir(), 1<<20, 1<<40).Before(new(backendtest.Memory)))
 }
 
-// TestRandomReads compares with the store, while files are damaged, cut, exchanged and deleted, and
-// the process starts again.
+// TestRandomReads compares reads with the store while cache files are damaged, truncated, swapped and
+// deleted, and the process restarts.
 func TestRandomReads(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.New(t), 1))
 	const blocks, objects, limit = 3, 2, 3 << 20
@@ -163,8 +163,7 @@ func damage(t *testing.T, rng *rand.Rand, names []string) {
 	}
 }
 
-// TestRestart reads nothing of the store that the process before has read, whatever ranges it
-// reads now.
+// TestRestart checks that bytes cached before a restart are not fetched again, even if the ranges differ.
 func TestRestart(t *testing.T) {
 	store, dir, ctx := new(counted), t.TempDir(), query(t)
 	data := bytes.Repeat([]byte("0123456789abcdef"), 20_000)
@@ -210,7 +209,7 @@ func TestRestart(t *testing.T) {
 	}
 }
 
-// TestForget leaves nothing of a block that was deleted.
+// TestForget checks that a deleted block leaves nothing in the cache.
 func TestForget(t *testing.T) {
 	store, dir, ctx := new(counted), t.TempDir(), query(t)
 	c := open(t, dir, 1<<30, 1<<40)
@@ -236,7 +235,8 @@ func TestForget(t *testing.T) {
 	}
 }
 
-// TestDiskFails reads the store when nothing can be written, and takes no more than the disk has.
+// TestDiskFails checks that reads fall back to the store when writes fail, and that the cache respects the
+// free disk space.
 func TestDiskFails(t *testing.T) {
 	store, ctx := new(counted), query(t)
 	if err := store.Put(ctx, key(1, 0), make([]byte, 1000)); err != nil {

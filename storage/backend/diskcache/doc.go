@@ -1,15 +1,14 @@
-// Package diskcache keeps parts of blocks that were read from a far store on the local disk, so that
-// they are read from there the next time, also by a process that was just started.
-// storage/backend/stores puts it before a bucket:
+// Package diskcache caches byte ranges of blocks from a remote store on the local disk. The cache survives
+// restarts. storage/backend/stores puts it in front of a bucket:
 //
-//	query ─► Store.ReadRange ─┬► parts on the disk, each checked with its checksums
-//	                          └► the bucket, for what is missing ─► writer ─► disk
+//	query ─► Store.ReadRange ─┬► cached parts on disk, verified by checksums
+//	                          └► the bucket, on a miss ─► writer ─► disk
 //
-// A part is a range of an object as a query has read it, in a file of its own: object ranges never
-// change, and of two files none has the same bytes. Nothing depends on a file: one that is
-// missing, cut short or damaged is a miss, and so nothing is synced. Files that were not asked for
-// since others came go first (SIEVE, NSDI 2024), and those of a block when it has left the list.
+// A part is a range of an object that a query has read, stored in its own file. Objects are immutable, so
+// parts never go stale, and parts never overlap. A missing, truncated or damaged file is a cache miss, so
+// files are not fsynced. Eviction uses SIEVE (NSDI 2024). A block's parts are also evicted when the block
+// leaves the manifest.
 //
-// Libraries that were looked at keep whole files by a key of one's own without checksums (diskv), or
-// forget everything at a start (Pebble's shared cache).
+// Existing libraries either store whole files without checksums (diskv) or start empty after a restart
+// (Pebble's shared cache).
 package diskcache

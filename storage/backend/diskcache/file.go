@@ -15,9 +15,9 @@ import (
 	"sync"
 )
 
-// A file has the bytes of a part in pieces of pieceBytes, the last one shorter, and behind each its
-// checksum. It covers the key and the place in the object too, so that a file that somebody has
-// moved or renamed is not taken for another one.
+// A file stores a part in pieces of pieceBytes, each followed by its checksum. The last piece may be
+// shorter. The checksum also covers the object's key and the piece's offset, so a moved or renamed file is
+// never mistaken for another part.
 const (
 	pieceBytes  = 4 << 10 // about a page of a column
 	sumBytes    = 4
@@ -26,10 +26,10 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// errDamaged reports a file that is not as it was written.
+// errDamaged reports a damaged file.
 var errDamaged = errors.New("checksum mismatch")
 
-// keySum is what the checksums of the pieces of an object begin with.
+// keySum is the checksum of an object's key. It seeds the checksums of the object's pieces.
 type keySum uint32
 
 func sumOf(key string) keySum { return keySum(crc32.Checksum([]byte(key), castagnoli)) }
@@ -38,7 +38,8 @@ func (k keySum) piece(off int64, data []byte) uint32 {
 	return crc32.Update(uint32(k)^uint32(off)^uint32(off>>32), castagnoli, data)
 }
 
-// storedBytes is the size of the file of a part, partBytes the opposite: 0 if there is no such file.
+// storedBytes returns the file size for a part of the given length. partBytes is its inverse, and returns
+// 0 for an impossible size.
 func storedBytes(length int64) int64 {
 	return length + sumBytes*((length+pieceBytes-1)/pieceBytes)
 }
@@ -51,15 +52,16 @@ func partBytes(size int64) int64 {
 	return length
 }
 
-// buffer has so few pieces that they stay in the cache of the processor until they are checked and copied.
+// buffer is small enough to stay in the CPU cache while its pieces are verified and copied.
 type buffer [64 * storedPiece]byte
 
 var buffers = sync.Pool{New: func() any { return new(buffer) }}
 
-// readPart reads the bytes of the object at from into dst, from the file of a part that has them.
+// readPart fills dst with the object's bytes at offset from. The part p must contain them, and f is its
+// file.
 func readPart(f io.ReaderAt, p *part, from int64, dst []byte) error {
 	sum, off, to := sumOf(p.key), p.off, from+int64(len(dst))
-	begin := from - (from-off)%pieceBytes // of the pieces that are read, in the object
+	begin := from - (from-off)%pieceBytes // object offset of the first piece to read
 	end := min(off+p.length, begin+(to-begin+pieceBytes-1)/pieceBytes*pieceBytes)
 	buf := buffers.Get().(*buffer)
 	defer buffers.Put(buf)
@@ -83,16 +85,17 @@ func readPart(f io.ReaderAt, p *part, from int64, dst []byte) error {
 	return nil
 }
 
-// offsetMark stands between key and offset in the name of a file. Another layout needs another one: files
-// with "@" have larger pieces, and are removed.
+// offsetMark separates the key from the offset in a file name. Change it whenever the file layout changes.
+// Files with "@" have an older layout with larger pieces, and are removed.
 const offsetMark = "+"
 
-// fileName is where the part of an object lies that begins at off.
+// fileName returns the path of the part of an object that starts at off.
 func (c *Cache) fileName(key string, off int64) string {
 	return filepath.Join(c.dir, filepath.FromSlash(key)+offsetMark+strconv.FormatInt(off, 10))
 }
 
-// writePart writes the file of a part that begins at off of an object. Only who runs the process can read it.
+// writePart writes the file of a part that starts at offset off of an object. Only the process's user can
+// read the file.
 func writePart(file, key string, off int64, data []byte) error {
 	create := func() (*os.File, error) { return os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600) }
 	f, err := create()
@@ -105,7 +108,7 @@ func writePart(file, key string, off int64, data []byte) error {
 		return err
 	}
 	if err = errors.Join(writePieces(f, sumOf(key), off, data), f.Close()); err != nil {
-		_ = os.Remove(file) // a part of it takes space, and is of no use
+		_ = os.Remove(file) // a partial file would only waste space
 	}
 	return err
 }
@@ -126,11 +129,11 @@ func writePieces(w io.Writer, sum keySum, off int64, data []byte) error {
 	return nil
 }
 
-// parseName is the opposite of fileName, for a path below the folder of the cache.
+// parseName is the inverse of fileName, for a path relative to the cache's folder.
 func parseName(path string) (key string, off int64, err error) {
 	key, at, _ := strings.Cut(filepath.ToSlash(path), offsetMark)
 	if off, err = strconv.ParseInt(at, 10, 64); err == nil && (off < 0 || !isPart(key)) {
-		err = fmt.Errorf("%s is no part of a block", path)
+		err = fmt.Errorf("%s is not a part of a block", path)
 	}
 	return key, off, err
 }

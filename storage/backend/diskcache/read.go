@@ -15,15 +15,16 @@ import (
 // span is the bytes [from, to) of an object.
 type span struct{ from, to int64 }
 
-// firstBehind returns the place of the first of sorted parts that ends behind off.
-func firstBehind(parts []*part, off int64) int {
+// firstEndingAfter returns the index of the first part that ends after off. The parts must be sorted.
+func firstEndingAfter(parts []*part, off int64) int {
 	return sort.Search(len(parts), func(i int) bool { return parts[i].off+parts[i].length > off })
 }
 
-// partsOf returns the parts that have some of the bytes [from, to) of an object. They are valid while c.mu is held.
+// partsOf returns the parts that overlap the bytes [from, to) of an object. The slice is valid only while
+// c.mu is held.
 func (c *Cache) partsOf(key string, from, to int64) []*part {
 	parts := c.blocks[blockOf(key)][key]
-	parts = parts[firstBehind(parts, from):]
+	parts = parts[firstEndingAfter(parts, from):]
 	n := 0
 	for n < len(parts) && parts[n].off < to {
 		n++
@@ -31,25 +32,25 @@ func (c *Cache) partsOf(key string, from, to int64) []*part {
 	return parts[:n]
 }
 
-// covering is partsOf, and notes that they were asked for.
+// covering is like partsOf, but returns a copy and marks the parts as visited.
 func (c *Cache) covering(key string, from, to int64) []*part {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	parts := slices.Clone(c.partsOf(key, from, to))
 	for _, p := range parts {
-		p.asked = true
+		p.visited = true
 	}
 	return parts
 }
 
-// missing returns which of the bytes [from, to) of an object no part has.
+// missing returns the ranges within the bytes [from, to) of an object that are not cached.
 func (c *Cache) missing(key string, from, to int64) []span {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return between(c.partsOf(key, from, to), from, to)
 }
 
-// between returns what is left of [from, to) beside parts, which are sorted.
+// between returns the ranges within [from, to) that the sorted parts do not cover.
 func between(parts []*part, from, to int64) (out []span) {
 	for _, p := range parts {
 		if p.off > from {
@@ -69,7 +70,7 @@ type reader struct {
 	store backend.Store
 	key   string
 
-	// The part that was read last: the pages of a column lie in one.
+	// The last part read stays open, because the pages of a column are in the same part.
 	part *part
 	file *os.File
 }
@@ -81,27 +82,27 @@ func (r *reader) close() {
 	r.part, r.file = nil, nil
 }
 
-// read returns bytes of the object from the disk, and those that are not there with one request to the store.
-// They are in dst, unless that is nil.
+// read returns a range of the object. It reads cached bytes from disk, and fetches the rest from the store
+// in one request. If dst is not nil, the result is written to dst.
 func (r *reader) read(ctx context.Context, off, length int64, dst []byte) ([]byte, error) {
 	c, end := r.cache, off+length
 	parts := c.covering(r.key, off, end)
 	if dst == nil && len(parts) > 0 {
 		dst = make([]byte, length)
 	}
-	lacks := between(r.readParts(parts, off, dst), off, end)
-	if len(lacks) == 0 {
+	gaps := between(r.readParts(parts, off, dst), off, end)
+	if len(gaps) == 0 {
 		c.m.hits.Inc()
 		block.CountCached(ctx, length, true)
 		return dst, nil
 	}
 	c.m.misses.Inc()
-	from, to := lacks[0].from, lacks[len(lacks)-1].to
+	from, to := gaps[0].from, gaps[len(gaps)-1].to
 	more, err := r.store.ReadRange(ctx, r.key, from, to-from)
 	if err != nil {
 		return nil, err
 	}
-	c.keep(r.key, from, more)
+	c.enqueue(r.key, from, more)
 	block.CountCached(ctx, length-(to-from), false)
 	if dst == nil {
 		return more, nil
@@ -110,8 +111,8 @@ func (r *reader) read(ctx context.Context, off, length int64, dst []byte) ([]byt
 	return dst, nil
 }
 
-// readParts reads what parts have of the bytes at from, and returns those that could be read. The others are
-// forgotten.
+// readParts copies the parts' bytes into dst, which starts at object offset from. It returns the parts
+// that it could read, and evicts the others.
 func (r *reader) readParts(parts []*part, from int64, dst []byte) []*part {
 	return slices.DeleteFunc(parts, func(p *part) bool {
 		lo, hi := max(from, p.off), min(from+int64(len(dst)), p.off+p.length)
@@ -121,7 +122,7 @@ func (r *reader) readParts(parts []*part, from int64, dst []byte) []*part {
 		}
 		if err != nil {
 			r.close()
-			r.cache.lose(p, err)
+			r.cache.evictUnreadable(p, err)
 		}
 		return err != nil
 	})
@@ -136,12 +137,12 @@ func (r *reader) open(p *part) (err error) {
 	return err
 }
 
-// lose forgets a part that could not be read.
-func (c *Cache) lose(p *part, cause error) {
+// evictUnreadable evicts a part that could not be read.
+func (c *Cache) evictUnreadable(p *part, cause error) {
 	c.mu.Lock()
 	c.drop(p)
 	c.mu.Unlock()
-	if !errors.Is(cause, fs.ErrNotExist) { // else somebody has emptied the folder, as they may
+	if !errors.Is(cause, fs.ErrNotExist) { // a missing file is no error: operators may empty the folder
 		c.failed("read", cause)
 		_ = os.Remove(c.fileName(p.key, p.off))
 	}

@@ -16,11 +16,11 @@ type Store struct {
 	cache *Cache
 }
 
-// Before returns the store with a cache before it. Only queries use it: merges read each block once,
-// and whoever verifies blocks wants to know what the store has.
+// Before returns s with the cache in front of it. Only queries use the cache: merges read each block once,
+// and verification must read the store itself.
 func (c *Cache) Before(s backend.Store) *Store { return &Store{s, c} }
 
-// isPart reports whether an object belongs to a block, and is read in parts.
+// isPart reports whether key is a block object that is read in ranges, and so can be cached.
 func isPart(key string) bool {
 	folder, _, ok := strings.Cut(key, "/blocks/")
 	return ok && folder != "" && !strings.Contains(folder, "/") && strings.Count(key, "/") == 3 && !strings.HasSuffix(key, "/"+block.MetaObject)
@@ -55,7 +55,7 @@ func (s *Store) ReadRanges(ctx context.Context, key string, ranges []block.Range
 	return nil
 }
 
-// Delete implements backend.Store. What the cache has of blocks goes first.
+// Delete implements backend.Store. It first evicts the affected blocks from the cache.
 func (s *Store) Delete(ctx context.Context, keys ...string) error {
 	for _, key := range keys {
 		if isPart(key) {

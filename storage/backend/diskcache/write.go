@@ -6,7 +6,7 @@ import (
 	"github.com/clewtrace/clew/storage/memory"
 )
 
-// write is a part on its way to the disk. Its bytes are shared with who has read them.
+// write is a part that is queued for the disk. Its data is shared with the reader that fetched it.
 type write struct {
 	key  string
 	off  int64
@@ -14,17 +14,18 @@ type write struct {
 }
 
 const (
-	// maxQueued and maxQueuedBytes bound what waits to be written. What comes then is not kept.
+	// maxQueued and maxQueuedBytes limit the write queue. Parts that do not fit are not cached.
 	maxQueued      = 1024
 	maxQueuedBytes = 64 << 20
-	// followEvery is how often the cache looks how much space the disk has left.
-	followEvery = 10 * time.Second
-	// pause is how long nothing is written after an error.
+	// resizeInterval is how often the cache checks the free disk space.
+	resizeInterval = 10 * time.Second
+	// pause is how long the cache stops writing after an error.
 	pause = time.Minute
 )
 
-// keep has bytes of an object written soon, if there is room for them to wait.
-func (c *Cache) keep(key string, off int64, data []byte) {
+// enqueue queues a range of an object to be written. It drops the range if the range is too large, the
+// queue is full or writes are paused.
+func (c *Cache) enqueue(key string, off int64, data []byte) {
 	n := int64(len(data))
 	c.mu.Lock()
 	fits := n > 0 && n < c.limit/8 && c.queued+n <= int64(memory.Fit(maxQueuedBytes)) && !time.Now().Before(c.paused)
@@ -51,14 +52,14 @@ func (c *Cache) dequeue(bytes int64) {
 
 // run writes until the cache is closed.
 func (c *Cache) run() {
-	tick := time.NewTicker(followEvery)
+	tick := time.NewTicker(resizeInterval)
 	defer tick.Stop()
 	for {
 		select {
 		case <-c.ctx.Done():
 			return
 		case <-tick.C:
-			c.follow()
+			c.resize()
 		case w := <-c.writes:
 			for _, s := range c.missing(w.key, w.off, w.off+int64(len(w.data))) {
 				c.write(w.key, s.from, w.data[s.from-w.off:s.to-w.off])
@@ -68,7 +69,7 @@ func (c *Cache) run() {
 	}
 }
 
-// write makes the file of a part, and then room for it.
+// write writes a part's file, and then evicts parts to stay within the limit.
 func (c *Cache) write(key string, off int64, data []byte) {
 	if err := writePart(c.fileName(key, off), key, off, data); err != nil {
 		c.mu.Lock()
@@ -84,12 +85,12 @@ func (c *Cache) write(key string, off int64, data []byte) {
 	c.remove(gone)
 }
 
-// follow sets the limit to what the disk allows: what is kept is never more than what is free, so
-// that the cache goes out of the way when the log or others need the disk.
-func (c *Cache) follow() {
+// resize adapts the limit to the free disk space. The cache never uses more than the space that remains
+// free, so it shrinks when the WAL or other programs need the disk.
+func (c *Cache) resize() {
 	free, err := c.free()
 	if err != nil {
-		c.failed("look at the free space", err)
+		c.failed("check free space", err)
 		return
 	}
 	c.mu.Lock()

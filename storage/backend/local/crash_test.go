@@ -125,8 +125,8 @@ func rounds(t *testing.T) uint64 {
 	return 500
 }
 
-// A power cut at any step leaves what was acknowledged, and of everything else the
-// old or the new, whole.
+// After a power cut at any step, acknowledged writes survive, and every other object is entirely old or
+// entirely new.
 func TestPowerCutOfStore(t *testing.T) {
 	for seed := range rounds(t) {
 		rng := rand.New(rand.NewPCG(seed, 1))
@@ -164,7 +164,7 @@ func TestPowerCutOfStore(t *testing.T) {
 	}
 }
 
-// What Read returns stays, even if who wrote it was killed before it was durable.
+// Data that Read has returned survives a power cut, even if its writer was killed before the sync.
 func TestReadIsDurable(t *testing.T) {
 	saved := 0
 	for seed := range rounds(t) {
@@ -196,8 +196,7 @@ func TestReadIsDurable(t *testing.T) {
 	}
 }
 
-// After a sync that failed nothing is known of the disk: the store keeps to reading
-// what never changes.
+// After a failed sync the disk's state is unknown, so the store only reads immutable objects.
 func TestFailedSync(t *testing.T) {
 	fail := false
 	f := &vfs.Faulty{FS: vfs.NewMemory(), Hook: func(op, _ string) (int, error) {
@@ -257,8 +256,7 @@ func TestReadOnly(t *testing.T) {
 	}
 }
 
-// A data directory of version 0.1 has blocks, and folders in which blocks were
-// being built.
+// A data directory of version 0.1 contains blocks and the folders of unfinished blocks.
 func TestOldFolder(t *testing.T) {
 	mem := vfs.NewMemory()
 	for _, dir := range []string{"01K", "01L.tmp"} {

@@ -8,16 +8,16 @@ import (
 	"path"
 )
 
-// folder is what is known of one that is durable.
+// folder is the sync state of a folder whose own directory entry is durable.
 type folder struct {
-	synced      bool // what earlier processes did in it is durable
-	hasUnsynced bool // it has objects of CommitEarly, which are not durable yet
+	synced      bool // the changes of earlier processes in it are durable
+	hasUnsynced bool // it has objects from CommitEarly that are not durable yet
 }
 
-// maxFolders bounds what is remembered of folders: past it they are synced again.
+// maxFolders limits the number of cached folder states. An evicted folder is synced again on its next use.
 const maxFolders = 10000
 
-// folder returns what is known, and whether that is anything.
+// folder returns the cached state of a folder, if there is one, and the error of any failed sync.
 func (s *Store) folder(dir string) (f folder, known bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -25,7 +25,7 @@ func (s *Store) folder(dir string) (f folder, known bool, err error) {
 	return f, known, s.syncErr
 }
 
-// update changes what is known.
+// update changes the cached state of a folder.
 func (s *Store) update(dir string, change func(*folder)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -43,7 +43,7 @@ func (s *Store) forget(dir string) {
 	delete(s.folders, dir)
 }
 
-// makeFolder makes a folder durable, once.
+// makeFolder durably creates a folder, unless it is known to exist.
 func (s *Store) makeFolder(dir string) error {
 	_, known, err := s.folder(dir)
 	if known || err != nil {
@@ -56,9 +56,9 @@ func (s *Store) makeFolder(dir string) error {
 	return nil
 }
 
-// syncFolder makes the entries of a folder durable. If that fails nothing is known
-// of the disk, and a second try would not tell: the store writes no more, and Read
-// returns nothing that might be lost again.
+// syncFolder makes a folder's entries durable. After a failed fsync the state of the disk is unknown, and
+// a retry would prove nothing. The store then refuses all writes, and Read returns no data that could
+// still be lost.
 func (s *Store) syncFolder(dir string) error {
 	s.update(dir, func(f *folder) { f.hasUnsynced = false })
 	err := s.fs.SyncDir(dir)
@@ -67,7 +67,7 @@ func (s *Store) syncFolder(dir string) error {
 		return err
 	}
 	if err != nil {
-		err = fmt.Errorf("sync folder %s: %w: whether its files are on the disk is not known; check the disk and start clew again", dir, err)
+		err = fmt.Errorf("sync folder %s: %w: its files may not be durable; check the disk and restart clew", dir, err)
 		s.mu.Lock()
 		s.syncErr = err
 		s.mu.Unlock()
@@ -77,8 +77,7 @@ func (s *Store) syncFolder(dir string) error {
 	return nil
 }
 
-// syncInherited makes durable what earlier processes did in a folder.
-// The folder exists.
+// syncInherited makes the changes of earlier processes in an existing folder durable.
 func (s *Store) syncInherited(dir string) error {
 	f, _, err := s.folder(dir)
 	if f.synced || err != nil {
@@ -90,9 +89,9 @@ func (s *Store) syncInherited(dir string) error {
 	return s.syncFolder(dir)
 }
 
-// rename gives a file its name, durably; or early, for the next one in the folder to
-// make both durable. A power cut before that may leave any of a folder's new
-// entries, so the early ones are made durable first.
+// rename moves a file into place and syncs its folder. With early, it leaves the sync to the next rename
+// into that folder. A power cut can preserve any subset of a folder's unsynced entries, so a final rename
+// first makes the early ones durable.
 func (s *Store) rename(from, to string, early bool) error {
 	dir := path.Dir(to)
 	f, _, err := s.folder(dir)

@@ -18,8 +18,7 @@ func (s *Store) List(ctx context.Context, prefix string, fn func(backend.Object)
 	return s.walk(ctx, dir, prefix, fn)
 }
 
-// walk calls fn for the objects in a folder, which is empty or ends with a
-// slash, whose keys begin with prefix.
+// walk calls fn for the objects under dir whose keys start with prefix. dir is empty or ends with a slash.
 func (s *Store) walk(ctx context.Context, dir, prefix string, fn func(backend.Object) error) error {
 	if err := ctx.Err(); err != nil {
 		return s.failed("list", dir, err)
@@ -51,9 +50,8 @@ func (s *Store) walk(ctx context.Context, dir, prefix string, fn func(backend.Ob
 	return nil
 }
 
-// entries returns the keys of the files in a folder and the folders in it, which
-// end with a slash, in the order of the keys in them. A folder that does not
-// exist is empty.
+// entries returns the keys of a folder's files and subfolders, sorted. The key of a subfolder ends with a
+// slash. A folder that does not exist has no entries.
 func (s *Store) entries(dir string) ([]string, error) {
 	at := path.Join(s.root, dir)
 	names, err := s.fs.ReadDir(at)
@@ -103,9 +101,9 @@ func (s *Store) Folders(ctx context.Context, prefix string) ([]string, error) {
 	return out, nil
 }
 
-// Delete implements backend.Store. Folders that are empty then go too.
+// Delete implements backend.Store. It also removes folders that become empty.
 func (s *Store) Delete(ctx context.Context, keys ...string) error {
-	left := map[string]bool{} // folders that lost something
+	left := map[string]bool{} // folders from which a file was deleted
 	var errs []error
 	for _, key := range keys {
 		name, err := s.file(key)

@@ -26,7 +26,7 @@ func (s *Store) ReadRange(ctx context.Context, key string, off, length int64) ([
 	var b []byte
 	if err == nil {
 		b, err = s.readFile(name, func(size int64) (int64, int64, error) {
-			if off < 0 || length < 0 || off > size-length { // before memory is taken for it
+			if off < 0 || length < 0 || off > size-length { // check before allocating
 				return 0, 0, fmt.Errorf("%d bytes at %d: the file has %d: %w", length, off, size, io.ErrUnexpectedEOF)
 			}
 			return off, length, nil
@@ -71,8 +71,8 @@ func (s *Store) readRanges(name string, ranges []block.Range) (err error) {
 	return nil
 }
 
-// Read implements backend.Store. The tag is a hash of the bytes. What it returns
-// is durable, even if the process that wrote it was killed before it was.
+// Read implements backend.Store. The tag is a hash of the bytes. The data that it returns is durable, even
+// if the writing process was killed before its sync.
 func (s *Store) Read(ctx context.Context, key string, known backend.Tag) ([]byte, backend.Tag, error) {
 	name, err := s.file(key)
 	if err == nil {
@@ -113,7 +113,7 @@ func (s *Store) readWhole(name string) ([]byte, error) {
 	})
 }
 
-// readFile reads the part of a file that which says, given its size.
+// readFile reads the range that the function which selects, given the file's size.
 func (s *Store) readFile(name string, which func(size int64) (off, length int64, err error)) (b []byte, err error) {
 	f, err := s.fs.Open(name)
 	if err != nil {
@@ -154,8 +154,8 @@ func (s *Store) Stat(ctx context.Context, key string) (backend.Object, error) {
 	return backend.Object{Key: key, Size: st.Size, Modified: st.Modified}, nil
 }
 
-// missing makes ErrNotFound of what the file system says of a folder in place of
-// an object, and the other way round.
+// missing converts the errors for a folder in place of a file, or a file in place of a folder, to
+// ErrNotFound.
 func missing(err error) error {
 	if errors.Is(err, syscall.EISDIR) || errors.Is(err, syscall.ENOTDIR) {
 		return fmt.Errorf("%w: %w", backend.ErrNotFound, err)

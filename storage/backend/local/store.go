@@ -1,10 +1,10 @@
-// Package local keeps objects as files in a folder of the local disk:
+// Package local stores objects as files in a folder on the local disk:
 //
 //	ROOT.lock   locked by the process that writes to the store
-//	ROOT/KEY    an object, whole
-//	ROOT/~new/  objects being made; emptied at the next start
+//	ROOT/KEY    a complete object
+//	ROOT/~new/  objects being written; emptied at the next start
 //
-// An object appears by one rename, after its bytes are durable.
+// An object is fsynced and then made visible by an atomic rename.
 package local
 
 import (
@@ -23,10 +23,10 @@ import (
 )
 
 const (
-	// stagingFolder holds the files that have no name yet. No key begins with it: a
-	// tenant's name has no tilde.
+	// stagingFolder holds files that are still being written. No key starts with it, because a tenant ID
+	// cannot contain a tilde.
 	stagingFolder = "~new"
-	// Version 0.1 built blocks in folders with this ending, beside the blocks.
+	// Version 0.1 built blocks in folders with this suffix, next to the finished blocks.
 	blocksFolder     = "blocks"
 	oldStagingSuffix = ".tmp"
 )
@@ -35,21 +35,20 @@ const (
 type Store struct {
 	fs    vfs.FS
 	root  string
-	lock  io.Closer     // nil: open for reading alone
-	files atomic.Uint64 // made in newFolder
-	// swaps let one Swap of a key at a time compare and replace; Read waits, so
-	// that it never returns what is not durable yet.
+	lock  io.Closer     // nil if the store is read-only
+	files atomic.Uint64 // counter that names the files in stagingFolder
+	// swaps serialize the calls of Swap for a key. Read also takes the lock, so that it never returns data
+	// that is not durable yet.
 	swaps [64]sync.RWMutex
 	seed  maphash.Seed
 
 	mu      sync.Mutex
-	folders map[string]folder // those that are durable
-	syncErr error             // of a sync that failed
+	folders map[string]folder // the folders known to be durable
+	syncErr error             // set once a directory sync has failed
 }
 
-// Open returns the store in root, which is made if it does not exist. It takes a
-// lock against other processes until Close, and removes what earlier ones left
-// unfinished.
+// Open opens the store in root, and creates the folder if necessary. It locks the store against other
+// processes until Close, and removes the unfinished objects of earlier processes.
 func Open(fs vfs.FS, root string) (*Store, error) {
 	s := newStore(fs, root)
 	if err := fs.MkdirAll(root); err != nil {
@@ -65,8 +64,8 @@ func Open(fs vfs.FS, root string) (*Store, error) {
 	return s, nil
 }
 
-// OpenReadOnly returns the store in root for reading alone, beside the process
-// that writes to it. Everything else is refused.
+// OpenReadOnly opens the store in root for reading, even while another process writes to it. All writes
+// fail.
 func OpenReadOnly(fs vfs.FS, root string) (*Store, error) {
 	s := newStore(fs, root)
 	if _, err := fs.ReadDir(root); err != nil {
@@ -96,7 +95,7 @@ func (s *Store) clean() error {
 		blocks := path.Join(s.root, t, blocksFolder)
 		names, err := s.fs.ReadDir(blocks)
 		if err != nil {
-			continue // no folder of blocks; List names what cannot be read
+			continue // not a tenant's folder, or unreadable, which List will report
 		}
 		for _, n := range names {
 			if strings.HasSuffix(n, oldStagingSuffix) {
@@ -126,7 +125,7 @@ func (s *Store) Close() error {
 // file returns the file of a key.
 func (s *Store) file(key string) (string, error) {
 	if !fs.ValidPath(key) || key == "." || strings.HasPrefix(key, stagingFolder) {
-		return "", fmt.Errorf("%q is no key", key)
+		return "", fmt.Errorf("%q is not a valid key", key)
 	}
 	return path.Join(s.root, key), nil
 }
@@ -136,7 +135,7 @@ func (s *Store) swap(key string) *sync.RWMutex {
 	return &s.swaps[maphash.String(s.seed, key)%uint64(len(s.swaps))]
 }
 
-// failed says which operation failed on which key.
+// failed wraps an error with the operation, the key and the store.
 func (s *Store) failed(op, key string, err error) error {
 	return fmt.Errorf("%s %s in %s: %w", op, key, s, err)
 }

@@ -11,9 +11,9 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-var errReadOnly = errors.New("opened for reading alone")
+var errReadOnly = errors.New("the store is open read-only")
 
-// writer is an object being made.
+// writer writes an object to a staging file, and renames the file on commit.
 type writer struct {
 	s         *Store
 	key       string
@@ -56,7 +56,7 @@ func (w *writer) Write(b []byte) (int, error) { return w.file.Write(b) }
 // Commit implements backend.Writer.
 func (w *writer) Commit() error { return w.named(w.commit(false)) }
 
-// CommitEarly implements backend.EarlyWriter.
+// CommitEarly implements backend.DeferredSyncWriter.
 func (w *writer) CommitEarly() error { return w.named(w.commit(true)) }
 
 func (w *writer) named(err error) error {
@@ -86,7 +86,7 @@ func (w *writer) Abort() {
 	}
 	w.file.Close()
 	w.file = nil
-	_ = w.s.fs.Remove(w.from) // or the next start does
+	_ = w.s.fs.Remove(w.from) // if this fails, the next start removes it
 }
 
 // Put implements backend.Store.

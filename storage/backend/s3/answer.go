@@ -11,27 +11,29 @@ import (
 	"github.com/minio/minio-go/v7"
 )
 
-// maxDocument bounds what is read of an answer that is a document: a list has 1,000 keys of
-// 1 KiB, each of which may have become three times as long, and what it says of them.
+// maxDocument limits the size of an XML response. A listing has up to 1,000 keys of 1 KiB, which escaping
+// can make three times as long, and their metadata.
 const maxDocument = 8 << 20
 
 var (
 	errShort   = errors.New("the answer ended early")
 	errForeign = errors.New("the answer is not an S3 server's")
-	// errWhole is about a server that ignores which part is asked for, as RFC 9110 allows. To read
-	// parts all the same would cost a transfer of the whole object for each.
+	// errWhole reports a server that ignores the Range header, as RFC 9110 allows. Tolerating that would
+	// transfer the whole object for every range.
 	errWhole = errors.New("the answer is the whole object, not the part that was asked for")
 )
 
-// wrongServer is where an answer sends the request to that is not an S3 server's.
+// wrongServer is the target of a redirect that did not come from an S3 server.
 type wrongServer string
 
 func (e wrongServer) Error() string { return "the answer sends requests on to " + string(e) }
 
-// inspect looks into an answer for what its status does not tell, and returns the reason for
-// which the request failed, if that is inside. A server may meet an error after it has begun to
-// answer with 200, which minio-go takes for an empty list. And somebody before the server may
-// have answered: a page is no list, and its 404 does not say that there is no such object.
+// inspect checks a response for failures that its status does not show. If a successful response contains
+// an S3 error, it returns the error's kind.
+//
+// A server can hit an error after it has sent status 200, and minio-go would read that as an empty
+// listing. A proxy can also answer in place of the server: its HTML page is not a listing, and its 404
+// does not mean that the object is missing.
 func inspect(op string, r *http.Request, res *http.Response) (*kind, error) {
 	ok := res.StatusCode < http.StatusMultipleChoices
 	redirect := !ok && res.StatusCode < http.StatusBadRequest && res.StatusCode != http.StatusNotModified
@@ -46,7 +48,7 @@ func inspect(op string, r *http.Request, res *http.Response) (*kind, error) {
 	}
 	raw, err := io.ReadAll(io.LimitReader(res.Body, maxDocument))
 	if errors.Is(err, io.ErrUnexpectedEOF) {
-		err = errShort // http.Client makes something else of what is called EOF
+		err = errShort // http.Client would replace an EOF error with another error
 	}
 	if err != nil {
 		return nil, err
@@ -62,7 +64,7 @@ func inspect(op string, r *http.Request, res *http.Response) (*kind, error) {
 		if err := xml.Unmarshal(raw, &inside); err != nil {
 			return nil, errShort
 		}
-		res.StatusCode = http.StatusBadRequest // so that minio-go reads it; the code says what it is
+		res.StatusCode = http.StatusBadRequest // makes minio-go parse the error; the code in the body identifies it
 		return kindOf(inside), nil
 	case root == "Error":
 	case ok && empty:
@@ -75,12 +77,13 @@ func inspect(op string, r *http.Request, res *http.Response) (*kind, error) {
 	return nil, nil
 }
 
-// fits reports whether a whole object of some size is what a range asks for; -1: nobody knows.
+// fits reports whether the Range header asked is empty or covers a whole object of the given size. A size
+// of -1 means unknown.
 func fits(asked string, size int64) bool {
 	return asked == "" || size >= 0 && asked == fmt.Sprintf("bytes=0-%d", size-1)
 }
 
-// rootOf returns the name of the element that an XML document consists of, or nothing.
+// rootOf returns the name of an XML document's root element, or "".
 func rootOf(raw []byte) string {
 	for d := xml.NewDecoder(bytes.NewReader(raw)); ; {
 		t, err := d.Token()

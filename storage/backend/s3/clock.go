@@ -13,40 +13,40 @@ import (
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 )
 
-// clock signs requests anew where the clocks of this machine and of the server differ:
-// servers refuse signatures that are 15 minutes old, or of the future. By how much they
-// differ is learned from such a refusal, as Amazon's own clients do.
+// clock is an http.RoundTripper that corrects for clock skew by signing requests again with the server's
+// time. Servers reject a signature whose time is off by 15 minutes. Like Amazon's clients, clock learns
+// the offset from such a rejection.
 type clock struct {
 	next        http.RoundTripper
 	credentials *credentials.Credentials
 	m           *metrics
-	ahead       atomic.Int64 // how far the server is, in nanoseconds; 0: requests stay as they are
+	ahead       atomic.Int64 // the server's clock minus ours, in nanoseconds; 0 leaves requests unchanged
 	lastDate    atomic.Int64 // the server's time in its last answer, in Unix seconds; 0: unknown
 }
 
 const (
-	// skewed is from which difference on a refusal counts as one because of it. The answer to
-	// a HEAD does not say why.
+	// skewed is the clock difference from which a rejection is attributed to skew. The response to a HEAD
+	// request gives no reason.
 	skewed = 10 * time.Minute
 
 	signTime  = "20060102T150405Z"
 	algorithm = "AWS4-HMAC-SHA256"
 )
 
-// RoundTrip implements http.RoundTripper. Of requests that were refused those without a body
-// are sent again; others are left to whoever has the body.
+// RoundTrip implements http.RoundTripper. If a request is rejected for clock skew and has no body,
+// RoundTrip sends it again. A request with a body is left for the caller to retry.
 func (c *clock) RoundTrip(r *http.Request) (*http.Response, error) {
 	res, learned, err := c.send(r)
 	if learned && (r.Body == nil || r.Body == http.NoBody) {
 		res.Body.Close()
 		res, _, err = c.send(r)
 	} else if learned {
-		res.Header.Set("X-Minio-Error-Code", "RequestTimeTooSkewed") // whatever the server calls it
+		res.Header.Set("X-Minio-Error-Code", "RequestTimeTooSkewed") // servers use different codes for this
 	}
 	return res, err
 }
 
-// send reports also whether the server's time was learned.
+// send sends a request. learned is true if it was rejected for clock skew and the offset was updated.
 func (c *clock) send(r *http.Request) (res *http.Response, learned bool, err error) {
 	if ahead := c.ahead.Load(); ahead != 0 {
 		r = c.sign(r, time.Now().Add(time.Duration(ahead)))
@@ -58,7 +58,7 @@ func (c *clock) send(r *http.Request) (res *http.Response, learned bool, err err
 	}
 	there, err := http.ParseTime(res.Header.Get("Date"))
 	if err != nil {
-		return res, false, nil // it does not say
+		return res, false, nil // no usable Date header
 	}
 	c.lastDate.Store(there.Unix())
 	c.m.clock.Set(ahead(there, sent, time.Now()).Seconds())
@@ -71,9 +71,9 @@ func (c *clock) send(r *http.Request) (res *http.Response, learned bool, err err
 	return res, true, nil
 }
 
-// ahead is by how much at least a clock is ahead that said a time, in whole seconds, between
-// two moments of this machine's; 0 if it may be right. Servers write the same text for a second
-// or more.
+// ahead returns the smallest offset of the server's clock that explains the Date header there, for a
+// request that ran between the local times from and to. It returns 0 if the clocks may agree. The header
+// has whole seconds, and servers reuse its value for a second or more.
 func ahead(there, from, to time.Time) time.Duration {
 	if least := there.Sub(to); least > 0 {
 		return least
@@ -81,8 +81,8 @@ func ahead(there, from, to time.Time) time.Duration {
 	return min(there.Add(2*time.Second).Sub(from), 0)
 }
 
-// sign returns a copy of a request that was signed at another time: with version 4, and as a
-// whole. Any other is returned as it is.
+// sign returns a copy of r that is signed for the time at. It handles only Signature Version 4 without
+// streaming, and returns other requests unchanged.
 func (c *clock) sign(r *http.Request, at time.Time) *http.Request {
 	rest, ok := strings.CutPrefix(r.Header.Get("Authorization"), algorithm+" Credential=")
 	scope, rest, _ := strings.Cut(rest, ", SignedHeaders=")
@@ -94,7 +94,7 @@ func (c *clock) sign(r *http.Request, at time.Time) *http.Request {
 	}
 	who, err := c.credentials.GetWithContext(nil)
 	if err != nil || who.AccessKeyID != parts[0] {
-		return r // they were renewed this moment
+		return r // the credentials were just renewed
 	}
 	parts = parts[1:]
 	r = r.Clone(r.Context())

@@ -14,8 +14,8 @@ import (
 	"github.com/clewtrace/clew/storage/backend/s3test"
 )
 
-// TestClock begins every operation with signatures of a wrong time, which the server
-// refuses: then it must have learned the right one, and signed well.
+// TestClock starts every operation with a skewed signature, which the server rejects. The client must
+// learn the server's time and sign correctly.
 func TestClock(t *testing.T) { testClock(t, s3test.Start(t)) }
 
 func testClock(t *testing.T, srv *s3test.Server) {
@@ -53,8 +53,8 @@ func testClock(t *testing.T, srv *s3test.Server) {
 	}
 }
 
-// TestClockOffset has a server whose clock is off, but by too little for it to refuse
-// signatures: the metric tells all the same, and that it was mended.
+// TestClockOffset uses a clock skew that is too small for the server to reject signatures. The metric must
+// report the skew, and then its correction.
 func TestClockOffset(t *testing.T) {
 	p, reg := s3test.Start(t).Proxy(t), prometheus.NewRegistry()
 	s, err := s3.Open(p.Config(), "", reg)

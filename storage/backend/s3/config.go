@@ -14,64 +14,60 @@ import (
 	"github.com/clewtrace/clew/storage/setting"
 )
 
-// Config says where a bucket is and how it is spoken to.
+// Config configures the connection to an S3 bucket.
 type Config struct {
-	// Bucket must exist.
+	// Bucket is the name of the bucket, which must exist.
 	Bucket string `yaml:"bucket"`
-	// Endpoint is the URL of the server: https or http, its name, and maybe a port.
-	// Empty: Amazon S3.
+	// Endpoint is the server's URL: https:// or http://, a host and an optional port. If empty, Clew uses
+	// Amazon S3.
 	Endpoint string `yaml:"endpoint"`
-	// Region of the bucket. Empty: AWS_REGION, else the server is asked for it.
+	// Region is the bucket's region. If empty, Clew uses AWS_REGION, or asks the server.
 	Region string `yaml:"region"`
-	// AccessKeyID and SecretAccessKey are static credentials. Without them they come
-	// from the environment (AWS_ACCESS_KEY_ID and so on), else from the role of the
-	// pod, the task or the instance.
+	// AccessKeyID and SecretAccessKey are static credentials. If they are empty, Clew takes credentials
+	// from the environment (AWS_ACCESS_KEY_ID and so on), or from the IAM role of the pod, task or
+	// instance.
 	AccessKeyID string `yaml:"access_key_id"`
-	// SecretAccessKey belongs to AccessKeyID.
+	// SecretAccessKey is the secret for AccessKeyID.
 	SecretAccessKey setting.Secret `yaml:"secret_access_key"`
-	// SessionToken belongs to temporary credentials. They are not renewed: a role is
-	// better.
+	// SessionToken is the token of temporary credentials. Clew does not renew them, so prefer a role.
 	SessionToken setting.Secret `yaml:"session_token"`
-	// Addressing says where the bucket's name goes: into the path, or before the name
-	// of the host (virtual). auto is virtual for Amazon and Google, else path.
+	// Addressing selects path-style (path) or virtual-hosted-style (virtual) requests. auto uses virtual
+	// for Amazon and Google, and path for other servers.
 	Addressing string `yaml:"addressing" oneof:"auto path virtual"`
-	// CAFile has certificates of authorities, as PEM, that are trusted beside those of
-	// the system.
+	// CAFile is a PEM file of CA certificates to trust in addition to the system's.
 	CAFile string `yaml:"ca_file" path:"file"`
-	// ProxyURL is an HTTP, HTTPS or SOCKS5 proxy. Empty: HTTPS_PROXY, HTTP_PROXY and
-	// NO_PROXY of the environment.
+	// ProxyURL is the URL of an HTTP, HTTPS or SOCKS5 proxy. If empty, Clew uses the environment variables
+	// HTTPS_PROXY, HTTP_PROXY and NO_PROXY.
 	ProxyURL string `yaml:"proxy_url"`
-	// Encryption at rest that objects are written with: none leaves it to the bucket,
-	// s3 is SSE-S3, kms is SSE-KMS, customer is SSE-C with encryption_key.
+	// Encryption selects server-side encryption: none uses the bucket's default, s3 is SSE-S3, kms is
+	// SSE-KMS, and customer is SSE-C with encryption_key.
 	Encryption string `yaml:"encryption" oneof:"none s3 kms customer"`
-	// KMSKeyID is the key of SSE-KMS. Empty: the bucket's.
+	// KMSKeyID is the key for SSE-KMS. If empty, the bucket's default key is used.
 	KMSKeyID string `yaml:"kms_key_id"`
-	// EncryptionKey is the key of SSE-C: 32 bytes as base64. Without it the data is
-	// lost.
+	// EncryptionKey is the key for SSE-C: 32 bytes in base64. If you lose the key, you lose the data.
 	EncryptionKey setting.Secret `yaml:"encryption_key"`
-	// PartBytes is the size of the parts that large objects are uploaded in. An object
-	// has at most 10,000.
+	// PartBytes is the part size for multipart uploads. An object can have at most 10,000 parts.
 	PartBytes setting.Bytes `yaml:"part_bytes" min:"5MiB" max:"1GiB"`
-	// UploadConcurrency is the number of parts uploaded at a time, by all uploads
-	// together. Each takes part_bytes of memory, and so does each object being written.
+	// UploadConcurrency limits the parts being uploaded at once, across all uploads. Each of them uses
+	// part_bytes of memory, and so does each object being written.
 	UploadConcurrency int `yaml:"upload_concurrency" min:"1" max:"1000"`
-	// MaxConnections bounds the connections to the server; further requests wait.
+	// MaxConnections limits the connections to the server. Further requests wait.
 	MaxConnections int `yaml:"max_connections" min:"1"`
-	// ConnectTimeout bounds the making of a connection, and as much again TLS.
+	// ConnectTimeout limits the time to connect, and separately the TLS handshake.
 	ConnectTimeout time.Duration `yaml:"connect_timeout" min:"1ms"`
-	// ResponseTimeout is how long the server may take to begin its answer.
+	// ResponseTimeout is how long the server may take to start its response.
 	ResponseTimeout time.Duration `yaml:"response_timeout" min:"1ms"`
-	// StallTimeout is how long a transfer may stand still.
+	// StallTimeout is how long a transfer may make no progress.
 	StallTimeout time.Duration `yaml:"stall_timeout" min:"1ms"`
-	// MaxAttempts is how often a request is tried that fails for a reason that may
-	// pass, with growing random pauses.
+	// MaxAttempts is the maximum number of attempts for a request that fails with a transient error.
+	// Retries use exponential backoff with jitter.
 	MaxAttempts int `yaml:"max_attempts" min:"1" max:"100"`
-	// HedgeAfter is the time after which a read that has not ended is started a second
-	// time; the first answer counts. At most a tenth of the reads are. 0: none.
+	// HedgeAfter is how long a read may take before Clew sends a second, hedged request and uses the first
+	// response. At most a tenth of all reads are hedged. 0 disables hedging.
 	HedgeAfter time.Duration `yaml:"hedge_after" min:"0s"`
 }
 
-// DefaultConfig speaks to Amazon S3, with the credentials of the environment.
+// DefaultConfig uses Amazon S3 with credentials from the environment.
 func DefaultConfig() Config {
 	return Config{
 		Addressing: "auto", Encryption: "none",
@@ -81,7 +77,7 @@ func DefaultConfig() Config {
 	}
 }
 
-// Validate reports the values that cannot work, by their keys.
+// Validate reports all invalid settings by their keys.
 func (c *Config) Validate() error {
 	var errs []error
 	for _, v := range append(setting.CheckAll(c), c.Check()...) {
@@ -90,7 +86,7 @@ func (c *Config) Validate() error {
 	return errors.Join(errs...)
 }
 
-// Check reports the values that are within their limits and cannot work.
+// Check reports invalid settings that the range checks do not catch.
 func (c *Config) Check() (out []*setting.Violation) {
 	check := func(bad bool, key, problem string) {
 		if bad {
@@ -113,11 +109,11 @@ func (c *Config) Check() (out []*setting.Violation) {
 		u, err := url.Parse(c.ProxyURL)
 		check(err != nil || u.Host == "", "proxy_url", "want a URL such as http://proxy.example:3128")
 	}
-	check(c.AccessKeyID != "" && c.SecretAccessKey == "", "secret_access_key", "must not be empty, for there is an access_key_id")
-	check(c.AccessKeyID == "" && c.SecretAccessKey != "", "access_key_id", "must not be empty, for there is a secret_access_key")
-	check(c.AccessKeyID == "" && c.SessionToken != "", "session_token", "is of no use without access_key_id")
-	check(c.KMSKeyID != "" && c.Encryption != "kms", "kms_key_id", "is of no use without encryption: kms")
-	check(c.EncryptionKey != "" && c.Encryption != "customer", "encryption_key", "is of no use without encryption: customer")
+	check(c.AccessKeyID != "" && c.SecretAccessKey == "", "secret_access_key", "must not be empty if access_key_id is set")
+	check(c.AccessKeyID == "" && c.SecretAccessKey != "", "access_key_id", "must not be empty if secret_access_key is set")
+	check(c.AccessKeyID == "" && c.SessionToken != "", "session_token", "has no effect without access_key_id")
+	check(c.KMSKeyID != "" && c.Encryption != "kms", "kms_key_id", "has no effect without encryption: kms")
+	check(c.EncryptionKey != "" && c.Encryption != "customer", "encryption_key", "has no effect without encryption: customer")
 	if c.Encryption == "customer" {
 		check(strings.HasPrefix(c.Endpoint, "http://"), "encryption", "customer sends the key with each request: use an endpoint with https://")
 		key, err := base64.StdEncoding.DecodeString(string(c.EncryptionKey))
@@ -138,7 +134,7 @@ func (c *Config) endpoint() (*url.URL, error) {
 	return &url.URL{Scheme: u.Scheme, Host: u.Host}, nil
 }
 
-// encryption returns what objects are written with, or nil.
+// encryption returns the server-side encryption for writes, or nil.
 func (c *Config) encryption() (encrypt.ServerSide, error) {
 	switch c.Encryption {
 	case "s3":

@@ -12,7 +12,7 @@ import (
 
 var errNoCredentials = errors.New("there are no credentials")
 
-// newCredentials returns the configured credentials, or those of the surroundings.
+// newCredentials returns the configured credentials, or ambientCredentials if there are none.
 func newCredentials(cfg *Config, transport http.RoundTripper) *credentials.Credentials {
 	if cfg.AccessKeyID != "" {
 		return credentials.NewStaticV4(cfg.AccessKeyID, string(cfg.SecretAccessKey), string(cfg.SessionToken))
@@ -22,8 +22,8 @@ func newCredentials(cfg *Config, transport http.RoundTripper) *credentials.Crede
 	})
 }
 
-// roleEndpoint returns who gives the credentials of a role, if the environment
-// names another one than Amazon's.
+// roleEndpoint returns the endpoint that issues role credentials, if the environment overrides Amazon's
+// default.
 func roleEndpoint() string {
 	switch {
 	case os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE") != "":
@@ -34,9 +34,9 @@ func roleEndpoint() string {
 	return os.Getenv("AWS_EC2_METADATA_SERVICE_ENDPOINT")
 }
 
-// ambientCredentials finds credentials in the environment, in the file that it names, or
-// takes those of a role, which expire and are renewed. Unlike the chain of
-// minio-go it says why there are none.
+// ambientCredentials looks for credentials in the environment, then in the AWS credentials file, then from
+// an IAM role. Role credentials are renewed when they expire. Unlike minio-go's chain, it reports why it
+// found none.
 type ambientCredentials struct {
 	role    credentials.IAM
 	current credentials.Provider

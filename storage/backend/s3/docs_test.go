@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestReasons looks for the remedies of all failures in the documentation.
+// TestReasons checks that the documentation has a remedy for every kind of failure.
 func TestReasons(t *testing.T) {
 	doc, err := os.ReadFile("../../../docs/storage.md")
 	if err != nil {

@@ -18,12 +18,12 @@ import (
 	"github.com/clewtrace/clew/storage/backend"
 )
 
-// kind is a reason for which requests fail.
+// kind is a class of request errors.
 type kind struct {
 	name      string // in metrics
 	remedy    string // what an operator can do
 	temporary bool   // trying again may help
-	expected  bool   // no failure of the server or of its configuration
+	expected  bool   // not a fault of the server or its configuration
 }
 
 var (
@@ -33,18 +33,18 @@ var (
 	kindConflict    = &kind{name: "conflict", temporary: true, expected: true}
 	kindRange       = &kind{name: "range", expected: true}
 	kindThrottled   = &kind{name: "throttled", remedy: "the server asks for fewer requests: lower storage.s3.max_connections if this lasts", temporary: true}
-	kindServer      = &kind{name: "server", remedy: "the server has a problem of its own: see its log", temporary: true}
+	kindServer      = &kind{name: "server", remedy: "the server has an internal error: see its log", temporary: true}
 	kindTimeout     = &kind{name: "timeout", remedy: "see whether the server and the network are overloaded, or raise storage.s3.response_timeout and stall_timeout", temporary: true}
 	kindConnection  = &kind{name: "connection", remedy: "see whether the server runs, and whether storage.s3.endpoint and the proxy are right", temporary: true}
 	kindTruncated   = &kind{name: "truncated", remedy: "the server or a proxy before it ends answers early: see their logs", temporary: true}
 	kindDamaged     = &kind{name: "damaged", remedy: "the server got other bytes than were sent: look at the network, a proxy, and the memory of this machine", temporary: true}
 	kindExpired     = &kind{name: "expired", remedy: "the credentials have expired: renew storage.s3.session_token, or use a role, which is renewed by itself", temporary: true}
 	kindCredentials = &kind{name: "credentials", remedy: "set storage.s3.access_key_id and secret_access_key, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or give this machine or pod a role"}
-	kindDenied      = &kind{name: "denied", remedy: "the credentials are valid but may not do this: docs/storage.md has the policy that Clew needs"}
+	kindDenied      = &kind{name: "denied", remedy: "the credentials are valid but lack permission: docs/storage.md has the policy that Clew needs"}
 	kindClock       = &kind{name: "clock", remedy: "the clock of this machine is wrong: set it, and keep it with NTP", temporary: true}
 	kindBucket      = &kind{name: "bucket", remedy: "create the bucket, or correct storage.s3.bucket"}
 	kindRegion      = &kind{name: "region", remedy: "set storage.s3.region to the region of the bucket"}
-	kindTLS         = &kind{name: "tls", remedy: "name the authority of the server's certificate in storage.s3.ca_file, and the host as in the certificate in storage.s3.endpoint"}
+	kindTLS         = &kind{name: "tls", remedy: "set storage.s3.ca_file to the CA of the server's certificate, and use the certificate's host name in storage.s3.endpoint"}
 	kindElsewhere   = &kind{name: "endpoint", remedy: "set storage.s3.endpoint to the S3 server itself, with https:// if it has TLS"}
 	kindPlain       = &kind{name: "tls", remedy: "begin storage.s3.endpoint with http:// for a server without TLS, and with https:// for one with it"}
 	kindFull        = &kind{name: "full", remedy: "the server has no space left for this bucket: free some, or raise its quota"}
@@ -54,12 +54,12 @@ var (
 	kindInvalid     = &kind{name: "invalid", expected: true}
 )
 
-// byCode has the codes of S3's errors that say more than the status.
+// byCode maps the S3 error codes that are more specific than their HTTP status.
 var byCode = map[string]*kind{
 	minio.NoSuchKey: kindNotFound, minio.NoSuchBucket: kindBucket, "InvalidBucketName": kindBucket, "AllAccessDisabled": kindBucket,
 	"SlowDown": kindThrottled, "SlowDownRead": kindThrottled, "SlowDownWrite": kindThrottled, "Throttling": kindThrottled, "ThrottlingException": kindThrottled,
 	"RequestLimitExceeded": kindThrottled, "RequestThrottled": kindThrottled, "TooManyRequests": kindThrottled,
-	// Of these the status says as much, but an answer of status 200 may have them inside.
+	// The status normally identifies these errors, but they can also arrive in the body of a 200 response.
 	"InternalError": kindServer, "ServiceUnavailable": kindThrottled, "OperationAborted": kindConflict, "AccessDenied": kindDenied,
 	"RequestTimeout":            kindTimeout,
 	"XAmzContentSHA256Mismatch": kindDamaged, "BadDigest": kindDamaged, "XAmzContentChecksumMismatch": kindDamaged,
@@ -77,7 +77,7 @@ func kindOfStatus(status int) *kind {
 	switch status {
 	case http.StatusNotModified, http.StatusPreconditionFailed:
 		return kindCondition
-	case http.StatusConflict: // with another request, at this moment
+	case http.StatusConflict: // with a concurrent request
 		return kindConflict
 	case http.StatusNotFound:
 		return kindNotFound
@@ -107,7 +107,7 @@ func kindOfStatus(status int) *kind {
 
 // kindOf returns the kind of an error.
 func kindOf(err error) *kind {
-	if errors.As(err, new(stopped)) { // whatever is in it
+	if errors.As(err, new(stopped)) { // regardless of the wrapped error
 		return kindCancelled
 	}
 	var s3 minio.ErrorResponse
@@ -168,14 +168,14 @@ type failure struct {
 
 func (f *failure) Unwrap() error { return f.error }
 
-// IsTemporary reports whether an error of a Store may pass by itself, such as that of a
-// server that is away.
+// IsTemporary reports whether an error from a Store is transient, for example because the server is
+// unreachable.
 func IsTemporary(err error) bool {
 	var f *failure
 	return errors.As(err, &f) && f.kind.temporary
 }
 
-// failed says which operation failed on which key, why, and what to do.
+// failed wraps an error with the operation, the key, the store and a remedy.
 func (s *Store) failed(op, key string, err error) error {
 	err = plain(err)
 	k := kindOf(err)
@@ -193,10 +193,10 @@ func (s *Store) failed(op, key string, err error) error {
 	return &failure{fmt.Errorf("%s %s in %s: %w%s", op, key, s, err, remedy), k}
 }
 
-// plain takes away what repeats the address, and adds the server's code.
+// plain removes the redundant URL from an error and adds the server's error code.
 func plain(err error) error {
 	var u *url.Error
-	if errors.As(err, &u) && u.Error() == err.Error() { // nothing is around it
+	if errors.As(err, &u) && u.Error() == err.Error() { // the url.Error is the outermost error
 		err = u.Err
 	}
 	var s3 minio.ErrorResponse

@@ -12,8 +12,7 @@ import (
 	"github.com/clewtrace/clew/storage/setting"
 )
 
-// TestErrorsInside has errors as DeleteObjects gives them for single keys: in an answer whose
-// status is 200.
+// TestErrorsInside covers the per-key errors that DeleteObjects returns in a response with status 200.
 func TestErrorsInside(t *testing.T) {
 	for code, passes := range map[string]bool{"InternalError": true, "ServiceUnavailable": true, "SlowDown": true, "AccessDenied": false, "SomethingNew": false} {
 		for _, status := range []int{0, 200} {
@@ -24,7 +23,7 @@ func TestErrorsInside(t *testing.T) {
 	}
 }
 
-// TestNoSuchHost has the error of a look-up that found nothing, without one.
+// TestNoSuchHost checks the error for a failed DNS lookup, without making a lookup.
 func TestNoSuchHost(t *testing.T) {
 	cfg := DefaultConfig()
 	cfg.Bucket, cfg.Endpoint = "bucket", "http://s3.example"

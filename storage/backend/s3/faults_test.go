@@ -55,7 +55,7 @@ var inside = map[string]s3test.Fault{
 	"nobody's not found": {Status: 404, Foreign: "default backend - 404"},
 }
 
-// Every first try of everything fails, and nobody notices.
+// The first attempt of every request fails, and retries hide the failures.
 func TestFaultsThatPass(t *testing.T) {
 	all := maps.Clone(passing)
 	maps.Copy(all, inside)
@@ -162,7 +162,7 @@ func TestSwapIsSentOnce(t *testing.T) {
 	}
 }
 
-// What does not pass is said with the bucket, the endpoint and a remedy, at once.
+// A permanent error is returned at once, with the bucket, the endpoint and a remedy.
 func TestErrors(t *testing.T) {
 	srv := s3test.Start(t)
 	inject := func(status int, code string) func(*testing.T, *s3.Config) {
@@ -245,7 +245,7 @@ func TestErrors(t *testing.T) {
 	}
 }
 
-// A server that ignores conditions is found out, and not trusted with any.
+// Probe detects a server that ignores conditions, and Swap then refuses to use it.
 func TestNoConditions(t *testing.T) {
 	p := s3test.Start(t).Proxy(t)
 	p.Hook(func(string, string) s3test.Fault { return s3test.Fault{Unconditional: true} })
@@ -259,8 +259,7 @@ func TestNoConditions(t *testing.T) {
 	}
 }
 
-// A read that hangs is answered by a second one; a server that is always slow does
-// not get many more.
+// A hedged request answers a read that hangs. A server that is always slow gets few extra requests.
 func TestHedgedReads(t *testing.T) {
 	p := s3test.Start(t).Proxy(t)
 	cfg := p.Config()
@@ -303,7 +302,7 @@ func TestHedgedReads(t *testing.T) {
 	}
 }
 
-// An upload that fails for good leaves nothing, and ends the others of its parts.
+// An upload that fails permanently leaves nothing behind, and cancels its other parts.
 func TestUploadGivenUp(t *testing.T) {
 	p := s3test.Start(t).Proxy(t)
 	cfg := against(&p.Server, s3test.Fault{})
@@ -331,7 +330,7 @@ func TestUploadGivenUp(t *testing.T) {
 	}
 }
 
-// What a killed process had uploaded of an object takes space until it is dropped.
+// The parts that a killed process uploaded use space until DropUploads aborts the upload.
 func TestDropUploads(t *testing.T) { testDropUploads(t, s3test.Start(t)) }
 
 func testDropUploads(t *testing.T, srv *s3test.Server) {
@@ -378,7 +377,7 @@ func testDropUploads(t *testing.T, srv *s3test.Server) {
 	}
 }
 
-// An upload takes no more memory than its parts under way and the one being filled.
+// An upload holds in memory only the parts in flight and the part being filled.
 func TestUploadWaitsForParts(t *testing.T) {
 	p := s3test.Start(t).Proxy(t)
 	held, release := make(chan bool, 100), make(chan bool)
@@ -419,7 +418,7 @@ func TestUploadWaitsForParts(t *testing.T) {
 	}
 }
 
-// TestUploadsWithoutMarkers has a server that begins each list of uploads anew.
+// TestUploadsWithoutMarkers uses a server that ignores pagination markers when it lists uploads.
 func TestUploadsWithoutMarkers(t *testing.T) {
 	r := record(t)
 	r.uploads = "<ListMultipartUploadsResult><IsTruncated>true</IsTruncated><NextKeyMarker>a/blocks/b</NextKeyMarker><NextUploadIdMarker>1</NextUploadIdMarker></ListMultipartUploadsResult>"
@@ -430,7 +429,8 @@ func TestUploadsWithoutMarkers(t *testing.T) {
 	}
 }
 
-// TestStatSaysWhy has a HEAD refused, whose answer cannot say why.
+// TestStatSaysWhy checks that Stat gives the reason for a refused HEAD request, whose response has no
+// body.
 func TestStatSaysWhy(t *testing.T) {
 	cfg := s3test.Start(t).Config()
 	cfg.Region = "mars-1"
@@ -439,8 +439,7 @@ func TestStatSaysWhy(t *testing.T) {
 	}
 }
 
-// TestTouched has a proxy before the server that changes answers, and one of the two ignores the
-// conditions of reads.
+// TestTouched uses a proxy that modifies responses, and ignores the conditions of reads.
 func TestTouched(t *testing.T) {
 	p := s3test.Start(t).Proxy(t)
 	p.Hook(func(op, _ string) s3test.Fault { return s3test.Fault{Touched: true, Unconditional: op == "get"} })
@@ -482,8 +481,7 @@ func testPages(t *testing.T, srv *s3test.Server) {
 
 func TestPages(t *testing.T) { testPages(t, s3test.Start(t)) }
 
-// TestBothRefused has a server that answers both writers of a race with a conflict, since they
-// come at the same time.
+// TestBothRefused uses a server that answers both concurrent writers with a conflict.
 func TestBothRefused(t *testing.T) {
 	p := s3test.Start(t).Proxy(t)
 	var mu sync.Mutex

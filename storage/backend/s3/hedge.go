@@ -7,18 +7,17 @@ import (
 )
 
 const (
-	// hedgeShare is the most reads in how many that are started a second time, and
-	// hedgeBurst how many of them may come at once.
+	// At most one in hedgeShare reads is hedged, in bursts of at most hedgeBurst.
 	hedgeShare = 10
 	hedgeBurst = 10
-	// slowRate is the bytes a second below which a long read counts as slow.
+	// slowRate is the throughput, in bytes per second, below which a large read counts as slow.
 	slowRate = 10 << 20
 )
 
-// budget keeps a server that is slow from getting twice the load.
+// budget limits hedged requests, so that they do not double the load on a slow server.
 type budget struct {
 	mu    sync.Mutex
-	reads int // since the last hedge, up to hedgeShare*hedgeBurst
+	reads int // credit: each read adds 1, and each hedge costs hedgeShare
 }
 
 func (b *budget) read() {
@@ -37,8 +36,8 @@ func (b *budget) hedge() bool {
 	return true
 }
 
-// hedged returns what get does for about length bytes. If that takes long it runs
-// get once more beside the first; the first success counts, and ends the other.
+// hedged calls get, which reads about length bytes. If the call is slow, hedged starts a second one. It
+// returns the first success and cancels the other call.
 func (s *Store) hedged(ctx context.Context, length int64, get func(context.Context) (content, error)) (content, error) {
 	s.hedges.read()
 	if s.cfg.HedgeAfter == 0 {

@@ -12,13 +12,13 @@ import (
 	"github.com/clewtrace/clew/storage/backend"
 )
 
-// stopped is an error of the function that List calls.
+// stopped wraps an error from the callback of List.
 type stopped struct{ error }
 
 func (s stopped) Unwrap() error { return s.error }
 
-// list calls fn for what is in the bucket behind a prefix, and goes on behind the
-// last one after a failure that passes.
+// list calls fn for the objects under a prefix. After a transient error it resumes after the last key that
+// it has seen.
 func (s *Store) list(ctx context.Context, prefix string, recursive bool, fn func(key string, o *minio.ObjectInfo) error) error {
 	ctx = withTenant(ctx, prefix)
 	owner := false
@@ -37,7 +37,7 @@ func (s *Store) list(ctx context.Context, prefix string, recursive bool, fn func
 	}
 	err := s.try(ctx, once)
 	for last := ""; err != nil && kindOf(err).temporary && opts.StartAfter != last && ctx.Err() == nil; {
-		last = opts.StartAfter // it went on: the attempts count anew
+		last = opts.StartAfter // the listing made progress, so reset the attempt count
 		err = s.try(ctx, once)
 	}
 	var stop stopped
@@ -53,7 +53,7 @@ func (s *Store) list(ctx context.Context, prefix string, recursive bool, fn func
 // List implements backend.Store.
 func (s *Store) List(ctx context.Context, prefix string, fn func(backend.Object) error) error {
 	return s.list(ctx, prefix, true, func(key string, o *minio.ObjectInfo) error {
-		if strings.HasSuffix(key, "/") { // as consoles make for a folder
+		if strings.HasSuffix(key, "/") { // a folder placeholder, as web consoles create them
 			return nil
 		}
 		return fn(backend.Object{Key: key, Size: o.Size, Modified: o.LastModified})
@@ -68,13 +68,13 @@ func (s *Store) Folders(ctx context.Context, prefix string) (out []string, err e
 		}
 		return nil
 	})
-	slices.Sort(out)                // the slashes are gone
-	return slices.Compact(out), err // one where a list was begun again may come twice
+	slices.Sort(out)                // removing the slashes can change the order
+	return slices.Compact(out), err // a resumed listing can repeat a folder
 }
 
 // Delete implements backend.Store.
 func (s *Store) Delete(ctx context.Context, keys ...string) error {
-	if len(keys) > 0 { // they are of one block
+	if len(keys) > 0 { // the keys belong to one block, and so to one tenant
 		ctx = withTenant(ctx, keys[0])
 	}
 	names := make([]string, 0, len(keys))
@@ -97,7 +97,8 @@ func (s *Store) Delete(ctx context.Context, keys ...string) error {
 	return nil
 }
 
-// deleteOnce returns those that are left, and why the first of them is.
+// deleteOnce sends one round of deletions. It returns the names that were not deleted, and the error for
+// the first of them.
 func (s *Store) deleteOnce(ctx context.Context, names []string) (left []string, err error) {
 	results, err := s.core.RemoveObjectsWithIter(ctx, s.cfg.Bucket, objects(names), minio.RemoveObjectsOptions{})
 	if err != nil {
@@ -107,7 +108,7 @@ func (s *Store) deleteOnce(ctx context.Context, names []string) (left []string, 
 		if r.Err == nil || minio.ToErrorResponse(r.Err).Code == minio.NoSuchKey {
 			continue
 		}
-		if r.ObjectName == "" { // it is about all of them
+		if r.ObjectName == "" { // the whole request failed
 			return names, r.Err
 		}
 		left = append(left, r.ObjectName)

@@ -25,19 +25,19 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		return prometheus.CounterOpts{Name: "clew_storage_s3_" + name, Help: help}
 	}
 	return &metrics{
-		requests: f.NewCounterVec(opts("requests_total", "Requests to the S3 server, by what they do and whose blocks it is for (empty: the store's own objects). There is no list while blocks are written and read."), []string{"operation", "tenant"}),
+		requests: f.NewCounterVec(opts("requests_total", "Requests to the S3 server, by operation and tenant (empty for objects of no tenant). Writing and reading blocks needs no list requests."), []string{"operation", "tenant"}),
 		errors:   f.NewCounterVec(opts("errors_total", "Requests to the S3 server that failed, by reason: docs/storage.md has a remedy for each."), []string{"operation", "reason"}),
 		seconds: f.NewHistogramVec(prometheus.HistogramOpts{Name: "clew_storage_s3_request_seconds", Help: "Duration of requests to the S3 server, until the last byte.",
 			Buckets: prometheus.ExponentialBuckets(0.002, 2, 14)}, []string{"operation"}),
 		read:    f.NewCounterVec(opts("read_bytes_total", "Bytes received from the S3 server, by operation and tenant."), []string{"operation", "tenant"}),
 		written: f.NewCounterVec(opts("written_bytes_total", "Bytes sent to the S3 server, by operation and tenant."), []string{"operation", "tenant"}),
-		retries: f.NewCounter(opts("retries_total", "Operations on the S3 server that were tried again.")),
-		hedges:  f.NewCounter(opts("hedges_total", "Reads that were slow, and were started a second time.")),
-		clock:   f.NewGauge(prometheus.GaugeOpts{Name: "clew_storage_s3_clock_offset_seconds", Help: "How far the clock of the S3 server is ahead of that of this machine, by its last answer. Set the clock if it is more than seconds."}),
+		retries: f.NewCounter(opts("retries_total", "Retries of S3 operations.")),
+		hedges:  f.NewCounter(opts("hedges_total", "Hedged requests: second requests sent for slow reads.")),
+		clock:   f.NewGauge(prometheus.GaugeOpts{Name: "clew_storage_s3_clock_offset_seconds", Help: "How far the S3 server's clock is ahead of this machine's, from its last response. Correct the clock if the offset exceeds a few seconds."}),
 	}
 }
 
-// request counts one that ended; k says how it failed, if it did.
+// request records a finished request. k is the kind of its error, or nil.
 func (m *metrics) request(op, tenant string, took time.Duration, k *kind) {
 	m.requests.WithLabelValues(op, tenant).Inc()
 	m.seconds.WithLabelValues(op).Observe(took.Seconds())
@@ -48,8 +48,7 @@ func (m *metrics) request(op, tenant string, took time.Duration, k *kind) {
 
 type tenantKey struct{}
 
-// withTenant has the requests in ctx counted for the tenant that a key or the beginning
-// of one belongs to.
+// withTenant attributes the requests in ctx to the tenant that owns a key or key prefix.
 func withTenant(ctx context.Context, key string) context.Context {
 	tenant, _, inFolder := strings.Cut(key, "/")
 	if !inFolder {

@@ -12,16 +12,15 @@ import (
 	"github.com/clewtrace/clew/storage/backend"
 )
 
-// observer counts and times every request that is sent, whoever sends it, and ends
-// those whose transfer stands still.
+// observer is an http.RoundTripper that counts and times every request, and cancels transfers that stall.
 type observer struct {
 	next  http.RoundTripper
 	stall time.Duration
-	first time.Duration // that the server may take to begin its answer
+	first time.Duration // how long the server may take to start its response
 	m     *metrics
 }
 
-// Operation names what a request does, as the metrics do.
+// Operation returns the value of the operation label for a request.
 func Operation(r *http.Request) string {
 	q := r.URL.Query()
 	switch r.Method {
@@ -88,9 +87,9 @@ func (o *observer) RoundTrip(r *http.Request) (*http.Response, error) {
 	body := &responseBody{ReadCloser: res.Body, o: o, bytes: o.m.read.WithLabelValues(op, tenant), ctx: ctx, watch: watch, end: end}
 	res.Body = body
 	if r.Method == http.MethodPut && res.StatusCode == http.StatusPreconditionFailed {
-		// A server that has not read what was refused may close the connection without a word,
-		// as MinIO does. Closed with an unread answer it is used for no other request, which
-		// would fail. The status says it all.
+		// A server that has not read the rejected body may close the connection silently, as MinIO does,
+		// and the next request on it would fail. Closing the response unread prevents reuse of the
+		// connection. The status code is all that the caller needs.
 		body.Close()
 		res.Body, res.ContentLength = http.NoBody, 0
 		return res, nil
@@ -107,7 +106,7 @@ func (o *observer) RoundTrip(r *http.Request) (*http.Response, error) {
 	return res, nil
 }
 
-// reason makes what went wrong of what net/http says of it.
+// reason translates an error from net/http into errStalled or errClosed where one of them applies.
 func reason(ctx context.Context, err error) error {
 	switch {
 	case errors.Is(context.Cause(ctx), errStalled):
@@ -118,8 +117,8 @@ func reason(ctx context.Context, err error) error {
 	return err
 }
 
-// requestBody is the body of a request. Reading it is progress; when all is read, its end
-// may still be on its way, and the answer follows.
+// requestBody resets the stall timer on every read. After the last read the timer also allows for the
+// response timeout, because the end of the body may still be in transit.
 type requestBody struct {
 	io.ReadCloser
 	o     *observer
@@ -140,7 +139,7 @@ func (b *requestBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// responseBody is the body of an answer. The time between two reads is the reader's.
+// responseBody runs the stall timer only during reads, so that a slow consumer does not count as a stall.
 type responseBody struct {
 	io.ReadCloser
 	o     *observer

@@ -6,15 +6,15 @@ import (
 	"time"
 )
 
-// minWriteInterval is how long after a write the next one to the same key is taken by every server:
-// Cloudflare R2 and Google allow one a second.
+// minWriteInterval is an interval between writes to one key that every server accepts. Cloudflare R2 and
+// Google allow one write per second.
 const minWriteInterval = 1100 * time.Millisecond
 
-// writePacer keeps writes to one key apart, once the server has refused one for coming too soon.
-// Servers without such a limit are never waited for.
+// writePacer spaces out writes to the same key, once the server has throttled a write. It never delays
+// writes to servers without such a limit.
 type writePacer struct {
 	mu   sync.Mutex
-	last map[string]time.Time // by key, of the last second or so; nil: nothing was refused
+	last map[string]time.Time // time of each key's recent write; nil until a write is throttled
 }
 
 // wait waits until a key may be written again.
@@ -34,7 +34,7 @@ func (p *writePacer) wait(ctx context.Context, name string) error {
 	if last, ok := p.last[name]; ok {
 		at = last.Add(minWriteInterval)
 	}
-	p.last[name] = at // who comes next waits for this one too
+	p.last[name] = at // reserve the slot, so that the next writer waits behind this one
 	p.mu.Unlock()
 	select {
 	case <-time.After(at.Sub(now)):
@@ -44,7 +44,7 @@ func (p *writePacer) wait(ctx context.Context, name string) error {
 	}
 }
 
-// refused notes that a write came too soon.
+// refused records that the server throttled a write.
 func (p *writePacer) refused(name string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -11,8 +11,8 @@ import (
 	"github.com/clewtrace/clew/storage/backend/s3test"
 )
 
-// TestOneWriteASecond has a server that takes one write a second to a key, and answers 429 to
-// others, as Cloudflare R2 and Google document it.
+// TestOneWriteASecond uses a server that accepts one write per second per key and answers others with 429,
+// as Cloudflare R2 and Google document.
 func TestOneWriteASecond(t *testing.T) {
 	p := s3test.Start(t).Proxy(t)
 	var mu sync.Mutex

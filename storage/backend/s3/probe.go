@@ -14,13 +14,13 @@ import (
 	"github.com/clewtrace/clew/storage/backend"
 )
 
-// probes is the number of objects that Probe has written. For each there are two races: for
-// one that is not there, and for one that is.
+// probes is the number of objects that Probe writes. Two writers race twice for each: once to create it,
+// and once to replace it.
 const probes = 3
 
-// Probe finds out whether the bucket can be written, read and deleted from, and
-// whether the server lets one of two writers win who know the same state. If it
-// lets both the error is backend.ErrNoConditions, and Swap refuses from then on.
+// Probe tests that the bucket allows writes, reads and deletes, and that only one of two conditional
+// writes with the same condition succeeds. If both succeed, it returns backend.ErrNoConditions, and Swap
+// fails from then on.
 func (s *Store) Probe(ctx context.Context) error {
 	var errs [probes]error
 	var wg sync.WaitGroup
@@ -28,7 +28,7 @@ func (s *Store) Probe(ctx context.Context) error {
 		wg.Go(func() { errs[k] = s.probe(ctx) })
 	}
 	wg.Wait()
-	var err error // of several that say the same one is enough
+	var err error // report one error, preferring ErrNoConditions
 	for _, one := range errs {
 		if err == nil || errors.Is(one, backend.ErrNoConditions) {
 			err = one
@@ -47,7 +47,7 @@ func (s *Store) probe(ctx context.Context) error {
 	if err == nil {
 		var now backend.Tag
 		if _, now, err = s.Read(ctx, key, ""); err == nil && now != tag {
-			err = fmt.Errorf("read %s in %s: it is not what was written last: Clew needs a store that is consistent", key, s)
+			err = fmt.Errorf("read %s in %s: it is not what was written last: Clew needs a store with read-after-write consistency", key, s)
 		}
 	}
 	if ctx.Err() != nil { // the process may be stopping: one short attempt, else SweepProbes deletes it
@@ -97,8 +97,8 @@ func (s *Store) SweepProbes(ctx context.Context, minAge time.Duration) (deleted,
 // errNoWinner reports a race that no writer has won.
 var errNoWinner = errors.New("both writers were refused, and neither has written it")
 
-// race has two writers replace the same state, and returns what is there then. A server may
-// refuse both with 409, since they come at the same time: they try again.
+// race lets two writers swap the same tag concurrently, and returns the resulting tag. A server may reject
+// both concurrent writes with 409, in which case race tries again.
 func (s *Store) race(ctx context.Context, key string, old backend.Tag) (tag backend.Tag, err error) {
 	for range s.cfg.MaxAttempts {
 		if tag, err = s.raceOnce(ctx, key, old); !errors.Is(err, errNoWinner) {
@@ -108,8 +108,8 @@ func (s *Store) race(ctx context.Context, key string, old backend.Tag) (tag back
 	return tag, err
 }
 
-// raceOnce is race once. That a writer has failed proves nothing unless the server says that it
-// was for the condition.
+// raceOnce runs one race. A failed write proves nothing unless the server reports that its condition
+// failed.
 func (s *Store) raceOnce(ctx context.Context, key string, old backend.Tag) (backend.Tag, error) {
 	var data [2]string
 	var tags [2]backend.Tag
@@ -133,7 +133,7 @@ func (s *Store) raceOnce(ctx context.Context, key string, old backend.Tag) (back
 		return tags[0], nil
 	case errs[1] == nil && lost(0):
 		return tags[1], nil
-	case lost(0) && lost(1): // the answer to the winner was lost, and its second try came too late
+	case lost(0) && lost(1): // the winner's response may have been lost, so that its retry conflicted with its own write
 		now, tag, err := s.Read(ctx, key, "")
 		if text := string(now); errors.Is(err, backend.ErrNotFound) || err == nil && text != data[0] && text != data[1] {
 			return "", fmt.Errorf("replace %s in %s: %w", key, s, errNoWinner)

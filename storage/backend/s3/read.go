@@ -19,7 +19,7 @@ import (
 // maxRead bounds what Read returns.
 const maxRead = 64 << 20
 
-// getOptions has what every reading of an object needs.
+// getOptions returns the options for every read.
 func (s *Store) getOptions() (o minio.GetObjectOptions) {
 	if s.encryption != nil && s.encryption.Type() == encrypt.SSEC {
 		o.ServerSideEncryption = s.encryption
@@ -44,7 +44,7 @@ func (s *Store) readRange(ctx context.Context, key string, off, length int64) ([
 	if off < 0 || length < 0 || off > math.MaxInt64-length {
 		return nil, errRange(off, length)
 	}
-	if length == 0 { // there is no such range
+	if length == 0 { // HTTP cannot express an empty range
 		o, err := s.stat(ctx, name)
 		if err == nil && off > o.Size {
 			err = errRange(off, length)
@@ -64,7 +64,7 @@ func (s *Store) readRange(ctx context.Context, key string, off, length int64) ([
 	return o.data, err
 }
 
-// errRange is about a part of an object that is not there.
+// errRange returns the error for a range that is outside the object.
 func errRange(off, length int64) error {
 	return minio.ErrorResponse{StatusCode: http.StatusRequestedRangeNotSatisfiable, Code: "InvalidRange", Message: fmt.Sprintf("the object has no %d bytes at %d", length, off)}
 }
@@ -101,8 +101,8 @@ func (s *Store) Read(ctx context.Context, key string, known backend.Tag) ([]byte
 	return o.data, o.tag, nil
 }
 
-// tagOf returns what an ETag is compared by. A proxy that touches an answer on its way marks it
-// as weak, and no condition of a write holds for such a one.
+// tagOf normalizes an ETag. It removes the weak prefix that a proxy adds when it modifies a response,
+// because a conditional write never matches a weak ETag.
 func tagOf(etag string) backend.Tag {
 	return backend.Tag(strings.Trim(strings.TrimPrefix(etag, "W/"), `"`))
 }
@@ -113,7 +113,7 @@ type content struct {
 	tag  backend.Tag
 }
 
-// get reads length bytes, or a whole object if it is 0, if check allows the size of the answer.
+// get reads length bytes, or the whole object if length is 0. check can reject the size of the response.
 func (s *Store) get(ctx context.Context, name string, opts minio.GetObjectOptions, length int64, check func(size int64) error) (c content, err error) {
 	err = s.try(ctx, func() error {
 		c, err = s.hedged(ctx, length, func(ctx context.Context) (content, error) { return s.getOnce(ctx, name, opts, length, check) })
@@ -128,7 +128,7 @@ func (s *Store) getOnce(ctx context.Context, name string, opts minio.GetObjectOp
 		return content{}, err
 	}
 	defer body.Close()
-	if info.Size < 0 { // a proxy passes it on in chunks
+	if info.Size < 0 { // a proxy uses chunked encoding
 		b, err := io.ReadAll(io.LimitReader(body, cmp.Or(length, maxRead)+1))
 		if err == nil {
 			err = check(int64(len(b)))
@@ -169,8 +169,8 @@ func (s *Store) stat(ctx context.Context, name string) (o minio.ObjectInfo, err 
 	return o, err
 }
 
-// refusalReason returns the reason for which a HEAD was refused. Its answer has no body that could say it;
-// that to a GET has one.
+// refusalReason finds out why a HEAD request was refused. A HEAD response has no body with an error code,
+// so it sends a GET for one byte.
 func (s *Store) refusalReason(ctx context.Context, name string, refused error) error {
 	opts := s.getOptions()
 	if err := opts.SetRange(0, 0); err != nil {

@@ -6,15 +6,14 @@ import (
 	"time"
 )
 
-// Pauses between attempts are random, up to firstPause and twice as much each
-// time, so that clients do not come back together.
+// Retries use exponential backoff with full jitter, so that clients do not retry in step. The upper bound
+// starts at firstPause and doubles up to maxPause.
 const (
 	firstPause = 100 * time.Millisecond
 	maxPause   = 5 * time.Second
 )
 
-// try runs do until it succeeds, fails for good, or has failed often enough. The
-// error is do's.
+// try calls do until it succeeds, fails permanently or reaches MaxAttempts. It returns do's last error.
 func (s *Store) try(ctx context.Context, do func() error) error {
 	pause := firstPause
 	for attempt := 1; ; attempt++ {

@@ -9,9 +9,8 @@ import (
 	"time"
 )
 
-// TestRetriesSpread has a server fail a thousand clients at the same moment, for as
-// long as they try: no pause is longer than it may be, and no tenth of the time that
-// they may come back in gets many of them.
+// TestRetriesSpread fails a thousand clients at the same moment, on every attempt. Each backoff must stay
+// within its bound, and the retries must be spread evenly.
 func TestRetriesSpread(t *testing.T) {
 	const clients, attempts = 1000, 12
 	synctest.Test(t, func(t *testing.T) {

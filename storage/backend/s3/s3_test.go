@@ -26,8 +26,8 @@ func open(t *testing.T, cfg s3.Config, prefix string) *s3.Store {
 	return s
 }
 
-// TestConformance runs on the test server and on those of other makers, or on the bucket that
-// the environment names.
+// TestConformance runs against the test server and third-party servers, or against the bucket that the
+// environment names.
 func TestConformance(t *testing.T) {
 	if bucket := os.Getenv("CLEW_S3_BUCKET"); bucket != "" {
 		for k, v := range surroundings {

@@ -14,7 +14,7 @@ import (
 // surroundings are the variables that TestMain takes away.
 var surroundings = map[string]string{}
 
-// TestMain takes credentials and proxies out of the environment.
+// TestMain removes credentials and proxies from the environment.
 func TestMain(m *testing.M) {
 	for _, e := range os.Environ() {
 		if name, value, _ := strings.Cut(e, "="); strings.HasPrefix(name, "AWS_") || strings.HasSuffix(strings.ToUpper(name), "_PROXY") {
@@ -27,7 +27,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// TestCredentials looks at who signs requests. The test server knows no roles.
+// TestCredentials checks which credentials sign the requests. The test server does not support roles.
 func TestCredentials(t *testing.T) {
 	for name, c := range map[string]struct {
 		env  map[string]string // URL and FILE stand for the recorder and a file
@@ -80,8 +80,7 @@ func TestCredentials(t *testing.T) {
 	})
 }
 
-// TestEncryption looks at what each request says of encryption. The test server
-// stores everything as it comes.
+// TestEncryption checks the encryption headers of each request. The test server does not encrypt.
 func TestEncryption(t *testing.T) {
 	const algorithm, kms, customer = "X-Amz-Server-Side-Encryption", "X-Amz-Server-Side-Encryption-Aws-Kms-Key-Id", "X-Amz-Server-Side-Encryption-Customer-Key"
 	key := base64.StdEncoding.EncodeToString([]byte(strings.Repeat("k", 32)))
@@ -148,7 +147,7 @@ func TestEncryption(t *testing.T) {
 	}
 }
 
-// TestAddressing looks at where requests go, with proxies and an authority of our own.
+// TestAddressing checks where requests are sent, including with proxies and a private CA.
 func TestAddressing(t *testing.T) {
 	for name, c := range map[string]struct {
 		endpoint, addressing string

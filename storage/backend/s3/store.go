@@ -1,8 +1,8 @@
-// Package s3 keeps objects in a bucket of Amazon S3 or of a server that speaks its
-// protocol. storage/backend/stores opens it. A request goes
+// Package s3 stores objects in a bucket of Amazon S3 or an S3-compatible server. storage/backend/stores
+// opens it. A request passes through these layers:
 //
-//	Store ─► try (again after errors that may pass) ─► minio-go ─► observer (metrics, stalls)
-//	      ─► clock (signs by the time of the server) ─► transport
+//	Store ─► try (retries transient errors) ─► minio-go ─► observer (metrics, stalls)
+//	      ─► clock (signs with the server's time) ─► transport
 package s3
 
 import (
@@ -30,19 +30,18 @@ type Store struct {
 	transport           *http.Transport
 	clock               *clock
 	credentials         *credentials.Credentials
-	encryption          encrypt.ServerSide // nil: the bucket's
+	encryption          encrypt.ServerSide // nil uses the bucket's default
 	m                   *metrics
 	hedges              budget
-	uploads             chan struct{} // holds one for each part under way
-	buffers             chan []byte   // of parts, to be used again
+	uploads             chan struct{} // semaphore for parts being uploaded
+	buffers             chan []byte   // pool of part buffers
 	noConditionalWrites atomic.Bool   // the server was seen to ignore conditions
 	pace                writePacer    // of conditional writes
 	seen                uploadsSeen
 }
 
-// Open returns the store in a bucket, whose keys all begin with prefix and a slash
-// if there is one. It sends nothing: Probe finds out whether the bucket can be
-// used. reg may be nil.
+// Open returns a store in the configured bucket. If prefix is not empty, all keys start with it and a
+// slash. Open sends no request: use Probe to test the bucket. reg may be nil.
 func Open(cfg Config, prefix string, reg prometheus.Registerer) (*Store, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -70,7 +69,7 @@ func Open(cfg Config, prefix string, reg prometheus.Registerer) (*Store, error) 
 	opts := &minio.Options{
 		Creds: s.credentials, Secure: endpoint.Scheme == "https", Region: region(&cfg),
 		Transport: &observer{next: s.clock, stall: cfg.StallTimeout, first: cfg.ResponseTimeout, m: s.m},
-		// Retries are ours: a conditional write must not be sent twice.
+		// Disable minio-go's retries, because a conditional write must not be sent twice.
 		MaxRetries: 1,
 	}
 	switch cfg.Addressing {
@@ -85,7 +84,8 @@ func Open(cfg Config, prefix string, reg prometheus.Registerer) (*Store, error) 
 	return s, nil
 }
 
-// region returns the configured region, or empty if the server is to be asked.
+// region returns the region from the configuration or the environment. If it is empty, minio-go asks the
+// server.
 func region(cfg *Config) string {
 	for _, r := range []string{cfg.Region, os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION")} {
 		if r != "" {
@@ -116,9 +116,9 @@ func (s *Store) Close() error {
 func (s *Store) CloseIdleConnections() { s.transport.CloseIdleConnections() }
 
 var (
-	errKey   = errors.New("it is no key")
+	errKey   = errors.New("invalid key")
 	errLarge = errors.New("too large")
-	errNoTag = errors.New("the answer has no ETag: does a proxy take it away?")
+	errNoTag = errors.New("the response has no ETag: check whether a proxy removes it")
 )
 
 // object returns the name of a key in the bucket.

@@ -12,14 +12,13 @@ import (
 	"time"
 )
 
-// CheckFiles reports what is wrong with the files that the configuration names. It asks no
-// server.
+// CheckFiles checks the files that the configuration refers to. It contacts no server.
 func (c *Config) CheckFiles() error {
 	_, err := newTransport(c)
 	return err
 }
 
-// newTransport returns the connections to the server.
+// newTransport returns the HTTP transport for the S3 server.
 func newTransport(cfg *Config) (*http.Transport, error) {
 	t := &http.Transport{
 		Proxy:                 http.ProxyFromEnvironment,
@@ -29,7 +28,7 @@ func newTransport(cfg *Config) (*http.Transport, error) {
 		MaxConnsPerHost:       cfg.MaxConnections,
 		MaxIdleConnsPerHost:   cfg.MaxConnections,
 		IdleConnTimeout:       30 * time.Second,
-		DisableCompression:    true, // ranges are of the bytes as they are stored
+		DisableCompression:    true, // ranges refer to the stored bytes
 		TLSClientConfig:       &tls.Config{MinVersion: tls.VersionTLS12},
 	}
 	if cfg.ProxyURL != "" {
@@ -56,8 +55,8 @@ func newTransport(cfg *Config) (*http.Transport, error) {
 	return t, nil
 }
 
-// roleTransport is like t, but asks the service of the machine that has a role's
-// credentials without the proxy.
+// roleTransport returns a copy of t that bypasses the proxy for link-local and loopback addresses, where
+// the metadata service provides role credentials.
 func roleTransport(t *http.Transport) *http.Transport {
 	t = t.Clone()
 	proxy := t.Proxy

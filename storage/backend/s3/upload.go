@@ -17,18 +17,18 @@ import (
 // maxParts is the most that S3 allows for an object.
 const maxParts = 10000
 
-// mark is the metadata by which an upload recognises its object.
-const mark = "Clew-Upload"
+// uploadMarker is the metadata key whose unique value lets an upload recognize the object that it created.
+const uploadMarker = "Clew-Upload"
 
-// upload is an object being written: in one request if it fits into a part, else
-// in parts, several at a time while the next is filled.
+// upload writes one object. An object that fits into one part takes a single PUT. A larger object uses a
+// multipart upload, which sends parts concurrently while the next part is filled.
 type upload struct {
 	s         *Store
 	ctx       context.Context
 	cancel    context.CancelFunc
 	key, name string
 	part      []byte // being filled
-	id        string // of the upload in parts, once there is one
+	id        string // of the multipart upload, once it has started
 	mark      string
 	count     int // parts sent
 	ended     bool
@@ -82,7 +82,7 @@ func (s *Store) buffer() []byte {
 	}
 }
 
-// recycle takes a buffer back.
+// recycle returns a buffer to the pool.
 func (s *Store) recycle(b []byte) {
 	select {
 	case s.buffers <- b:
@@ -90,11 +90,11 @@ func (s *Store) recycle(b []byte) {
 	}
 }
 
-// send begins to upload the part that is full.
+// send starts uploading the current part.
 func (u *upload) send() error {
 	if u.id == "" {
 		opts := u.s.putOptions()
-		opts.UserMetadata = map[string]string{mark: u.mark}
+		opts.UserMetadata = map[string]string{uploadMarker: u.mark}
 		err := u.s.try(u.ctx, func() (err error) {
 			u.id, err = u.s.core.NewMultipartUpload(u.ctx, u.s.cfg.Bucket, u.name, opts)
 			return err
@@ -131,14 +131,14 @@ func (u *upload) send() error {
 		defer u.mu.Unlock()
 		if err != nil && u.err == nil {
 			u.err = fmt.Errorf("part %d: %w", number, plain(err))
-			u.cancel() // of the others too
+			u.cancel() // stops the other parts
 		}
 		u.parts = append(u.parts, minio.CompletePart{PartNumber: number, ETag: string(tagOf(done.ETag))})
 	})
 	return nil
 }
 
-// failure returns why the upload cannot go on, if so.
+// failure returns the error that stops the upload, or nil.
 func (u *upload) failure() error {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -175,23 +175,23 @@ func (u *upload) commit() error {
 		attempt++
 		_, err := u.s.core.CompleteMultipartUpload(u.ctx, u.s.cfg.Bucket, u.name, u.id, u.parts, minio.PutObjectOptions{ServerSideEncryption: u.s.encryption})
 		if attempt > 1 && minio.ToErrorResponse(err).Code == minio.NoSuchUpload && u.exists() {
-			return nil // an attempt succeeded whose answer was lost
+			return nil // an earlier attempt succeeded, but its response was lost
 		}
 		return err
 	})
 }
 
-// exists reports whether the object is the one that was uploaded.
+// exists reports whether the object in the bucket was created by this upload.
 func (u *upload) exists() bool {
 	o, err := u.s.stat(u.ctx, u.name)
-	return err == nil && o.UserMetadata[mark] == u.mark
+	return err == nil && o.UserMetadata[uploadMarker] == u.mark
 }
 
-// abortTimeout bounds the clearing away of parts.
+// abortTimeout limits the request that aborts a multipart upload.
 const abortTimeout = 10 * time.Second
 
-// Abort implements backend.Writer. Parts that the server does not delete now are
-// left to the bucket's rule for incomplete uploads.
+// Abort implements backend.Writer. If the server does not delete the parts now, they are left to the
+// bucket's lifecycle rule for incomplete uploads.
 func (u *upload) Abort() {
 	if u.ended {
 		return

@@ -10,11 +10,11 @@ import (
 	"github.com/minio/minio-go/v7"
 )
 
-// uploadsSeen are those of which the server does not say when they began, as SeaweedFS, and when
-// this process saw them first, by the server's clock.
+// uploadsSeen records when this process first saw each multipart upload, by the server's clock. It is used
+// for servers, such as SeaweedFS, that do not report when an upload started.
 type uploadsSeen struct {
 	mu    sync.Mutex
-	since map[string]time.Time // by their ID, of the last list
+	since map[string]time.Time // by upload ID, for the uploads in the last listing
 }
 
 // DropUploads implements backend.Uploads.
@@ -23,11 +23,12 @@ func (s *Store) DropUploads(ctx context.Context, before time.Time) (dropped int,
 	defer s.seen.mu.Unlock()
 	known := s.seen.since
 	s.seen.since = map[string]time.Time{}
-	var key, id string // of the last one that was listed
+	var key, id string // pagination markers: the last upload listed
 	for more := true; more; {
 		var page minio.ListMultipartUploadsResult
 		err := s.try(ctx, func() (err error) {
-			// MinIO takes a prefix for the key of one object, and sends 10,000 if it may.
+			// Send no prefix, because MinIO treats it as the exact key of one object. Limit the page,
+			// because MinIO would return 10,000 uploads.
 			page, err = s.core.ListMultipartUploads(ctx, s.cfg.Bucket, "", key, id, "", 1000)
 			return err
 		})
@@ -51,11 +52,11 @@ func (s *Store) DropUploads(ctx context.Context, before time.Time) (dropped int,
 			}
 			err := s.try(ctx, func() error { return s.core.AbortMultipartUpload(ctx, s.cfg.Bucket, u.Key, u.UploadID) })
 			if err != nil && minio.ToErrorResponse(err).Code != minio.NoSuchUpload {
-				return dropped, s.failed("give up the upload of", name, err)
+				return dropped, s.failed("abort the upload of", name, err)
 			}
 			dropped++
 		}
-		// A server that does not know the markers would send the same page for ever.
+		// A server that ignores the markers would return the same page forever.
 		more = page.IsTruncated && cmp.Or(page.NextKeyMarker, page.NextUploadIDMarker) != "" &&
 			(page.NextKeyMarker != key || page.NextUploadIDMarker != id)
 		key, id = page.NextKeyMarker, page.NextUploadIDMarker

@@ -14,8 +14,8 @@ import (
 	"github.com/clewtrace/clew/storage/backend"
 )
 
-// putOptions has what every writing of an object needs. The signature covers a
-// hash of the bytes, by which the server finds damage on the way.
+// putOptions returns the options for every write. The signature covers a hash of the payload, so the
+// server detects corruption in transit.
 func (s *Store) putOptions() minio.PutObjectOptions {
 	return minio.PutObjectOptions{ServerSideEncryption: s.encryption, DisableContentSha256: true}
 }
@@ -53,9 +53,9 @@ func (s *Store) put(ctx context.Context, name string, data []byte) error {
 // maxSwap bounds an object that Swap writes.
 const maxSwap = 5 << 20
 
-// Swap implements backend.Store, by one conditional PUT that is sent once, or again if the
-// server says that it has not looked at it. Large objects cannot be written so: an upload in
-// parts has no condition on all servers.
+// Swap implements backend.Store with one conditional PUT. It resends the request only if the server
+// reports that it rejected the request unprocessed. The size is limited because not all servers support
+// conditions on multipart uploads.
 func (s *Store) Swap(ctx context.Context, key string, data []byte, old backend.Tag) (backend.Tag, error) {
 	name, err := s.object(key)
 	if err == nil && s.noConditionalWrites.Load() {
@@ -80,7 +80,7 @@ func (s *Store) Swap(ctx context.Context, key string, data []byte, old backend.T
 			tag, err = s.putOnce(ctx, name, data, opts)
 			again := attempt < s.cfg.MaxAttempts && err != nil
 			if again && kindOf(err) == kindClock && attempt == 1 {
-				continue // refused unread; now the time is known
+				continue // rejected unprocessed; the clock offset is now known
 			}
 			if !again || !tooSoon(err) {
 				break
@@ -98,14 +98,15 @@ func (s *Store) Swap(ctx context.Context, key string, data []byte, old backend.T
 	return tag, nil
 }
 
-// tooSoon reports whether a server has refused a write since there are too many: 429, which
-// it answers before it does anything.
+// tooSoon reports whether the server throttled a write with status 429, which it sends before it processes
+// the request.
 func tooSoon(err error) bool {
 	var answer minio.ErrorResponse
 	return errors.As(err, &answer) && answer.StatusCode == http.StatusTooManyRequests
 }
 
-// conflict makes the errors of backend of a server's answer to a condition.
+// conflict converts the error response to a conditional write into backend.ErrConflict or
+// backend.ErrNoConditions.
 func conflict(err error) error {
 	var answer minio.ErrorResponse
 	if !errors.As(err, &answer) {

@@ -11,17 +11,17 @@ import (
 	"syscall"
 )
 
-// program is the file of the server, built once in each process.
+// program returns the path of the server binary. It builds the binary once per process.
 var program = sync.OnceValues(build)
 
-// unused is what the server imports and hardly runs: clients of other services. They are more
-// than half of its code, and compile in half of the time without inlining.
+// unused lists clients of other services that the server imports but hardly runs. They are more than half
+// of its code, and compile twice as fast without inlining.
 var unused = []string{"github.com/aws", "github.com/hashicorp/vault-client-go", "github.com/segmentio/kafka-go",
 	"github.com/nats-io", "github.com/rabbitmq", "github.com/go-ldap", "github.com/DataDog"}
 
-// build builds the server into build/ at the root of the module, if it is not
-// there as it should be, and returns its file. The first time takes a minute and
-// the Go module proxy; after that it works offline. Processes wait for each other.
+// build builds the server into build/ at the module root, unless it is up to date, and returns its path.
+// The first build takes a minute and needs the Go module proxy. Later builds work offline. A file lock
+// serializes concurrent builds.
 func build() (string, error) {
 	here, err := exec.Command("go", "list", "-f", "{{.Dir}}", "github.com/clewtrace/clew/storage/backend/s3test").Output()
 	if err != nil {
@@ -47,7 +47,7 @@ func build() (string, error) {
 	}
 	cmd := exec.Command("go", append(args, ".")...)
 	cmd.Dir = source
-	// With the caller's flags, so that what both need is compiled once.
+	// Keep the caller's flags, so that shared dependencies are compiled only once.
 	cmd.Env = append(os.Environ(), "GOWORK=off", "CGO_ENABLED=0", "GOFLAGS="+os.Getenv("GOFLAGS")+" -buildvcs=false")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", errors.Join(fmt.Errorf("build the S3 server in %s: %w", source, err), errors.New(string(out)))

@@ -23,51 +23,49 @@ import (
 // Fault is what a Proxy does to a request. The zero value lets it pass.
 type Fault struct {
 	Delay time.Duration // before anything else
-	// Status answers with an error in place of the server, with this code of S3. With status 200
-	// the error is inside the answer.
+	// Status, if set, makes the proxy respond with this HTTP status and the S3 error Code. With status
+	// 200, the error is only in the body.
 	Status int
 	Code   string
-	Region string // of the bucket, in that answer
-	// Foreign is the answer in place of an error of S3's, as somebody before the server gives
-	// it, and Location where it sends the request to.
+	Region string // the bucket's region in that response
+	// Foreign replaces the S3 error body, to imitate a proxy's error page. Location sets the header for a
+	// redirect.
 	Foreign, Location string
 	Reset             bool // cuts the connection; the server never sees the request
-	Lost              bool // passes the request on, and cuts the connection in place of the answer
+	Lost              bool // forwards the request, then cuts the connection instead of responding
 	Hang              bool // never answers; the server never sees the request
-	// Flip passes the request on with one bit changed in what it writes, Rot in what it reads.
+	// Flip flips one bit in the body of a PUT request, and Rot one bit in the body of a GET response.
 	Flip, Rot bool
-	// Ahead is how far the server's clock seems to be.
+	// Ahead shifts the Date header, so that the server's clock appears to be ahead.
 	Ahead time.Duration
-	// Unconditional hides conditions from the server, as if it knew none.
+	// Unconditional removes the conditional headers, to imitate a server without conditional writes.
 	Unconditional bool
-	// Whole hides from the server which part of an object is asked for, as a cache before it may.
+	// Whole removes the Range header, as a cache in front of the server may.
 	Whole bool
-	// Page is the most keys that a list has at a time; 0: as many as the server gives.
+	// Page limits the keys in one page of a listing. 0 uses the server's limit.
 	Page int
-	// Touched passes answers on as proxies do that change something in them: with an ETag that
-	// is weak, and in chunks of unknown length.
+	// Touched imitates a proxy that modifies responses: it makes the ETag weak and uses chunked encoding.
 	Touched bool
-	// Truncate cuts the connection in the middle of the answer's body; Stall holds it
-	// there.
+	// Truncate cuts the connection halfway through the response body. Stall hangs at that point.
 	Truncate, Stall bool
 }
 
-// Proxy stands before the server and makes it fail.
+// Proxy is a fault-injecting proxy in front of the server.
 type Proxy struct {
 	Server // at the proxy's address
 
 	t      testing.TB
 	behind string // address of the server
 	host   string
-	addr   string // of the proxy; empty: it has had none yet
+	addr   string // of the proxy; empty until it first listens
 
 	mu     sync.Mutex
-	server *http.Server // nil while away
+	server *http.Server // nil while the proxy is down
 	counts map[string]int
 	hook   func(operation, key string) Fault
 }
 
-// Proxy starts one, which ends with the test.
+// Proxy starts a proxy, and stops it when the test ends.
 func (s *Server) Proxy(t testing.TB) *Proxy {
 	t.Helper()
 	return s.ProxyOn(t, "127.0.0.1")
@@ -83,9 +81,8 @@ func (s *Server) ProxyOn(t testing.TB, host string) *Proxy {
 	return p
 }
 
-// Hook has fn say what becomes of each request. It is called at the same time too,
-// with the operation, as the metrics name it, and the key, which is empty if there
-// is none.
+// Hook sets the function that chooses the Fault for each request. fn is called concurrently. It receives
+// the operation, as the metrics name it, and the object key, which may be empty.
 func (p *Proxy) Hook(fn func(operation, key string) Fault) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -116,8 +113,8 @@ func (p *Proxy) Up() {
 	go func(s *http.Server) { _ = s.Serve(l) }(p.server)
 }
 
-// listen opens the same port each time. It is one that systems give to nobody who asks for
-// any, so that it is free when the server is back.
+// listen opens the same port each time. The port is below the ephemeral range, so it is still free after
+// Down.
 func (p *Proxy) listen() (l net.Listener, err error) {
 	if p.addr != "" {
 		return net.Listen("tcp", p.addr)
@@ -125,7 +122,7 @@ func (p *Proxy) listen() (l net.Listener, err error) {
 	return listenSteadily(p.host)
 }
 
-// listenSteadily opens a port that systems give to nobody who asks for any.
+// listenSteadily listens on a random port below the ephemeral range.
 func listenSteadily(host string) (l net.Listener, err error) {
 	for range 100 {
 		if l, err = net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(20_000+rand.N(12_000)))); err == nil {
@@ -135,7 +132,7 @@ func listenSteadily(host string) (l net.Listener, err error) {
 	return l, err
 }
 
-// Requests returns how many came, by operation, since the last call.
+// Requests returns the number of requests since the last call, by operation.
 func (p *Proxy) Requests() map[string]int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -144,7 +141,7 @@ func (p *Proxy) Requests() map[string]int {
 	return out
 }
 
-// forward keeps the requests as they are, for the signature covers them.
+// forward does not modify requests, because their signature covers the headers.
 var forward = &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 100}
 
 // ServeHTTP implements http.Handler.
@@ -224,10 +221,10 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	w.WriteHeader(res.StatusCode)
 	if chunks {
-		_ = http.NewResponseController(w).Flush() // else a short one has its length again
+		_ = http.NewResponseController(w).Flush() // otherwise net/http adds Content-Length to a short response
 	}
 	if f.Rot && r.Method == http.MethodGet && res.StatusCode < http.StatusMultipleChoices {
-		body, _ := io.ReadAll(res.Body) // cut short it is damaged as well
+		body, _ := io.ReadAll(res.Body) // a truncated body is damaged too
 		if len(body) > 0 {
 			body[len(body)/2] ^= 1
 		}
@@ -246,7 +243,7 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	panic(http.ErrAbortHandler)
 }
 
-// answer is an error as S3 sends it.
+// answer writes the fault's error response.
 func (f *Fault) answer(w http.ResponseWriter, r *http.Request) {
 	_, _ = io.Copy(io.Discard, r.Body)
 	w.Header().Set("Content-Type", "application/xml")

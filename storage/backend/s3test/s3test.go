@@ -22,17 +22,17 @@ import (
 	"github.com/clewtrace/clew/storage/setting"
 )
 
-// Server is a bucket of its own on the server that all tests of a process share.
+// Server describes a test's own bucket on an S3 server. The tests of a process share one server.
 type Server struct {
 	Endpoint             string // a URL
 	Bucket               string
 	AccessKey, SecretKey string
 	Region               string
 
-	running io.Closer // the server ends when this is collected
+	running io.Closer // keeps the server's stdin open; the server exits if this is garbage-collected
 }
 
-// Config is what a store in the bucket needs.
+// Config returns the configuration for a store in the bucket.
 func (s *Server) Config() s3.Config {
 	cfg := s3.DefaultConfig()
 	cfg.Endpoint, cfg.Bucket, cfg.Region = s.Endpoint, s.Bucket, s.Region
@@ -62,9 +62,8 @@ var shared = sync.OnceValues(func() (s Server, err error) {
 	return s, err
 })
 
-// Serve starts a server with data in a folder, which is made if it does not exist,
-// and returns the bucket of that name. It ends when the closer is closed, or this
-// process does.
+// Serve starts a server with its data in dir, which it creates if necessary, and returns the named bucket.
+// The server stops when the closer is closed or this process exits.
 func Serve(dir, bucket string) (*Server, io.Closer, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, nil, err
@@ -91,13 +90,13 @@ func (s *Server) makeBucket() error {
 	return nil
 }
 
-// running is a process of the server. It ends when it is closed.
+// running is a server process. Closing it stops the server.
 type running struct {
 	*exec.Cmd
 	io.Closer // its standard input
 }
 
-// run starts the server with more arguments, and returns it when it answers.
+// run starts the server with additional arguments and waits until it responds.
 func run(args ...string) (s Server, stop *running, err error) {
 	file, err := program()
 	if err != nil {
@@ -106,7 +105,7 @@ func run(args ...string) (s Server, stop *running, err error) {
 	s = Server{AccessKey: "clew", SecretKey: "clew-secret", Region: "us-east-1"}
 	cmd := exec.Command(file, append([]string{"-access-key", s.AccessKey, "-secret-key", s.SecretKey}, args...)...)
 	cmd.Stderr = os.Stderr
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // an interrupt is not for it: others may still write
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // shield it from interrupts: clients may still be writing
 	stdin, err := cmd.StdinPipe()
 	if err != nil {
 		return s, nil, err

@@ -8,9 +8,8 @@ import (
 	"time"
 )
 
-// Supervise is Serve for a server that is started again when it ends by itself, some time after
-// that, with its data and at its address. log is told of each start and end. A server that
-// has no address is given one.
+// Supervise is like Serve, but restarts the server with the same data and address when it exits, with the
+// delay after. It reports each start and exit to say. If address is empty, it picks one.
 func Supervise(dir, bucket, address string, after time.Duration, say func(string)) (*Server, *Supervisor, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, nil, err
@@ -40,7 +39,7 @@ func Supervise(dir, bucket, address string, after time.Duration, say func(string
 	return &s, k, nil
 }
 
-// Supervisor is a server that is started again.
+// Supervisor restarts a server when it exits.
 type Supervisor struct {
 	args         []string
 	after        time.Duration
@@ -90,7 +89,7 @@ func (k *Supervisor) keep() {
 	}
 }
 
-// replace takes a new process for the server, which ends at once if the server is closed.
+// replace makes next the current process. If the Supervisor is closed, it stops next at once.
 func (k *Supervisor) replace(next *running) {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -19,28 +19,29 @@ import (
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 )
 
-// Vendor is a kind of S3 server that others make, beside the one that Start has.
+// Vendor is a third-party S3 server to test against, in addition to the server that Start runs.
 type Vendor struct {
 	Name     string
 	Allow    backendtest.Allow
 	Versions bool // a bucket can keep old versions
 	program  string
-	// plan says how one is run with data in an empty folder. It may change the credentials.
+	// plan returns how to run the server with its data in an empty folder. It may change the credentials
+	// in s.
 	plan func(s *Server, dir string, ports []string) plan
 }
 
 // plan is how a server is run.
 type plan struct {
-	config       string // of its file "config"
+	config       string // contents of the file "config"
 	env, command []string
-	then         [][]string // before there can be buckets; each until it succeeds
-	left         string     // what it leaves outside of its folder, as sh names files
+	then         [][]string // setup commands, each retried until it succeeds
+	left         string     // shell patterns for the files that it leaves outside its folder
 }
 
-// ports is the most that a server needs beside the one of its endpoint.
+// ports is the maximum number of ports that a server needs in addition to its endpoint.
 const ports = 7
 
-// Vendors are those whose programs integration/stores.sh gets.
+// Vendors lists the servers that integration/stores.sh installs.
 var Vendors = []Vendor{
 	{Name: "MinIO", Allow: backendtest.Allow{Revived: true}, Versions: true, program: "minio", plan: minIO},
 	{Name: "SeaweedFS", Allow: backendtest.Allow{Remains: true, SlowRaces: true}, Versions: true, program: "weed", plan: seaweedFS},
@@ -99,8 +100,8 @@ api_bind_addr = "%s"
 
 func (s *Server) address() string { return strings.TrimPrefix(s.Endpoint, "http://") }
 
-// Start starts a server with an empty bucket, which ends with the test. Without the program the
-// test is skipped, but fails where CI is set.
+// Start starts a server with an empty bucket, and stops it when the test ends. If the program is not
+// installed, it skips the test, or fails it if CI is set.
 func (m Vendor) Start(t testing.TB) *Server {
 	t.Helper()
 	folder, err := m.find()
@@ -122,7 +123,7 @@ func (m Vendor) Start(t testing.TB) *Server {
 	return s
 }
 
-// find returns the folder in which the program is.
+// find returns the folder that contains the program.
 func (m Vendor) find() (string, error) {
 	path, err := exec.LookPath(m.program)
 	if err != nil {
@@ -132,7 +133,7 @@ func (m Vendor) find() (string, error) {
 	return filepath.Dir(path), err
 }
 
-// serve starts a server, and returns it when it answers, and what ends it.
+// serve starts a server and waits until it responds. It also returns a function that stops the server.
 func (m Vendor) serve(folder, dir string) (*Server, func(), error) {
 	free, err := freePorts(1 + ports)
 	if err != nil {
@@ -149,10 +150,10 @@ func (m Vendor) serve(folder, dir string) (*Server, func(), error) {
 	}
 	defer log.Close()
 	env := append(append(os.Environ(), p.env...), "PATH="+folder+":"+os.Getenv("PATH"), "LEFT="+p.left)
-	// It ends with its standard input, and so with this process.
+	// The server stops when its standard input closes, and so at the latest with this process.
 	cmd := exec.Command("sh", append([]string{"-c", `"$@" </dev/null & read -r _; kill -9 $!; wait; rm -f $LEFT`, "sh"}, p.command...)...)
 	cmd.Env, cmd.Stdout, cmd.Stderr = env, log, log
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // an interrupt is not for it: others may still write
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // shield it from interrupts: clients may still be writing
 	stdin, err := cmd.StdinPipe()
 	if err == nil {
 		err = cmd.Start()
@@ -179,14 +180,14 @@ func freePorts(n int) (out []string, err error) {
 		if err != nil {
 			return nil, err
 		}
-		defer l.Close() // when all are known, so that they differ
+		defer l.Close() // keep all open until the end, so that the ports differ
 		_, port, _ := net.SplitHostPort(l.Addr().String())
 		out = append(out, port)
 	}
 	return out, nil
 }
 
-// await runs commands until they succeed, and waits until the server knows its buckets.
+// await retries each command until it succeeds, and then waits until the server can list buckets.
 func (s *Server) await(commands [][]string, env []string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
@@ -201,7 +202,7 @@ func (s *Server) await(commands [][]string, env []string) error {
 	}
 	for _, c := range commands {
 		err := until(func() error {
-			cmd := exec.CommandContext(ctx, "env", c...) // which looks in the PATH of env
+			cmd := exec.CommandContext(ctx, "env", c...) // env resolves the command with the new PATH
 			cmd.Env = env
 			out, err := cmd.CombinedOutput()
 			if err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
-// openDiskCache puts the cache on the local disk before the bucket, if there is to be one.
+// openDiskCache puts the disk cache in front of the bucket, if the cache is enabled.
 func (s *Stores) openDiskCache(c *Config, dataDir string, reg prometheus.Registerer, log *slog.Logger) {
 	if c.DiskCacheBytes == 0 {
 		dropDiskCache(dataDir, log)
@@ -22,10 +22,10 @@ func (s *Stores) openDiskCache(c *Config, dataDir string, reg prometheus.Registe
 	s.Store = s.DiskCache.Before(s.Store)
 }
 
-// dropDiskCache removes what an earlier process has kept: nobody would remove from there what is
-// deleted from the store.
+// dropDiskCache deletes the disk cache of an earlier process. With the cache disabled, nothing else would
+// remove cached data that is later deleted from the store.
 func dropDiskCache(dataDir string, log *slog.Logger) {
 	if err := os.RemoveAll(filepath.Join(dataDir, cacheFolder)); err != nil {
-		log.Warn("what the disk cache had is still there, though it is off: remove it", "err", err)
+		log.Warn("the disk cache is disabled, but its folder cannot be deleted: remove it by hand", "err", err)
 	}
 }

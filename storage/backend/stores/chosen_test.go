@@ -15,7 +15,7 @@ import (
 // reads Tempo's configuration, which has kinds of its own.
 var mayAsk = []string{"storage/backend/stores", "storage/backend/s3", "storage/backend/local", "cmd/internal/fromtempo"}
 
-// TestChosenHere finds code elsewhere that depends on which kind of store is configured.
+// TestChosenHere fails if code outside this package depends on the configured kind of store.
 func TestChosenHere(t *testing.T) {
 	sourcetest.Each(t, mayAsk, func(_ string, set *token.FileSet, file *ast.File) {
 		for _, at := range comparisons(file) {

@@ -22,29 +22,28 @@ import (
 	"github.com/clewtrace/clew/storage/setting"
 )
 
-// Config is about blocks, where they are kept and how they are read.
+// Config configures where blocks are stored and how they are cached.
 type Config struct {
-	// Backend is where blocks are kept: local, a folder of data_dir, or s3, a bucket.
+	// Backend selects where blocks are stored: local (a folder in data_dir) or s3 (a bucket).
 	Backend string `yaml:"backend" oneof:"local s3"`
-	// Prefix is the folder of the bucket that is Clew's. Empty: the whole bucket.
+	// Prefix is the folder in the bucket that Clew uses. If empty, Clew uses the whole bucket.
 	Prefix string `yaml:"prefix"`
-	// ClusterID is the name under which this cluster has the store: no other one can
-	// write there. Empty: a random one, kept in data_dir. Set it where data_dir may be
-	// lost.
+	// ClusterID identifies the cluster that owns the store. No other cluster can write to that store. If
+	// empty, Clew generates an ID and keeps it in data_dir. Set it if data_dir can be lost.
 	ClusterID string `yaml:"cluster_id"`
 	// AbandonStore is the ID of a store whose data you give up. A process refuses to start with a
 	// store that lacks the data of its previous one, and its error names this ID. The setting
 	// applies to that one store only, and deletes nothing.
 	AbandonStore string `yaml:"abandon_store"`
-	// S3 says where the bucket is, if backend is s3.
+	// S3 configures the bucket if backend is s3.
 	S3 s3.Config `yaml:"s3"`
 	// Breaker keeps queries from waiting for a bucket that hangs.
 	Breaker breaker.Config `yaml:"breaker"`
-	// CacheBytes bounds the decoded parts of blocks that are kept in memory.
+	// CacheBytes limits the in-memory cache of decoded parts of blocks.
 	CacheBytes setting.Bytes `yaml:"cache_bytes" min:"1MiB"`
-	// DiskCacheBytes bounds the parts of blocks of a bucket that stay in data_dir/cache once
-	// a query has read them, so that they are there after a restart too. They never take more
-	// than the disk has left. 0: none.
+	// DiskCacheBytes limits the disk cache in data_dir/cache, which keeps the parts of blocks that queries
+	// read from a bucket and survives restarts. The cache never uses more space than the disk has free. 0
+	// disables it.
 	DiskCacheBytes setting.Bytes `yaml:"disk_cache_bytes" min:"0"`
 }
 
@@ -56,8 +55,7 @@ func DefaultConfig() Config {
 // Shared reports whether several processes can use the store: it is a bucket.
 func (c *Config) Shared() bool { return c.kind().open != nil }
 
-// Check reports the values that are within their limits and cannot work, by their keys below
-// storage.
+// Check reports invalid settings that the range checks do not catch. Their keys are relative to storage.
 func (c *Config) Check() (out []*setting.Violation) {
 	if k := c.kind(); k.check != nil {
 		out = k.check(c)
@@ -70,7 +68,7 @@ func (c *Config) Check() (out []*setting.Violation) {
 	return out
 }
 
-// CheckFiles looks at the files that the configuration of the store names.
+// CheckFiles checks the files that the store's configuration refers to.
 func (c *Config) CheckFiles() error {
 	if k := c.kind(); k.checkFiles != nil {
 		if err := k.checkFiles(c); err != nil {

@@ -15,8 +15,8 @@ import (
 // Bucket is a store that several processes can use at a time.
 type Bucket interface {
 	backend.Store
-	// Probe finds out whether the bucket can be used. The error is backend.ErrNoConditions
-	// if it can, and ignores the conditions of writes.
+	// Probe tests whether the bucket is usable. It returns backend.ErrNoConditions if the bucket works but
+	// does not support conditional writes.
 	Probe(context.Context) error
 	// SweepProbes deletes the objects that interrupted probes have left, and counts those that it
 	// keeps because they are younger than minAge.
@@ -28,20 +28,20 @@ type Bucket interface {
 // kind is a kind of store, by its name in storage.backend.
 type kind struct {
 	name string
-	// open opens a bucket, and sends nothing; nil: the store is a folder of data_dir.
+	// open opens a bucket without sending a request. It is nil if the store is a folder in data_dir.
 	open func(*Config, prometheus.Registerer) (Bucket, error)
-	// check reports settings of the kind that cannot work, by their keys below storage.
+	// check reports invalid settings of this kind. Their keys are relative to storage.
 	check func(*Config) []*setting.Violation
-	// checkFiles looks at the files that they name.
+	// checkFiles checks the files that the settings refer to.
 	checkFiles func(*Config) error
-	// temporary reports whether an error may pass by itself.
+	// temporary reports whether an error is transient.
 	temporary func(error) bool
 	// forHealthChecks returns the settings of a client that sends each request once.
 	forHealthChecks func(Config) *Config
 }
 
-// kinds are all stores that there are. A new one has a package beside backend/s3, passes
-// backend/backendtest, and gets a row here and a section in Config.
+// kinds lists all kinds of store. To add one, write a package next to backend/s3 that passes
+// backend/backendtest, and add a row here and a section to Config.
 var kinds = []kind{
 	{name: "local"},
 	{
@@ -57,7 +57,7 @@ var kinds = []kind{
 	},
 }
 
-// kind is the kind that is configured, a folder if there is none of that name.
+// kind returns the configured kind, or the local kind if the name is unknown.
 func (c *Config) kind() *kind {
 	for i := range kinds {
 		if kinds[i].name == c.Backend {

@@ -19,13 +19,13 @@ import (
 // StartTimeout bounds how long a step of the start waits for a bucket.
 const StartTimeout = 5 * time.Second
 
-// Stores are where a process builds blocks and where it keeps them; the same folder, if
-// that is on the local disk.
+// Stores holds the store in which a process builds blocks and the store that keeps them. With the local
+// backend, both are the same folder.
 type Stores struct {
 	Staging, Store backend.Store
-	Cluster        string // whose they are
+	Cluster        string // ID of the cluster that owns the stores
 	MergeDir       string // folder for merges, if blocks are kept elsewhere
-	// DiskCache has parts of blocks of a bucket; nil if none are kept.
+	// DiskCache caches parts of blocks from a bucket. It is nil if there is no disk cache.
 	DiskCache *diskcache.Cache
 	// NoConditions is set if the store was found to ignore the conditions of writes.
 	NoConditions bool
@@ -230,11 +230,11 @@ func (s *Stores) Close() error {
 	return errors.Join(errs...)
 }
 
-// errReading keeps what only looks from changing a bucket, as reading a manifest
-// may do that needs to be converted.
+// errReading stops read-only commands from changing a bucket. Reading a manifest that needs conversion
+// would otherwise write to it.
 var errReading = errors.New("the store is open for reading alone")
 
-// OpenReadOnly opens the store beside the processes that use it.
+// OpenReadOnly opens the store for reading. Other processes may use it at the same time.
 func OpenReadOnly(c *Config, dataDir string) (backend.Store, error) {
 	if c.Shared() {
 		bucket, err := c.kind().open(c, nil)
@@ -246,9 +246,8 @@ func OpenReadOnly(c *Config, dataDir string) (backend.Store, error) {
 	return local.OpenReadOnly(vfs.ReadOnly{}, folderIn(dataDir, storeFolder))
 }
 
-// OpenToEdit opens the store to change manifests, and tells whether it ignores the conditions
-// of writes. A folder can be changed by one process at a time: else the error is
-// vfs.ErrLocked.
+// OpenToEdit opens the store to change manifests, and reports whether it lacks conditional writes. Only
+// one process at a time can change a local store: the error is vfs.ErrLocked if it is in use.
 func OpenToEdit(ctx context.Context, c *Config, dataDir string) (store backend.Store, noConditions bool, err error) {
 	if c.Shared() {
 		bucket, err := c.kind().open(c, nil)
@@ -262,7 +261,7 @@ func OpenToEdit(ctx context.Context, c *Config, dataDir string) (store backend.S
 	}
 	folder, err := local.Open(vfs.OS{}, folderIn(dataDir, storeFolder))
 	if err != nil {
-		return nil, false, err // and no *local.Store that is nil
+		return nil, false, err // avoids returning a nil *local.Store in the interface
 	}
 	return folder, false, nil
 }

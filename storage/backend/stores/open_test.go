@@ -121,7 +121,7 @@ func TestOpen(t *testing.T) {
 	})
 }
 
-// TestKinds has Config allow what there are kinds for.
+// TestKinds checks that Config allows exactly the backends in kinds.
 func TestKinds(t *testing.T) {
 	field, _ := reflect.TypeFor[Config]().FieldByName("Backend")
 	var names []string

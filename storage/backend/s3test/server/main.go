@@ -1,6 +1,6 @@
-// Command server is an S3 server for tests and for trying Clew: the posix backend
-// of versitygw. It prints its address when it is ready, and ends when its standard
-// input does, so that it never outlives who started it.
+// Command server is an S3 server for tests and for trying Clew, based on versitygw's posix backend. It
+// prints its address when it is ready. It exits when its standard input closes, so it never outlives its
+// parent.
 package main
 
 import (
@@ -26,10 +26,10 @@ func main() {
 	access := flag.String("access-key", "clew", "access key")
 	secret := flag.String("secret-key", "clew-secret", "secret key")
 	flag.Parse()
-	// It shares the processor with what is tested, and memory is what there is more of.
+	// The server shares the CPU with the code under test, so trade memory for CPU time.
 	debug.SetGCPercent(400)
 	out := os.Stdout
-	os.Stdout, _ = os.Open(os.DevNull) // what the gateway says of itself is lost
+	os.Stdout, _ = os.Open(os.DevNull) // discard versitygw's own output
 	if err := run(out, *dir, *listen, *access, *secret); err != nil {
 		log.Fatal(err)
 	}
