@@ -2,7 +2,7 @@ package vfs
 
 import "io"
 
-// Appender is a file that is written piece by piece, synced after each, and not read. Every File is one.
+// Appender is a write-only file that is synced after each write. Every File is an Appender.
 type Appender interface {
 	io.WriterAt
 	io.Closer
@@ -10,9 +10,9 @@ type Appender interface {
 	Truncate(size int64) error
 }
 
-// Uncached returns an Appender in place of a file. Where the system can, it writes past the kernel's cache:
-// that takes less CPU, and no pages from files that are read. Then a write may put zeros behind its bytes, up
-// to Padded.
+// Uncached converts a file to an Appender that bypasses the page cache where the system supports that.
+// This uses less CPU, and does not evict the pages of files that are being read. A write may then be
+// padded with zeros, up to the offset that Padded returns.
 func Uncached(f File) Appender {
 	if can, ok := f.(interface{ uncached() Appender }); ok {
 		return can.uncached()
@@ -20,7 +20,7 @@ func Uncached(f File) Appender {
 	return f
 }
 
-// Padded returns up to where a write has changed a file, given where its bytes end.
+// Padded returns the end offset of a write including its padding, given the end offset of its data.
 func Padded(f Appender, end int64) int64 {
 	if in, ok := f.(interface{ padded(int64) int64 }); ok {
 		return in.padded(end)

@@ -6,11 +6,10 @@ import (
 	"slices"
 )
 
-// Crash returns the file system as a power cut now could leave it. Of what was
-// not synced a random part is there: of a folder any of its entries, old or new;
-// of a file any of its pages, in any order, and any length between the old and
-// the new. Without rng nothing that was not synced is there. The receiver stays
-// as it is.
+// Crash returns a copy of the file system as a power cut could leave it. A random subset of the unsynced
+// changes survives: each folder entry is either old or new, each page of a file is either old or new, and
+// a file has any length between its old and new lengths. If rng is nil, no unsynced change survives. The
+// receiver is not modified.
 func (m *Memory) Crash(rng *rand.Rand) *Memory {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -20,8 +19,8 @@ func (m *Memory) Crash(rng *rand.Rand) *Memory {
 	return n
 }
 
-// crash returns what is left of a node. A node that two names lead to, the old
-// and the new of a rename, stays one.
+// crash returns what survives of a node. A node that is reachable by both names of a rename remains a
+// single node.
 func (n *node) crash(rng *rand.Rand, done map[*node]*node) *node {
 	if out := done[n]; out != nil {
 		return out

@@ -11,22 +11,23 @@ import (
 )
 
 const (
-	// directBlock is what places, lengths and memory of writes are multiples of: the largest usual sector.
+	// directBlock is the alignment of a write's offset, length and buffer. It is the largest common sector
+	// size.
 	directBlock = 4096
 	// maxDirectWrite bounds the buffer.
 	maxDirectWrite = 4 << 20
 )
 
-// directFile writes whole blocks with O_DIRECT. The bytes of a block before a write are written again, as the
-// kernel does with a page.
+// directFile writes whole blocks with O_DIRECT. If a write starts inside a block, it rewrites the block's
+// earlier bytes, as the kernel does with a page.
 type directFile struct {
 	file *osFile
-	buf  []byte // aligned; begins with the bytes of the block of end before it
-	end  int64  // of the last write; -1: buf has nothing
+	buf  []byte // aligned; starts with the bytes of the last, partial block up to end
+	end  int64  // end offset of the last write; -1 if buf holds no such bytes
 }
 
 func (f *osFile) uncached() Appender {
-	if setDirect(f.File, true) != nil { // the file system has no such thing
+	if setDirect(f.File, true) != nil { // the file system does not support O_DIRECT
 		return f
 	}
 	return &directFile{file: f, end: -1}
@@ -58,7 +59,7 @@ func (f *directFile) WriteAt(b []byte, off int64) (n int, err error) {
 	for n < len(b) {
 		some := b[n:min(len(b), n+maxDirectWrite-directBlock)]
 		err := f.write(some, off+int64(n))
-		if errors.Is(err, syscall.EINVAL) && setDirect(f.file.File, false) == nil { // its sectors are larger
+		if errors.Is(err, syscall.EINVAL) && setDirect(f.file.File, false) == nil { // the device needs a larger alignment
 			err = f.write(some, off+int64(n))
 		}
 		if err != nil {
@@ -72,9 +73,9 @@ func (f *directFile) WriteAt(b []byte, off int64) (n int, err error) {
 func (f *directFile) write(b []byte, off int64) error {
 	before, known := int(off%directBlock), f.end == off
 	start, end := off-int64(before), before+len(b)
-	blocks := f.room(int(f.padded(int64(end))))
+	blocks := f.buffer(int(f.padded(int64(end))))
 	if f.end = -1; before > 0 && !known {
-		n, err := syscall.Pread(int(f.file.Fd()), blocks[:directBlock], start) // once: ReadAt would go on at the end of the file, which is not aligned
+		n, err := syscall.Pread(int(f.file.Fd()), blocks[:directBlock], start) // a single read: ReadAt would continue at the unaligned end of the file
 		if err == nil && n < before {
 			err = io.ErrUnexpectedEOF
 		}
@@ -92,8 +93,8 @@ func (f *directFile) write(b []byte, off int64) error {
 	return nil
 }
 
-// room returns the first n bytes of buf. The first block stays as it is.
-func (f *directFile) room(n int) []byte {
+// buffer returns the first n bytes of buf, and grows buf if necessary. It preserves the first block.
+func (f *directFile) buffer(n int) []byte {
 	if n > len(f.buf) {
 		size := min(2*n, maxDirectWrite)
 		all := make([]byte, size+directBlock)

@@ -10,8 +10,8 @@ import (
 	"github.com/clewtrace/clew/storage/testseed"
 )
 
-// TestUncached appends and cuts back as the log does, over the bytes of an earlier file. What was written stays,
-// and nothing changes behind Padded.
+// TestUncached appends and truncates as the WAL does, over the bytes of an earlier file. Written data must
+// be preserved, and no byte after Padded may change.
 func TestUncached(t *testing.T) {
 	rng, name := rand.New(rand.NewPCG(testseed.New(t), 0)), filepath.Join(t.TempDir(), "log")
 	random := func(n int) []byte {

@@ -4,9 +4,9 @@ import (
 	"io"
 )
 
-// Faulty fails where Hook says so. Operations are named by the method: Create,
-// Open, Rename, Remove, RemoveAll, MkdirAll, ReadDir, Stat, SyncDir, Lock,
-// Free; and of files Write (WriteAt too), ReadAt, Sync, Truncate, Close.
+// Faulty is an FS that injects the errors that Hook returns. An operation has the name of its method:
+// Create, Open, Rename, Remove, RemoveAll, MkdirAll, ReadDir, Stat, SyncDir, Lock and Free, and for files
+// Write (also for WriteAt), ReadAt, Sync, Truncate and Close.
 type Faulty struct {
 	FS
 	// Hook is called before each operation; an error fails it. For Write, n of
@@ -25,7 +25,7 @@ type faultyFile struct {
 	name string
 }
 
-// open hooks the operations of a file that do gives.
+// open opens a file with do, and wraps it so that its operations call Hook.
 func (f *Faulty) open(op, name string, do func(string) (File, error)) (File, error) {
 	if err := f.check(op, name); err != nil {
 		return nil, err
@@ -51,7 +51,7 @@ func (f *Faulty) Rename(from, to string) error {
 	return f.FS.Rename(from, to)
 }
 
-// do runs an operation that has a name only.
+// do runs an operation whose only argument is a name.
 func (f *Faulty) do(op, name string, do func(string) error) error {
 	if err := f.check(op, name); err != nil {
 		return err
@@ -142,7 +142,7 @@ func (f *faultyFile) Truncate(size int64) error {
 
 func (f *faultyFile) Close() error {
 	if err := f.fs.check("Close", f.name); err != nil {
-		f.File.Close() // the descriptor goes either way
+		f.File.Close() // close the descriptor anyway
 		return err
 	}
 	return f.File.Close()

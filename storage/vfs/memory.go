@@ -13,9 +13,8 @@ import (
 	"time"
 )
 
-// Memory is a file system in memory that knows what is durable: the bytes of a
-// file as of its last Sync, and the entries of a folder as of its last SyncDir.
-// Crash tells what a power cut leaves.
+// Memory is an in-memory file system that tracks what is durable: a file's bytes as of its last Sync, and
+// a folder's entries as of its last SyncDir. Crash simulates a power cut.
 type Memory struct {
 	mu    sync.Mutex
 	root  *node
@@ -41,7 +40,7 @@ func NewMemory() *Memory {
 	return &Memory{root: newDir(), locks: map[string]bool{}, Space: 1 << 40}
 }
 
-// tick returns the time of a change: later than that of the one before.
+// tick returns a strictly increasing modification time.
 func (m *Memory) tick() time.Time {
 	if now := time.Now(); now.After(m.now) {
 		m.now = now
@@ -51,7 +50,7 @@ func (m *Memory) tick() time.Time {
 	return m.now
 }
 
-// split takes a name apart; the root has no parts.
+// split returns the elements of a path. The root has none.
 func split(name string) []string {
 	name = strings.TrimPrefix(path.Clean(name), "/")
 	if name == "." || name == "" {
@@ -72,7 +71,7 @@ func (m *Memory) lookup(name string) *node {
 	return n
 }
 
-// folder returns the folder that name is in, and its name there.
+// folder returns the parent folder of name, and its base name.
 func (m *Memory) folder(op, name string) (*node, string, error) {
 	dir := m.lookup(path.Dir(path.Clean(name)))
 	if !dir.isDir() {
@@ -262,7 +261,7 @@ type memHandle struct {
 	f *node
 }
 
-// touch notes that the bytes from lo to hi may not be durable.
+// touch records that the bytes from lo to hi may not be durable.
 func (h *memHandle) touch(lo, hi int) {
 	n := h.f
 	n.modified = h.m.tick()

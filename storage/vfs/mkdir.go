@@ -10,15 +10,15 @@ import (
 
 // maker is what mkdirAll needs of a file system.
 type maker interface {
-	mkdir(name string) error // one folder, in one that is there; not durable
+	mkdir(name string) error // creates one folder in an existing parent, without a sync
 	isDir(name string) (bool, error)
 	SyncDir(name string) error
 }
 
-// mkdirAll makes name and the folders above it. Each folder is durable before
-// another is made in it, so that a folder that is there proves those above it,
-// whoever made them and however that process ended. Only the deepest one that
-// was there may be of a process that died before it could sync its parent.
+// mkdirAll durably creates name and its parents. It makes each folder durable before it creates the next
+// level, so the existence of a folder proves that its parents are durable, even if the process that
+// created them crashed. Only the deepest existing folder may still be unsynced, so mkdirAll syncs its
+// parent first.
 func mkdirAll(f maker, name string) error {
 	var missing []string
 	at := path.Clean(name)
@@ -33,7 +33,7 @@ func mkdirAll(f maker, name string) error {
 		missing = append(missing, at)
 		at = path.Dir(at)
 	}
-	// Who may not read the folder above did not make the one below.
+	// If this user cannot read the parent, it did not create the folder, so the sync is not needed.
 	if err := f.SyncDir(path.Dir(at)); err != nil && !errors.Is(err, fs.ErrPermission) {
 		return fmt.Errorf("make folder %s: sync %s: %w", name, path.Dir(at), err)
 	}

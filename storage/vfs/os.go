@@ -14,8 +14,7 @@ import (
 // OS is the file system of the machine.
 type OS struct{}
 
-// osFile keeps the end that Write goes to, which O_APPEND would take from
-// WriteAt.
+// osFile tracks the append offset for Write itself, because O_APPEND would rule out WriteAt.
 type osFile struct {
 	*os.File
 	end int64
@@ -44,8 +43,8 @@ func (OS) Open(name string) (File, error) {
 	return g, nil
 }
 
-// ReadOnly is OS for those who only read: a disk that cannot be written, or files
-// of another user, will do.
+// ReadOnly is an OS that opens files read-only, so it works on a read-only disk and with another user's
+// files.
 type ReadOnly struct{ OS }
 
 // Open implements FS. The file cannot be written.

@@ -1,7 +1,6 @@
-// Package vfs is the little of a file system that Clew's log and blocks need,
-// so that tests can make it fail, run full, and lose power. Implementations: OS,
-// the real one; Faulty, which fails where it is told to; Memory, which knows
-// what a power cut would leave.
+// Package vfs is the minimal file system interface that Clew's WAL and blocks need. It lets tests simulate
+// errors, a full disk and power cuts. OS is the real file system, Faulty injects errors, and Memory
+// simulates power cuts.
 package vfs
 
 import (
@@ -19,12 +18,12 @@ type FS interface {
 	Create(name string) (File, error)
 	// Open opens an existing file for reading and writing.
 	Open(name string) (File, error)
-	// Rename moves a file or folder; a file in its place is replaced at once.
+	// Rename moves a file or folder. It atomically replaces an existing file.
 	Rename(from, to string) error
 	// Remove removes a file or an empty folder; RemoveAll a whole tree.
 	Remove(name string) error
 	RemoveAll(name string) error
-	// MkdirAll makes a folder and those above it, durably.
+	// MkdirAll durably creates a folder and its parents.
 	MkdirAll(name string) error
 	// ReadDir returns the names in a folder, sorted.
 	ReadDir(name string) ([]string, error)
@@ -35,29 +34,28 @@ type FS interface {
 	// Lock takes a lock that excludes other processes, until Close. If it is
 	// taken the error is ErrLocked.
 	Lock(name string) (io.Closer, error)
-	// Free is the space that may still be written at name, in bytes.
+	// Free returns the available space, in bytes, on the file system that contains name.
 	Free(name string) (int64, error)
 }
 
-// Info is what Stat tells.
+// Info is the result of Stat.
 type Info struct {
 	Size     int64 // of a file, in bytes
 	Modified time.Time
 	Dir      bool
 }
 
-// File is an open file. Write appends at the end; WriteAt writes over what is
-// there and makes the file longer where it ends behind it. One call of Write,
-// WriteAt or Truncate at a time. ReadAt is as io.ReaderAt.
+// File is an open file. Write appends. WriteAt overwrites, and extends the file if it writes past the end.
+// Calls of Write, WriteAt and Truncate must not run concurrently. ReadAt follows io.ReaderAt.
 type File interface {
 	io.ReaderAt
 	io.Writer
 	io.WriterAt
 	io.Closer
-	// Sync makes the written bytes durable. After an error nothing is known of
-	// what is: never call it again to find out.
+	// Sync makes the written bytes durable. After an error it is unknown which bytes are durable, and a
+	// second call that succeeds proves nothing.
 	Sync() error
-	// Truncate cuts the file to size bytes; later writes go behind them.
+	// Truncate shortens the file to size bytes. Later calls of Write append from there.
 	Truncate(size int64) error
 	// Size is the present size in bytes.
 	Size() (int64, error)

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// TestConformance holds every implementation to the contract of FS.
+// TestConformance checks every implementation against the contract of FS.
 func TestConformance(t *testing.T) {
 	for name, f := range map[string]FS{
 		"os": OS{}, "memory": NewMemory(),
@@ -131,8 +131,7 @@ func TestCrashKeepsWhatWasSynced(t *testing.T) {
 	}
 }
 
-// A folder is an entry of the one above: without SyncDir there it is lost in a
-// power cut, and with it all that was synced below.
+// A power cut loses a folder whose parent was not synced, including everything that was synced inside it.
 func TestCrashLosesUnsyncedFolders(t *testing.T) {
 	write := func(m *Memory) {
 		g, err := m.Create("a/b/x")
@@ -191,8 +190,8 @@ func (r *recorder) SyncDir(name string) error {
 	return r.Memory.SyncDir(name)
 }
 
-// A process that ends between two steps of MkdirAll leaves nothing that the
-// next one takes for durable.
+// After a crash in the middle of MkdirAll, the next process does not mistake an unsynced folder for a
+// durable one.
 func TestMkdirAllAfterOneThatEnded(t *testing.T) {
 	for stop := range 8 {
 		for seed := range uint64(20) {
@@ -212,8 +211,7 @@ func TestMkdirAllAfterOneThatEnded(t *testing.T) {
 	}
 }
 
-// The pages that were not synced may reach the disk in any order, and the
-// length apart from them.
+// Unsynced pages may reach the disk in any order, and independently of the file's length.
 func TestCrashTearsPages(t *testing.T) {
 	const size = 3 * 4096
 	kinds := map[string]bool{}
