@@ -18,31 +18,30 @@ import (
 )
 
 const (
-	// maxAge is after what time it is looked whether there is a newer table.
+	// maxAge is how long a cached table is used before the store is checked for a newer one.
 	maxAge = 30 * time.Second
-	// maxKept is how many bytes of pages, and of what tables have beside, are kept of all
-	// tenants together.
-	maxKept = 64 << 20
+	// maxCachedBytes limits the memory for cached pages and table metadata, across all tenants.
+	maxCachedBytes = 64 << 20
 )
 
-// Tables are those of all tenants of a store. It is safe for concurrent use.
+// Tables caches the trace indexes of all tenants in a store. It is safe for concurrent use.
 type Tables struct {
-	store backend.Store
-	log   *slog.Logger
-	kept  atomic.Int64
+	store       backend.Store
+	log         *slog.Logger
+	cachedBytes atomic.Int64
 
 	mu sync.Mutex
 	of map[tenant.ID]*entry
 }
 
 type entry struct {
-	lock  chan struct{} // has room for who may read and write what follows
-	asked time.Time
-	tag   backend.Tag
-	table *Table // nil: none
+	lock      chan struct{} // guards the fields below; a send acquires it
+	checkedAt time.Time
+	tag       backend.Tag
+	table     *Table // nil if the tenant has no usable index
 }
 
-// New returns the tables in a store. log may be nil.
+// New returns a cache of the trace indexes in a store. log may be nil.
 func New(store backend.Store, log *slog.Logger) *Tables {
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
@@ -50,8 +49,8 @@ func New(store backend.Store, log *slog.Logger) *Tables {
 	return &Tables{store: store, log: log, of: map[tenant.ID]*entry{}}
 }
 
-// Of returns the newest table of a tenant, some seconds old; nil if there is none that can
-// be read.
+// Of returns the tenant's trace index, which may be up to maxAge out of date. It returns nil if there is
+// no readable index.
 func (t *Tables) Of(ctx context.Context, id tenant.ID) *Table {
 	t.mu.Lock()
 	e := t.of[id]
@@ -66,7 +65,7 @@ func (t *Tables) Of(ctx context.Context, id tenant.ID) *Table {
 	case <-ctx.Done():
 		return nil
 	}
-	if !e.asked.IsZero() && time.Since(e.asked) < maxAge {
+	if !e.checkedAt.IsZero() && time.Since(e.checkedAt) < maxAge {
 		return e.table
 	}
 	b, tag, err := t.store.Read(ctx, Prefix(id)+rootObject, e.tag)
@@ -74,14 +73,14 @@ func (t *Tables) Of(ctx context.Context, id tenant.ID) *Table {
 	case ctx.Err() != nil:
 		return nil
 	case errors.Is(err, backend.ErrNotModified):
-		e.asked = time.Now()
+		e.checkedAt = time.Now()
 		return e.table
 	case errors.Is(err, backend.ErrUnavailable): // an old table still saves reads
 		return e.table
 	case err == nil:
 		block.Count(ctx, len(b))
 	}
-	e.asked, e.tag = time.Now(), tag
+	e.checkedAt, e.tag = time.Now(), tag
 	e.drop(t)
 	if errors.Is(err, backend.ErrNotFound) {
 		return nil
@@ -92,7 +91,7 @@ func (t *Tables) Of(ctx context.Context, id tenant.ID) *Table {
 	}
 	if err != nil {
 		e.tag = ""
-		t.log.Warn("it cannot be read which blocks have which traces: queries ask all blocks, which takes longer", "tenant", id, "object", Prefix(id)+rootObject, "err", err)
+		t.log.Warn("cannot read the trace index: queries check all blocks instead, which is slower", "tenant", id, "object", Prefix(id)+rootObject, "err", err)
 		return nil
 	}
 	e.table = newTable(t, Prefix(id)+r.data.String(), r)
@@ -101,25 +100,26 @@ func (t *Tables) Of(ctx context.Context, id tenant.ID) *Table {
 
 func (e *entry) drop(t *Tables) {
 	if e.table != nil {
-		t.kept.Add(-e.table.kept.Swap(retired))
+		t.cachedBytes.Add(-e.table.cachedBytes.Swap(retired))
 		e.table = nil
 	}
 }
 
-// retired is what Table.kept becomes when the table is no longer the newest: then it keeps
-// nothing more.
+// retired is the value of Table.cachedBytes once a newer table has replaced the table. It stops the table
+// from caching more pages.
 const retired = -1 << 62
 
-// Table says which blocks have which traces. It is safe for concurrent use.
+// Table is a tenant's trace index: it records which blocks contain which traces. It is safe for concurrent
+// use.
 type Table struct {
 	*root
-	all     *Tables
-	object  string
-	numbers map[ulid.ULID]int
-	filter  []uint64 // bits of the hashes in shared: most traces are passed over by them
-	shift   int
-	read    []atomic.Pointer[[]byte] // by page
-	kept    atomic.Int64
+	all         *Tables
+	object      string
+	numbers     map[ulid.ULID]int
+	filter      []uint64 // bitmap of the hashes in shared, which rules out most traces without a search
+	shift       int
+	read        []atomic.Pointer[[]byte] // by page
+	cachedBytes atomic.Int64
 
 	overlaps func() []Overlap
 }
@@ -127,7 +127,7 @@ type Table struct {
 func newTable(all *Tables, object string, r *root) *Table {
 	t := &Table{root: r, all: all, object: object, numbers: make(map[ulid.ULID]int, len(r.blocks)), read: make([]atomic.Pointer[[]byte], len(r.pages))}
 	for n, id := range r.blocks {
-		if id != (ulid.ULID{}) { // else it could not be read
+		if id != (ulid.ULID{}) { // the zero ID stands for a block that could not be read
 			t.numbers[id] = 2 * n
 		}
 	}
@@ -145,20 +145,21 @@ func newTable(all *Tables, object string, r *root) *Table {
 	return t
 }
 
-// reserve notes that so many bytes more are kept. It is false if there is no room.
+// reserve accounts for n more cached bytes. It returns false if they exceed the memory budget or the table
+// is retired.
 func (t *Table) reserve(n int64) bool {
-	if t.all.kept.Add(n) > int64(memory.Fit(maxKept)) || t.kept.Add(n) < 0 {
-		t.all.kept.Add(-n)
+	if t.all.cachedBytes.Add(n) > int64(memory.Fit(maxCachedBytes)) || t.cachedBytes.Add(n) < 0 {
+		t.all.cachedBytes.Add(-n)
 		return false
 	}
 	return true
 }
 
-// Parts is how many numbers of parts there are.
+// Parts returns the number of part numbers: two for each block.
 func (t *Table) Parts() int { return 2 * len(t.blocks) }
 
-// Part returns the number of a part of a block; ok is false if the table was made without
-// that block.
+// Part returns the number of a block's normal or out-of-window part. ok is false if the index does not
+// include the block.
 func (t *Table) Part(id ulid.ULID, outOfWindow bool) (part int, ok bool) {
 	part, ok = t.numbers[id]
 	if outOfWindow {
@@ -167,7 +168,7 @@ func (t *Table) Part(id ulid.ULID, outOfWindow bool) (part int, ok bool) {
 	return part, ok
 }
 
-// Several reports whether several parts have a trace, without reading.
+// Several reports whether a trace is in more than one part. It reads nothing from the store.
 func (t *Table) Several(hash uint64) bool {
 	if at := hash >> t.shift; t.filter[at>>6]>>(at&63)&1 == 0 {
 		return false
@@ -176,7 +177,8 @@ func (t *Table) Several(hash uint64) bool {
 	return at < len(t.shared) && t.shared[at].trace() == hash>>partBits
 }
 
-// Shared calls yield for the parts that have a trace if they are several, without reading.
+// Shared calls yield for each part that contains a trace, if there is more than one. It reads nothing from
+// the store.
 func (t *Table) Shared(hash uint64, yield func(part int)) {
 	at, _ := slices.BinarySearch(t.shared, keyOf(hash, 0))
 	for ; at < len(t.shared) && t.shared[at].trace() == hash>>partBits; at++ {
