@@ -7,15 +7,15 @@ import (
 	"github.com/clewtrace/clew/storage/memory"
 )
 
-// maxCacheBytes bounds the traces that are kept of one process, in bytes: of some ten million
+// maxCacheBytes limits the cached trace rows of one remote process. It is enough for about ten million
 // spans.
 const maxCacheBytes = 32 << 20
 
-// columnCache keeps the traces of batches that were read before, by their marks. Every query wants
-// them, and those of live spans stay as they are while others arrive.
+// columnCache caches the trace rows of batches, keyed by their Mark. Every query needs them, and those of
+// existing live batches do not change when new spans arrive.
 //
-// There are two halves. What is used moves to the new one; when that is full, what is
-// left in the old one is forgotten.
+// The cache has two generations. A hit moves an entry to the new generation. When that is full, it
+// replaces the old generation, whose remaining entries are evicted.
 type columnCache struct {
 	mu       sync.Mutex
 	new, old map[uint64]*storage.TraceRows
@@ -46,7 +46,7 @@ func (k *columnCache) put(t *storage.TraceRows) {
 	}
 }
 
-// add puts traces into the new half. The caller holds the lock.
+// add puts t into the new generation. The caller holds the lock.
 func (k *columnCache) add(t *storage.TraceRows) {
 	size := tracesBytes(t)
 	if k.new == nil || k.bytes+size > int64(memory.Fit(maxCacheBytes/2)) {
