@@ -93,7 +93,7 @@ func (c *Comparison) add(ctx context.Context, s Shared) (err error) {
 		c.candidates = append(c.candidates, candidate{Shared: s, span: p})
 	}
 	if len(c.candidates) == before {
-		c.Index.noteCopies(c.pairOf(&a, &b), nil)
+		c.Index.cacheDuplicates(c.pairOf(&a, &b), nil)
 	}
 	return nil
 }
@@ -148,7 +148,7 @@ func (c *Comparison) confirm(ctx context.Context) error {
 		if slices.Sort(spans); len(spans) == int(f.to-f.from) {
 			spans = allSpans
 		}
-		c.Index.noteCopies(c.pairOf(&first, &f), spans)
+		c.Index.cacheDuplicates(c.pairOf(&first, &f), spans)
 		c.record(s, f.trace, spans)
 	}
 	return nil

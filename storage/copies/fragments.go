@@ -2,21 +2,23 @@ package copies
 
 import "encoding/binary"
 
-// Of live columns most batches that a query sees are there the next time. One has grown, and with
-// it a few of its traces: the others need not be compared again.
+// Most live batches are unchanged from one query to the next. In a batch that has grown, only a few traces
+// have new spans. Comparisons are therefore cached per fragment, so that the other traces need not be
+// compared again.
 
-// fragmentKey names what a source has of a trace: two with the same key have the same spans.
+// fragmentKey identifies the spans of one trace in one source. Fragments with equal keys have the same
+// spans.
 type fragmentKey struct {
-	source         uint64 // 0: the spans have no name
+	source         uint64 // 0 if the source has no stable identity
 	ordinal, spans uint32
 	live           bool
 }
 
 type fragmentPair struct{ earlier, later fragmentKey }
 
-// worthNoting reports whether a fragment may have to be compared again, while the trace does not
-// change. What blocks share is remembered as a whole.
-func (p *fragmentPair) worthNoting() bool {
+// cacheable reports whether the comparison is worth caching per fragment. That requires a live fragment:
+// duplicates between two blocks are cached for the blocks as a whole.
+func (p *fragmentPair) cacheable() bool {
 	return p.earlier.source != 0 && p.later.source != 0 && (p.earlier.live || p.later.live)
 }
 
@@ -30,21 +32,21 @@ func (s *Spans) keyOf(f *fragment) fragmentKey {
 	return k
 }
 
-// allSpans stands for the places of all spans of a trace, in place of a list of them.
+// allSpans is a sentinel that stands for the positions of all spans of a fragment.
 var allSpans = []uint32{1<<32 - 1}
 
 func isAll(spans []uint32) bool { return len(spans) == 1 && spans[0] == allSpans[0] }
 
-// copiesIn returns the places of copies in the later fragment.
-func (x *Index) copiesIn(p fragmentPair) (spans []uint32, ok bool) {
-	if x == nil || !p.worthNoting() {
+// cachedDuplicates returns the cached positions of the duplicates in the later fragment.
+func (x *Index) cachedDuplicates(p fragmentPair) (spans []uint32, ok bool) {
+	if x == nil || !p.cacheable() {
 		return nil, false
 	}
 	return cachedFragments.Get(x.cache, cacheKey(p))
 }
 
-func (x *Index) noteCopies(p fragmentPair, spans []uint32) {
-	if x == nil || !p.worthNoting() {
+func (x *Index) cacheDuplicates(p fragmentPair, spans []uint32) {
+	if x == nil || !p.cacheable() {
 		return
 	}
 	cachedFragments.Put(x.cache, cacheKey(p), spans)

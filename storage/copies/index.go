@@ -9,14 +9,14 @@ import (
 	"github.com/clewtrace/clew/storage/cache"
 )
 
-// Key names spans that never change: a part of a block, or a batch of what is live.
+// Key identifies an immutable set of spans: a part of a block, or a batch of live spans.
 type Key struct {
 	Block       ulid.ULID
 	OutOfWindow bool
-	Mark        uint64 // storage.TraceRows.Mark; 0: it is of a block
+	Mark        uint64 // storage.TraceRows.Mark; 0 for a block
 }
 
-// Compare orders keys: of two sources, the later one has the copies.
+// Compare orders keys. If two sources contain the same span, the one in the later source is the duplicate.
 func (k Key) Compare(o Key) int {
 	return cmp.Or(cmp.Compare(min(k.Mark, 1), min(o.Mark, 1)), k.Block.Compare(o.Block), cmp.Compare(k.Mark, o.Mark), cmp.Compare(number(k.OutOfWindow), number(o.OutOfWindow)))
 }
@@ -45,7 +45,7 @@ func cacheKey[T comparable](inputs T) cache.Key { return cache.Key{Inputs: cache
 // NewIndex returns an Index that stores its entries in c.
 func NewIndex(c *cache.Cache) *Index { return &Index{c} }
 
-// Get returns the spans of later that earlier has too. ok is false if that is not cached.
+// Get returns the spans of later that are also in earlier. ok is false on a cache miss.
 func (x *Index) Get(earlier, later Key) (c *Copies, ok bool) {
 	return cachedPairs.Get(x.cache, cacheKey(pair{earlier, later}))
 }

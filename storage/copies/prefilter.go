@@ -26,7 +26,7 @@ func (c *Comparison) prefilter(ctx context.Context, list []Shared) (out []Shared
 			continue
 		}
 		both := c.pairOf(&a, &b)
-		if spans, ok := c.Index.copiesIn(both); ok {
+		if spans, ok := c.Index.cachedDuplicates(both); ok {
 			c.record(s, a.trace, spans)
 			continue
 		}
@@ -39,7 +39,7 @@ func (c *Comparison) prefilter(ctx context.Context, list []Shared) (out []Shared
 		if haveCommon(c.startsA, c.startsB) {
 			out = append(out, s)
 		} else {
-			c.Index.noteCopies(both, nil)
+			c.Index.cacheDuplicates(both, nil)
 		}
 	}
 	return out, nil

@@ -168,9 +168,9 @@ func TestTablesAskSeldom(t *testing.T) {
 		}
 	}
 	later := func() {
-		k, _ := keptTables.Get(tables.kept, cache.Key{Tenant: "t"})
-		k.asked = k.asked.Add(-askAgain)
-		keptTables.Put(tables.kept, cache.Key{Tenant: "t"}, k)
+		k, _ := cachedTables.Get(tables.cache, cache.Key{Tenant: "t"})
+		k.checkedAt = k.checkedAt.Add(-refreshInterval)
+		cachedTables.Put(tables.cache, cache.Key{Tenant: "t"}, k)
 	}
 	ask("few blocks", u.List[1:], false, 0)
 	if err := store.Put(t.Context(), TableKey("t"), []byte("damaged")); err != nil {

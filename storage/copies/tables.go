@@ -20,36 +20,37 @@ import (
 const (
 	// maxTablesBytes bounds the tables of all tenants in memory.
 	maxTablesBytes = 4 * maxTableBytes
-	// askAgain is how often the store is asked while a table is outdated.
-	askAgain = 30 * time.Second
+	// refreshInterval is how often the store is checked for a newer table while the cached table is
+	// outdated.
+	refreshInterval = 30 * time.Second
 )
 
-// Tables reads those of a store for queries. It is safe for concurrent use.
+// Tables reads and caches the duplicate indexes of a store for queries. It is safe for concurrent use.
 type Tables struct {
 	store   backend.Store
 	log     *slog.Logger
 	flights singleflight.Group
-	kept    *cache.Cache // by tenant
+	cache   *cache.Cache // by tenant
 }
 
-type keptTable struct {
-	table *Table // nil: there is none that can be used
-	tag   backend.Tag
-	asked time.Time
+type cachedTable struct {
+	table     *Table // nil if the tenant has no usable index
+	tag       backend.Tag
+	checkedAt time.Time
 }
 
-var keptTables = cache.Kind[keptTable]{Name: "duplicate_index", Size: func(k keptTable) int64 { return int64(k.table.bytes()) }}
+var cachedTables = cache.Kind[cachedTable]{Name: "duplicate_index", Size: func(k cachedTable) int64 { return int64(k.table.bytes()) }}
 
-// NewTables returns the tables in a store.
+// NewTables returns a cache of the duplicate indexes in a store.
 func NewTables(store backend.Store, log *slog.Logger) *Tables {
-	return &Tables{store: store, log: log, kept: cache.New(int64(memory.Fit(maxTablesBytes)), nil)}
+	return &Tables{store: store, log: log, cache: cache.New(int64(memory.Fit(maxTablesBytes)), nil)}
 }
 
-// Of returns the table of a tenant, or nil. What any table says holds for ever, so the store is asked only if
-// the one at hand is outdated by the list.
+// Of returns the tenant's duplicate index, or nil. The entries of an index never become wrong, so Of
+// checks the store only if the cached index is outdated for the given blocks.
 func (t *Tables) Of(ctx context.Context, id tenant.ID, list []*manifest.Entry) *Table {
-	k, _ := keptTables.Get(t.kept, cache.Key{Tenant: id})
-	if time.Since(k.asked) < askAgain || !Outdated(list, k.table.Has) {
+	k, _ := cachedTables.Get(t.cache, cache.Key{Tenant: id})
+	if time.Since(k.checkedAt) < refreshInterval || !Outdated(list, k.table.Has) {
 		return k.table
 	}
 	select {
@@ -60,21 +61,22 @@ func (t *Tables) Of(ctx context.Context, id tenant.ID, list []*manifest.Entry) *
 	}
 }
 
-func (t *Tables) refresh(ctx context.Context, id tenant.ID, k keptTable) *Table {
+func (t *Tables) refresh(ctx context.Context, id tenant.ID, k cachedTable) *Table {
 	err := t.read(ctx, id, &k)
 	if errors.Is(ctx.Err(), context.Canceled) {
-		return k.table // the next query asks again
+		return k.table // the next query retries
 	}
 	if err != nil {
 		t.log.Warn("cannot read the duplicate index: queries compare the blocks instead, which is slower", "tenant", id, "object", TableKey(id), "err", err)
 	}
-	k.asked = time.Now()
-	keptTables.Put(t.kept, cache.Key{Tenant: id}, k)
+	k.checkedAt = time.Now()
+	cachedTables.Put(t.cache, cache.Key{Tenant: id}, k)
 	return k.table
 }
 
-// read replaces the table of k if the store has a newer one. One that cannot be used is not read again.
-func (t *Tables) read(ctx context.Context, id tenant.ID, k *keptTable) error {
+// read replaces the table of k if the store has a newer one. It keeps the tag of an unusable table, so
+// that the table is not downloaded again.
+func (t *Tables) read(ctx context.Context, id tenant.ID, k *cachedTable) error {
 	b, tag, err := t.store.Read(ctx, TableKey(id), k.tag)
 	if errors.Is(err, backend.ErrNotModified) || errors.Is(err, backend.ErrNotFound) {
 		return nil
@@ -87,7 +89,7 @@ func (t *Tables) read(ctx context.Context, id tenant.ID, k *keptTable) error {
 	if err != nil {
 		return err
 	}
-	if n := int64(table.bytes()); n > t.kept.MaxValueBytes() {
+	if n := int64(table.bytes()); n > t.cache.MaxValueBytes() {
 		return fmt.Errorf("it takes %d bytes, too many for the memory of this process (memory_limit_bytes)", n)
 	}
 	k.table = table
