@@ -11,12 +11,12 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Handlers returns those of the API by their paths below /prometheus. They find the tenant and the
-// reader in the context of a request.
+// Handlers returns the API's handlers by their paths under /prometheus. They take the tenant and the user
+// from the request's context.
 //
-// Rules are evaluated over all namespaces, and their texts, labels, values and states can all tell of
-// hidden attributes: readers of some namespaces get none of that. They do get objectives and their
-// alerts, which follow from what every reader sees of a span: service, name, kind, status and times.
+// Rules are evaluated over all namespaces, so their texts, labels, values and states can reveal redacted
+// attributes. Namespace-restricted users therefore see no rules. They do see objectives and their alerts,
+// which depend only on fields that are never redacted: service, name, kind, status and times.
 func (r *Ruler) Handlers() map[string]http.HandlerFunc {
 	return map[string]http.HandlerFunc{
 		"/api/v1/rules":      r.handler((*view).listRules),
@@ -25,7 +25,7 @@ func (r *Ruler) Handlers() map[string]http.HandlerFunc {
 	}
 }
 
-// view is the rules of a tenant and their state, as a reader may see them.
+// view is a tenant's rules and their state, as one user may see them.
 type view struct {
 	cfg     *Config
 	id      tenant.ID
@@ -35,7 +35,7 @@ type view struct {
 	metrics *limits.Metrics
 }
 
-// reason returns what the reader is told of an error. Its text may name blocks, and count them.
+// reason returns the error text that the user may see. The full text can name and count blocks.
 func (v *view) reason(text string) string {
 	if v.limited && text != "" {
 		return "something could not be read"
@@ -43,7 +43,7 @@ func (v *view) reason(text string) string {
 	return text
 }
 
-// response is one of Prometheus's API.
+// response is the envelope of Prometheus's API.
 type response struct {
 	Status    string   `json:"status"`
 	Data      any      `json:"data,omitempty"`
@@ -52,7 +52,7 @@ type response struct {
 	Infos     []string `json:"infos,omitempty"`
 }
 
-// handler answers with what list returns, whose errors are those of parameters.
+// handler responds with the result of list. It treats an error from list as an invalid parameter.
 func (r *Ruler) handler(list func(*view, *http.Request) (any, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, req *http.Request) {
 		code, res := r.answer(req, list)
@@ -66,7 +66,7 @@ func (r *Ruler) answer(req *http.Request, list func(*view, *http.Request) (any, 
 	ctx := req.Context()
 	id, err := tenant.FromContext(ctx)
 	if err == nil && id.Many() {
-		err = errors.New("rules and objectives are those of one tenant: name one")
+		err = errors.New("rules and objectives belong to one tenant: specify a single tenant")
 	}
 	if err = errors.Join(err, req.ParseForm()); err != nil {
 		return http.StatusBadRequest, response{Status: "error", ErrorType: "bad_data", Error: err.Error()}

@@ -23,14 +23,14 @@ type objectiveJSON struct {
 	Window            string        `json:"window"`
 	Labels            labels.Labels `json:"labels"`
 	Alerts            []alertJSON   `json:"alerts"`
-	// What follows is missing until the objective has been evaluated.
+	// The following fields are omitted until the objective has been evaluated.
 	Until      time.Time    `json:"until,omitzero"`
 	BudgetLeft *float64     `json:"budgetLeft,omitempty"`
 	Total      *windowJSON  `json:"total,omitempty"`
 	Windows    []windowJSON `json:"windows,omitempty"`
 }
 
-// windowJSON is the calls from a time up to objectiveJSON.Until.
+// windowJSON describes the calls in a window that ends at objectiveJSON.Until.
 type windowJSON struct {
 	Window       string    `json:"window"`
 	From         time.Time `json:"from"`
@@ -76,7 +76,7 @@ func (v *view) objective(o *rulefile.Objective) objectiveJSON {
 func (v *view) window(o *rulefile.Objective, l *objective.Ledger, length time.Duration) windowJSON {
 	c := l.Count(l.To, length)
 	w := windowJSON{Window: model.Duration(length).String(), From: c.From.UTC(), Calls: c.Calls, Failed: c.Errors, Slow: c.Slow, Undecided: c.Undecided,
-		BurnRate: o.BurnRate(c), Incomplete: v.reason(lacksOfCount(l, length))}
+		BurnRate: o.BurnRate(c), Incomplete: v.reason(countGap(l, length))}
 	w.FailedTraces, w.SlowTraces = badCalls(o, l, c, v.cfg.uiOf(v.id))
 	return w
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/clewtrace/clew/engine/promeval"
 )
 
-// What follows has the fields of Prometheus's answers.
+// The following types have the fields of Prometheus's API responses.
 
 type groupJSON struct {
 	Name           string      `json:"name"`
@@ -37,7 +37,7 @@ type ruleJSON struct {
 	Warnings       []string      `json:"warnings,omitempty"` // Clew's addition: what promeval.Check finds
 	EvaluationTime float64       `json:"evaluationTime"`
 	LastEvaluation time.Time     `json:"lastEvaluation"`
-	*alertingJSON                // nil if it records
+	*alertingJSON                // nil for a recording rule
 	failing        []alert
 }
 
@@ -69,7 +69,7 @@ func alertsJSON(alerts []alert) []alertJSON {
 	return out
 }
 
-// add adds a rule to a group, with what the state under a key says of it.
+// add adds a rule to a group, and fills in its state, which is stored under key.
 func (v *view) add(g *groupJSON, key string, rule *ruleJSON) {
 	rs := v.state.rule(key)
 	rule.Type, rule.Health, rule.LastError, rule.LastEvaluation = "recording", "ok", v.reason(rs.Error), rs.Evaluated.UTC()
@@ -78,7 +78,7 @@ func (v *view) add(g *groupJSON, key string, rule *ruleJSON) {
 	} else if rs.Error != "" {
 		rule.Health = "err"
 	}
-	if !v.limited { // how long it took follows from how large hidden attributes are
+	if !v.limited { // the duration would reveal the size of redacted attributes
 		rule.EvaluationTime, rule.failing = rs.Took.Seconds(), rs.Failing
 	}
 	if rule.alertingJSON != nil {
@@ -95,7 +95,7 @@ func (v *view) add(g *groupJSON, key string, rule *ruleJSON) {
 	}
 }
 
-// groups returns those of the files, and one for the alerts of each objective.
+// groups returns the groups of the rule files, plus one group for the alerts of each objective.
 func (v *view) groups() []*groupJSON {
 	out, checked := []*groupJSON{}, v.rules.check(v.metrics)
 	for _, group := range v.rules.Groups {
@@ -157,13 +157,13 @@ func (v *view) listRules(req *http.Request) (any, error) {
 	return page, err
 }
 
-// among reports whether a value is one of those asked for, if any are.
+// among reports whether asked is empty or contains value.
 func among(asked []string, value string) bool {
 	return len(asked) == 0 || slices.Contains(asked, value)
 }
 
-// ruleFilter returns a function that reports whether parameters ask for a rule, and takes away the alerts
-// that they exclude.
+// ruleFilter returns a function that reports whether a rule matches the request's parameters. The function
+// also removes the alerts that the parameters exclude.
 func ruleFilter(p url.Values) (func(*ruleJSON) bool, error) {
 	kind, ok := map[string]string{"": "", "alert": "alerting", "record": "recording"}[strings.ToLower(p.Get("type"))]
 	if !ok {

@@ -16,8 +16,9 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// checkedRules is what promeval.Check says of a tenant's rules. It depends on the tenant's limits too, which
-// decide what labels and metric names there are. It is immutable once check has returned it.
+// checkedRules holds the results of promeval.Check for a tenant's rules. They also depend on the tenant's
+// limits, which determine the available labels and metric names. It is immutable once check has returned
+// it.
 type checkedRules struct {
 	set      *rulefile.Set
 	metrics  limits.Metrics

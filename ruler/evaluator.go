@@ -33,8 +33,8 @@ func (r *Ruler) newEvaluator(q Querier) *evaluator {
 	return e
 }
 
-// gaps collects what is missing from the answers that an evaluation rests on, however deep in rules
-// that use rules. The context carries it.
+// gaps collects the data that is missing from the query results of an evaluation, including those of the
+// rules that it uses. It is carried in the context.
 type gaps struct {
 	mu    sync.Mutex
 	first string
@@ -47,8 +47,8 @@ func withGaps(ctx context.Context) (context.Context, *gaps) {
 	return context.WithValue(ctx, gapsKey{}, g), g
 }
 
-// noteGap notes what is missing, if that is anything.
-func noteGap(ctx context.Context, lacks string) {
+// recordGap records a description of missing data. It ignores an empty description.
+func recordGap(ctx context.Context, lacks string) {
 	if g, ok := ctx.Value(gapsKey{}).(*gaps); ok {
 		g.mu.Lock()
 		defer g.mu.Unlock()
@@ -64,8 +64,8 @@ func (g *gaps) String() string {
 	return g.first
 }
 
-// lacksOf says what is missing from an answer; it is empty if nothing is.
-func lacksOf(c *storage.Completeness) string {
+// describeGap describes the data that is missing from a result, or returns "" if the result is complete.
+func describeGap(c *storage.Completeness) string {
 	switch {
 	case len(c.Failed) > 1:
 		return fmt.Sprintf("%s (%s) and %d more could not be read", c.Failed[0].Name, c.Failed[0].Reason, len(c.Failed)-1)
@@ -77,7 +77,7 @@ func lacksOf(c *storage.Completeness) string {
 	return ""
 }
 
-// spansOf is a Querier for one tenant, and an objective.Source.
+// spansOf binds a Querier to one tenant, and implements objective.Source.
 type spansOf struct {
 	querier Querier
 	id      tenant.ID
@@ -89,7 +89,7 @@ func (s spansOf) Minutes(ctx context.Context, req *minutes.Request) ([]minutes.S
 	if err != nil {
 		return nil, "", reasonOf(ctx, err)
 	}
-	return a.Series, lacksOf(&a.Completeness), nil
+	return a.Series, describeGap(&a.Completeness), nil
 }
 
 // TraceQL implements objective.Source.
@@ -103,10 +103,10 @@ func (s spansOf) TraceQL(ctx context.Context, req *traceql.MetricsRequest) ([]tr
 	case a.Next != nil:
 		return a.Series, fmt.Sprintf("there are more than %d series", len(a.Series)), nil
 	}
-	return a.Series, lacksOf(&a.Completeness.Completeness), nil
+	return a.Series, describeGap(&a.Completeness.Completeness), nil
 }
 
-// reasonOf returns why ctx has ended, if it has: errors say no more than that it did.
+// reasonOf returns the cause of ctx if it has ended, because err then says only that it ended.
 func reasonOf(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -114,13 +114,13 @@ func reasonOf(ctx context.Context, err error) error {
 	return err
 }
 
-// instant returns what PromQL gives at a time.
+// instant runs a PromQL instant query.
 func (e *evaluator) instant(ctx context.Context, id tenant.ID, text string, at time.Time) (promql.Vector, error) {
 	res, err := e.engine.Instant(ctx, id, text, at)
 	if err != nil {
 		return nil, reasonOf(ctx, err)
 	}
-	noteGap(ctx, lacksOf(&res.Completeness))
+	recordGap(ctx, describeGap(&res.Completeness))
 	for _, w := range res.Warnings {
 		if !strings.HasPrefix(w, incompleteWarning) && e.ruler.logLimit.Allow(string(id)+w) {
 			e.ruler.o.Logger.Warn("the query of a rule has a warning", "tenant", id, "query", text, "warning", w)
@@ -135,7 +135,7 @@ func (e *evaluator) instant(ctx context.Context, id tenant.ID, text string, at t
 	return nil, fmt.Errorf("%.80q gives a %s: want an instant vector or a number", text, res.Value.Type())
 }
 
-// at returns what the query of a rule gives at a time.
+// at evaluates a rule's query at the given time.
 func (e *evaluator) at(ctx context.Context, id tenant.ID, rule *rulefile.Rule, at time.Time) (promql.Vector, error) {
 	if rule.PromQL != nil {
 		return e.instant(ctx, id, rule.Expr, at)
@@ -148,11 +148,11 @@ func (e *evaluator) at(ctx context.Context, id tenant.ID, rule *rulefile.Rule, a
 	return v, err
 }
 
-// traceQL returns the series of an answer that have points, as Prometheus would have them.
+// traceQL runs a TraceQL metrics query, and returns its non-empty series in Prometheus's form.
 func (e *evaluator) traceQL(ctx context.Context, id tenant.ID, req *traceql.MetricsRequest) (m promql.Matrix, err error) {
 	req.MaxSeries = e.ruler.cfg.MaxSeries
 	series, lacks, err := spansOf{e.querier, id}.TraceQL(ctx, req)
-	noteGap(ctx, lacks)
+	recordGap(ctx, lacks)
 	for _, s := range series {
 		if len(s.Points) == 0 {
 			continue
@@ -173,7 +173,8 @@ func (e *evaluator) traceQL(ctx context.Context, id tenant.ID, req *traceql.Metr
 	return m, err
 }
 
-// labelName returns one for a field of TraceQL that every Alertmanager takes: span_http_route.
+// labelName converts a TraceQL field to a label name that every Alertmanager accepts, such as
+// span_http_route.
 func labelName(field string) string {
 	name := strings.Trim(strings.Map(func(r rune) rune {
 		if r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' {

@@ -15,23 +15,24 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// settle is how long files have to stay the same before a change counts. An editor empties a file
+// settle is how long the files must stay unchanged before they are reloaded. An editor truncates a file
 // before it writes it, and that must not resolve alerts.
 const settle = 250 * time.Millisecond
 
-// tenantRules is what the files of a tenant said at one time.
+// tenantRules is one loaded version of a tenant's rule files.
 type tenantRules struct {
 	*rulefile.Set
 	files    []rulefile.File
-	replaced chan struct{} // closed when they say something else
-	// goneAt is since when the tenant has no files. Its work goes on for a while, to resolve its alerts.
+	replaced chan struct{} // closed when another version replaces it
+	// goneAt is when the tenant's files were removed. Its worker keeps running for a while, to resolve its
+	// alerts.
 	goneAt  time.Time
 	checked atomic.Pointer[checkedRules] // see check
 }
 
 var noRules = &tenantRules{Set: &rulefile.Set{}}
 
-// rulesOf returns those of a tenant that are in force, never nil.
+// rulesOf returns the tenant's current rules. It never returns nil.
 func (r *Ruler) rulesOf(id tenant.ID) *tenantRules {
 	if t := (*r.rules.Load())[id]; t != nil {
 		return t
@@ -39,8 +40,8 @@ func (r *Ruler) rulesOf(id tenant.ID) *tenantRules {
 	return noRules
 }
 
-// CheckFiles reads the files that the configuration names, and changes nothing. It returns a line about
-// each tenant's rules, and warnings. Of the options it uses only the settings and Limits.
+// CheckFiles validates the configured rule files without loading them. It returns a summary line for each
+// tenant, and warnings. It uses only the settings and Limits from o.
 func (c *Config) CheckFiles(o Options) (report []string, err error) {
 	if _, err := alertmanager.New(c.Alertmanager); err != nil {
 		return nil, fmt.Errorf("ruler.alertmanager.%w", err)
@@ -84,7 +85,7 @@ func (c *Config) read(multitenancy bool) (map[tenant.ID]rulefile.Tenant, error) 
 			continue
 		}
 		if _, both := read[tenant.ID(id)]; both {
-			named = rulefile.Tenant{Err: fmt.Errorf("ruler.path: the folders %s and %s are of the same tenant: keep one", name, id)}
+			named = rulefile.Tenant{Err: fmt.Errorf("ruler.path: the folders %s and %s belong to the same tenant: keep one", name, id)}
 		}
 		read[tenant.ID(id)] = named
 		delete(read, tenant.ID(name))
@@ -92,7 +93,7 @@ func (c *Config) read(multitenancy bool) (map[tenant.ID]rulefile.Tenant, error) 
 	return read, nil
 }
 
-// parse returns the rules that follow old ones. A tenant whose files cannot be used keeps its own.
+// parse returns the rules that replace old. A tenant with invalid files keeps its previous rules.
 func (c *Config) parse(read map[tenant.ID]rulefile.Tenant, old map[tenant.ID]*tenantRules) (map[tenant.ID]*tenantRules, error) {
 	out := map[tenant.ID]*tenantRules{}
 	for id, t := range old {
@@ -120,7 +121,7 @@ func (c *Config) parse(read map[tenant.ID]rulefile.Tenant, old map[tenant.ID]*te
 	return out, errors.Join(errs...)
 }
 
-// use puts rules in force.
+// use makes rules the current rules.
 func (r *Ruler) use(rules map[tenant.ID]*tenantRules) {
 	old := *r.rules.Swap(&rules)
 	for id, t := range old {
@@ -142,7 +143,7 @@ func (r *Ruler) use(rules map[tenant.ID]*tenantRules) {
 	}
 }
 
-// follow reads the files again and again, until ctx ends.
+// follow polls the rule files for changes until ctx ends.
 func (r *Ruler) follow(ctx context.Context) {
 	for last := ""; sleep(ctx, r.cfg.Reload); {
 		r.forgetStates()
@@ -155,12 +156,12 @@ func (r *Ruler) follow(ctx context.Context) {
 		}
 		if last = said; said == "" {
 			r.m.stale.Set(0)
-			r.o.Logger.Info("files of rules can be used again")
+			r.o.Logger.Info("the rule files are valid again")
 			continue
 		}
 		r.m.stale.Set(1)
 		for line := range strings.Lines(said) {
-			r.o.Logger.Error("rules cannot be used; those of before stay", "err", strings.TrimSpace(line))
+			r.o.Logger.Error("the rule files are invalid; keeping the previous rules", "err", strings.TrimSpace(line))
 		}
 	}
 }
@@ -185,7 +186,7 @@ func (r *Ruler) reload(ctx context.Context) error {
 	return mistakes
 }
 
-// sleep reports whether the time has passed before ctx ended.
+// sleep waits for d, and returns false if ctx ends first.
 func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():

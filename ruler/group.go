@@ -50,7 +50,7 @@ func (w *worker) evaluate(ctx context.Context, rules *tenantRules, rule *rulefil
 		case g.Limit > 0 && len(v) > g.Limit:
 			out.err = fmt.Errorf("it has %d series, and the limit of its group is %d", len(v), g.Limit)
 		case len(v) > w.cfg.MaxSeries:
-			out.err = fmt.Errorf("it has %d series, and at most %d are allowed (ruler.max_series): add them up with sum by (…)", len(v), w.cfg.MaxSeries)
+			out.err = fmt.Errorf("it has %d series, and at most %d are allowed (ruler.max_series): aggregate them with sum by (…)", len(v), w.cfg.MaxSeries)
 		case rule.Alerting:
 			out.found, out.err = w.alertsOf(ctx, rules, rule, v, at)
 		default:
@@ -99,7 +99,7 @@ func sourceNames(rules *tenantRules) map[string]string {
 	return names
 }
 
-var errSameLabels = errors.New("two of its series are the same once they have the rule's labels")
+var errSameLabels = errors.New("two of its series are the same after the rule's labels are applied")
 
 // rename applies the name and the labels of a recording rule to n series.
 func rename(rule *rulefile.Rule, n int, of func(int) *labels.Labels) error {

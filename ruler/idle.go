@@ -11,7 +11,7 @@ import (
 
 // The rules of an idle tenant are evaluated as usual, but cost few requests to the store.
 const (
-	// idleAfter is how long a tenant has had no spans when it is idle.
+	// idleAfter is how long a tenant must have no spans to count as idle.
 	idleAfter = 5 * time.Minute
 	// idleManifestAge is how old a manifest its queries may use. They still find new spans at once.
 	idleManifestAge = 30 * time.Minute

@@ -85,7 +85,7 @@ func objectiveSource(o *rulefile.Objective, l *objective.Ledger) source {
 	return source{key: name, name: name, interval: time.Minute, history: func(_ context.Context, first, last time.Time) (m promql.Matrix, _ error) {
 		for _, g := range gaugesOf(o) {
 			s := promql.Series{Metric: g.labels}
-			for at := minutes.Of(first); at <= minutes.Of(last) && lacksOfCount(l, g.window) == ""; at++ {
+			for at := minutes.Of(first); at <= minutes.Of(last) && countGap(l, g.window) == ""; at++ {
 				s.Floats = append(s.Floats, promql.FPoint{T: at.Time().UnixMilli(), F: g.value(l.Count(at, g.window))})
 			}
 			m = append(m, s)

@@ -18,7 +18,7 @@ const (
 )
 
 var (
-	errTimeout    = errors.New("it took longer than ruler.timeout: ask for less, or raise that")
+	errTimeout    = errors.New("it took longer than ruler.timeout: simplify the query, or raise the timeout")
 	errIncomplete = errors.New("the answer is incomplete")
 )
 
@@ -71,7 +71,7 @@ func (w *worker) enter(o outcome) (good bool) {
 }
 
 func (r *Ruler) tooManyAlerts() error {
-	return fmt.Errorf("the alerts of the tenant would have more than %s (ruler.max_alert_bytes): add series up, or shorten annotations", r.cfg.MaxAlertBytes)
+	return fmt.Errorf("the alerts of the tenant would have more than %s (ruler.max_alert_bytes): aggregate the series, or shorten the annotations", r.cfg.MaxAlertBytes)
 }
 
 // logChanges logs what has changed in the state of a rule, and requests a save.
@@ -80,7 +80,7 @@ func (w *worker) logChanges(o *outcome, old, rs *ruleState) {
 	case rs.Error != "" && rs.Error != old.Error && w.logLimit.Allow(string(w.id)+rs.Error):
 		w.log.Warn("rule cannot be evaluated; its alerts stay as they are", "group", o.group, "rule", o.name, "err", rs.Error)
 	case rs.Error == "" && old.Error != "" && w.logLimit.Allow(string(w.id)+" after "+old.Error):
-		w.log.Info("rule is evaluated again", "group", o.group, "rule", o.name)
+		w.log.Info("rule evaluation has recovered", "group", o.group, "rule", o.name)
 	}
 	same := func(a, b alert) bool { return a.ActiveAt.Equal(b.ActiveAt) && a.firing() == b.firing() }
 	changed := !slices.EqualFunc(old.Alerts, rs.Alerts, same)

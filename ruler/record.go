@@ -161,7 +161,7 @@ func (c *recorder) queue(ctx context.Context, key string, r *recording, at time.
 		grown = c.track(r, seriesID(s.Metric), at) || grown
 	}
 	markers.Samples = c.markers(r, r.isLive)
-	if len(markers.Samples) > 0 && len(c.namesakes(r)) > 0 {
+	if len(markers.Samples) > 0 && len(c.withSameName(r)) > 0 {
 		markers.Time = at.Add(-time.Millisecond) // another rule may continue the series at this time
 	}
 	if len(v)+len(markers.Samples) == 0 && r.delivered.Equal(r.queued) {
@@ -223,8 +223,8 @@ func (c *recorder) drop(key string, r *recording) {
 	}
 }
 
-// namesakes returns the other current recordings with the name of r. mu is held.
-func (c *recorder) namesakes(r *recording) (out []*recording) {
+// withSameName returns the other current recordings with the name of r. mu is held.
+func (c *recorder) withSameName(r *recording) (out []*recording) {
 	for _, other := range c.recordings {
 		if other != r && other.name == r.name && other.removedAt.IsZero() {
 			out = append(out, other)
@@ -235,7 +235,7 @@ func (c *recorder) namesakes(r *recording) (out []*recording) {
 
 // markers returns stale markers for the series of r that have ended and that no other rule has. mu is held.
 func (c *recorder) markers(r *recording, ended func(series string) bool) (out []duty.Sample) {
-	others := sync.OnceValue(func() []*recording { return c.namesakes(r) })
+	others := sync.OnceValue(func() []*recording { return c.withSameName(r) })
 	for id := range r.lastSample {
 		if ended(id) && !slices.ContainsFunc(others(), func(other *recording) bool { return other.isLive(id) }) {
 			out = append(out, duty.Sample{Labels: labelsOfSeries(id), Value: math.Float64frombits(value.StaleNaN)})

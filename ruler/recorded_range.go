@@ -75,7 +75,7 @@ func (e *evaluator) promQLRange(ctx context.Context, id tenant.ID, rule *rulefil
 	if err != nil {
 		return nil, err
 	}
-	noteGap(ctx, lacksOf(&res.Completeness))
+	recordGap(ctx, describeGap(&res.Completeness))
 	m, _ := res.Value.(promql.Matrix)
 	return m, nil
 }

@@ -24,14 +24,14 @@ import (
 )
 
 const (
-	// lookback is how far before a time PromQL looks for a sample.
+	// lookback is PromQL's lookback delta: how far back it looks for a sample.
 	lookback = 5 * time.Minute
-	// incompleteWarning begins one about series that lack something.
+	// incompleteWarning is the prefix of a warning about incomplete series.
 	incompleteWarning = "incomplete answer: "
 )
 
-// Series returns promeval.Options.Extra: the series of recording rules, objectives and alerts. Those of
-// recording rules are worked out from q when they are read.
+// Series returns the value for promeval.Options.Extra: the series of recording rules, objectives and
+// alerts. The series of recording rules are computed from q when they are read.
 func (r *Ruler) Series(q Querier) func(context.Context, tenant.ID) promstorage.Queryable {
 	return r.newEvaluator(q).series
 }
@@ -43,7 +43,7 @@ func (e *evaluator) series(ctx context.Context, id tenant.ID) promstorage.Querya
 	return tenantSeries{e, id}
 }
 
-// tenantSeries is the series of the rules of a tenant, or of several.
+// tenantSeries provides the rule series of one or more tenants.
 type tenantSeries struct {
 	*evaluator
 	id tenant.ID
@@ -62,16 +62,17 @@ func (s tenantSeries) Describe(matchers []*labels.Matcher) (shapes []promeval.Sh
 	return shapes
 }
 
-// seriesQuerier has the series of a tenant's rules for one query.
+// seriesQuerier provides a tenant's rule series for one query.
 type seriesQuerier struct {
 	*evaluator
 	id      tenant.ID
 	rules   *tenantRules
 	maxt    int64
-	samples int // that it has handed out
+	samples int // returned so far
 }
 
-// Select implements promstorage.Querier. A listing gets the series that there are at its end.
+// Select implements promstorage.Querier. A request that only lists series gets the series that exist at
+// the end of its range.
 func (q *seriesQuerier) Select(outer context.Context, _ bool, hints *promstorage.SelectHints, matchers ...*labels.Matcher) promstorage.SeriesSet {
 	set := &seriesSet{}
 	if q.id.Many() {
@@ -101,7 +102,7 @@ func (q *seriesQuerier) Select(outer context.Context, _ bool, hints *promstorage
 		}
 	}
 	if lacks := missing.String(); lacks != "" {
-		noteGap(outer, lacks)
+		recordGap(outer, lacks)
 		set.warnings.Add(errors.New(incompleteWarning + lacks))
 	}
 	return set
@@ -111,8 +112,8 @@ func matches(matchers []*labels.Matcher, of labels.Labels) bool {
 	return !slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return !m.Matches(of.Get(m.Name)) })
 }
 
-// recorded returns the series of a rule, with the samples that Prometheus would have stored between two
-// times, or just the last of these.
+// recorded returns a rule's series with the samples that Prometheus would have stored between from and to.
+// With onlyLast, it returns only the last sample.
 func (q *seriesQuerier) recorded(ctx context.Context, rule *rulefile.Rule, from, to time.Time, onlyLast bool) (promql.Matrix, error) {
 	step := rule.Group.Interval
 	first, last := floor(from.Add(step-time.Millisecond), step), floor(to, step)
@@ -127,7 +128,7 @@ func (q *seriesQuerier) recorded(ctx context.Context, rule *rulefile.Rule, from,
 		return nil, err
 	}
 	for i := range m {
-		m[i].Floats = withEnds(m[i].Floats, step.Milliseconds(), last.UnixMilli())
+		m[i].Floats = withStaleMarkers(m[i].Floats, step.Milliseconds(), last.UnixMilli())
 		q.samples += len(m[i].Floats)
 	}
 	if q.samples > q.ruler.o.PromQL.MaxSamples {
@@ -137,14 +138,14 @@ func (q *seriesQuerier) recorded(ctx context.Context, rule *rulefile.Rule, from,
 }
 
 func (e *evaluator) tooManySamples() error {
-	return &promeval.Error{Status: http.StatusUnprocessableEntity, Err: fmt.Errorf("the query would hold more than %d samples (frontend.promql.max_samples): take less time", e.ruler.o.PromQL.MaxSamples)}
+	return &promeval.Error{Status: http.StatusUnprocessableEntity, Err: fmt.Errorf("the query would hold more than %d samples (frontend.promql.max_samples): use a shorter time range", e.ruler.o.PromQL.MaxSamples)}
 }
 
 var stale = math.Float64frombits(value.StaleNaN)
 
-// withEnds marks where a series has no value at the next step, up to the last. Else PromQL would go on
-// with the value before for five minutes.
-func withEnds(points []promql.FPoint, step, last int64) []promql.FPoint {
+// withStaleMarkers adds a stale marker wherever a series has no value at the next step, up to last.
+// Otherwise PromQL would repeat the previous value for five minutes.
+func withStaleMarkers(points []promql.FPoint, step, last int64) []promql.FPoint {
 	out := make([]promql.FPoint, 0, len(points)+1)
 	for i, p := range points {
 		out = append(out, p)
@@ -155,7 +156,7 @@ func withEnds(points []promql.FPoint, step, last int64) []promql.FPoint {
 	return out
 }
 
-// names returns those of the tenant's series that a selector may ask for.
+// names returns the tenant's series names that a selector may match.
 func (t *tenantRules) names(matchers []*labels.Matcher) (names []string) {
 	for _, rule := range t.Recording(matchers) {
 		names = append(names, rule.Name)
@@ -180,8 +181,8 @@ func (q *seriesQuerier) LabelNames(ctx context.Context, _ *promstorage.LabelHint
 	return q.list(ctx, matchers, func(l labels.Label) (string, bool) { return l.Name, true })
 }
 
-// list returns something of the labels of series. Editors ask for those of all metrics whenever they
-// open, and that is not worth evaluating every rule.
+// list returns the label names or values that take selects from the matching series. Query editors request
+// the labels of all metrics whenever they open, which is not worth evaluating every rule for.
 func (q *seriesQuerier) list(ctx context.Context, matchers []*labels.Matcher, take func(labels.Label) (string, bool)) ([]string, annotations.Annotations, error) {
 	if !slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return m.Name == model.MetricNameLabel && m.Value != "" }) {
 		return nil, nil, nil
@@ -201,7 +202,7 @@ func (q *seriesQuerier) list(ctx context.Context, matchers []*labels.Matcher, ta
 // Close implements promstorage.Querier.
 func (*seriesQuerier) Close() error { return nil }
 
-// seriesSet is a promstorage.SeriesSet of series at hand.
+// seriesSet is a promstorage.SeriesSet of in-memory series.
 type seriesSet struct {
 	series   []promql.Series
 	next     int

@@ -16,8 +16,8 @@ import (
 	"github.com/clewtrace/clew/ruler/rulefile"
 )
 
-// fromState returns the series of objectives and alerts that a selector names, for as much of a time as
-// the state knows: objective.History.
+// fromState returns the series of objectives and alerts that match a selector. The state reaches back at
+// most objective.History.
 func (q *seriesQuerier) fromState(ctx context.Context, matchers []*labels.Matcher, from, to time.Time) (m promql.Matrix, err error) {
 	alerts := rulefile.Named(matchers, rulefile.MetricAlerts)
 	objectives := rulefile.Named(matchers, rulefile.MetricBudgetLeft) || rulefile.Named(matchers, rulefile.MetricBurnRate)
@@ -42,21 +42,21 @@ func (q *seriesQuerier) fromState(ctx context.Context, matchers []*labels.Matche
 	return m, nil
 }
 
-// objectiveSeries returns those of an objective that match, with a sample for each minute.
+// objectiveSeries returns an objective's matching series, with one sample per minute.
 func objectiveSeries(ctx context.Context, o *rulefile.Objective, l *objective.Ledger, matchers []*labels.Matcher, from, to time.Time) (m promql.Matrix) {
 	if l == nil {
-		noteGap(ctx, fmt.Sprintf("objective %s has not been evaluated yet", o.Name))
+		recordGap(ctx, fmt.Sprintf("objective %s has not been evaluated yet", o.Name))
 		return nil
 	}
 	first, last := max(minutes.Of(from.Add(time.Minute-time.Millisecond)), minutes.Of(l.To.Time().Add(-objective.History))), min(minutes.Of(to), l.To)
 	if to.Sub(l.To.Time()) >= lookback {
-		noteGap(ctx, fmt.Sprintf("objective %s is evaluated up to %s", o.Name, l.To.Time().UTC().Format(time.RFC3339)))
+		recordGap(ctx, fmt.Sprintf("objective %s is evaluated up to %s", o.Name, l.To.Time().UTC().Format(time.RFC3339)))
 	}
 	for _, g := range gaugesOf(o) {
 		if !matches(matchers, g.labels) || first > last {
 			continue
 		}
-		noteGap(ctx, lacksOfCount(l, g.window))
+		recordGap(ctx, countGap(l, g.window))
 		s := promql.Series{Metric: g.labels}
 		for at := first; at <= last; at++ {
 			s.Floats = append(s.Floats, promql.FPoint{T: at.Time().UnixMilli(), F: g.value(l.Count(at, g.window))})
@@ -66,8 +66,8 @@ func objectiveSeries(ctx context.Context, o *rulefile.Objective, l *objective.Le
 	return m
 }
 
-// lacksOfCount says why the last count of a window is not exact; it is empty if it is.
-func lacksOfCount(l *objective.Ledger, window time.Duration) string {
+// countGap returns why the latest count of a window is not exact, or "" if it is exact.
+func countGap(l *objective.Ledger, window time.Duration) string {
 	if n := l.Count(l.To, window).Undecided; n > 0 && l.Lacks(window) == "" {
 		return fmt.Sprintf("the spans of %d calls near the threshold have not been read, and count as good", n)
 	}
@@ -89,18 +89,19 @@ func gaugesOf(o *rulefile.Objective) []gauge {
 	return out
 }
 
-// objectiveSamples returns the last values of an objective's series that are exact: a receiver would
-// keep others without a word of what is missing.
+// objectiveSamples returns the latest values of an objective's series. It omits inexact values, because a
+// remote write receiver would store them without a warning.
 func objectiveSamples(o *rulefile.Objective, l *objective.Ledger) (v promql.Vector) {
 	for _, g := range gaugesOf(o) {
-		if lacksOfCount(l, g.window) == "" {
+		if countGap(l, g.window) == "" {
 			v = append(v, promql.Sample{Metric: g.labels, F: g.value(l.Count(l.To, g.window))})
 		}
 	}
 	return v
 }
 
-// alertSeries returns ALERTS of those that are active: 1 while one was pending, and since it fires.
+// alertSeries returns the ALERTS series of the active alerts. A series is 1 while its alert is in that
+// state, pending or firing.
 func alertSeries(s *state, from, to time.Time) promql.Matrix {
 	all := map[string]promql.Series{}
 	add := func(a *alert, state string, since, until time.Time) {

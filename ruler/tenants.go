@@ -13,7 +13,7 @@ import (
 // After a start, the tenants without rules are checked this often and this far apart, while the ring settles.
 const orphanPasses, orphanPause = 3, 20 * time.Second
 
-// tenants returns those that need a worker.
+// tenants returns the tenants that need a worker.
 func (r *Ruler) tenants(context.Context) ([]tenant.ID, error) {
 	ids := slices.Collect(maps.Keys(*r.rules.Load()))
 	r.mu.Lock()

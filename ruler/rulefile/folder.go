@@ -11,15 +11,15 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Tenant is the files of one, or why they cannot be read.
+// Tenant holds one tenant's rule files, or the error from reading them.
 type Tenant struct {
 	Files []File
 	Err   error
 }
 
-// Read returns the files of each tenant. path is a file or a folder of files; with multitenancy a
-// folder that has a folder for each tenant. Links are followed, and names that begin with a dot are
-// passed over, as the volumes of Kubernetes need it. The error is about path as a whole.
+// Read returns the rule files of each tenant. path is a file or a folder of files. With multitenancy, it
+// is a folder with one subfolder per tenant. To support Kubernetes volumes, Read follows symbolic links
+// and skips names that start with a dot. The returned error concerns path as a whole, not a single tenant.
 func Read(path string, multitenancy bool) (map[tenant.ID]Tenant, error) {
 	st, err := os.Stat(path)
 	switch {
@@ -43,7 +43,7 @@ func Read(path string, multitenancy bool) (map[tenant.ID]Tenant, error) {
 	for _, folder := range folders {
 		id, err := tenant.Parse(filepath.Base(folder))
 		if err != nil {
-			return nil, fmt.Errorf("%s has to have the name of a tenant: %w", folder, err)
+			return nil, fmt.Errorf("%s must be named after a tenant: %w", folder, err)
 		}
 		out[id] = readFolder(folder)
 	}
@@ -61,7 +61,7 @@ func readFolder(path string) Tenant {
 	return readFiles(files)
 }
 
-// list returns the files of rules and the folders in a folder, sorted.
+// list returns the rule files and the subfolders of a folder, sorted.
 func list(path string) (files, folders []string, err error) {
 	entries, err := os.ReadDir(path)
 	for _, e := range entries {
@@ -91,7 +91,7 @@ func readFiles(names []string) (t Tenant) {
 		text, err := io.ReadAll(io.LimitReader(f, left+1))
 		_ = f.Close() // nothing was written
 		if left -= int64(len(text)); err == nil && left < 0 {
-			err = fmt.Errorf("%s: the files of a tenant have at most %s together", name, setting.Bytes(MaxBytes))
+			err = fmt.Errorf("%s: the rule files of a tenant must not exceed %s in total", name, setting.Bytes(MaxBytes))
 		}
 		if err != nil {
 			return Tenant{Err: err}

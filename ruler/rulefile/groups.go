@@ -16,7 +16,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 )
 
-// readGroup reads one of a file whose groups begin at an index of the set's.
+// readGroup reads one group. first is the index, in the Set, of the file's first group.
 func (r *reader) readGroup(n *yaml.Node, first int) {
 	if len(r.set.Groups) == MaxRules {
 		r.failf(n.Line, "a tenant has at most %d groups", MaxRules)
@@ -131,7 +131,7 @@ func (r *reader) readExpr(e entry, rule *Rule) {
 		r.failf(e.line, "expr: want a query, of at most %d bytes", maxExpr)
 		return
 	}
-	// Only of a literal block are the lines known: YAML folds those of other texts.
+	// Line numbers are known only in a literal block, because YAML folds the lines of other scalars.
 	lineOf := func(n int) int {
 		if e.value.Style&yaml.LiteralStyle != 0 {
 			return e.value.Line + n
@@ -165,8 +165,8 @@ func (r *reader) readExpr(e entry, rule *Rule) {
 	}
 }
 
-// hasPipe reports whether there is a | outside of strings. Every metrics query of TraceQL has one, and
-// none of PromQL.
+// hasPipe reports whether text has a | outside of strings. Every TraceQL metrics query has one, and no
+// PromQL query does.
 func hasPipe(text string) bool {
 	var quote byte
 	for i := 0; i < len(text); i++ {
@@ -184,7 +184,7 @@ func hasPipe(text string) bool {
 	return false
 }
 
-// Pipelines returns those of a metrics query, from left to right.
+// Pipelines returns the pipelines of a metrics query, from left to right.
 func Pipelines(q *traceql.Query) (out []*traceql.MetricsPipeline) {
 	var walk func(traceql.MetricsExpr)
 	walk = func(e traceql.MetricsExpr) {

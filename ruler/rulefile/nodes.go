@@ -18,13 +18,14 @@ import (
 )
 
 const (
-	maxMistakes = 20
-	// maxVisited bounds what aliases unfold to: bytes of text, and some for each node.
+	maxErrors = 20
+	// maxVisited limits the size of a file with its aliases expanded: bytes of text, plus an overhead per
+	// node.
 	maxVisited = 8 * MaxBytes
-	maxMerges  = 16 // one in the other
+	maxMerges  = 16 // maximum nesting of YAML merge keys
 )
 
-// reader turns nodes of YAML into a Set. It goes on after a mistake, to report the next.
+// reader converts YAML nodes into a Set. It continues after an error, so that it can report several.
 type reader struct {
 	defaults Defaults
 	set      *Set
@@ -40,13 +41,14 @@ func (r *reader) failf(line int, format string, args ...any) {
 }
 
 func (r *reader) failAt(at Place, format string, args ...any) {
-	if len(r.errs) < maxMistakes {
+	if len(r.errs) < maxErrors {
 		r.errs = append(r.errs, fmt.Errorf("%s: %s", at, fmt.Sprintf(format, args...)))
 	}
 }
 
-// noYAML reports a syntax error. If its cause is not known, it adds the most common one.
-func (r *reader) noYAML(err error) {
+// syntaxError reports a YAML syntax error. If the cause is unknown, it adds a hint about the most common
+// cause.
+func (r *reader) syntaxError(err error) {
 	bad := &configfile.Error{Text: err.Error()}
 	hint := ""
 	if !errors.As(err, &bad) || !bad.Explained {
@@ -55,7 +57,7 @@ func (r *reader) noYAML(err error) {
 	r.failf(max(bad.Line, 1), "no YAML: %s%s", bad.Text, hint)
 }
 
-// resolve returns what an alias stands for. It is nil for null, and when there is too much.
+// resolve follows an alias. It returns nil for null, and once maxVisited is exceeded.
 func (r *reader) resolve(n *yaml.Node) *yaml.Node {
 	if n.Kind == yaml.AliasNode {
 		n = n.Alias
@@ -73,7 +75,7 @@ func (r *reader) resolve(n *yaml.Node) *yaml.Node {
 	return n
 }
 
-// entry is one of a mapping.
+// entry is a key and value of a YAML mapping.
 type entry struct {
 	key   string
 	line  int
@@ -82,7 +84,7 @@ type entry struct {
 
 func (r *reader) entries(n *yaml.Node, what string) []entry { return r.merged(n, what, 0) }
 
-// merged returns the entries of a mapping, and behind them those that << brings in.
+// merged returns the entries of a mapping, followed by the entries that its merge keys (<<) add.
 func (r *reader) merged(n *yaml.Node, what string, depth int) (out []entry) {
 	if n == nil {
 		return nil
@@ -146,7 +148,7 @@ func (r *reader) text(e entry) string {
 	return e.value.Value
 }
 
-// duration reads one as Prometheus does, or as Clew's configuration does.
+// duration parses a duration in the syntax of Prometheus or of Clew's configuration.
 func (r *reader) duration(e entry) time.Duration {
 	text := strings.TrimSpace(r.text(e))
 	if d, err := model.ParseDuration(text); err == nil || text == "" {
@@ -176,7 +178,7 @@ func (r *reader) boolean(e entry) (b bool) {
 	return b
 }
 
-// labels reads labels or annotations. check, if not nil, looks at each value.
+// labels reads labels or annotations. If check is not nil, it validates each value.
 func (r *reader) labels(e entry, check func(string) error) labels.Labels {
 	m := map[string]string{}
 	for _, l := range r.entries(e.value, e.key) {

@@ -47,7 +47,7 @@ func (r *reader) readObjective(n *yaml.Node) {
 func (r *reader) readObjectiveKey(e entry, o *Objective) {
 	plain := func(text string) error {
 		if strings.Contains(text, "{{") {
-			return errors.New("those of objectives are no templates")
+			return errors.New("objectives do not support templates")
 		}
 		return nil
 	}
@@ -83,7 +83,7 @@ func (r *reader) readObjectiveKey(e entry, o *Objective) {
 	}
 }
 
-// kinds reads one kind of spans, or a list of them.
+// kinds reads a span kind or a list of span kinds.
 func (r *reader) kinds(e entry) (kinds objective.Kinds) {
 	items := []*yaml.Node{e.value}
 	if e.value == nil || e.value.Kind == yaml.SequenceNode {
@@ -101,7 +101,7 @@ func (r *reader) kinds(e entry) (kinds objective.Kinds) {
 	return kinds
 }
 
-// share reads 99.9%, 99.9 or 0.999.
+// share parses a ratio, written as 99.9%, 99.9 or 0.999.
 func (r *reader) share(e entry) float64 {
 	text := r.text(e)
 	number, percent := strings.CutSuffix(strings.TrimSpace(text), "%")

@@ -1,5 +1,5 @@
-// Package rulefile reads files of rules: Prometheus's format, with queries in PromQL or TraceQL, and
-// objectives beside the groups. Every mistake is reported with its file and line.
+// Package rulefile reads rule files. They use Prometheus's format, with queries in PromQL or TraceQL, and
+// can define objectives next to the groups. Every error is reported with its file and line.
 package rulefile
 
 import (
@@ -16,20 +16,20 @@ import (
 	"github.com/clewtrace/clew/storage/configfile"
 )
 
-// What one tenant may have.
+// Limits per tenant.
 const (
 	MaxRules      = 2000
 	MaxObjectives = 200
 	MaxBytes      = 4 << 20 // of all its files
 )
 
-// Set is what the files of a tenant say. It never changes.
+// Set is the parsed content of a tenant's rule files. It is immutable.
 type Set struct {
 	Groups     []*Group
 	Objectives []*Objective
 }
 
-// Place is where something stands.
+// Place is a position in a rule file.
 type Place struct {
 	File string
 	Line int
@@ -37,38 +37,38 @@ type Place struct {
 
 func (p Place) String() string { return fmt.Sprintf("%s:%d", p.File, p.Line) }
 
-// Group is rules that are evaluated together.
+// Group is a list of rules that are evaluated together.
 type Group struct {
 	Place
 	Name     string
 	Interval time.Duration
-	// Offset is how long after a time the rules are evaluated for it.
+	// Offset delays evaluation: the rules are evaluated for a time this long after that time.
 	Offset time.Duration
-	// Limit bounds the series or alerts of each rule; 0: it does not.
+	// Limit is the maximum number of series or alerts per rule. 0 means no limit.
 	Limit int
 	Rules []*Rule
 }
 
-// Rule is a recording rule or an alerting one.
+// Rule is a recording rule or an alerting rule.
 type Rule struct {
 	Place
 	Group    *Group
 	Name     string // of the series, or of the alert
 	Alerting bool
-	// Key tells the rule from all others of its Set, and stays when its query or its file changes.
+	// Key identifies the rule within its Set. It stays the same when the rule's query or file changes.
 	Key string
-	// Expr is the text of PromQL or TraceQL, one of which is nil.
+	// Expr is the query text. It is parsed into either PromQL or TraceQL, and the other is nil.
 	Expr    string
 	PromQL  parser.Expr
 	TraceQL *traceql.Query
-	// Range is for how long a time TraceQL looks at spans.
+	// Range is the time range of spans that a TraceQL rule covers.
 	Range              time.Duration
 	For, KeepFiringFor time.Duration
-	// Labels has those of the group too. Both are templates if the rule is Alerting.
+	// Labels includes the group's labels. In an alerting rule, the values of both are templates.
 	Labels, Annotations labels.Labels
 }
 
-// Objective is one with its name and what its alerts need.
+// Objective is a service level objective with its name and the settings for its alerts.
 type Objective struct {
 	Place
 	objective.Objective
@@ -77,13 +77,13 @@ type Objective struct {
 	Labels, Annotations labels.Labels // no templates
 }
 
-// Defaults are for groups that say nothing else.
+// Defaults apply to groups that do not set these values.
 type Defaults struct{ Interval, Offset time.Duration }
 
-// File is the content of one.
+// File is the name and content of a rule file.
 type File struct{ Name, Text string }
 
-// Parse reads the files of one tenant. The error has a line for each mistake, up to a number.
+// Parse parses one tenant's files. The error has one line per problem, up to maxErrors.
 func Parse(files []File, d Defaults) (*Set, error) {
 	r := &reader{defaults: d, set: &Set{}, keys: map[string]int{}}
 	for _, f := range files {
@@ -103,14 +103,14 @@ func (r *reader) readFile(text string) {
 	first := len(r.set.Groups)
 	roots, err := configfile.Documents([]byte(text))
 	if err != nil {
-		r.noYAML(err)
+		r.syntaxError(err)
 	}
 	for _, n := range roots {
 		r.readDocument(n, first)
 	}
 }
 
-// readDocument reads one of a file whose groups begin at an index of the set's.
+// readDocument reads one YAML document. first is the index, in the Set, of the file's first group.
 func (r *reader) readDocument(n *yaml.Node, first int) {
 	for _, e := range r.entries(n, "a file of rules") {
 		switch e.key {
@@ -122,7 +122,7 @@ func (r *reader) readDocument(n *yaml.Node, first int) {
 			for _, item := range r.list(e) {
 				r.readObjective(item)
 			}
-		case "namespace": // Mimir's tools write it; here the file's name says as much
+		case "namespace": // written by Mimir's tools; Clew uses the file name instead
 		case "apiVersion":
 			r.failf(e.line, "this is an object of Kubernetes: the file has to have what stands below its spec, from groups on")
 			return

@@ -11,10 +11,10 @@ import (
 	"github.com/prometheus/prometheus/template"
 )
 
-// variables are those that Prometheus gives to templates.
+// variables defines the template variables that Prometheus provides.
 const variables = `{{$labels := .Labels}}{{$externalLabels := .ExternalLabels}}{{$externalURL := .ExternalURL}}{{$value := .Value}}`
 
-// Templates is what the templates of labels and annotations can use beside the sample.
+// Templates holds the context that label and annotation templates can use in addition to the sample.
 type Templates struct {
 	Time           time.Time
 	ExternalLabels map[string]string

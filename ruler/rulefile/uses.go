@@ -11,22 +11,23 @@ import (
 	"github.com/clewtrace/clew/engine/promeval"
 )
 
-// Names of the series that the ruler has by itself.
+// Names of the ruler's built-in series.
 const (
 	MetricAlerts     = "ALERTS"
 	MetricBudgetLeft = "traces_objective_budget_left_ratio"
 	MetricBurnRate   = "traces_objective_burn_rate"
 )
 
-// maxDepth bounds a chain of rules that use each other: a query evaluates all of it.
+// maxDepth limits the length of a chain of rules that use each other, because a query evaluates the whole
+// chain.
 const maxDepth = 8
 
 func builtin(name string) bool {
 	return promeval.IsOwn(name) || name == MetricAlerts || name == MetricBudgetLeft || name == MetricBurnRate
 }
 
-// Recording returns the recording rules that may have series for a selector. One that says nothing of
-// the name has none.
+// Recording returns the recording rules whose series may match a selector. A selector without a matcher on
+// the metric name matches no rule.
 func (s *Set) Recording(matchers []*labels.Matcher) (out []*Rule) {
 	for rule := range s.Rules {
 		if !rule.Alerting && Named(matchers, rule.Name) && rule.MayMatch(matchers) {
@@ -47,12 +48,12 @@ func (s *Set) Rules(yield func(*Rule) bool) {
 	}
 }
 
-// MayMatch reports whether the labels that a recording rule sets fit a selector.
+// MayMatch reports whether the labels that a recording rule sets are compatible with a selector.
 func (r *Rule) MayMatch(matchers []*labels.Matcher) bool {
 	return !slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return r.Labels.Has(m.Name) && !m.Matches(r.Labels.Get(m.Name)) })
 }
 
-// Named reports whether a selector asks for names, and for this one.
+// Named reports whether a selector has matchers on the metric name, and name satisfies them.
 func Named(matchers []*labels.Matcher, name string) (named bool) {
 	for _, m := range matchers {
 		if m.Name == model.MetricNameLabel {
