@@ -49,7 +49,7 @@ type Options struct {
 type Compactor struct {
 	cfg           Config
 	store         backend.Store
-	lists         *manifest.Manifests
+	manifests     *manifest.Manifests
 	reads         backend.Store // store, wrapped for the reads of merges
 	opts          Options
 	log           *slog.Logger
@@ -99,7 +99,7 @@ type tenantState struct {
 // New returns a compactor for the manifests of a store. It does nothing until Run is called. On a local
 // store, call New before anything is written: the compactor treats older objects that are in no manifest
 // as leftovers of a crash.
-func New(lists *manifest.Manifests, store backend.Store, cfg Config, o Options) (*Compactor, error) {
+func New(manifests *manifest.Manifests, store backend.Store, cfg Config, o Options) (*Compactor, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
@@ -109,7 +109,7 @@ func New(lists *manifest.Manifests, store backend.Store, cfg Config, o Options) 
 	if o.Writes == nil {
 		o.Writes = versions.Newest
 	}
-	c := &Compactor{cfg: cfg, store: store, lists: lists, opts: o, log: o.Logger, now: time.Now, started: time.Now(), tenants: map[tenant.ID]*tenantState{}}
+	c := &Compactor{cfg: cfg, store: store, manifests: manifests, opts: o, log: o.Logger, now: time.Now, started: time.Now(), tenants: map[tenant.ID]*tenantState{}}
 	c.compared, c.corrected = map[tenant.ID]map[ulid.ULID]bool{}, map[tenant.ID]*correctedBlocks{}
 	if c.reads = store; o.Busy != nil {
 		c.reads = &yieldingStore{Store: store, busy: o.Busy}
@@ -194,10 +194,10 @@ func (c *Compactor) state(id tenant.ID) *tenantState {
 	return w
 }
 
-// readList returns the tenant's manifest, cached for at most maxManifestAge. The result always includes the
+// readManifest returns the tenant's manifest, cached for at most maxManifestAge. The result always includes the
 // changes that this process has made.
-func (c *Compactor) readList(ctx context.Context, id tenant.ID) (*manifest.State, error) {
-	s, err := c.lists.Read(ctx, id, c.maxManifestAge(id))
+func (c *Compactor) readManifest(ctx context.Context, id tenant.ID) (*manifest.State, error) {
+	s, err := c.manifests.Read(ctx, id, c.maxManifestAge(id))
 	if err != nil {
 		return nil, err
 	}

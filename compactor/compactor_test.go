@@ -50,7 +50,7 @@ func TestDays(t *testing.T) {
 		}
 	}
 	l.check(map[tenant.ID]time.Duration{"long": 24 * time.Hour, "short": 5 * time.Hour})
-	s, err := l.lists.Read(t.Context(), "long", 0)
+	s, err := l.manifests.Read(t.Context(), "long", 0)
 	if err != nil || len(s.Blocks) > 24+16 || len(l.folders("long")) < len(s.Blocks) || len(l.folders("long")) > len(s.Blocks)+60 {
 		t.Errorf("%d blocks, %d folders: %v", len(s.Blocks), len(l.folders("long")), err)
 	}
@@ -60,7 +60,7 @@ func TestDays(t *testing.T) {
 		l.pass(c)
 	}
 	for _, id := range tenants {
-		s, err := l.lists.Read(t.Context(), id, 0)
+		s, err := l.manifests.Read(t.Context(), id, 0)
 		if err != nil || len(s.Blocks) > 0 || len(s.Removed) > 0 || len(l.folders(id)) > 0 {
 			t.Errorf("tenant %s is left with %d blocks, %d folders, %d blocks to forget: %v", id, len(s.Blocks), len(l.folders(id)), len(s.Removed), err)
 		}

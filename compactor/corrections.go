@@ -15,32 +15,34 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Corrector makes the corrections that notes want of a tenant's blocks. It returns more if the time of ctx was too
-// short for all.
+// Corrector computes the cross-block edge deltas that notes asks for, for a tenant's blocks. more is true
+// if ctx expired before it had computed all of them.
 type Corrector func(ctx context.Context, blocks *blocklist.List, budget *memory.Budget, id tenant.ID, notes corrections.Notes) (more bool, err error)
 
 const (
-	// correctTime is how long a tenant has at once. Rests are as for comparing.
+	// correctTime limits one run for one tenant. The pause between passes is the same as for the duplicate
+	// index (compareRest).
 	correctTime = time.Minute
 	// correctAgain is how long a tenant waits after an error.
 	correctAgain = time.Hour
-	// maxCorrections is how often one is made for a block.
+	// maxCorrections limits how often each kind of edge deltas is computed for one block.
 	maxCorrections = 3
-	// backlogShare: if more than one in so many spans are new, they do not wait for compactor.corrections_interval.
+	// If more than 1/backlogShare of the spans are in new blocks, a run does not wait for
+	// compactor.corrections_interval.
 	backlogShare = 4
 )
 
-// correctedBlocks is what the compactor knows of the corrections of a tenant.
+// correctedBlocks is the compactor's state for the edge deltas of one tenant.
 type correctedBlocks struct {
-	stored map[corrections.Name]bool // nil: the store was not asked yet
-	made   map[corrections.Name]int  // by names without digests
-	done   time.Time                 // when all was done last
-	due    []ulid.ULID               // the blocks that were then
-	next   time.Time                 // after an error
+	stored map[corrections.Name]bool // nil until the store has been listed
+	made   map[corrections.Name]int  // number of computations, by name without its digest
+	done   time.Time                 // when the last complete run ended
+	due    []ulid.ULID               // the blocks that were due in that run
+	next   time.Time                 // earliest retry after an error
 }
 
-// worthMaking reports whether it is time to look at the blocks that are due now. To begin takes the indexes of all blocks
-// in which their traces began, so several are done at once.
+// worthMaking reports whether to start a run for the blocks that are due. A run must first load the
+// indexes of all blocks in which their traces started, so it pays to process several blocks together.
 func (k *correctedBlocks) worthMaking(s *manifest.State, due []ulid.ULID, waited bool) bool {
 	var all, fresh uint64
 	for _, b := range due {
@@ -53,7 +55,8 @@ func (k *correctedBlocks) worthMaking(s *manifest.State, due []ulid.ULID, waited
 	return len(due) > 0 && (fresh > all/backlogShare || waited && !slices.Equal(due, k.due))
 }
 
-// correctAll has corrections made for the tenants that this compactor owns, where other blocks are due than before.
+// correctAll computes edge deltas for each tenant that this compactor owns and whose set of due blocks has
+// changed.
 func (c *Compactor) correctAll(ctx context.Context) error {
 	began := c.now()
 	if c.opts.Correct == nil || began.Before(c.nextCorrect) {
@@ -72,7 +75,7 @@ func (c *Compactor) correctAll(ctx context.Context) error {
 		if now := c.now(); now.Before(known.next) || now.Sub(began) > compareTime {
 			return nil
 		}
-		s, err := c.readList(ctx, id)
+		s, err := c.readManifest(ctx, id)
 		if err != nil {
 			return err
 		}
@@ -92,7 +95,7 @@ func (c *Compactor) correct(ctx context.Context, id tenant.ID, s *manifest.State
 	}
 	if known.stored == nil {
 		expired := slices.ContainsFunc(s.Removed, func(r manifest.Removed) bool { return r.Why == manifest.Expired })
-		if len(due) == 0 && !expired { // then it never had any, or they were deleted long ago
+		if len(due) == 0 && !expired { // the tenant never had edge deltas, or they were deleted long ago
 			return nil
 		}
 		stored, err := corrections.List(ctx, c.store, id)
@@ -127,10 +130,10 @@ func (c *Compactor) runCorrector(ctx context.Context, id tenant.ID, notes correc
 	defer cache.Close()
 	ctx, cancel := context.WithTimeout(ctx, correctTime)
 	defer cancel()
-	return c.opts.Correct(ctx, blocklist.New(c.reads, c.lists, blocklist.Options{Cache: cache, Logger: c.log}), budget, id, notes)
+	return c.opts.Correct(ctx, blocklist.New(c.reads, c.manifests, blocklist.Options{Cache: cache, Logger: c.log}), budget, id, notes)
 }
 
-// keepCorrections deletes all others.
+// keepCorrections deletes the stored edge deltas for which keep returns false.
 func (c *Compactor) keepCorrections(ctx context.Context, id tenant.ID, known *correctedBlocks, keep func(corrections.Name) bool) error {
 	var keys []string
 	for n := range known.stored {
@@ -159,7 +162,8 @@ type storedNotes struct {
 func (s *storedNotes) Wants(e *manifest.Entry, n corrections.Name) bool {
 	s.current[n] = true
 	now, most := s.c.now(), maxCorrections
-	// Near the end of the retention it changes each time that a block expires in which paused traces began.
+	// Near the end of the retention period, a block's edge deltas change whenever a block expires in which
+	// its long-running traces started. Do not recompute them each time.
 	if keep := s.c.cfg.retention(s.tenant); keep > 0 && now.Sub(time.Unix(0, e.Committed)) > keep/2 {
 		most = 1
 	}
@@ -171,7 +175,7 @@ func (s *storedNotes) Put(ctx context.Context, n corrections.Name, counts []byte
 		return nil
 	}
 	if err := corrections.Put(ctx, s.c.store, s.tenant, n, counts); err != nil {
-		s.known.stored = nil // it may be there
+		s.known.stored = nil // the write may have succeeded, so list the store again
 		return err
 	}
 	s.known.stored[n] = true

@@ -58,7 +58,7 @@ func (c *Compactor) compareAll(ctx context.Context) error {
 		} else if left <= 0 {
 			return nil
 		}
-		s, err := c.readList(ctx, id)
+		s, err := c.readManifest(ctx, id)
 		if err != nil || !copies.Outdated(s.Blocks, func(b ulid.ULID) bool { return c.compared[id][b] }) {
 			return err
 		}

@@ -24,15 +24,15 @@ import (
 
 // lab is a store with blocks of real spans, and the ground truth about them.
 type lab struct {
-	t     testing.TB
-	now   time.Time // everyone's, and the store's if it is in memory
-	store backend.Store
-	lists *manifest.Manifests
-	rng   *rand.Rand
-	age   time.Duration // of blocks when they are added
-	reg   prometheus.Registerer
-	boot  uuid.UUID
-	seq   uint64
+	t         testing.TB
+	now       time.Time // everyone's, and the store's if it is in memory
+	store     backend.Store
+	manifests *manifest.Manifests
+	rng       *rand.Rand
+	age       time.Duration // of blocks when they are added
+	reg       prometheus.Registerer
+	boot      uuid.UUID
+	seq       uint64
 	// stored says of the identity of each span when it was stored last.
 	stored map[tenant.ID]map[[32]byte]time.Time
 }
@@ -49,12 +49,12 @@ func (l *lab) restart(store backend.Store) {
 	if err != nil {
 		l.t.Fatal(err)
 	}
-	l.store, l.lists = store, lists
+	l.store, l.manifests = store, lists
 }
 
 func (l *lab) compactor(cfg Config) *Compactor {
 	l.t.Helper()
-	c, err := New(l.lists, l.store, cfg, Options{ClusterID: "lab", Scratch: l.t.TempDir(), Registerer: l.reg})
+	c, err := New(l.manifests, l.store, cfg, Options{ClusterID: "lab", Scratch: l.t.TempDir(), Registerer: l.reg})
 	if err != nil {
 		l.t.Fatal(err)
 	}
@@ -95,7 +95,7 @@ func (l *lab) buildOf(id tenant.ID, requests [][]byte) (manifest.Add, map[[32]by
 	l.seq++
 	o := block.WriteOptions{ID: ulid.Make(), Tenant: id, ClusterID: "lab", Created: l.now,
 		Coverage: []block.Coverage{{Boot: l.boot, Builder: "lab", Intervals: block.Intervals{{From: l.seq, To: l.seq}}}}}
-	s, err := l.lists.Commit(ctx, id)
+	s, err := l.manifests.Commit(ctx, id)
 	if err != nil {
 		l.t.Fatal(err)
 	}
@@ -112,7 +112,7 @@ func (l *lab) buildOf(id tenant.ID, requests [][]byte) (manifest.Add, map[[32]by
 
 // commit changes a tenant's manifest.
 func (l *lab) commit(id tenant.ID, ops ...manifest.Op) error {
-	_, err := l.lists.Commit(l.t.Context(), id, ops...)
+	_, err := l.manifests.Commit(l.t.Context(), id, ops...)
 	return err
 }
 
@@ -216,7 +216,7 @@ func (l *lab) check(retentions map[tenant.ID]time.Duration) {
 // blocks returns the live blocks of a tenant.
 func (l *lab) blocks(id tenant.ID) []*manifest.Entry {
 	l.t.Helper()
-	s, err := l.lists.Read(l.t.Context(), id, 0)
+	s, err := l.manifests.Read(l.t.Context(), id, 0)
 	if err != nil {
 		l.t.Fatal(err)
 	}

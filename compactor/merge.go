@@ -43,7 +43,7 @@ func (c *Compactor) mergeAll(ctx context.Context) error {
 // mergeNext runs the first merge in a tenant's plan that fits on the disk, and reports whether there was
 // one.
 func (c *Compactor) mergeNext(ctx context.Context, id tenant.ID) (bool, error) {
-	s, err := c.readList(ctx, id)
+	s, err := c.readManifest(ctx, id)
 	if err != nil {
 		return false, err
 	}
@@ -85,7 +85,7 @@ func (c *Compactor) mergeNext(ctx context.Context, id tenant.ID) (bool, error) {
 	case ctx.Err() != nil:
 		return false, ctx.Err()
 	case errors.Is(err, manifest.ErrRefused):
-		s, again := c.lists.Read(ctx, id, 0)
+		s, again := c.manifests.Read(ctx, id, 0)
 		if again != nil {
 			return false, again
 		}
@@ -169,7 +169,7 @@ func (c *Compactor) merge(ctx context.Context, id tenant.ID, s *manifest.State, 
 		r.Why = manifest.Dropped
 	}
 	failpoint.Reach("merge-commit")
-	_, err = c.lists.Commit(ctx, id, r)
+	_, err = c.manifests.Commit(ctx, id, r)
 	failpoint.Reach("merge-committed")
 	if err == nil || len(made) == 0 {
 		return m, err
@@ -180,7 +180,7 @@ func (c *Compactor) merge(ctx context.Context, id tenant.ID, s *manifest.State, 
 	for _, b := range made {
 		a.Blocks = append(a.Blocks, manifest.Removed{ID: b, Job: job})
 	}
-	if _, no := c.lists.Commit(ctx, id, a); no == nil {
+	if _, no := c.manifests.Commit(ctx, id, a); no == nil {
 		err = errors.Join(err, c.discard(ctx, id, made))
 	}
 	return nil, err

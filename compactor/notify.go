@@ -101,13 +101,13 @@ func (c *Compactor) discoverTenants(ctx context.Context) error {
 		return nil
 	}
 	c.lastDiscovery = c.now()
-	return c.lists.DiscoverTenants(ctx)
+	return c.manifests.DiscoverTenants(ctx)
 }
 
 // knownTenants returns the tenants whose manifests this process has read or was notified about.
 func (c *Compactor) knownTenants() []tenant.ID {
 	all := map[tenant.ID]bool{}
-	c.lists.Each(func(id tenant.ID, _ *manifest.State) { all[id] = true })
+	c.manifests.Each(func(id tenant.ID, _ *manifest.State) { all[id] = true })
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for id, w := range c.tenants {

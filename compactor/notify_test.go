@@ -34,11 +34,11 @@ func TestQuietTenants(t *testing.T) {
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		var wg sync.WaitGroup
-		if err := c.lists.DiscoverTenants(ctx); err != nil { // as blocklist.Load does
+		if err := c.manifests.DiscoverTenants(ctx); err != nil { // as blocklist.Load does
 			t.Fatal(err)
 		}
 		for i := range tenants {
-			if _, err := c.lists.Read(ctx, name(i), 0); err != nil {
+			if _, err := c.manifests.Read(ctx, name(i), 0); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -81,7 +81,7 @@ func TestQuietTenants(t *testing.T) {
 		if n := len(l.blocks(name(2))); n > 2 {
 			t.Errorf("%d blocks are left of %d of which nobody told", n, youngInputs)
 		}
-		if s, err := l.lists.Read(t.Context(), name(3), 0); err != nil || !s.CoversAll(only.Coverage) {
+		if s, err := l.manifests.Read(t.Context(), name(3), 0); err != nil || !s.CoversAll(only.Coverage) {
 			t.Errorf("the only block with its portions is in no list: %v", err)
 		}
 		quiet(2, "in the end")
@@ -126,7 +126,7 @@ func TestInformedLate(t *testing.T) {
 			time.Sleep(time.Second)
 			changes()
 			time.Sleep(2 * c.cfg.Interval)
-			s, err := c.readList(t.Context(), "a")
+			s, err := c.readManifest(t.Context(), "a")
 			if want := len(l.blocks("a")); err != nil || len(s.Blocks) != want {
 				t.Errorf("%s: %v, want %d blocks", when, err, want)
 			}
@@ -143,7 +143,7 @@ func TestToldAtOnce(t *testing.T) {
 		l := newLab(t, store, 33)
 		c := l.watched(store, new(atomic.Int64))
 		for want := range 2 {
-			if s, err := c.readList(t.Context(), "a"); err != nil || len(s.Blocks) != want {
+			if s, err := c.readManifest(t.Context(), "a"); err != nil || len(s.Blocks) != want {
 				t.Fatalf("%v, want %d blocks", err, want)
 			}
 			l.add("a", 1)

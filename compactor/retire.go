@@ -41,14 +41,14 @@ func (c *Compactor) retireAll(ctx context.Context) error {
 // the tenant's manifest. The order matters: on a full disk, the manifest can be written only after space
 // is freed.
 func (c *Compactor) retire(ctx context.Context, id tenant.ID) error {
-	s, err := c.readList(ctx, id)
+	s, err := c.readManifest(ctx, id)
 	if err != nil {
 		return err
 	}
 	removed, aborted := c.deletable(id, s)
 	if len(removed) > 0 {
 		// Reread the manifest, because the blocks may have been pinned in the meantime.
-		if s, err = c.lists.Read(ctx, id, 0); err != nil {
+		if s, err = c.manifests.Read(ctx, id, 0); err != nil {
 			return err
 		}
 		removed, aborted = c.deletable(id, s)
@@ -75,7 +75,7 @@ func (c *Compactor) retire(ctx context.Context, id tenant.ID) error {
 		ops = append(ops, manifest.Expire{Job: newJob(now), Blocks: old})
 	}
 	if len(ops) > 0 {
-		if s, err = c.lists.Commit(ctx, id, ops...); err != nil {
+		if s, err = c.manifests.Commit(ctx, id, ops...); err != nil {
 			return err
 		}
 	}

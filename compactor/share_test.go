@@ -32,7 +32,7 @@ type crew struct {
 func newCrew(t *testing.T, seed uint64, names ...string) *crew {
 	l, store := newMemoryLab(t, seed)
 	w := &crew{lab: l, store: store, alive: names, all: map[string]*Compactor{}, regs: map[string]*prometheus.Registry{}}
-	w.lists, _ = manifest.Open(store, manifest.Options{Shared: true}) // the ingesters'
+	w.manifests, _ = manifest.Open(store, manifest.Options{Shared: true}) // the ingesters'
 	for _, name := range names {
 		lists, err := manifest.Open(store, manifest.Options{Shared: true})
 		if err != nil {
@@ -73,7 +73,7 @@ func (w *crew) workOf(names []string) map[string]int {
 	for _, name := range names { // before one of them has done it all
 		c := w.all[name]
 		for _, id := range c.knownTenants() { // as if enough real time had passed
-			if _, err := c.lists.Read(w.t.Context(), id, 0); err != nil {
+			if _, err := c.manifests.Read(w.t.Context(), id, 0); err != nil {
 				w.t.Error(err)
 			}
 		}
@@ -151,7 +151,7 @@ func TestShared(t *testing.T) {
 // TestHelp gives a tenant more merges than its owner should run alone.
 func TestHelp(t *testing.T) {
 	w := newCrew(t, 22, "a", "b", "c")
-	w.lists.Commit(t.Context(), "large")
+	w.manifests.Commit(t.Context(), "large")
 	w.work() // they know it
 	for range 12 {
 		w.anHour("large", 2)
@@ -214,7 +214,7 @@ func TestNames(t *testing.T) {
 		m.Each(func(id tenant.ID, _ *manifest.State) { ids[id] = true })
 		return len(slices.Collect(maps.Keys(ids)))
 	}
-	lists := w.all["a"].lists
+	lists := w.all["a"].manifests
 	if err := lists.DiscoverTenants(context.Background()); err != nil || known(lists) != 20 {
 		t.Errorf("%d of 20 tenants are known: %v", known(lists), err)
 	}

@@ -62,7 +62,7 @@ type Status struct {
 // Status returns the compactor's current status.
 func (c *Compactor) Status() Status {
 	s := Status{Tenants: []Tenant{}, Damaged: []Damaged{}}
-	c.lists.Each(func(id tenant.ID, list *manifest.State) {
+	c.manifests.Each(func(id tenant.ID, list *manifest.State) {
 		t := Tenant{Tenant: id, Retention: c.cfg.retention(id).Seconds(), OldestSpan: oldestSpan(list)}
 		for _, e := range list.Blocks {
 			t.Levels[min(int(e.Level), len(t.Levels)-1)]++

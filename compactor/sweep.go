@@ -31,7 +31,7 @@ func nextSweep(err error) time.Duration {
 
 // sweep cleans up what crashes left behind. It is the only job that lists all objects of a store.
 func (c *Compactor) sweep(ctx context.Context) error {
-	ids, err := c.lists.Tenants(ctx)
+	ids, err := c.manifests.Tenants(ctx)
 	if err != nil {
 		return err
 	}
@@ -45,7 +45,7 @@ func (c *Compactor) sweep(ctx context.Context) error {
 func (c *Compactor) sweepOne(ctx context.Context, id tenant.ID) error {
 	kept, err := c.sweepTenant(ctx, id)
 	if err == nil {
-		_, err = c.lists.Sweep(ctx, id)
+		_, err = c.manifests.Sweep(ctx, id)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -109,7 +109,7 @@ func (c *Compactor) sweepTenant(ctx context.Context, id tenant.ID) (kept int, er
 		return 0, err
 	}
 	// Read the manifest after the LIST, so that it includes every block that was added before the LIST.
-	s, err := c.lists.Read(ctx, id, 0)
+	s, err := c.manifests.Read(ctx, id, 0)
 	if err != nil {
 		return 0, err
 	}
@@ -144,7 +144,7 @@ func (c *Compactor) sweepTenant(ctx context.Context, id tenant.ID) (kept int, er
 	if len(a.Blocks) == 0 {
 		return kept, nil
 	}
-	if _, err := c.lists.Commit(ctx, id, a); errors.Is(err, manifest.ErrRefused) {
+	if _, err := c.manifests.Commit(ctx, id, a); errors.Is(err, manifest.ErrRefused) {
 		return kept, nil // a block was added in the meantime; the next sweep handles the others
 	} else if err != nil {
 		return kept, err
@@ -206,7 +206,7 @@ func (c *Compactor) adopt(ctx context.Context, s *manifest.State, m *block.Meta,
 	if len(m.Lineage) > 0 || len(m.Coverage) == 0 {
 		return false
 	}
-	_, err := c.lists.Commit(ctx, m.Tenant, manifest.Add{Block: manifest.NewEntry(m, stored), BegunAt: s.Version,
+	_, err := c.manifests.Commit(ctx, m.Tenant, manifest.Add{Block: manifest.NewEntry(m, stored), BegunAt: s.Version,
 		Coverage: block.MergeCoverage(m.Coverage, m.Quarantined)})
 	if err != nil {
 		c.log.Error("cannot add a block that is missing from the manifest", "tenant", m.Tenant, "block", m.Block, "err", err)

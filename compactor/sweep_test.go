@@ -74,7 +74,7 @@ func TestOrphans(t *testing.T) {
 			t.Errorf("%s is there: %v", b.name, got[b.block])
 		}
 	}
-	if s, err := l.lists.Read(t.Context(), "a", 0); err != nil || !s.CoversAll(only.Coverage) {
+	if s, err := l.manifests.Read(t.Context(), "a", 0); err != nil || !s.CoversAll(only.Coverage) {
 		t.Errorf("the only block with its portions was not added: %v", err)
 	}
 	if err := l.commit("a", half); !errors.Is(err, manifest.ErrAborted) {
@@ -96,7 +96,7 @@ func TestLostList(t *testing.T) {
 			l.pass(c)
 		}
 	}
-	before, err := l.lists.Read(t.Context(), "a", 0)
+	before, err := l.manifests.Read(t.Context(), "a", 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -107,7 +107,7 @@ func TestLostList(t *testing.T) {
 	for _, rebuilt := range []bool{false, true} {
 		l.restart(store)
 		if rebuilt {
-			if _, err := l.lists.Rebuild(t.Context(), "a", false); err != nil {
+			if _, err := l.manifests.Rebuild(t.Context(), "a", false); err != nil {
 				t.Fatal(err)
 			}
 		}

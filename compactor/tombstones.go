@@ -53,7 +53,7 @@ func (c *Compactor) nextRewrite(ctx context.Context, id tenant.ID, s *manifest.S
 		free.Blocks = append(free.Blocks, e.ID)
 	}
 	if len(free.Blocks) > 0 {
-		_, err = c.lists.Commit(ctx, id, free)
+		_, err = c.manifests.Commit(ctx, id, free)
 	}
 	return j, more, err
 }

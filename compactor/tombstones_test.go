@@ -73,7 +73,7 @@ func TestDeletedTraces(t *testing.T) {
 		t.Errorf("%d blocks of %d are as they were; %d had the trace; it is there: %v", same, len(before), with, l.ids()[gone])
 	}
 	for days := range 9 {
-		s, err := l.lists.Read(t.Context(), "a", 0)
+		s, err := l.manifests.Read(t.Context(), "a", 0)
 		if err != nil || len(s.Tombstones) != min(1, max(0, 8-days)) {
 			t.Errorf("day %d: %d marks, %v", days, len(s.Tombstones), err)
 		}

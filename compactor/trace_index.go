@@ -42,7 +42,7 @@ func (c *Compactor) indexAllTraces(ctx context.Context) error {
 			c.mu.Unlock()
 			return nil
 		}
-		s, err := c.readList(ctx, id)
+		s, err := c.readManifest(ctx, id)
 		if err != nil {
 			return err
 		}
