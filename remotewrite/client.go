@@ -68,8 +68,8 @@ func (e *responseError) StatusCode() int { return e.status }
 // final reports whether the protocol forbids a retry.
 func (e *responseError) final() bool { return e.status < 500 && e.status != http.StatusTooManyRequests }
 
-// aboutSamples reports whether the receiver rejected the samples, and not the request as such.
-func (e *responseError) aboutSamples() bool {
+// rejectsSamples reports whether the receiver rejected the samples, and not the request as such.
+func (e *responseError) rejectsSamples() bool {
 	return !e.accepted && (e.status == http.StatusBadRequest || e.status == http.StatusConflict || e.status == http.StatusUnprocessableEntity)
 }
 
@@ -82,12 +82,12 @@ var (
 
 // outOfOrder reports whether the receiver has a newer sample of some series.
 func (e *responseError) outOfOrder() bool {
-	return e.aboutSamples() && outOfOrderText.MatchString(e.text)
+	return e.rejectsSamples() && outOfOrderText.MatchString(e.text)
 }
 
-// aboutTime reports whether the receiver rejected some sample for its timestamp.
-func (e *responseError) aboutTime() bool {
-	return e.outOfOrder() || e.aboutSamples() && wrongTimeText.MatchString(e.text)
+// rejectsTimestamp reports whether the receiver rejected some sample for its timestamp.
+func (e *responseError) rejectsTimestamp() bool {
+	return e.outOfOrder() || e.rejectsSamples() && wrongTimeText.MatchString(e.text)
 }
 
 // write makes one attempt to send samples of a tenant.

@@ -269,7 +269,7 @@ func (f *feed) sendAll(ctx context.Context, entries []*entry, at int64, exemplar
 			return errReceiverAhead
 		}
 		f.sender.account(len(f.batch.samples), refusal)
-		done(entries[:n], refusal == nil || refusal.accepted || refusal.aboutSamples() && f.isFresh(at))
+		done(entries[:n], refusal == nil || refusal.accepted || refusal.rejectsSamples() && f.isFresh(at))
 		entries = entries[n:]
 	}
 	return nil

@@ -52,7 +52,7 @@ func FuzzDecodeLedger(f *testing.F) {
 // TestMostSeriesAreSaved has as many as a target may, with long names and billions of calls each.
 func TestMostSeriesAreSaved(t *testing.T) {
 	rng, l := rand.NewChaCha8([32]byte{byte(testseed.New(t))}), newLedger(100)
-	l.maxSeries = mostSeries
+	l.maxSeries = seriesLimit
 	for name := make([]byte, 100); l.overflow(minutes.Operations) == nil; {
 		_, _ = rng.Read(name)
 		e := l.entryOf(minutes.Operations, []label{{"span_name", hex.EncodeToString(name)[:185]}})
@@ -64,7 +64,7 @@ func TestMostSeriesAreSaved(t *testing.T) {
 		}
 		copy(e.sent, e.total)
 	}
-	if l.series < mostSeries-24 {
+	if l.series < seriesLimit-24 {
 		t.Errorf("%d series have room", l.series)
 	}
 	must(t, duty.NewState(&backendtest.Memory{}, "t", "x").Save(t.Context(), stateVersion, l.encode()))

@@ -148,7 +148,7 @@ func (s *sender) sendRecorded(ctx context.Context, batches []recordedBatch) erro
 	if err != nil {
 		return err
 	}
-	wrongTime := refusal != nil && refusal.aboutTime()
+	wrongTime := refusal != nil && refusal.rejectsTimestamp()
 	switch {
 	case wrongTime && refusal.written < 0 && len(batches) > 1:
 		if err := s.sendRecorded(ctx, batches[:len(batches)/2]); err != nil {

@@ -29,8 +29,8 @@ const (
 	allTenants tenant.ID = "*"
 
 	defaultMaxSeries = 100_000
-	// mostSeries is the number of series that fit into a state object.
-	mostSeries = 250_000
+	// seriesLimit is the number of series that fit into a state object.
+	seriesLimit = 250_000
 )
 
 // Target is a remote write receiver. docs/remote-write.md describes the keys.
@@ -121,8 +121,8 @@ func (t *Target) check() error {
 		return errors.New("has tls, and its endpoint begins with http://: write https://")
 	case t.Version < 0 || t.Version > 2:
 		return fmt.Errorf("version %d: want 2 or 1, or leave it out to detect it", t.Version)
-	case t.MaxSeries < 0 || t.MaxSeries > mostSeries:
-		return fmt.Errorf("max_series %d: want 1 to %d", t.MaxSeries, mostSeries)
+	case t.MaxSeries < 0 || t.MaxSeries > seriesLimit:
+		return fmt.Errorf("max_series %d: want 1 to %d", t.MaxSeries, seriesLimit)
 	case t.Timeout < time.Second || t.Timeout > 10*time.Minute:
 		return fmt.Errorf("timeout %s: want 1s to 10m", t.Timeout)
 	}
