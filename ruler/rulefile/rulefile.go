@@ -42,7 +42,7 @@ type Group struct {
 	Place
 	Name     string
 	Interval time.Duration
-	// Offset delays evaluation: the rules are evaluated for a time this long after that time.
+	// Offset is the delay between an evaluation timestamp and the moment when the rules run for it.
 	Offset time.Duration
 	// Limit is the maximum number of series or alerts per rule. 0 means no limit.
 	Limit int
