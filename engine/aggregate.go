@@ -13,7 +13,7 @@ import (
 
 // scalarFilter is a stage like `avg(duration) > 1s`.
 type scalarFilter struct {
-	aggregates []aggregate // their values are the fields of the frame of l and r
+	aggregates []aggregate // their results are the fields of the frame in which l and r are evaluated
 	scope      scope
 	op         traceql.Op
 	l, r       expr
@@ -21,7 +21,7 @@ type scalarFilter struct {
 
 // aggregate is a function over the spans of a spanset.
 type aggregate struct {
-	name        string // as in the query
+	name        string // as written in the query
 	of          traceql.AggregateFunc
 	scope       scope
 	x           expr // nil for Count
@@ -128,14 +128,14 @@ func (f *scalarFilter) apply(r *scan.Scan, s *spansets) error {
 	return err
 }
 
-// least is how many spans a spanset must have for the filter to hold, as in `count() > 100`;
-// 0: that is not known.
+// least returns the number of spans that a spanset needs for the filter to hold, as in `count() > 100`. It
+// returns 0 if no such bound is known.
 func (f *scalarFilter) least() int {
 	n, constant := f.r.(*constantExpr)
 	if l, ok := f.l.(fieldExpr); !ok || !constant || f.aggregates[l].of != traceql.Count || n.v.Type != traceql.Int {
 		return 0
 	}
-	most := int64(math.MaxInt32) // so many rows has no batch
+	most := int64(math.MaxInt32) // no batch has this many rows
 	switch least := min(max(n.v.N, 0), most); f.op {
 	case traceql.OpGreater:
 		return int(least) + 1
@@ -145,7 +145,7 @@ func (f *scalarFilter) least() int {
 	return 0
 }
 
-// members are the spans of a spanset: rows, or the part of a set in [from, to).
+// members are the spans of one spanset: either the list rows, or the bits of set in [from, to).
 type members struct {
 	rows     []uint32
 	set      storage.Bitmap
@@ -175,7 +175,7 @@ func (m *members) each(yield func(row int) bool) {
 	}
 }
 
-// prepare returns the function for a batch. Its value is nil if no span has one.
+// prepare returns the aggregate function for one batch. The function returns nil if no span has a value.
 func (a *aggregate) prepare(r *scan.Scan) (func(members) traceql.Value, error) {
 	if a.of == traceql.Count {
 		return func(m members) traceql.Value { return traceql.Value{Type: traceql.Int, N: int64(m.count())} }, nil
@@ -200,7 +200,8 @@ func (a *aggregate) prepare(r *scan.Scan) (func(members) traceql.Value, error) {
 	}, nil
 }
 
-// countDistinct counts the elements of lists one by one if elementwise is true, see countsElements.
+// countDistinct counts the distinct values of the spans. If elementwise is true, each element of a list
+// counts separately; see countsElements.
 func countDistinct(m members, value scan.Reader, spread bool) traceql.Value {
 	seen := map[string]struct{}{}
 	var key []byte
@@ -226,14 +227,14 @@ func countDistinct(m members, value scan.Reader, spread bool) traceql.Value {
 	return traceql.Value{Type: traceql.Int, N: int64(len(seen))}
 }
 
-// total sums up finite numbers, exactly, so that no order of spans shows.
+// total aggregates finite numbers. Sums are exact, so the order of the spans does not affect the result.
 type total struct {
 	of       traceql.AggregateFunc
 	n        int64
-	kind     traceql.Type // of all numbers; Float if they differ
+	kind     traceql.Type // the type of all numbers, or Float if their types differ
 	integers integerSum
 	floats   exactsum.Sum
-	extreme  traceql.Value // of Min or Max
+	extreme  traceql.Value // the minimum or maximum so far
 }
 
 func (t *total) add(v *traceql.Value) {
@@ -257,15 +258,15 @@ func (t *total) add(v *traceql.Value) {
 	}
 }
 
-// result is an integer or a duration if all numbers were, and if it is in the range of
-// one, else a float.
+// result returns an integer or a duration if all numbers had that type and the result fits into it.
+// Otherwise it returns a float.
 func (t *total) result() traceql.Value {
 	switch {
 	case t.n == 0:
 		return traceql.Value{}
 	case t.of == traceql.Min || t.of == traceql.Max:
 		if t.kind == traceql.Float {
-			return traceql.Value{Type: traceql.Float, F: datum.Float(&t.extreme) + 0} // -0 is 0
+			return traceql.Value{Type: traceql.Float, F: datum.Float(&t.extreme) + 0} // adding 0 turns -0 into 0
 		}
 		return t.extreme
 	case t.of == traceql.Avg && t.kind == traceql.Duration:
@@ -282,7 +283,7 @@ func (t *total) result() traceql.Value {
 	return traceql.Value{Type: traceql.Float, F: f}
 }
 
-// integerSum is a sum in 128 bits.
+// integerSum is a 128-bit sum.
 type integerSum struct {
 	high int64
 	low  uint64
@@ -296,7 +297,7 @@ func (s *integerSum) add(n int64) {
 
 func (s *integerSum) int64() (n int64, ok bool) { return int64(s.low), s.high == int64(s.low)>>63 }
 
-// divided returns the sum of n numbers through n, cut to an integer.
+// divided returns the sum divided by n, truncated to an integer. n is the number of terms.
 func (s *integerSum) divided(n int64) int64 {
 	high, low := uint64(s.high), s.low
 	if s.high < 0 {
@@ -311,7 +312,7 @@ func (s *integerSum) divided(n int64) int64 {
 	return int64(q)
 }
 
-// addTo adds the sum to another one, in pieces that are floats without rounding.
+// addTo adds the sum to o, in three terms that each convert to a float without rounding.
 func (s *integerSum) addTo(o *exactsum.Sum) {
 	o.Add(float64(s.high) * (1 << 64))
 	o.Add(float64(s.low>>32) * (1 << 32))

@@ -9,7 +9,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// BenchmarkProgram asks a million spans, live and in a block, both in memory.
+// BenchmarkProgram searches a million spans, in live columns and in a block, both in memory.
 func BenchmarkProgram(b *testing.B) {
 	set := traceqltest.ManySpans(b, 1_000_000, enginetest.Epoch)
 	for _, place := range []struct {

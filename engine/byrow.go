@@ -6,7 +6,8 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// rowByRow is a condition on several fields, or on one that is no column.
+// rowByRow is a condition on several fields, or on a field that is not stored as a column. It is evaluated
+// for each row.
 type rowByRow struct {
 	scope scope
 	x     expr
@@ -31,7 +32,7 @@ func (c *rowByRow) eval(r *scan.Scan, in, out storage.Bitmap) error {
 	return r.Check.Step(0)
 }
 
-// exprReader returns the values that an expression has.
+// exprReader returns a Reader for the values of an expression.
 func exprReader(r *scan.Scan, s *scope, x expr) (scan.Reader, error) {
 	readers := make([]scan.Reader, len(s.fields))
 	for i, f := range s.fields {
@@ -53,7 +54,7 @@ func exprReader(r *scan.Scan, s *scope, x expr) (scan.Reader, error) {
 	}, nil
 }
 
-// traceByTrace is a condition on a field that all spans of a trace have in common.
+// traceByTrace is a condition on a trace-level field. It is evaluated once per trace.
 type traceByTrace struct {
 	scope scope
 	x     expr
@@ -78,16 +79,17 @@ func (c *traceByTrace) eval(r *scan.Scan, in, out storage.Bitmap) error {
 	})
 }
 
-// ofParent is a condition that holds where x does for the parent.
+// ofParent holds for a span if x holds for its parent.
 type ofParent struct {
 	x    condition
-	null bool // whether it holds for spans without a parent
+	null bool // the result for spans without a parent
 }
 
 func (c *ofParent) cost() int                           { return c.x.cost() + 10 }
 func (c *ofParent) prune(r *scan.Scan) (verdict, error) { return pruneElsewhere(c.x, c.null, r) }
 
-// pruneElsewhere is prune for a condition on another span, which may not exist.
+// pruneElsewhere is prune for a condition on a related span, which may not exist. null is the result in
+// that case.
 func pruneElsewhere(x condition, null bool, r *scan.Scan) (verdict, error) {
 	v, err := x.prune(r)
 	if v == always && !null || v == never && null {
@@ -121,10 +123,10 @@ func (c *ofParent) eval(r *scan.Scan, in, out storage.Bitmap) error {
 	return nil
 }
 
-// ofRoot is a condition that holds where x does for the root of the trace.
+// ofRoot holds for a span if x holds for the root of its trace.
 type ofRoot struct {
 	x    condition
-	null bool // whether it holds in traces without a root
+	null bool // the result for traces without a root
 }
 
 func (c *ofRoot) cost() int                           { return c.x.cost() + 10 }

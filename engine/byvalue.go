@@ -10,32 +10,32 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// byValue is a condition on one field that stands in columns. It is evaluated once
-// for each value that the field has, not for each span.
+// byValue is a condition on one field that is stored in columns. It is evaluated once per distinct value,
+// not once per span.
 type byValue struct {
 	*scan.Columns
 	scope scope
 	x     expr
-	null  bool // whether it holds for spans without a value
-	// fits is a faster form of x, if there is one; text is that for strings.
+	null  bool // the result for spans without a value
+	// fits, if set, is a faster equivalent of x. text is the same for strings.
 	fits func(*traceql.Value) bool
 	text func(string) bool
-	// pattern is x if that is all.
+	// pattern is set if x is only a regular expression match on the field.
 	pattern *patternExpr
-	// equal is the string that values must be equal to, if that is all.
+	// equal is set if x is only a test for equality with this string.
 	equal *string
-	// If ranged, the condition holds for integers in [lo, hi], and for no others.
+	// If ranged is true, the condition holds for exactly the integers in [lo, hi].
 	ranged      bool
 	lo, hi      int64
 	unitCost    int
-	selectivity float64 // a guess for how many spans it holds
+	selectivity float64 // the estimated fraction of spans that match
 }
 
 func newByValue(f *scan.Columns, s scope, x expr) *byValue {
 	c := &byValue{Columns: f, scope: s, x: x, unitCost: 10 * len(f.Fields), selectivity: 0.3}
 	switch x := x.(type) {
 	case *comparisonExpr:
-		c.compares(x)
+		c.specialize(x)
 	case *patternExpr:
 		c.unitCost *= 3
 		c.selectivity = 0.05
@@ -52,8 +52,8 @@ func newByValue(f *scan.Columns, s scope, x expr) *byValue {
 	return c
 }
 
-// test returns a function that says whether the condition holds for a value, for one
-// goroutine.
+// test returns a function that evaluates the condition for a value. Only one goroutine may call that
+// function.
 func (c *byValue) test(check *storage.CancelCheck) func(*traceql.Value) bool {
 	if c.fits != nil {
 		return c.fits
@@ -69,7 +69,7 @@ func (c *byValue) test(check *storage.CancelCheck) func(*traceql.Value) bool {
 	}
 }
 
-// testColumn is test for values of columns.
+// testColumn is like test, for values as they are stored in columns.
 func (c *byValue) testColumn(check *storage.CancelCheck) func(*storage.Value) bool {
 	test, x := c.test(check), new(traceql.Value)
 	text := c.text
@@ -88,8 +88,8 @@ func (c *byValue) testColumn(check *storage.CancelCheck) func(*storage.Value) bo
 	}
 }
 
-// compares sets the faster forms of a comparison with a constant.
-func (c *byValue) compares(x *comparisonExpr) {
+// specialize sets the fast paths for a comparison with a constant.
+func (c *byValue) specialize(x *comparisonExpr) {
 	op := x.op
 	literal, ok := x.r.(*constantExpr)
 	_, plain := x.l.(fieldExpr)
@@ -122,7 +122,7 @@ func (c *byValue) compares(x *comparisonExpr) {
 	}
 }
 
-// mirrored returns the operator for which `b op a` says what `a op b` said.
+// mirrored returns the operator m for which `b m a` means the same as `a op b`.
 func mirrored(op traceql.Op) traceql.Op {
 	switch op {
 	case traceql.OpLess:
@@ -137,7 +137,8 @@ func mirrored(op traceql.Op) traceql.Op {
 	return op
 }
 
-// rangeOf returns the integers for which `x op n` holds: [lo, hi], empty if lo > hi.
+// rangeOf returns the range [lo, hi] of the integers x for which `x op n` holds. The range is empty if lo
+// > hi.
 func rangeOf(op traceql.Op, n int64) (lo, hi int64, ok bool) {
 	lo, hi = math.MinInt64, math.MaxInt64
 	switch op {
@@ -175,7 +176,7 @@ func (c *byValue) prune(r *scan.Scan) (verdict, error) {
 		return undecided, nil
 	}
 	holds := c.testColumn(&r.Check)
-	yes, no := false, false // whether there may be such rows
+	yes, no := false, false // whether some rows may match, and whether some may not
 	for _, f := range c.Fields {
 		d := r.Domain(f)
 		if !d.Known {
@@ -240,8 +241,8 @@ func (c *byValue) eval(r *scan.Scan, in, out storage.Bitmap) error {
 	return nil
 }
 
-// scan adds to out the rows of in whose value fits, and to without, if it is not
-// nil, those that have none.
+// scan adds the matching rows of in to out. If without is not nil, it also adds the rows that have no
+// value to without.
 func (c *byValue) scan(r *scan.Scan, column storage.Column, holds func(*storage.Value) bool, in, out, without storage.Bitmap) error {
 	if ints := column.Ints(); ints != nil && c.ranged {
 		if c.lo <= c.hi {
@@ -301,7 +302,8 @@ func (c *byValue) scan(r *scan.Scan, column storage.Column, holds func(*storage.
 	return nil
 }
 
-// scanRows is scan for fewer rows than there are values.
+// scanRows is like scan, but tests each row. That is faster when there are fewer rows than distinct
+// values.
 func scanRows(r *scan.Scan, column storage.Column, holds func(*storage.Value) bool, in, out, without storage.Bitmap) error {
 	var v storage.Value
 	for row := range in.Each {

@@ -12,7 +12,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// countdown is a context that is cancelled when it has been looked at so many times.
+// countdown is a context that becomes canceled after a number of checks.
 type countdown struct {
 	context.Context
 	left *int
@@ -25,8 +25,8 @@ func (c countdown) Err() error {
 	return nil
 }
 
-// TestCancelled cancels queries at every moment in which they look at their context:
-// there is an error, and never a part of an answer. They look often.
+// TestCancelled cancels queries at each of their context checks. The result must be an error, never a
+// partial answer, and the checks must be frequent.
 func TestCancelled(t *testing.T) {
 	batch := enginetest.BatchesOf(t, enginetest.BlockOf(t, traceqltest.ManySpans(t, 30_000, enginetest.Epoch)))[0]
 	for _, query := range []string{

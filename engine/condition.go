@@ -9,17 +9,17 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// condition is a test of single spans.
+// condition is a predicate on single spans.
 type condition interface {
-	// prune decides for all rows of a batch from its statistics, if these are enough.
+	// prune tries to decide for all rows of a batch from its metadata.
 	prune(r *scan.Scan) (verdict, error)
 	// eval adds to out the rows of in for which the condition holds.
 	eval(r *scan.Scan, in, out storage.Bitmap) error
-	// cost orders conditions: cheap and selective ones come first.
+	// cost is used to order conditions, so that cheap and selective ones run first.
 	cost() int
 }
 
-// verdict is for how many rows of a batch a condition holds.
+// verdict says whether a condition holds for all rows of a batch, for none, or is undecided.
 type verdict uint8
 
 const (
@@ -28,7 +28,7 @@ const (
 	always
 )
 
-// pruneOrEval is eval, but reads nothing if prune decides.
+// pruneOrEval is like eval, but reads no columns if prune decides.
 func pruneOrEval(c condition, r *scan.Scan, in, out storage.Bitmap) error {
 	v, err := c.prune(r)
 	switch {
@@ -62,7 +62,7 @@ func (c constant) eval(_ *scan.Scan, in, out storage.Bitmap) error {
 	return nil
 }
 
-// negation is `!x` of a condition.
+// negation is `!x`.
 type negation struct{ x condition }
 
 func (c negation) cost() int { return c.x.cost() + 1 }
@@ -90,7 +90,7 @@ func (c negation) eval(r *scan.Scan, in, out storage.Bitmap) error {
 	return nil
 }
 
-// conjunction holds where all of its conditions do, disjunction where one does.
+// A conjunction holds if all of its conditions hold. A disjunction holds if any does.
 type (
 	conjunction []condition
 	disjunction []condition
@@ -146,7 +146,8 @@ func (c disjunction) eval(r *scan.Scan, in, out storage.Bitmap) error {
 	return nil
 }
 
-// pruneAll decides as soon as one condition does, or if all say the same.
+// pruneAll returns decides as soon as one condition does. It returns otherwise if all conditions do, and
+// undecided in the remaining cases.
 func pruneAll(list []condition, r *scan.Scan, decides, otherwise verdict) (verdict, error) {
 	all := otherwise
 	for _, x := range list {
@@ -161,8 +162,8 @@ func pruneAll(list []condition, r *scan.Scan, decides, otherwise verdict) (verdi
 	return all, nil
 }
 
-// joined flattens conditions of one kind and orders them by cost. It takes l over: a
-// long chain grows at its end.
+// joined flattens two conditions into one conjunction or disjunction, ordered by cost. It may modify l, so
+// that a long chain grows in place.
 func joined[T ~[]condition](l, r condition) T {
 	out, ok := l.(T)
 	if !ok {
@@ -188,10 +189,9 @@ func joined[T ~[]condition](l, r condition) T {
 	return out
 }
 
-// compileCondition makes the expression of a filter ready. If part is true, the
-// condition is for spans whose trace may be incomplete: it holds where the
-// expression could hold once all spans are there; not means that the opposite is
-// asked for.
+// compileCondition compiles the expression of a filter. If part is true, the spans may be only a fragment
+// of their trace, and the condition holds wherever the expression could hold for the whole trace. not is
+// true below an odd number of negations.
 func compileCondition(e traceql.FieldExpr, part, not bool) (condition, error) {
 	switch e := e.(type) {
 	case *traceql.Has:
@@ -225,7 +225,7 @@ func compileCondition(e traceql.FieldExpr, part, not bool) (condition, error) {
 	return compileLeaf(e, part, not)
 }
 
-// isBoolean reports whether an expression has a boolean value whatever the span is.
+// isBoolean reports whether an expression is boolean for every span.
 func isBoolean(e traceql.FieldExpr) bool {
 	switch e := e.(type) {
 	case *traceql.Has:
@@ -240,7 +240,7 @@ func isBoolean(e traceql.FieldExpr) bool {
 	return false
 }
 
-// compileLeaf makes an expression ready that is not made of conditions.
+// compileLeaf compiles an expression that is not a logical combination of conditions.
 func compileLeaf(e traceql.FieldExpr, part, not bool) (condition, error) {
 	var s scope
 	x, err := compileExpr(e, &s)

@@ -7,7 +7,7 @@
 // (condition.go) first tries to decide from the batch's metadata. Otherwise it is evaluated once per
 // distinct value of a column (byvalue.go) or, if it needs several fields, row by row (byrow.go).
 //
-// The packages below this one build on it, or it builds on them. Each imports only from later lines:
+// The engine consists of the following packages. Each imports only packages from later lines:
 //
 //	pushdown          answers the requests of other processes
 //	metrics, tags     TraceQL metrics; attribute names and values

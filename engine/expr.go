@@ -9,20 +9,20 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// expr is an expression over fields of one span. What eval returns is not to be
-// changed, and valid until the next call with the same frame.
+// expr is an expression over the fields of one span. The result of eval must not be modified, and is valid
+// until the next call with the same frame.
 type expr interface {
 	eval(f *frame) *traceql.Value
 }
 
-// frame is what an expression is evaluated in, by one goroutine.
+// frame holds the inputs and temporaries of an expression, for one goroutine.
 type frame struct {
-	fields []*traceql.Value     // of the span, in the order of scope.fields
+	fields []*traceql.Value     // the span's values, in the order of scope.fields
 	temps  []traceql.Value      // results of arithmetic
-	check  *storage.CancelCheck // of the query; nil while it is compiled
+	check  *storage.CancelCheck // nil during compilation
 }
 
-// scope counts what an expression needs of a frame.
+// scope lists the fields and counts the temporaries that an expression needs in its frame.
 type scope struct {
 	fields []traceql.Field
 	temps  int
@@ -32,7 +32,7 @@ func (s *scope) frame() *frame {
 	return &frame{fields: make([]*traceql.Value, len(s.fields)), temps: make([]traceql.Value, s.temps)}
 }
 
-// field returns the place of a field.
+// field returns the index of a field, and adds the field if it is new.
 func (s *scope) field(f *traceql.Field) fieldExpr {
 	for i := range s.fields {
 		if s.fields[i] == *f {
@@ -43,7 +43,7 @@ func (s *scope) field(f *traceql.Field) fieldExpr {
 	return fieldExpr(len(s.fields) - 1)
 }
 
-// temp returns the place of a result.
+// temp allocates a temporary and returns its index.
 func (s *scope) temp() int {
 	s.temps++
 	return s.temps - 1
@@ -90,23 +90,23 @@ func verdictValue(b bool) *traceql.Value {
 	return no
 }
 
-// truth reports whether a value is the boolean true, or a list that has it.
+// truth reports whether a value is true, or is a list that contains true.
 func truth(v *traceql.Value) bool {
 	return v.Type == traceql.Bool && v.N != 0 || v.Type == traceql.Array && hasTrue(v)
 }
 
-// isFalse reports whether a value is the boolean false, or a list that has it.
+// isFalse reports whether a value is false, or is a list that contains false.
 func isFalse(v *traceql.Value) bool {
 	return v.Type == traceql.Bool && v.N == 0 || v.Type == traceql.Array && hasBoolean(v, no)
 }
 
-// hasTrue does not call truth, and is not inlined there, so that truth can be inlined itself:
-// it is asked for every row.
+// hasTrue is kept out of line, and does not call truth, so that truth can be inlined. truth runs for every
+// row.
 //
 //go:noinline
 func hasTrue(v *traceql.Value) bool { return hasBoolean(v, yes) }
 
-// hasBoolean reports whether a list has a boolean.
+// hasBoolean reports whether a list contains the boolean want.
 func hasBoolean(list, want *traceql.Value) bool {
 	return slices.ContainsFunc(list.A, func(e traceql.Value) bool {
 		return e.Type == traceql.Bool && e.N == want.N || e.Type == traceql.Array && hasBoolean(&e, want)
@@ -127,7 +127,7 @@ func (e *negativeExpr) eval(f *frame) *traceql.Value {
 	return &f.temps[e.to]
 }
 
-// eval is false if x is no boolean.
+// eval returns false if x is not a boolean.
 func (e *notExpr) eval(f *frame) *traceql.Value { return verdictValue(isFalse(e.x.eval(f))) }
 
 func (e *logicExpr) eval(f *frame) *traceql.Value {
@@ -159,7 +159,7 @@ func (e *patternExpr) fits(check *storage.CancelCheck, v *traceql.Value) bool {
 	return false
 }
 
-// compileExpr makes an expression ready for frames of the scope.
+// compileExpr compiles an expression, and adds what it needs to the scope.
 func compileExpr(e traceql.FieldExpr, s *scope) (expr, error) {
 	switch e := e.(type) {
 	case *traceql.Field:

@@ -11,8 +11,7 @@ import (
 	"github.com/clewtrace/clew/storage/testseed"
 )
 
-// TestRowsAgree compares the shorter ways to rows with the plain ones, where many rows
-// are asked for and where few are.
+// TestRowsAgree compares the optimized row selections with plain loops, for dense and sparse inputs.
 func TestRowsAgree(t *testing.T) {
 	seed := testseed.New(t)
 	rng := rand.New(rand.NewPCG(seed, 0))

@@ -9,11 +9,11 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// grouping is by(): spans with equal values become a spanset, in the order in which
-// they come. Values of different types are not equal. A span with several values is in
-// the spanset of each.
+// grouping is the by() stage. Spans with equal values form a spanset, and spansets are ordered by their
+// first span. Values of different types are not equal. A span with several values joins the spanset of
+// each.
 type grouping struct {
-	name        string // as in the query
+	name        string // as written in the query
 	scope       scope
 	x           expr
 	elementwise bool // see countsElements
@@ -31,15 +31,15 @@ func (g *grouping) apply(r *scan.Scan, s *spansets) error {
 	if err != nil {
 		return err
 	}
-	// Groups are counted first, and then cut out of one slice.
+	// The groups' sizes are counted first, so that their rows can share one slice.
 	total := 0
 	for i := range s.list {
 		total += c.count(s.list[i].rows)
 	}
 	rest := make([]uint32, total)
 	out := newList()
-	var sizes []uint32                  // of the groups of a spanset
-	at := make([]uint32, len(c.values)) // 1 + the place in out of the group of a value
+	var sizes []uint32                  // of the current spanset's groups
+	at := make([]uint32, len(c.values)) // for each value, 1 + the index of its group in out
 	var members, classes []uint32
 	if c.several != nil {
 		s.order = slices.Clone(s.order)
@@ -79,17 +79,17 @@ func (g *grouping) apply(r *scan.Scan, s *spansets) error {
 	return r.Check.Step(total >> 3)
 }
 
-// classes are the distinct values that an expression has in some rows.
+// classes are the distinct values of an expression over some rows.
 type classes struct {
 	values []traceql.Value
-	byRow  []uint32 // the place of a row's value, or from severalClasses on one in several
-	// several has places for rows with several values, each once.
+	byRow  []uint32 // an index into values, or severalClasses + an index into several
+	// several has the distinct value indexes of each row that has several values.
 	several [][]uint32
 }
 
 const severalClasses = 1 << 31
 
-// count returns in how many groups rows are, all in all.
+// count returns the total number of group memberships of the rows.
 func (c *classes) count(rows []uint32) int {
 	n := len(rows)
 	if c.several != nil {
@@ -102,8 +102,8 @@ func (c *classes) count(rows []uint32) int {
 	return n
 }
 
-// of returns rows with their places in values, in memory that was returned before: those
-// with several come several times.
+// of returns the rows and the indexes of their values. A row with several values is repeated. It reuses
+// the slices members and places.
 func (c *classes) of(rows, members, places []uint32) ([]uint32, []uint32) {
 	places = places[:0]
 	if c.several == nil {
@@ -126,7 +126,7 @@ func (c *classes) of(rows, members, places []uint32) ([]uint32, []uint32) {
 	return members, places
 }
 
-// classify looks at the values that the rows of a set have.
+// classify evaluates a grouping's expression for a set of rows.
 func classify(r *scan.Scan, g *grouping, rows storage.Bitmap) (*classes, error) {
 	value, err := exprReader(r, &g.scope, g.x)
 	if err != nil {
@@ -176,13 +176,13 @@ func classify(r *scan.Scan, g *grouping, rows storage.Bitmap) (*classes, error) 
 		}
 		return out, nil
 	}
-	// The class of a number is looked up when its first row comes.
+	// Each value number is classified once, at its first row.
 	numbers := make([]int32, r.Rows)
 	n, err := r.Numbers(&g.scope.fields[f], rows, numbers)
 	if err != nil {
 		return nil, err
 	}
-	known := make([]uint32, n+1) // 1 + class, by 1 + number
+	known := make([]uint32, n+1) // 1 + the class, indexed by 1 + the value number
 	for row := range rows.Each {
 		c := &known[numbers[row]+1]
 		if *c == 0 {
@@ -196,8 +196,7 @@ func classify(r *scan.Scan, g *grouping, rows storage.Bitmap) (*classes, error) 
 	return out, r.Check.Step(r.Rows >> 3)
 }
 
-// withAttribute returns a copy of a list with a value added, or in the place of the one
-// that had the name.
+// withAttribute returns a copy of list in which the named attribute is added or replaced.
 func withAttribute(list []traceql.Attribute, name string, v traceql.Value) []traceql.Attribute {
 	i := slices.IndexFunc(list, func(a traceql.Attribute) bool { return a.Name == name })
 	if i < 0 {
@@ -208,9 +207,8 @@ func withAttribute(list []traceql.Attribute, name string, v traceql.Value) []tra
 	return list
 }
 
-// countsElements reports whether the elements of an expression count one by one where spans are
-// divided by values, or values counted. An attribute that is a list counts as a whole, as in
-// Tempo.
+// countsElements reports whether each element of a list counts separately when spans are grouped or
+// distinct values are counted. As in Tempo, an array attribute counts as one value.
 func countsElements(e traceql.FieldExpr) bool {
 	f, field := e.(*traceql.Field)
 	return !field || scan.IsPerEvent(f)

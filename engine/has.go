@@ -12,10 +12,10 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// hasCondition is has() or tag(): it holds where one of several conditions on a field does.
+// hasCondition is has() or tag(). It holds if any of several fields has the value.
 type hasCondition struct {
-	sought       *storage.Sought // of has(): its fields depend on the batch
-	alternatives []*byValue      // of tag()
+	sought       *storage.Sought // for has(), whose fields depend on the batch
+	alternatives []*byValue      // for tag()
 	text         string
 }
 
@@ -26,7 +26,8 @@ func newHas(h *traceql.Has) *hasCondition {
 	return &hasCondition{alternatives: tagConditions(storage.Tag{Key: *h.Key, Value: h.Value}), text: h.Value}
 }
 
-// compileHas leaves tag() to what prunes and orders all conditions on fields.
+// compileHas compiles tag() to a disjunction, so that it is pruned and ordered like other conditions on
+// fields.
 func compileHas(h *traceql.Has) condition {
 	c := newHas(h)
 	if c.sought != nil {
@@ -39,7 +40,7 @@ func compileHas(h *traceql.Has) condition {
 	return ways
 }
 
-// reads are the fields that are read whatever the batch has.
+// reads returns the fields that are read from every batch.
 func (c *hasCondition) reads() (out []storage.Field) {
 	if c.sought != nil && c.sought.MayBeSpanID() {
 		return []storage.Field{{Of: storage.OfSpanID}}
@@ -50,20 +51,20 @@ func (c *hasCondition) reads() (out []storage.Field) {
 	return out
 }
 
-// cost puts it behind all others: where they leave no span, nothing is read for it.
+// cost puts has() after all other conditions, so that it reads nothing if they leave no spans.
 func (c *hasCondition) cost() int { return 1 << 20 }
 
 func (c *hasCondition) prune(*scan.Scan) (verdict, error) { return undecided, nil }
 
 func (c *hasCondition) eval(r *scan.Scan, in, out storage.Bitmap) error {
-	return c.eachPlace(r, in, func(_ storage.Field, rows storage.Bitmap) error {
+	return c.eachMatch(r, in, func(_ storage.Field, rows storage.Bitmap) error {
 		scan.Union(out, rows)
 		return nil
 	})
 }
 
-// eachPlace calls yield for the fields in which some rows of in have the value, with these rows.
-func (c *hasCondition) eachPlace(r *scan.Scan, in storage.Bitmap, yield func(storage.Field, storage.Bitmap) error) error {
+// eachMatch calls yield for each field in which some rows of in have the value, and passes those rows.
+func (c *hasCondition) eachMatch(r *scan.Scan, in storage.Bitmap, yield func(storage.Field, storage.Bitmap) error) error {
 	if !in.Any() {
 		return nil
 	}
@@ -90,15 +91,16 @@ func (c *hasCondition) eachPlace(r *scan.Scan, in storage.Bitmap, yield func(sto
 		if err != nil {
 			return err
 		}
-		if !had { // there may be thousands
+		if !had { // a batch may have thousands of fields
 			r.Forget(f)
 		}
 	}
 	return nil
 }
 
-// seekFields returns the fields that may have a value, sorted. The batch of a limited reader is no
-// storage.Seeker: all that the reader sees is looked at, so that the time does not tell of the rest.
+// seekFields returns the fields that may contain a value, sorted. The batch of a namespace-restricted user
+// is not a storage.Seeker. All visible fields are then searched, so that the query's duration reveals
+// nothing about hidden data.
 func seekFields(r *scan.Scan, s *storage.Sought) (fields []storage.Field, err error) {
 	err = r.WhileReading(func() error {
 		if b, ok := r.Batch.(storage.Seeker); ok {
@@ -124,7 +126,7 @@ func seekFields(r *scan.Scan, s *storage.Sought) (fields []storage.Field, err er
 	return slices.Compact(fields), err
 }
 
-// hasOf returns has() and tag() of a pipeline.
+// hasOf returns the has() and tag() conditions of a pipeline.
 func hasOf(p *traceql.Pipeline) (out []*hasCondition) {
 	eachLeaf(false, func(e traceql.FieldExpr) {
 		if h, ok := e.(*traceql.Has); ok {
@@ -134,7 +136,7 @@ func hasOf(p *traceql.Pipeline) (out []*hasCondition) {
 	return out
 }
 
-// seekBytes estimates what has() reads of files to learn where values stand.
+// seekBytes estimates how many bytes has() reads from storage to find the fields that contain its value.
 func (p *Program) seekBytes(b storage.Batch) (n int64) {
 	by, ok := b.(storage.Seeker)
 	for _, c := range p.has {
@@ -145,9 +147,9 @@ func (p *Program) seekBytes(b storage.Batch) (n int64) {
 	return n
 }
 
-// placesFound returns, by row, where the spans of some spansets have what has() and tag() ask for.
-// Since the query does not say, the names have their scopes: `span.user.id`.
-func (p *Program) placesFound(r *scan.Scan, sets []spanset) (map[int][]traceql.Attribute, error) {
+// matchedFields returns, by row, the fields in which the spans matched has() or tag(). The query does not
+// name these fields, so their names include the scope, as in `span.user.id`.
+func (p *Program) matchedFields(r *scan.Scan, sets []spanset) (map[int][]traceql.Attribute, error) {
 	if len(p.has) == 0 {
 		return nil, nil
 	}
@@ -158,8 +160,8 @@ func (p *Program) placesFound(r *scan.Scan, sets []spanset) (map[int][]traceql.A
 		}
 	}
 	for _, c := range p.has {
-		err := c.eachPlace(r, in, func(f storage.Field, rows storage.Bitmap) error {
-			name := placeName(f)
+		err := c.eachMatch(r, in, func(f storage.Field, rows storage.Bitmap) error {
+			name := qualifiedName(f)
 			value, err := c.valueReader(r, f)
 			if name == "" || err != nil {
 				return err
@@ -176,8 +178,8 @@ func (p *Program) placesFound(r *scan.Scan, sets []spanset) (map[int][]traceql.A
 	return out, nil
 }
 
-// valueReader returns what fits of a field in the rows that have it: for has() as it is stored, for
-// tag() as it was asked for.
+// valueReader returns a function that gives the matching value of a row: the stored value for has(), and
+// the requested text for tag().
 func (c *hasCondition) valueReader(r *scan.Scan, f storage.Field) (func(row int) traceql.Value, error) {
 	if c.sought == nil {
 		return func(int) traceql.Value { return traceql.Value{Type: traceql.String, S: c.text} }, nil
@@ -196,9 +198,9 @@ func (c *hasCondition) valueReader(r *scan.Scan, f storage.Field) (func(row int)
 	}, err
 }
 
-// placeName is a field in TraceQL's words, but without quotes. It is empty for those of tag() that
-// have another name there.
-func placeName(f storage.Field) string {
+// qualifiedName returns the TraceQL name of a field, without quotes. It returns "" for the fields of tag()
+// that have a different name in TraceQL.
+func qualifiedName(f storage.Field) string {
 	for _, s := range scan.Scopes {
 		if s.Of == f.Of {
 			return s.Scope.String() + "." + f.Key

@@ -11,9 +11,9 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 )
 
-// NewSearch makes a search of Jaeger's ready to be evaluated by column. A source's own
-// Search reads less, but knows only spans as they are stored. Of several attributes of a
-// span with one key the first counts here, as everywhere in columns.
+// NewSearch compiles a Jaeger search for evaluation on columns. A source's own Search method reads less,
+// but sees spans only as they are stored. If a span has several attributes with the same key, the first
+// one counts, as it does everywhere in columns.
 func NewSearch(q *storage.Query) *Program {
 	var all condition = constant(true)
 	var reads []storage.Field
@@ -55,7 +55,7 @@ func NewSearch(q *storage.Query) *Program {
 	return &Program{stages: match, match: match, mayMatch: all, perSpan: true, within: storage.TimeRange{Start: q.Start, End: q.End}, reads: reads}
 }
 
-// tagConditions are the conditions of which one must hold for a tag, see storage.Tag.
+// tagConditions returns the alternative conditions under which a span matches a tag; see storage.Tag.
 func tagConditions(t storage.Tag) []*byValue {
 	m := columns.CompileTag(t)
 	fits := func(v *storage.Value) traceql.Value { return *verdictValue(m.Fits(v)) }
@@ -80,21 +80,21 @@ func tagConditions(t storage.Tag) []*byValue {
 	for of, asked := range map[storage.FieldOf]bool{storage.OfScopeName: m.ScopeName, storage.OfScopeVersion: m.ScopeVer} {
 		if asked {
 			c := textIs(of, t.Value)
-			c.null = t.Value == "" // what is missing is empty
+			c.null = t.Value == "" // a missing value counts as empty
 			ways = append(ways, c)
 		}
 	}
 	return ways
 }
 
-// textIs holds for spans that have a text in a field.
+// textIs returns the condition that a field equals a string.
 func textIs(of storage.FieldOf, want string) *byValue {
 	c := fieldFits(storage.Field{Of: of}, datum.FromAttribute, func(v *traceql.Value) bool { return v.Type == traceql.String && v.S == want })
 	c.text, c.equal = func(s string) bool { return s == want }, &want
 	return c
 }
 
-// fieldFits holds for spans whose value of a field fits.
+// fieldFits returns the condition that a field's converted value satisfies fits.
 func fieldFits(f storage.Field, convert func(*storage.Value) traceql.Value, fits func(*traceql.Value) bool) *byValue {
 	return &byValue{Columns: &scan.Columns{Fields: []storage.Field{f}, Convert: convert}, fits: fits, unitCost: 10, selectivity: 0.1}
 }

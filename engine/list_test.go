@@ -9,8 +9,8 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 )
 
-// TestLists asks for fields of events and links, and for attributes that are lists,
-// wherever a value can stand.
+// TestLists uses event fields, link fields and array attributes in every position where a value is
+// allowed.
 func TestLists(t *testing.T) {
 	b := enginetest.ListBatch(t)
 	for _, c := range []struct{ query, want string }{
@@ -61,7 +61,7 @@ func TestLists(t *testing.T) {
 	}
 }
 
-// TestSpansetsOfLists divides spans by what their events have.
+// TestSpansetsOfLists groups spans by the fields of their events.
 func TestSpansetsOfLists(t *testing.T) {
 	b := enginetest.ListBatch(t)
 	for _, c := range []struct{ query, want string }{
@@ -76,7 +76,7 @@ func TestSpansetsOfLists(t *testing.T) {
 	}
 }
 
-// TestNumberAfterList calculates with a list and then with numbers, in the same place.
+// TestNumberAfterList reuses the result of list arithmetic for plain numbers.
 func TestNumberAfterList(t *testing.T) {
 	number := func(n int64) *traceql.Value { return &traceql.Value{Type: traceql.Int, N: n} }
 	list := &traceql.Value{Type: traceql.Array, A: []traceql.Value{*number(1), *number(2)}}
@@ -93,7 +93,7 @@ func TestNumberAfterList(t *testing.T) {
 	}
 }
 
-// TestInvertedSpans has a span that nobody ended, and one whose clock was set back.
+// TestInvertedSpans has a span that was never ended, and one whose clock was set back.
 func TestInvertedSpans(t *testing.T) {
 	s := time.Second
 	b := enginetest.BatchOf(t, []enginetest.Span{

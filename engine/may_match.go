@@ -5,9 +5,8 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 )
 
-// mayMatchCondition returns a condition that holds for a span of every trace that a pipeline
-// matches, whatever other spans the trace has. Of several such conditions it takes the
-// one that few spans meet.
+// mayMatchCondition returns a condition that at least one span of every matching trace satisfies, whatever
+// other spans the trace has. If there are several such conditions, it picks the most selective.
 func mayMatchCondition(p *traceql.Pipeline) (condition, error) {
 	var best condition = constant(true)
 	for _, s := range p.Stages {
@@ -43,14 +42,14 @@ func mayMatchSelection(e traceql.SpansetExpr) (condition, error) {
 			return joined[disjunction](l, r), nil
 		}
 		if s := structurals[e.Op]; s.not {
-			return r, nil // nothing need be on the left side
+			return r, nil // a negated operator needs no span on its left side
 		}
 		return moreSelective(l, r), nil
 	}
 	return nil, unknown(e)
 }
 
-// moreSelective returns the condition that probably fewer spans meet.
+// moreSelective returns the condition that probably matches fewer spans.
 func moreSelective(a, b condition) condition {
 	if selectivity(b) < selectivity(a) {
 		return b
@@ -58,7 +57,7 @@ func moreSelective(a, b condition) condition {
 	return a
 }
 
-// selectivity guesses for what part of all spans a condition holds.
+// selectivity estimates the fraction of spans that match a condition.
 func selectivity(c condition) float64 {
 	switch c := c.(type) {
 	case constant:
@@ -86,8 +85,8 @@ func selectivity(c condition) float64 {
 	return 0.5
 }
 
-// isPerSpan reports whether it takes but one span for a trace to match. depends tells the expressions that
-// take more.
+// isPerSpan reports whether a single span is enough for a trace to match. depends identifies the
+// expressions that need other spans.
 func isPerSpan(p *traceql.Pipeline, depends func(traceql.FieldExpr) bool) bool {
 	for _, s := range p.Stages {
 		switch s := s.(type) {
@@ -128,7 +127,8 @@ func (p *Program) RelatesSpans() bool {
 // program that needs whole traces only to find roots then becomes PerSpan. Call it before any other use.
 func (p *Program) TrustRoots() { p.perSpan = isPerSpan(p.parsed, dependsOnMoreThanRoots) }
 
-// dependsOnMoreThanRoots is exprDependsOnTrace, but for conditions that tell roots from all other spans.
+// dependsOnMoreThanRoots is like exprDependsOnTrace, but ignores conditions that only distinguish roots
+// from other spans.
 func dependsOnMoreThanRoots(e traceql.FieldExpr) bool {
 	switch x := e.(type) {
 	case *traceql.Binary:

@@ -17,8 +17,7 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// TestOracle compares answers over assembled traces and over a block with those of a
-// loop over plain spans.
+// TestOracle compares the answers for assembled traces and for a block with those of brute force.
 func TestOracle(t *testing.T) {
 	seed := testseed.New(t)
 	for round := range enginetest.Rounds() {
@@ -56,8 +55,8 @@ func TestOracle(t *testing.T) {
 	}
 }
 
-// TestTouchOracle divides the spans of traces: each trace that matches as a whole must
-// be touched in one of the parts, and if the query is local it must match there.
+// TestTouchOracle splits traces into fragments. For each trace that matches as a whole, MayMatch must
+// return it for some fragment. If the query is PerSpan, Match must too.
 func TestTouchOracle(t *testing.T) {
 	seed := testseed.New(t)
 	for round := range enginetest.Rounds() {
@@ -150,7 +149,7 @@ func search(t testing.TB, batches []storage.Batch, r *traceql.SearchRequest) *tr
 	return a
 }
 
-// FuzzQuery asks some spans whatever can be parsed.
+// FuzzQuery runs any query that parses, and compares the answer with brute force.
 func FuzzQuery(f *testing.F) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	for range 100 {

@@ -8,9 +8,9 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// order says how the spans of a spanset follow each other in an answer, by row: smaller
-// numbers come first, equal ones by start and ID. If it is nil, all are equal. It is
-// never changed, only replaced.
+// order gives each row a rank for the order of spans in an answer. Smaller ranks come first, and equal
+// ranks are ordered by start time and span ID. In a nil order all ranks are equal. An order is never
+// modified, only replaced.
 type order []uint32
 
 func (o order) at(row int) uint32 {
@@ -20,9 +20,9 @@ func (o order) at(row int) uint32 {
 	return o[row]
 }
 
-// smallerFirst is the order of what `&&` and `||` put together, as Tempo does: first the
-// side that has fewer spans in a trace, the right one if both have as many, and then what
-// only the other side has.
+// smallerFirst returns the order of the result of `&&` or `||`, as in Tempo. In each trace, the operand
+// with fewer spans comes first, or the right one if they have equally many. The spans that only the other
+// operand has follow.
 func smallerFirst(r *scan.Scan, left, right storage.Bitmap, ofLeft, ofRight order) (order, error) {
 	defer r.Release(r.Mark())
 	all := r.Bitmap()
@@ -45,14 +45,14 @@ func smallerFirst(r *scan.Scan, left, right storage.Bitmap, ofLeft, ofRight orde
 				largest = max(largest, out[row])
 			}
 		}
-		if largest > math.MaxInt32 { // so that two of them have a sum
+		if largest > math.MaxInt32 { // keeps the sum of two ranks from overflowing
 			out.renumber(all, from, to)
 		}
 		return r.Check.Step((to - from) >> 5)
 	})
 }
 
-// renumber gives the rows of a set in [from, to) the smallest numbers that keep their order.
+// renumber gives the rows of a set in [from, to) the smallest ranks that preserve their order.
 func (o order) renumber(rows storage.Bitmap, from, to int) {
 	var numbers []uint32
 	for row := scan.NextRow(rows, from); row >= 0 && row < to; row = scan.NextRow(rows, row+1) {
@@ -66,16 +66,16 @@ func (o order) renumber(rows storage.Bitmap, from, to int) {
 	}
 }
 
-// nearFirst is the order of `&>` and its kind, as Tempo has it. Spans come in groups; group
-// says in which one a row is, and whether it comes behind the others there. Groups are
-// named by rows, and ordered by them, as spans are in their group.
+// nearFirst returns the order of the result of `&>` and similar operators, as in Tempo. group returns the
+// group of a row, and whether the row goes after the others in that group. A group is identified by a row.
+// Groups, and the spans within a group, are ordered by row.
 func nearFirst(r *scan.Scan, rows storage.Bitmap, group func(row int) (of int, last bool)) (order, error) {
 	places := make([]uint64, 0, rows.Count())
 	for row := range rows.Each {
 		of, last := group(row)
 		place := uint64(of)<<32 | uint64(row)
 		if last {
-			place |= 1 << 31 // no batch has so many rows
+			place |= 1 << 31 // no batch has this many rows
 		}
 		places = append(places, place)
 	}
@@ -87,7 +87,7 @@ func nearFirst(r *scan.Scan, rows storage.Bitmap, group func(row int) (of int, l
 	return out, r.Check.Step(len(places) >> 3)
 }
 
-// childrenFirst puts children before the parent that they were found with.
+// childrenFirst puts children before the parent that they matched with.
 func childrenFirst(t *storage.Tree, _ *scan.Scan, parents, children storage.Bitmap) func(int) (int, bool) {
 	return func(row int) (int, bool) {
 		if children.Has(row) {
@@ -97,10 +97,10 @@ func childrenFirst(t *storage.Tree, _ *scan.Scan, parents, children storage.Bitm
 	}
 }
 
-// descendantsFirst puts spans that were found below others before these: down one path of
-// the tree, then their ancestors, then the next path.
+// descendantsFirst puts descendants before the ancestors that they matched with. It goes down one path of
+// the tree, then lists that path's ancestors, and continues with the next path.
 func descendantsFirst(t *storage.Tree, r *scan.Scan, ancestors, descendants storage.Bitmap) func(int) (int, bool) {
-	path := make([]uint32, r.Rows) // the first descendant of the path that each is on
+	path := make([]uint32, r.Rows) // for each descendant, the first descendant on its path
 	last := -1
 	for row := range descendants.Each {
 		path[row] = uint32(row)
@@ -117,11 +117,11 @@ func descendantsFirst(t *storage.Tree, r *scan.Scan, ancestors, descendants stor
 	}
 }
 
-// siblingsFirst puts the left ones among siblings before the first right one, and the other
-// right ones behind it.
+// siblingsFirst puts the siblings of the left operand before the first sibling of the right operand, and
+// the other right siblings after it.
 func siblingsFirst(t *storage.Tree, r *scan.Scan, left, right storage.Bitmap) func(int) (int, bool) {
-	first := r.Bitmap() // of the right ones
-	seen := r.Bitmap()  // their parents
+	first := r.Bitmap() // the first right sibling under each parent
+	seen := r.Bitmap()  // the parents of right siblings
 	for row := range right.Each {
 		if parent := row - int(t.Parent[row]); !seen.Has(parent) {
 			seen.Set(parent)

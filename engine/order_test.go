@@ -69,7 +69,7 @@ func TestOrder(t *testing.T) {
 	}
 }
 
-// TestOrderOfManyStages has so many that places would not fit their numbers.
+// TestOrderOfManyStages has so many stages that ranks would overflow without renumbering.
 func TestOrderOfManyStages(t *testing.T) {
 	trace := []enginetest.Span{{ID: 1, Name: "a"}}
 	for id := 2; id <= 16; id++ {

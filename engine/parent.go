@@ -7,14 +7,14 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// byParent is a condition on nestedSetParent that only asks whether there is a parent:
-// `nestedSetParent < 0` finds roots.
+// byParent is a condition on nestedSetParent that depends only on whether the span has a parent. An
+// example is `nestedSetParent < 0`, which finds roots.
 type byParent struct {
-	first, orphan, child bool // spans that name no parent, whose parent is missing, and others
-	part                 bool // the parent may be elsewhere
+	first, orphan, child bool // the results for spans with no parent ID, with a missing parent, and with a parent
+	part                 bool // the batch may lack some spans of a trace
 }
 
-// parentCondition returns nil if the expression asks for more.
+// parentCondition returns a byParent, or nil if the expression needs the actual number.
 func parentCondition(x expr, part bool) condition {
 	c, ok := x.(*comparisonExpr)
 	if !ok {
@@ -32,11 +32,11 @@ func (c *byParent) cost() int                         { return 10 }
 func (c *byParent) prune(*scan.Scan) (verdict, error) { return undecided, nil }
 
 func (c *byParent) eval(r *scan.Scan, in, out storage.Bitmap) error {
-	if c.part && c.child { // any span may have its parent elsewhere
+	if c.part && c.child { // any span's parent may be in another source
 		scan.Union(out, in)
 		return nil
 	}
-	if !c.part && c.first == c.orphan { // the tree tells, and IDs take most of a block
+	if !c.part && c.first == c.orphan { // the tree is enough, and IDs are the largest part of a block
 		tree, err := r.Tree()
 		if err != nil {
 			return err
@@ -53,7 +53,7 @@ func (c *byParent) eval(r *scan.Scan, in, out storage.Bitmap) error {
 		return err
 	}
 	first := parentless.All
-	if !c.part { // then the others have a parent in the tree
+	if !c.part { // the other spans without a parent ID have a parent in the tree
 		first = parentless.Roots
 	}
 	if c.part || c.orphan == c.child {

@@ -9,34 +9,34 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// pipeline is stages, made ready. It is a selection as well.
+// pipeline is a list of compiled stages. It also implements selection.
 type pipeline []stage
 
-// stage changes the spansets that the one before has left.
+// A stage transforms the spansets that the previous stage produced.
 type stage interface {
 	apply(r *scan.Scan, s *spansets) error
 }
 
-// spansets are those of all traces of a batch.
+// spansets holds the spansets of all traces in a batch.
 type spansets struct {
-	// rows are the spans if each trace has one spanset without attributes at most;
-	// else it is nil, and list has the spansets by trace.
+	// rows has the spans as long as each trace has at most one spanset, without attributes. Otherwise rows
+	// is nil, and list has the spansets, ordered by trace.
 	rows storage.Bitmap
 	list []spanset
-	// attributes says that they are wanted.
+	// attributes is true if the caller needs the spansets' attributes.
 	attributes bool
-	// ordered says that order is wanted, which is that of all spans.
+	// ordered is true if the caller needs order, which covers the spans of all spansets.
 	ordered bool
 	order   order
 }
 
-// spanset is spans of one trace, ascending.
+// spanset is a set of spans of one trace, in ascending row order.
 type spanset struct {
 	trace      int
 	rows       []uint32
 	attributes []traceql.Attribute
-	// shared says that some may be in other spansets of the trace as well, see grouping.
-	// Then all come by start and ID: they have one place in order.
+	// shared is true if some spans may also be in other spansets of the trace; see grouping. A row has
+	// only one rank in order, so these spans are all ordered by start time and ID.
 	shared bool
 }
 
@@ -52,7 +52,7 @@ func recycle(list []spanset) {
 	}
 }
 
-// toList makes a list of the spansets.
+// toList converts the spansets from the bitmap form to the list form.
 func (s *spansets) toList(r *scan.Scan) error {
 	if s.rows == nil {
 		return nil
@@ -71,7 +71,8 @@ func (s *spansets) toList(r *scan.Scan) error {
 	return err
 }
 
-// coalesce makes one spanset of those of each trace. Several begin anew by start and ID.
+// coalesce merges the spansets of each trace into one. The spans of merged spansets are ordered by start
+// time and ID again.
 func (s *spansets) coalesce(r *scan.Scan) {
 	if s.rows != nil {
 		return
@@ -121,7 +122,7 @@ func (p pipeline) cost() int {
 	return 0
 }
 
-// eval makes one set of what the pipeline leaves.
+// eval adds the spans of all resulting spansets to out.
 func (p pipeline) eval(r *scan.Scan, in, out storage.Bitmap) error {
 	defer r.Release(r.Mark())
 	s := spansets{rows: in}
@@ -144,7 +145,7 @@ func (p pipeline) evalOrdered(r *scan.Scan, in, out storage.Bitmap, of order) (o
 	return s.order, nil
 }
 
-// compilePipeline makes stages ready. Those that change no spansets are left out.
+// compilePipeline compiles the stages. It omits stages that do not change spansets.
 func compilePipeline(p *traceql.Pipeline) (pipeline, error) {
 	var out pipeline
 	for _, s := range p.Stages {
@@ -182,7 +183,7 @@ func compilePipeline(p *traceql.Pipeline) (pipeline, error) {
 	return out, nil
 }
 
-// selecting is a stage that is a selection.
+// selecting is a stage that applies a selection.
 type selecting struct{ selection }
 
 func (s selecting) apply(r *scan.Scan, sets *spansets) error {
@@ -193,7 +194,7 @@ func (s selecting) apply(r *scan.Scan, sets *spansets) error {
 		return err
 	}
 	_, simple := s.selection.(filter)
-	if c := conditionOf(s.selection); simple || c != nil && !sets.ordered { // all spansets at once
+	if c := conditionOf(s.selection); simple || c != nil && !sets.ordered { // a condition can run on all spansets at once
 		defer r.Release(r.Mark())
 		in, out := r.Bitmap(), r.Bitmap()
 		sets.addTo(in)
@@ -203,8 +204,8 @@ func (s selecting) apply(r *scan.Scan, sets *spansets) error {
 		sets.keep(func(x *spanset) bool { x.retain(out); return len(x.rows) > 0 })
 		return nil
 	}
-	// The first spansets of all traces at once, then the second ones: no relation leaves
-	// a trace.
+	// Process the first spanset of every trace together, then the second, and so on. This works because no
+	// relation crosses traces.
 	var rounds [][]*spanset
 	for i, round := 0, 0; i < len(sets.list); i++ {
 		if round++; i == 0 || sets.list[i].trace != sets.list[i-1].trace {
@@ -229,7 +230,7 @@ func (s selecting) apply(r *scan.Scan, sets *spansets) error {
 	return nil
 }
 
-// choose is eval or, if the order is wanted, evalOrdered.
+// choose calls evalOrdered if the order is needed, and otherwise eval.
 func (s selecting) choose(r *scan.Scan, sets *spansets, in, out storage.Bitmap) (order, error) {
 	if !sets.ordered {
 		return nil, s.eval(r, in, out)
@@ -237,7 +238,8 @@ func (s selecting) choose(r *scan.Scan, sets *spansets, in, out storage.Bitmap) 
 	return s.evalOrdered(r, in, out, sets.order)
 }
 
-// selectBatch selects of spansets of different traces, and sets the order of what is left.
+// selectBatch applies the selection to spansets of different traces, and sets the ranks of the remaining
+// spans in to.
 func (s selecting) selectBatch(r *scan.Scan, sets *spansets, list []*spanset, to order) error {
 	defer r.Release(r.Mark())
 	in, out := r.Bitmap(), r.Bitmap()

@@ -113,7 +113,7 @@ func describe(traces [][]traceql.Spanset) string {
 	return strings.Join(out, "; ")
 }
 
-// TestTouch asks for candidates: traces that could match with other spans.
+// TestTouch checks MayMatch, which returns the traces that could match together with other spans.
 func TestTouch(t *testing.T) {
 	b := structureBatch(t)
 	for _, c := range []struct {
@@ -155,7 +155,7 @@ func TestOnly(t *testing.T) {
 	}
 }
 
-// TestSpansetsKeepNoColumns looks where the texts of an answer lie.
+// TestSpansetsKeepNoColumns checks that an answer's strings do not point into columns.
 func TestSpansetsKeepNoColumns(t *testing.T) {
 	text := strings.Repeat("x", 100)
 	b := enginetest.BatchOf(t, []enginetest.Span{{ID: 1, Name: text, Attrs: map[string]any{"k": text}}})

@@ -10,24 +10,24 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// Program is a pipeline made ready to be evaluated. It is safe for concurrent use.
+// Program is a compiled pipeline. It is safe for concurrent use.
 type Program struct {
 	stages   pipeline
-	match    pipeline // the stages that decide which spans are left
+	match    pipeline // the stages that decide which spans match
 	mayMatch condition
 	perSpan  bool
 	fields   []traceql.Field
 	within   storage.TimeRange
-	reads    []storage.Field // columns of match
-	shows    []storage.Field // columns of answers
-	hints    []storage.Field // what else both read, see hintsOf
-	text     string          // of the pipeline, for other processes
+	reads    []storage.Field // the columns that matching reads
+	shows    []storage.Field // the columns that Spansets reads
+	hints    []storage.Field // what else both read; see hintsOf
+	text     string          // the pipeline's text, for pushdown
 	has      []*hasCondition
 	parsed   *traceql.Pipeline // nil for a Jaeger search
 }
 
-// New makes a pipeline ready. Its filters select only spans that start in within.
-// Errors say what the pipeline asks for that cannot be evaluated.
+// New compiles a pipeline. Its filters select only spans that start in within. An error names the part of
+// the pipeline that cannot be evaluated.
 func New(p *traceql.Pipeline, within storage.TimeRange) (*Program, error) {
 	stages, err := compilePipeline(p)
 	if err != nil {
@@ -64,21 +64,20 @@ func (p *Program) Columns() []storage.Field { return slices.Clip(p.reads) }
 // EachField calls yield for every field that the pipeline names. The span ID stands for has() and tag().
 func (p *Program) EachField(yield func(*traceql.Field)) { eachField(p.parsed, yield) }
 
-// Bytes estimates what looking for matches in a batch reads of files, at most.
+// Bytes returns an upper estimate of the bytes that Match reads from storage.
 func (p *Program) Bytes(b storage.Batch) int64 { return scan.Bytes(b, p.reads) + p.seekBytes(b) }
 
-// SpansetBytes estimates what Spansets reads of files, at most.
+// SpansetBytes returns an upper estimate of the bytes that Spansets reads from storage.
 func (p *Program) SpansetBytes(b storage.Batch) int64 { return scan.Bytes(b, p.shows) }
 
-// PerSpan reports whether a trace matches exactly if one of its spans does, whatever
-// else it has.
+// PerSpan reports whether a trace matches exactly when one of its spans does, regardless of its other
+// spans.
 func (p *Program) PerSpan() bool { return p.perSpan }
 
-// Match returns the traces that match, going by the batch alone, as places in
-// Traces, ascending. only, if it is not nil, is a set of traces: the others are passed
-// over.
+// Match returns the indexes of the matching traces in the batch, in ascending order. It considers only the
+// spans in this batch. If only is not nil, traces outside that set are skipped.
 func (p *Program) Match(ctx context.Context, b storage.Batch, only storage.Bitmap) ([]uint32, error) {
-	if places, done, err := p.pushDownPlaces(ctx, wire.Match, b, only); done {
+	if places, done, err := p.pushDownTraces(ctx, wire.Match, b, only); done {
 		return places, err
 	}
 	r, err := scan.Begin(storage.WithFields(ctx, p.reads), b)
@@ -93,11 +92,11 @@ func (p *Program) Match(ctx context.Context, b storage.Batch, only storage.Bitma
 	return r.TracesOf(rows)
 }
 
-// MayMatch returns the traces that could match if they have other spans elsewhere, as
-// Match does. Every trace that matches as a whole is among those of
-// a batch with one of its spans.
+// MayMatch is like Match, but returns the traces that could match together with their spans in other
+// batches. For a trace that matches as a whole, at least one of the batches that hold its spans returns
+// it.
 func (p *Program) MayMatch(ctx context.Context, b storage.Batch, only storage.Bitmap) ([]uint32, error) {
-	if places, done, err := p.pushDownPlaces(ctx, wire.MayMatch, b, only); done {
+	if places, done, err := p.pushDownTraces(ctx, wire.MayMatch, b, only); done {
 		return places, err
 	}
 	r, err := scan.Begin(storage.WithFields(ctx, p.reads), b)
@@ -116,7 +115,7 @@ func (p *Program) MayMatch(ctx context.Context, b storage.Batch, only storage.Bi
 	return r.TracesOf(rows)
 }
 
-// MayMatchSet is MayMatch as a set of traces.
+// MayMatchSet is like MayMatch, but returns a bitmap of traces.
 func (p *Program) MayMatchSet(ctx context.Context, b storage.Batch, only storage.Bitmap) (storage.Bitmap, error) {
 	traces, err := b.Traces(ctx)
 	if err != nil {
@@ -130,7 +129,7 @@ func (p *Program) MayMatchSet(ctx context.Context, b storage.Batch, only storage
 	return out, err
 }
 
-// SelectRows returns the rows that the pipeline leaves. only is that of Match.
+// SelectRows returns the rows that the pipeline selects. only is as for Match.
 func (p *Program) SelectRows(ctx context.Context, b storage.Batch, only storage.Bitmap) (storage.Bitmap, error) {
 	r, err := scan.Begin(storage.WithFields(ctx, p.reads), b)
 	if err != nil {
@@ -144,6 +143,7 @@ func (p *Program) SelectRows(ctx context.Context, b storage.Batch, only storage.
 	return append(storage.Bitmap(nil), rows...), nil
 }
 
+// Rows is like SelectRows, within a Scan of the caller. The result is one of the Scan's bitmaps.
 func (p *Program) Rows(r *scan.Scan, only storage.Bitmap) (storage.Bitmap, error) {
 	in, err := p.selectable(r, only)
 	if err != nil {
@@ -153,7 +153,8 @@ func (p *Program) Rows(r *scan.Scan, only storage.Bitmap) (storage.Bitmap, error
 	return rows, p.match.eval(r, in, rows)
 }
 
-// selectable is inTime, and reads no starts where nothing can match anyway.
+// selectable returns the rows in the query's time range. It reads no start times if nothing can match
+// anyway.
 func (p *Program) selectable(r *scan.Scan, only storage.Bitmap) (storage.Bitmap, error) {
 	if p.cutsTime(r.Batch) {
 		if v, err := p.mayMatch.prune(r); err != nil || v == never {
@@ -163,7 +164,7 @@ func (p *Program) selectable(r *scan.Scan, only storage.Bitmap) (storage.Bitmap,
 	return r.InTime(only, p.within)
 }
 
-// cutsTime reports whether a batch may have spans of another time than that of the query.
+// cutsTime reports whether a batch may have spans outside the query's time range.
 func (p *Program) cutsTime(b storage.Batch) bool {
 	t := b.Times()
 	return t.MinStart < p.within.Start || t.MaxStart > p.within.End-1

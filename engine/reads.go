@@ -27,8 +27,8 @@ func readsOf(p *traceql.Pipeline) (out []storage.Field) {
 	return out
 }
 
-// eachField calls yield for all fields that a part of a query names, in their order. The
-// span's ID stands for has() and tag(): it takes single spans to tell them, and answers have it anyway.
+// eachField calls yield for every field in a part of a query, in order. It reports has() and tag() as the
+// span ID, because they too need individual spans, and answers contain the ID anyway.
 func eachField(part any, yield func(*traceql.Field)) {
 	eachLeaf(true, func(e traceql.FieldExpr) {
 		f, ok := e.(*traceql.Field)
@@ -75,11 +75,11 @@ func eachLeaf(withSelect bool, yield func(traceql.FieldExpr), parts ...any) {
 	}
 }
 
-// answerReads are the columns that spans of answers take anyway.
+// answerReads are the columns that every span of an answer needs.
 var answerReads = []storage.Field{{Of: storage.OfStart}, {Of: storage.OfDuration}, {Of: storage.OfName}, {Of: storage.OfSpanID}}
 
-// Reads returns the fields that looking for matches in a batch may read; none if what is known
-// without reading says that nothing matches there.
+// Reads returns the fields that Match may read from a batch. It returns nil if the batch's metadata rules
+// out a match.
 func (p *Program) Reads(ctx context.Context, b storage.Batch) []storage.Field {
 	if p.Excludes(ctx, b) {
 		return nil
@@ -87,7 +87,7 @@ func (p *Program) Reads(ctx context.Context, b storage.Batch) []storage.Field {
 	return p.ReadsIn(b)
 }
 
-// ReadsIn is Reads of a batch that may matter. The caller may append.
+// ReadsIn is like Reads, but does not try to rule out the batch. The caller may append to the result.
 func (p *Program) ReadsIn(b storage.Batch) []storage.Field {
 	out := slices.Concat(p.reads, p.hints)
 	if p.cutsTime(b) {
@@ -99,7 +99,8 @@ func (p *Program) ReadsIn(b storage.Batch) []storage.Field {
 	return out
 }
 
-// hintsOf returns what a pipeline reads to learn how spans hang together. Only a storage.Prefetcher knows these.
+// hintsOf returns the pseudo-fields, such as the span tree, that a pipeline reads to relate spans. Only a
+// storage.Prefetcher understands them.
 func hintsOf(p *traceql.Pipeline) (out []storage.Field) {
 	eachField(p, func(f *traceql.Field) { out = append(out, scan.Hints(f, nil)...) })
 	if isStructural(p) {
@@ -119,19 +120,19 @@ func isStructural(part any) bool {
 	return false
 }
 
-// Excludes reports whether it is known without reading that nothing in a batch matters.
+// Excludes reports whether the batch's metadata rules out a match.
 func (p *Program) Excludes(ctx context.Context, b storage.Batch) bool {
 	if t := b.Times(); t.MaxStart < p.within.Start || p.within.End != 0 && t.MinStart >= p.within.End {
 		return true
 	}
 	r, err := scan.Begin(ctx, b)
 	if err != nil {
-		return true // the query is over
+		return true // the query was canceled
 	}
 	defer r.End()
 	v, err := p.mayMatch.prune(r)
 	return err != nil || v == never
 }
 
-// Shows is what Spansets reads, for a storage.Prefetcher.
+// Shows returns the fields that Spansets reads, for a storage.Prefetcher.
 func (p *Program) Shows() []storage.Field { return slices.Concat(p.shows, p.hints) }

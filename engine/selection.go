@@ -9,11 +9,12 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// selection is an expression over spansets, made ready.
+// selection is a compiled spanset expression.
 type selection interface {
-	// eval adds to out what is selected of in, which holds one spanset of each trace.
+	// eval adds the selected rows of in to out. in holds one spanset per trace.
 	eval(r *scan.Scan, in, out storage.Bitmap) error
-	// evalOrdered is eval for an answer: it takes the order of in, and returns that of out.
+	// evalOrdered is like eval, but also tracks the order of spans. It takes the order of in and returns
+	// the order of out.
 	evalOrdered(r *scan.Scan, in, out storage.Bitmap, of order) (order, error)
 	cost() int
 }
@@ -32,7 +33,7 @@ func (f filter) evalOrdered(r *scan.Scan, in, out storage.Bitmap, of order) (ord
 // orSelection is `||`.
 type orSelection struct {
 	l, r     selection
-	both     condition // of l and r, if they are filters; else nil
+	both     condition // the disjunction of l and r if both are filters, otherwise nil
 	unitCost int
 }
 
@@ -64,7 +65,7 @@ func (s *orSelection) evalOrdered(r *scan.Scan, in, out storage.Bitmap, of order
 	return smallerFirst(r, left, right, ofLeft, ofRight)
 }
 
-// conditionOf returns the condition that a selection is, nil if it is something else.
+// conditionOf returns the condition that is equivalent to a selection, or nil if there is none.
 func conditionOf(s selection) condition {
 	switch s := s.(type) {
 	case filter:
@@ -75,21 +76,21 @@ func conditionOf(s selection) condition {
 	return nil
 }
 
-// joinSelection is `&&`, or a structural operator.
+// joinSelection is `&&` or a structural operator.
 type joinSelection struct {
-	op       *structural // nil: &&
+	op       *structural // nil for &&
 	l, r     selection
 	unitCost int
 }
 
 func (s *joinSelection) cost() int { return s.unitCost }
 
-// eval selects one side first, the other one only in traces where that has spans.
+// eval evaluates one operand first, and the other only in traces where the first has spans.
 func (s *joinSelection) eval(r *scan.Scan, in, out storage.Bitmap) error {
 	defer r.Release(r.Mark())
 	left, right := r.Bitmap(), r.Bitmap()
 	first, second, to, then := s.l, s.r, left, right
-	if s.op != nil && s.op.not || s.r.cost() < s.l.cost() { // !>>: the left side may be empty
+	if s.op != nil && s.op.not || s.r.cost() < s.l.cost() { // with !>> and the like, the left side may be empty
 		first, second, to, then = s.r, s.l, right, left
 	}
 	if err := first.eval(r, in, to); err != nil || !to.Any() {
@@ -139,7 +140,7 @@ func (s *joinSelection) evalOrdered(r *scan.Scan, in, out storage.Bitmap, of ord
 	return smallerFirst(r, left, right, ofLeft, ofRight)
 }
 
-// compileSelection makes an expression over spansets ready.
+// compileSelection compiles a spanset expression.
 func compileSelection(e traceql.SpansetExpr) (selection, error) {
 	switch e := e.(type) {
 	case *traceql.Filter:
@@ -162,7 +163,7 @@ func compileSelection(e traceql.SpansetExpr) (selection, error) {
 				return &orSelection{l, r, nil, l.cost() + r.cost()}, nil
 			}
 			if d, ok := a.(disjunction); ok {
-				a = slices.Clone(d) // joined takes it over
+				a = slices.Clone(d) // joined modifies it
 			}
 			both := joined[disjunction](a, b)
 			return &orSelection{l, r, both, both.cost()}, nil

@@ -12,10 +12,10 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// Spansets returns what the answer has of some traces of a batch, given by ascending
-// places in Traces: for each its spansets, with at most most spans each (0: all).
-// Spans come with the fields that the query names and that they have, in the order of the
-// query. Fields that the answer has anyway are left out. Nothing of it refers to the batch.
+// Spansets returns the spansets of some traces of a batch, which are given as ascending indexes. Each
+// spanset has at most most spans, or all of them if most is 0. A span carries the fields that the query
+// names, in the query's order, except those that every answer has anyway. The result does not refer to the
+// batch's memory.
 func (p *Program) Spansets(ctx context.Context, b storage.Batch, traces []uint32, most int) ([][]traceql.Spanset, error) {
 	if sets, done, err := p.pushDownSpansets(ctx, b, traces, most); done {
 		return sets, err
@@ -47,7 +47,7 @@ func (p *Program) Spansets(ctx context.Context, b storage.Batch, traces []uint32
 	if err != nil {
 		return nil, err
 	}
-	if w.found, err = p.placesFound(r, s.list); err != nil {
+	if w.found, err = p.matchedFields(r, s.list); err != nil {
 		return nil, err
 	}
 	out := make([][]traceql.Spanset, len(traces))
@@ -65,7 +65,7 @@ func (p *Program) Spansets(ctx context.Context, b storage.Batch, traces []uint32
 	return out, nil
 }
 
-// spanWriter makes spans of answers.
+// spanWriter builds the spans of an answer.
 type spanWriter struct {
 	r                 *scan.Scan
 	order             order
@@ -74,9 +74,9 @@ type spanWriter struct {
 	name              scan.Reader
 	names             []string
 	fields            []scan.Reader
-	perEvent          []bool                      // by field: it is of events or links
-	found             map[int][]traceql.Attribute // see placesFound
-	texts             map[string]string           // copies, by themselves
+	perEvent          []bool                      // for each field, whether it belongs to events or links
+	found             map[int][]traceql.Attribute // see matchedFields
+	texts             map[string]string           // interned copies of strings
 }
 
 func newSpanWriter(r *scan.Scan, fields []traceql.Field, order order) (*spanWriter, error) {
@@ -118,11 +118,11 @@ func (w *spanWriter) spanset(s *spanset, most int) (traceql.Spanset, error) {
 	return out, err
 }
 
-// maxInserted is up to how many spans are selected by insertion, without sorting all.
+// maxInserted is the largest number of spans that are selected by insertion instead of a full sort.
 const maxInserted = 100
 
-// first returns the first most rows by order, start and ID, or all if most is 0. It changes
-// the order of rows.
+// first returns the first most rows by rank, start time and ID, or all rows if most is 0. It may reorder
+// rows.
 func (w *spanWriter) first(rows []uint32, most int) ([]uint32, error) {
 	if most == 0 || most >= len(rows) || most > maxInserted {
 		err := error(nil)
@@ -131,7 +131,7 @@ func (w *spanWriter) first(rows []uint32, most int) ([]uint32, error) {
 				err = w.r.Check.Step(1)
 			}
 			if err != nil {
-				return 0 // soon done
+				return 0 // ends the sort quickly
 			}
 			return w.compare(a, b)
 		})
@@ -171,7 +171,7 @@ func (w *spanWriter) span(row int) traceql.SpanMatch {
 	for i, read := range w.fields {
 		switch v := datum.Expressible(read(row)); {
 		case v.Type == traceql.Nil:
-		case w.perEvent[i]: // one attribute for each event: clients such as Grafana show no lists
+		case w.perEvent[i]: // one attribute per event, because clients such as Grafana cannot show lists
 			for _, e := range v.A {
 				if e.Type != traceql.Nil {
 					s.Attributes = append(s.Attributes, traceql.Attribute{Name: w.names[i], Value: e})
@@ -185,7 +185,8 @@ func (w *spanWriter) span(row int) traceql.SpanMatch {
 	return s
 }
 
-// own returns a copy of a text, the same for equal ones. An answer would else keep whole columns in memory.
+// own returns an interned copy of a string. Without the copy, an answer would keep whole columns in
+// memory.
 func (w *spanWriter) own(text string) string {
 	own, ok := w.texts[text]
 	if !ok {
@@ -206,7 +207,7 @@ func (w *spanWriter) ownAll(list []traceql.Attribute) []traceql.Attribute {
 	return list
 }
 
-// nameOf is the name of a field in answers: attributes are named without their scope.
+// nameOf returns the name of a field in answers. Attributes are named without their scope.
 func nameOf(f *traceql.Field) string {
 	if f.Intrinsic == traceql.NotIntrinsic && !f.Parent {
 		return f.Name
@@ -214,7 +215,7 @@ func nameOf(f *traceql.Field) string {
 	return f.String()
 }
 
-// isAlwaysInAnswer is true of fields that each span or trace of an answer has anyway.
+// isAlwaysInAnswer reports whether every span or trace of an answer has the field anyway.
 func isAlwaysInAnswer(f *traceql.Field) bool {
 	switch f.Intrinsic {
 	case traceql.SpanName, traceql.SpanDuration, traceql.SpanID,
@@ -224,8 +225,8 @@ func isAlwaysInAnswer(f *traceql.Field) bool {
 	return false
 }
 
-// fieldsOf returns the fields that a pipeline names and that spans of answers have as
-// attributes, in the order of the query, each once.
+// fieldsOf returns the distinct fields that the spans of an answer carry as attributes, in the order in
+// which the pipeline names them.
 func fieldsOf(p *traceql.Pipeline) (out []traceql.Field) {
 	eachField(p, func(f *traceql.Field) {
 		if !isAlwaysInAnswer(f) && !slices.Contains(out, *f) {

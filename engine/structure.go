@@ -6,17 +6,17 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// structural says what a structural operator asks for.
+// structural describes a structural operator.
 type structural struct {
 	relation func(t *storage.Tree, r *scan.Scan, left, right, out storage.Bitmap)
 	not      bool
 
-	// Of the operators that select of both sides:
+	// The rest is for the union operators, which select spans of both operands.
 
-	inverse func(t *storage.Tree, r *scan.Scan, left, right, out storage.Bitmap) // selects of the left one
-	// order returns what nearFirst wants, given what was selected of each side.
+	inverse func(t *storage.Tree, r *scan.Scan, left, right, out storage.Bitmap) // selects the spans of the left operand
+	// order returns the group function for nearFirst, given the selected spans of each operand.
 	order func(t *storage.Tree, r *scan.Scan, left, right storage.Bitmap) func(row int) (of int, last bool)
-	// swapped exchanges the sides: `a &< b` is `b &> a`.
+	// swapped exchanges the operands: `a &< b` is `b &> a`.
 	swapped bool
 }
 
@@ -38,7 +38,7 @@ var structurals = map[traceql.Op]structural{
 	traceql.OpUnionSibling:    {relation: siblings, inverse: siblings, order: siblingsFirst},
 }
 
-// apply adds to out what the operator selects of left and right.
+// apply adds to out the spans that the operator selects from left and right.
 func (s *structural) apply(r *scan.Scan, left, right, out storage.Bitmap) error {
 	t, err := r.Tree()
 	if err != nil {
@@ -60,8 +60,8 @@ func (s *structural) apply(r *scan.Scan, left, right, out storage.Bitmap) error 
 	return nil
 }
 
-// applyOrdered is apply for an answer: it takes the order of the right side, and returns that
-// of out.
+// applyOrdered is like apply, but also tracks the order of spans. It takes the order of the right operand
+// and returns the order of out.
 func (s *structural) applyOrdered(r *scan.Scan, left, right, out storage.Bitmap, ofRight order) (order, error) {
 	if s.inverse == nil {
 		return ofRight, s.apply(r, left, right, out)
@@ -78,8 +78,8 @@ func (s *structural) applyOrdered(r *scan.Scan, left, right, out storage.Bitmap,
 	return nearFirst(r, out, s.order(t, r, ofLeft, of))
 }
 
-// The functions below add to out the rows of right that stand in a relation to a row
-// of left. Each passes over the rows once.
+// Each function below adds to out the rows of right that have its relation to a row of left. Each makes
+// one pass over the rows.
 
 func children(t *storage.Tree, _ *scan.Scan, left, right, out storage.Bitmap) {
 	for row := range right.Each {
@@ -106,7 +106,7 @@ func descendants(t *storage.Tree, _ *scan.Scan, left, right, out storage.Bitmap)
 }
 
 func ancestors(t *storage.Tree, _ *scan.Scan, left, right, out storage.Bitmap) {
-	below := scan.NextRow(left, 0) // the first row of left behind row
+	below := scan.NextRow(left, 0) // the first row of left after row
 	for row := range right.Each {
 		if below >= 0 && below <= row {
 			below = scan.NextRow(left, row+1)
@@ -122,7 +122,7 @@ func ancestors(t *storage.Tree, _ *scan.Scan, left, right, out storage.Bitmap) {
 
 func siblings(t *storage.Tree, r *scan.Scan, left, right, out storage.Bitmap) {
 	defer r.Release(r.Mark())
-	one, more := r.Bitmap(), r.Bitmap() // parents with that many children in left
+	one, more := r.Bitmap(), r.Bitmap() // parents with at least one, and with more than one, child in left
 	for row := range left.Each {
 		if up := int(t.Parent[row]); up != 0 {
 			if one.Has(row - up) {

@@ -10,16 +10,16 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Relatives says how many levels of the tree come with each span that is selected; a
-// negative number is all of them.
+// Relatives says how many levels of ancestors and descendants to include with each selected span. A
+// negative number includes all levels.
 type Relatives struct{ Ancestors, Descendants int }
 
-// Spans returns which spans of a whole trace the pipeline leaves, with their relatives, by
-// their places in t.Spans.
+// Spans reports, for each element of t.Spans, whether the pipeline selects the span or it is among the
+// relatives of a selected span.
 func (p *Program) Spans(ctx context.Context, t *trace.Trace, with Relatives) ([]bool, error) {
 	ctx, done := memory.Step(ctx)
 	defer done()
-	if err := memory.Of(ctx).Charge(2 * int64(t.WireSize())); err != nil { // on the wire, and by column
+	if err := memory.Of(ctx).Charge(2 * int64(t.WireSize())); err != nil { // once encoded, and once in columns
 		return nil, err
 	}
 	set, err := columns.Assemble(t.Wire())
@@ -31,7 +31,7 @@ func (p *Program) Spans(ctx context.Context, t *trace.Trace, with Relatives) ([]
 		return nil, err
 	}
 	if len(batches) != 1 || batches[0].Rows() != len(t.Spans) {
-		return nil, fmt.Errorf("trace %s: %d spans are others by column", t.ID, len(t.Spans))
+		return nil, fmt.Errorf("trace %s: its %d spans do not form one batch of as many rows", t.ID, len(t.Spans))
 	}
 	b := batches[0]
 	selected, err := p.SelectRows(ctx, b, nil)
@@ -42,10 +42,10 @@ func (p *Program) Spans(ctx context.Context, t *trace.Trace, with Relatives) ([]
 	if err != nil {
 		return nil, err
 	}
-	const far = math.MaxInt32
-	above, below := make([]int, b.Rows()), make([]int, b.Rows()) // levels to the next span that is selected
+	const unrelated = math.MaxInt32
+	above, below := make([]int, b.Rows()), make([]int, b.Rows()) // distance to the nearest selected ancestor and descendant
 	for row := range above {
-		above[row], below[row] = far, far
+		above[row], below[row] = unrelated, unrelated
 		if selected.Has(row) {
 			above[row], below[row] = 0, 0
 		} else if up := int(tree.Parent[row]); up > 0 {
@@ -57,7 +57,7 @@ func (p *Program) Spans(ctx context.Context, t *trace.Trace, with Relatives) ([]
 			below[row-up] = min(below[row-up], below[row]+1)
 		}
 	}
-	within := func(levels, most int) bool { return levels < far && (most < 0 || levels <= most) }
+	within := func(levels, most int) bool { return levels < unrelated && (most < 0 || levels <= most) }
 	var l trace.Linker // rows are in preorder
 	nodes := t.Nodes(nil)
 	order, _ := l.Preorder(nodes, l.Parents(nodes, t.Less), t.Less)

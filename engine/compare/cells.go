@@ -7,18 +7,18 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// groupCells counts the rows of each group of a batch by cell. It takes no more than the rows do, however
-// many groups and points there are.
+// groupCells counts the rows of a batch by group and cell. A cell is a side and a point. Its memory is
+// proportional to the number of rows, however many groups and points there are.
 type groupCells struct {
-	cells []cellRows // of one group after the other
-	ends  []int32    // by group, in cells
+	cells []cellRows // ordered by group
+	ends  []int32    // for each group, where its entries in cells end
 
 	// Scratch space.
 	dense  []uint32
 	sorted []uint64
 }
 
-// cellRows says how many rows count in a cell. There are some.
+// cellRows is the number of rows in a cell, which is never 0.
 type cellRows struct {
 	cell int32
 	rows uint32
@@ -32,7 +32,7 @@ func (c *groupCells) of(group int) []cellRows {
 	return c.cells[c.ends[group-1]:c.ends[group]]
 }
 
-// count counts the rows of a batch, of width cells.
+// count counts the rows of a batch. width is the number of cells.
 func (c *groupCells) count(b *comparedBatch, g *storage.Groups, width int) {
 	groups := len(g.Table.Groups)
 	c.cells, c.ends = c.cells[:0], scan.Zeroed(c.ends, groups)
@@ -46,7 +46,7 @@ func (c *groupCells) count(b *comparedBatch, g *storage.Groups, width int) {
 	}
 }
 
-// add adds a cell to the last group that has one, or to a later one.
+// add appends a cell to a group. Groups must be added in ascending order.
 func (c *groupCells) add(group int, cell int32, rows uint32) {
 	c.cells = append(c.cells, cellRows{cell, rows})
 	c.ends[group]++
@@ -81,7 +81,7 @@ func (c *groupCells) countSorted(b *comparedBatch, g *storage.Groups) {
 	}
 }
 
-// addCells adds to counts by cell.
+// addCells adds the row counts to a slice that is indexed by cell.
 func addCells[T uint32 | uint64](to []T, cells []cellRows) {
 	for _, c := range cells {
 		to[c.cell] += T(c.rows)

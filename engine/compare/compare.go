@@ -19,7 +19,7 @@ type Query struct {
 	steps         traceql.Steps
 	topN          int
 	wantExemplars bool
-	chosen        *engine.Program // selects the spans of side 1
+	selection     *engine.Program // selects the spans of side 1
 	values        *comparedValues
 	roots         *SplitRoots // nil until SplitRoots is called
 }
@@ -31,22 +31,22 @@ func New(c *traceql.Compare, steps traceql.Steps, wantExemplars bool, maxBytes i
 		within = storage.TimeRange{Start: c.Start + 1, End: c.End + 1}
 	}
 	chosen, err := engine.New(&traceql.Pipeline{Stages: []traceql.Stage{c.Selection}}, within)
-	return &Query{steps: steps, topN: c.TopN, wantExemplars: wantExemplars, chosen: chosen, values: newComparedValues(maxBytes)}, err
+	return &Query{steps: steps, topN: c.TopN, wantExemplars: wantExemplars, selection: chosen, values: newComparedValues(maxBytes)}, err
 }
 
-// Counter is compare(): it counts, for every field, how many spans have which
-// value, apart for those that the selection holds for (side 1) and all others (side 0).
+// Counter counts, for every field, how many spans have each value. It counts the selection (side 1)
+// separately from the baseline (side 0).
 //
-// Where a batch divides its rows into groups that have the same attributes, it counts groups,
-// and reads the columns of attributes of which that does not tell enough.
+// If a batch groups its rows by their attributes (storage.Counted), the Counter counts whole groups, and
+// reads a column only where the groups do not determine the values.
 type Counter struct {
 	*Query
 	points int
 	fields map[traceql.Field]*comparedField
 
-	drops int32 // of values, when fields have last let their counts go
+	overflows int32 // values.overflows at the time when the counts of overflowed fields were last freed
 
-	RootsOnly bool // all else is counted elsewhere, see observeWithRoots
+	RootsOnly bool // count only the root fields, because another process counts the rest
 
 	tables map[traceql.Scope]*tableFields
 	events map[string]*comparedField // by key
@@ -60,23 +60,23 @@ type Counter struct {
 	best                   []int32
 	counters               []storage.ValueCounter
 	plain                  []plainValue
-	touched                uint32 // see valuePlaces.find
+	touched                uint32 // the meaningless result of valueTable.find
 }
 
-// comparedField is what is known of one field. Counts stand by side and point.
+// comparedField holds one Counter's counts for a field. Counts are ordered by side, then by point.
 type comparedField struct {
 	*fieldValues
-	full       bool     // it is known here that there are too many values, see keepsValues
-	counts     []uint64 // by place of a value; those behind the last one that was met may be missing
-	totals     []uint64
-	valueBytes int // about what the values take that this counter has met first
-	// exemplars has a span of each side that has the field, of the trace with the smallest hash,
-	// which is minHash.
+	overflowSeen bool     // this Counter has seen that the field overflowed; see keepsValues
+	counts       []uint64 // by value index; may end after the last value that this Counter saw
+	totals       []uint64
+	valueBytes   int // estimated size of the values that this Counter was the first to see
+	// exemplars has, for each side, a span with the field from the trace with the smallest hash. minHash
+	// is that hash.
 	exemplars [2]*exemplars.Span
 	minHash   [2]uint64
 }
 
-// compareFields are compared beside attributes and roots.
+// compareFields are the intrinsics that are compared in addition to attributes and root fields.
 var compareFields = []traceql.Intrinsic{traceql.SpanName, traceql.SpanKind, traceql.SpanStatus, traceql.SpanStatusMessage}
 
 // NewCounter returns an empty counter.
@@ -85,6 +85,7 @@ func (q *Query) NewCounter() *Counter {
 		fields: map[traceql.Field]*comparedField{}, tables: map[traceql.Scope]*tableFields{}, events: map[string]*comparedField{}}
 }
 
+// Count adds the spans in rows.
 func (c *Counter) Count(r *scan.Scan, rows storage.Bitmap) error {
 	b, err := c.prepare(r, rows)
 	if err != nil {
@@ -94,7 +95,7 @@ func (c *Counter) Count(r *scan.Scan, rows storage.Bitmap) error {
 		return err
 	}
 	if b, err = c.countByGroups(r, b); b == nil || err != nil {
-		return err // exemplars of files are read when it is known which are wanted
+		return err // exemplars in blocks are read later, once it is known which are needed
 	}
 	fields, err := c.comparableFields(r, b.rows)
 	if err != nil {
@@ -104,26 +105,26 @@ func (c *Counter) Count(r *scan.Scan, rows storage.Bitmap) error {
 		if err := c.countField(r, f, b); err != nil {
 			return err
 		}
-		if f.Intrinsic == traceql.NotIntrinsic { // there may be thousands
+		if f.Intrinsic == traceql.NotIntrinsic { // a batch may have thousands of attributes
 			r.Forget(scan.Reads(&f)[0])
 		}
 	}
 	return exemplars.ReadIfInMemory(r, b.found)
 }
 
-// comparedBatch is what all fields of a batch are counted with.
+// comparedBatch holds the per-row data that is shared by all fields of a batch.
 type comparedBatch struct {
 	rows   storage.Bitmap
-	cells  []int32        // where a row is counted: by side and point
-	others storage.Bitmap // rows whose cell is not the first one
-	starts []int64        // nil: neither points nor exemplars need them
-	hashes []uint64       // of the trace of a row; nil: no exemplars are wanted
+	cells  []int32        // the cell of each row, which is its side and point
+	others storage.Bitmap // the rows whose cell is not 0
+	starts []int64        // nil if neither points nor exemplars need them
+	hashes []uint64       // the trace hash of each row; nil without exemplars
 	from   *exemplars.Batch
 	found  []*exemplars.Span
 }
 
 func (c *Counter) prepare(r *scan.Scan, rows storage.Bitmap) (*comparedBatch, error) {
-	chosen, err := c.chosen.Rows(r, nil)
+	chosen, err := c.selection.Rows(r, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -168,7 +169,8 @@ func (c *Counter) prepare(r *scan.Scan, rows storage.Bitmap) (*comparedBatch, er
 	})
 }
 
-// comparableFields are compareFields and the attributes that some spans of the batch have, and maybe more.
+// comparableFields returns compareFields and all attributes that the rows have. It may return additional
+// attributes.
 func (c *Counter) comparableFields(r *scan.Scan, rows storage.Bitmap) (out []traceql.Field, err error) {
 	for _, i := range compareFields {
 		out = append(out, traceql.Field{Intrinsic: i})
@@ -179,9 +181,9 @@ func (c *Counter) comparableFields(r *scan.Scan, rows storage.Bitmap) (out []tra
 	} {
 		var keys []string
 		err := r.WhileReading(func() (err error) {
-			if _, masked := r.Batch.(storage.Masked); masked { // the rows that are left have few
+			if _, masked := r.Batch.(storage.Masked); masked { // the redacted rows that remain have few keys
 				keys, err = r.Batch.KeysOf(r.Ctx, of, rows)
-			} else { // which reads nothing
+			} else { // Keys reads no columns
 				keys, err = r.Batch.Keys(r.Ctx, of)
 			}
 			return err
@@ -196,9 +198,9 @@ func (c *Counter) comparableFields(r *scan.Scan, rows storage.Bitmap) (out []tra
 	return out, nil
 }
 
-// show takes the span in a row as the exemplar of a field if its trace has a smaller hash, or if it
-// comes earlier in the same trace.
-func (c *Counter) show(r *scan.Scan, b *comparedBatch, of *comparedField, row int) {
+// offerExemplar makes a row the exemplar of a field if its trace has a smaller hash than the current
+// exemplar's, or if it comes earlier in the same trace.
+func (c *Counter) offerExemplar(r *scan.Scan, b *comparedBatch, of *comparedField, row int) {
 	side := int(b.cells[row]) / c.points
 	if hash, last := b.hashes[row], of.exemplars[side]; hash > of.minHash[side] || hash == of.minHash[side] && (last == nil || last.Batch != b.from || last.Row <= row) {
 		return
@@ -207,11 +209,11 @@ func (c *Counter) show(r *scan.Scan, b *comparedBatch, of *comparedField, row in
 	of.minHash[side], of.exemplars[side], b.found = b.hashes[row], e, append(b.found, e)
 }
 
-// countField counts the values of a field by its column.
+// countField counts the values of a field by reading its column.
 func (c *Counter) countField(r *scan.Scan, f traceql.Field, b *comparedBatch) error {
 	if from := scan.ColumnsOf(&f); from != nil && len(from.Fields) == 1 {
 		column, err := r.Column(from.Fields[0])
-		if err != nil || column.Values() == 0 { // most fields of a block are in few batches
+		if err != nil || column.Values() == 0 { // most fields of a block occur in only a few batches
 			return err
 		}
 	}
@@ -225,7 +227,8 @@ func (c *Counter) countField(r *scan.Scan, f traceql.Field, b *comparedBatch) er
 		return err
 	}
 	to := c.fields[f]
-	// Where numbers are counted: at places [from, to) of a list. to == 0: not looked up.
+	// For each value number n, the indexes to increment are list[places[n][0]:places[n][1]]. An end of 0
+	// means that the number has not been looked up yet.
 	var list []int32
 	places := make([][2]int32, n)
 	if err := r.Check.Step(scan.CheckSteps(r.Rows)); err != nil {
@@ -242,7 +245,7 @@ func (c *Counter) countField(r *scan.Scan, f traceql.Field, b *comparedBatch) er
 				return err
 			}
 			if len(list) == 0 {
-				list = append(list, -1) // so that no list ends at 0
+				list = append(list, -1) // a placeholder, so that no range ends at 0
 			}
 			at[0] = int32(len(list))
 			if v := read(row); hasElement(v) {
@@ -251,7 +254,7 @@ func (c *Counter) countField(r *scan.Scan, f traceql.Field, b *comparedBatch) er
 						return err
 					}
 				}
-				list = c.placesOf(to, v, list)
+				list = c.indexesOf(to, v, list)
 			}
 			at[1] = int32(len(list))
 		}
@@ -260,9 +263,9 @@ func (c *Counter) countField(r *scan.Scan, f traceql.Field, b *comparedBatch) er
 		}
 		to.totals[b.cells[row]]++
 		if b.hashes != nil {
-			c.show(r, b, to, row)
+			c.offerExemplar(r, b, to, row)
 		}
-		if !to.full {
+		if !to.overflowSeen {
 			for _, p := range list[at[0]:at[1]] {
 				to.counts[int(p)*2*c.points+int(b.cells[row])]++
 			}
@@ -271,7 +274,7 @@ func (c *Counter) countField(r *scan.Scan, f traceql.Field, b *comparedBatch) er
 	return nil
 }
 
-// hasElement reports whether a value has something that is counted.
+// hasElement reports whether a value is countable, or is a list with a countable element.
 func hasElement(v *traceql.Value) bool {
 	if v.Type == traceql.Array {
 		return slices.ContainsFunc(v.A, func(e traceql.Value) bool { return hasElement(&e) })
@@ -279,25 +282,26 @@ func hasElement(v *traceql.Value) bool {
 	return v.Type != traceql.Nil && v.Type != datum.Opaque
 }
 
-// placesOf appends where a value is counted: a list at each of its distinct elements.
-func (c *Counter) placesOf(to *comparedField, v *traceql.Value, out []int32) []int32 {
+// indexesOf appends the indexes under which a value is counted. A list is counted once under each distinct
+// element.
+func (c *Counter) indexesOf(to *comparedField, v *traceql.Value, out []int32) []int32 {
 	switch v.Type {
 	case traceql.Nil, datum.Opaque:
 		return out
 	case traceql.Array:
 		n := len(out)
 		for i := range v.A {
-			out = c.placesOf(to, &v.A[i], out)
+			out = c.indexesOf(to, &v.A[i], out)
 		}
 		slices.Sort(out[n:])
 		return out[:n+len(slices.Compact(out[n:]))]
 	}
-	return append(out, c.place(to, plain(v)))
+	return append(out, c.index(to, plain(v)))
 }
 
-// compared are the fields that compare() reads of a batch.
+// Reads returns the fields that compare() reads from a batch.
 func (q *Query) Reads(b storage.Batch) []storage.Field {
-	out := q.chosen.ReadsIn(b)
+	out := q.selection.ReadsIn(b)
 	for _, i := range compareFields {
 		out = append(out, scan.Reads(&traceql.Field{Intrinsic: i})...)
 	}

@@ -7,24 +7,25 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// tableFields are the fields that the attributes of a table are, by key; nil: not met yet.
+// tableFields maps the keys of an attribute table to their fields. An entry is nil until the key is first
+// seen.
 type tableFields struct {
 	table  *storage.AttributeTable
 	fields []*comparedField
 
-	// Of resources and scopes, which each batch of a block has anew.
-	values  []groupValue // of the groups that were met
-	byGroup [][2]int32   // where those of a group begin and end, from 1; 0: it was not met
+	// The rest is used for resources and scopes, which recur in every batch of a block.
+	values  []groupValue // of the groups seen so far
+	byGroup [][2]int32   // each group's range in values, plus 1; 0 if the group has not been seen
 }
 
-// groupValue is where a value of a group is counted. A list has several.
+// groupValue says where one value of a group is counted. A list has one groupValue per element.
 type groupValue struct {
 	field *comparedField
 	place int32
-	first bool // of its field
+	first bool // it is the first value of its field
 }
 
-// tableOf returns what is known of a table. That of the one before is forgotten.
+// tableOf returns the cached fields of a table. Only the latest table of each scope is cached.
 func (c *Counter) tableOf(scope traceql.Scope, t *storage.AttributeTable) *tableFields {
 	of := c.tables[scope]
 	if of == nil || of.table != t {
@@ -48,7 +49,8 @@ func (c *Counter) fieldOf(scope traceql.Scope, t *storage.AttributeTable, key in
 	return to, nil
 }
 
-// countByGroups counts the rows of a batch that have groups. It returns the others; nil if there are none.
+// countByGroups counts the rows that the batch has grouped. It returns the remaining rows, or nil if there
+// are none.
 func (c *Counter) countByGroups(r *scan.Scan, b *comparedBatch) (rest *comparedBatch, err error) {
 	counted, _ := r.Batch.(storage.Counted)
 	grouped := b
@@ -61,7 +63,7 @@ func (c *Counter) countByGroups(r *scan.Scan, b *comparedBatch) (rest *comparedB
 		if err != nil || counted == nil {
 			return b, err
 		}
-		grouped, rest = b.divided(r, seen)
+		grouped, rest = b.split(r, seen)
 	}
 	if counted == nil {
 		return b, nil
@@ -75,8 +77,8 @@ func (c *Counter) countByGroups(r *scan.Scan, b *comparedBatch) (rest *comparedB
 	return rest, nil
 }
 
-// divided returns the batch with the rows of a set, and with the others.
-func (b *comparedBatch) divided(r *scan.Scan, set storage.Bitmap) (in, out *comparedBatch) {
+// split divides the batch into the rows that are in set and the rows that are not.
+func (b *comparedBatch) split(r *scan.Scan, set storage.Bitmap) (in, out *comparedBatch) {
 	in, out = new(*b), new(*b)
 	in.rows, in.others, out.rows, out.others = r.Bitmap(), r.Bitmap(), r.Bitmap(), r.Bitmap()
 	out.found = nil
@@ -87,7 +89,7 @@ func (b *comparedBatch) divided(r *scan.Scan, set storage.Bitmap) (in, out *comp
 	return in, out
 }
 
-// countGroups counts rows by their groups. done is false after an error, or if the batch has none.
+// countGroups counts rows by their groups. done is false after an error, or if the batch has no groups.
 func (c *Counter) countGroups(r *scan.Scan, b *comparedBatch, counted storage.Counted) (done bool, err error) {
 	var groups [3]*storage.Groups
 	for i, of := range []storage.FieldOf{storage.OfSpan, storage.OfResource, storage.OfScope} {
@@ -117,8 +119,8 @@ func (c *Counter) countGroups(r *scan.Scan, b *comparedBatch, counted storage.Co
 	return err == nil, err
 }
 
-// rowsByGroup puts the rows of each group into c.groups, by cell, and into c.best 1 + the row that is
-// to be shown, by side.
+// rowsByGroup counts each group's rows by cell into c.groups. It also sets c.best, for each group and
+// side, to 1 + the row of the best exemplar.
 func (c *Counter) rowsByGroup(b *comparedBatch, g *storage.Groups) {
 	c.groups.count(b, g, 2*c.points)
 	if b.hashes == nil {
@@ -133,19 +135,19 @@ func (c *Counter) rowsByGroup(b *comparedBatch, g *storage.Groups) {
 	}
 }
 
-// showBest considers the rows of a group for the exemplars of a field that it has.
-func (c *Counter) showBest(r *scan.Scan, b *comparedBatch, group int, of *comparedField) {
+// offerBest offers a group's best rows as exemplars of a field that the group has.
+func (c *Counter) offerBest(r *scan.Scan, b *comparedBatch, group int, of *comparedField) {
 	if b.hashes == nil {
 		return
 	}
 	for _, row := range c.best[2*group:][:2] {
 		if row > 0 {
-			c.show(r, b, of, int(row)-1)
+			c.offerExemplar(r, b, of, int(row)-1)
 		}
 	}
 }
 
-// countAttributes counts the attributes of resources, or of instrumentation scopes.
+// countAttributes counts the attributes of resources or of instrumentation scopes.
 func (c *Counter) countAttributes(r *scan.Scan, b *comparedBatch, scope traceql.Scope, g *storage.Groups) error {
 	if len(g.Table.Keys) == 0 {
 		return nil
@@ -167,9 +169,9 @@ func (c *Counter) countAttributes(r *scan.Scan, b *comparedBatch, scope traceql.
 			}
 			if v.first {
 				addCells(v.field.totals, cells)
-				c.showBest(r, b, group, v.field)
+				c.offerBest(r, b, group, v.field)
 			}
-			if !v.field.full {
+			if !v.field.overflowSeen {
 				addCells(v.field.counts[int(v.place)*width:], cells)
 			}
 		}
@@ -177,7 +179,7 @@ func (c *Counter) countAttributes(r *scan.Scan, b *comparedBatch, scope traceql.
 	return nil
 }
 
-// valuesOf returns where the attributes of a resource or a scope are counted.
+// valuesOf returns where the attribute values of one resource or scope are counted.
 func (c *Counter) valuesOf(scope traceql.Scope, t *storage.AttributeTable, group int) ([]groupValue, error) {
 	of := c.tableOf(scope, t)
 	if of.byGroup == nil {
@@ -196,7 +198,7 @@ func (c *Counter) valuesOf(scope traceql.Scope, t *storage.AttributeTable, group
 		if err != nil {
 			return nil, err
 		}
-		c.places = c.placesOf(to, &v, c.places[:0])
+		c.places = c.indexesOf(to, &v, c.places[:0])
 		for i, p := range c.places {
 			of.values = append(of.values, groupValue{to, p, i == 0})
 		}

@@ -13,48 +13,48 @@ import (
 )
 
 const (
-	// maxComparedBytes is how much memory the values of one field may take at most.
+	// maxComparedBytes is the memory limit for the values of one field.
 	maxComparedBytes = 4 << 20
-	// maxComparedValues is how many values of one field are told apart at most. A field with more,
-	// like an ID, says little about a difference, and would take most of the time.
+	// maxComparedValues is the limit on the distinct values of one field. A field with more, such as an
+	// ID, says little about a difference and would take most of the time.
 	maxComparedValues = 10_000
 )
 
-// comparedValues numbers the values of each field for all counters of a compare(). So a value is
-// kept once, counters are merged by adding, and a field with too many is given up by all at once.
-// It is safe for concurrent use.
+// comparedValues assigns an index to each value of each field, for all counters of a compare(). Each value
+// is therefore stored once, counters merge by addition, and a field overflows for all counters at once. It
+// is safe for concurrent use.
 //
-// The values of a field are no longer counted apart when they are more than maxComparedValues, or
-// take more than maxFieldBytes. That is halved until all fit, where a field that takes more counts
-// as maxFieldBytes: so the same spans lose the same fields, in whatever order and by however many
-// goroutines they are counted.
+// A field overflows when it has more than maxComparedValues values or they take more than maxFieldBytes.
+// Only its total is counted then. maxFieldBytes is halved until all fields fit, and an overflowed field is
+// charged the full maxFieldBytes. The same spans therefore overflow the same fields, whatever their order
+// and however many goroutines count them.
 type comparedValues struct {
-	maxBytes int64
-	drops    atomic.Int32 // fields that were given up
+	maxBytes  int64
+	overflows atomic.Int32 // the number of fields that have overflowed
 
-	mu             sync.Mutex // is taken before that of a field
+	mu             sync.Mutex // acquired before a field's mutex
 	fields         map[traceql.Field]*fieldValues
 	maxFieldBytes  int
-	valueBytesUsed int // what values take, at most maxFieldBytes a field
-	fieldBytesUsed int // what fields take without values
+	valueBytesUsed int // size of the values, at most maxFieldBytes per field
+	fieldBytesUsed int // size of the fields without their values
 }
 
-// fieldValues are those of one field.
+// fieldValues are the distinct values of one field.
 type fieldValues struct {
-	field   traceql.Field
-	dropped atomic.Bool // there are too many
-	bytes   int         // what they take with the counts of one counter; guarded by comparedValues.mu
+	field      traceql.Field
+	overflowed atomic.Bool // the field has too many values
+	bytes      int         // size of the values plus one Counter's counts; guarded by comparedValues.mu
 
-	mu     sync.RWMutex
-	places *valuePlaces // nil: dropped
+	mu    sync.RWMutex
+	table *valueTable // nil after an overflow
 }
 
 func newComparedValues(maxBytes int64) *comparedValues {
 	return &comparedValues{maxBytes: maxBytes, maxFieldBytes: maxComparedBytes, fields: map[traceql.Field]*fieldValues{}}
 }
 
-// of returns the values of a field, which takes so many bytes without them. An error says that there
-// are too many fields.
+// of returns the values of a field, and adds the field if it is new. bytes is the field's size without
+// values. It fails if there are too many fields.
 func (all *comparedValues) of(f traceql.Field, bytes int) (*fieldValues, error) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -65,78 +65,78 @@ func (all *comparedValues) of(f traceql.Field, bytes int) (*fieldValues, error) 
 	if int64(all.fieldBytesUsed+bytes) > all.maxBytes/2 {
 		return nil, &traceql.RequestError{Field: "q", Reason: fmt.Sprintf("compare() found more than %d attributes, too many to count at once (querier.max_memory_bytes); ask for one point, or for less time", len(all.fields))}
 	}
-	f.Name = strings.Clone(f.Name) // or it might keep a page
-	of = &fieldValues{field: f, places: &valuePlaces{}}
+	f.Name = strings.Clone(f.Name) // the name might otherwise keep a page in memory
+	of = &fieldValues{field: f, table: &valueTable{}}
 	all.fields[f] = of
 	all.fieldBytesUsed += bytes
 	all.shrinkToFit()
 	return of, nil
 }
 
-// place returns the place of a value, -1 if there are too many.
-func (of *fieldValues) place(v plainValue) (place int32, isNew bool) {
+// index returns the index of a value, or -1 if the field has overflowed.
+func (of *fieldValues) index(v plainValue) (place int32, isNew bool) {
 	place = -1
 	of.mu.Lock()
-	if of.places != nil {
-		place, isNew = of.places.place(v)
+	if of.table != nil {
+		place, isNew = of.table.index(v)
 	}
 	of.mu.Unlock()
 	return place, isNew
 }
 
-// find is valuePlaces.find. ok is false if there are too many values.
+// find calls valueTable.find. ok is false if the field has overflowed.
 func (of *fieldValues) find(values []plainValue, places []int32) (touched uint32, ok bool) {
 	of.mu.RLock()
 	defer of.mu.RUnlock()
-	if of.places == nil {
+	if of.table == nil {
 		return 0, false
 	}
-	return of.places.find(values, places), true
+	return of.table.find(values, places), true
 }
 
-// list returns the values so far, by place. ok is false if there are too many.
+// list returns the values seen so far, by index. ok is false if the field has overflowed.
 func (of *fieldValues) list() (values valueList, ok bool) {
 	of.mu.Lock()
 	defer of.mu.Unlock()
-	if of.places == nil {
+	if of.table == nil {
 		return values, false
 	}
-	return of.places.list(), true
+	return of.table.list(), true
 }
 
-// grown notes that a field has a new value at a place. It gives up fields that have too many: this
-// one, and others if all take too much.
-func (all *comparedValues) grown(of *fieldValues, place int32, bytes int) {
+// added accounts for a new value of a field. This can make the field overflow, and other fields too if the
+// total exceeds the limit.
+func (all *comparedValues) added(of *fieldValues, place int32, bytes int) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if of.dropped.Load() {
+	if of.overflowed.Load() {
 		return
 	}
 	of.bytes += bytes
 	all.valueBytesUsed += bytes
 	if of.bytes > all.maxFieldBytes || place >= maxComparedValues {
-		all.drop(of)
+		all.overflow(of)
 	}
 	all.shrinkToFit()
 }
 
-// giveUp is for a field of which another process has seen too many values.
-func (all *comparedValues) giveUp(of *fieldValues) {
+// markOverflowed records that a field has overflowed in another process.
+func (all *comparedValues) markOverflowed(of *fieldValues) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if !of.dropped.Load() {
-		all.drop(of)
+	if !of.overflowed.Load() {
+		all.overflow(of)
 		all.shrinkToFit()
 	}
 }
 
-func (all *comparedValues) drop(of *fieldValues) {
+func (all *comparedValues) overflow(of *fieldValues) {
 	all.valueBytesUsed += all.maxFieldBytes - of.bytes
 	of.mu.Lock()
-	of.dropped.Store(true)
-	of.places, of.bytes = nil, 0
+	of.overflowed.Store(true)
+	of.table, of.bytes = nil, 0
 	of.mu.Unlock()
-	all.drops.Add(1)
+	all.overflows.Add(1)
 }
 
 func (all *comparedValues) shrinkToFit() {
@@ -145,9 +145,9 @@ func (all *comparedValues) shrinkToFit() {
 		used := 0
 		for _, of := range all.fields {
 			if of.bytes > all.maxFieldBytes {
-				all.drop(of)
+				all.overflow(of)
 			}
-			if of.dropped.Load() {
+			if of.overflowed.Load() {
 				used += all.maxFieldBytes
 			} else {
 				used += of.bytes
@@ -157,7 +157,8 @@ func (all *comparedValues) shrinkToFit() {
 	}
 }
 
-// valueBytes is about what a value takes without its counts: twice its key, see appendKey, and some.
+// valueBytes estimates the size of a value without its counts: twice its datum.AppendKey key, plus
+// overhead.
 func valueBytes(v plainValue) int {
 	key := 1 + 8
 	if n := len(v.text); v.typ == traceql.String {
@@ -166,7 +167,7 @@ func valueBytes(v plainValue) int {
 	return 2*key + 100
 }
 
-// fieldBytes is about what a field takes in a counter without values.
+// fieldBytes estimates the size of a field in a Counter, without its values.
 func (c *Counter) fieldBytes(f *traceql.Field) int {
 	n := 16*c.points + len(f.Name) + 200
 	if c.wantExemplars {
@@ -175,7 +176,7 @@ func (c *Counter) fieldBytes(f *traceql.Field) int {
 	return n
 }
 
-// fieldNamed returns a field, which it may have to add. An error says that there are too many.
+// fieldNamed returns a field, and adds it if it is new. It fails if there are too many fields.
 func (c *Counter) fieldNamed(f traceql.Field) (*comparedField, error) {
 	if to := c.fields[f]; to != nil {
 		return to, nil
@@ -189,55 +190,55 @@ func (c *Counter) fieldNamed(f traceql.Field) (*comparedField, error) {
 	return to, nil
 }
 
-// keepsValues reports whether the values of a field are still told apart. If not, it lets their counts go.
+// keepsValues reports whether the field has not overflowed. If it has, keepsValues frees its counts.
 func (of *comparedField) keepsValues() bool {
-	if !of.full && of.dropped.Load() {
-		of.full, of.counts, of.valueBytes = true, nil, 0
+	if !of.overflowSeen && of.overflowed.Load() {
+		of.overflowSeen, of.counts, of.valueBytes = true, nil, 0
 	}
-	return !of.full
+	return !of.overflowSeen
 }
 
-// place returns the place of a value, for which there are counts then; -1 if there are too many
-// values. Other fields may lose their counts.
-func (c *Counter) place(to *comparedField, v plainValue) int32 {
-	p, isNew := to.place(v)
+// index returns the index of a value and allocates counts for it. It returns -1 if the field has
+// overflowed. It may free the counts of other fields.
+func (c *Counter) index(to *comparedField, v plainValue) int32 {
+	p, isNew := to.index(v)
 	if isNew {
 		bytes := valueBytes(v)
 		to.valueBytes += bytes
-		c.values.grown(to.fieldValues, p, 16*c.points+bytes)
+		c.values.added(to.fieldValues, p, 16*c.points+bytes)
 	}
-	if !c.countsUpTo(to, p) {
+	if !c.reserve(to, p) {
 		return -1
 	}
 	return p
 }
 
-// placeAll is place of many values. It reports false if there are too many.
-func (c *Counter) placeAll(to *comparedField, values []plainValue, places []int32) bool {
+// indexAll is like index, for many values. It returns false if the field has overflowed.
+func (c *Counter) indexAll(to *comparedField, values []plainValue, places []int32) bool {
 	touched, ok := to.find(values, places)
 	if c.touched += touched; !ok {
-		to.keepsValues() // lets the counts go
+		to.keepsValues() // frees the counts
 		return false
 	}
 	last := int32(-1)
 	for k, p := range places[:len(values)] {
 		if p < 0 {
-			if p = c.place(to, values[k]); p < 0 {
+			if p = c.index(to, values[k]); p < 0 {
 				return false
 			}
 			places[k] = p
 		}
 		last = max(last, p)
 	}
-	return c.countsUpTo(to, last)
+	return c.reserve(to, last)
 }
 
-// countsUpTo makes room for the counts of the values up to a place. It reports false if there are too many
-// values. Other fields may lose their counts.
-func (c *Counter) countsUpTo(to *comparedField, place int32) bool {
+// reserve allocates counts for the values up to an index. It returns false if the field has overflowed. It
+// may free the counts of other fields.
+func (c *Counter) reserve(to *comparedField, place int32) bool {
 	if n := (int(place) + 1) * 2 * c.points; n > len(to.counts) {
-		if drops := c.values.drops.Load(); drops != c.drops {
-			c.drops = drops
+		if drops := c.values.overflows.Load(); drops != c.overflows {
+			c.overflows = drops
 			for _, of := range c.fields {
 				of.keepsValues()
 			}
@@ -247,14 +248,15 @@ func (c *Counter) countsUpTo(to *comparedField, place int32) bool {
 	return to.keepsValues()
 }
 
-// grow makes room for n counts, if there are any.
+// grow extends counts to length n, unless the field has overflowed.
 func (of *comparedField) grow(n int) {
-	if !of.full && n > len(of.counts) {
+	if !of.overflowSeen && n > len(of.counts) {
 		of.counts = append(of.counts, make([]uint64, n-len(of.counts))...)
 	}
 }
 
-// MemoryUsed has those values that the counter has met first: so each counts once in a query.
+// MemoryUsed estimates the Counter's size. It includes only the values that this Counter saw first, so
+// that a query is charged once for each value.
 func (c *Counter) MemoryUsed() (n int64) {
 	for _, of := range c.fields {
 		of.keepsValues()

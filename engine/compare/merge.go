@@ -10,6 +10,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
+// Merge adds the counts of another Counter of the same Query, which must not be used again.
 func (c *Counter) Merge(ctx context.Context, other *Counter) error {
 	check := storage.NewCancelCheck(ctx)
 	for f, o := range other.fields {
@@ -31,7 +32,7 @@ func (c *Counter) Merge(ctx context.Context, other *Counter) error {
 		}
 		kept := to.keepsValues() && o.keepsValues()
 		if !kept {
-			to.keepsValues() // both let their counts go
+			to.keepsValues() // both calls free the counts
 			o.keepsValues()
 		}
 		to.valueBytes += o.valueBytes
@@ -48,6 +49,7 @@ func (c *Counter) Merge(ctx context.Context, other *Counter) error {
 	return nil
 }
 
+// Part returns a copy of the counts that can be sent to another process.
 func (c *Counter) Part(ctx context.Context) (wire.CounterPart, error) {
 	check := storage.NewCancelCheck(ctx)
 	var p wire.CounterPart
@@ -74,7 +76,7 @@ func (c *Counter) Part(ctx context.Context) (wire.CounterPart, error) {
 			if err := check.Step(scan.CheckSteps(width)); err != nil {
 				return p, err
 			}
-			if counts := of.counts[place*width:][:width]; !isZero(counts) { // else another counter has met it
+			if counts := of.counts[place*width:][:width]; !isZero(counts) { // zero counts mean that only other counters saw the value
 				part.Values, part.Counts = append(part.Values, values.at(place)), append(part.Counts, counts...)
 			}
 		}
@@ -83,7 +85,7 @@ func (c *Counter) Part(ctx context.Context) (wire.CounterPart, error) {
 	return p, nil
 }
 
-// Load fills an empty compareCounter.
+// Load fills an empty Counter with the counts of another process.
 func (c *Counter) Load(ctx context.Context, p *wire.CounterPart) error {
 	check, shown := storage.NewCancelCheck(ctx), p.Examples
 	for i := range p.Compared {
@@ -108,19 +110,19 @@ func (c *Counter) Load(ctx context.Context, p *wire.CounterPart) error {
 			shown = shown[1:]
 		}
 		if f.Full {
-			c.values.giveUp(of.fieldValues)
+			c.values.markOverflowed(of.fieldValues)
 		}
 		for k, width := 0, 2*c.points; k < len(f.Values); k++ {
 			if err := check.Step(scan.CheckSteps(width)); err != nil {
 				return err
 			}
-			place := c.place(of, plain(&f.Values[k]))
+			place := c.index(of, plain(&f.Values[k]))
 			if place < 0 {
 				break
 			}
 			counts := of.counts[int(place)*width:][:width]
 			if !isZero(counts) {
-				return wire.ErrBadPart // the value came before
+				return wire.ErrBadPart // the value occurs twice
 			}
 			copy(counts, f.Counts[k*width:])
 		}

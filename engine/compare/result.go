@@ -13,6 +13,8 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
+// Result returns, for each field and side, a series with the total and one for each of the top values. A
+// field with more values also gets a series that says so.
 func (c *Counter) Result(ctx context.Context) ([]timeseries.Series, error) {
 	var out []timeseries.Series
 	add := func(label, kind, field string, v traceql.Value, counts []uint64) {
@@ -60,16 +62,16 @@ func isZero(counts []uint64) bool {
 	return !slices.ContainsFunc(counts, func(n uint64) bool { return n > 0 })
 }
 
-// frequentValue is a value, and how many spans of a side have it.
+// frequentValue is the index of a value and the number of spans of one side that have it.
 type frequentValue struct {
 	place int
 	spans uint64
 }
 
-// mostFrequent returns the values that most spans of a side have, the most frequent first, and whether
-// there are others. Of equally frequent ones it goes by type and value.
+// mostFrequent returns the top values of a side, most frequent first, and whether there are more. Ties are
+// ordered by type and value.
 func (c *Counter) mostFrequent(ctx context.Context, of *comparedField, values valueList, side int) (top []frequentValue, others bool, err error) {
-	if err := ctx.Err(); err != nil { // there may be many fields with few values
+	if err := ctx.Err(); err != nil { // there may be many fields with few values each
 		return nil, false, err
 	}
 	check := storage.NewCancelCheck(ctx)

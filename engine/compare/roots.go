@@ -13,24 +13,25 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Root is what compare() counts of the root of a trace.
+// Root has the fields of a trace's root span that compare() counts.
 type Root struct {
 	Name, Service string
-	Exists        bool // false: every span names a parent
+	Exists        bool // false if every span has a parent ID
 }
 
-// rootFields are those of a Root, in its order.
+// rootFields are the TraceQL fields for Root.Name and Root.Service.
 var rootFields = [2]traceql.Field{{Intrinsic: traceql.TraceRootName}, {Intrinsic: traceql.TraceRootService}}
 
-// SplitRoots are the roots of traces that lie in several sources. They are all that compare() takes
-// of a whole trace: once they are known, each span is counted where it lies. They are safe for
-// concurrent use.
+// SplitRoots holds the roots of traces that are split across sources. The root is the only trace-level
+// information that compare() needs, so once it is known, each span can be counted in its own source.
+// SplitRoots is safe for concurrent use.
 type SplitRoots struct {
 	mu      sync.RWMutex
 	byTrace map[trace.ID]*Root
-	roots   map[Root]*Root // each once
+	roots   map[Root]*Root // interns equal roots
 	bytes   int64
-	// filter has a bit for the hash of each trace: all traces are looked up, and few are here.
+	// filter has a bit set for the hash of each trace. It saves map lookups, because every trace is looked
+	// up and few are split.
 	filter storage.Bitmap
 }
 
@@ -39,7 +40,7 @@ const rootFilterBits = 1 << 19
 // SplitRoots makes the query take the roots of split traces from the set that it returns. It returns nil
 // if the query needs whole traces anyway: for exemplars, or for its selection.
 func (q *Query) SplitRoots() *SplitRoots {
-	if q.roots == nil && !q.wantExemplars && q.chosen.PerSpan() {
+	if q.roots == nil && !q.wantExemplars && q.selection.PerSpan() {
 		q.roots = &SplitRoots{byTrace: map[trace.ID]*Root{}, roots: map[Root]*Root{}}
 	}
 	return q.roots
@@ -52,7 +53,7 @@ func (s *SplitRoots) Has(id trace.ID) bool {
 	return s.byTrace[id] != nil
 }
 
-// Set notes the root of a trace.
+// Set records the root of a trace.
 func (s *SplitRoots) Set(id trace.ID, root Root) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -73,7 +74,7 @@ func (s *SplitRoots) Set(id trace.ID, root Root) {
 	s.filter.Set(int(exemplars.TraceHash(&id) % rootFilterBits))
 }
 
-// SetAll notes the roots of the traces of a batch, which are whole.
+// SetAll records the roots of all traces in a batch, which must be whole traces.
 func (s *SplitRoots) SetAll(ctx context.Context, b storage.Batch) error {
 	r, err := scan.Begin(ctx, b)
 	if err != nil {
@@ -93,14 +94,15 @@ func (s *SplitRoots) SetAll(ctx context.Context, b storage.Batch) error {
 	return nil
 }
 
-// MemoryUsed is about what they take.
+// MemoryUsed estimates the size of the set.
 func (s *SplitRoots) MemoryUsed() int64 {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return s.bytes
 }
 
-// Lookup returns by trace the roots that were set; nil if none was. s may be nil.
+// Lookup returns the recorded root of each trace, with nil entries for the other traces. It returns nil if
+// no trace has one. s may be nil.
 func (s *SplitRoots) Lookup(ids []trace.ID) (roots []*Root) {
 	if s == nil {
 		return nil
@@ -121,7 +123,7 @@ func (s *SplitRoots) Lookup(ids []trace.ID) (roots []*Root) {
 	return roots
 }
 
-// rootsByColumn returns the roots of traces by their places.
+// rootsByColumn returns a function that reads the root of the trace at an index.
 func rootsByColumn(r *scan.Scan) (func(t int) Root, error) {
 	name, err := r.TraceField(traceql.TraceRootName)
 	if err != nil {
@@ -137,7 +139,7 @@ func rootsByColumn(r *scan.Scan) (func(t int) Root, error) {
 	}, nil
 }
 
-// countRoots counts the roots of traces, which all of their spans have.
+// countRoots counts the root fields. Every span of a trace counts under that trace's root.
 func (c *Counter) countRoots(r *scan.Scan, b *comparedBatch) (err error) {
 	if err := r.FindTraces(); err != nil {
 		return err
@@ -149,8 +151,8 @@ func (c *Counter) countRoots(r *scan.Scan, b *comparedBatch) (err error) {
 	var byColumn func(t int) Root
 	split := c.roots.Lookup(r.Traces.IDs)
 	var fields [2]*comparedField
-	var places [2][]int32  // of the texts that are listed, from 1
-	listedRows := b.others // those of the first cell are only counted, unless one of them may be shown
+	var places [2][]int32  // for each string of listed.Texts, 1 + its value index
+	listedRows := b.others // rows of cell 0 are counted in bulk, unless they may become exemplars
 	if b.hashes != nil {
 		listedRows = b.rows
 	}
@@ -187,9 +189,9 @@ func (c *Counter) countRoots(r *scan.Scan, b *comparedBatch) (err error) {
 			}
 			var place int32
 			if at := texts[i]; at < 0 {
-				place = c.place(fields[i], plainValue{typ: traceql.String, text: text})
+				place = c.index(fields[i], plainValue{typ: traceql.String, text: text})
 			} else if place = places[i][at] - 1; place < 0 {
-				place = c.place(fields[i], plainValue{typ: traceql.String, text: text})
+				place = c.index(fields[i], plainValue{typ: traceql.String, text: text})
 				places[i][at] = place + 1
 			}
 			c.countRows(r, b, fields[i], place, first, rows)
@@ -198,13 +200,14 @@ func (c *Counter) countRoots(r *scan.Scan, b *comparedBatch) (err error) {
 	})
 }
 
-// countRows counts rows that have the value at a place: so many in the first cell, and some more.
+// countRows counts rows that have the value at an index: first rows in cell 0, and the listed rows in
+// their own cells.
 func (c *Counter) countRows(r *scan.Scan, b *comparedBatch, of *comparedField, place int32, first int, rows []int32) {
 	of.totals[0] += uint64(first)
 	for _, row := range rows {
 		of.totals[b.cells[row]]++
 	}
-	if !of.full {
+	if !of.overflowSeen {
 		counts := of.counts[int(place)*2*c.points:]
 		counts[0] += uint64(first)
 		for _, row := range rows {
@@ -213,12 +216,12 @@ func (c *Counter) countRows(r *scan.Scan, b *comparedBatch, of *comparedField, p
 	}
 	if b.hashes != nil {
 		for _, row := range rows {
-			c.show(r, b, of, int(row))
+			c.offerExemplar(r, b, of, int(row))
 		}
 	}
 }
 
-// rowsIn lists the rows of a set in [from, to), until it is called again.
+// rowsIn lists the rows of a set in [from, to). The result is valid until the next call.
 func (c *Counter) rowsIn(set storage.Bitmap, from, to int) []int32 {
 	rows := c.numbers[:0]
 	for w := from >> 6; w<<6 < to; w++ {

@@ -9,18 +9,19 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// countSpans counts the attributes of spans, their names, kinds, status and its message.
+// countSpans counts the attributes, names, kinds, status codes and status messages of spans.
 func (c *Counter) countSpans(r *scan.Scan, b *comparedBatch, counted storage.Counted, g *storage.Groups) error {
 	c.rowsByGroup(b, g)
 	width, keys := 2*c.points, g.Table.Keys
-	// The rows by cell: all, then those with each key that is met. Its field bounds how many these are.
+	// c.sums has row counts by cell: first for all rows, then for the rows with each key seen. Each key
+	// needs a field, so the limit on fields bounds its size.
 	c.sums = scan.Zeroed(c.sums, width)
 	c.counters = c.counters[:0]
-	defer func() { // they refer to the batch
+	defer func() { // these slices refer to the batch
 		clear(c.counters)
 		clear(c.plain[:cap(c.plain)])
 	}()
-	isList, sumsAt := make([]bool, len(keys)), make([]int, len(keys)) // 0: it is not met
+	isList, sumsAt := make([]bool, len(keys)), make([]int, len(keys)) // sumsAt is 0 for a key not seen
 	for group, list := range g.Table.Groups {
 		cells := c.groups.of(group)
 		if len(cells) == 0 {
@@ -76,12 +77,13 @@ func (c *Counter) countSpans(r *scan.Scan, b *comparedBatch, counted storage.Cou
 	count.Fields = append(count.Fields, storage.ValueCounter{Field: storage.Field{Of: storage.OfStatusMessage}, ByRow: c.byRowOf(r, b, traceql.Field{Intrinsic: traceql.SpanStatusMessage})})
 	c.counters = count.Fields
 	if b.hashes != nil {
-		c.showSpans(r, b, g)
+		c.offerSpans(r, b, g)
 	}
 	return r.WhileReading(func() error { return counted.CountValues(r.Ctx, count) })
 }
 
-// byRowOf counts values of which groups do not tell whether they count.
+// byRowOf returns a callback that counts row by row. It is for fields where the groups do not say whether
+// a value is countable.
 func (c *Counter) byRowOf(r *scan.Scan, b *comparedBatch, f traceql.Field) func(*storage.Value) (func(row int), error) {
 	return func(value *storage.Value) (func(row int), error) {
 		v := datum.FromAttribute(value)
@@ -92,14 +94,14 @@ func (c *Counter) byRowOf(r *scan.Scan, b *comparedBatch, f traceql.Field) func(
 		if err != nil {
 			return nil, err
 		}
-		places := c.placesOf(to, &v, nil)
+		places := c.indexesOf(to, &v, nil)
 		return func(row int) {
 			cell := int(b.cells[row])
 			to.totals[cell]++
 			if b.hashes != nil {
-				c.show(r, b, to, row)
+				c.offerExemplar(r, b, to, row)
 			}
-			if !to.full {
+			if !to.overflowSeen {
 				for _, p := range places {
 					to.counts[int(p)*2*c.points+cell]++
 				}
@@ -108,8 +110,8 @@ func (c *Counter) byRowOf(r *scan.Scan, b *comparedBatch, f traceql.Field) func(
 	}
 }
 
-// addField adds what is known of a field without its column: how many rows have it. If values are told
-// apart, it has f count them. convert is nil for an attribute.
+// addField adds a field's totals, which are known without reading its column. Unless the field has
+// overflowed, it also sets up f to count the values. convert is nil for an attribute.
 func (c *Counter) addField(f *storage.ValueCounter, to *comparedField, convert func(*storage.Value) traceql.Value, rows []uint32) {
 	addCounts(to.totals, rows)
 	if !to.keepsValues() {
@@ -126,12 +128,12 @@ func (c *Counter) addField(f *storage.ValueCounter, to *comparedField, convert f
 				c.plain[k] = plain(&x)
 			}
 		}
-		return c.placeAll(to, c.plain, places)
+		return c.indexAll(to, c.plain, places)
 	}
 }
 
-// showSpans considers the spans of each group for exemplars.
-func (c *Counter) showSpans(r *scan.Scan, b *comparedBatch, g *storage.Groups) {
+// offerSpans offers the spans of each group as exemplars.
+func (c *Counter) offerSpans(r *scan.Scan, b *comparedBatch, g *storage.Groups) {
 	named := []*comparedField{c.fields[traceql.Field{Intrinsic: traceql.SpanName}], c.fields[traceql.Field{Intrinsic: traceql.SpanKind}], c.fields[traceql.Field{Intrinsic: traceql.SpanStatus}]}
 	fields := c.tables[traceql.ScopeSpan]
 	for group, list := range g.Table.Groups {
@@ -139,23 +141,23 @@ func (c *Counter) showSpans(r *scan.Scan, b *comparedBatch, g *storage.Groups) {
 			continue
 		}
 		for _, to := range named {
-			c.showBest(r, b, group, to)
+			c.offerBest(r, b, group, to)
 		}
 		for _, a := range list {
 			if t := a.Value.Type; t != storage.None && t != storage.Bytes && t != storage.List {
-				c.showBest(r, b, group, fields.fields[a.Key])
+				c.offerBest(r, b, group, fields.fields[a.Key])
 			}
 		}
 	}
 }
 
-// countEvents counts the attributes of events. A span counts once for each value.
+// countEvents counts the attributes of events. A span counts once for each distinct value.
 func (c *Counter) countEvents(r *scan.Scan, b *comparedBatch, counted storage.Counted) error {
 	type counts struct {
 		to    *comparedField
-		place int32 // -1: the total
+		place int32 // -1 stands for the total
 	}
-	var seen storage.Seen[counts] // of the span at hand
+	var seen storage.Seen[counts] // what the current span has already counted for
 	last := -1
 	return r.WhileReading(func() error {
 		return counted.EachEventAttribute(r.Ctx, b.rows, func(row int, key string, value *storage.Value) error {
@@ -178,15 +180,15 @@ func (c *Counter) countEvents(r *scan.Scan, b *comparedBatch, counted storage.Co
 			if !seen.Again(counts{to, -1}) {
 				to.totals[b.cells[row]]++
 				if b.hashes != nil {
-					c.show(r, b, to, row)
+					c.offerExemplar(r, b, to, row)
 				}
 			}
 			if !to.keepsValues() {
 				return nil
 			}
-			c.places = c.placesOf(to, &v, c.places[:0])
+			c.places = c.indexesOf(to, &v, c.places[:0])
 			for _, p := range c.places {
-				if !to.full && !seen.Again(counts{to, p}) {
+				if !to.overflowSeen && !seen.Again(counts{to, p}) {
 					to.counts[int(p)*2*c.points+int(b.cells[row])]++
 				}
 			}

@@ -9,31 +9,31 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// valuePlaces numbers different values in the order in which they come. compare() looks up every
-// value of every dictionary, so this takes no key and touches little memory. Values are the same
-// where appendKey says so; there are no lists among them. It holds no pointer for each value, which
-// every collection of garbage would have to follow.
-type valuePlaces struct {
+// valueTable is a hash table that numbers distinct values in order of arrival. compare() looks up every
+// value of every dictionary, so the table builds no keys and touches little memory. It stores no pointer
+// per value, which the garbage collector would have to follow. Two values are equal if datum.AppendKey
+// says so. Lists are not stored.
+type valueTable struct {
 	values []packedValue
 	texts  strings.Builder
-	slots  []valueSlot // a power of two, at least a quarter of them free
+	slots  []valueSlot // the length is a power of two, and at least a quarter are free
 }
 
-// packedValue is a number, or a text by where it begins and ends, in 32 bits each.
+// packedValue is a number, or the start and end offsets of a string in 32 bits each.
 type packedValue struct {
 	bits uint64
 	typ  traceql.Type
 }
 
-// valueList is values by their places. It does not change.
+// valueList is an immutable snapshot of the values, by index.
 type valueList struct {
 	values []packedValue
 	texts  string
 }
 
-func (p *valuePlaces) list() valueList { return valueList{p.values, p.texts.String()} }
+func (p *valueTable) list() valueList { return valueList{p.values, p.texts.String()} }
 
-// at returns a value, whose text keeps all others in memory.
+// at returns a value. A string result keeps all strings of the list in memory.
 func (l *valueList) at(place int) traceql.Value {
 	v := l.values[place]
 	switch v.typ {
@@ -45,18 +45,18 @@ func (l *valueList) at(place int) traceql.Value {
 	return traceql.Value{Type: v.typ, N: int64(v.bits)}
 }
 
-// plainValue is a value that is no list, in half of the memory.
+// plainValue is a value that is not a list. It is half the size of a traceql.Value.
 type plainValue struct {
 	text string
-	bits uint64 // a number
+	bits uint64 // for numbers
 	typ  traceql.Type
 }
 
-// valueSlot has all that tells whether a number is the one looked for.
+// valueSlot is an entry of the hash table. A number can be compared without leaving the slot.
 type valueSlot struct {
-	bits  uint64 // of the packedValue
-	hash  uint32 // whose highest bits are the type
-	place int32  // 1 + it; 0: free
+	bits  uint64 // as in packedValue
+	hash  uint32 // the highest bits are the type
+	place int32  // 1 + the value's index; 0 if the slot is free
 }
 
 func plain(v *traceql.Value) plainValue {
@@ -64,7 +64,7 @@ func plain(v *traceql.Value) plainValue {
 	case traceql.String:
 		return plainValue{text: v.S, typ: v.Type}
 	case traceql.Float:
-		if v.F != v.F { // it has many forms
+		if v.F != v.F { // NaN has many bit patterns
 			return plainValue{bits: math.Float64bits(math.NaN()), typ: v.Type}
 		}
 		return plainValue{bits: math.Float64bits(v.F), typ: v.Type}
@@ -72,7 +72,7 @@ func plain(v *traceql.Value) plainValue {
 	return plainValue{bits: uint64(v.N), typ: v.Type}
 }
 
-// setAttribute is plain of attributeValue for a text, number or bool, in a fraction of the time.
+// setAttribute is a faster form of plain(datum.FromAttribute(v)) for a string, number or boolean.
 func (p *plainValue) setAttribute(v *storage.Value) {
 	p.text, p.bits, p.typ = v.Text, v.Num, attributeTypes[v.Type]
 	if f := math.Float64frombits(v.Num); v.Type == storage.Double && f != f {
@@ -92,8 +92,9 @@ func (v *plainValue) hash() uint32 {
 	return uint32(v.typ)<<24 | uint32(h>>40)
 }
 
-// place returns the place of a value. A new one is the last. All texts must take less than 4 GiB.
-func (p *valuePlaces) place(v plainValue) (place int32, isNew bool) {
+// index returns the index of a value, and appends the value if it is new. The strings must total less than
+// 4 GiB.
+func (p *valueTable) index(v plainValue) (place int32, isNew bool) {
 	if 4*len(p.values) >= 3*len(p.slots) {
 		p.grow()
 	}
@@ -115,7 +116,7 @@ func (p *valuePlaces) place(v plainValue) (place int32, isNew bool) {
 	}
 }
 
-// has reports whether a slot with the hash of a value has that value.
+// has reports whether the slot holds v, given that the hashes are equal.
 func (s *valueSlot) has(v *plainValue, texts string) bool {
 	if v.typ == traceql.String {
 		return texts[s.bits>>32:uint32(s.bits)] == v.text
@@ -123,11 +124,12 @@ func (s *valueSlot) has(v *plainValue, texts string) bool {
 	return s.bits == v.bits
 }
 
-// find sets the places of values, -1 for those that have none. It writes nothing to p.
+// find sets places to the indexes of the values, or to -1 for unknown values. It does not modify p.
 //
-// Slots and texts are seldom in the caches of the processor, which waits for many at once only in loops
-// that do little else: so both are fetched first. The result means nothing, and keeps these reads.
-func (p *valuePlaces) find(values []plainValue, places []int32) (touched uint32) {
+// Slots and strings are rarely in the CPU cache, and the CPU overlaps cache misses only in tight loops. So
+// find touches both in advance. The result is meaningless, and only stops the compiler from removing those
+// reads.
+func (p *valueTable) find(values []plainValue, places []int32) (touched uint32) {
 	slots, texts := p.slots, p.texts.String()
 	places = places[:len(values)]
 	if len(slots) == 0 {
@@ -159,7 +161,7 @@ func (p *valuePlaces) find(values []plainValue, places []int32) (touched uint32)
 	return touched
 }
 
-func (p *valuePlaces) grow() {
+func (p *valueTable) grow() {
 	old := p.slots
 	p.slots = make([]valueSlot, max(8, 2*len(old)))
 	last := uint32(len(p.slots) - 1)

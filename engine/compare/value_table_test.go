@@ -14,7 +14,7 @@ import (
 
 func TestValuePlaces(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
-	var p valuePlaces
+	var p valueTable
 	want := map[string]int32{}
 	for range 20_000 {
 		n := rng.Int64N(1000) - 500
@@ -37,7 +37,7 @@ func TestValuePlaces(t *testing.T) {
 			place = int32(len(want))
 			want[key] = place
 		}
-		if got, isNew := p.place(plain(&v)); got != place || isNew == known {
+		if got, isNew := p.index(plain(&v)); got != place || isNew == known {
 			t.Fatalf("%+v: place %d, new: %t; want %d, new: %t", v, got, isNew, place, !known)
 		}
 		list := p.list()

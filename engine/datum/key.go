@@ -10,8 +10,8 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 )
 
-// AppendKey appends what makes equal values equal: type and content. What the language
-// cannot express is nil.
+// AppendKey appends a map key for a value, made of its type and content. Equal values have equal keys. An
+// Opaque value has the key of nil.
 func AppendKey(dst []byte, v *traceql.Value) []byte {
 	if v.Type == Opaque {
 		v = None
@@ -22,7 +22,7 @@ func AppendKey(dst []byte, v *traceql.Value) []byte {
 		dst = binary.AppendUvarint(dst, uint64(len(v.S)))
 		return append(dst, v.S...)
 	case traceql.Float:
-		if v.F != v.F { // NaN has many forms
+		if v.F != v.F { // NaN has many bit patterns
 			return append(dst, 0)
 		}
 		return binary.BigEndian.AppendUint64(dst, math.Float64bits(v.F))
@@ -38,6 +38,7 @@ func AppendKey(dst []byte, v *traceql.Value) []byte {
 	return binary.BigEndian.AppendUint64(dst, uint64(v.N))
 }
 
+// AppendKeys appends the AppendKey of each value.
 func AppendKeys(key []byte, values []traceql.Value) []byte {
 	for k := range values {
 		key = AppendKey(key, &values[k])
@@ -45,9 +46,9 @@ func AppendKeys(key []byte, values []traceql.Value) []byte {
 	return key
 }
 
-// Order orders values by type, then by size.
+// Order is a total order on values: by type, then by value.
 func Order(a, b traceql.Value) int {
-	// Not cmp.Or, which would compare all: this is the inner loop of sorting.
+	// cmp.Or would evaluate every comparison, and this is the inner loop of sorting.
 	if a.Type != b.Type {
 		return cmp.Compare(a.Type, b.Type)
 	}

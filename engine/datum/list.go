@@ -2,16 +2,16 @@ package datum
 
 import "github.com/clewtrace/clew/querier/traceql"
 
-// A span has a field of its events or links several times, and so it has attributes that
-// are lists. Fields of events have a place for each event, and those of links for each
-// link; what an event lacks is nil there. An operation on several lists goes
-// element by element, so that it combines fields of the same event; a single value is combined
-// with every element.
+// Event fields, link fields and array attributes have several values per span. An event field is a list
+// with one element per event, which is nil if the event lacks the field. Link fields work the same way. An
+// operation on two lists works element by element, so that it combines fields of the same event. A single
+// value is combined with every element.
 
-// IsMissing is true of what no element of a list has in its place.
+// IsMissing reports whether a list element is nil or Opaque.
 func IsMissing(v *traceql.Value) bool { return v.Type == traceql.Nil || v.Type == Opaque }
 
-// ElementAt returns what a value has in a place. A value that is no list has itself everywhere.
+// ElementAt returns an element of a list, or nil past its end. A value that is not a list is returned for
+// every index.
 func ElementAt(v *traceql.Value, place int) *traceql.Value {
 	switch {
 	case v.Type != traceql.Array:
@@ -22,7 +22,7 @@ func ElementAt(v *traceql.Value, place int) *traceql.Value {
 	return None
 }
 
-// Len is how many places a value has; 0 if it is no list.
+// Len returns the length of a list, or 0 if v is not a list.
 func Len(v *traceql.Value) int {
 	if v.Type != traceql.Array {
 		return 0
@@ -30,8 +30,8 @@ func Len(v *traceql.Value) int {
 	return len(v.A)
 }
 
-// AnyElement reports whether an element fits; if all is true, whether all do that are
-// there, and there is one.
+// AnyElement reports whether any element fits. If all is true, it reports instead whether there is an
+// element and all elements fit. Missing elements are skipped.
 func AnyElement(all bool, list []traceql.Value, fits func(*traceql.Value) bool) bool {
 	some := false
 	for i := range list {
@@ -45,7 +45,7 @@ func AnyElement(all bool, list []traceql.Value, fits func(*traceql.Value) bool) 
 	return all && some
 }
 
-// compareLists is compare where one side or both are lists.
+// compareLists is Compare for the case that one or both operands are lists.
 func compareLists(op traceql.Op, a, b *traceql.Value) bool {
 	all, some := op == traceql.OpNotEqual, false
 	for i := range max(Len(a), Len(b)) {
@@ -60,15 +60,15 @@ func compareLists(op traceql.Op, a, b *traceql.Value) bool {
 	return all && some
 }
 
-// calculateLists is arithmetic where one side or both are lists. It stays
-// out of arithmetic, which mostly has none, and would take longer.
+// calculateLists is Arithmetic for the case that one or both operands are lists. Lists are rare, and
+// inlining this function would slow down the common case.
 //
 //go:noinline
 func calculateLists(op traceql.Op, a, b *traceql.Value) traceql.Value {
 	return listOfResults(max(Len(a), Len(b)), func(i int, out *traceql.Value) { Arithmetic(op, ElementAt(a, i), ElementAt(b, i), out) })
 }
 
-// Negate is -v, nil if that has no value.
+// Negate returns -v, or nil if v is not numeric.
 func Negate(v *traceql.Value) traceql.Value {
 	switch {
 	case v.Type == traceql.Array:
@@ -79,7 +79,7 @@ func Negate(v *traceql.Value) traceql.Value {
 	return traceql.Value{Type: v.Type, N: -v.N, F: -v.F}
 }
 
-// listOfResults returns a list of n results, or nil if all are.
+// listOfResults returns a list of n results, or nil if all results are nil.
 func listOfResults(n int, result func(i int, out *traceql.Value)) traceql.Value {
 	out, some := traceql.Value{Type: traceql.Array, A: make([]traceql.Value, n)}, false
 	for i := range out.A {

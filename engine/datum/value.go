@@ -13,11 +13,11 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// Opaque is the type of values that the language cannot express: maps and bytes.
-// They are not nil, and no comparison with them holds.
+// Opaque is the type of maps and bytes, which TraceQL cannot express. Such a value is not nil, and every
+// comparison with it is false.
 const Opaque = traceql.Type(255)
 
-// FromAttribute is the value of an attribute as the language sees it.
+// FromAttribute converts a stored attribute to a TraceQL value.
 func FromAttribute(v *storage.Value) traceql.Value {
 	switch v.Type {
 	case storage.None:
@@ -36,8 +36,7 @@ func FromAttribute(v *storage.Value) traceql.Value {
 	return traceql.Value{Type: Opaque}
 }
 
-// attributeList is attributeValue of a list. One with a single element is that element, as
-// in Tempo.
+// attributeList converts a stored list. As in Tempo, a list with a single element becomes that element.
 func attributeList(v *storage.Value) traceql.Value {
 	out := FromList(v, FromAttribute)
 	if len(out.A) == 1 && !IsMissing(&out.A[0]) {
@@ -46,6 +45,7 @@ func attributeList(v *storage.Value) traceql.Value {
 	return out
 }
 
+// FromList converts a stored list element by element.
 func FromList(v *storage.Value, element func(*storage.Value) traceql.Value) traceql.Value {
 	out := traceql.Value{Type: traceql.Array, A: make([]traceql.Value, len(v.List))}
 	for i := range v.List {
@@ -54,22 +54,23 @@ func FromList(v *storage.Value, element func(*storage.Value) traceql.Value) trac
 	return out
 }
 
-// FromNumber returns the conversion of fields that are numbers of a type of their own.
+// FromNumber returns a function that converts a stored integer to a value of type t, such as Duration or
+// Kind.
 func FromNumber(t traceql.Type) func(*storage.Value) traceql.Value {
 	return func(v *storage.Value) traceql.Value { return traceql.Value{Type: t, N: int64(v.Num)} }
 }
 
-// FromID is an ID in hexadecimal digits.
+// FromID converts a stored ID to a hexadecimal string.
 func FromID(v *storage.Value) traceql.Value {
 	return traceql.Value{Type: traceql.String, S: hex.EncodeToString([]byte(v.Text))}
 }
 
-// Expressible returns a value with nil for what the language cannot express.
+// Expressible returns v with Opaque values replaced by nil.
 func Expressible(v *traceql.Value) traceql.Value {
 	if v.Type == Opaque {
 		return traceql.Value{}
 	}
-	if v.Type != traceql.Array { // a result may still have an earlier list
+	if v.Type != traceql.Array { // a reused result may still hold an earlier list in A
 		return traceql.Value{Type: v.Type, N: v.N, F: v.F, S: v.S}
 	}
 	if !slices.ContainsFunc(v.A, func(e traceql.Value) bool { return e.Type == Opaque || e.Type == traceql.Array }) {
@@ -82,10 +83,12 @@ func Expressible(v *traceql.Value) traceql.Value {
 	return out
 }
 
+// IsNumeric reports whether t is Int, Duration or Float.
 func IsNumeric(t traceql.Type) bool {
 	return t == traceql.Int || t == traceql.Duration || t == traceql.Float
 }
 
+// Float returns a numeric value as a float.
 func Float(v *traceql.Value) float64 {
 	if v.Type == traceql.Float {
 		return v.F
@@ -93,8 +96,8 @@ func Float(v *traceql.Value) float64 {
 	return float64(v.N)
 }
 
-// Compare reports whether `a op b` holds, op one of = != < <= > >=. Values whose
-// types do not go together are neither equal nor different.
+// Compare reports whether `a op b` holds, where op is one of = != < <= > >=. Values of incompatible types
+// are neither equal nor unequal.
 func Compare(op traceql.Op, a, b *traceql.Value) bool {
 	switch {
 	case a.Type == traceql.Nil || b.Type == traceql.Nil:
@@ -131,7 +134,7 @@ func holds(op traceql.Op, order int) bool {
 	return false
 }
 
-// HoldsFloat is holds for floats, among which NaN has no order.
+// HoldsFloat reports whether `a op b` holds for floats. With NaN, only != holds.
 func HoldsFloat(op traceql.Op, a, b float64) bool {
 	if math.IsNaN(a) || math.IsNaN(b) {
 		return op == traceql.OpNotEqual
@@ -139,10 +142,10 @@ func HoldsFloat(op traceql.Op, a, b float64) bool {
 	return holds(op, cmp.Compare(a, b))
 }
 
-// Arithmetic sets out, which has results of arithmetic alone, to `a op b`, or to nil if that
-// has no value. Two integers give an integer, except for ^, other numbers a float.
+// Arithmetic sets out to `a op b`, or to nil if that is undefined. out must be zero or an earlier result.
+// Two integers give an integer, except with ^. Other numbers give a float.
 func Arithmetic(op traceql.Op, a, b, out *traceql.Value) {
-	if out.A != nil { // of a row before, which had a list
+	if out.A != nil { // left over from an earlier row that had a list
 		out.A = nil
 	}
 	switch {
@@ -173,7 +176,7 @@ func floats(op traceql.Op, a, b float64) float64 {
 	return math.Pow(a, b)
 }
 
-// integers is arithmetic of integers, which wraps around. Division by 0 has no value.
+// integers does integer arithmetic, which wraps around on overflow. Division by 0 gives nil.
 func integers(op traceql.Op, a, b int64, out *traceql.Value) {
 	out.Type, out.F = traceql.Int, 0
 	switch op {
@@ -195,7 +198,7 @@ func integers(op traceql.Op, a, b int64, out *traceql.Value) {
 	}
 }
 
-// Clone returns a copy of a value that holds on to nothing of a batch.
+// Clone returns a deep copy of a value, which does not refer to the memory of a batch.
 func Clone(v traceql.Value) traceql.Value {
 	v.S = strings.Clone(v.S)
 	if v.A != nil {

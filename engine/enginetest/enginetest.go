@@ -19,32 +19,32 @@ import (
 	"github.com/clewtrace/clew/storage/columns"
 )
 
-// Epoch is when the spans of tests start.
+// Epoch is the base time of test spans, in Unix nanoseconds.
 const Epoch = uint64(1_700_000_000_000_000_000)
 
-// Hour is when the spans of these tests start: a multiple of an hour, one after epoch.
+// Hour is the first full hour after Epoch.
 const Hour = (Epoch/uint64(time.Hour) + 1) * uint64(time.Hour)
 
-// At is a time after hour for a span.
+// At returns the Span.At of a span that starts d after Hour.
 func At(d time.Duration) time.Duration { return time.Duration(Hour-Epoch) + d }
 
-// Span is a span of a test. Its ID is its number, in the last byte.
+// Span describes a test span. ID and Parent become the last byte of the span IDs.
 type Span struct {
 	ID, Parent byte
-	Service    string // "": the resource has no attributes
+	Service    string // if empty, the resource has no service name
 	Name       string
-	At, Takes  time.Duration // at since epoch
+	At, Takes  time.Duration // At is the start time, relative to Epoch
 	Kind       ptrace.SpanKind
 	Status     ptrace.StatusCode
 	Message    string
 	Attrs      map[string]any
 	Resource   map[string]any
-	Events     []map[string]any // "name" and "at" are no attributes
-	Links      []byte           // of trace 9
+	Events     []map[string]any // the keys "name" and "at" set the event's name and time
+	Links      []byte           // IDs of spans in trace 9
 	Scope      string
 }
 
-// BatchOf returns the spans of some traces, numbered from 1, as a batch.
+// BatchOf returns a live batch with the traces. Their IDs are numbered from 1.
 func BatchOf(t testing.TB, traces ...[]Span) storage.Batch {
 	t.Helper()
 	set := columns.New("test", columns.DefaultOptions())
@@ -58,7 +58,7 @@ func BatchOf(t testing.TB, traces ...[]Span) storage.Batch {
 	return batches[0]
 }
 
-// WireOf is the same as OTLP TracesData.
+// WireOf encodes the traces as OTLP TracesData. Their IDs are numbered from 1.
 func WireOf(t testing.TB, traces ...[]Span) []byte {
 	t.Helper()
 	all := ptrace.NewTraces()
@@ -138,6 +138,7 @@ func ListBatch(t *testing.T) storage.Batch {
 		[]Span{{ID: 3, Service: "b", Name: "x", At: At(2 * time.Second), Takes: 10 * ms, Events: []map[string]any{{"name": "retry", "at": -2 * ms, "n": 7}}}})
 }
 
+// BatchesOf returns the batches of a source.
 func BatchesOf(t testing.TB, s storage.Source) []storage.Batch {
 	t.Helper()
 	batches, err := s.(storage.Scanner).Batches(context.Background())
@@ -155,21 +156,23 @@ type object struct{ bytes.Buffer }
 func (*object) Sync() error  { return nil }
 func (*object) Close() error { return nil }
 
+// Create adds an empty object.
 func (m InMemory) Create(name string) (block.OutputObject, error) {
 	m[name] = &object{}
 	return m[name], nil
 }
 
+// ReadRange implements block.Objects.
 func (m InMemory) ReadRange(_ context.Context, name string, off, length int64) ([]byte, error) {
 	return m[name].Bytes()[off : off+length], nil
 }
 
-// BlockOf makes a block of a set, and returns its spans of normal times as a source.
+// BlockOf writes a set to a block, and returns the source with the spans that are not out of window.
 func BlockOf(t testing.TB, set *columns.Set) storage.Source {
 	return PartsOf(t, set, block.WriteOptions{})[0]
 }
 
-// PartsOf makes a block of a set, and returns its sources.
+// PartsOf writes a set to a block, and returns its sources.
 func PartsOf(t testing.TB, set *columns.Set, o block.WriteOptions) []storage.Source {
 	t.Helper()
 	set.Seal()
@@ -195,7 +198,7 @@ func PartsOf(t testing.TB, set *columns.Set, o block.WriteOptions) []storage.Sou
 	return parts
 }
 
-// SmallBlock makes a block of a few rows in each row group.
+// SmallBlock writes OTLP pushes to a block with a few rows per row group, and returns its batches.
 func SmallBlock(t testing.TB, rng *rand.Rand, set [][]byte) (out []storage.Batch) {
 	t.Helper()
 	s := columns.New("test", columns.DefaultOptions())
@@ -211,7 +214,7 @@ func SmallBlock(t testing.TB, rng *rand.Rand, set [][]byte) (out []storage.Batch
 	return out
 }
 
-// Rounds is how many sets of spans the tests below ask.
+// Rounds returns how many random sets of spans an oracle test should try.
 func Rounds() int {
 	if n, err := strconv.Atoi(os.Getenv("CLEW_TRACEQL_ROUNDS")); err == nil {
 		return n

@@ -8,22 +8,22 @@ import (
 	"slices"
 )
 
-// Sum adds up finite numbers exactly, so that their order does not matter. Whole numbers, as
-// nanoseconds are, take an integer; all others a number as wide as floats reach.
+// Sum is an exact sum of finite numbers. Integers, such as nanoseconds, are added in an int64. Other
+// numbers need an accumulator that covers the whole floating-point range. The zero value is ready to use.
 type Sum struct {
 	whole int64
 	rest  *wideSum
 }
 
-// maxWhole bounds what is added to the integer, and maxSum what stays there, so that
-// two of them can be added.
+// maxWhole bounds the terms that are added to the int64. maxSum bounds the int64 itself, so that two sums
+// can be added without overflow.
 const (
 	maxWhole = 1 << 53
 	maxSum   = 1 << 61
 )
 
-// Add adds a number, and reports whether the sum takes more memory for it. That whole numbers
-// leave their integer does not count: whether they do can depend on their order.
+// Add adds a number, and reports whether the sum must now be charged WideBytes. An overflow of the int64
+// is never charged, because whether it happens can depend on the order of the terms.
 func (s *Sum) Add(v float64) (grown bool) {
 	if math.Abs(v) < maxWhole {
 		if n := int64(v); float64(n) == v {
@@ -38,7 +38,8 @@ func (s *Sum) Add(v float64) (grown bool) {
 	return grown
 }
 
-// widen makes room for floats, and reports whether that counts for the first time.
+// widen allocates the wide accumulator. If counts is true, it reports whether the accumulator is charged
+// for the first time.
 func (s *Sum) widen(counts bool) (grown bool) {
 	if s.rest == nil {
 		s.rest = new(wideSum)
@@ -48,7 +49,7 @@ func (s *Sum) widen(counts bool) (grown bool) {
 	return grown
 }
 
-// spill makes the integer 0. Its halves are floats without rounding.
+// spill moves the int64 into the wide accumulator, in two halves that convert to floats without rounding.
 func (s *Sum) spill() {
 	s.widen(false)
 	low := s.whole & (1<<32 - 1)
@@ -57,6 +58,7 @@ func (s *Sum) spill() {
 	s.whole = 0
 }
 
+// Merge adds another sum. Its result is as for Add.
 func (s *Sum) Merge(o *Sum) (grown bool) {
 	if s.whole += o.whole; s.whole > maxSum || s.whole < -maxSum {
 		s.spill()
@@ -89,9 +91,9 @@ func (s *Sum) Import(whole int64, digits []int64, wide bool) bool {
 	return whole <= maxSum && whole >= -maxSum && len(digits) == 0
 }
 
-// DividedBy is the float nearest to the sum divided by d.
+// DividedBy returns the float nearest to the sum divided by d.
 func (s Sum) DividedBy(d uint64) float64 {
-	const exact = 1 << 53 // floats have every integer up to here
+	const exact = 1 << 53 // a float64 represents every integer up to this
 	if s.rest == nil && s.whole <= exact && s.whole >= -exact && d <= exact {
 		return float64(s.whole) / float64(d)
 	}
@@ -106,16 +108,16 @@ func (s Sum) DividedBy(d uint64) float64 {
 	return v
 }
 
-// wideSum is a sum of floats: digit i counts 2^(32·i - 1074). Digits may be larger than
-// 2^32, or below 0, until they are carried.
+// wideSum is a fixed-point sum of floats. Digit i has the weight 2^(32·i - 1074). Until carry is called,
+// digits may be negative or exceed 2^32.
 type wideSum struct {
 	digits [67]int64
-	added  int // since digits were carried
-	// counted: it has had numbers that are no whole ones, or large.
+	added  int // terms added since the last carry
+	// counted is true once a fraction or a very large number has been added.
 	counted bool
 }
 
-// WideBytes is what a wideSum takes.
+// WideBytes is the extra memory of a Sum that IsWide.
 const WideBytes = 8 * 70
 
 func (w *wideSum) add(v float64) {

@@ -13,40 +13,43 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Span is a span. If it lies in a file, it is read when it is known to be wanted.
+// Span is an exemplar. If the span is in a block, its ID and labels are read only once it is known to be
+// needed.
 type Span struct {
-	Batch     *Batch // nil once span and labels are known
+	Batch     *Batch // nil once ID and Labels have been read
 	Row       int
-	EqualRows []int32 // rows that differ in their IDs at most, some of them
-	Ties      []*Span // the same in other batches
+	EqualRows []int32 // some other rows of the batch with the same trace, start and value
+	Ties      []*Span // such spans in other batches
 	Trace     trace.ID
 	Start     uint64
 	Point     int
-	Value     float64 // nanoseconds for durations; NaN: that of the point
+	Value     float64 // nanoseconds for durations; NaN means the value of the point
 
 	ID     trace.SpanID
 	Labels []traceql.Attribute
-	// Of compare(): the field that the span is shown for, and what it has there once that is read.
+	// Field is set by compare(). Its value is added to Labels when the span is read.
 	Field *traceql.Field
-	// remembered, if not nil, wants to know what is read.
+	// OnRead, if not nil, is called when the span has been read.
 	OnRead func(*Span)
 }
 
+// Batch wraps a storage.Batch, so that exemplars can be grouped by comparing pointers.
 type Batch struct{ storage.Batch }
 
-// Candidate is an exemplar beside a series.
+// Candidate is an exemplar of one series. An answer prefers candidates with a small Hash.
 type Candidate struct {
 	*Span
 	Hash  uint64
-	Value float64 // NaN: that of the point
+	Value float64 // NaN means the value of the point
 }
 
-// Bytes is what an exemplar takes, with the texts of its labels.
+// Bytes is the estimated size of a Span, including its labels.
 const Bytes = 350
 
-// NoHash is not below the hash, or the rank, of any trace.
+// NoHash is at least as large as the hash or rank of any trace. It marks an empty slot.
 const NoHash = math.MaxUint64
 
+// TraceHash returns a hash of a trace ID that is the same in every process.
 func TraceHash(id *trace.ID) uint64 {
 	h := binary.LittleEndian.Uint64(id[:8]) ^ bits.RotateLeft64(binary.LittleEndian.Uint64(id[8:]), 29)
 	h = (h ^ h>>32) * 0x9e3779b97f4a7c15

@@ -14,16 +14,18 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
+// ReadIfInMemory reads exemplars at once if their batch is not part of a block, so that they do not keep
+// the batch in memory.
 func ReadIfInMemory(r *scan.Scan, found []*Span) error {
-	// A block has no bytes to read where its IDs are in the cache, but names and services may not be.
+	// A block reports no bytes to read if its span IDs are cached, but names and services may not be.
 	if _, inFile := r.Batch.(storage.Paged); inFile || r.Batch.Bytes(storage.Field{Of: storage.OfSpanID}) > 0 {
 		return nil
 	}
 	return r.WhileReading(func() error { return Read(r.Ctx, found) })
 }
 
-// byOrigin puts exemplars of the same batch next to each other.
-func byOrigin(list []*Span) []*Span {
+// byBatch returns the exemplars grouped by batch.
+func byBatch(list []*Span) []*Span {
 	places := map[*Batch]int{}
 	var of [][]*Span
 	for _, e := range list {
@@ -37,11 +39,10 @@ func byOrigin(list []*Span) []*Span {
 	return slices.Concat(of...)
 }
 
-// Read reads the spans. Those of the same batch should come one after the
-// other. Those that cannot be read stay as they are: there are others, and what was
-// counted is right.
+// Read reads the IDs and labels of the spans, and resolves ties. A span that cannot be read keeps its
+// Batch and is not an error, because the counts are still right and there are other exemplars.
 func Read(ctx context.Context, list []*Span) error {
-	list = byOrigin(list)
+	list = byBatch(list)
 	if err := readSpans(ctx, list); err != nil {
 		return err
 	}
@@ -49,7 +50,7 @@ func Read(ctx context.Context, list []*Span) error {
 	for _, e := range list {
 		ties = append(ties, e.Ties...)
 	}
-	if err := readSpans(ctx, byOrigin(ties)); err != nil {
+	if err := readSpans(ctx, byBatch(ties)); err != nil {
 		return err
 	}
 	for _, e := range list {
@@ -63,16 +64,16 @@ func Read(ctx context.Context, list []*Span) error {
 	return nil
 }
 
-// compareSpans orders exemplars that were read by ID, service and name.
+// compareSpans orders exemplars that have been read by ID, service and name.
 func compareSpans(a, b *Span) int {
 	return cmp.Or(bytes.Compare(a.ID[:], b.ID[:]), strings.Compare(a.Labels[0].Value.S, b.Labels[0].Value.S), strings.Compare(a.Labels[1].Value.S, b.Labels[1].Value.S))
 }
 
 func readSpans(ctx context.Context, list []*Span) error {
 	var from *Batch
-	var fields [3]fieldTexts // exemplarReads
+	var fields [3]fieldTexts // one for each of exemplarReads
 	check := storage.NewCancelCheck(ctx)
-	ahead := exemplarsAhead{list: list}
+	prefetch := prefetcher{list: list}
 	for _, e := range list {
 		if err := check.Step(1); err != nil {
 			return err
@@ -81,7 +82,7 @@ func readSpans(ctx context.Context, list []*Span) error {
 			continue
 		}
 		if e.Batch != from {
-			ahead.next(ctx)
+			prefetch.next(ctx)
 			from = e.Batch
 			for i, f := range exemplarReads {
 				fields[i] = fieldTexts{batch: from.Batch, field: f}
@@ -122,7 +123,7 @@ func readSpans(ctx context.Context, list []*Span) error {
 	return nil
 }
 
-// readField reads what the span has in the field that it is shown for.
+// readField adds the span's value of e.Field to its labels.
 func (e *Span) readField(ctx context.Context) {
 	r, err := scan.Begin(ctx, e.Batch.Batch)
 	if err != nil {
@@ -135,40 +136,40 @@ func (e *Span) readField(ctx context.Context) {
 	}
 }
 
-// batchesAhead is how many batches with exemplars are asked for before they are read.
-const batchesAhead = 32
+// prefetchBatches is how many batches are prefetched ahead of the one being read.
+const prefetchBatches = 32
 
 // exemplarReads are the fields that exemplars show.
 var exemplarReads = []storage.Field{{Of: storage.OfSpanID}, {Of: storage.OfService}, {Of: storage.OfName}}
 
-// exemplarsAhead asks for what a list of exemplars takes some batches before it is read.
-type exemplarsAhead struct {
-	list  []*Span // not asked for
-	last  *Batch
-	asked int // batches that are not read yet, beside the next one
+// prefetcher prefetches the columns for a list of exemplars that is grouped by batch.
+type prefetcher struct {
+	list    []*Span // not yet prefetched
+	last    *Batch
+	pending int // batches prefetched but not yet read, apart from the next one
 }
 
-// next is called before each batch is read.
-func (a *exemplarsAhead) next(ctx context.Context) {
-	for a.asked--; a.asked < batchesAhead && len(a.list) > 0; a.list = a.list[1:] {
+// next must be called before each batch is read.
+func (a *prefetcher) next(ctx context.Context) {
+	for a.pending--; a.pending < prefetchBatches && len(a.list) > 0; a.list = a.list[1:] {
 		from := a.list[0].Batch
 		if from == nil || from == a.last {
 			continue
 		}
 		a.last = from
-		a.asked++
+		a.pending++
 		if b, ok := from.Batch.(storage.Prefetcher); ok {
 			b.Prefetch(ctx, exemplarReads, false, func() bool { return true })
 		}
 	}
 }
 
-// fieldTexts reads a field of few rows of a batch: by page where that is cheaper.
+// fieldTexts reads one field for a few rows of a batch. It reads single pages where that is cheaper.
 type fieldTexts struct {
 	batch storage.Batch
 	field storage.Field
-	pages []textPage // that were read; a whole column is one
-	err   error      // of the first read that failed
+	pages []textPage // already read; a whole column counts as one page
+	err   error      // the first read error
 }
 
 type textPage struct {
@@ -176,7 +177,7 @@ type textPage struct {
 	from, to int
 }
 
-// at returns the text or the bytes that a row has; after an error nothing.
+// at returns the string or bytes of a row. It returns "" after an error.
 func (f *fieldTexts) at(ctx context.Context, row int) string {
 	for _, p := range f.pages {
 		if p.from <= row && row < p.to {

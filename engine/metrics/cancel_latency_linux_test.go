@@ -1,6 +1,6 @@
 //go:build !race
 
-// The race detector makes code slower, some much more than other: times say nothing then.
+// The race detector slows code down unevenly, so timings mean nothing under it.
 
 package metrics
 
@@ -60,7 +60,7 @@ func (l *checkTimer) Err() error {
 // a thread on each processor, and ends within 100 ms.
 const maxBetweenChecks = 40 * time.Millisecond
 
-// mayTake is maxBetweenChecks, or what takes as long on a slow machine.
+// mayTake returns maxBetweenChecks, scaled up on a slow machine.
 func mayTake() time.Duration {
 	list := make([]uint64, 50_000)
 	rng := rand.New(rand.NewPCG(1, 2))
@@ -72,8 +72,8 @@ func mayTake() time.Duration {
 	return max(maxBetweenChecks, 10*(threadTime()-began))
 }
 
-// checksOften fails the test if work goes on for long without a check of its context. What
-// the machine does meanwhile may be counted along, so it gets several chances.
+// checksOften fails the test if work runs for long without checking its context. Machine noise can inflate
+// a measurement, so it tries several times.
 func checksOften(t *testing.T, name string, work func(ctx context.Context) error) {
 	t.Helper()
 	runtime.LockOSThread()
@@ -93,8 +93,7 @@ func checksOften(t *testing.T, name string, work func(ctx context.Context) error
 	t.Errorf("%s works for %v without a check of its context, before\n%s", name, l.longest, l.before)
 }
 
-// manySeries is what may be counted for a query with one attribute in by(), or for
-// compare().
+// manySeries returns large counts for a query with one attribute in by(), or for compare().
 func manySeries(q *traceql.Query, series, points int) wire.MetricsPart {
 	p, _ := q.Metrics.(*traceql.MetricsPipeline)
 	if op, ok := q.Metrics.(*traceql.MetricsOp); ok {
@@ -163,8 +162,8 @@ func manySeries(q *traceql.Query, series, points int) wire.MetricsPart {
 	return wire.MetricsPart{out}
 }
 
-// TestLooksWhileAnswering puts large counts together and makes answers of them. What is
-// counted has no bound but memory, so that all of it must check the context.
+// TestLooksWhileAnswering merges large counts and builds answers from them. Only memory limits their size,
+// so every step must check the context.
 func TestLooksWhileAnswering(t *testing.T) {
 	series, seconds := 50_000, 4
 	if testing.Short() {
@@ -225,7 +224,8 @@ func TestLooksWhileAnswering(t *testing.T) {
 	}
 }
 
-// TestLooksWhileReading asks batches of a block and of live columns every kind of question.
+// TestLooksWhileReading checks that every kind of query checks its context often, on a block and on live
+// columns.
 func TestLooksWhileReading(t *testing.T) {
 	spans := 100_000
 	if testing.Short() {

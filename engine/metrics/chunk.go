@@ -7,30 +7,30 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// chunkRows is how many rows are worked on at a time: each step is a loop of its own
-// over them, and what it leaves is still in the processor's nearest cache.
+// chunkRows is the number of rows processed at a time. Each step is a separate loop over them, and its
+// results are still in the L1 cache for the next step.
 const chunkRows = 1024
 
-// chunk is what is known of some selected rows.
+// chunk holds the intermediate results for some selected rows.
 type chunk struct {
 	rows   [chunkRows]int32
-	series [chunkRows]int32 // at first the group
+	series [chunkRows]int32 // holds the group until the series is known
 	points [chunkRows]int32
 	values [chunkRows]amount
 
-	// Of the whole batch.
-	groupNumbers, otherNumbers []int32 // numbers of groups by row, from -1
-	groupPlaces                []int32 // places of groups by that number + 1
+	// These fields cover the whole batch.
+	groupNumbers, otherNumbers []int32 // the group number of each row, from -1
+	groupIndexes               []int32 // group indexes, by 1 + the group number
 }
 
-// forgetGroups has the groups of the batch looked up again.
+// forgetGroups invalidates the cached group indexes of the batch.
 func (c *chunk) forgetGroups() {
-	for i := range c.groupPlaces {
-		c.groupPlaces[i] = notLookedUp
+	for i := range c.groupIndexes {
+		c.groupIndexes[i] = notLookedUp
 	}
 }
 
-// keepCounted leaves the rows whose group is counted.
+// keepCounted removes the rows of dropped groups.
 func (c *chunk) keepCounted(rows []int32) []int32 {
 	n := 0
 	for i, row := range rows {
@@ -42,8 +42,8 @@ func (c *chunk) keepCounted(rows []int32) []int32 {
 	return rows[:n]
 }
 
-// fill copies up to most rows of a set, from one on that is in it. most is at least 64. It
-// returns how many, and the row to go on from; -1: there are no more.
+// fill copies up to most rows of a set to dst, starting at from, which must be in the set. most must be at
+// least 64. It returns the number copied and the row to continue from, or -1 at the end.
 func fill(dst *[chunkRows]int32, most int, set storage.Bitmap, from int) (n, then int) {
 	i := from >> 6
 	w := set[i] &^ (1<<(from&63) - 1)
@@ -72,7 +72,7 @@ func fill(dst *[chunkRows]int32, most int, set storage.Bitmap, from int) (n, the
 	}
 }
 
-// keep leaves the rows that have a number.
+// keep removes the rows that have no numeric value.
 func (c *chunk) keep(rows []int32) []int32 {
 	n := 0
 	for i, row := range rows {
@@ -91,14 +91,13 @@ func (c *chunk) allAt(point, n int) {
 	}
 }
 
-// pointsOf finds the point of each row. All have one, as the
-// program selects only spans of the query's time.
+// pointsOf computes the point of each row. Every row has one, because the program selects only spans in
+// the query's time range.
 func (t *seriesCounter) pointsOf(rows []int32, starts []int64) {
 	s := t.query.steps
-	from, step := s.First-s.Step+1, s.Step // may wrap around, and then back
+	from, step := s.First-s.Step+1, s.Step // from may wrap around, which the subtraction below undoes
 	points := t.chunk.points[:len(rows)]
-	// A division takes much longer than multiplying with the inverse, which may come
-	// out one too small.
+	// Multiplying by the reciprocal is much faster than dividing, but the result may be one too small.
 	inverse := math.MaxUint64 / step
 	for i, row := range rows {
 		since := uint64(starts[row]) - from

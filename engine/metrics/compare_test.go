@@ -20,7 +20,7 @@ import (
 	"github.com/clewtrace/clew/storage/testseed"
 )
 
-// byColumn hides what a batch can do beside being read by column.
+// byColumn hides a batch's optional interfaces, so that it can only be read by column.
 type byColumn struct{ storage.Batch }
 
 func liveBatches(t *testing.T, s *columns.Set) []storage.Batch {
@@ -29,7 +29,7 @@ func liveBatches(t *testing.T, s *columns.Set) []storage.Batch {
 	return append(enginetest.BatchesOf(t, parts[0]), enginetest.BatchesOf(t, parts[1])...)
 }
 
-// TestCounted asks blocks and live columns by groups of rows and by column: answers are the same, exemplars too.
+// TestCounted checks that counting by row groupings and by column gives the same answers and exemplars.
 func TestCounted(t *testing.T) {
 	ctx, rng := t.Context(), rand.New(rand.NewPCG(testseed.New(t), 0))
 	many, paging, random, fine := 20_000, 3000, 10, time.Second
@@ -118,7 +118,7 @@ func TestCounted(t *testing.T) {
 	}
 }
 
-// TestCompareLosesValuesMeanwhile has a field with few long values lose them because of one with
+// TestCompareLosesValuesMeanwhile makes a field with a few long values overflow because of a field with
 // many short ones, while both are counted in one pass.
 func TestCompareLosesValuesMeanwhile(t *testing.T) {
 	traces := make([][]enginetest.Span, 20)
@@ -161,7 +161,7 @@ func losesValuesMeanwhile(t *testing.T, batches []storage.Batch) {
 	}
 }
 
-// weighed is a batch that is read by column, and notes the heap that is in use now and then.
+// weighed is a batch that is read by column, and samples the heap size meanwhile.
 type weighed struct {
 	storage.Batch
 	columns int
@@ -182,8 +182,8 @@ func (b *weighed) Column(ctx context.Context, f storage.Field) (storage.Column, 
 	return b.Batch.Column(ctx, f)
 }
 
-// TestCompareOfKeysWithIDs has as many keys as spans. Nothing may stay for each key that is as long as the
-// rows, the shapes or the resources are many.
+// TestCompareOfKeysWithIDs has as many attribute keys as spans. The memory kept per key must not grow with
+// the number of rows, shapes or resources.
 func TestCompareOfKeysWithIDs(t *testing.T) {
 	const n, bytesOfSpan = 2000, 4000
 	traces := make([][]enginetest.Span, n/100)

@@ -11,29 +11,29 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// seriesCounter counts spans by series and point, in arrays that have all points of one series
-// after the other. A series is a group, which is a combination of values of by(), or
-// with buckets a group and a bucket.
+// seriesCounter counts spans by series and point. Its slices have one cell per series and point, ordered
+// by series. A group is a combination of by() values. A series is a group or, for quantiles and
+// histograms, a group and a bucket.
 type seriesCounter struct {
 	*metricsPipeline
 	points  int
 	seconds bool // the field is a duration
 	bytes   int64
 
-	places map[string]int32  // of groups, by the keys of their values
-	groups [][]traceql.Value // the values of by()
-	series []seriesOf
-	// buckets has the place of a series for each group and bucket, from 1; 0: none.
+	groupIndexes map[string]int32  // group indexes, by the keys of their values
+	groups       [][]traceql.Value // the by() values of each group
+	series       []seriesOf
+	// buckets has 1 + the series index for each group and bucket, or 0 if there is no such series.
 	buckets []*[bucketCount]int32
-	// droppedFrom, if not nil, is the rank from which on groups are not counted, see enforceLimit.
+	// droppedFrom, if not nil, is the rank of the first dropped group; see enforceLimit.
 	droppedFrom []traceql.Attribute
 
-	spans     []uint64       // how many count; nil for min and max
-	best      []float64      // of min and max; NaN: none
-	sums      []exactsum.Sum // of sum and avg
+	spans     []uint64       // span counts; nil for min and max
+	best      []float64      // for min and max; NaN means no value
+	sums      []exactsum.Sum // for sum and avg
 	exemplars *exemplarSlots
 
-	exemplarsOnly bool   // the spans were counted already, see FindExemplars
+	exemplarsOnly bool   // the spans have already been counted; see FindExemplars
 	chunk         *chunk // scratch space
 }
 
@@ -43,7 +43,7 @@ type seriesOf struct {
 }
 
 func newSeriesCounter(p *metricsPipeline) *seriesCounter {
-	t := &seriesCounter{metricsPipeline: p, points: p.query.steps.Points, places: map[string]int32{}}
+	t := &seriesCounter{metricsPipeline: p, points: p.query.steps.Points, groupIndexes: map[string]int32{}}
 	if p.Attr != nil {
 		switch p.Attr.Intrinsic {
 		case traceql.SpanDuration, traceql.TraceDuration, traceql.EventTimeSinceStart:
@@ -56,7 +56,7 @@ func newSeriesCounter(p *metricsPipeline) *seriesCounter {
 	return t
 }
 
-// inBuckets is true of functions that count spans by the size of a value.
+// inBuckets reports whether the function counts spans in histogram buckets.
 func (p *metricsPipeline) inBuckets() bool {
 	return p.Func == traceql.QuantileOverTime || p.Func == traceql.HistogramOverTime
 }
@@ -67,12 +67,12 @@ func (t *seriesCounter) Count(r *scan.Scan, rows storage.Bitmap) error {
 	}
 	c, most := t.chunk, t.rowsAtOnce()
 	var err error
-	// Spans with several values are counted apart, which takes longer.
+	// Spans with several values take a separate, slower path.
 	lists := t.Attr != nil && scan.IsPerEvent(t.Attr) || slices.ContainsFunc(t.By, scan.IsPerEvent)
-	var severals *multiValued
+	var multi *multiValued
 	var groups func(rows []int32) error
 	var measure func(rows []int32, dst []amount) (lists bool)
-	gaps := false // some rows may have no number
+	gaps := false // some rows may have no numeric value
 	if !lists {
 		if groups, err = t.group(r, rows); err != nil {
 			return err
@@ -94,7 +94,7 @@ func (t *seriesCounter) Count(r *scan.Scan, rows storage.Bitmap) error {
 	}
 	grown := t.meter(r.Ctx)
 	defer grown.release()
-	// put counts the first n rows of the chunk, which have values and groups.
+	// put counts the first n rows of the chunk, whose values and groups are set.
 	put := func(n int) error {
 		at := c.rows[:n]
 		if point >= 0 {
@@ -127,12 +127,12 @@ func (t *seriesCounter) Count(r *scan.Scan, rows storage.Bitmap) error {
 		n, from = fill(&c.rows, most, rows, from)
 		at := c.rows[:n]
 		if lists || measure != nil && measure(at, c.values[:len(at)]) {
-			if severals == nil {
-				if severals, err = t.multiValued(r); err != nil {
+			if multi == nil {
+				if multi, err = t.multiValued(r); err != nil {
 					return err
 				}
 			}
-			if err := t.countMultiValued(r, severals, at, most, put); err != nil {
+			if err := t.countMultiValued(r, multi, at, most, put); err != nil {
 				return err
 			}
 			continue
@@ -203,8 +203,8 @@ func (t *seriesCounter) add(n int) {
 	}
 }
 
-// rowsAtOnce is how many rows to work on at a time, so that series that they all make anew
-// do not take much.
+// rowsAtOnce returns the number of rows per chunk. It is small enough that a new series for every row
+// would still take little memory.
 func (t *seriesCounter) rowsAtOnce() int {
 	if len(t.By) == 0 {
 		return chunkRows
@@ -212,16 +212,16 @@ func (t *seriesCounter) rowsAtOnce() int {
 	return int(min(max(min(t.slack(), maxUncharged)/t.seriesBytes(), 64), chunkRows))
 }
 
-// Instead of the place of a group.
+// Special values of a group index.
 const (
 	notLookedUp = -1
 	notCounted  = -2
 )
 
-// groupOf returns the place of a group, or notCounted. key has the keys of its values, which
-// keep makes the counter's own.
+// groupOf returns the index of a group, or notCounted. key is the datum.AppendKeys of the values. For a
+// new group, it stores keep(values), which must not refer to a batch.
 func (t *seriesCounter) groupOf(key []byte, values []traceql.Value, keep func([]traceql.Value) []traceql.Value) int32 {
-	g, ok := t.places[string(key)]
+	g, ok := t.groupIndexes[string(key)]
 	if ok {
 		return g
 	}
@@ -229,18 +229,18 @@ func (t *seriesCounter) groupOf(key []byte, values []traceql.Value, keep func([]
 		return notCounted
 	}
 	g = int32(len(t.groups))
-	t.places[string(key)] = g
+	t.groupIndexes[string(key)] = g
 	t.groups = append(t.groups, keep(values))
 	t.bytes += t.groupBytes(key)
 	if t.inBuckets() {
 		t.buckets = append(t.buckets, new([bucketCount]int32))
 		return g
 	}
-	t.seriesFor(seriesOf{group: g})
+	t.addSeries(seriesOf{group: g})
 	return g
 }
 
-// groupBytes is about what a group takes besides its series.
+// groupBytes estimates the size of a group without its series.
 func (t *seriesCounter) groupBytes(key []byte) int64 {
 	n := 2*len(key) + 64*len(t.By) + 100
 	if t.inBuckets() {
@@ -249,7 +249,7 @@ func (t *seriesCounter) groupBytes(key []byte) int64 {
 	return int64(n)
 }
 
-// inBucketsOf makes series of groups, going by the values of the chunk.
+// inBucketsOf replaces each group index with the index of the series for the row's bucket.
 func (t *seriesCounter) inBucketsOf(series []int32) {
 	values, buckets := t.chunk.values[:len(series)], t.buckets
 	for i, g := range series {
@@ -262,16 +262,16 @@ func (t *seriesCounter) inBucketsOf(series []int32) {
 	}
 }
 
-// inBucket is the series of a group and a bucket.
+// inBucket returns the series of a group and a bucket, and adds it if it is new.
 func (t *seriesCounter) inBucket(group, bucket int32) int32 {
 	at := &t.buckets[group][bucket]
 	if *at == 0 {
-		*at = t.seriesFor(seriesOf{group, bucket}) + 1
+		*at = t.addSeries(seriesOf{group, bucket}) + 1
 	}
 	return *at - 1
 }
 
-// seriesBytes is what a series takes, without exemplars and sums that are wide.
+// seriesBytes returns the size of a series, without its exemplars and wide sums.
 func (t *seriesCounter) seriesBytes() int64 {
 	cell := 8
 	if t.Func == traceql.SumOverTime || t.Func == traceql.AvgOverTime {
@@ -283,8 +283,8 @@ func (t *seriesCounter) seriesBytes() int64 {
 	return int64(cell * t.points)
 }
 
-// seriesFor adds a series.
-func (t *seriesCounter) seriesFor(s seriesOf) int32 {
+// addSeries adds a series and returns its index.
+func (t *seriesCounter) addSeries(s seriesOf) int32 {
 	switch t.Func {
 	case traceql.MinOverTime, traceql.MaxOverTime:
 		for range t.points {

@@ -11,30 +11,30 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// exemplarSlots are spans to show beside series. The points of a series are divided into
-// slots, and each has a span of the trace with the smallest ID of those that count
-// there: the first one, by start, value and ID. So they are spread over time, and neither the
-// order of batches nor what else the trace has changes them.
+// exemplarSlots chooses the exemplars of a counter. The points of each series are divided into slots,
+// which spreads the exemplars over time. Each slot takes the trace with the smallest ID among those
+// counted there, and its first counted span by start time, value and ID. The choice therefore depends
+// neither on the order of batches nor on the trace's other spans.
 type exemplarSlots struct {
-	slots   int               // of a series
-	slotOf  []int32           // by point
-	minRank []uint64          // see traceRank
-	bySlot  []*exemplars.Span // nil where there is none
-	count   int64             // how many are not nil
+	slots   int               // per series
+	slotOf  []int32           // the slot of each point
+	minRank []uint64          // the traceRank of each slot's exemplar
+	bySlot  []*exemplars.Span // nil for an empty slot
+	count   int64             // the number of slots that are not empty
 
-	// Of the batch that is counted.
+	// These fields are for the current batch.
 	from  *exemplars.Batch
 	added []*exemplars.Span
 }
 
-// maxEqual bounds exemplar.equal. A trace with more spans that start at once may be shown by
-// another of them.
+// maxEqual limits EqualRows and Ties of an exemplar. If more spans of a trace tie, the choice among them
+// is arbitrary.
 const maxEqual = 64
 
-// unreadExemplarBytes is what one takes whose labels are never read.
+// unreadExemplarBytes is the size of an exemplar whose labels are never read.
 const unreadExemplarBytes = 180
 
-// slotsPerSeries is how many slots a series has where by() makes several.
+// slotsPerSeries limits the slots of each series in a query with by().
 const slotsPerSeries = 16
 
 func newExemplarSlots(p *metricsPipeline, wanted int) *exemplarSlots {
@@ -43,7 +43,7 @@ func newExemplarSlots(p *metricsPipeline, wanted int) *exemplarSlots {
 	if len(p.By) > 0 {
 		x.slots = min(x.slots, slotsPerSeries)
 	}
-	if p.query.ofSource {
+	if p.query.forSource {
 		x.slots = points
 	}
 	if x.slots == 1 || points < 2*x.slots {
@@ -52,9 +52,8 @@ func newExemplarSlots(p *metricsPipeline, wanted int) *exemplarSlots {
 		}
 		return x
 	}
-	// Slots of several points begin at the same ones whatever the time of the query, so that one that
-	// is asked again later shows mostly the same spans, which need not be read again. The first and
-	// the last may be short.
+	// Slots of several points are aligned to absolute time. A refreshed query then picks mostly the same
+	// spans, which need not be read again. The first and last slot may be shorter.
 	width := (points - 1 + x.slots - 2) / (x.slots - 1)
 	first := int(p.query.steps.First / p.query.steps.Step % uint64(width))
 	for i := range x.slotOf {
@@ -63,7 +62,7 @@ func newExemplarSlots(p *metricsPipeline, wanted int) *exemplarSlots {
 	return x
 }
 
-// grow makes room for another series.
+// grow adds the slots for another series.
 func (x *exemplarSlots) grow() {
 	for range x.slots {
 		x.minRank = append(x.minRank, exemplars.NoHash)
@@ -71,13 +70,13 @@ func (x *exemplarSlots) grow() {
 	x.bySlot = append(x.bySlot, make([]*exemplars.Span, x.slots)...)
 }
 
-// startBatch makes ready for the rows of a batch.
+// startBatch prepares for the rows of a batch.
 func (x *exemplarSlots) startBatch(r *scan.Scan) error {
 	x.from, x.added = &exemplars.Batch{Batch: r.Batch}, x.added[:0]
 	return r.FindTraces()
 }
 
-// consider takes rows of a chunk as exemplars that are better than those found.
+// consider replaces exemplars with rows of the chunk that are better.
 func (x *exemplarSlots) consider(r *scan.Scan, c *chunk, rows []int32, starts []int64, measured bool) {
 	if len(rows) == 0 {
 		return
@@ -107,7 +106,8 @@ func (x *exemplarSlots) consider(r *scan.Scan, c *chunk, rows []int32, starts []
 	}
 }
 
-// take puts a span into its slot if it is better than the one there. The ID of its trace is not larger.
+// take puts a span into a slot if it is better than the current exemplar. Its trace ID must not be larger
+// than the current one.
 func (x *exemplarSlots) take(slot int, rank uint64, better exemplars.Span) {
 	e := x.bySlot[slot]
 	if e != nil && better.Trace == e.Trace {
@@ -134,7 +134,8 @@ func (x *exemplarSlots) take(slot int, rank uint64, better exemplars.Span) {
 	x.minRank[slot] = rank
 }
 
-// traceRank does not fall as IDs rise, and tells nearly all apart, also those of 64 bits.
+// traceRank maps trace IDs to integers in the same order. It distinguishes nearly all IDs, including
+// 64-bit ones.
 func traceRank(id *trace.ID) uint64 {
 	if high := binary.BigEndian.Uint64(id[:8]); high != 0 {
 		return 1<<63 | high>>1
@@ -142,7 +143,7 @@ func traceRank(id *trace.ID) uint64 {
 	return binary.BigEndian.Uint64(id[8:]) >> 1
 }
 
-// merge takes what is better in series from of o.
+// merge merges the exemplars of series from in o into series to.
 func (x *exemplarSlots) merge(to int, o *exemplarSlots, from int) {
 	for i := range x.slots {
 		a, b := to*x.slots+i, from*x.slots+i
@@ -152,7 +153,8 @@ func (x *exemplarSlots) merge(to int, o *exemplarSlots, from int) {
 	}
 }
 
-// put takes another exemplar for a slot if it is better than the one there.
+// put replaces the exemplar of a slot if the described span is better. It calls another only if it needs
+// the span.
 func (x *exemplarSlots) put(slot int, id *trace.ID, start uint64, value float64, another func() *exemplars.Span) {
 	e, order := x.bySlot[slot], -1
 	if e == nil {
@@ -170,7 +172,7 @@ func (x *exemplarSlots) put(slot int, id *trace.ID, start uint64, value float64,
 	}
 }
 
-// of returns the exemplars of a series for which fits is true of the point.
+// of returns the exemplars of a series whose points satisfy fits.
 func (x *exemplarSlots) of(series int, unit func(float64) float64, fits func(point int) bool) (out []exemplars.Candidate) {
 	for i := series * x.slots; i < (series+1)*x.slots; i++ {
 		if e := x.bySlot[i]; e != nil && fits(e.Point) {

@@ -11,10 +11,10 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// Finished returns the series at points where everything is counted, without exemplars:
-// the last Answer has all of it, but for series that its limits leave out. Where a series
-// is there or not depends on others, as with topk() and compare(), there are none before
-// the last answer, for clients keep what they got. Counting can go on.
+// Finished returns an interim answer with only the given points, whose counts must be final. It has no
+// exemplars. The final Answer contains all of it, except series that exceed its limits. Clients keep what
+// they have received, so the interim answer is empty if the presence of a series depends on other series,
+// as with topk() and compare(). Counting can continue afterwards.
 func (m *Aggregator) Finished(ctx context.Context, points storage.Bitmap) (*traceql.MetricsAnswer, error) {
 	out := &traceql.MetricsAnswer{}
 	if !points.Any() || m.query.after != nil || !pointsIndependent(m.query.expr) {
@@ -47,14 +47,14 @@ func (m *Aggregator) Finished(ctx context.Context, points storage.Bitmap) (*trac
 	return out, err
 }
 
-// AllPoints returns all points of the answer.
+// AllPoints returns the set of all points.
 func (m *Aggregator) AllPoints() storage.Bitmap {
 	out := storage.NewBitmap(m.query.steps.Points)
 	out.SetRange(0, m.query.steps.Points)
 	return out
 }
 
-// pointsIndependent reports whether each point of a series rests on the spans of that series alone.
+// pointsIndependent reports whether each point of a series depends only on the spans of that series.
 func pointsIndependent(e traceql.MetricsExpr) bool {
 	var second []traceql.SecondStage
 	switch e := e.(type) {

@@ -7,11 +7,10 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// group makes by() ready for the spans of a batch. What it returns puts the group of
-// each row into the chunk.
+// group prepares by() for a batch. It returns a function that stores the group of each row in the chunk.
 //
-// Rows get small numbers, from -1, so that those with the same number have equal
-// values. A group is looked up by its values when the first row with its number comes.
+// Each row gets a small number, from -1, such that rows with the same number have equal values. The group
+// is looked up by its values only once per number.
 func (t *seriesCounter) group(r *scan.Scan, rows storage.Bitmap) (func(rows []int32) error, error) {
 	c := t.chunk
 	if len(t.By) == 0 {
@@ -47,7 +46,7 @@ func (t *seriesCounter) group(r *scan.Scan, rows storage.Bitmap) (func(rows []in
 		}
 		numbers = n
 	}
-	c.groupPlaces = scan.Resized(c.groupPlaces, numbers+1)
+	c.groupIndexes = scan.Resized(c.groupIndexes, numbers+1)
 	c.forgetGroups()
 	values := make([]traceql.Value, len(read))
 	var key []byte
@@ -60,7 +59,7 @@ func (t *seriesCounter) group(r *scan.Scan, rows storage.Bitmap) (func(rows []in
 		return t.groupOf(key, values, ownedAll)
 	}
 	return func(rows []int32) error {
-		series, numbers, places := c.series[:len(rows)], c.groupNumbers, c.groupPlaces
+		series, numbers, places := c.series[:len(rows)], c.groupNumbers, c.groupIndexes
 		for i, row := range rows {
 			n := numbers[row] + 1
 			place := places[n]
@@ -82,10 +81,12 @@ func ownedAll(values []traceql.Value) []traceql.Value {
 	return own
 }
 
-// maxPairs is how many pairs of numbers are not counted anew.
+// maxPairs is the number of possible pairs up to which join combines numbers arithmetically. Above it,
+// join uses a map.
 const maxPairs = 1 << 16
 
-// join makes one number of two, in a. na and nb are how many there can be.
+// join combines the numbers in a and b into one number per row, in a. na and nb are the bounds on the
+// numbers, and the result is the new bound.
 func join(a []int32, na int, b []int32, nb int, rows storage.Bitmap) int {
 	if pairs := (na + 1) * (nb + 1); pairs <= maxPairs {
 		for row := range a {

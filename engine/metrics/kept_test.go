@@ -14,8 +14,8 @@ import (
 	"github.com/clewtrace/clew/storage/wiretest"
 )
 
-// TestKeptCounts adds what f494173 counted for queries with each function to an empty count:
-// buckets, digits of sums and places of exemplars mean what they did then.
+// TestKeptCounts imports counts that release f494173 made for each function. Buckets, digits of sums and
+// exemplar slots must still mean the same.
 func TestKeptCounts(t *testing.T) {
 	const file = "testdata/f494173-counts.txt"
 	var spans []enginetest.Span

@@ -16,32 +16,32 @@ import (
 	"github.com/clewtrace/clew/storage/memory"
 )
 
-// A counter that takes too much memory keeps the groups that come first by their labels, as
-// many as fit, and drops the others for good. What a group takes depends on its spans
-// alone and only grows with them. So a counter of some of the spans keeps at least the groups
-// that are left in the end, and these are the same however spans were divided.
+// A counter that exceeds its memory limit keeps as many groups as fit, in label order, and drops the rest
+// permanently. The size of a group depends only on its spans and never shrinks as spans are added. A
+// counter that sees only some of the spans therefore keeps at least the groups of the final result, and
+// that result is the same however the spans were divided.
 
-// slack is by how much a counter may exceed its limit while it counts: to drop groups takes a
-// pass over everything, which is too much for each new group.
+// slack is how far a counter may exceed its limit while counting. Dropping groups takes a pass over all
+// data, which is too expensive to do for each new group.
 func (t *seriesCounter) slack() int64 { return t.query.maxBytes / 8 }
 
-// MemoryUsed is what the counter takes.
+// MemoryUsed returns the size of the counts, which depends only on the spans.
 func (t *seriesCounter) MemoryUsed() int64 {
 	if t.exemplars == nil {
 		return t.bytes
 	}
-	if t.query.ofSource {
+	if t.query.forSource {
 		return t.bytes + t.exemplars.count*unreadExemplarBytes
 	}
 	return t.bytes + t.exemplars.count*exemplars.Bytes
 }
 
-// enforceLimit drops groups if the counter takes more than its limit and slack.
+// enforceLimit drops groups if the counter exceeds its limit by more than spare.
 func (t *seriesCounter) enforceLimit(ctx context.Context, spare int64) error {
 	if t.MemoryUsed() <= t.query.maxBytes+spare {
 		return nil
 	}
-	if t.query.ofSource {
+	if t.query.forSource {
 		return ErrPartialTooLarge
 	}
 	if len(t.By) == 0 || !t.query.request.Partial {
@@ -68,13 +68,13 @@ type rankedGroup struct {
 	rank  []traceql.Attribute
 }
 
-// tooMuchError is the error of a query of which not even a part can be counted.
+// tooMuchError returns the error for a query that exceeds the limit and cannot be truncated.
 func (t *seriesCounter) tooMuchError() error {
 	return &traceql.RequestError{Field: "q", Reason: fmt.Sprintf("there are more than %d series with %d points each, which is more than may be counted at once (querier.max_memory_bytes); "+
 		"use fewer attributes in by(), a longer step, or less time", len(t.series), t.points)}
 }
 
-// rank is the place of the series of a group in the order of answers.
+// rank returns the labels by which the series of a group are sorted in an answer.
 func (t *seriesCounter) rank(values []traceql.Value) []traceql.Attribute {
 	labels := t.labels(values)
 	switch t.Func {
@@ -91,7 +91,7 @@ func (t *seriesCounter) dropped(values []traceql.Value) bool {
 	return t.droppedFrom != nil && timeseries.CompareLabels(t.rank(values), t.droppedFrom) >= 0
 }
 
-// bytesOfGroups is what memoryUsed is the sum of.
+// bytesOfGroups returns the size of each group. The sizes add up to MemoryUsed.
 func (t *seriesCounter) bytesOfGroups() []int64 {
 	out := make([]int64, len(t.groups))
 	var key []byte
@@ -119,7 +119,7 @@ func (t *seriesCounter) bytesOfGroups() []int64 {
 	return out
 }
 
-// dropFrom drops the groups from a rank on. Places of groups and series change.
+// dropFrom drops the groups at or after a rank. The indexes of groups and series change.
 func (t *seriesCounter) dropFrom(ctx context.Context, rank []traceql.Attribute) error {
 	t.droppedFrom = rank
 	check := storage.NewCancelCheck(ctx)
@@ -143,8 +143,7 @@ func (t *seriesCounter) dropFrom(ctx context.Context, rank []traceql.Attribute) 
 	return nil
 }
 
-// dropGroups drops the groups that dropped is true of. It returns the new places of all; -1:
-// dropped.
+// dropGroups removes the groups for which dropped is true. It returns the new index of each group, or -1.
 func (t *seriesCounter) dropGroups(check *storage.CancelCheck) (places []int32, err error) {
 	places = make([]int32, len(t.groups))
 	n := 0
@@ -167,17 +166,17 @@ func (t *seriesCounter) dropGroups(check *storage.CancelCheck) (places []int32, 
 		clear(t.buckets[n:])
 		t.buckets = t.buckets[:n]
 	}
-	for key, g := range t.places {
+	for key, g := range t.groupIndexes {
 		if places[g] < 0 {
-			delete(t.places, key)
+			delete(t.groupIndexes, key)
 		} else {
-			t.places[key] = places[g]
+			t.groupIndexes[key] = places[g]
 		}
 	}
 	return places, nil
 }
 
-// dropSeries drops the series of dropped groups, and notes the new places of the others.
+// dropSeries removes the series of dropped groups. groups is the result of dropGroups.
 func (t *seriesCounter) dropSeries(check *storage.CancelCheck, groups []int32) error {
 	n := 0
 	for i, s := range t.series {
@@ -213,14 +212,14 @@ func (t *seriesCounter) dropSeries(check *storage.CancelCheck, groups []int32) e
 	return nil
 }
 
-// moveCells copies the cells of a series, width each, to another place. There may be none.
+// moveCells copies the width cells of one series to another index. cells may be empty.
 func moveCells[T any](cells []T, width, to, from int) {
 	if len(cells) > 0 && to != from {
 		copy(cells[to*width:(to+1)*width], cells[from*width:])
 	}
 }
 
-// firstCells keeps the first n.
+// firstCells truncates cells to length n, unless it is empty.
 func firstCells[T any](cells []T, n int) []T {
 	if len(cells) == 0 {
 		return cells
@@ -229,8 +228,8 @@ func firstCells[T any](cells []T, n int) []T {
 	return cells[:n]
 }
 
-// truncation says what the answer lacks because it was too much to count; empty: nothing. It is
-// an error if nothing is left.
+// truncation returns a message if groups were dropped, and otherwise "". It returns an error if all were
+// dropped.
 func (t *seriesCounter) truncation() (string, error) {
 	switch {
 	case t.droppedFrom == nil:
@@ -241,7 +240,7 @@ func (t *seriesCounter) truncation() (string, error) {
 	return fmt.Sprintf("by() finds more than may be counted at once (querier.max_memory_bytes): only the first %d, by their labels, were counted; use fewer attributes in by(), a longer step, or less time", len(t.groups)), nil
 }
 
-// MemoryUsed estimates what the query has gathered takes.
+// MemoryUsed estimates the size of everything that the query has counted.
 func (m *Aggregator) MemoryUsed() (n int64) {
 	for _, c := range m.counts {
 		n += c.MemoryUsed()
@@ -252,29 +251,28 @@ func (m *Aggregator) MemoryUsed() (n int64) {
 	return n
 }
 
-// spareBytes is what the counter takes beside memoryUsed, which depends on the spans alone: room to grow, and
-// scratch space.
+// spareBytes returns the memory that MemoryUsed leaves out: unused capacity and scratch space.
 func (t *seriesCounter) spareBytes() int64 {
-	n := roomIn(t.spans) + roomIn(t.best) + roomIn(t.sums)
+	n := spareCapacity(t.spans) + spareCapacity(t.best) + spareCapacity(t.sums)
 	if x := t.exemplars; x != nil {
-		n += roomIn(x.minRank) + roomIn(x.bySlot)
+		n += spareCapacity(x.minRank) + spareCapacity(x.bySlot)
 	}
 	if c := t.chunk; c != nil {
-		n += int64(unsafe.Sizeof(*c)) + 4*int64(cap(c.groupNumbers)+cap(c.otherNumbers)+cap(c.groupPlaces))
+		n += int64(unsafe.Sizeof(*c)) + 4*int64(cap(c.groupNumbers)+cap(c.otherNumbers)+cap(c.groupIndexes))
 	}
 	return n
 }
 
-func roomIn[T any](list []T) int64 {
+func spareCapacity[T any](list []T) int64 {
 	var one T
 	return int64(cap(list)-len(list)) * int64(unsafe.Sizeof(one))
 }
 
-// maxUncharged is about what a counter grows by before it is charged for.
+// maxUncharged is roughly how much a counter may grow before it is charged to the memory budget.
 const maxUncharged = 1 << 20
 
-// growth charges for what a counter grows by while it takes a batch or a source, which may be all that it
-// can hold. Afterwards the caller of Metrics charges for MemoryUsed.
+// growth charges a counter's growth to the memory budget while it counts a batch or adds a Partial. Either
+// can fill the counter to its limit. Afterwards the Aggregator's caller charges MemoryUsed instead.
 type growth struct {
 	counter *seriesCounter
 	before  int64
@@ -288,7 +286,7 @@ func (t *seriesCounter) meter(ctx context.Context) growth {
 func (g *growth) charge() error {
 	t := g.counter
 	err := g.meter.Reach(int(t.MemoryUsed() + t.spareBytes() - g.before))
-	if err != nil && t.query.ofSource { // which takes more than to count the source with others
+	if err != nil && t.query.forSource { // counting the source without a Partial needs less memory
 		return ErrPartialTooLarge
 	}
 	return err

@@ -17,7 +17,7 @@ import (
 	"github.com/clewtrace/clew/storage/testseed"
 )
 
-// limited makes a metrics query that may take so many bytes.
+// limited compiles a metrics query with a memory limit.
 func limited(t *testing.T, query string, bytes int64, partial bool) *Aggregator {
 	t.Helper()
 	q, err := traceql.Parse(query)
@@ -31,9 +31,8 @@ func limited(t *testing.T, query string, bytes int64, partial bool) *Aggregator 
 	return m
 }
 
-// TestGroupsInLittleMemory counts more groups than fit. Those that come first by their labels
-// are there, with all that they have, in whatever order spans come, however they are divided
-// over goroutines and processes.
+// TestGroupsInLittleMemory counts more groups than fit. The first groups in label order must be complete,
+// whatever the order of the spans and however they are divided among goroutines and processes.
 func TestGroupsInLittleMemory(t *testing.T) {
 	seed := testseed.New(t)
 	rng, ctx := rand.New(rand.NewPCG(seed, 0)), t.Context()
@@ -154,8 +153,8 @@ func TestGroupsInLittleMemory(t *testing.T) {
 	}
 }
 
-// Who does not ask for parts gets an error, and so does who groups by nothing, or by what is
-// too much for a single group.
+// TestTooMuchToCount expects an error if the request does not allow a partial answer, if the query has no
+// by(), or if even one group is too large.
 func TestTooMuchToCount(t *testing.T) {
 	spans := make([]enginetest.Span, 200)
 	for i := range spans {

@@ -8,8 +8,8 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// amount is a finite number, NaN for all else. It is the sum of two floats, as not
-// every integer is one.
+// amount is a finite number, or NaN for any other value. It is the sum of two floats, because one float
+// cannot represent every int64.
 type amount struct{ value, rest float64 }
 
 func (a amount) float() float64 { return a.value + a.rest }
@@ -21,13 +21,13 @@ func amountOf(v *traceql.Value) amount {
 	case v.Type != traceql.Float || math.IsInf(v.F, 0):
 		return amount{value: math.NaN()}
 	case v.F == 0:
-		return amount{} // not -0, which is as large and looks different
+		return amount{} // never -0, which compares equal to 0 but prints differently
 	}
 	return amount{value: v.F}
 }
 
 func amountOfInteger(n int64) amount {
-	const exact = 1 << 53 // floats have every integer up to here
+	const exact = 1 << 53 // a float64 represents every integer up to this
 	if n <= exact && n >= -exact {
 		return amount{value: float64(n)}
 	}
@@ -35,9 +35,9 @@ func amountOfInteger(n int64) amount {
 	return amount{float64(n - low), float64(low)}
 }
 
-// amountsOf returns a function that puts the amounts that a field has in some rows into
-// dst, and reports whether there may be lists, which have none. Durations are nanoseconds.
-// gaps says that rows may have no number.
+// amountsOf returns a function put that stores a field's amounts for some rows in dst. Durations are in
+// nanoseconds. put reports whether some rows may have lists, whose amount is NaN. gaps is true if some
+// rows may have no number.
 func amountsOf(r *scan.Scan, f *traceql.Field) (put func(rows []int32, dst []amount) (lists bool), gaps bool, err error) {
 	from := scan.ColumnsOf(f)
 	if f.Parent || from == nil || len(from.Fields) > 1 {

@@ -51,14 +51,14 @@ func TestCounterGrowsWithinBudget(t *testing.T) {
 	}
 }
 
-// TestFarBytesAreCharged reads a block as if it were in a bucket. Columns that come along, and that the filter makes
-// needless, count until the step ends.
-func TestFarBytesAreCharged(t *testing.T) {
+// TestRemoteBytesAreCharged reads a block as if from object storage. Columns that are fetched together but
+// turn out to be unneeded are charged until the step ends.
+func TestRemoteBytesAreCharged(t *testing.T) {
 	objects, meta := localBlock(t)
 	held := map[bool]int64{}
-	for _, far := range []bool{false, true} {
+	for _, remote := range []bool{false, true} {
 		b := openedBatches(t, localMemory{objects}, meta, 1<<20)[0]
-		if far {
+		if remote {
 			b = openedBatches(t, objects, meta, 1<<20)[0]
 		}
 		ctx := withBudget(t, 64<<20)
@@ -66,12 +66,12 @@ func TestFarBytesAreCharged(t *testing.T) {
 		if _, err := b.Column(step, storage.Field{Of: storage.OfStart}); err != nil {
 			t.Fatal(err)
 		}
-		held[far] = memory.Of(step).Held()
+		held[remote] = memory.Of(step).Held()
 		if done(); memory.Of(ctx).Held() != 0 {
 			t.Errorf("%d bytes are held after the step", memory.Of(ctx).Held())
 		}
-		if far && held[far]-held[false] < b.Bytes(storage.Field{Of: storage.OfSpanID}) {
-			t.Errorf("%d bytes were charged, and %d of a file", held[far], held[false])
+		if remote && held[remote]-held[false] < b.Bytes(storage.Field{Of: storage.OfSpanID}) {
+			t.Errorf("%d bytes were charged, and %d of a file", held[remote], held[false])
 		}
 	}
 }

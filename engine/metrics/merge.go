@@ -26,11 +26,12 @@ func (t *seriesCounter) merge(ctx context.Context, o *seriesCounter) error {
 	})
 }
 
-// cells are the points [from, to) of another counter of the same pipeline. The first one goes to at.
+// cells selects the points [from, to) of another counter of the same pipeline. Point from corresponds to
+// point at of this counter.
 type cells struct{ from, to, at int }
 
-// mergeCells adds what another counter has at some points. merged is called with each series, for its
-// exemplars.
+// mergeCells adds some points of another counter. It calls merged for each series, so that the caller can
+// merge exemplars.
 func (t *seriesCounter) mergeCells(ctx context.Context, o *seriesCounter, c cells, merged func(to, from int) error) error {
 	check := storage.NewCancelCheck(ctx)
 	var key []byte
@@ -44,13 +45,13 @@ func (t *seriesCounter) mergeCells(ctx context.Context, o *seriesCounter, c cell
 	for i, s := range o.series {
 		work := 1 + scan.CheckSteps(t.points)
 		if t.sums != nil {
-			work = t.points // some have many digits
+			work = t.points // wide sums are slow to merge
 		}
 		if err := check.Step(work); err != nil {
 			return err
 		}
 		if c.to-c.from < o.points && o.isEmpty(i, c) {
-			continue // its spans are at other points: there may be no such series
+			continue // its spans are at other points, so the series may not exist in this range
 		}
 		to := groups[s.group]
 		if to == notLookedUp {
@@ -79,7 +80,7 @@ func (t *seriesCounter) mergeCells(ctx context.Context, o *seriesCounter, c cell
 	return nil
 }
 
-// isEmpty reports whether nothing counts in a series at some points.
+// isEmpty reports whether a series has no spans at the given points.
 func (t *seriesCounter) isEmpty(series int, c cells) bool {
 	from, to := series*t.points+c.from, series*t.points+c.to
 	if len(t.best) > 0 {

@@ -22,27 +22,26 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// Options bound metrics queries. What is 0 has its default.
+// Options are the limits of a metrics query. A zero field has its default.
 type Options struct {
-	MaxPoints int   // of a series; 10,000
-	MaxSeries int   // of an answer, unless the request says how many; 1,000, ten times as many for compare()
-	MaxBy     int   // attributes in by(); no bound
-	MaxBytes  int64 // for what one goroutine counts, and an eighth more for a moment; 64 MiB
+	MaxPoints int   // points per series; default 10,000
+	MaxSeries int   // series per answer, unless the request sets a limit; default 1,000; times ten for compare()
+	MaxBy     int   // attributes in by(); default unlimited
+	MaxBytes  int64 // memory for one goroutine's counts, briefly exceeded by an eighth; default 64 MiB
 }
 
-// Aggregator is a metrics query under way: what it has counted so far. Only one goroutine
-// may use it at a time; others work on a Fork, which is merged at the end, or now and
-// then. The answer depends on the spans alone, not on how they were divided.
+// Aggregator holds the counts of a running metrics query. It is not safe for concurrent use. Other
+// goroutines each work on a Fork, which is merged periodically or at the end.
 type Aggregator struct {
 	query  *metricsQuery
 	counts []counter // one for each of query.pipelines
 }
 
-// metricsQuery is what does not change while spans are counted.
+// metricsQuery is the compiled query, which all forks share.
 type metricsQuery struct {
 	expr         traceql.MetricsExpr
 	pipelines    []*metricsPipeline
-	reads        []storage.Field // columns, some perhaps more than once
+	reads        []storage.Field // the columns to read, possibly with repeats
 	steps        traceql.Steps
 	maxExemplars int
 	maxSeries    int
@@ -50,17 +49,18 @@ type metricsQuery struct {
 	maxBytes     int64
 	compares     bool // a pipeline is compare()
 
-	// Of what one source contributes, see OfSource.
-	ofSource   bool
-	needed     int    // of its points, the first ones
-	inOnePoint uint64 // when a span starts, if the same point has all others; 0: there may be several
-	// related is when the spans of the source start that filters select from, if that matters: see relatesSpans.
+	// These fields are set by ForSource.
+	forSource  bool
+	needed     int    // how many of the first points the query needs
+	inOnePoint uint64 // a span's start time if all spans fall into one point; otherwise 0
+	// related is the range of start times from which filters select, if the counts depend on it; see
+	// relatesSpans.
 	related storage.TimeRange
 
-	// Of batches in other processes.
+	// These fields are for pushdown.
 	request    *traceql.MetricsRequest
 	options    Options
-	noPushdown atomic.Bool // they are counted here: columns are smaller than what is counted
+	noPushdown atomic.Bool // set once the columns have turned out to be smaller than the counts
 }
 
 type metricsPipeline struct {
@@ -68,24 +68,24 @@ type metricsPipeline struct {
 	query      *metricsQuery
 	program    *engine.Program
 	comparison *compare.Query      // nil unless the function is compare()
-	roots      *compare.SplitRoots // of compare(), if they were asked for
+	roots      *compare.SplitRoots // for compare(); nil until SplitRoots is called
 }
 
 // counter counts spans for one pipeline.
 type counter interface {
 	// Count adds the spans in rows.
 	Count(r *scan.Scan, rows storage.Bitmap) error
-	// MemoryUsed is about what the counter takes.
+	// MemoryUsed estimates the size of the counter.
 	MemoryUsed() int64
-	// Result returns a series for each combination of labels. The counter can go on.
+	// Result returns one series for each combination of labels. Counting can continue afterwards.
 	Result(ctx context.Context) ([]timeseries.Series, error)
-	// Part returns what is counted; load fills an empty counter with it.
+	// Part exports the counts. Load imports them into an empty counter.
 	Part(ctx context.Context) (wire.CounterPart, error)
 	Load(ctx context.Context, p *wire.CounterPart) error
 }
 
-// New makes a metrics query ready. What the request asks for and cannot have is
-// a *traceql.RequestError.
+// New compiles a metrics query. It returns a *traceql.RequestError if the request is invalid or exceeds a
+// limit.
 func New(req *traceql.MetricsRequest, o Options) (*Aggregator, error) {
 	if req.Query == nil || req.Query.Metrics == nil {
 		return nil, &traceql.RequestError{Field: "q", Reason: "is no metrics query: it needs a function like rate() at its end"}
@@ -109,7 +109,7 @@ func New(req *traceql.MetricsRequest, o Options) (*Aggregator, error) {
 	if q.maxSeries == 0 {
 		q.maxSeries = cmp.Or(o.MaxSeries, 1000)
 		if p, ok := q.expr.(*traceql.MetricsPipeline); ok && p.Compare != nil {
-			q.maxSeries *= 10 // one for each value
+			q.maxSeries *= 10 // compare() returns a series per value
 		}
 	}
 	if err := q.compile(q.expr, o.MaxBy); err != nil {
@@ -119,8 +119,8 @@ func New(req *traceql.MetricsRequest, o Options) (*Aggregator, error) {
 	return m.Fork(), nil
 }
 
-// compile makes the pipelines of an expression ready, in the order in which evaluate
-// needs them.
+// compile compiles the pipelines of an expression, in the order in which timeseries.Evaluate asks for
+// them.
 func (q *metricsQuery) compile(e traceql.MetricsExpr, maxBy int) error {
 	switch e := e.(type) {
 	case *traceql.MetricsOp:
@@ -154,7 +154,7 @@ func (q *metricsQuery) compile(e traceql.MetricsExpr, maxBy int) error {
 	return nil
 }
 
-// within is when spans start that count.
+// within returns the range of start times that the query counts.
 func (q *metricsQuery) within() storage.TimeRange {
 	s := q.steps
 	r := storage.TimeRange{End: s.First + uint64(s.Points-1)*s.Step + 1}
@@ -164,13 +164,13 @@ func (q *metricsQuery) within() storage.TimeRange {
 	return r
 }
 
-// Within is when spans start that the query looks at.
+// Within returns the range of span start times that the query counts.
 func (m *Aggregator) Within() storage.TimeRange { return m.query.within() }
 
-// Steps are the points of the answer.
+// Steps returns the points of the answer.
 func (m *Aggregator) Steps() traceql.Steps { return m.query.steps }
 
-// Fork returns the same query with nothing counted.
+// Fork returns an empty Aggregator for the same query.
 func (m *Aggregator) Fork() *Aggregator {
 	out := &Aggregator{query: m.query, counts: make([]counter, len(m.query.pipelines))}
 	for i, p := range m.query.pipelines {
@@ -186,8 +186,8 @@ func (p *metricsPipeline) counter() counter {
 	return newSeriesCounter(p)
 }
 
-// MayMatch returns the traces that could count if they have other spans elsewhere, see
-// Program.MayMatch.
+// MayMatch returns the traces that could count together with their spans in other batches; see
+// engine.Program.MayMatch.
 func (m *Aggregator) MayMatch(ctx context.Context, b storage.Batch, only storage.Bitmap) (storage.Bitmap, error) {
 	var out storage.Bitmap
 	for _, p := range m.query.pipelines {
@@ -205,38 +205,37 @@ func (m *Aggregator) MayMatch(ctx context.Context, b storage.Batch, only storage
 	return out, nil
 }
 
-// Bytes estimates what Observe reads of files, at most.
+// Bytes returns an upper estimate of the bytes that Observe reads from storage.
 func (m *Aggregator) Bytes(b storage.Batch) int64 { return scan.Bytes(b, m.query.reads) }
 
-// Observe counts the spans of a batch that the query selects. only, if it is not nil,
-// is a set of traces: the others are passed over. With exemplars, a batch that lies in
-// files must stay readable until the last Answer. After an error a part of it may be
-// counted.
+// Observe counts the spans of a batch that the query selects. If only is not nil, traces outside that set
+// are skipped. If the query has exemplars, a batch of a block must stay readable until the last call of
+// Answer. After an error, part of the batch may have been counted.
 func (m *Aggregator) Observe(ctx context.Context, b storage.Batch, only storage.Bitmap) error {
 	if !m.query.mayCount(b) {
 		return nil
 	}
-	if _, far := b.(storage.Evaluator); far && m.query.pipelines[0].roots != nil {
+	if _, remote := b.(storage.Evaluator); remote && m.query.pipelines[0].roots != nil {
 		return m.observeWithRoots(ctx, b, only, m.query.pipelines[0].roots)
 	}
 	return m.observe(ctx, b, only)
 }
 
-// ObserveWithout is Observe of a query that is PerSpan, which passes over a set of rows too.
+// ObserveWithout is like Observe, but also skips a set of rows. The query must be PerSpan.
 func (m *Aggregator) ObserveWithout(ctx context.Context, b storage.Batch, only, rows storage.Bitmap) error {
 	if !m.query.mayCount(b) {
 		return nil
 	}
-	return m.observeHere(ctx, b, only, rows)
+	return m.observeLocally(ctx, b, only, rows)
 }
 
-// mayCount reports whether a batch has spans of the time of the query.
+// mayCount reports whether a batch overlaps the query's time range.
 func (q *metricsQuery) mayCount(b storage.Batch) bool {
 	t, w := b.Times(), q.within()
 	return t.MaxStart >= w.Start && t.MinStart < w.End
 }
 
-// observe counts a batch where it is, or else here.
+// observe counts a batch by pushdown if possible, and otherwise locally.
 func (m *Aggregator) observe(ctx context.Context, b storage.Batch, only storage.Bitmap) error {
 	part, done, err := m.pushDownCount(ctx, b, only)
 	if err != nil {
@@ -245,13 +244,13 @@ func (m *Aggregator) observe(ctx context.Context, b storage.Batch, only storage.
 	if done {
 		return m.Add(ctx, part)
 	}
-	return m.observeHere(ctx, b, only, nil)
+	return m.observeLocally(ctx, b, only, nil)
 }
 
-// observeHere reads the columns of a batch. without are rows that do not count.
-func (m *Aggregator) observeHere(ctx context.Context, b storage.Batch, only, without storage.Bitmap) error {
+// observeLocally counts a batch by reading its columns. It skips the rows in without.
+func (m *Aggregator) observeLocally(ctx context.Context, b storage.Batch, only, without storage.Bitmap) error {
 	var scratch storage.Scratch
-	defer scratch.Release() // behind r.done
+	defer scratch.Release() // runs after r.End
 	ctx = storage.WithScratch(storage.WithFields(ctx, m.query.reads), &scratch)
 	r, err := scan.Begin(ctx, b)
 	if err != nil {
@@ -261,7 +260,7 @@ func (m *Aggregator) observeHere(ctx context.Context, b storage.Batch, only, wit
 	return m.eachSelection(r, only, without, func(c counter, rows storage.Bitmap) error { return c.Count(r, rows) })
 }
 
-// eachSelection calls count with the rows that each pipeline selects, if there are any.
+// eachSelection calls count for each pipeline that selects any rows.
 func (m *Aggregator) eachSelection(r *scan.Scan, only, without storage.Bitmap, count func(c counter, rows storage.Bitmap) error) error {
 	for i, p := range m.query.pipelines {
 		mark := r.Mark()
@@ -282,7 +281,7 @@ func (m *Aggregator) eachSelection(r *scan.Scan, only, without storage.Bitmap, c
 	return nil
 }
 
-// Merge adds what a fork has counted, and leaves it with nothing.
+// Merge adds the counts of a fork, and leaves the fork empty.
 func (m *Aggregator) Merge(ctx context.Context, fork *Aggregator) error {
 	for i, c := range fork.counts {
 		fork.counts[i] = m.query.pipelines[i].counter()
@@ -310,8 +309,8 @@ func (m *Aggregator) evaluate(ctx context.Context) ([]timeseries.Series, error) 
 	})
 }
 
-// Answer returns the series of what is counted so far, sorted by labels, and Truncated
-// and Next if limits left some of them out. Counting can go on.
+// Answer returns the series counted so far, sorted by labels. It sets Truncated and Next if limits left
+// some out. Counting can continue afterwards.
 func (m *Aggregator) Answer(ctx context.Context) (*traceql.MetricsAnswer, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -332,29 +331,29 @@ func (m *Aggregator) Answer(ctx context.Context) (*traceql.MetricsAnswer, error)
 		return nil, err
 	}
 	out := &traceql.MetricsAnswer{}
-	var lacks []string
+	var warnings []string
 	if to := from + m.query.maxSeries; to < all {
 		series = series[:to]
 		out.Next = &traceql.SeriesKey{Nth: uint32(to), Hash: timeseries.HashLabels(series[to-1].Labels)}
-		lacks = append(lacks, fmt.Sprintf("there are %d series, and only %d to %d are here; use topk() or fewer attributes in by()", all, from+1, to))
+		warnings = append(warnings, fmt.Sprintf("there are %d series, and only %d to %d are here; use topk() or fewer attributes in by()", all, from+1, to))
 	}
 	for _, c := range m.counts {
 		if t, ok := c.(*seriesCounter); ok {
-			lack, err := t.truncation()
+			warning, err := t.truncation()
 			if err != nil {
 				return nil, err
 			}
-			if lack != "" && !slices.Contains(lacks, lack) {
-				lacks = append(lacks, lack)
+			if warning != "" && !slices.Contains(warnings, warning) {
+				warnings = append(warnings, warning)
 			}
 		}
 	}
-	out.Truncated = strings.Join(lacks, "; ")
+	out.Truncated = strings.Join(warnings, "; ")
 	out.Series, err = timeseries.Answer(ctx, series[from:], m.query.steps, m.query.maxExemplars)
 	return out, err
 }
 
-// Reads returns the fields that Observe may read of a batch, as Program.Reads does.
+// Reads returns the fields that Observe may read from a batch; see engine.Program.Reads.
 func (m *Aggregator) Reads(ctx context.Context, b storage.Batch) []storage.Field {
 	var out []storage.Field
 	for _, p := range m.query.pipelines {

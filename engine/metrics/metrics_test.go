@@ -316,7 +316,7 @@ func TestMetricsLimits(t *testing.T) {
 	}
 }
 
-// The largest integers are no floats, and still count as what they are.
+// TestMetricsOfLargeIntegers checks that integers too large for a float64 are counted exactly.
 func TestMetricsOfLargeIntegers(t *testing.T) {
 	var spans []enginetest.Span
 	for i, v := range []int64{math.MaxInt64, math.MinInt64, 5} {

@@ -6,19 +6,19 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 )
 
-// multiValued counts rows that have several values: in what is measured, or in by(). Lists are
-// combined element by element, see elementAt. A span counts once for each number that is measured, or if
-// that is one, or none, once for each group.
+// multiValued counts rows that have several values in the measured field or in a by() field. Lists are
+// combined element by element; see datum.ElementAt. If the measured field is a list, a span counts once
+// for each of its numbers. Otherwise it counts once for each distinct group.
 type multiValued struct {
-	measured    scan.Reader   // nil: spans are counted
+	measured    scan.Reader   // nil if the function only counts spans
 	by          []scan.Reader // in the order of by()
-	elementwise []bool        // by field of by(): see countsElements
+	elementwise []bool        // for each by() field, whether the elements of a list count separately
 
-	rows   []int32          // those at hand
-	of     []*traceql.Value // what a row has in the fields of by()
-	values []traceql.Value  // of a group
+	rows   []int32          // the rows being counted
+	of     []*traceql.Value // the current row's by() values
+	values []traceql.Value  // the current group's values
 	key    []byte
-	seen   map[string]struct{} // keys of the groups that a row counts for
+	seen   map[string]struct{} // keys of the groups for which the current row has counted
 }
 
 func (t *seriesCounter) multiValued(r *scan.Scan) (*multiValued, error) {
@@ -39,11 +39,11 @@ func (t *seriesCounter) multiValued(r *scan.Scan) (*multiValued, error) {
 	return s, nil
 }
 
-// countMultiValued counts rows, row by row, so that it does not matter which ones came
-// together. put counts what is in the chunk, at most most.
+// countMultiValued counts one row at a time, so that the result does not depend on which rows share a
+// chunk. It calls put to count the chunk whenever that has most entries, and at the end.
 func (t *seriesCounter) countMultiValued(r *scan.Scan, s *multiValued, rows []int32, most int, put func(n int) error) error {
 	c, n := t.chunk, 0
-	s.rows = append(s.rows[:0], rows...) // the chunk is filled anew
+	s.rows = append(s.rows[:0], rows...) // copied, because the chunk is overwritten
 	for _, row := range s.rows {
 		places := s.read(int(row))
 		add := func(v amount) error {
@@ -81,7 +81,7 @@ func (t *seriesCounter) countMultiValued(r *scan.Scan, s *multiValued, rows []in
 			continue
 		}
 		clear(s.seen)
-		for place := range places + 1 { // behind all, lists have nothing
+		for place := range places + 1 { // the last iteration is for a row whose lists have no elements
 			if place < places && !s.any(place) || place == places && len(s.seen) > 0 {
 				continue
 			}
@@ -100,7 +100,7 @@ func (t *seriesCounter) countMultiValued(r *scan.Scan, s *multiValued, rows []in
 	return put(n)
 }
 
-// read reads the fields of by() of a row, and returns how many places their lists have.
+// read reads the by() fields of a row, and returns the length of the longest list.
 func (s *multiValued) read(row int) (places int) {
 	for i, read := range s.by {
 		if s.of[i] = read(row); s.elementwise[i] {
@@ -110,7 +110,7 @@ func (s *multiValued) read(row int) (places int) {
 	return places
 }
 
-// any reports whether a list has an element in a place.
+// any reports whether any list has an element at an index.
 func (s *multiValued) any(place int) bool {
 	for i, v := range s.of {
 		if s.elementwise[i] && v.Type == traceql.Array && !datum.IsMissing(datum.ElementAt(v, place)) {
@@ -120,7 +120,7 @@ func (s *multiValued) any(place int) bool {
 	return false
 }
 
-// group sets values and key to those of the group that the row counts for in a place.
+// group sets s.values and s.key to the row's group at a list index.
 func (s *multiValued) group(place int) {
 	for i, v := range s.of {
 		if s.elementwise[i] {

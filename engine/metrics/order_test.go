@@ -51,8 +51,8 @@ var orderQueries = []string{
 	`({ status = error } | rate() by (name)) / ({} | rate()) * 100 > 1`,
 }
 
-// However spans are divided into batches, in whatever order these are counted, and by
-// however many forks: the answer is the same to the last bit.
+// TestMetricsOrder checks that the answer is identical to the last bit, however the spans are divided into
+// batches, in whatever order these are counted, and by however many forks.
 func TestMetricsOrder(t *testing.T) {
 	seed := testseed.New(t)
 	rng, ctx := rand.New(rand.NewPCG(seed, 0)), context.Background()
@@ -270,7 +270,7 @@ func TestMetricsEndWithContext(t *testing.T) {
 	}
 }
 
-// lost is a batch in a file in which the IDs of spans cannot be read.
+// lost is a batch of a block whose span IDs cannot be read.
 type lost struct{ storage.Batch }
 
 func (lost) Bytes(storage.Field) int64 { return 1 }
@@ -282,7 +282,7 @@ func (b lost) Column(ctx context.Context, f storage.Field) (storage.Column, erro
 	return b.Batch.Column(ctx, f)
 }
 
-// What is counted does not depend on whether exemplars can be read.
+// TestExemplarsThatAreLost checks that the counts do not depend on whether exemplars can be read.
 func TestExemplarsThatAreLost(t *testing.T) {
 	m := metricsOf(t, `{} | count_over_time() by (name)`, func(r *traceql.MetricsRequest) { r.Exemplars = 10 })
 	series := answerOf(t, m,
@@ -296,8 +296,8 @@ func TestExemplarsThatAreLost(t *testing.T) {
 	}
 }
 
-// TestCompareInLittleMemory counts fields with few and with many values where not all fit:
-// those that are told apart are the same in any order, over any number of processes.
+// TestCompareInLittleMemory counts more values than fit. The same fields must overflow in any order and
+// with any number of processes.
 func TestCompareInLittleMemory(t *testing.T) {
 	seed := testseed.New(t)
 	rng, ctx := rand.New(rand.NewPCG(seed, 0)), t.Context()

@@ -12,7 +12,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// Part returns what is counted so far. Counting can go on; the part does not change.
+// Part returns a copy of the counts that can be sent to another process. Counting can continue afterwards.
 func (m *Aggregator) Part(ctx context.Context) (wire.MetricsPart, error) {
 	out := make(wire.MetricsPart, len(m.counts))
 	for i, c := range m.counts {
@@ -24,7 +24,7 @@ func (m *Aggregator) Part(ctx context.Context) (wire.MetricsPart, error) {
 	return out, nil
 }
 
-// Add adds what another process has counted for the same request.
+// Add adds the counts that another process has made for the same request.
 func (m *Aggregator) Add(ctx context.Context, p wire.MetricsPart) error {
 	if len(p) != len(m.counts) {
 		return wire.ErrBadPart
@@ -85,7 +85,7 @@ func (t *seriesCounter) Part(ctx context.Context) (wire.CounterPart, error) {
 	return p, nil
 }
 
-// copied returns a copy of a long list, nil of an empty one.
+// copied copies a long slice and checks for cancellation meanwhile. It returns nil for an empty slice.
 func copied[T any](check *storage.CancelCheck, list []T) (out []T, err error) {
 	const piece = 1 << 16
 	if len(list) > 0 {
@@ -100,7 +100,7 @@ func copied[T any](check *storage.CancelCheck, list []T) (out []T, err error) {
 	return out, nil
 }
 
-// Load fills an empty counter.
+// Load fills an empty counter with the counts of another process.
 func (t *seriesCounter) Load(ctx context.Context, p *wire.CounterPart) error {
 	check := storage.NewCancelCheck(ctx)
 	for _, values := range p.Groups {

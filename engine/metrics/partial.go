@@ -11,30 +11,30 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// What some spans or whole traces, a source, contribute to a query depends on them and the query
-// alone. SourceCounts are that by points of absolute time, so that a later query over another time
-// can take the points that it needs.
+// A source here is any fixed set of spans or whole traces, usually a block. Its contribution to a query
+// depends only on those spans and on the query. A Partial stores that contribution by points of absolute
+// time, so that a later query over a different range can take the points that it needs.
 
-// ErrPartialTooLarge says that what a source contributes takes more memory than OfSource allows. A
-// part of it was counted then.
-var ErrPartialTooLarge = errors.New("what a source contributes to a query takes too much memory to be kept")
+// ErrPartialTooLarge means that a partial aggregate exceeds the memory that ForSource allowed. The
+// Aggregator then holds incomplete counts.
+var ErrPartialTooLarge = errors.New("a partial aggregate is too large to cache")
 
 // IsCompare reports whether the query is a compare(), which has no partial aggregates.
 func (m *Aggregator) IsCompare() bool { return m.query.compares }
 
-// relatesSpans reports whether a span counts by which others were selected, as with >> or count(). Filters
-// select spans of the time of the query alone, so each point then depends on where that begins and ends.
+// relatesSpans reports whether a span counts depending on which other spans are selected, as with >> or
+// count(). Filters select only spans in the query's time range, so every point then depends on that range.
 func (q *metricsQuery) relatesSpans() bool {
 	return slices.ContainsFunc(q.pipelines, func(p *metricsPipeline) bool { return p.program.RelatesSpans() })
 }
 
-// PartialKey names what sources contribute, but for the length of a step: queries with the same key
-// can use the same SourceCounts.
+// PartialKey identifies the query for caching. Queries with the same key and the same PartialStep can
+// share a Partial.
 func (m *Aggregator) PartialKey() string {
 	var b strings.Builder
 	for _, p := range m.query.pipelines {
 		first := *p.MetricsPipeline
-		first.Second = nil // works on what all sources have together
+		first.Second = nil // these stages run after all sources are merged
 		b.WriteString(first.String())
 		b.WriteByte('\n')
 	}
@@ -44,24 +44,24 @@ func (m *Aggregator) PartialKey() string {
 	return b.String()
 }
 
-// ForSource returns a Metrics for the spans of one source, which start within its bounds, with
-// nothing counted. Where it would take more than maxBytes, its methods return ErrSourceCounts: to
-// drop groups would be wrong, as others may have more of them.
+// ForSource returns an empty Aggregator for one source, whose spans start within b. If the counts would
+// exceed maxBytes, its methods return ErrPartialTooLarge. Dropping groups would be wrong, because other
+// sources may add to them.
 func (m *Aggregator) ForSource(b *storage.Bounds, maxBytes int64) *Aggregator {
 	all := m.query
 	steps, within := all.steps, all.within()
 	seen := storage.TimeRange{Start: max(b.MinStart, within.Start), End: min(b.MaxStart, within.End-1) + 1}
 	first, _ := steps.Of(seen.Start)
 	last, _ := steps.Of(seen.End - 1)
-	// A query that is asked again later needs more of a source that goes on behind its end: some of
-	// that is counted already, or each time the whole source was counted anew.
-	behind, related := 0, storage.TimeRange{}
+	// If the source extends past the end of the range, a refreshed query will need more of it. Some extra
+	// points are counted now, so that not every refresh counts the whole source again.
+	extra, related := 0, storage.TimeRange{}
 	if all.relatesSpans() {
 		related = seen
 	} else if b.MaxStart >= within.End {
-		behind = int(min((b.MaxStart-within.End)/steps.Step+1, uint64(steps.Points/8)))
+		extra = int(min((b.MaxStart-within.End)/steps.Step+1, uint64(steps.Points/8)))
 	}
-	out := m.ofPoints(traceql.Steps{First: steps.First + uint64(first)*steps.Step, Step: steps.Step, Points: last - first + 1 + behind}, maxBytes)
+	out := m.forPoints(traceql.Steps{First: steps.First + uint64(first)*steps.Step, Step: steps.Step, Points: last - first + 1 + extra}, maxBytes)
 	out.query.needed, out.query.related = last-first+1, related
 	if first == last && b.MinStart >= within.Start && b.MaxStart < within.End {
 		out.query.inOnePoint = b.MinStart
@@ -69,22 +69,22 @@ func (m *Aggregator) ForSource(b *storage.Bounds, maxBytes int64) *Aggregator {
 	return out
 }
 
-// ofPoints returns a Metrics for what a source has at some points.
-func (m *Aggregator) ofPoints(steps traceql.Steps, maxBytes int64) *Aggregator {
+// forPoints returns an empty Aggregator for some points of one source.
+func (m *Aggregator) forPoints(steps traceql.Steps, maxBytes int64) *Aggregator {
 	all := m.query
 	q := &metricsQuery{
 		expr: all.expr, reads: all.reads, maxExemplars: all.maxExemplars, maxSeries: all.maxSeries, steps: steps,
-		maxBytes: min(maxBytes, all.maxBytes), request: all.request, options: all.options, ofSource: true,
+		maxBytes: min(maxBytes, all.maxBytes), request: all.request, options: all.options, forSource: true,
 	}
-	q.noPushdown.Store(true) // the request has all points
+	q.noPushdown.Store(true) // a pushdown request would cover all points
 	for _, p := range all.pipelines {
 		q.pipelines = append(q.pipelines, &metricsPipeline{MetricsPipeline: p.MetricsPipeline, query: q, program: p.program.WithRange(q.within())})
 	}
 	return (&Aggregator{query: q}).Fork()
 }
 
-// PartialStep is the step of what OfSource returns; 0 if all spans of the source are at one point, so
-// that no step matters.
+// PartialStep returns the step of an Aggregator from ForSource. It returns 0 if all spans of the source
+// fall into one point, because the step then does not matter.
 func (m *Aggregator) PartialStep() uint64 {
 	if m.query.inOnePoint != 0 {
 		return 0
@@ -92,24 +92,24 @@ func (m *Aggregator) PartialStep() uint64 {
 	return m.query.steps.Step
 }
 
-// Partial are what a source contributes to a query. They never change, but that they remember
-// which spans its exemplars are once that was read. They are safe for concurrent use.
+// Partial is the partial aggregate of one source. It is immutable, except that it caches exemplar spans
+// once they have been read. It is safe for concurrent use.
 type Partial struct {
 	steps      traceql.Steps
-	inOnePoint uint64            // see metricsQuery
-	related    storage.TimeRange // the same
-	counters   []*sourceCounter
+	inOnePoint uint64            // as in metricsQuery
+	related    storage.TimeRange // as in metricsQuery
+	counters   []*partialCounter
 	bytes      int64
 }
 
-// sourceCounter is what was counted for one pipeline.
-type sourceCounter struct {
-	*seriesCounter // without a query
-	exemplars      *sourceExemplars
+// partialCounter holds the counts of one pipeline in a Partial.
+type partialCounter struct {
+	*seriesCounter // its metricsPipeline is nil
+	exemplars      *partialExemplars
 }
 
-// ReadExemplars reads those that m has, so that it needs the batches no more. Those that cannot be read are left
-// out; it reports whether there are none.
+// ReadExemplars reads all exemplars of m, so that m no longer needs its batches. It drops those that
+// cannot be read, and reports whether all could be read.
 func (m *Aggregator) ReadExemplars(ctx context.Context) (all bool, err error) {
 	all = true
 	for _, c := range m.counts {
@@ -131,30 +131,30 @@ func (m *Aggregator) ReadExemplars(ctx context.Context) (all bool, err error) {
 	return all, nil
 }
 
-// Partial returns what m, which comes from OfSource, has counted. numberOf returns the number of a
-// batch within its source, and is not needed after ReadExemplars. m is not used again.
+// Partial returns the counts of m, which must come from ForSource and must not be used again. numberOf
+// returns the index of a batch in its source. It may be nil after ReadExemplars.
 func (m *Aggregator) Partial(numberOf func(storage.Batch) int) *Partial {
 	out := &Partial{steps: m.query.steps, inOnePoint: m.query.inOnePoint, related: m.query.related}
 	for i := range m.counts {
 		t := m.counts[i].(*seriesCounter)
-		c := &sourceCounter{seriesCounter: &seriesCounter{points: t.points, groups: t.groups, series: exact(t.series), spans: exact(t.spans), best: exact(t.best), sums: exact(t.sums)}}
-		out.bytes += t.bytes + sourceCounterBytes
+		c := &partialCounter{seriesCounter: &seriesCounter{points: t.points, groups: t.groups, series: exact(t.series), spans: exact(t.spans), best: exact(t.best), sums: exact(t.sums)}}
+		out.bytes += t.bytes + partialCounterBytes
 		if t.exemplars != nil {
-			c.exemplars = newSourceExemplars(t.exemplars, numberOf)
-			out.bytes += c.exemplars.bytes() - 16*int64(len(t.exemplars.bySlot)) // which are not kept
+			c.exemplars = newPartialExemplars(t.exemplars, numberOf)
+			out.bytes += c.exemplars.bytes() - 16*int64(len(t.exemplars.bySlot)) // the slots are not kept
 		}
 		out.counters = append(out.counters, c)
 	}
 	return out
 }
 
-// sourceCounterBytes is what a counter takes without groups and series.
-const sourceCounterBytes = 500
+// partialCounterBytes is the size of a partialCounter without groups and series.
+const partialCounterBytes = 500
 
-// exact returns a list without room for more.
+// exact returns a copy of a slice without spare capacity.
 func exact[T any](list []T) []T { return append(make([]T, 0, len(list)), list...) }
 
-// Bytes is about what they take, which grows as exemplars are read.
+// Bytes estimates the size of the Partial, which grows as exemplars are read.
 func (c *Partial) Bytes() int64 {
 	n := c.bytes
 	for _, t := range c.counters {
@@ -165,8 +165,8 @@ func (c *Partial) Bytes() int64 {
 	return n
 }
 
-// Covers reports whether they have all points that m needs, which is of OfSource for the same source
-// and has the same key and step.
+// Covers reports whether the Partial has all points that m needs. m must come from ForSource for the same
+// source, and have the same key and step.
 func (c *Partial) Covers(m *Aggregator) bool {
 	if c.related != m.query.related {
 		return false
@@ -174,12 +174,12 @@ func (c *Partial) Covers(m *Aggregator) bool {
 	if c.inOnePoint != 0 || m.query.inOnePoint != 0 {
 		return c.inOnePoint == m.query.inOnePoint
 	}
-	a, b := c.steps, m.query.steps // those of an instant query begin anywhere
+	a, b := c.steps, m.query.steps // the point of an instant query is not aligned
 	return a.First <= b.First && (b.First-a.First)%a.Step == 0 && a.First+uint64(a.Points)*a.Step >= b.First+uint64(m.query.needed)*b.Step
 }
 
-// AddPartial adds what a source contributes. batch returns a batch of those that SourceCounts
-// was called with; it is called for exemplars alone.
+// AddPartial adds the partial aggregate of a source. batch is the inverse of the numberOf that was passed
+// to Partial, and is called only for exemplars.
 func (m *Aggregator) AddPartial(ctx context.Context, c *Partial, batch func(n int) storage.Batch) error {
 	own, open := c.cells(m.query.steps), exemplarBatches(batch)
 	for i, o := range c.counters {
@@ -187,7 +187,7 @@ func (m *Aggregator) AddPartial(ctx context.Context, c *Partial, batch func(n in
 		grown := t.meter(ctx)
 		err := t.mergeCells(ctx, o.seriesCounter, own, func(to, from int) error {
 			if t.exemplars != nil {
-				t.exemplars.mergeSource(to, o.exemplars, from, own, open)
+				t.exemplars.mergePartial(to, o.exemplars, from, own, open)
 			}
 			return grown.charge()
 		})
@@ -199,7 +199,7 @@ func (m *Aggregator) AddPartial(ctx context.Context, c *Partial, batch func(n in
 	return nil
 }
 
-// exemplarBatches returns the same for the same number.
+// exemplarBatches memoizes batch, so that exemplars of the same batch share a pointer.
 func exemplarBatches(batch func(n int) storage.Batch) func(int32) *exemplars.Batch {
 	opened := map[int32]*exemplars.Batch{}
 	return func(n int32) *exemplars.Batch {
@@ -212,7 +212,7 @@ func exemplarBatches(batch func(n int) storage.Batch) func(int32) *exemplars.Bat
 
 func (c *Partial) cells(q traceql.Steps) cells { return sourceCells(c.steps, c.inOnePoint, q) }
 
-// sourceCells returns which points of a source a query needs, and where it has them.
+// sourceCells returns which points of a source a query needs, and where they go in the query.
 func sourceCells(own traceql.Steps, inOnePoint uint64, q traceql.Steps) cells {
 	if inOnePoint != 0 {
 		at, _ := q.Of(inOnePoint)

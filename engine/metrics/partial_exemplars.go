@@ -9,51 +9,51 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// sourceExemplars are those of a source: the best one of each series and point, as the slots of
-// exemplars move with the time of a query. The best one of a slot is the best of its points.
-type sourceExemplars struct {
-	list []sourceExemplar // by series and point; more than one where it takes the IDs of spans to tell which is better
-	from []int32          // by series, and behind the last one
-	read atomic.Int64     // bytes of what was read since
+// partialExemplars holds the best exemplar of each series and point of a Partial. It cannot hold slots,
+// because those depend on the query's range. The best exemplar of a slot is the best of its points.
+type partialExemplars struct {
+	list []partialExemplar // by series and point; several if only the span IDs can break a tie
+	from []int32           // each series' offset in list, and finally the length of list
+	read atomic.Int64      // the size of the spans read so far
 }
 
-// sourceExemplar is an exemplar whose span may not be read yet: only few are ever shown.
-type sourceExemplar struct {
+// partialExemplar is an exemplar whose span may not have been read. Only a few are ever shown.
+type partialExemplar struct {
 	start             uint64
 	value             float64
 	trace             trace.ID
 	point, batch, row int32
-	more              atomic.Pointer[sourceSpan] // nil: nothing
+	more              atomic.Pointer[exemplarDetails] // may be nil
 }
 
-// sourceSpan is what else is known of an exemplar.
-type sourceSpan struct {
-	equal []int32 // as in exemplar
-	// Once the span is read.
+// exemplarDetails holds the optional parts of a partialExemplar.
+type exemplarDetails struct {
+	equal []int32 // as exemplars.Span.EqualRows
+	// The rest is set once the span has been read.
 	read   bool
 	id     trace.SpanID
 	labels []traceql.Attribute
 }
 
 const (
-	sourceExemplarBytes = 56
-	sourceSpanBytes     = 300
+	partialExemplarBytes = 56
+	exemplarDetailsBytes = 300
 )
 
 // store keeps the ID and the labels of a span that has been read, so that later queries need not read it.
-func (x *sourceExemplars) store(e *sourceExemplar, read *exemplars.Span) {
-	e.more.Store(&sourceSpan{read: true, id: read.ID, labels: read.Labels})
-	x.read.Add(sourceSpanBytes)
+func (x *partialExemplars) store(e *partialExemplar, read *exemplars.Span) {
+	e.more.Store(&exemplarDetails{read: true, id: read.ID, labels: read.Labels})
+	x.read.Add(exemplarDetailsBytes)
 }
 
-func newSourceExemplars(x *exemplarSlots, numberOf func(storage.Batch) int) *sourceExemplars {
+func newPartialExemplars(x *exemplarSlots, numberOf func(storage.Batch) int) *partialExemplars {
 	n := 0
 	for _, e := range x.bySlot {
 		if e != nil {
 			n += 1 + len(e.Ties)
 		}
 	}
-	out := &sourceExemplars{list: make([]sourceExemplar, n)}
+	out := &partialExemplars{list: make([]partialExemplar, n)}
 	n = 0
 	add := func(e *exemplars.Span) {
 		own := &out.list[n]
@@ -65,7 +65,7 @@ func newSourceExemplars(x *exemplarSlots, numberOf func(storage.Batch) int) *sou
 		}
 		own.batch = int32(numberOf(e.Batch.Batch))
 		if len(e.EqualRows) > 0 {
-			own.more.Store(&sourceSpan{equal: e.EqualRows})
+			own.more.Store(&exemplarDetails{equal: e.EqualRows})
 		}
 	}
 	for i, e := range x.bySlot {
@@ -84,12 +84,12 @@ func newSourceExemplars(x *exemplarSlots, numberOf func(storage.Batch) int) *sou
 	return out
 }
 
-func (x *sourceExemplars) bytes() int64 {
-	return sourceExemplarBytes*int64(len(x.list)) + 4*int64(len(x.from))
+func (x *partialExemplars) bytes() int64 {
+	return partialExemplarBytes*int64(len(x.list)) + 4*int64(len(x.from))
 }
 
-// mergeSource takes what is better in series from of a source.
-func (x *exemplarSlots) mergeSource(to int, o *sourceExemplars, from int, c cells, batch func(int32) *exemplars.Batch) {
+// mergePartial merges the exemplars of series from of a Partial into series to.
+func (x *exemplarSlots) mergePartial(to int, o *partialExemplars, from int, c cells, batch func(int32) *exemplars.Batch) {
 	list := o.list[o.from[from]:o.from[from+1]]
 	for i := range list {
 		e := &list[i]
@@ -103,8 +103,8 @@ func (x *exemplarSlots) mergeSource(to int, o *sourceExemplars, from int, c cell
 	}
 }
 
-// exemplar returns one at a point of a query.
-func (x *sourceExemplars) exemplar(e *sourceExemplar, point int, batch func(int32) *exemplars.Batch) *exemplars.Span {
+// exemplar converts e to an exemplar at a point of the query.
+func (x *partialExemplars) exemplar(e *partialExemplar, point int, batch func(int32) *exemplars.Batch) *exemplars.Span {
 	out := &exemplars.Span{Trace: e.trace, Start: e.start, Point: point, Value: e.value}
 	more := e.more.Load()
 	if more != nil && more.read {

@@ -10,8 +10,8 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// ObserveRemote has some batches of one source counted in the process that has them. If done is false it has
-// counted nothing, and each is left to Observe.
+// ObserveRemote has several batches of one source counted by the process that holds them. If done is
+// false, nothing was counted and the caller must pass each batch to Observe.
 func (m *Aggregator) ObserveRemote(ctx context.Context, batches []storage.Batch, rows []wire.Rows) (done bool, err error) {
 	q := m.query
 	if q.noPushdown.Load() {
@@ -44,7 +44,7 @@ func (m *Aggregator) ObserveRemote(ctx context.Context, batches []storage.Batch,
 	return true, m.Add(ctx, r.Metrics)
 }
 
-// pushDownCount has a batch counted where it is.
+// pushDownCount has one batch counted by the process that holds it.
 func (m *Aggregator) pushDownCount(ctx context.Context, b storage.Batch, only storage.Bitmap) (part wire.MetricsPart, done bool, err error) {
 	if m.query.noPushdown.Load() {
 		return nil, false, nil
@@ -56,7 +56,7 @@ func (m *Aggregator) pushDownCount(ctx context.Context, b storage.Batch, only st
 		return nil, done, err
 	}
 	if !done {
-		if _, far := b.(storage.Evaluator); far {
+		if _, remote := b.(storage.Evaluator); remote {
 			m.query.noPushdown.Store(true)
 		}
 		return nil, false, nil
@@ -64,8 +64,8 @@ func (m *Aggregator) pushDownCount(ctx context.Context, b storage.Batch, only st
 	return r.Metrics, true, nil
 }
 
-// observeWithRoots is Observe of a batch in another process, which does not know the roots of split
-// traces: these alone are counted here.
+// observeWithRoots is Observe for a remote batch in a compare(). The other process does not know the roots
+// of split traces, so the root fields of those traces are counted here.
 func (m *Aggregator) observeWithRoots(ctx context.Context, b storage.Batch, only storage.Bitmap, known *compare.SplitRoots) error {
 	traces, err := storage.TraceIDsOf(ctx, b)
 	if err != nil {
@@ -105,5 +105,5 @@ func (m *Aggregator) observeWithRoots(ctx context.Context, b storage.Batch, only
 		c.RootsOnly = true
 		defer func() { c.RootsOnly = false }()
 	}
-	return m.observeHere(ctx, b, split, nil)
+	return m.observeLocally(ctx, b, split, nil)
 }

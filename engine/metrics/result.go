@@ -30,7 +30,7 @@ func (t *seriesCounter) Result(ctx context.Context) ([]timeseries.Series, error)
 			if t.sums == nil {
 				continue
 			}
-			if err := check.Step(4); err != nil { // some have many digits
+			if err := check.Step(4); err != nil { // wide sums are slow to divide
 				return nil, err
 			}
 		}
@@ -42,7 +42,7 @@ func (t *seriesCounter) Result(ctx context.Context) ([]timeseries.Series, error)
 	return out, nil
 }
 
-// newSeries returns a series of a group without its values.
+// newSeries returns a series with the labels of a group, its exemplars, and zero values.
 func (t *seriesCounter) newSeries(group int32, series int) timeseries.Series {
 	l := timeseries.Series{Labels: t.labels(t.groups[group]), Values: make([]float64, t.points)}
 	if t.exemplars != nil {
@@ -51,7 +51,7 @@ func (t *seriesCounter) newSeries(group int32, series int) timeseries.Series {
 	return l
 }
 
-// value is that of a cell: of one series and point.
+// value returns the result for one cell.
 func (t *seriesCounter) value(cell int) float64 {
 	switch t.Func {
 	case traceql.Rate:
@@ -74,7 +74,7 @@ func (t *seriesCounter) value(cell int) float64 {
 	return float64(t.spans[cell])
 }
 
-// unit turns nanoseconds into seconds if the values are durations.
+// unit converts nanoseconds to seconds if the values are durations.
 func (t *seriesCounter) unit(v float64) float64 {
 	if t.seconds {
 		return v / 1e9
@@ -82,7 +82,7 @@ func (t *seriesCounter) unit(v float64) float64 {
 	return v
 }
 
-// labels names the values of a group.
+// labels returns the labels for the values of a group.
 func (t *seriesCounter) labels(values []traceql.Value) []traceql.Attribute {
 	if len(t.By) == 0 {
 		if t.inBuckets() {
@@ -102,8 +102,8 @@ func (t *seriesCounter) labels(values []traceql.Value) []traceql.Attribute {
 	return out[:len(out):len(out)]
 }
 
-// Bucket b is of the values in (2^(b-64), 2^(b-63)], from 1 to bucketCount-1. What is
-// smaller or larger is in the first or last of them. Bucket 0 is of 0 and what is below.
+// Bucket b, from 1 to bucketCount-1, holds the values in (2^(b-64), 2^(b-63)]. The first and the last of
+// these also hold all smaller and larger positive values. Bucket 0 holds zero and negative values.
 const bucketCount = 128
 
 func bucketOf(v float64) int32 {
@@ -134,14 +134,14 @@ func (t *seriesCounter) quantileSeries(ctx context.Context) ([]timeseries.Series
 		for _, q := range t.Quantiles {
 			l := timeseries.Series{Values: make([]float64, t.points)}
 			l.Labels = append(t.labels(t.groups[g]), traceql.Attribute{Name: traceql.LabelQuantile, Value: traceql.Value{Type: traceql.Float, F: q}})
-			in := make([]int, t.points) // the series that a quantile is in
+			in := make([]int, t.points) // for each point, the series whose bucket contains the quantile
 			for p := range l.Values {
 				if err := check.Step(1); err != nil {
 					return nil, err
 				}
 				l.Values[p], in[p] = t.quantile(q, buckets, p)
 			}
-			if t.exemplars != nil { // of those in the bucket of the quantile
+			if t.exemplars != nil { // exemplars come from the bucket that contains the quantile
 				for _, s := range buckets {
 					l.Exemplars = append(l.Exemplars, t.exemplars.of(s, t.unit, func(point int) bool { return in[point] == s })...)
 				}
@@ -152,7 +152,7 @@ func (t *seriesCounter) quantileSeries(ctx context.Context) ([]timeseries.Series
 	return out, nil
 }
 
-// bucketsOf returns the series of a group, by the size of their values.
+// bucketsOf returns the series of a group in ascending bucket order.
 func (t *seriesCounter) bucketsOf(group int) (series []int) {
 	for _, s := range t.buckets[group] {
 		if s > 0 {
@@ -162,8 +162,8 @@ func (t *seriesCounter) bucketsOf(group int) (series []int) {
 	return series
 }
 
-// quantile is that of one point, and the series that it is in; NaN if there are no
-// spans.
+// quantile returns a quantile at one point, and the series that contains it. It returns NaN and -1 if
+// there are no spans.
 func (t *seriesCounter) quantile(q float64, buckets []int, point int) (float64, int) {
 	v, at := Quantile(q, len(buckets), func(i int) (upTo float64, count uint64) {
 		s := buckets[i]
@@ -175,10 +175,12 @@ func (t *seriesCounter) quantile(q float64, buckets []int, point int) (float64, 
 	return v, buckets[at]
 }
 
-// Quantile returns a quantile of numbers that are counted in n buckets, and the bucket that it is in;
-// NaN and -1 if there are none. bucket returns up to what number a bucket goes and how many are in it;
-// each but that of 0 begins at half of its bound, and they ascend. Within a bucket it is taken as if
-// the numbers grew evenly by their logarithms.
+// Quantile estimates quantile q from a histogram of n buckets, and returns the index of the bucket that
+// contains it. It returns NaN and -1 if the histogram is empty.
+//
+// bucket returns the upper bound and the count of a bucket. Bounds must ascend. Each bucket, except one
+// with bound 0, starts at half its upper bound. Within a bucket, Quantile interpolates on a logarithmic
+// scale.
 func Quantile(q float64, n int, bucket func(i int) (upTo float64, count uint64)) (value float64, at int) {
 	var all uint64
 	for i := range n {

@@ -10,20 +10,20 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// nanosPerMinute are those of a storage.MinuteCount.
+// nanosPerMinute is the width of a storage.MinuteCount.
 const nanosPerMinute = 60e9
 
-// countsByMinutes reports whether the counts of a storage.MinuteCounter are all that the query needs beside
-// exemplars. What comes out is the same as from the spans.
-func (q *metricsQuery) countsByMinutes() bool {
+// fitsRollups reports whether the rollups of a storage.MinuteCounter can answer the query, apart from
+// exemplars. The result is then the same as from the spans.
+func (q *metricsQuery) fitsRollups() bool {
 	s := q.steps
 	if s.First%nanosPerMinute != 0 || s.Step%nanosPerMinute != 0 {
 		return false
 	}
-	return !slices.ContainsFunc(q.pipelines, func(p *metricsPipeline) bool { return !p.byMinutes() })
+	return !slices.ContainsFunc(q.pipelines, func(p *metricsPipeline) bool { return !p.fitsRollups() })
 }
 
-func (p *metricsPipeline) byMinutes() bool {
+func (p *metricsPipeline) fitsRollups() bool {
 	switch p.Func {
 	case traceql.Rate, traceql.CountOverTime:
 	case traceql.QuantileOverTime, traceql.HistogramOverTime:
@@ -33,13 +33,13 @@ func (p *metricsPipeline) byMinutes() bool {
 	default:
 		return false
 	}
-	known := !slices.ContainsFunc(p.By, func(f *traceql.Field) bool { return !inMinutes(f) })
-	p.program.EachField(func(f *traceql.Field) { known = known && inMinutes(f) })
+	known := !slices.ContainsFunc(p.By, func(f *traceql.Field) bool { return !inRollups(f) })
+	p.program.EachField(func(f *traceql.Field) { known = known && inRollups(f) })
 	return known && p.program.PerSpan()
 }
 
-// inMinutes reports whether a storage.SpanMinutes has a field.
-func inMinutes(f *traceql.Field) bool {
+// inRollups reports whether storage.SpanMinutes has a field.
+func inRollups(f *traceql.Field) bool {
 	if f.Parent {
 		return false
 	}
@@ -52,9 +52,9 @@ func inMinutes(f *traceql.Field) bool {
 	return false
 }
 
-// ObserveRollup counts the spans of a source of which it is known how many there are.
+// ObserveRollup counts a source from its rollup instead of its spans.
 func (m *Aggregator) ObserveRollup(ctx context.Context, list []storage.SpanMinutes) error {
-	b := &minutesBatch{within: m.query.within()}
+	b := &rollupBatch{within: m.query.within()}
 	for i := range list {
 		if some := m.query.minutesWithin(list[i].Minutes, list[i].OnMinute); len(some) > 0 {
 			b.list = append(b.list, list[i])
@@ -70,11 +70,12 @@ func (m *Aggregator) ObserveRollup(ctx context.Context, list []storage.SpanMinut
 	}
 	defer r.End()
 	return m.eachSelection(r, nil, nil, func(c counter, rows storage.Bitmap) error {
-		return c.(*seriesCounter).countMinutes(r, rows, b.list)
+		return c.(*seriesCounter).countRollup(r, rows, b.list)
 	})
 }
 
-// minutesWithin returns those minutes whose spans the query counts: all of a minute, or none.
+// minutesWithin returns the minutes that are in the query's range. The steps are aligned to minutes, so no
+// minute is partly in range.
 func (q *metricsQuery) minutesWithin(list []storage.MinuteCount, onMinute bool) []storage.MinuteCount {
 	first := slices.IndexFunc(list, func(m storage.MinuteCount) bool { return q.pointOf(m.Minute, onMinute) >= 0 })
 	if first < 0 {
@@ -87,7 +88,7 @@ func (q *metricsQuery) minutesWithin(list []storage.MinuteCount, onMinute bool) 
 	return list[first:end]
 }
 
-// pointOf returns the point of spans that start in a minute, -1 if there is none.
+// pointOf returns the point of the spans that start in a minute, or -1 if they are out of range.
 func (q *metricsQuery) pointOf(minute uint32, onMinute bool) int {
 	start := uint64(minute) * nanosPerMinute
 	if !onMinute {
@@ -101,8 +102,8 @@ func (q *metricsQuery) pointOf(minute uint32, onMinute bool) int {
 	return point
 }
 
-// countMinutes counts the spans that rows stand for.
-func (t *seriesCounter) countMinutes(r *scan.Scan, rows storage.Bitmap, list []storage.SpanMinutes) error {
+// countRollup counts the spans of the selected rollup rows.
+func (t *seriesCounter) countRollup(r *scan.Scan, rows storage.Bitmap, list []storage.SpanMinutes) error {
 	if t.chunk == nil {
 		t.chunk = new(chunk)
 	}
@@ -122,7 +123,7 @@ func (t *seriesCounter) countMinutes(r *scan.Scan, rows storage.Bitmap, list []s
 				return err
 			}
 			if c.series[i] != notCounted {
-				t.addMinutes(c.series[i], &list[row])
+				t.addRollup(c.series[i], &list[row])
 			}
 		}
 		if err := t.enforceLimit(r.Ctx, t.slack()); err != nil {
@@ -132,8 +133,8 @@ func (t *seriesCounter) countMinutes(r *scan.Scan, rows storage.Bitmap, list []s
 	return nil
 }
 
-// addMinutes counts spans of a group, which is its series unless there are buckets.
-func (t *seriesCounter) addMinutes(group int32, s *storage.SpanMinutes) {
+// addRollup adds one rollup row to a group. Without buckets, the group index is also the series index.
+func (t *seriesCounter) addRollup(group int32, s *storage.SpanMinutes) {
 	for i := range s.Minutes {
 		m := &s.Minutes[i]
 		point := t.query.pointOf(m.Minute, s.OnMinute)
@@ -157,7 +158,7 @@ func (t *seriesCounter) addMinutes(group int32, s *storage.SpanMinutes) {
 // Needs describes the query to the planner.
 func (m *Aggregator) Needs() plan.Needs {
 	n := plan.Needs{SomeSpans: m.WantsExemplars(), Pushdown: true, RootsOnly: m.TrustingRoots() != nil}
-	if m.query.countsByMinutes() {
+	if m.query.fitsRollups() {
 		n.Rollups = plan.Operations
 	}
 	return n
@@ -166,7 +167,7 @@ func (m *Aggregator) Needs() plan.Needs {
 // WantsExemplars reports whether the answer has exemplars.
 func (m *Aggregator) WantsExemplars() bool { return m.query.maxExemplars > 0 }
 
-// LacksExemplars reports whether some combination of by() values has spans, and no exemplar at any point.
+// LacksExemplars reports whether some group has spans but no exemplar at any point.
 func (m *Aggregator) LacksExemplars() bool {
 	for _, c := range m.counts {
 		t := c.(*seriesCounter)
@@ -185,8 +186,8 @@ func (m *Aggregator) LacksExemplars() bool {
 	return false
 }
 
-// FindExemplars takes exemplars from spans that ObserveMinutes has counted already. Its arguments
-// are those of ObserveWithout.
+// FindExemplars takes exemplars from spans that ObserveRollup has already counted. Its arguments are as
+// for ObserveWithout.
 func (m *Aggregator) FindExemplars(ctx context.Context, b storage.Batch, only, without storage.Bitmap) error {
 	for _, c := range m.counts {
 		t := c.(*seriesCounter)

@@ -7,42 +7,42 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// minutesBatch has a row for each storage.SpanMinutes, with the fields that it tells: what a query
-// says of the row holds for all spans that it stands for. They have no IDs and no traces.
-type minutesBatch struct {
+// rollupBatch presents a rollup as a storage.Batch, so that filters and by() can run on it. Each row is
+// one storage.SpanMinutes, and stands for all of its spans. The rows have no IDs and no traces.
+type rollupBatch struct {
 	list   []storage.SpanMinutes
-	within storage.TimeRange // all of them start there
+	within storage.TimeRange // the query's range, which contains all rows
 }
 
-var errNotCounted = errors.New("counts of spans do not have this")
+var errNotInRollup = errors.New("a rollup does not have this data")
 
-func (b *minutesBatch) Rows() int { return len(b.list) }
+func (b *rollupBatch) Rows() int { return len(b.list) }
 
-func (b *minutesBatch) Times() storage.Times {
+func (b *rollupBatch) Times() storage.Times {
 	return storage.Times{MinStart: b.within.Start, MaxStart: b.within.Start}
 }
 
-func (b *minutesBatch) Traces(context.Context) (*storage.TraceRows, error) {
-	return nil, errNotCounted
+func (b *rollupBatch) Traces(context.Context) (*storage.TraceRows, error) {
+	return nil, errNotInRollup
 }
 
-func (b *minutesBatch) Tree(context.Context) (*storage.Tree, error) { return nil, errNotCounted }
+func (b *rollupBatch) Tree(context.Context) (*storage.Tree, error) { return nil, errNotInRollup }
 
-func (b *minutesBatch) Domain(storage.Field) (values []storage.Value, null, ok bool) {
+func (b *rollupBatch) Domain(storage.Field) (values []storage.Value, null, ok bool) {
 	return nil, false, false
 }
 
-func (b *minutesBatch) Keys(context.Context, storage.FieldOf) ([]string, error) {
-	return nil, errNotCounted
+func (b *rollupBatch) Keys(context.Context, storage.FieldOf) ([]string, error) {
+	return nil, errNotInRollup
 }
 
-func (b *minutesBatch) KeysOf(context.Context, storage.FieldOf, storage.Bitmap) ([]string, error) {
-	return nil, errNotCounted
+func (b *rollupBatch) KeysOf(context.Context, storage.FieldOf, storage.Bitmap) ([]string, error) {
+	return nil, errNotInRollup
 }
 
-func (b *minutesBatch) Bytes(storage.Field) int64 { return 0 }
+func (b *rollupBatch) Bytes(storage.Field) int64 { return 0 }
 
-func (b *minutesBatch) Column(_ context.Context, f storage.Field) (storage.Column, error) {
+func (b *rollupBatch) Column(_ context.Context, f storage.Field) (storage.Column, error) {
 	out := make(valueByRow, len(b.list))
 	for i := range b.list {
 		s, v := &b.list[i], &out[i]
@@ -58,13 +58,13 @@ func (b *minutesBatch) Column(_ context.Context, f storage.Field) (storage.Colum
 				*v = storage.Value{Type: storage.Text, Text: s.Service}
 			}
 		default:
-			return nil, errNotCounted
+			return nil, errNotInRollup
 		}
 	}
 	return out, nil
 }
 
-// valueByRow is a column with a value for each row; None: it has none.
+// valueByRow is a column with one value per row. A row without a value has type None.
 type valueByRow []storage.Value
 
 func (c valueByRow) Values() int               { return len(c) }

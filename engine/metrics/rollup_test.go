@@ -38,8 +38,8 @@ func countedBlock(t *testing.T, rng *rand.Rand) storage.Source {
 	return enginetest.PartsOf(t, set, block.WriteOptions{})[0]
 }
 
-// TestMinutes compares what the counts of blocks give with what their spans do.
-func TestMinutes(t *testing.T) {
+// TestRollups compares the answers from a block's rollups with those from its spans.
+func TestRollups(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
 	for range 20 {
 		part := countedBlock(t, rng)
@@ -76,8 +76,8 @@ func TestMinutes(t *testing.T) {
 	}
 }
 
-// TestNotByMinutes has queries that ask more than counts tell.
-func TestNotByMinutes(t *testing.T) {
+// TestNotByRollups has queries that rollups cannot answer.
+func TestNotByRollups(t *testing.T) {
 	minutes := func(r *traceql.MetricsRequest) { r.End, r.Step = enginetest.Hour+600e9, 60e9 }
 	for _, query := range []string{
 		`{ .service.name = "a" } | rate()`, `{ span.service.name = "a" } | rate()`, `{ duration > 1s } | rate()`, `{ trace:id = "1" } | rate()`,

@@ -16,14 +16,13 @@ import (
 	"github.com/clewtrace/clew/storage/block"
 )
 
-// localMemory is memory that passes for a disk.
+// localMemory is an in-memory store that claims to be a local disk.
 type localMemory struct{ enginetest.InMemory }
 
 func (localMemory) Local() bool { return true }
 
-// TestMetricsInUsedMemory counts spans of a block on a disk while the cache has room for next to
-// nothing, so that columns are read into memory that others have used, and compares with what is
-// counted from columns that stay.
+// TestMetricsInUsedMemory counts a local block with a tiny cache, so that columns are decoded into reused
+// buffers. It compares the result with that from cached columns.
 func TestMetricsInUsedMemory(t *testing.T) {
 	objects, meta := localBlock(t)
 	open := func(o block.Objects, bytes int64) []storage.Batch { return openedBatches(t, o, meta, bytes) }
@@ -103,9 +102,8 @@ func openedBatches(t *testing.T, o block.Objects, meta *block.Meta, cacheBytes i
 	return enginetest.BatchesOf(t, parts[0])
 }
 
-// TestMetricsReadIndexOnce counts what is read of the index while spans are counted, with
-// exemplars, and a cache that has room for nothing: where traces are is read once, not for each
-// row group.
+// TestMetricsReadIndexOnce counts spans with exemplars and a tiny cache. The trace table must be read
+// once, not once per row group.
 func TestMetricsReadIndexOnce(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(-1)) // it may go when memory is collected
 	objects, meta := localBlock(t)

@@ -5,7 +5,7 @@ import (
 	"github.com/clewtrace/clew/engine/scan"
 )
 
-// PerSpan reports whether each span counts for itself, whatever else its trace has.
+// PerSpan reports whether each span can be counted without the other spans of its trace.
 func (m *Aggregator) PerSpan() bool {
 	for _, p := range m.query.pipelines {
 		if !p.program.PerSpan() || p.comparison != nil && p.roots == nil || p.Attr != nil && scan.DependsOnTrace(*p.Attr) { // compare() counts root names
@@ -20,12 +20,13 @@ func (m *Aggregator) PerSpan() bool {
 	return true
 }
 
-// Nearly every query of Grafana's Traces Drilldown begins with nestedSetParent < 0. A span tells that by
-// itself, with one exception: the server of a call names no parent, and shares its ID with the client, as in
-// Zipkin. If the client lies in another source, the server seems a root in its own.
+// Nearly every query of Grafana's Traces Drilldown starts with nestedSetParent < 0. A span alone usually
+// shows whether it is a root. The exception is a Zipkin-style server span, which has no parent ID and
+// shares its ID with the client span. If the client span is in another source, the server span looks like
+// a root in its own source.
 
-// TrustingRoots returns the same query, with nothing counted, for spans of which none only seems a root. It
-// returns nil unless that is PerSpan, and this one is not.
+// TrustingRoots returns an empty Aggregator for the same query, which assumes that every apparent root is
+// a real one. It returns nil unless that assumption is what makes the query PerSpan.
 func (m *Aggregator) TrustingRoots() *Aggregator {
 	if m.SplitRoots(); m.PerSpan() {
 		return nil
@@ -43,9 +44,10 @@ func (m *Aggregator) TrustingRoots() *Aggregator {
 	return out
 }
 
-// SplitRoots returns nil unless the query is a compare() that looks at single spans, without
-// exemplars: the first span of a trace is known of whole traces alone. Else the query is PerSpan from
-// now on, and the root of a trace that is not whole in a batch must be set before that is observed.
+// SplitRoots makes a compare() PerSpan, and returns the set in which the caller must record the root of
+// each split trace before that trace is observed. It returns nil for other queries, and for a compare()
+// that needs whole traces anyway: because it relates spans, or because its exemplars are the first spans
+// of their traces.
 func (m *Aggregator) SplitRoots() *compare.SplitRoots {
 	p := m.query.pipelines[0]
 	if len(m.query.pipelines) == 1 && p.comparison != nil && p.program.PerSpan() && p.roots == nil {

@@ -7,7 +7,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// Kinds of spans, as OTLP numbers them.
+// Span kinds, as OTLP numbers them.
 const (
 	kindServer   = 2
 	kindClient   = 3
@@ -15,11 +15,11 @@ const (
 	kindConsumer = 5
 )
 
-// pickedRows is about how many rows are asked of a column at once, see storage.Pick.
+// pickedRows is roughly how many rows are fetched from a column at once; see storage.Pick.
 const pickedRows = 1024
 
-// columns are those of a batch that all counting needs. Others are read when a row asks for them.
-// After an error, which stays in err, all values are empty.
+// columns holds the columns of a batch that all counting needs, and reads others on demand. After an
+// error, which is kept in err, all values are empty.
 type columns struct {
 	ctx   context.Context
 	batch storage.Batch
@@ -32,10 +32,10 @@ type columns struct {
 	peers                 [len(storage.PeerAttributes)][]storage.Column
 }
 
-// SpanFields are read of every batch that is counted.
+// SpanFields are read from every batch that is counted.
 var SpanFields = []storage.Field{{Of: storage.OfStart}, {Of: storage.OfDuration}, {Of: storage.OfService}, {Of: storage.OfKind}, {Of: storage.OfStatus}}
 
-// readColumns reads SpanFields. more are those that may follow.
+// readColumns reads SpanFields. more lists the fields that may be read later.
 func readColumns(ctx context.Context, b storage.Batch, more ...storage.Field) (*columns, error) {
 	c := &columns{ctx: storage.WithFields(ctx, slices.Concat(SpanFields, more)), batch: b, others: map[storage.Field]storage.Column{}}
 	c.service, c.kind, c.status = c.column(storage.Field{Of: storage.OfService}), c.column(storage.Field{Of: storage.OfKind}), c.column(storage.Field{Of: storage.OfStatus})
@@ -47,7 +47,7 @@ func readColumns(ctx context.Context, b storage.Batch, more ...storage.Field) (*
 	return c, nil
 }
 
-// column returns that of a field; nil after an error.
+// column returns the column of a field, or nil after an error.
 func (c *columns) column(f storage.Field) storage.Column {
 	col, ok := c.others[f]
 	if !ok && c.err == nil {
@@ -59,7 +59,7 @@ func (c *columns) column(f storage.Field) storage.Column {
 	return col
 }
 
-// valueAt returns the value of a row, of type None if it has none or there is no column.
+// valueAt returns the value of a row. Its type is None if the row has no value or c is nil.
 func valueAt(c storage.Column, row int) storage.Value {
 	if c != nil {
 		if n := c.Number(row); n >= 0 {
@@ -69,7 +69,7 @@ func valueAt(c storage.Column, row int) storage.Value {
 	return storage.Value{}
 }
 
-// span is what edges are made of.
+// span has the fields of a span that edges need.
 type span struct {
 	service  string
 	kind     int32
@@ -101,7 +101,7 @@ var peerFields = func() (out []storage.Field) {
 	return out
 }()
 
-// peerColumns returns those that may have one of the storage.PeerNames.
+// peerColumns returns the non-empty columns that can supply one of the storage.PeerNames.
 func (c *columns) peerColumns(name int) []storage.Column {
 	if c.peers[name] == nil {
 		c.peers[name] = []storage.Column{}
@@ -124,7 +124,7 @@ func (c *columns) peerName(row, name int) string {
 	return ""
 }
 
-// peerOf returns the names of a span's peer. A column is read when its name is asked for.
+// peerOf returns the names of a span's peer. Their columns are read on demand.
 func (c *columns) peerOf(row int) peerNames {
 	return func(name int) string { return c.peerName(row, name) }
 }

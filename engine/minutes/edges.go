@@ -7,10 +7,10 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// A span calls its child if that has another service, or if a CLIENT or PRODUCER has a SERVER or
-// CONSUMER under it. A call is an edge, or two if it goes through a queue. A span that speaks with
-// somebody who has no span makes an edge with its peer. The indexes of blocks go by the same rules
-// (storage/block/indexer); early ones know nothing of the queues of calls.
+// A span calls its child if the child belongs to another service, or if a CLIENT or PRODUCER span has a
+// SERVER or CONSUMER child. A call is one edge, or two if it goes through a queue. A span whose peer sends
+// no spans makes an edge to that peer. The rollups in block indexes follow the same rules
+// (storage/block/indexer), but older indexes do not record the queues of calls.
 
 func isCaller(kind int32) bool { return kind == kindClient || kind == kindProducer }
 
@@ -22,18 +22,18 @@ func kindsCall(parent, child int32) bool {
 	return isCaller(parent) && (child == kindServer || child == kindConsumer)
 }
 
-// EdgeFields are what CountEdges may read.
+// EdgeFields are the fields that CountEdges may read.
 var EdgeFields = slices.Concat(SpanFields, edgeExtras)
 
 var edgeExtras = append([]storage.Field{{Of: storage.OfParentID}}, peerFields...)
 
-// CountEdges counts the calls in traces of a batch, each trace in the table that into returns for its
-// place; nil leaves it out. After an error the tables have a part.
+// CountEdges counts the calls in the traces of a batch. into returns the table for the trace at an index,
+// or nil to skip the trace. After an error, the tables hold incomplete counts.
 func CountEdges(ctx context.Context, b storage.Batch, into func(trace int) *Table) error {
 	return countEdges(ctx, b, into, false)
 }
 
-// CountConsumers is CountEdges for the calls of CONSUMER spans alone, which AddCalls leaves out.
+// CountConsumers is like CountEdges, but counts only calls to CONSUMER spans, which AddCalls leaves out.
 func CountConsumers(ctx context.Context, b storage.Batch, into func(trace int) *Table) error {
 	kinds, _, ok := b.Domain(storage.Field{Of: storage.OfKind})
 	if ok && !slices.ContainsFunc(kinds, func(v storage.Value) bool { return v.Num == kindConsumer }) {
@@ -102,45 +102,44 @@ func (c *columns) ofKind(kind uint64) storage.Bitmap {
 	return out
 }
 
-// edgeCounter counts the traces of a batch, one after the other.
+// edgeCounter counts the edges of one batch.
 type edgeCounter struct {
 	*columns
 	parents []uint32
 	table   *Table
 	sent    map[sentMessage]bool
 
-	// By the number of a value: that of a service among the distinct ones, a kind, 1 for an
-	// error.
+	// These map a column's value numbers to a service number, to a kind, and to 1 for an error.
 	services, kinds, errors numbered
 	serviceNumbers          map[string]int32
 	edges                   memo[edgeOf, *row]
 	peerEdges               memo[peerEdgeOf, *row]
 
-	// Scratch.
+	// Scratch space.
 	waiting     []waitingTraces
 	waitingRows int
 	rows        []int32
 	nodes       []node
-	ends        []int32        // places in nodes
-	unpaired    []unpairedSpan // those whose other end has no span
+	ends        []int32        // indexes into nodes
+	unpaired    []unpairedSpan // spans whose peer has no span
 	picked      [1 + maxPeerColumns][]int32
 }
 
-// waitingTraces follow each other, and are counted in one table with the next ones.
+// waitingTraces is a run of consecutive traces for one table that has not been counted yet.
 type waitingTraces struct {
 	table    *Table
 	from, to int // rows
 }
 
-// node is what it takes to know of a span whether it is an end of an edge.
+// node has the fields of a span that decide whether it is an end of an edge.
 type node struct {
 	service, kind int32
 	failed        bool
 	roles         uint8
-	paired        uint8 // those roles in which the other end has a span
+	paired        uint8 // the roles in which the other end has a span
 }
 
-// Roles of spans: CLIENT and PRODUCER, SERVER and CONSUMER.
+// The roles of a span. CLIENT and PRODUCER spans call. SERVER and CONSUMER spans are called.
 const asCaller, asCalled = 1, 2
 
 func newNode(service, kind int32) node {
@@ -154,13 +153,14 @@ func newNode(service, kind int32) node {
 	return n
 }
 
-// sentMessage is a row that has put a message into a queue, which counts once however many take it.
+// sentMessage is a row that sent a message to a queue. It counts once, however many consumers receive the
+// message.
 type sentMessage struct {
 	row   int
 	queue string
 }
 
-// addTrace has the rows of a trace counted in e.table, at the latest by countWaiting.
+// addTrace queues the rows of a trace to be counted in e.table. countWaiting flushes the queue.
 func (e *edgeCounter) addTrace(from, to int) {
 	if last := len(e.waiting) - 1; last >= 0 && e.waiting[last].table == e.table && e.waiting[last].to == from {
 		e.waiting[last].to = to
@@ -186,13 +186,13 @@ func (e *edgeCounter) countWaiting() {
 	e.waiting, e.waitingRows = e.waiting[:0], 0
 }
 
-// countTraces counts the traces that begin at a row. Which spans are ends of edges cannot be predicted, so
-// they are first listed without a branch.
+// countTraces counts the consecutive traces that start at row from. The CPU cannot predict which spans are
+// ends of edges, so they are first collected without branches.
 func (e *edgeCounter) countTraces(from int, nodes []node) {
 	e.ends = slices.Grow(e.ends[:0], len(nodes))[:len(nodes)]
 	ends, n, parents := e.ends, 0, e.parents[from:][:len(nodes)]
 	for i, up := range parents {
-		parent, child := &nodes[i-int(up)], &nodes[i] // a span without a parent is its own, which it does not call
+		parent, child := &nodes[i-int(up)], &nodes[i] // a root is its own parent here, and does not call itself
 		call := parent.roles & (child.roles >> 1)
 		if parent.service != child.service {
 			call = 1
@@ -221,8 +221,8 @@ func (e *edgeCounter) countTraces(from int, nodes []node) {
 	}
 }
 
-// hasNoCaller reports whether none will come for a span that nobody has called. That of one which misses its
-// parent may.
+// hasNoCaller reports whether a span without a caller will never get one. A span whose parent is missing
+// may still get one.
 func (e *edgeCounter) hasNoCaller(row int, n *node) bool {
 	return n.kind == kindConsumer && e.parents[row] != 0 || !e.namesParent(row)
 }
@@ -237,14 +237,15 @@ func (e *edgeCounter) countConsumers(from, to int, consumers storage.Bitmap) {
 	}
 }
 
-// countCall counts the call of the span in a row.
+// countCall counts the call to the span in a row.
 func (e *edgeCounter) countCall(row int, parent, child *span) {
 	client, server := Node{Name: parent.service}, Node{Name: child.service}
 	if child.kind != kindConsumer {
 		e.table.row(Key{Client: client, Server: server}).countBothEnds(parent, child)
 		return
 	}
-	// The producer's name of the queue comes first: its edge is then the same before the consumer came.
+	// The producer's name for the queue takes precedence, so that its edge does not change when the
+	// consumer's span arrives.
 	sender, queue := row-int(e.parents[row]), Node{}
 	if parent.kind == kindProducer {
 		queue = queueOf(e.peerOf(sender))
@@ -263,7 +264,7 @@ func (e *edgeCounter) countCall(row int, parent, child *span) {
 	}
 }
 
-// countBothEnds counts a call in the minute of the span that was called.
+// countBothEnds counts a call in the minute in which the called span starts.
 func (r *row) countBothEnds(caller, called *span) {
 	p := r.point(OfNanos(called.start))
 	if p == nil {
@@ -278,7 +279,7 @@ func (r *row) countBothEnds(caller, called *span) {
 	}
 }
 
-// countOneEnd counts a call of which one span tells.
+// countOneEnd counts a call for which only one end has a span.
 func (r *row) countOneEnd(s *span) {
 	if p := r.point(OfNanos(s.start)); p != nil {
 		if p.count(s.failed); r.table.view.Durations {

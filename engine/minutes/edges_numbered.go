@@ -7,13 +7,13 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// Most spans are no end of an edge, and most edges were met before. Both is told by the numbers that
-// values have in their columns, without looking at texts.
+// Most spans are not an end of an edge, and most edges have been seen before. This file decides both from
+// the value numbers of columns, without comparing strings.
 
-// numbered has a number for each value of a column, which is worked out when it is first asked for.
+// numbered maps each value of a column to a number, which it computes on first use.
 type numbered struct {
 	column storage.Column
-	known  []int64 // by 1 + Column.Number: twice the number, plus 1; 0: not known
+	known  []int64 // indexed by 1 + Column.Number: twice the number plus 1, or 0 if not computed yet
 	of     func(storage.Value) int32
 }
 
@@ -46,7 +46,7 @@ func (e *edgeCounter) numberValues() {
 	})
 }
 
-// serviceNumber counts from 1.
+// serviceNumber numbers the distinct services from 1.
 func (e *edgeCounter) serviceNumber(v storage.Value) int32 {
 	n := e.serviceNumbers[v.Text]
 	if n == 0 {
@@ -56,12 +56,12 @@ func (e *edgeCounter) serviceNumber(v storage.Value) int32 {
 	return n
 }
 
-// readNodes returns those of the rows that wait.
+// readNodes returns the nodes of the waiting rows.
 func (e *edgeCounter) readNodes() []node {
 	e.nodes = slices.Grow(e.nodes[:0], e.waitingRows)
 	for _, w := range e.waiting {
 		for row := w.from; row < w.to; row++ {
-			if e.rows = append(e.rows, int32(row)); len(e.rows) == 2*pickedRows { // a trace may have millions
+			if e.rows = append(e.rows, int32(row)); len(e.rows) == 2*pickedRows { // a trace may have millions of spans
 				e.appendPickedNodes()
 			}
 		}
@@ -70,7 +70,7 @@ func (e *edgeCounter) readNodes() []node {
 	return e.nodes
 }
 
-// appendPickedNodes appends those of e.rows, and empties these.
+// appendPickedNodes appends the nodes of e.rows, and empties e.rows.
 func (e *edgeCounter) appendPickedNodes() {
 	if len(e.rows) == 0 {
 		return
@@ -85,12 +85,12 @@ func (e *edgeCounter) appendPickedNodes() {
 	e.rows = e.rows[:0]
 }
 
-// end returns a span without its service.
+// end returns the span in a row, without its service.
 func (e *edgeCounter) end(row int, n *node) span {
 	return span{kind: n.kind, failed: n.failed, start: uint64(e.starts[row]), duration: e.durations[row]}
 }
 
-// edgeOf is a direct edge in a table.
+// edgeOf identifies a direct edge in a table.
 type edgeOf struct {
 	table          *Table
 	client, server int32
@@ -111,32 +111,33 @@ func (e *edgeCounter) countNodes(from, to int, parent, child *node) {
 	(*r).countBothEnds(&caller, &called)
 }
 
-// peerEdgeOf is an edge with a peer in a table.
+// peerEdgeOf identifies an edge to a peer in a table.
 type peerEdgeOf struct {
 	table         *Table
 	service, kind int32
-	values        [maxPeerColumns]int32 // 1 + their numbers
+	values        [maxPeerColumns]int32 // 1 + the value number in each peer column
 }
 
-// maxPeerColumns is how many keys storage.PeerAttributes may have.
+// maxPeerColumns is the limit on the number of keys in storage.PeerAttributes.
 const maxPeerColumns = 16
 
-// unpairedSpan is a span whose other end has no span.
+// unpairedSpan is a span whose peer has no span.
 type unpairedSpan struct {
 	table *Table
 	row   int32
 	node
 }
 
-// maxCachedPeers bounds what edgeCounter has of them: in some columns each row has a number of its own.
+// maxCachedPeers limits the size of edgeCounter.peerEdges, because some columns give each row its own
+// value number.
 const maxCachedPeers = 2048
 
-// countPeers counts the spans whose other end has no span.
+// countPeers counts the spans whose peer has no span.
 func (e *edgeCounter) countPeers() {
 	if len(e.unpaired) == 0 {
 		return
 	}
-	rows, names := e.picked[0][:0], storage.PeerService+1 // a server has no other
+	rows, names := e.picked[0][:0], storage.PeerService+1 // a server span uses only this name
 	for i := range e.unpaired {
 		if rows = append(rows, e.unpaired[i].row); e.unpaired[i].kind != kindServer {
 			names = len(storage.PeerAttributes)
@@ -163,7 +164,7 @@ func (e *edgeCounter) countPeers() {
 	e.unpaired = e.unpaired[:0]
 }
 
-// countPeer counts a span whose peer has the values at place i.
+// countPeer counts a span whose peer has the value numbers values[n][i].
 func (e *edgeCounter) countPeer(a *unpairedSpan, values [][]int32, i int) {
 	k, sum := peerEdgeOf{table: a.table, service: a.service, kind: a.kind}, uint64(0)
 	for n, column := range values {
@@ -181,7 +182,7 @@ func (e *edgeCounter) countPeer(a *unpairedSpan, values [][]int32, i int) {
 	(*r).countOneEnd(&s)
 }
 
-// peerRow returns where a span counts; nil if nowhere.
+// peerRow returns the table row in which a span counts, or nil.
 func (e *edgeCounter) peerRow(a *unpairedSpan) *row {
 	if edge, ok := peerEdge(valueAt(e.service, int(a.row)).Text, a.kind, e.peerOf(int(a.row))); ok {
 		return a.table.row(edge)
@@ -189,7 +190,8 @@ func (e *edgeCounter) peerRow(a *unpairedSpan) *row {
 	return nil
 }
 
-// factors make one number of those of a peer. They are random as mixer is.
+// factors are the multipliers for hashing a peer's value numbers. They are random for the same reason as
+// mixer.
 var factors = func() (out [maxPeerColumns]uint64) {
 	for i := range out {
 		out[i] = rand.Uint64() | 1

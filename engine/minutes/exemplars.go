@@ -12,10 +12,11 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// MaxExemplars is the most that Request.Exemplars may be.
+// MaxExemplars is the limit on Request.Exemplars.
 const MaxExemplars = 10_000
 
-// Exemplar is the longest span of an operation; of several the one with the smallest trace ID, then start.
+// Exemplar is the longest span of an operation. Ties go to the smallest trace ID, then to the earliest
+// start.
 type Exemplar struct {
 	Key
 	Trace    trace.ID
@@ -27,20 +28,21 @@ func (e *Exemplar) before(o *Exemplar) bool {
 	return cmp.Or(cmp.Compare(o.Duration, e.Duration), bytes.Compare(e.Trace[:], o.Trace[:]), cmp.Compare(e.Start, o.Start)) < 0
 }
 
-// Exemplars are those of a Request while they are looked for. One goroutine at a time may use them.
+// Exemplars collects the exemplars for a Request. It is not safe for concurrent use.
 type Exemplars struct {
 	req   *Request
 	found map[Key]*Exemplar
 	bytes int64
 }
 
-// NewExemplars returns some of which none is found yet.
+// NewExemplars returns an empty collector.
 func NewExemplars(r *Request) *Exemplars { return &Exemplars{req: r, found: map[Key]*Exemplar{}} }
 
-// Bytes estimates the memory that they take.
+// Bytes estimates the collector's size.
 func (x *Exemplars) Bytes() int64 { return x.bytes }
 
-// Find looks among some rows of a batch, and takes those out of rows that are of another time.
+// Find looks for exemplars in some rows of a batch. It removes the rows outside the request's time range
+// from rows.
 func (x *Exemplars) Find(ctx context.Context, b storage.Batch, rows storage.Bitmap) error {
 	within, times := x.req.Within(), b.Times()
 	if times.MaxStart < within.Start || times.MinStart >= within.End {
@@ -59,7 +61,7 @@ func (x *Exemplars) Find(ctx context.Context, b storage.Batch, rows storage.Bitm
 			rows[w] &= storage.WordWithin(w, o.starts, int64(within.Start), int64(within.End-1))
 		}
 	}
-	var byNumber []*Exemplar // nil: it is not wanted
+	var byNumber []*Exemplar // nil for an operation that is not wanted
 	return o.each(rows, func(row int32) { byNumber = append(byNumber, x.of(o.key(int(row)))) }, func(rows, numbers []int32) {
 		for i, row := range rows {
 			has := byNumber[numbers[i]]
@@ -74,21 +76,22 @@ func (x *Exemplars) Find(ctx context.Context, b storage.Batch, rows storage.Bitm
 	})
 }
 
-// of returns the exemplar of an operation, which every span comes before if it is new; nil if none is wanted.
+// of returns the exemplar of an operation, or nil if none is wanted. A new exemplar is a placeholder that
+// any span replaces.
 func (x *Exemplars) of(k Key) *Exemplar {
 	if len(x.req.Services) > 0 && !slices.Contains(x.req.Services, k.Service) {
 		return nil
 	}
 	k = k.Only(x.req.By)
 	if x.found[k] == nil && len(x.found) < x.req.Exemplars {
-		k.Service, k.Name = strings.Clone(k.Service), strings.Clone(k.Name) // or a page of a block stays in memory
+		k.Service, k.Name = strings.Clone(k.Service), strings.Clone(k.Name) // otherwise a page of a block would stay in memory
 		x.found[k] = &Exemplar{Key: k, Duration: math.MinInt64}
 		x.bytes += rowBytes + int64(len(k.Service)+len(k.Name)+len(k.Attributes))
 	}
 	return x.found[k]
 }
 
-// List returns those that were found, sorted by their keys.
+// List returns the exemplars, sorted by key.
 func (x *Exemplars) List() []Exemplar {
 	out := make([]Exemplar, 0, len(x.found))
 	for _, e := range x.found {

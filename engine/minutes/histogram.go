@@ -5,13 +5,14 @@ import (
 	"math/bits"
 )
 
-// Histogram counts durations by powers of two, as the indexes of blocks do. Bucket e has those d with
-// 2^(e-1) < d <= 2^e nanoseconds, bucket 0 all up to 1 ns. The zero value is empty.
+// Histogram counts durations in power-of-two buckets, as block indexes do. Bucket e holds the durations d
+// with 2^(e-1) < d <= 2^e nanoseconds. Bucket 0 holds all durations up to 1 ns. The zero value is an empty
+// histogram.
 type Histogram struct {
 	First  uint8    // the bucket of Counts[0]
 	Counts []uint64 // some may be 0
-	// The sum of the durations in nanoseconds has 128 bits: two weeks of a large fleet need more than
-	// 64. Durations below 0 count as 0.
+	// The sum of the durations in nanoseconds has 128 bits, because two weeks of a large fleet overflow
+	// 64. Negative durations count as 0.
 	SumHigh, SumLow uint64
 }
 
@@ -29,10 +30,10 @@ func (h *Histogram) Observe(duration int64) {
 	h.addSum(0, uint64(max(duration, 0)))
 }
 
-// Most durations of one kind lie within spareBuckets of each other.
+// Most durations of one operation are within spareBuckets buckets of each other.
 const spareBuckets, lastBucket = 4, 63
 
-// observeOneOfMany is Observe for a histogram that is trimmed in the end.
+// observeOneOfMany is like Observe, but allocates spare buckets. The histogram must be trimmed afterwards.
 func (h *Histogram) observeOneOfMany(duration int64) {
 	e := BucketOf(duration)
 	if uint(e-h.First) >= uint(len(h.Counts)) {
@@ -42,7 +43,7 @@ func (h *Histogram) observeOneOfMany(duration int64) {
 	h.addSum(0, uint64(max(duration, 0)))
 }
 
-// bucket returns the count of a bucket, for which it makes room.
+// bucket returns a pointer to the count of a bucket, and allocates the bucket if necessary.
 func (h *Histogram) bucket(e uint8) *uint64 {
 	if i := int(e) - int(h.First); i >= 0 && i < len(h.Counts) {
 		return &h.Counts[i]
@@ -51,7 +52,7 @@ func (h *Histogram) bucket(e uint8) *uint64 {
 	return &h.Counts[e-h.First]
 }
 
-// widen makes room for the buckets from first to last.
+// widen allocates the buckets from first to last.
 func (h *Histogram) widen(first, last uint8) {
 	if len(h.Counts) == 0 {
 		h.First, h.Counts = first, make([]uint64, int(last-first)+1)
@@ -84,7 +85,7 @@ func (h *Histogram) Add(o *Histogram) {
 	}
 }
 
-// trim leaves out the empty buckets at both ends, so that equal histograms look the same.
+// trim removes empty buckets from both ends, so that equal histograms have equal representations.
 func (h *Histogram) trim() {
 	for n := len(h.Counts); n > 0 && h.Counts[n-1] == 0; n-- {
 		h.Counts = h.Counts[:n-1]
@@ -101,7 +102,7 @@ func (h *Histogram) valid() bool { return int(h.First)+len(h.Counts) <= lastBuck
 
 func (h *Histogram) empty() bool { return len(h.Counts) == 0 && h.SumHigh == 0 && h.SumLow == 0 }
 
-// Count returns how many durations there are.
+// Count returns the number of durations.
 func (h *Histogram) Count() uint64 { return h.UpTo(math.MaxUint8) }
 
 // UpTo returns how many durations are at most 2^e nanoseconds.
@@ -112,5 +113,5 @@ func (h *Histogram) UpTo(e uint8) (n uint64) {
 	return n
 }
 
-// Seconds returns the sum of the durations.
+// Seconds returns the sum of the durations in seconds.
 func (h *Histogram) Seconds() float64 { return (float64(h.SumHigh)*(1<<64) + float64(h.SumLow)) / 1e9 }

@@ -2,7 +2,7 @@ package minutes
 
 import "github.com/clewtrace/clew/storage"
 
-// AddOperations adds the spans that the index of a block has counted. usual may be nil.
+// AddOperations adds the operation rollups from a block's index. usual may be nil.
 func (t *Table) AddOperations(list []storage.SpanMinutes, usual *UsualAttributes) {
 	for i := range list {
 		s := &list[i]
@@ -13,8 +13,8 @@ func (t *Table) AddOperations(list []storage.SpanMinutes, usual *UsualAttributes
 	}
 }
 
-// AddCalls adds the calls that the index of a block has counted, but for those of CONSUMER spans whose
-// queues it does not know. It reports whether there are such, for CountConsumers.
+// AddCalls adds the edge rollups from a block's index. It skips calls to CONSUMER spans whose queues the
+// index does not know, and reports whether there were any. CountConsumers counts those.
 func (t *Table) AddCalls(calls *storage.Calls) (consumers bool) {
 	for i := range calls.Edges {
 		e := &calls.Edges[i]
@@ -42,7 +42,7 @@ func (t *Table) AddCalls(calls *storage.Calls) (consumers bool) {
 	return consumers
 }
 
-// addCounts adds the errors of minutes, and has add do the rest.
+// addCounts adds the errors of each minute, and calls add for the other numbers.
 func (t *Table) addCounts(k Key, list []storage.MinuteCount, add func(*Point, *storage.MinuteCount)) {
 	r := t.row(k)
 	for i := 0; r != nil && i < len(list); i++ {

@@ -5,46 +5,47 @@ import (
 	"encoding/binary"
 )
 
-// Key tells series apart. Those of Operations have the first fields, those of Edges the others.
+// Key identifies a series. Operations use the first group of fields, and edges the second.
 type Key struct {
 	Service, Name string
-	Kind, Status  int32 // as OTLP numbers them; a status that it does not know counts as unset
-	// Attributes are the values of Request.Attributes, see AttributeValues.
+	Kind, Status  int32 // as OTLP numbers them; an unknown status counts as unset
+	// Attributes encodes the values of Request.Attributes; see AttributeValues.
 	Attributes string
 
 	Client, Server Node
 	Connection     Connection
 }
 
-// Node is one of the service graph.
+// Node is a node of the service graph.
 type Node struct {
 	Name string
 	Kind NodeKind
 }
 
-// NodeKind says what a node is. All but a Service have no spans, and are known from what others say.
+// NodeKind is the type of a node. Only a Service sends spans. The other kinds are inferred from the spans
+// of services.
 type NodeKind uint8
 
-// The kinds of nodes, with numbers that travel between processes, and stay.
+// The kinds of nodes. Processes exchange these numbers, so they must not change.
 const (
 	Service  NodeKind = 0
 	Database NodeKind = 1
 	Cache    NodeKind = 2
 	Queue    NodeKind = 3
 	External NodeKind = 4 // a service that sends no spans
-	User     NodeKind = 5 // whoever calls a service from outside, and has no name
+	User     NodeKind = 5 // an unnamed caller from outside
 )
 
 var nodeKinds = [...]string{"service", "database", "cache", "queue", "external", "user"}
 
 func (k NodeKind) String() string {
-	if int(k) >= len(nodeKinds) { // of a later release
+	if int(k) >= len(nodeKinds) { // a kind from a later release
 		k = External
 	}
 	return nodeKinds[k]
 }
 
-// Connection is how two nodes are joined, in the words of Tempo's label connection_type.
+// Connection is the type of an edge. Its values are those of Tempo's label connection_type.
 type Connection string
 
 // The connections.
@@ -55,10 +56,11 @@ const (
 	VirtualNode     Connection = "virtual_node"
 )
 
-// Fields is a set of those of Key. Attributes are kept apart whenever a Request has some.
+// Fields is a set of fields of Key. Attributes is not among them: series are always separated by the
+// attributes that a Request names.
 type Fields uint8
 
-// The fields, with numbers that travel between processes, and stay.
+// The fields. Processes exchange these numbers, so they must not change.
 const (
 	ByService    Fields = 1 << 0
 	ByName       Fields = 1 << 1
@@ -71,7 +73,7 @@ const (
 	ByAll Fields = 1<<7 - 1
 )
 
-// Only returns the key without the other fields.
+// Only returns the key with the fields outside by cleared.
 func (k Key) Only(by Fields) Key {
 	out := Key{Attributes: k.Attributes}
 	if by&ByService != 0 {
@@ -109,7 +111,7 @@ func (n Node) Compare(o Node) int {
 	return cmp.Or(cmp.Compare(n.Name, o.Name), cmp.Compare(n.Kind, o.Kind))
 }
 
-// JoinAttributes returns Key.Attributes for the texts of Request.Attributes.
+// JoinAttributes encodes the values of Request.Attributes as Key.Attributes.
 func JoinAttributes(values ...string) string {
 	var b []byte
 	for _, v := range values {
@@ -118,8 +120,8 @@ func JoinAttributes(values ...string) string {
 	return string(b)
 }
 
-// AttributeValues returns the values of Request.Attributes as texts, in their order. That of an
-// attribute which the spans lack is empty.
+// AttributeValues returns the values of Request.Attributes as strings, in the request's order. A missing
+// attribute has an empty value.
 func (k *Key) AttributeValues() (values []string) {
 	for rest := k.Attributes; rest != ""; {
 		n, size := binary.Uvarint([]byte(rest[:min(len(rest), binary.MaxVarintLen64)]))

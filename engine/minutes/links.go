@@ -15,27 +15,28 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// A consumer often begins a trace of its own, and links to the span that sent the message. Such a link is
-// a call like that of a parent, but for what the edges of both spans say already: that one sends to a
-// queue from which the other takes.
+// A consumer often starts a new trace and links to the span that sent the message. Such a link counts as a
+// call, like a parent-child relation. The exception is when the two spans already have edges that say the
+// same: one sends to a queue, and the other receives from it.
 
-// A link counts if the span that it leads to started so long before or after the one that has it. The
-// bound keeps what a block contributes from depending on all others.
+// A link counts only if its target started at most LinkBefore before, or LinkAfter after, the linking
+// span. Without this bound, the contribution of a block would depend on all other blocks.
 const (
 	LinkBefore = time.Hour
 	LinkAfter  = time.Minute
 )
 
-// LinkReach returns when spans start that those which start from one time to another may link to.
+// LinkReach returns the range of start times of the possible targets of spans that start in [from, to].
 func LinkReach(from, to uint64) (first, last uint64) {
 	return from - min(from, uint64(LinkBefore)), max(to, to+uint64(LinkAfter))
 }
 
-// Links are those of some spans, and what they lead to: Gather or Take them, Sort them, Find their spans,
-// Count. Traces, Find and FindListed are safe for concurrent use, and so is to be taken by others.
+// Links holds span links and resolves their targets. Call Gather or Take, then Sort, then Find, then
+// Count. Traces, Find and FindListed are safe for concurrent use, and several goroutines may Take from the
+// same Links.
 type Links struct {
 	links   []link
-	linking []trace.ID // by Gather
+	linking []trace.ID // filled by Gather
 
 	mu sync.Mutex // guards link.to
 }
@@ -54,32 +55,32 @@ func (t *linkTarget) compare(o *linkTarget) int {
 
 type link struct {
 	linkTarget
-	from, to   *linkEnd // to is nil until it is found
+	from, to   *linkEnd // to is nil until the target is found
 	batch, row int32
 	table      *Table
 }
 
-// linkEnd is a span, with its queue if it is a consumer that links or a producer that is linked to.
+// linkEnd is a span at one end of a link. queue is set for a linking consumer and for a linked producer.
 type linkEnd struct {
 	span
 	queue string
 }
 
-// linkBytes is about what a link takes, with its target.
+// linkBytes is the estimated size of a link and its target.
 const linkBytes = 384
 
-// Bytes estimates the memory that the links take.
+// Bytes estimates the size of the links.
 func (l *Links) Bytes() int64 { return int64(len(l.links)) * linkBytes }
 
 var linkTraces, linkSpans = storage.Field{Of: storage.OfLinkTrace}, storage.Field{Of: storage.OfLinkSpan}
 
-// LinkFields and TargetFields are what Gather and Find read in any case.
+// LinkFields are the fields that Gather always reads, and TargetFields those that Find always reads.
 var (
 	LinkFields   = []storage.Field{linkTraces}
 	TargetFields = append([]storage.Field{{Of: storage.OfSpanID}}, SpanFields...)
 )
 
-// Gather notes the links of some rows of batch n.
+// Gather records the links of some rows of batch n.
 func (l *Links) Gather(ctx context.Context, n int, b storage.Batch, rows storage.Bitmap) error {
 	if values, _, known := b.Domain(linkTraces); known && len(values) == 0 {
 		return nil
@@ -128,7 +129,7 @@ func (l *Links) Gather(ctx context.Context, n int, b storage.Batch, rows storage
 	return c.err
 }
 
-// add notes the links of a span of a trace, in a row of batch n.
+// add records the links of the span in a row of batch n.
 func (l *Links) add(n, row int, id trace.ID, from *linkEnd, targets []linkTarget) {
 	l.linking = append(l.linking, id)
 	for _, to := range targets {
@@ -136,7 +137,7 @@ func (l *Links) add(n, row int, id trace.ID, from *linkEnd, targets []linkTarget
 	}
 }
 
-// tracesWith returns the places of the traces that have some of the rows.
+// tracesWith returns the indexes of the traces that contain any of the rows.
 func tracesWith(t *storage.TraceRows, rows storage.Bitmap) (places []uint32) {
 	at := uint32(0)
 	for row := range rows.Each {
@@ -153,8 +154,8 @@ func tracesWith(t *storage.TraceRows, rows storage.Bitmap) (places []uint32) {
 // Linking returns the trace of each span whose links were gathered.
 func (l *Links) Linking() []trace.ID { return l.linking }
 
-// Take adds the links that others have gathered, with what they have found, to be counted in a table. without
-// has, by batch, rows whose links are left out; it and its bitmaps may be nil.
+// Take adds the links of another Links, with any targets found so far, to be counted in the table into.
+// without has, for each batch, the rows whose links are skipped. It and its elements may be nil.
 func (l *Links) Take(from *Links, without []storage.Bitmap, into *Table) {
 	l.links = slices.Grow(l.links, len(from.links))
 	for _, k := range from.links {
@@ -165,12 +166,12 @@ func (l *Links) Take(from *Links, without []storage.Bitmap, into *Table) {
 	}
 }
 
-// Sort makes the links ready for Traces and Find.
+// Sort prepares the links for Traces and Find.
 func (l *Links) Sort() {
 	slices.SortFunc(l.links, func(a, b link) int { return a.compare(&b.linkTarget) })
 }
 
-// Reach returns when spans start that the links may lead to.
+// Reach returns the range of start times of the links' possible targets.
 func (l *Links) Reach() (first, last uint64) {
 	first = math.MaxUint64
 	for i := range l.links {
@@ -179,7 +180,7 @@ func (l *Links) Reach() (first, last uint64) {
 	return LinkReach(first, last)
 }
 
-// targetsOf returns what a span of a trace links to, each once, without its parent.
+// targetsOf returns the distinct targets of a span's links, except its own parent.
 func targetsOf(traces, spans []storage.Value, own trace.ID, isParent func(spanID string) bool) (out []linkTarget) {
 	for i := range min(len(traces), len(spans)) {
 		var to linkTarget
@@ -196,7 +197,7 @@ func targetsOf(traces, spans []storage.Value, own trace.ID, isParent func(spanID
 	return slices.Compact(out)
 }
 
-// linkEnd returns a span with texts of its own, and with its queue if it is of a kind.
+// linkEnd copies the span in a row. It includes the queue if the span is of the given kind.
 func (c *columns) linkEnd(row int, kind int32) *linkEnd {
 	e := &linkEnd{span: c.span(row)}
 	if e.service = strings.Clone(e.service); e.kind == kind {
@@ -205,7 +206,7 @@ func (c *columns) linkEnd(row int, kind int32) *linkEnd {
 	return e
 }
 
-// Traces returns those, sorted, that may have linked spans which start from one time to another.
+// Traces returns the sorted IDs of the traces that may have a target that starts in [from, to].
 func (l *Links) Traces(from, to uint64) (ids []trace.ID) {
 	for i := range l.links {
 		if first, last := LinkReach(l.links[i].from.start, l.links[i].from.start); first <= to && from <= last {
@@ -215,7 +216,7 @@ func (l *Links) Traces(from, to uint64) (ids []trace.ID) {
 	return slices.Compact(ids)
 }
 
-// Find looks for linked spans in the traces at some places of a batch.
+// Find looks for the links' targets in the traces at some indexes of a batch.
 func (l *Links) Find(ctx context.Context, b storage.Batch, places []uint32) error {
 	traces, err := storage.TraceIDsOf(ctx, b)
 	if err != nil {
@@ -242,14 +243,14 @@ func (l *Links) Find(ctx context.Context, b storage.Batch, places []uint32) erro
 	return c.err
 }
 
-// linksTo returns those of the links into a trace that name a span.
+// linksTo narrows the links into one trace to those that target a span ID.
 func linksTo(links []link, id trace.SpanID) []link {
 	from := sort.Search(len(links), func(i int) bool { return bytes.Compare(links[i].span[:], id[:]) >= 0 })
 	links = links[from:]
 	return links[:sort.Search(len(links), func(i int) bool { return links[i].span != id })]
 }
 
-// into returns the links that lead into a trace.
+// into returns the links whose targets are in a trace.
 func (l *Links) into(id *trace.ID) []link {
 	from := sort.Search(len(l.links), func(i int) bool { return bytes.Compare(l.links[i].trace[:], id[:]) >= 0 })
 	to := from
@@ -259,8 +260,8 @@ func (l *Links) into(id *trace.ID) []link {
 	return l.links[from:to]
 }
 
-// leadTo notes spans that have the ID which some links name. Of several they lead to the first by what these
-// say, so that it does not matter where they lie.
+// leadTo records candidate targets for some links. If several spans have the target's ID, a link takes the
+// first by linkEnd.compare, so that the result does not depend on where the spans are stored.
 func (l *Links) leadTo(list []link, ends ...*linkEnd) {
 	slices.SortFunc(ends, (*linkEnd).compare)
 	l.mu.Lock()
@@ -275,8 +276,8 @@ func (l *Links) leadTo(list []link, ends ...*linkEnd) {
 	}
 }
 
-// Count counts the links whose spans were found, and takes them out. Those stay of whose traces more may be
-// found; nil: of none.
+// Count counts and removes the links whose targets have been found. It keeps a link if more reports that
+// other spans of the target's trace may still be found. more may be nil.
 func (l *Links) Count(more func(*trace.ID) bool) {
 	left := l.links[:0]
 	for i := range l.links {
@@ -308,7 +309,8 @@ func (l *link) count() {
 	}
 }
 
-// compare orders spans by their starts first. Of two that differ in nothing else, one that failed is the first.
+// compare orders spans by start time, then by their other fields. If all else is equal, a failed span
+// comes first.
 func (e *linkEnd) compare(o *linkEnd) int {
 	c := cmp.Or(cmp.Compare(e.start, o.start), cmp.Compare(e.service, o.service), cmp.Compare(e.kind, o.kind), cmp.Compare(e.duration, o.duration), cmp.Compare(e.queue, o.queue))
 	switch {

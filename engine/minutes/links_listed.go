@@ -9,9 +9,9 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// Where a batch lists its storage.LinkEnds, no column is read but that of the links.
+// If a batch has a list of storage.LinkEnds, only the link columns need to be read.
 
-// gatherListed is Gather of some rows. traces has the trace IDs of their links.
+// gatherListed is Gather for a batch with such a list. traces is the column of the links' trace IDs.
 func (l *Links) gatherListed(ctx context.Context, n int, b storage.Batch, rows storage.Bitmap, traces storage.Column, ends []storage.LinkEnd) error {
 	own, err := storage.TraceIDsOf(ctx, b)
 	if err != nil {
@@ -38,7 +38,7 @@ func (l *Links) gatherListed(ctx context.Context, n int, b storage.Batch, rows s
 	return nil
 }
 
-// listedEnd is columns.linkEnd of a span that is listed.
+// listedEnd is like columns.linkEnd, for a span from the list.
 func listedEnd(e *storage.LinkEnd, kind int32) *linkEnd {
 	out := &linkEnd{span: span{service: strings.Clone(e.Service), kind: e.Kind, failed: e.Failed, start: e.Start, duration: e.Duration}}
 	if e.Kind == kind {
@@ -47,8 +47,8 @@ func listedEnd(e *storage.LinkEnd, kind int32) *linkEnd {
 	return out
 }
 
-// FindListed is Find among the spans that a batch lists. It returns the places of the traces in which other
-// spans are looked for, which ascend as those that it got.
+// FindListed is like Find, but searches only the batch's list of link ends. It returns the indexes of the
+// traces that still have unresolved targets, in ascending order like places.
 func (l *Links) FindListed(ctx context.Context, b storage.Batch, places []uint32) (left []uint32, err error) {
 	ends, ok, err := storage.LinkEndsOf(ctx, b)
 	if !ok {

@@ -2,9 +2,9 @@ package minutes
 
 import "math/rand/v2"
 
-// memo is a map for keys that are looked up for every span, and have a hash that costs little.
+// memo is a hash map for keys that are looked up for every span. The caller supplies a cheap hash.
 type memo[K comparable, V any] struct {
-	slots   []uint32 // 1 + a place in entries; a power of two, at most a quarter full
+	slots   []uint32 // 1 + an index into entries; the length is a power of two, and at most a quarter are used
 	entries []memoEntry[K, V]
 }
 
@@ -14,7 +14,7 @@ type memoEntry[K comparable, V any] struct {
 	value V
 }
 
-// mixer is random, so that nobody can send spans whose hashes collide.
+// mixer is random, so that a client cannot craft spans whose hashes collide.
 var mixer = rand.Uint64() | 1
 
 // mix adds two numbers to a hash.
@@ -23,7 +23,8 @@ func mix(hash uint64, a, b int32) uint64 {
 	return (hash ^ hash>>32) * 0x9e3779b97f4a7c15
 }
 
-// of returns the value of a key, the zero value if it is new. The pointer holds until the next call.
+// of returns a pointer to the value of a key, and adds a zero value for a new key. The pointer is valid
+// until the next call.
 func (m *memo[K, V]) of(key K, hash uint64) (value *V, known bool) {
 	if 4*len(m.entries) >= len(m.slots) {
 		m.grow()
@@ -40,7 +41,7 @@ func (m *memo[K, V]) of(key K, hash uint64) (value *V, known bool) {
 	return &m.entries[len(m.entries)-1].value, false
 }
 
-// clear forgets all keys.
+// clear removes all keys.
 func (m *memo[K, V]) clear() {
 	m.entries = m.entries[:0]
 	clear(m.slots)

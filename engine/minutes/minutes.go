@@ -1,12 +1,12 @@
-// Package minutes has the numbers that metrics are made of: calls, errors and durations by minute,
-// of operations and of the edges of the service graph. Nothing of it is stored as series: blocks
-// count in their indexes anyway, and what is live is counted when somebody asks.
+// Package minutes defines rollups: the calls, errors and durations per minute of each operation and of
+// each edge of the service graph. Metrics are made from them. Clew stores no time series for this. Block
+// indexes already contain these counts, and live spans are counted when a query asks for them.
 //
 //	index of a block ─┐
 //	batches of spans ─┴► Table ─► querier ─► Source ─► dependencies, PromQL, remote write, rules
 //
-// Numbers depend on the distinct spans alone: not on where these lie, or how often they came.
-// docs/components/minutes.md says how.
+// Rollups depend only on the set of distinct spans, not on where the spans are stored or how often they
+// were received. See docs/components/minutes.md.
 package minutes
 
 import (
@@ -18,14 +18,14 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Source counts the spans of a tenant, or of several, as the reader in the context sees them
-// (package redact). An answer is exact over what could be read, and its Completeness says what could
-// not. It belongs to the caller. A *traceql.RequestError refuses the request.
+// Source returns the rollups of one or more tenants, as the user in the context may see them (package
+// redact). An answer is exact for the data that could be read, and its Completeness says what could not.
+// The caller owns the answer. An invalid request fails with a *traceql.RequestError.
 type Source interface {
 	Minutes(context.Context, tenant.ID, *Request) (*Answer, error)
 }
 
-// Minute is one since the Unix epoch. A span belongs to the minute in which it starts.
+// Minute is a number of minutes since the Unix epoch. A span belongs to the minute in which it starts.
 type Minute uint32
 
 const nanosPerMinute = 60e9
@@ -42,62 +42,62 @@ func (m Minute) Time() time.Time { return time.Unix(int64(m)*60, 0) }
 // Subject is what is counted.
 type Subject uint8
 
-// The subjects, with numbers that travel between processes, and stay.
+// The subjects. Processes exchange these numbers, so they must not change.
 const (
 	Operations Subject = 0 // spans
 	Edges      Subject = 1 // calls from one node of the service graph to another
 )
 
-// MaxAttributes is by how many attributes spans can be told apart.
+// MaxAttributes is the limit on Request.Attributes.
 const MaxAttributes = 10
 
-// Request asks for points of Step minutes each, one behind the other from From up to To, which is
-// excluded and a whole number of steps away. What is not asked for is not worked out: the less By
-// keeps apart and the longer the step, the cheaper the answer.
+// Request asks for consecutive points of Step minutes each in [From, To). The range must be a whole number
+// of steps. Only what is requested is computed, so fewer fields in By and a longer step make the query
+// cheaper.
 type Request struct {
 	Subject  Subject
 	From, To Minute
 	Step     uint32
-	// By is the fields of Key that are kept apart. Others are empty, and their series added up.
+	// By is the set of Key fields to group by. The other fields are empty, and their series are summed.
 	By Fields
-	// Services, if there are any, leaves out the operations of other services, and edges that have
-	// none of them at an end.
+	// Services, if not empty, restricts the answer to the operations of these services, or to the edges
+	// with one of them at either end.
 	Services []string
-	// Attributes tell operations apart too, see Key.Attributes; each is OfSpan or OfResource. Spans
-	// are read for them.
+	// Attributes are additional fields to group operations by; see Key.Attributes. Each is OfSpan or
+	// OfResource. They require reading spans.
 	Attributes []storage.Field
 	// Durations asks for Point.Durations and Point.ClientDurations.
 	Durations bool
-	// Exemplars, if it is not 0, asks for a span of each operation in place of the series: of up to so many,
-	// and one for all steps. Spans are read for them.
+	// Exemplars, if not 0, asks for exemplars instead of series: one span for the whole range from each of
+	// at most this many operations. It requires reading spans.
 	Exemplars int
 	Explain   bool
 }
 
-// Answer has the series that have calls in the time of a Request, sorted by their keys.
+// Answer has the series that have calls in the requested range, sorted by key.
 type Answer struct {
 	Series       []Series
-	Exemplars    []Exemplar // for Request.Exemplars, sorted too
+	Exemplars    []Exemplar // for Request.Exemplars; also sorted by key
 	Completeness storage.Completeness
 	Plan         []traceql.PlanStep // for Request.Explain
 }
 
-// Series has the points with calls, ascending.
+// Series has the points that have calls, in time order.
 type Series struct {
 	Key
 	Points []Point
 }
 
-// Point is what happened in one step. It is no running total.
+// Point has the counts of one step. They are not cumulative.
 type Point struct {
-	Minute Minute // the first of the step
-	// Calls are spans, or calls over an edge. Errors are those with status error, on an edge at
-	// either end.
+	Minute Minute // the first minute of the step
+	// Calls counts spans, or calls along an edge. Errors counts those with status error, which for an edge
+	// may be at either end.
 	Calls, Errors uint64
-	// Durations are those of the spans, on an edge those of the server.
+	// Durations has the durations of the spans. For an edge, these are the server's spans.
 	Durations Histogram
-	// ClientDurations are those of the callers of an edge, as far as these are CLIENT or PRODUCER
-	// spans. Where one end of an edge has no span, both have the durations of the other.
+	// ClientDurations has the durations of an edge's calling spans, if those are CLIENT or PRODUCER spans.
+	// If one end of an edge has no span, both histograms have the durations of the other end.
 	ClientDurations Histogram
 }
 
@@ -109,7 +109,7 @@ func (p *Point) Add(o *Point) {
 	p.ClientDurations.Add(&o.ClientDurations)
 }
 
-// Total returns all points of the series as one.
+// Total returns the sum of all points.
 func (s *Series) Total() (total Point) {
 	for i := range s.Points {
 		total.Add(&s.Points[i])

@@ -12,15 +12,15 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// OperationFields are what CountOperations reads.
+// OperationFields returns the fields that CountOperations reads.
 func OperationFields(attributes []storage.Field) []storage.Field {
 	return slices.Concat(SpanFields, []storage.Field{{Of: storage.OfName}}, attributes)
 }
 
-// operation is a point of a Key, by the numbers that values have in the columns of a batch.
+// operation identifies a Key and a minute by the value numbers of a batch's columns.
 type operation struct {
 	service, name, kind, status int32
-	others                      int32 // of the attributes together
+	others                      int32 // the combination of attributes; see attributeSets
 	minute                      Minute
 }
 
@@ -28,11 +28,11 @@ func (o *operation) hash() uint64 {
 	return mix(mix(0, o.service^o.kind<<16, o.name^o.status<<24), o.others, int32(o.minute))
 }
 
-// operations are those of a batch.
+// operations numbers the operations of one batch.
 type operations struct {
 	*columns
-	byOperation memo[operation, int32] // numbers them from 0 as they are met
-	names       storage.Column         // nil: they are not told apart
+	byOperation memo[operation, int32] // numbers from 0, in order of appearance
+	names       storage.Column         // nil if the request does not group by name
 	others      attributeSets
 }
 
@@ -52,8 +52,8 @@ func readOperations(ctx context.Context, b storage.Batch, by Fields, attributes 
 	return o, c.err
 }
 
-// each yields the rows of a set, some at a time, with the numbers of their operations. Before that it tells
-// first of a row of each one that is new.
+// each yields the rows of a set in chunks, with their operation numbers. For each new operation, it first
+// calls first with one of its rows.
 func (o *operations) each(set storage.Bitmap, first func(row int32), yield func(rows, numbers []int32)) error {
 	var rows []int32
 	var picked [4][]int32
@@ -73,7 +73,8 @@ func (o *operations) each(set storage.Bitmap, first func(row int32), yield func(
 	return nil
 }
 
-// numberByColumns sets picked[0] to the numbers of some rows. The rest is scratch.
+// numberByColumns sets picked[0] to the operation numbers of the rows. The other elements are scratch
+// space.
 func (o *operations) numberByColumns(rows []int32, picked *[4][]int32, first func(row int32)) {
 	for i, c := range [...]storage.Column{o.service, o.kind, o.status, o.names} {
 		if c != nil {
@@ -93,7 +94,7 @@ func (o *operations) numberByColumns(rows []int32, picked *[4][]int32, first fun
 	}
 }
 
-// number returns that of the operation of a row.
+// number returns the number of a row's operation.
 func (o *operations) number(k operation, row int32, first func(row int32)) int32 {
 	n, known := o.byOperation.of(k, k.hash())
 	if !known {
@@ -103,7 +104,7 @@ func (o *operations) number(k operation, row int32, first func(row int32)) int32
 	return *n
 }
 
-// key returns that of a row.
+// key returns the Key of a row.
 func (o *operations) key(row int) Key {
 	k := Key{Service: valueAt(o.service, row).Text, Name: valueAt(o.names, row).Text, Kind: int32(valueAt(o.kind, row).Num), Attributes: o.others.text(row)}
 	if status := valueAt(o.status, row).Num; status <= storage.StatusError {
@@ -113,17 +114,18 @@ func (o *operations) key(row int) Key {
 }
 
 type countedPoint struct {
-	*Point        // nil: nowhere
-	errors uint64 // 1 if its spans have failed
+	*Point        // nil if the operation is not counted
+	errors uint64 // 1 if the operation's status is error
 }
 
-// CountOperations counts some rows of a batch. After an error the table has a part.
+// CountOperations counts some rows of a batch into a table. After an error, the table holds incomplete
+// counts.
 func CountOperations(ctx context.Context, b storage.Batch, rows storage.Bitmap, attributes []storage.Field, into *Table) error {
 	o, err := readOperations(ctx, b, into.view.By, attributes)
 	if err != nil {
 		return err
 	}
-	var points []countedPoint // by the number of an operation
+	var points []countedPoint // by operation number
 	return o.each(rows, func(row int32) {
 		k := o.key(int(row))
 		p := countedPoint{Point: into.row(k).point(OfNanos(uint64(o.starts[row])))}
@@ -143,10 +145,10 @@ func CountOperations(ctx context.Context, b storage.Batch, rows storage.Bitmap, 
 	})
 }
 
-// attributeSets numbers the values that attributes have together.
+// attributeSets numbers the combinations of values of several attributes.
 type attributeSets struct {
 	columns []storage.Column
-	numbers map[[2]int32]int32 // by the number of the values before, and that of the next one
+	numbers map[[2]int32]int32 // keyed by the number of the preceding values' combination and the next value's number
 }
 
 func (a *attributeSets) of(row int) (n int32) {
@@ -160,7 +162,7 @@ func (a *attributeSets) of(row int) (n int32) {
 	return n
 }
 
-// text returns Key.Attributes.
+// text returns the Key.Attributes of a row.
 func (a *attributeSets) text(row int) string {
 	values := make([]string, len(a.columns))
 	for i, c := range a.columns {
@@ -169,7 +171,7 @@ func (a *attributeSets) text(row int) string {
 	return JoinAttributes(values...)
 }
 
-// textOf returns the value of an attribute as that of a label. Maps have none.
+// textOf formats an attribute value as a label value. A map becomes "".
 func textOf(v storage.Value) string {
 	switch v.Type {
 	case storage.Text:

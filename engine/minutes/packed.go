@@ -5,11 +5,12 @@ import (
 	"slices"
 )
 
-// Packed is what a table has counted, in a tenth of its memory and without pointers: so it is kept. Corrections
-// are stored so too (storage/FORMAT.md). For each series it has, behind their lengths, the key and the points.
+// Packed is the serialized content of a Table. It takes a tenth of the memory and has no pointers, so
+// caches keep this form. Stored corrections use it too (storage/FORMAT.md). Each series is a
+// length-prefixed key followed by length-prefixed points.
 type Packed []byte
 
-// Pack returns what was counted. The table is not used again.
+// Pack serializes the table, which must not be used again.
 func (t *Table) Pack() Packed {
 	var out, key, points []byte
 	for k, r := range t.rows {
@@ -28,13 +29,13 @@ func (t *Table) Pack() Packed {
 	return slices.Clone(out)
 }
 
-// Add adds what was counted in a view as fine as that of the table, or finer.
+// Add adds packed counts, whose view must be at least as fine as the table's.
 func (t *Table) Add(p Packed) { t.add(p, 1, nil) }
 
 // Subtract undoes Add.
 func (t *Table) Subtract(p Packed) { t.add(p, -1, nil) }
 
-// AddMoved is Add with each point in another minute, or left out.
+// AddMoved is like Add, but move can assign each point to another minute or skip it.
 func (t *Table) AddMoved(p Packed, move func(Minute) (Minute, bool)) { t.add(p, 1, move) }
 
 func (t *Table) add(p Packed, sign int64, move func(Minute) (Minute, bool)) {
@@ -61,7 +62,7 @@ func (t *Table) add(p Packed, sign int64, move func(Minute) (Minute, bool)) {
 	}
 }
 
-// packedRow is row for a key as it is packed, which is quicker to look up.
+// packedRow is like row, for a packed key, which is faster to look up.
 func (t *Table) packedRow(key unpacker) *row {
 	r, ok := t.byPacked[string(key)]
 	if !ok {
@@ -80,7 +81,7 @@ func appendText[T ~string | ~[]byte](b []byte, text T) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(text))), text...)
 }
 
-// appendNumbers takes them as signed, so that those of corrections are short too.
+// appendNumbers encodes the numbers as signed, so that the negative numbers of corrections are short too.
 func appendNumbers(b []byte, list ...uint64) []byte {
 	for _, n := range list {
 		b = binary.AppendVarint(b, int64(n))
@@ -106,7 +107,7 @@ func (h *Histogram) appendTo(b []byte) []byte {
 	return appendNumbers(appendNumbers(append(b, byte(len(h.Counts)+1), h.First), h.SumHigh, h.SumLow), h.Counts...)
 }
 
-// unpacker is what is left of packed bytes.
+// unpacker is the unread rest of a Packed.
 type unpacker []byte
 
 func (u *unpacker) text() unpacker {
@@ -129,8 +130,8 @@ func (u *unpacker) key() (k Key) {
 	return k
 }
 
-// histogram returns one whose counts are appended to room.
-func (u *unpacker) histogram(sign int64, room []uint64) (h Histogram) {
+// histogram decodes a histogram, and appends its counts to buf.
+func (u *unpacker) histogram(sign int64, buf []uint64) (h Histogram) {
 	n := int((*u)[0]) - 1
 	if n < 0 {
 		*u = (*u)[1:]
@@ -142,8 +143,8 @@ func (u *unpacker) histogram(sign int64, room []uint64) (h Histogram) {
 		h.SumHigh-- // the borrow
 	}
 	for range n {
-		room = append(room, u.number(sign))
+		buf = append(buf, u.number(sign))
 	}
-	h.Counts = room
+	h.Counts = buf
 	return h
 }

@@ -2,7 +2,7 @@ package minutes
 
 import "encoding/binary"
 
-// Valid reports whether bytes from elsewhere can be added to a table.
+// Valid reports whether untrusted bytes are safe to add to a table.
 func (p Packed) Valid() bool {
 	for rest := (checked{left: p}); len(rest.left) > 0; {
 		key, points := rest.text(), rest.text()
@@ -22,10 +22,10 @@ func (p Packed) Valid() bool {
 	return true
 }
 
-// What a packed key has.
+// The number of strings and of numbers in a packed key.
 const keyTexts, keyNumbers = 6, 4
 
-// checked is an unpacker that trusts nothing. Once it is bad, nothing is left.
+// checked is an unpacker that validates its input. After an error, bad is set and nothing is left.
 type checked struct {
 	left []byte
 	bad  bool

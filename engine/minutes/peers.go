@@ -7,10 +7,10 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// peerNames returns what a span calls whom it speaks with, by place in storage.PeerNames.
+// peerNames returns a span's names for its peer, by their index in storage.PeerNames.
 type peerNames func(name int) string
 
-// first returns the first of some names that there is.
+// first returns the first of the given names that is not empty.
 func (names peerNames) first(of ...int) string {
 	for _, name := range of {
 		if s := names(name); s != "" {
@@ -20,14 +20,15 @@ func (names peerNames) first(of ...int) string {
 	return ""
 }
 
-// userNode calls the services that have no other caller, under the name that Tempo has for it.
+// userNode is the caller of services that have no other caller. The name is Tempo's.
 var userNode = Node{"user", User}
 
-// peerEdge returns the edge of a span whose other end has no span; ok is false if it names none.
+// peerEdge returns the edge for a span whose peer has no span. ok is false if the span does not name a
+// peer.
 func peerEdge(service string, kind int32, names peerNames) (k Key, ok bool) {
 	own := Node{Name: service}
 	switch kind {
-	case kindServer: // its addresses are its own
+	case kindServer: // a server span's addresses are its own, not its peer's
 		k = Key{Client: Node{names(storage.PeerService), External}, Server: own, Connection: VirtualNode}
 		if k.Client.Name == "" {
 			k.Client = userNode
@@ -48,24 +49,24 @@ func queueOf(names peerNames) Node {
 	return Node{names.first(storage.QueueNames...), Queue}
 }
 
-// calledBy returns whom a client calls. Its name may be empty.
+// calledBy returns the node that a client span calls. Its name may be empty.
 func calledBy(names peerNames) (Node, Connection) {
 	system := strings.ToLower(names(storage.PeerSystem))
 	switch {
 	case names(storage.PeerDestination) != "" || slices.Contains(messagingSystems, system):
 		return queueOf(names), MessagingSystem
-	case slices.Contains(cacheSystems, system): // their databases are numbers
+	case slices.Contains(cacheSystems, system): // their database names are only numbers
 		return Node{names.first(storage.PeerService, storage.PeerAddress, storage.PeerSystem), Cache}, ToDatabase
-	// The address comes first, as in Tempo: databases are often named as their services are.
+	// As in Tempo, the address takes precedence, because databases are often named after their services.
 	case names(storage.PeerDatabase) != "" || system != "" && !strings.Contains(system, "rpc") && !slices.Contains(rpcSystems, system):
 		return Node{names.first(storage.PeerService, storage.PeerAddress, storage.PeerDatabase, storage.PeerSystem), Database}, ToDatabase
 	}
 	return Node{names.first(storage.PeerService, storage.PeerAddress), External}, VirtualNode
 }
 
-// Blocks note a span's system, not which attribute named it. So the values that OpenTelemetry's
-// conventions have for messaging and RPC are listed, and others are taken for databases, of which
-// there are many more.
+// Blocks record a span's system, but not which attribute named it. These lists therefore have the
+// messaging, cache and RPC systems of OpenTelemetry's conventions. Any other system is taken to be a
+// database, because there are many more of those.
 var (
 	messagingSystems = []string{"activemq", "aws.sns", "aws_sqs", "eventgrid", "eventhubs", "gcp_pubsub", "jms", "kafka", "nats", "pulsar", "rabbitmq", "rocketmq", "servicebus"}
 	cacheSystems     = []string{"coherence", "geode", "hazelcast", "memcached", "redis", "valkey"}

@@ -2,10 +2,10 @@ package minutes
 
 import "strconv"
 
-// What Prometheus's query API answers and what is remote-written have the same names, labels and
-// buckets: those of Tempo's metrics generator, for which Grafana asks.
+// The Prometheus query API and remote write use the same metric names, labels and buckets. They are those
+// of Tempo's metrics generator, which Grafana expects.
 
-// Names of metrics. Those of histograms go on with _bucket, _sum and _count.
+// Metric names. Histograms add the suffixes _bucket, _sum and _count.
 const (
 	MetricCalls         = "traces_spanmetrics_calls_total"
 	MetricLatency       = "traces_spanmetrics_latency"
@@ -15,15 +15,15 @@ const (
 	MetricClientSeconds = "traces_service_graph_request_client_seconds"
 )
 
-// Label is one that stands for a field of Key. A series lacks those whose value is empty. Nodes of
-// two kinds may have the same name: keys with the same labels are one series.
+// Label is a Prometheus label for a field of Key. A series omits labels with empty values. Nodes of
+// different kinds may share a name, and keys with the same labels form one series.
 type Label struct {
 	Name  string
 	Field Fields
 	Value func(*Key) string
 }
 
-// Labels returns those of the series of a subject, without attributes. Do not write.
+// Labels returns the labels of a subject's series, without attributes. The result must not be modified.
 func (s Subject) Labels() []Label {
 	if s == Edges {
 		return edgeLabels
@@ -55,7 +55,7 @@ func nameOf(n int32, names []string) string {
 	return names[n]
 }
 
-// The buckets of a Histogram that have a series each, beside +Inf: from 0.26 ms to 137 s.
+// The range of Histogram buckets that are exposed as series, in addition to +Inf: 0.26 ms to 137 s.
 const (
 	FirstBound uint8 = 18
 	LastBound  uint8 = 37

@@ -9,8 +9,8 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// ErrOldQuerier reports a querier of a release that does not count minutes.
-var ErrOldQuerier = errors.New("it is of an earlier release, without metrics out of spans: update the queriers")
+// ErrOldQuerier means that a querier runs a release without rollups.
+var ErrOldQuerier = errors.New("it runs an earlier release that has no span metrics: upgrade the queriers")
 
 // Check returns a *traceql.RequestError for a request that cannot be answered.
 func (r *Request) Check() error {
@@ -23,21 +23,21 @@ func (r *Request) Check() error {
 	case r.Step == 0:
 		return bad("step", "must be a minute or more")
 	case r.To < r.From || uint32(r.To-r.From)%r.Step != 0:
-		return bad("end", "must be a whole number of steps behind start")
+		return bad("end", "must be a whole number of steps after start")
 	case len(r.Attributes) > MaxAttributes:
-		return bad("attributes", "are %d, and at most %d tell spans apart", len(r.Attributes), MaxAttributes)
+		return bad("attributes", "has %d entries, but at most %d are allowed", len(r.Attributes), MaxAttributes)
 	case r.Exemplars < 0 || r.Exemplars > MaxExemplars || r.Exemplars > 0 && r.Subject != Operations:
-		return bad("exemplars", "are %d: only operations have some, and at most %d", r.Exemplars, MaxExemplars)
+		return bad("exemplars", "is %d, but only operations have exemplars, and at most %d", r.Exemplars, MaxExemplars)
 	}
 	for _, f := range r.Attributes {
 		if r.Subject != Operations || f.Of != storage.OfSpan && f.Of != storage.OfResource {
-			return bad("attributes", "%.80q: only operations are told apart, by attributes of spans and resources", f.Key)
+			return bad("attributes", "%.80q: only operations can be grouped, and only by span or resource attributes", f.Key)
 		}
 	}
 	return nil
 }
 
-// Within returns when the spans start that count. To must be behind From.
+// Within returns the range of span start times that the request covers. To must be after From.
 func (r *Request) Within() storage.TimeRange {
 	nanos := func(m Minute) uint64 {
 		if m > OfNanos(math.MaxUint64) {

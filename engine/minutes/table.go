@@ -9,25 +9,25 @@ import (
 	"unsafe"
 )
 
-// View is how coarsely a Table counts.
+// View is the resolution of a Table.
 type View struct {
 	By       Fields
 	Services []string // as in Request
-	// Steps begin at Phase and every Step minutes after it. With a Step of 0 all time is one point,
-	// at minute 0.
+	// Steps begin at minute Phase and every Step minutes after it. If Step is 0, all time is one point, at
+	// minute 0.
 	Step, Phase uint32
 	Durations   bool
 }
 
-// Finest is the view from which every other can be made.
+// Finest is the view from which every other view can be derived.
 var Finest = View{By: ByAll, Step: 1, Durations: true}
 
-// View returns that of the answer.
+// View returns the view of the answer.
 func (r *Request) View() View {
 	return View{By: r.By, Services: r.Services, Step: r.Step, Phase: uint32(r.From) % r.Step, Durations: r.Durations}
 }
 
-// StepOf returns the first minute of the step that a minute is in; ok is false before the first one.
+// StepOf returns the first minute of the step that contains m. ok is false if m is before the first step.
 func (v *View) StepOf(m Minute) (first Minute, ok bool) {
 	switch {
 	case v.Step == 1:
@@ -40,22 +40,23 @@ func (v *View) StepOf(m Minute) (first Minute, ok bool) {
 	return m - Minute((uint32(m)-v.Phase)%v.Step), true
 }
 
-// Table adds numbers up. What is subtracted may leave them below 0, where they wrap around: such a
-// table is a correction, to be added to another. One goroutine at a time may use it.
+// Table accumulates rollups. Subtracting can make its numbers negative, and they then wrap around. Such a
+// table is a correction, which is meant to be added to another table. A Table is not safe for concurrent
+// use.
 type Table struct {
 	view     View
 	services map[string]bool
 	rows     map[Key]*row
-	byPacked map[string]*row // the same, and nil for keys that are left out
+	byPacked map[string]*row // rows by packed key; nil for keys that the view excludes
 	bytes    int64
-	hash     uint64 // random
+	hash     uint64 // a random seed for hashes that include the table
 }
 
-// row is a series while it is counted.
+// row is one series of a Table.
 type row struct {
 	table  *Table
-	points map[Minute]*Point // nil while last is the only one
-	last   *Point            // the one that was asked for
+	points map[Minute]*Point // nil as long as last is the only point
+	last   *Point            // the most recently used point
 }
 
 // NewTable returns an empty table.
@@ -70,17 +71,17 @@ func NewTable(v View) *Table {
 	return t
 }
 
-// About what a table takes.
+// Estimated sizes of the parts of a table.
 const (
 	rowBytes     = 400
 	pointBytes   = int64(unsafe.Sizeof(Point{})) + 32
 	bucketsBytes = 128
 )
 
-// Bytes estimates the memory that the table takes.
+// Bytes estimates the size of the table.
 func (t *Table) Bytes() int64 { return t.bytes }
 
-// row returns where a key counts; nil if the view leaves it out.
+// row returns the row for a key, or nil if the view excludes the key.
 func (t *Table) row(k Key) *row {
 	if t.services != nil && !t.wanted(&k) {
 		return nil
@@ -89,7 +90,7 @@ func (t *Table) row(k Key) *row {
 	r := t.rows[k]
 	if r == nil {
 		for _, s := range []*string{&k.Service, &k.Name, &k.Client.Name, &k.Server.Name} {
-			*s = strings.Clone(*s) // or a page of a block stays in memory
+			*s = strings.Clone(*s) // otherwise a page of a block would stay in memory
 			t.bytes += int64(len(*s))
 		}
 		r = &row{table: t}
@@ -106,7 +107,7 @@ func (t *Table) wanted(k *Key) bool {
 	return t.services[k.Client.Name] || t.services[k.Server.Name]
 }
 
-// point returns where a minute counts; nil if nowhere, as of a nil row.
+// point returns the point for a minute. It returns nil if the view excludes the minute or r is nil.
 func (r *row) point(m Minute) *Point {
 	if r == nil {
 		return nil
@@ -147,11 +148,11 @@ func (r *row) each(yield func(*Point) bool) {
 	}
 }
 
-// AddSeries adds what Series of a table in another process has returned.
+// AddSeries adds the result of Series from another process, and validates it.
 func (t *Table) AddSeries(list []Series) error {
 	for i := range list {
 		if slices.ContainsFunc(list[i].Points, func(p Point) bool { return !p.Durations.valid() || !p.ClientDurations.valid() }) {
-			return errors.New("durations beyond the last bucket")
+			return errors.New("a duration histogram has too many buckets")
 		}
 		t.addSeries(&list[i])
 	}
@@ -167,7 +168,7 @@ func (t *Table) addSeries(s *Series) {
 	}
 }
 
-// Series returns what was counted, sorted, without points at which all is 0. The table is not used again.
+// Series returns the counts, sorted, without points that are all zero. The table must not be used again.
 func (t *Table) Series() []Series {
 	out := make([]Series, 0, len(t.rows))
 	for k, r := range t.rows {

@@ -6,9 +6,10 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// UsualAttributes are, for some attributes of resources, the values that most resources of each service have
-// in a block: mostly all have one version and one namespace. What the index has counted of a service is taken
-// to have these. Then only the other spans are counted, and moved to the values that they have.
+// UsualAttributes holds, for each service in a block, the most common values of some resource attributes.
+// Usually all resources of a service have the same version and namespace. The service's rollups from the
+// index are attributed to these values. Only spans with other values then need to be counted, and moved to
+// their own values.
 type UsualAttributes struct {
 	fields []storage.Field
 	of     map[string]*usualValues // by service
@@ -17,11 +18,12 @@ type UsualAttributes struct {
 }
 
 type usualValues struct {
-	joined    string // as Key.Attributes
+	joined    string // encoded like Key.Attributes
 	resources int
 }
 
-// ReadUsualAttributes returns those of a source: the same each time. All fields are OfResource.
+// ReadUsualAttributes finds the usual values in a source. The result is deterministic. All fields must be
+// OfResource.
 func ReadUsualAttributes(ctx context.Context, from storage.MinuteCounter, fields []storage.Field) (*UsualAttributes, error) {
 	a, texts := &UsualAttributes{fields: fields, of: map[string]*usualValues{}}, make([]string, len(fields))
 	all := map[[2]string]*usualValues{} // by service and values
@@ -40,7 +42,7 @@ func ReadUsualAttributes(ctx context.Context, from storage.MinuteCounter, fields
 	})
 }
 
-// forService returns Key.Attributes. a may be nil: there are none.
+// forService returns the usual Key.Attributes of a service, or "" if a is nil.
 func (a *UsualAttributes) forService(service string) string {
 	if a == nil || a.of[service] == nil {
 		return ""
@@ -48,7 +50,7 @@ func (a *UsualAttributes) forService(service string) string {
 	return a.of[service].joined
 }
 
-// OtherRows returns the spans of a batch that have other values.
+// OtherRows returns the spans of a batch that do not have the usual values.
 func (a *UsualAttributes) OtherRows(ctx context.Context, b storage.Batch) (storage.Bitmap, error) {
 	ctx = storage.WithFields(ctx, OperationFields(a.fields))
 	services, err := b.Column(ctx, storage.Field{Of: storage.OfService})
@@ -63,7 +65,8 @@ func (a *UsualAttributes) OtherRows(ctx context.Context, b storage.Batch) (stora
 			return nil, err
 		}
 		values.Numbers(valueOf)
-		// Values are mostly numbered by resource, and so are of one service. Rows without one go by their service.
+		// A value number usually belongs to one resource, and so to one service. Rows without a value are
+		// cached by service.
 		missing := int32(1 + values.Values())
 		checked := make([]checkedValue, int(missing)+services.Values())
 		for row, service := range serviceOf {
@@ -85,14 +88,14 @@ func (a *UsualAttributes) OtherRows(ctx context.Context, b storage.Batch) (stora
 	return rows, nil
 }
 
-// checkedValue says whether a value is an unusual one for the service that had it last.
+// checkedValue caches whether a value is unusual for the last service that had it.
 type checkedValue struct {
-	service int32 // 2 + its number; 0: none yet
+	service int32 // 2 + the service's value number; 0 if unset
 	other   bool
 }
 
-// Correction takes the table in which OtherRows were counted, and returns what moves them from the usual
-// values to their own.
+// Correction takes a table in which OtherRows were counted. It returns the correction that moves those
+// spans from the usual values to their own.
 func (a *UsualAttributes) Correction(others *Table) Packed {
 	out, usual := NewTable(others.view), NewTable(others.view)
 	for _, s := range others.Series() {

@@ -7,11 +7,11 @@ import (
 	"unicode/utf8"
 )
 
-// maxWays bounds the sequences that alternatives are spelled out as.
+// maxWays limits the number of sequences into which alternations are expanded.
 const maxWays = 16
 
-// alternatives returns sequences without alternatives, of which one matches what parts
-// match, as far as they are few.
+// alternatives expands the alternations in parts into separate sequences, as long as there are few. A
+// string matches parts if it matches one of the sequences.
 func alternatives(parts []*syntax.Regexp) [][]*syntax.Regexp {
 	ways := [][]*syntax.Regexp{nil}
 	for _, p := range parts {
@@ -30,13 +30,13 @@ func alternatives(parts []*syntax.Regexp) [][]*syntax.Regexp {
 	return ways
 }
 
-// glob is texts with anything between them. What a sequence matches, its glob does,
-// too; if it is exact, nothing else.
+// glob is a list of literals with wildcards between them. It matches every string that its sequence
+// matches. If it is exact, it matches no others.
 type glob struct {
 	prefix, suffix string
 	between        []string
-	open           bool // there is something between prefix and suffix
-	fold           bool // texts are in lower case, and match in any case
+	open           bool // there is a wildcard between prefix and suffix
+	fold           bool // the literals are lower case, and match case-insensitively
 	exact          bool
 }
 
@@ -65,7 +65,7 @@ func globOf(parts []*syntax.Regexp) glob {
 	return g
 }
 
-// text returns the only text that an expression matches.
+// text returns the string that an expression matches, if there is exactly one.
 func (g *glob) text(p *syntax.Regexp) (string, bool) {
 	if g.fold && p.Op == syntax.OpLiteral && !slices.Contains(p.Rune, utf8.RuneError) {
 		return strings.ToLower(string(p.Rune)), true
@@ -77,7 +77,7 @@ func (g *glob) text(p *syntax.Regexp) (string, bool) {
 func (g *glob) match(s string) bool {
 	if g.fold {
 		if !isASCII(s) {
-			return true // a few other letters fold to ASCII
+			return true // a few non-ASCII letters fold to ASCII
 		}
 		s = strings.ToLower(s)
 	}

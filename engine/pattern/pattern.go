@@ -14,15 +14,15 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// Pattern is a regular expression as a test of whole texts.
+// Pattern is a compiled regular expression that matches whole strings. It is safe for concurrent use.
 type Pattern struct {
 	prefilter  func(string) bool
-	regexp     *regexp.Regexp // nil: prefilter decides alone
-	regexpSize int            // of the machine, about
+	regexp     *regexp.Regexp // nil if prefilter is exact
+	regexpSize int            // the approximate size of the compiled program
 }
 
-// Match reports whether a text fits. It counts its steps in check, which may be nil. If the
-// context ends meanwhile, it returns soon, and the next Step an error: the result is void.
+// Match reports whether s matches. It counts its work in check, which may be nil. If the query is canceled
+// meanwhile, Match returns soon with a meaningless result, and the next check.Step returns an error.
 func (p *Pattern) Match(check *storage.CancelCheck, s string) bool {
 	if !p.prefilter(s) {
 		return false
@@ -40,15 +40,15 @@ func (p *Pattern) Match(check *storage.CancelCheck, s string) bool {
 	return p.regexp.MatchReader(&cancelableText{Reader: *strings.NewReader(s), check: check, each: 1 + p.regexpSize/threadsPerStep})
 }
 
-// threadsPerStep is about how many threads of a regular expression advance by a character in a
+// threadsPerStep is roughly how many threads of a regular expression advance by one character in a
 // microsecond.
 const threadsPerStep = 128
 
-// cancelableText is a text that ends when the query does.
+// cancelableText is a reader that returns EOF when the query is canceled.
 type cancelableText struct {
 	strings.Reader
 	check *storage.CancelCheck
-	each  int // steps for a character
+	each  int // steps per character
 	ended bool
 }
 
@@ -62,9 +62,9 @@ func (w *cancelableText) ReadRune() (r rune, size int, err error) {
 	return w.Reader.ReadRune()
 }
 
-// Compile returns what a regular expression says of whole texts. `.` is any
-// character, line breaks too. Expressions that are only texts and `.*` are searched
-// for without package regexp; others run only where their texts are found in order.
+// Compile compiles a regular expression that must match a whole string. `.` also matches a line break. An
+// expression made only of literals and `.*` is matched without package regexp. Any other expression runs
+// only on strings that contain its literals in order.
 func Compile(text string) (*Pattern, error) {
 	re, err := syntax.Parse(text, syntax.Perl|syntax.DotNL)
 	if err != nil {
@@ -96,8 +96,8 @@ func Compile(text string) (*Pattern, error) {
 	return &Pattern{likely, machine, traceql.RegexpSize(re)}, err
 }
 
-// flat appends the sequence that an expression is, without groups and without anchors
-// at its ends, as patterns always match whole texts.
+// flat appends the parts of a concatenation. It removes groups, and also anchors at the ends, because a
+// pattern always matches the whole string.
 func flat(dst []*syntax.Regexp, re *syntax.Regexp) []*syntax.Regexp {
 	dst = flatten(dst, re)
 	if len(dst) > 0 && dst[0].Op == syntax.OpBeginText {
@@ -122,8 +122,8 @@ func flatten(dst []*syntax.Regexp, re *syntax.Regexp) []*syntax.Regexp {
 	return append(dst, re)
 }
 
-// compileRegexp anchors an expression, but not where it begins or ends with `.*`,
-// which would only take time.
+// compileRegexp anchors an expression at both ends. A leading or trailing `.*` is dropped together with
+// its anchor, which is faster.
 func compileRegexp(parts []*syntax.Regexp) (*regexp.Regexp, error) {
 	begin, end := `\A`, `\z`
 	if len(parts) > 0 && isAnything(parts[0]) {
@@ -154,10 +154,10 @@ func oneOf(list []string) func(string) bool {
 	return func(s string) bool { _, ok := set[s]; return ok }
 }
 
-// maxTexts bounds the texts that an expression is spelled out as.
+// maxTexts limits the number of strings into which an expression is expanded.
 const maxTexts = 256
 
-// texts returns the texts that an expression matches, if they are few.
+// texts returns all strings that an expression matches, if there are few.
 func texts(re *syntax.Regexp) (list []string, ok bool) {
 	if re.Flags&syntax.FoldCase != 0 {
 		return nil, false
@@ -166,7 +166,7 @@ func texts(re *syntax.Regexp) (list []string, ok bool) {
 	case syntax.OpEmptyMatch:
 		return []string{""}, true
 	case syntax.OpLiteral:
-		return []string{string(re.Rune)}, !slices.Contains(re.Rune, utf8.RuneError) // which also matches bytes that are no character
+		return []string{string(re.Rune)}, !slices.Contains(re.Rune, utf8.RuneError) // RuneError also matches invalid UTF-8
 	case syntax.OpCapture:
 		return texts(re.Sub[0])
 	case syntax.OpQuest:

@@ -11,7 +11,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// TestPatterns compares ways around the machine with the machine.
+// TestPatterns compares the shortcuts with package regexp.
 func TestPatterns(t *testing.T) {
 	patterns := []string{"", "a", "ab|ba", "a?b", "[ab]c", ".*", ".*ab.*", "ab.*", ".*ab", "a.*b.*c", "a.*a", ".+", ".*a[bc]+.*", "^ab.*$", "^a", "(?i)AB.*", ".*(?i:A)b.*",
 		"(a|b)c", "(a|b)*", "a{2}", "a.b", "(?-s:.*)b", "a|.*b", "\\Qa.b\\E", "a\\.b", "é.*", "[^a]", ".", "(?s).*b", "(?:a.*)?b", ".*?b", "a.*$", "(?m)^a$.*", ".*(ab|ba).*", "(ab|b.*)c", "(?i).*ab.*c", "(?i)(ab|.*k).*", ".*(?i:s).*", "(a|b)(a|.*)(b|c.*)", "(^a|b$)", "(?i)[ab]c.*", "a(?i:b)", "\\bab\\b.*", ".*\\Bb", "a$", "\xef\xbf\xbd"}
@@ -44,7 +44,7 @@ func TestPatterns(t *testing.T) {
 	}
 }
 
-// TestLongTexts has a machine go through texts for which it looks at the query's context.
+// TestLongTexts matches strings so long that the match must check the query's context.
 func TestLongTexts(t *testing.T) {
 	p, err := Compile(`.*[ab].{999}.{999}[cd]b*.`)
 	if err != nil {

@@ -13,11 +13,12 @@ import (
 	"github.com/clewtrace/clew/storage/memory"
 )
 
-// copiesOfCounts is how often they are in memory in the end: as counted, as a MetricsPart, and encoded.
+// copiesOfCounts is how many times the counts are in memory at the end: in the aggregator, as a
+// wire.MetricsPart, and encoded.
 const copiesOfCounts = 3
 
-// countHere is the other side of ObserveFar.
-func countHere(ctx context.Context, batches []storage.Batch, req *wire.Request, q *traceql.Query) (*wire.Response, error) {
+// serveCount answers the requests of metrics.Aggregator.Observe and ObserveRemote.
+func serveCount(ctx context.Context, batches []storage.Batch, req *wire.Request, q *traceql.Query) (*wire.Response, error) {
 	if req.Metrics == nil || len(req.Batches) != len(batches) {
 		return nil, errRequest
 	}
@@ -26,7 +27,7 @@ func countHere(ctx context.Context, batches []storage.Batch, req *wire.Request, 
 	if err != nil {
 		return nil, err
 	}
-	if len(req.Roots) > 0 { // then the querier counts single spans
+	if len(req.Roots) > 0 { // the querier sends roots only if it counts span by span
 		m = cmp.Or(m.TrustingRoots(), m)
 	}
 	for _, r := range req.Roots {
@@ -54,42 +55,45 @@ func countHere(ctx context.Context, batches []storage.Batch, req *wire.Request, 
 		rows, charged = rows+b.Rows(), charged+more
 	}
 	part, err := m.Part(ctx)
-	if err == nil && !m.IsCompare() && part.Cells() > rows { // compare() reads all columns
-		return nil, storage.ErrNotEvaluated // the columns are smaller
+	if err == nil && !m.IsCompare() && part.Cells() > rows { // compare() would have to fetch every column
+		return nil, storage.ErrNotEvaluated // sending the columns is cheaper
 	}
 	return &wire.Response{Metrics: part}, err
 }
 
-// checkRows looks whether the traces and rows that are asked for can be in a batch.
+// checkRows returns an error if the bitmaps of a request do not fit the batch.
 func checkRows(ctx context.Context, r *wire.Rows, b storage.Batch) error {
 	if r.Without != nil && !r.Without.IsSetOf(b.Rows()) {
-		return fmt.Errorf("request of another process: a set of other rows than the %d of the batch", b.Rows())
+		return fmt.Errorf("invalid pushdown request: its bitmap does not fit the %d rows of the batch", b.Rows())
 	}
 	if r.Only == nil {
 		return nil
 	}
 	t, err := b.Traces(ctx)
 	if err == nil && !r.Only.IsSetOf(len(t.IDs)) {
-		err = fmt.Errorf("request of another process: a set of other traces than the %d of the batch", len(t.IDs))
+		err = fmt.Errorf("invalid pushdown request: its bitmap does not fit the %d traces of the batch", len(t.IDs))
 	}
 	return err
 }
 
-// CountEdges has the edges of a batch counted in the process that has it, and adds them to a table. If done is
-// false it has added nothing, and the caller counts.
+// CountEdges asks the process that holds a batch to count its service graph edges, and adds them to a
+// table. If done is false, nothing was added and the caller must count them.
+//
+// Edges need about twenty columns, so pushdown pays. Operations need six, which are smaller than their
+// series.
 func CountEdges(ctx context.Context, b storage.Batch, to *minutes.Table) (done bool, err error) {
 	r, done, err := wire.Call(ctx, b, func() *wire.Request { return &wire.Request{What: wire.Edges} })
 	if !done || err != nil {
 		return done, err
 	}
 	if err := to.AddSeries(r.Edges); err != nil {
-		return true, fmt.Errorf("answer of another process: %w", err)
+		return true, fmt.Errorf("invalid pushdown response: %w", err)
 	}
 	return true, nil
 }
 
-// edgesHere is the other side of EdgesFar.
-func edgesHere(ctx context.Context, b storage.Batch) (*wire.Response, error) {
+// serveEdges answers the request of CountEdges.
+func serveEdges(ctx context.Context, b storage.Batch) (*wire.Response, error) {
 	t := minutes.NewTable(minutes.Finest)
 	if err := minutes.CountEdges(ctx, b, func(int) *minutes.Table { return t }); err != nil {
 		return nil, err

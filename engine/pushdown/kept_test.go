@@ -7,8 +7,8 @@ import (
 	"github.com/clewtrace/clew/storage/wiretest"
 )
 
-// TestKept holds what queriers and ingesters say to each other to the messages of release
-// f494173, which wrote the file.
+// TestKept checks that the messages between queriers and ingesters are compatible with release f494173,
+// which wrote the file.
 func TestKept(t *testing.T) {
 	wiretest.Check(t, "testdata/f494173.txt", map[string]any{"request": wire.Request{}, "response": wire.Response{}})
 	for _, what := range []string{"match", "touch", "spansets", "metrics", "names", "values"} {

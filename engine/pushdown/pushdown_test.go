@@ -16,35 +16,36 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// elsewhere is a batch of another process, of which no column may be read. If old, that
-// process knows no requests.
-type elsewhere struct {
+// remoteBatch is a batch in another process, whose columns must not be read. If old is true, that process
+// does not support pushdown.
+type remoteBatch struct {
 	storage.Batch
 	old   bool
 	asked int
 }
 
-func (e *elsewhere) Evaluate(ctx context.Context, ask []byte, with ...storage.Batch) ([]byte, error) {
+func (e *remoteBatch) Evaluate(ctx context.Context, request []byte, with ...storage.Batch) ([]byte, error) {
 	e.asked++
 	if e.old {
 		return nil, storage.ErrNotEvaluated
 	}
 	here := []storage.Batch{e.Batch}
 	for _, o := range with {
-		here = append(here, o.(*elsewhere).Batch)
+		here = append(here, o.(*remoteBatch).Batch)
 	}
-	return Evaluate(ctx, here, ask)
+	return Evaluate(ctx, here, request)
 }
 
-func (e *elsewhere) Column(ctx context.Context, f storage.Field) (storage.Column, error) {
+func (e *remoteBatch) Column(ctx context.Context, f storage.Field) (storage.Column, error) {
 	if !e.old {
 		return nil, errors.New("a column is read")
 	}
 	return e.Batch.Column(ctx, f)
 }
 
-// TestElsewhere asks a batch here, one elsewhere, and one of a process that is older.
-func TestElsewhere(t *testing.T) {
+// TestRemoteBatches expects the same answers from a local batch, a remote one, and one in an older
+// process.
+func TestRemoteBatches(t *testing.T) {
 	ctx := t.Context()
 	here := enginetest.BatchesOf(t, traceqltest.ManySpans(t, 5000, enginetest.Epoch).Parts()[0])[0]
 	traces, err := here.Traces(ctx)
@@ -65,7 +66,7 @@ func TestElsewhere(t *testing.T) {
 		}
 		return m
 	}
-	for name, ask := range map[string]func(b storage.Batch) (any, error){
+	for name, request := range map[string]func(b storage.Batch) (any, error){
 		"match":    func(b storage.Batch) (any, error) { return p.Match(ctx, b, half) },
 		"touch":    func(b storage.Batch) (any, error) { return p.MayMatch(ctx, b, nil) },
 		"spansets": func(b storage.Batch) (any, error) { return p.Spansets(ctx, b, []uint32{0, 3, 4}, 2) },
@@ -93,12 +94,12 @@ func TestElsewhere(t *testing.T) {
 			return n.Answer(0), err
 		},
 	} {
-		want, err := ask(here)
+		want, err := request(here)
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		for _, there := range []*elsewhere{{Batch: here}, {Batch: here, old: true}} {
-			if got, err := ask(there); err != nil || !reflect.DeepEqual(got, want) {
+		for _, there := range []*remoteBatch{{Batch: here}, {Batch: here, old: true}} {
+			if got, err := request(there); err != nil || !reflect.DeepEqual(got, want) {
 				t.Errorf("%s elsewhere (old: %t): %+v, %v; want %+v", name, there.old, got, err, want)
 			}
 			if there.asked == 0 {
@@ -107,22 +108,22 @@ func TestElsewhere(t *testing.T) {
 		}
 	}
 
-	// What a request may not have is said in the same words.
+	// A refused request has the same error in both cases.
 	wrong := metrics(10e9, 100).Observe(ctx, here, nil)
-	got := metrics(10e9, 100).Observe(ctx, &elsewhere{Batch: here}, nil)
+	got := metrics(10e9, 100).Observe(ctx, &remoteBatch{Batch: here}, nil)
 	if !errors.As(got, new(*traceql.RequestError)) || got.Error() != wrong.Error() {
 		t.Errorf("too many series: %v, want %v", got, wrong)
 	}
 
-	// Many points are more than the columns: those are read.
-	m, there := metrics(1e7, 0), &elsewhere{Batch: here}
+	// With many points the counts are larger than the columns, so the columns are read instead.
+	m, there := metrics(1e7, 0), &remoteBatch{Batch: here}
 	first, second := m.Observe(ctx, there, nil), m.Observe(ctx, there, nil)
 	if first == nil || second == nil || there.asked != 1 {
 		t.Errorf("many points were counted elsewhere: asked %d times, %v, %v", there.asked, first, second)
 	}
 }
 
-// FuzzEvaluate asks anything.
+// FuzzEvaluate sends arbitrary requests.
 func FuzzEvaluate(f *testing.F) {
 	b := enginetest.BatchesOf(f, traceqltest.ManySpans(f, 500, enginetest.Epoch).Parts()[0])[0]
 	for _, r := range []wire.Request{
@@ -133,14 +134,14 @@ func FuzzEvaluate(f *testing.F) {
 		{What: wire.Edges},
 		{What: "values", Query: "{ true }", Field: traceql.Field{Name: "a"}}, {What: "names", Query: "{ true }"},
 	} {
-		ask, err := wire.Encoding.Marshal(&r)
+		request, err := wire.Encoding.Marshal(&r)
 		if err != nil {
 			f.Fatal(err)
 		}
-		f.Add(ask)
+		f.Add(request)
 	}
-	f.Fuzz(func(t *testing.T, ask []byte) {
-		answer, err := Evaluate(t.Context(), []storage.Batch{b}, ask)
+	f.Fuzz(func(t *testing.T, request []byte) {
+		answer, err := Evaluate(t.Context(), []storage.Batch{b}, request)
 		if err == nil && wire.Decoding.Unmarshal(answer, new(wire.Response)) != nil {
 			t.Errorf("an answer that cannot be read: %x", answer)
 		}

@@ -15,22 +15,21 @@ import (
 	"github.com/clewtrace/clew/storage/redact"
 )
 
-// Evaluate answers what the same functions of another process ask about a batch here, or about
-// several, see storage.Evaluator.
-func Evaluate(ctx context.Context, batches []storage.Batch, ask []byte) ([]byte, error) {
+// Evaluate answers an encoded wire.Request about one or more local batches; see storage.Evaluator.
+func Evaluate(ctx context.Context, batches []storage.Batch, request []byte) ([]byte, error) {
 	var req wire.Request
-	if err := wire.Decoding.Unmarshal(ask, &req); err != nil {
-		return nil, fmt.Errorf("request of another process: %w", err)
+	if err := wire.Decoding.Unmarshal(request, &req); err != nil {
+		return nil, fmt.Errorf("invalid pushdown request: %w", err)
 	}
 	if req.What == redact.What {
-		batches, ask, err := redact.Open(batches, ask)
+		batches, request, err := redact.Open(batches, request)
 		if err != nil {
 			return nil, err
 		}
-		return Evaluate(ctx, batches, ask)
+		return Evaluate(ctx, batches, request)
 	}
 	if req.Most < 0 {
-		return nil, fmt.Errorf("request of another process: it wants %d spans", req.Most)
+		return nil, fmt.Errorf("invalid pushdown request: it asks for %d spans", req.Most)
 	}
 	r, err := answer(ctx, &req, batches)
 	var refused *traceql.RequestError
@@ -44,18 +43,18 @@ func Evaluate(ctx context.Context, batches []storage.Batch, ask []byte) ([]byte,
 
 func answer(ctx context.Context, req *wire.Request, batches []storage.Batch) (*wire.Response, error) {
 	if req.What == wire.Edges {
-		return edgesHere(ctx, batches[0])
+		return serveEdges(ctx, batches[0])
 	}
 	evaluate := evaluators[req.What]
 	if evaluate == nil && req.What != wire.Count {
-		return nil, storage.ErrNotEvaluated // of a newer version
+		return nil, storage.ErrNotEvaluated // a request from a newer version
 	}
 	query, err := traceql.ParseSent(req.Query)
 	if err != nil {
-		return nil, fmt.Errorf("query of another process: %w", err)
+		return nil, fmt.Errorf("invalid query in a pushdown request: %w", err)
 	}
 	if req.What == wire.Count {
-		return countHere(ctx, batches, req, query)
+		return serveCount(ctx, batches, req, query)
 	}
 	if err := checkRows(ctx, &wire.Rows{Only: req.Only}, batches[0]); err != nil {
 		return nil, err
@@ -63,13 +62,13 @@ func answer(ctx context.Context, req *wire.Request, batches []storage.Batch) (*w
 	return evaluate(ctx, batches[0], req, query)
 }
 
-// evaluators answer TraceQL about one batch.
+// evaluators answer the TraceQL requests that are about a single batch.
 var evaluators = map[string]func(context.Context, storage.Batch, *wire.Request, *traceql.Query) (*wire.Response, error){
 	wire.Match: func(ctx context.Context, b storage.Batch, req *wire.Request, q *traceql.Query) (*wire.Response, error) {
-		return places(ctx, b, req, q, (*engine.Program).Match)
+		return serveTraces(ctx, b, req, q, (*engine.Program).Match)
 	},
 	wire.MayMatch: func(ctx context.Context, b storage.Batch, req *wire.Request, q *traceql.Query) (*wire.Response, error) {
-		return places(ctx, b, req, q, (*engine.Program).MayMatch)
+		return serveTraces(ctx, b, req, q, (*engine.Program).MayMatch)
 	},
 	wire.Spansets: func(ctx context.Context, b storage.Batch, req *wire.Request, q *traceql.Query) (*wire.Response, error) {
 		p, err := programOf(q, req)
@@ -89,7 +88,7 @@ var evaluators = map[string]func(context.Context, storage.Batch, *wire.Request, 
 	},
 	wire.Metrics: func(ctx context.Context, b storage.Batch, req *wire.Request, q *traceql.Query) (*wire.Response, error) {
 		req.Batches = []wire.Rows{{Only: req.Only}}
-		return countHere(ctx, []storage.Batch{b}, req, q)
+		return serveCount(ctx, []storage.Batch{b}, req, q)
 	},
 	wire.Names: func(ctx context.Context, b storage.Batch, req *wire.Request, q *traceql.Query) (*wire.Response, error) {
 		f, err := filterOf(q)
@@ -109,7 +108,7 @@ var evaluators = map[string]func(context.Context, storage.Batch, *wire.Request, 
 			return nil, err
 		}
 		if !req.Field.Known() {
-			return nil, storage.ErrNotEvaluated // of a newer version
+			return nil, storage.ErrNotEvaluated // a field from a newer version
 		}
 		v, err := tags.NewValues(&req.Field, req.Everywhere, f, req.Within, req.Limit, req.Options.MaxBytes)
 		if err != nil {
@@ -122,12 +121,12 @@ var evaluators = map[string]func(context.Context, storage.Batch, *wire.Request, 
 	},
 }
 
-// maxPushdownPoints is how many points a series may have at most, whatever a request says.
+// maxPushdownPoints limits the points per series, whatever the request allows.
 const maxPushdownPoints = 1 << 20
 
-var errRequest = errors.New("request of another process: its query does not fit what it asks for")
+var errRequest = errors.New("invalid pushdown request: the query does not fit the kind of request")
 
-// filterOf returns the filter that is all of a query.
+// filterOf returns the filter of a query that consists of a single filter.
 func filterOf(q *traceql.Query) (*traceql.Filter, error) {
 	if q.Pipeline != nil && len(q.Pipeline.Stages) == 1 {
 		if f, ok := q.Pipeline.Stages[0].(*traceql.Filter); ok {
@@ -137,7 +136,7 @@ func filterOf(q *traceql.Query) (*traceql.Filter, error) {
 	return nil, errRequest
 }
 
-func places(ctx context.Context, b storage.Batch, req *wire.Request, q *traceql.Query, find func(*engine.Program, context.Context, storage.Batch, storage.Bitmap) ([]uint32, error)) (*wire.Response, error) {
+func serveTraces(ctx context.Context, b storage.Batch, req *wire.Request, q *traceql.Query, find func(*engine.Program, context.Context, storage.Batch, storage.Bitmap) ([]uint32, error)) (*wire.Response, error) {
 	p, err := programOf(q, req)
 	if err != nil {
 		return nil, err

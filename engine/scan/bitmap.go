@@ -6,19 +6,21 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
+// Union adds the rows of b to dst.
 func Union(dst, b storage.Bitmap) {
 	for i, w := range b {
 		dst[i] |= w
 	}
 }
 
+// Subtract removes the rows of b from dst.
 func Subtract(dst, b storage.Bitmap) {
 	for i, w := range b {
 		dst[i] &^= w
 	}
 }
 
-// NextRow returns the first row of b that is not before from, -1 if there is none.
+// NextRow returns the first row of b at or after from, or -1 if there is none.
 func NextRow(b storage.Bitmap, from int) int {
 	i := from >> 6
 	if i >= len(b) {
@@ -43,8 +45,8 @@ func CopyRange(dst, b storage.Bitmap, from, to int) {
 	}
 }
 
-// SelectRange adds to out the rows of in whose value is in [lo, hi], which is not
-// empty. All may be signed or unsigned.
+// SelectRange adds to out the rows of in whose value is in [lo, hi]. The range must not be empty. The
+// numbers may be all signed or all unsigned.
 func SelectRange(ints []int64, lo, hi int64, in, out storage.Bitmap) {
 	span := uint64(hi) - uint64(lo)
 	for i, w := range in {
@@ -63,6 +65,7 @@ func SelectRange(ints []int64, lo, hi int64, in, out storage.Bitmap) {
 	}
 }
 
+// Zeroed returns a slice of n zero values, and reuses s if it is large enough.
 func Zeroed[T any](s []T, n int) []T {
 	if cap(s) < n {
 		return make([]T, n)
@@ -72,6 +75,7 @@ func Zeroed[T any](s []T, n int) []T {
 	return s
 }
 
+// Resized is like Zeroed, but leaves the contents undefined.
 func Resized(s []int32, n int) []int32 {
 	if cap(s) < n {
 		return make([]int32, n)

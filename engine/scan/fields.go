@@ -8,13 +8,14 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// Columns says where the values of a field stand: in the first of columns that has one.
+// Columns says where a TraceQL field is stored. A span's value comes from the first of Fields that has
+// one, and Convert turns it into a TraceQL value.
 type Columns struct {
 	Fields  []storage.Field
 	Convert func(*storage.Value) traceql.Value
 }
 
-// intrinsics are the fields that spans have as columns.
+// intrinsics are the intrinsic fields that are stored as columns.
 var intrinsics = map[traceql.Intrinsic]Columns{
 	traceql.SpanStart:              {columnOf(storage.OfStart), datum.FromNumber(traceql.Int)},
 	traceql.SpanDuration:           {columnOf(storage.OfDuration), datum.FromNumber(traceql.Duration)},
@@ -34,7 +35,7 @@ var intrinsics = map[traceql.Intrinsic]Columns{
 
 func columnOf(f storage.FieldOf) []storage.Field { return []storage.Field{{Of: f}} }
 
-// elements converts fields of events and links. Without any value they are nil.
+// elements returns the conversion for an event or link field. A list without any value becomes nil.
 func elements(convert func(*storage.Value) traceql.Value) func(*storage.Value) traceql.Value {
 	return func(v *storage.Value) traceql.Value {
 		out := datum.FromList(v, convert)
@@ -45,7 +46,7 @@ func elements(convert func(*storage.Value) traceql.Value) func(*storage.Value) t
 	}
 }
 
-// ColumnsOf returns nil for fields that are no columns.
+// ColumnsOf returns where a field is stored, or nil if the field is computed.
 func ColumnsOf(f *traceql.Field) *Columns {
 	if f.Intrinsic != traceql.NotIntrinsic {
 		if from, ok := intrinsics[f.Intrinsic]; ok {
@@ -71,7 +72,7 @@ func ColumnsOf(f *traceql.Field) *Columns {
 	return out
 }
 
-// IsPerEvent is true of fields that a span has for each of its events or links.
+// IsPerEvent reports whether a span has one value of the field for each of its events or links.
 func IsPerEvent(f *traceql.Field) bool {
 	switch f.Intrinsic {
 	case traceql.NotIntrinsic:
@@ -82,12 +83,12 @@ func IsPerEvent(f *traceql.Field) bool {
 	return false
 }
 
-// IsTraceField is true of fields that all spans of a trace have in common.
+// IsTraceField reports whether a field has the same value for all spans of a trace.
 func IsTraceField(i traceql.Intrinsic) bool {
 	return i == traceql.TraceDuration || i == traceql.TraceRootName || i == traceql.TraceRootService || i == traceql.TraceID
 }
 
-// DependsOnTrace is true of fields whose value depends on other spans than the one.
+// DependsOnTrace reports whether a span's value of the field depends on other spans.
 func DependsOnTrace(f traceql.Field) bool {
 	switch f.Intrinsic {
 	case traceql.SpanChildCount, traceql.NestedSetLeft, traceql.NestedSetRight, traceql.NestedSetParent:
@@ -96,7 +97,7 @@ func DependsOnTrace(f traceql.Field) bool {
 	return f.Parent || IsTraceField(f.Intrinsic) && f.Intrinsic != traceql.TraceID
 }
 
-// Scopes are where attributes stand, in the order of the constants of traceql.
+// Scopes maps the attribute scopes of TraceQL to those of storage, in the order of traceql's constants.
 var Scopes = []struct {
 	Scope traceql.Scope
 	Of    storage.FieldOf

@@ -8,8 +8,8 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// Numbers puts a number for the value of a field into the place of each row in rows:
-// from -1 to less than n. Rows with the same number have equal values.
+// Numbers sets dst[row], for each of the rows, to a number in [-1, n) that identifies the row's value of a
+// field. Rows with the same number have equal values, but equal values may have different numbers.
 func (r *Scan) Numbers(f *traceql.Field, rows storage.Bitmap, dst []int32) (n int, err error) {
 	if !f.Parent {
 		if IsTraceField(f.Intrinsic) {
@@ -48,7 +48,7 @@ func (r *Scan) Numbers(f *traceql.Field, rows storage.Bitmap, dst []int32) (n in
 	return r.Rows, nil
 }
 
-// parentNumbers is numbers for a column of the parent spans; ok is false for other fields.
+// parentNumbers is Numbers for a column of the parent span. ok is false if the field is not a column.
 func (r *Scan) parentNumbers(f traceql.Field, dst []int32) (n int, ok bool, err error) {
 	f.Parent = false
 	from := ColumnsOf(&f)
@@ -62,7 +62,7 @@ func (r *Scan) parentNumbers(f traceql.Field, dst []int32) (n int, ok bool, err 
 	if n, err = r.columnNumbers(from.Fields, dst); err != nil {
 		return 0, false, err
 	}
-	for row := len(tree.Parent) - 1; row >= 0; row-- { // parents stand before their children
+	for row := len(tree.Parent) - 1; row >= 0; row-- { // backwards, because parents precede their children
 		if up := int(tree.Parent[row]); up != 0 {
 			dst[row] = dst[row-up]
 		} else {
@@ -72,7 +72,7 @@ func (r *Scan) parentNumbers(f traceql.Field, dst []int32) (n int, ok bool, err 
 	return n, true, nil
 }
 
-// numbering returns a function that numbers values from 0.
+// numbering returns a function that numbers distinct values from 0.
 func numbering() func(*traceql.Value) int32 {
 	seen := map[string]int32{}
 	var key []byte
@@ -87,7 +87,7 @@ func numbering() func(*traceql.Value) int32 {
 	}
 }
 
-// columnNumbers are those of the first column that has a value.
+// columnNumbers is Numbers for a list of columns, where each row takes the first column that has a value.
 func (r *Scan) columnNumbers(fields []storage.Field, dst []int32) (int, error) {
 	first, err := r.Column(fields[0])
 	if err != nil {
@@ -103,12 +103,12 @@ func (r *Scan) columnNumbers(fields []storage.Field, dst []int32) (int, error) {
 		if next.Values() == 0 {
 			continue
 		}
-		hollow := make([]bool, n) // values that are none
+		isNone := make([]bool, n) // the values of type None
 		for i := range min(n, first.Values()) {
-			hollow[i] = first.Value(i).Type == storage.None
+			isNone[i] = first.Value(i).Type == storage.None
 		}
 		for row, v := range dst {
-			if v >= 0 && !hollow[v] {
+			if v >= 0 && !isNone[v] {
 				continue
 			}
 			if dst[row] = int32(next.Number(row)); dst[row] >= 0 {
@@ -120,17 +120,18 @@ func (r *Scan) columnNumbers(fields []storage.Field, dst []int32) (int, error) {
 	return n, nil
 }
 
-// minRenumbered is from how many numbers on it pays to look which of them have equal values before
-// they are joined with those of another field: fields of resources have one for each resource.
+// minRenumbered is the count of numbers from which Renumber is worth its cost. A resource field has one
+// number per resource, even if most values are equal.
 const minRenumbered = 32
 
-// Renumber gives the rows of a set whose values are equal the same number, and returns how many
-// there can be. n is how many there were. Numbers of other rows mean nothing, before and after.
+// Renumber gives rows with equal values the same number, which makes the combination of several fields
+// cheaper. n is the bound on the numbers before, and the result is the bound afterwards. The numbers of
+// rows outside the set are meaningless.
 func Renumber(numbers []int32, n int, rows storage.Bitmap, read Reader) int {
 	if n < minRenumbered || n > len(numbers)/8 {
 		return n
 	}
-	to := make([]int32, n+1) // by number, from -1: 1 + a row that has it, then the new number
+	to := make([]int32, n+1) // indexed by 1 + the old number: first 1 + a row that has it, then the new number
 	for i, w := range rows {
 		for ; w != 0; w &= w - 1 {
 			row := i<<6 | bits.TrailingZeros64(w)

@@ -7,11 +7,10 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Reader returns the value of a row. It is valid until the next call, and not to be
-// changed.
+// A Reader returns the value of a row. The value must not be modified, and is valid until the next call.
 type Reader func(row int) *traceql.Value
 
-// Reader makes a field of the batch ready to be read row by row.
+// Reader loads what a field needs, and returns a Reader for it.
 func (r *Scan) Reader(f traceql.Field) (Reader, error) {
 	if f.Parent {
 		return r.parentReader(f)
@@ -54,7 +53,7 @@ func (r *Scan) Reader(f traceql.Field) (Reader, error) {
 	}, nil
 }
 
-// columnReader converts each value once if that is likely to pay.
+// columnReader caches converted values if the column has few distinct values.
 func (r *Scan) columnReader(c storage.Column, convert func(*storage.Value) traceql.Value) Reader {
 	if ints := c.Ints(); ints != nil {
 		one := convert(&storage.Value{Type: storage.Int})

@@ -15,7 +15,7 @@ func Reads(f *traceql.Field) []storage.Field {
 	return nil
 }
 
-// Hints is hintsOf for the values of a field in a batch, which may be nil.
+// Hints returns what must be prefetched to compute a field that depends on other spans. b may be nil.
 func Hints(f *traceql.Field, b storage.Batch) []storage.Field {
 	switch _, listed := b.(storage.Counted); {
 	case !DependsOnTrace(*f), f.Intrinsic == traceql.TraceDuration, IsTraceField(f.Intrinsic) && listed:
@@ -28,10 +28,10 @@ func Hints(f *traceql.Field, b storage.Batch) []storage.Field {
 	return columnOf(storage.OfTree)
 }
 
-// AllAttributes stands for all but those of links.
+// AllAttributes stands for all attributes except those of links.
 var AllAttributes = []storage.Field{{Of: storage.OfAttributes}, {Of: storage.OfResource}, {Of: storage.OfScope}, {Of: storage.OfEvent}}
 
-// Bytes estimates what reading fields reads, each once.
+// Bytes estimates the bytes that reading the fields takes from storage. Repeated fields count once.
 func Bytes(b storage.Batch, fields []storage.Field) (n int64) {
 	for i, f := range fields {
 		if !slices.Contains(fields[:i], f) {

@@ -11,38 +11,37 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// Scan is the evaluation of a program on one batch, by one goroutine.
+// Scan is one goroutine's access to one batch. Begin creates it, and End releases it.
 type Scan struct {
 	Ctx        context.Context
 	Batch      storage.Batch
 	Rows       int
-	Traces     *storage.TraceRows // set by findTraces, perhaps without times
+	Traces     *storage.TraceRows // set by FindTraces; may lack times
 	spanTree   *storage.Tree
-	parentless *storage.Parentless // see parentlessRows
+	parentless *storage.Parentless // see ParentlessRows
 	columns    map[storage.Field]storage.Column
-	domains    map[storage.Field]domain
-	Check      storage.CancelCheck // a step takes a microsecond at most
+	domains    map[storage.Field]Domain
+	Check      storage.CancelCheck // one step stands for at most a microsecond of work
 	slots      *storage.ComputeSlots
-	hasSlot    bool // not while it reads
+	hasSlot    bool // false while reading
 
-	// Scratch space, kept between runs. Bitmaps are taken and given back in the
-	// manner of a stack.
+	// Scratch space, reused by later scans. Bitmaps are allocated and released like a stack.
 	bitmaps      []storage.Bitmap
 	bitmapsInUse int
 	flags        []uint8
 }
 
-// domain is what storage.Batch.Domain returns.
-type domain struct {
+// Domain is the result of storage.Batch.Domain.
+type Domain struct {
 	Values      []storage.Value
 	Null, Known bool
 }
 
 var runs = sync.Pool{New: func() any {
-	return &Scan{columns: map[storage.Field]storage.Column{}, domains: map[storage.Field]domain{}}
+	return &Scan{columns: map[storage.Field]storage.Column{}, domains: map[storage.Field]Domain{}}
 }}
 
-// Begin waits for a compute slot of the query, which the run holds until it is done.
+// Begin waits for one of the query's compute slots, which the Scan holds until End.
 func Begin(ctx context.Context, b storage.Batch) (*Scan, error) {
 	slots := storage.ComputeSlotsOf(ctx)
 	if err := slots.Acquire(ctx); err != nil {
@@ -53,7 +52,8 @@ func Begin(ctx context.Context, b storage.Batch) (*Scan, error) {
 	return r, nil
 }
 
-// WhileReading does what may wait for a store, or takes slots itself, without holding the slot.
+// WhileReading releases the compute slot while it calls read. Use it for calls that may wait for storage
+// or acquire slots themselves.
 func (r *Scan) WhileReading(read func() error) error {
 	r.slots.Release()
 	r.hasSlot = false
@@ -65,8 +65,8 @@ func (r *Scan) WhileReading(read func() error) error {
 	return err
 }
 
-// FindTraces sets traces. In most batches of a block nothing matches, and its trace table
-// is not read for them.
+// FindTraces loads r.Traces. It is loaded on demand because nothing matches in most batches of a block,
+// and those need no trace table.
 func (r *Scan) FindTraces() error {
 	if r.Traces != nil {
 		return nil
@@ -77,7 +77,7 @@ func (r *Scan) FindTraces() error {
 	})
 }
 
-// findTraceTimes sets traces, with their times.
+// findTraceTimes loads r.Traces, including the traces' times.
 func (r *Scan) findTraceTimes() error {
 	if r.Traces != nil && r.Traces.Start != nil {
 		return nil
@@ -88,15 +88,15 @@ func (r *Scan) findTraceTimes() error {
 	})
 }
 
-// largestKept is how many rows bitmaps may have that wait for the next run.
-const largestKept = 1 << 20
+// maxPooledRows is the largest batch whose scratch space is kept for later scans.
+const maxPooledRows = 1 << 20
 
-// End ends the run. Nothing that bitmap returned may be used any more.
+// End releases the Scan. Its bitmaps must not be used afterwards.
 func (r *Scan) End() {
 	if r.hasSlot {
 		r.slots.Release()
 	}
-	if r.Rows > largestKept {
+	if r.Rows > maxPooledRows {
 		return
 	}
 	clear(r.columns)
@@ -105,8 +105,7 @@ func (r *Scan) End() {
 	runs.Put(r)
 }
 
-// Bitmap returns an empty set of rows, valid until what mark returned before is
-// released.
+// Bitmap returns an empty set of rows. It is valid until Release is called with an earlier Mark.
 func (r *Scan) Bitmap() storage.Bitmap {
 	words := (r.Rows + 63) >> 6
 	if r.bitmapsInUse == len(r.bitmaps) {
@@ -123,9 +122,13 @@ func (r *Scan) Bitmap() storage.Bitmap {
 	return b
 }
 
-func (r *Scan) Mark() int     { return r.bitmapsInUse }
+// Mark returns the current top of the bitmap stack, for Release.
+func (r *Scan) Mark() int { return r.bitmapsInUse }
+
+// Release frees the bitmaps that were allocated since Mark returned m.
 func (r *Scan) Release(m int) { r.bitmapsInUse = m }
 
+// Column returns the column of a field, which it reads once per Scan.
 func (r *Scan) Column(f storage.Field) (storage.Column, error) {
 	if c, ok := r.columns[f]; ok {
 		return c, nil
@@ -144,7 +147,8 @@ func (r *Scan) Column(f storage.Field) (storage.Column, error) {
 	return c, err
 }
 
-func (r *Scan) Domain(f storage.Field) domain {
+// Domain returns what the batch's metadata says about the values of a field.
+func (r *Scan) Domain(f storage.Field) Domain {
 	d, asked := r.domains[f]
 	if !asked {
 		d.Values, d.Null, d.Known = r.Batch.Domain(f)
@@ -153,6 +157,7 @@ func (r *Scan) Domain(f storage.Field) domain {
 	return d
 }
 
+// Tree returns the span tree, which it reads once per Scan.
 func (r *Scan) Tree() (*storage.Tree, error) {
 	if r.spanTree != nil {
 		return r.spanTree, nil
@@ -164,10 +169,10 @@ func (r *Scan) Tree() (*storage.Tree, error) {
 	return r.spanTree, err
 }
 
-// CheckSteps is how many steps it takes to go through n numbers.
+// CheckSteps returns the number of storage.CancelCheck steps for a simple loop over n numbers.
 func CheckSteps(n int) int { return 1 + n>>8 }
 
-// TraceOf returns the place of the trace that a row is of.
+// TraceOf returns the index of the trace that contains a row. r.Traces must be loaded.
 func (r *Scan) TraceOf(row int) int {
 	t, found := slices.BinarySearch(r.Traces.First, uint32(row))
 	if !found {
@@ -176,8 +181,7 @@ func (r *Scan) TraceOf(row int) int {
 	return t
 }
 
-// TraceFrom is traceOf for a row behind trace t. It takes less time if they are near each
-// other.
+// TraceFrom is like TraceOf, for a row in or after trace t. It is faster if the row is near t.
 func (r *Scan) TraceFrom(t, row int) int {
 	first, step := r.Traces.First, 1
 	for t+step < len(first) && int(first[t+step]) <= row {
@@ -192,7 +196,7 @@ func (r *Scan) TraceFrom(t, row int) int {
 	return t
 }
 
-// Bounds returns the rows of trace t: [from, to).
+// Bounds returns the rows [from, to) of trace t.
 func (r *Scan) Bounds(t int) (from, to int) {
 	if from = int(r.Traces.First[t]); t+1 < len(r.Traces.IDs) {
 		return from, int(r.Traces.First[t+1])
@@ -200,7 +204,7 @@ func (r *Scan) Bounds(t int) (from, to int) {
 	return from, r.Rows
 }
 
-// EachTrace calls yield for every trace that has rows in the set, with its bounds.
+// EachTrace calls yield with the index and bounds of every trace that has a row in the set.
 func (r *Scan) EachTrace(rows storage.Bitmap, yield func(t, from, to int) error) error {
 	t, row := -1, NextRow(rows, 0)
 	if row < 0 {

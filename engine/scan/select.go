@@ -5,7 +5,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// InTime returns the rows that filters may select.
+// InTime returns the rows that start in within. If only is not nil, it returns only rows of those traces.
 func (r *Scan) InTime(only storage.Bitmap, within storage.TimeRange) (storage.Bitmap, error) {
 	in := r.Bitmap()
 	if only == nil {
@@ -18,7 +18,7 @@ func (r *Scan) InTime(only storage.Bitmap, within storage.TimeRange) (storage.Bi
 			in.SetRange(r.Bounds(t))
 		}
 	}
-	last := within.End - 1 // the largest number if End is 0
+	last := within.End - 1 // wraps to the maximum if End is 0
 	t := r.Batch.Times()
 	if t.MinStart >= within.Start && t.MaxStart <= last {
 		return in, nil
@@ -45,7 +45,8 @@ func (r *Scan) TracesOf(rows storage.Bitmap) ([]uint32, error) {
 	return out, err
 }
 
-// EachLongTrace is eachTrace for traces that have so many rows, in the set or not.
+// EachLongTrace is like EachTrace, but visits the traces with at least least rows, whether or not those
+// are in the set.
 func (r *Scan) EachLongTrace(rows storage.Bitmap, least int, yield func(t, from, to int) error) error {
 	if !rows.Any() {
 		return nil

@@ -7,8 +7,7 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// TraceField returns a field that all spans of a trace have in common, by the place
-// of the trace.
+// TraceField returns a function that gives a trace-level field for the trace at an index.
 func (r *Scan) TraceField(i traceql.Intrinsic) (func(t int) traceql.Value, error) {
 	find := r.FindTraces
 	if i == traceql.TraceDuration {
@@ -60,7 +59,7 @@ func (r *Scan) TraceField(i traceql.Intrinsic) (func(t int) traceql.Value, error
 	}, nil
 }
 
-// ListedRoots returns those that the batch knows without columns; nil if it does not.
+// ListedRoots returns the roots that the batch knows without reading columns, or nil.
 func (r *Scan) ListedRoots() (listed *storage.Roots, err error) {
 	if counted, ok := r.Batch.(storage.Counted); ok {
 		err = r.WhileReading(func() (err error) {
@@ -71,8 +70,8 @@ func (r *Scan) ListedRoots() (listed *storage.Roots, err error) {
 	return listed, err
 }
 
-// Roots returns which row is the root of a trace, as storage.Summary says it; -1 if
-// every span names a parent.
+// Roots returns a function that gives the row of a trace's root, as storage.Summary defines it. The row is
+// -1 if every span has a parent ID.
 func (r *Scan) Roots() (func(t int) int, error) {
 	parentless, err := r.ParentlessRows()
 	if err != nil {
@@ -102,7 +101,7 @@ func (r *Scan) Roots() (func(t int) int, error) {
 	}, nil
 }
 
-// ParentlessRows returns the spans that name no parent. Do not write.
+// ParentlessRows returns the spans that have no parent ID. The result must not be modified.
 func (r *Scan) ParentlessRows() (*storage.Parentless, error) {
 	if r.parentless != nil {
 		return r.parentless, nil
@@ -114,7 +113,7 @@ func (r *Scan) ParentlessRows() (*storage.Parentless, error) {
 	return r.parentless, err
 }
 
-// treeReader returns fields that follow from the places of spans in the tree.
+// treeReader returns a Reader for a field that is computed from the span tree.
 func (r *Scan) treeReader(i traceql.Intrinsic) (Reader, error) {
 	tree, err := r.Tree()
 	if err == nil {
@@ -135,7 +134,7 @@ func (r *Scan) treeReader(i traceql.Intrinsic) (Reader, error) {
 			return n
 		}), nil
 	}
-	// Each span counts when it is entered and when it is left, from 1 on.
+	// Nested set numbers start at 1, and count each span once on entry and once on exit.
 	depth := make([]uint32, len(tree.Parent))
 	for row, up := range tree.Parent {
 		if up != 0 {

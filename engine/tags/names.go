@@ -14,17 +14,16 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// Names are the attributes that spans have: those that were seen so far. Only one
-// goroutine may use them at a time; others work on a Fork.
+// Names collects the attribute names of spans. It is not safe for concurrent use; other goroutines work on
+// a Fork.
 type Names struct {
 	filter *engine.Program
-	places []storage.FieldOf
+	scopes []storage.FieldOf
 	found  map[storage.Field]struct{}
 }
 
-// NewNames makes a query for the names of attributes ready: those of one scope, or all
-// for ScopeNone, on spans that filter, if it is not nil, selects, and that start in
-// within.
+// NewNames compiles a query for attribute names. It covers one scope, or all scopes for ScopeNone. It
+// looks at the spans that start in within and match filter, which may be nil.
 func NewNames(scope traceql.Scope, filter *traceql.Filter, within storage.TimeRange) (*Names, error) {
 	p, err := newFilter(filter, within)
 	if err != nil {
@@ -33,28 +32,28 @@ func NewNames(scope traceql.Scope, filter *traceql.Filter, within storage.TimeRa
 	n := &Names{filter: p}
 	for _, s := range scan.Scopes {
 		if scope == traceql.ScopeNone || scope == s.Scope {
-			n.places = append(n.places, s.Of)
+			n.scopes = append(n.scopes, s.Of)
 		}
 	}
 	return n.Fork(), nil
 }
 
-// Fork returns the same query with no names.
-func (n *Names) Fork() *Names { return &Names{n.filter, n.places, map[storage.Field]struct{}{}} }
+// Fork returns an empty collector for the same query.
+func (n *Names) Fork() *Names { return &Names{n.filter, n.scopes, map[storage.Field]struct{}{}} }
 
-// PerSpan reports whether fragments of a trace can be looked at one by one.
+// PerSpan reports whether the fragments of a split trace can be observed separately.
 func (n *Names) PerSpan() bool { return n.filter.PerSpan() }
 
-// MayMatch returns the traces that could have names if they have other spans elsewhere,
-// see Program.MayMatch.
+// MayMatch returns the traces that could contribute together with their spans in other batches; see
+// engine.Program.MayMatch.
 func (n *Names) MayMatch(ctx context.Context, b storage.Batch, only storage.Bitmap) (storage.Bitmap, error) {
 	return n.filter.MayMatchSet(ctx, b, only)
 }
 
-// Bytes estimates what the filter reads of files, at most.
+// Bytes returns an upper estimate of the bytes that the filter reads from storage.
 func (n *Names) Bytes(b storage.Batch) int64 { return n.filter.Bytes(b) }
 
-// Observe adds the names of a batch. only is that of Program.Match.
+// Observe adds the names in a batch. only is as for engine.Program.Match.
 func (n *Names) Observe(ctx context.Context, b storage.Batch, only storage.Bitmap) error {
 	if done, err := n.pushDownObserve(ctx, b, only); done {
 		return err
@@ -63,7 +62,7 @@ func (n *Names) Observe(ctx context.Context, b storage.Batch, only storage.Bitma
 	if err != nil || !rows.Any() {
 		return err
 	}
-	for _, of := range n.places {
+	for _, of := range n.scopes {
 		keys, err := b.KeysOf(ctx, of, rows)
 		if err != nil {
 			return err
@@ -75,22 +74,22 @@ func (n *Names) Observe(ctx context.Context, b storage.Batch, only storage.Bitma
 	return nil
 }
 
-// Add adds names that are known without spans. Those of other scopes are left out.
+// Add adds names that are known without reading spans. It ignores names of other scopes.
 func (n *Names) Add(list []storage.Field) {
 	for _, f := range list {
-		if slices.Contains(n.places, f.Of) {
+		if slices.Contains(n.scopes, f.Of) {
 			n.found[f] = struct{}{}
 		}
 	}
 }
 
-// Merge adds the names of a fork, which is not used again.
+// Merge adds the names of a fork, which must not be used again.
 func (n *Names) Merge(_ context.Context, fork *Names) error {
 	maps.Copy(n.found, fork.found)
 	return nil
 }
 
-// Answer returns the first names of each scope, or all if limit is 0.
+// Answer returns the sorted names of each scope: the first limit, or all if limit is 0.
 func (n *Names) Answer(limit int) (out []traceql.ScopeNames) {
 	for _, s := range scan.Scopes {
 		var names []string
@@ -111,25 +110,25 @@ func (n *Names) Answer(limit int) (out []traceql.ScopeNames) {
 	return out
 }
 
-// Reads returns what Observe may read of a batch, as Program.Reads does.
+// Reads returns the fields that Observe may read from a batch; see engine.Program.Reads.
 func (n *Names) Reads(ctx context.Context, b storage.Batch) []storage.Field {
 	if n.filter.Excludes(ctx, b) {
 		return nil
 	}
 	out := n.filter.ReadsIn(b)
-	for _, of := range n.places {
+	for _, of := range n.scopes {
 		out = append(out, storage.KeysField(of))
 	}
 	return out
 }
 
-// pushDownObserve is Observe where the batch is.
+// pushDownObserve runs Observe in the process that holds the batch.
 func (n *Names) pushDownObserve(ctx context.Context, b storage.Batch, only storage.Bitmap) (done bool, err error) {
 	r, done, err := wire.Call(ctx, b, func() *wire.Request {
 		req := n.filter.Request(wire.Names, only)
-		if len(n.places) == 1 {
+		if len(n.scopes) == 1 {
 			for _, s := range scan.Scopes {
-				if s.Of == n.places[0] {
+				if s.Of == n.scopes[0] {
 					req.Scope = s.Scope
 				}
 			}
@@ -154,8 +153,8 @@ func (n *Names) addScopes(answer []traceql.ScopeNames) {
 	}
 }
 
-// JoinNames returns the names of several lists by scope; the first limit of each if that
-// is not 0. Each list has its own first ones.
+// JoinNames merges the answers of several queriers. It returns the first limit names of each scope, or all
+// if limit is 0. Each list must hold the first names of its querier.
 func JoinNames(lists [][]traceql.ScopeNames, limit int) []traceql.ScopeNames {
 	all := Names{found: map[storage.Field]struct{}{}}
 	for _, list := range lists {

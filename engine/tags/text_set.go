@@ -11,17 +11,17 @@ import (
 	"github.com/clewtrace/clew/storage/ctxsort"
 )
 
-// textSet is a set of strings that are gathered in any order. It puts them into order now
-// and then, which costs less than looking each one up.
+// textSet is a set of strings. It appends them, and periodically sorts them and removes duplicates, which
+// is cheaper than a lookup for each string.
 type textSet struct {
-	ctx    context.Context // of what is done now: when it ends, order no longer matters
+	ctx    context.Context // of the current call; after cancellation the contents no longer matter
 	list   []string
-	sorted int // the first so many are in order, each once
+	sorted int // the length of the prefix that is sorted and distinct
 	bytes  int64
-	limit  int // only the first so many matter; 0: all
+	limit  int // only this many of the smallest strings are needed; 0 means all
 }
 
-// unsortedTexts is how many are gathered at least before they are put into order.
+// unsortedTexts is the minimum number of strings that are appended between two sorts.
 const unsortedTexts = 256 << 10
 
 func (t *textSet) add(s string) {
@@ -30,7 +30,7 @@ func (t *textSet) add(s string) {
 	t.compactIfDue()
 }
 
-// reserve makes room for n more texts, and for as many as there are.
+// reserve makes room for n more strings, and at least doubles the capacity if it has to grow.
 func (t *textSet) reserve(n int) {
 	if cap(t.list)-len(t.list) < n {
 		t.list = slices.Grow(t.list, max(n, len(t.list)))
@@ -45,7 +45,7 @@ func (t *textSet) compactIfDue() {
 	}
 }
 
-// sort puts all into order, each once.
+// sort sorts the strings and removes duplicates.
 func (t *textSet) sort() {
 	if len(t.list) == t.sorted {
 		return
@@ -62,15 +62,15 @@ func (t *textSet) sort() {
 }
 
 const (
-	// minRadixTexts is from how many texts on they are sorted by their first bytes, as numbers.
+	// minRadixTexts is the number of strings from which they are sorted by 8-byte prefixes, as integers.
 	minRadixTexts = 64
-	// longPrefix is how many bytes are sorted that way. Texts that are equal so far are
-	// often equal altogether.
+	// longPrefix is how many bytes are sorted that way. Strings that share so long a prefix are often
+	// identical.
 	longPrefix = 64
 )
 
-// distinct appends to out the texts of a list in order, each once. They are equal in their
-// first bytes. It changes the list. If the context ends, some are missing.
+// distinct appends the distinct strings of list to out, in order. All strings must share their first equal
+// bytes. It modifies list. If ctx is canceled, the result is incomplete.
 func distinct(ctx context.Context, out, list []string, equal int) []string {
 	if len(list) < minRadixTexts || equal >= longPrefix {
 		_ = ctxsort.Func(ctx, list, strings.Compare)
@@ -103,7 +103,7 @@ func distinct(ctx context.Context, out, list []string, equal int) []string {
 	return out
 }
 
-// merge adds those of another set, which is not used again.
+// merge adds the strings of another set, which must not be used again.
 func (t *textSet) merge(o *textSet) {
 	if len(t.list) == 0 {
 		ctx := t.ctx
@@ -116,11 +116,11 @@ func (t *textSet) merge(o *textSet) {
 	t.compactIfDue()
 }
 
-// textsAtOnce are copied by one goroutine.
+// textsAtOnce is the number of strings that one goroutine copies.
 const textsAtOnce = 8 << 10
 
-// strings returns the texts in memory of their own, side by side, so that they keep no
-// columns and are read fast. They must be in order. If the context ends, some are missing.
+// strings returns contiguous copies of the strings, which keep no columns in memory and are fast to read.
+// The set must be sorted. If the context is canceled, the result is incomplete.
 func (t *textSet) strings() []string {
 	out := make([]string, len(t.list))
 	var wg sync.WaitGroup
@@ -150,33 +150,33 @@ func (t *textSet) strings() []string {
 	return out
 }
 
-// ownTexts copies texts out of the memory of batches, side by side. It knows most of those that it
-// has copied: values come again with every batch.
-type ownTexts struct {
+// textArena copies strings out of batches into contiguous memory. It caches recent copies, because the
+// same values recur in every batch.
+type textArena struct {
 	arena *strings.Builder
-	known []string // by hash, the last one
+	known []string // the latest copy for each hash
 }
 
 const (
-	ownTextBytes = 64 << 10
-	// knownTexts is a power of two.
+	arenaBytes = 64 << 10
+	// knownTexts is the size of the cache, a power of two.
 	knownTexts = 1 << 15
 )
 
-var ownTextSeed = maphash.MakeSeed()
+var arenaSeed = maphash.MakeSeed()
 
-// copyOf returns a copy of a text. isNew is false if there surely was one before.
-func (o *ownTexts) copyOf(s string) (own string, isNew bool) {
+// copyOf returns a copy of s. If isNew is false, s has certainly been copied before.
+func (o *textArena) copyOf(s string) (own string, isNew bool) {
 	if o.known == nil {
 		o.known = make([]string, knownTexts)
 	}
-	e := &o.known[maphash.String(ownTextSeed, s)%knownTexts]
+	e := &o.known[maphash.String(arenaSeed, s)%knownTexts]
 	if *e == s && s != "" {
 		return *e, false
 	}
 	if o.arena == nil || o.arena.Len()+len(s) > o.arena.Cap() {
 		o.arena = new(strings.Builder)
-		o.arena.Grow(max(ownTextBytes, len(s)))
+		o.arena.Grow(max(arenaBytes, len(s)))
 	}
 	from := o.arena.Len()
 	o.arena.WriteString(s)

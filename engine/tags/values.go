@@ -16,26 +16,25 @@ import (
 	"github.com/clewtrace/clew/storage/ctxsort"
 )
 
-// Values are the values that a field has: those that were seen so far. Only one
-// goroutine may use them at a time; others work on a Fork.
+// Values collects the distinct values of a field. It is not safe for concurrent use; other goroutines work
+// on a Fork.
 type Values struct {
 	filter     *engine.Program
-	field      *traceql.Field // as it was asked for
+	field      *traceql.Field // as requested
 	everywhere bool           // as in traceql.TagValuesRequest
 	fields     []traceql.Field
 	reads      []storage.Field
 	texts      textSet
-	others     map[string]traceql.Value // by appendKey
-	maxBytes   int64                    // of all values
+	others     map[string]traceql.Value // values that are not strings, by datum.AppendKey
+	maxBytes   int64                    // the limit for all values
 
-	own     ownTexts
+	arena   textArena
 	numbers []int32 // scratch space
 }
 
-// NewValues makes a query for the values of a field ready: of spans that filter, if it
-// is not nil, selects, and that start in within. Only the first values by type and value
-// matter if limit is not 0. What is gathered takes no more than about bytes. everywhere is
-// that of traceql.TagValuesRequest.
+// NewValues compiles a query for the values of a field. It looks at the spans that start in within and
+// match filter, which may be nil. If limit is not 0, only that many values are kept, the first by type and
+// value. The values may take about bytes of memory. everywhere is as in traceql.TagValuesRequest.
 func NewValues(f *traceql.Field, everywhere bool, filter *traceql.Filter, within storage.TimeRange, limit int, bytes int64) (*Values, error) {
 	p, err := newFilter(filter, within)
 	if err != nil {
@@ -59,7 +58,7 @@ func NewValues(f *traceql.Field, everywhere bool, filter *traceql.Filter, within
 	return (&Values{filter: p, field: f, everywhere: everywhere, fields: fields, reads: reads, texts: textSet{limit: limit}, maxBytes: bytes}).Fork(), nil
 }
 
-// newFilter makes a filter ready, or if it is nil one that selects all spans.
+// newFilter compiles a filter. A nil filter selects all spans.
 func newFilter(f *traceql.Filter, within storage.TimeRange) (*engine.Program, error) {
 	if f == nil {
 		f = &traceql.Filter{Expr: &traceql.Literal{Value: traceql.Value{Type: traceql.Bool, N: 1}}}
@@ -67,24 +66,24 @@ func newFilter(f *traceql.Filter, within storage.TimeRange) (*engine.Program, er
 	return engine.New(&traceql.Pipeline{Stages: []traceql.Stage{f}}, within)
 }
 
-// Fork returns the same query with no values.
+// Fork returns an empty collector for the same query.
 func (v *Values) Fork() *Values {
 	return &Values{filter: v.filter, field: v.field, everywhere: v.everywhere, fields: v.fields, reads: v.reads, texts: textSet{limit: v.texts.limit}, others: map[string]traceql.Value{}, maxBytes: v.maxBytes}
 }
 
-// PerSpan reports whether fragments of a trace can be looked at one by one.
+// PerSpan reports whether the fragments of a split trace can be observed separately.
 func (v *Values) PerSpan() bool { return v.filter.PerSpan() && !scan.DependsOnTrace(v.fields[0]) }
 
-// MayMatch returns the traces that could have values if they have other spans elsewhere,
-// see Program.MayMatch.
+// MayMatch returns the traces that could contribute together with their spans in other batches; see
+// engine.Program.MayMatch.
 func (v *Values) MayMatch(ctx context.Context, b storage.Batch, only storage.Bitmap) (storage.Bitmap, error) {
 	return v.filter.MayMatchSet(ctx, b, only)
 }
 
-// Bytes estimates what Observe reads of files, at most.
+// Bytes returns an upper estimate of the bytes that Observe reads from storage.
 func (v *Values) Bytes(b storage.Batch) int64 { return scan.Bytes(b, v.reads) }
 
-// Observe adds the values of a batch. only is that of Program.Match.
+// Observe adds the values in a batch. only is as for engine.Program.Match.
 func (v *Values) Observe(ctx context.Context, b storage.Batch, only storage.Bitmap) error {
 	v.texts.ctx = ctx
 	if done, err := v.pushDownObserve(ctx, b, only); done {
@@ -107,9 +106,9 @@ func (v *Values) Observe(ctx context.Context, b storage.Batch, only storage.Bitm
 				}
 				continue
 			}
-			err = v.column(r, from, rows)
+			err = v.addColumn(r, from, rows)
 		} else {
-			err = v.each(r, f, rows)
+			err = v.addRows(r, f, rows)
 		}
 		if err != nil {
 			return err
@@ -118,7 +117,7 @@ func (v *Values) Observe(ctx context.Context, b storage.Batch, only storage.Bitm
 	return cmp.Or(ctx.Err(), v.checkMemory())
 }
 
-// AddTexts adds texts that spans are known to have in the field.
+// AddTexts adds string values that are known without reading spans.
 func (v *Values) AddTexts(ctx context.Context, texts []string) error {
 	v.texts.ctx = ctx
 	for _, s := range texts {
@@ -127,10 +126,10 @@ func (v *Values) AddTexts(ctx context.Context, texts []string) error {
 	return cmp.Or(ctx.Err(), v.checkMemory())
 }
 
-// otherBytes is about what a value takes that is no text.
+// otherBytes is the estimated size of a value that is not a string.
 const otherBytes = 150
 
-// checkMemory is an error if the values take too much memory.
+// checkMemory returns an error if the values exceed the memory limit.
 func (v *Values) checkMemory() error {
 	others := otherBytes * int64(len(v.others))
 	if v.texts.bytes+others <= v.maxBytes {
@@ -142,8 +141,8 @@ func (v *Values) checkMemory() error {
 	return &traceql.RequestError{Field: "limit", Reason: fmt.Sprintf("there are more values than may be gathered at once (querier.max_memory_bytes), %d so far; ask for fewer, or for less time", len(v.texts.list)+len(v.others))}
 }
 
-// everyValue adds the values of a column whose rows are all selected, if the batch can tell them
-// without a look at each.
+// everyValue adds all values of a column if every row is selected and the batch can list the values
+// without visiting the rows.
 func (v *Values) everyValue(r *scan.Scan, from *scan.Columns, rows storage.Bitmap) (done bool, err error) {
 	b, ok := r.Batch.(storage.Counted)
 	if !ok || rows.Count() < r.Rows {
@@ -160,8 +159,8 @@ func (v *Values) everyValue(r *scan.Scan, from *scan.Columns, rows storage.Bitma
 	return done, err
 }
 
-// column looks at each distinct value of a column once.
-func (v *Values) column(r *scan.Scan, from *scan.Columns, rows storage.Bitmap) error {
+// addColumn adds the values of the rows, and converts each distinct value of the column once.
+func (v *Values) addColumn(r *scan.Scan, from *scan.Columns, rows storage.Bitmap) error {
 	c, err := r.Column(from.Fields[0])
 	if err != nil || c.Values() == 0 {
 		return err
@@ -174,7 +173,7 @@ func (v *Values) column(r *scan.Scan, from *scan.Columns, rows storage.Bitmap) e
 			seen.Set(int(n))
 		}
 	}
-	var val storage.Value // here, so that there is one for all
+	var val storage.Value // declared outside the loop, so that they are allocated once
 	var out traceql.Value
 	for n := range seen.Each {
 		if err := r.Check.Step(1); err != nil {
@@ -187,8 +186,8 @@ func (v *Values) column(r *scan.Scan, from *scan.Columns, rows storage.Bitmap) e
 	return nil
 }
 
-// each looks at the value of each row.
-func (v *Values) each(r *scan.Scan, f traceql.Field, rows storage.Bitmap) error {
+// addRows adds the value of each row.
+func (v *Values) addRows(r *scan.Scan, f traceql.Field, rows storage.Bitmap) error {
 	read, err := r.Reader(f)
 	if err != nil {
 		return err
@@ -206,7 +205,7 @@ func (v *Values) add(val *traceql.Value) {
 	switch val.Type {
 	case traceql.Nil, datum.Opaque:
 	case traceql.String:
-		if s, isNew := v.own.copyOf(val.S); isNew {
+		if s, isNew := v.arena.copyOf(val.S); isNew {
 			v.texts.add(s)
 		}
 	case traceql.Array:
@@ -218,7 +217,7 @@ func (v *Values) add(val *traceql.Value) {
 	}
 }
 
-// Merge adds the values of a fork, which is not used again.
+// Merge adds the values of a fork, which must not be used again.
 func (v *Values) Merge(ctx context.Context, fork *Values) error {
 	v.texts.ctx = ctx
 	v.texts.merge(&fork.texts)
@@ -232,7 +231,7 @@ func (v *Values) Merge(ctx context.Context, fork *Values) error {
 	return cmp.Or(ctx.Err(), v.checkMemory())
 }
 
-// Answer returns the values by type and value. If the context ends, they are worth nothing.
+// Answer returns the values, sorted by type and value. If ctx is canceled, the result is invalid.
 func (v *Values) Answer(ctx context.Context) []traceql.Value {
 	v.texts.ctx = ctx
 	v.texts.sort()
@@ -260,7 +259,7 @@ func (v *Values) Answer(ctx context.Context) []traceql.Value {
 	return out
 }
 
-// Reads returns what Observe may read of a batch, as Program.Reads does.
+// Reads returns the fields that Observe may read from a batch; see engine.Program.Reads.
 func (v *Values) Reads(ctx context.Context, b storage.Batch) []storage.Field {
 	if v.filter.Excludes(ctx, b) {
 		return nil
@@ -278,12 +277,12 @@ func (v *Values) Reads(ctx context.Context, b storage.Batch) []storage.Field {
 	return append(out, scan.Hints(v.field, b)...)
 }
 
-// MemoryUsed estimates what the values take.
+// MemoryUsed estimates the size of the values.
 func (v *Values) MemoryUsed() int64 {
 	return v.texts.bytes + int64(len(v.others))*int64(unsafe.Sizeof(traceql.Value{}))
 }
 
-// pushDownObserve is Observe where the batch is.
+// pushDownObserve runs Observe in the process that holds the batch.
 func (v *Values) pushDownObserve(ctx context.Context, b storage.Batch, only storage.Bitmap) (done bool, err error) {
 	r, done, err := wire.Call(ctx, b, func() *wire.Request {
 		req := v.filter.Request(wire.Values, only)
@@ -299,9 +298,9 @@ func (v *Values) pushDownObserve(ctx context.Context, b storage.Batch, only stor
 	return true, cmp.Or(ctx.Err(), v.checkMemory())
 }
 
-// JoinValues returns the values of several lists by type and value, each once; the first
-// limit of them if that is not 0. Each list has its own first ones. If the context ends,
-// they are worth nothing.
+// JoinValues merges the answers of several queriers. It returns the first limit distinct values by type
+// and value, or all if limit is 0. Each list must hold the first values of its querier. If ctx is
+// canceled, the result is invalid.
 func JoinValues(ctx context.Context, lists [][]traceql.Value, limit int) []traceql.Value {
 	out := slices.Concat(lists...)
 	if ctxsort.Func(ctx, out, datum.Order) != nil {

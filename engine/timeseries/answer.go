@@ -16,7 +16,7 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Answer turns sorted series into those of an answer.
+// Answer converts sorted series to the form of an answer, with at most maxExemplars exemplars in all.
 func Answer(ctx context.Context, series []Series, steps traceql.Steps, maxExemplars int) ([]traceql.Series, error) {
 	chosen, err := choose(ctx, series, maxExemplars)
 	if err != nil {
@@ -35,7 +35,7 @@ func Answer(ctx context.Context, series []Series, steps traceql.Steps, maxExempl
 		}
 		for _, s := range chosen[i] {
 			if s.Batch != nil {
-				continue // its span could not be read
+				continue // the span could not be read
 			}
 			if math.IsNaN(s.Value) {
 				s.Value = l.Values[s.Point]
@@ -48,8 +48,8 @@ func Answer(ctx context.Context, series []Series, steps traceql.Steps, maxExempl
 	return out, nil
 }
 
-// choose returns the exemplars that an answer has, by series and time. It takes the first one of
-// each series, then the second ones, until there are as many as are wanted.
+// choose picks and reads the exemplars of an answer, and returns them by series, in time order. It takes
+// one from each series in turn until it has maxExemplars.
 func choose(ctx context.Context, series []Series, maxExemplars int) ([][]exemplars.Candidate, error) {
 	out := make([][]exemplars.Candidate, len(series))
 	if maxExemplars == 0 {
@@ -88,8 +88,8 @@ func choose(ctx context.Context, series []Series, maxExemplars int) ([][]exempla
 	return out, exemplars.Read(ctx, read)
 }
 
-// withLabels adds to the labels of a span what those of its series say of it: the values of
-// by(), but neither a function nor a bucket.
+// withLabels adds the by() labels of a series to the labels of a span. It omits synthetic labels such as
+// the function name or the bucket.
 func withLabels(span, series []traceql.Attribute) []traceql.Attribute {
 	out := slices.Clip(span)
 	for _, l := range series {
@@ -104,8 +104,8 @@ func withLabels(span, series []traceql.Attribute) []traceql.Attribute {
 	return out
 }
 
-// FirstAfter is where the series begin that come after a key. If its series is gone, because
-// topk() chose others meanwhile or a trace was deleted, it goes by their number.
+// FirstAfter returns the index of the first series after a page key. The key's series may have
+// disappeared, because topk() now picks others or a trace was deleted. The key's position is used then.
 func FirstAfter(ctx context.Context, series []Series, after *traceql.SeriesKey) (int, error) {
 	if after == nil {
 		return 0, nil
@@ -122,7 +122,7 @@ func FirstAfter(ctx context.Context, series []Series, after *traceql.SeriesKey) 
 	return int(min(uint64(after.Nth), uint64(len(series)))), nil
 }
 
-// HashLabels is the same in every process.
+// HashLabels returns a hash that is the same in every process.
 func HashLabels(labels []traceql.Attribute) uint64 {
 	h := fnv.New64a()
 	for i := range labels {

@@ -11,7 +11,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 )
 
-// calculate is `a op b`, NaN if that has no value or is too large for one.
+// calculate returns `a op b`, or NaN if the result is undefined or infinite.
 func calculate(op traceql.Op, a, b float64) float64 {
 	v := math.NaN()
 	switch op {
@@ -30,7 +30,7 @@ func calculate(op traceql.Op, a, b float64) float64 {
 	return v
 }
 
-// changeValues changes every value of series.
+// changeValues applies a function to every value of the series and of their exemplars.
 func changeValues(ctx context.Context, series []Series, change func(float64) float64) error {
 	check := storage.NewCancelCheck(ctx)
 	for _, l := range series {
@@ -47,8 +47,8 @@ func changeValues(ctx context.Context, series []Series, change func(float64) flo
 	return nil
 }
 
-// joinSeries joins the series of both sides that have the same labels. A series without
-// labels is joined with all series of the other side that have no such partner.
+// joinSeries applies op to the series of both operands that have the same labels. A series without labels
+// is paired with every series of the other operand that has no such match.
 func joinSeries(ctx context.Context, op traceql.Op, left, right []Series) ([]Series, error) {
 	l, err := byLabels(ctx, left)
 	if err != nil {
@@ -83,7 +83,7 @@ func joinSeries(ctx context.Context, op traceql.Op, left, right []Series) ([]Ser
 	return out, nil
 }
 
-// byLabels returns series by a key of their labels without LabelName.
+// byLabels indexes series by their labels, ignoring LabelName.
 func byLabels(ctx context.Context, series []Series) (map[string]*Series, error) {
 	check, out := storage.NewCancelCheck(ctx), make(map[string]*Series, len(series))
 	var key []byte
@@ -105,7 +105,7 @@ func byLabels(ctx context.Context, series []Series) (map[string]*Series, error) 
 	return out, nil
 }
 
-// joinPair joins two series. It keeps exemplars, which are of spans that the labels of both describe.
+// joinPair applies op to two series. The exemplars must be spans that match the labels of both.
 func joinPair(op traceql.Op, a, b *Series, examples []exemplars.Candidate) Series {
 	out := Series{Labels: joinLabels(op, a.Labels, b.Labels), Values: make([]float64, len(a.Values))}
 	for i := range out.Values {
@@ -118,7 +118,8 @@ func joinPair(op traceql.Op, a, b *Series, examples []exemplars.Candidate) Serie
 	return out
 }
 
-// joinLabels returns the labels of either side, and a name if both have one.
+// joinLabels returns the labels of the result: a combined name if both operands have a name, and otherwise
+// the labels of an operand that has none.
 func joinLabels(op traceql.Op, a, b []traceql.Attribute) []traceql.Attribute {
 	isName := func(l traceql.Attribute) bool { return l.Name == traceql.LabelName }
 	i, k := slices.IndexFunc(a, isName), slices.IndexFunc(b, isName)

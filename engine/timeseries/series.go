@@ -17,15 +17,16 @@ import (
 	"github.com/clewtrace/clew/storage/ctxsort"
 )
 
-// Series is a series while it is computed: a value for each point. Those of an answer are
+// Series is a series during evaluation, with a value for every point. Answer converts it to a
 // traceql.Series.
 type Series struct {
 	Labels    []traceql.Attribute
-	Values    []float64 // by point; NaN: none
+	Values    []float64 // by point; NaN means no value
 	Exemplars []exemplars.Candidate
 }
 
-// Evaluate returns the series of an expression. next counts its pipelines.
+// Evaluate returns the series of an expression. It calls next for the counted series of each pipeline,
+// from left to right.
 func Evaluate(ctx context.Context, e traceql.MetricsExpr, next func() ([]Series, error)) (series []Series, err error) {
 	switch e := e.(type) {
 	case *traceql.MetricsPipeline:
@@ -43,7 +44,7 @@ func Evaluate(ctx context.Context, e traceql.MetricsExpr, next func() ([]Series,
 	return nil, &traceql.RequestError{Field: "q", Reason: e.String() + " is no metrics query"}
 }
 
-// calculated returns what an operation makes of its sides. One may be a number.
+// calculated evaluates a binary operation. One operand may be a number.
 func calculated(ctx context.Context, e *traceql.MetricsOp, next func() ([]Series, error)) ([]Series, error) {
 	if v, ok := e.L.(*traceql.Literal); ok {
 		right, err := Evaluate(ctx, e.R, next)
@@ -66,7 +67,7 @@ func calculated(ctx context.Context, e *traceql.MetricsOp, next func() ([]Series
 	return joinSeries(ctx, e.Op, left, right)
 }
 
-// DropEmpty returns the series that have a point.
+// DropEmpty removes the series whose values are all NaN.
 func DropEmpty(ctx context.Context, series []Series) ([]Series, error) {
 	check, out := storage.NewCancelCheck(ctx), series[:0]
 	for _, l := range series {
@@ -81,12 +82,12 @@ func DropEmpty(ctx context.Context, series []Series) ([]Series, error) {
 	return out, nil
 }
 
-// Sort puts series into the order of answers.
+// Sort sorts series by their labels, which is the order of answers.
 func Sort(ctx context.Context, series []Series) error {
 	return ctxsort.Func(ctx, series, func(a, b Series) int { return CompareLabels(a.Labels, b.Labels) })
 }
 
-// CompareLabels goes by the first label that differs: by its name, then its value.
+// CompareLabels orders label sets by the first label that differs: by its name, then by its value.
 func CompareLabels(a, b []traceql.Attribute) int {
 	for i := range min(len(a), len(b)) {
 		if c := strings.Compare(a[i].Name, b[i].Name); c != 0 {

@@ -14,7 +14,7 @@ import (
 	"github.com/clewtrace/clew/storage/ctxsort"
 )
 
-// applyStages sends series through stages like topk() and `> 5`, which change them.
+// applyStages applies stages such as topk() and `> 5`. It modifies the series.
 func applyStages(ctx context.Context, stages []traceql.SecondStage, series []Series) ([]Series, error) {
 	for _, s := range stages {
 		change := keepBest
@@ -52,8 +52,8 @@ func keepPoints(ctx context.Context, s *traceql.SecondStage, series []Series) er
 	return nil
 }
 
-// keepBest keeps the largest N values of each point, or with BottomK the smallest. Of
-// equal values TopK keeps the first in the order of ties, and BottomK the last.
+// keepBest keeps the N largest values at each point, or the N smallest for BottomK. Among equal values,
+// TopK keeps the first in the order of sortForTies, and BottomK the last.
 func keepBest(ctx context.Context, s *traceql.SecondStage, series []Series) error {
 	if len(series) <= s.N {
 		return nil
@@ -85,7 +85,7 @@ func keepBest(ctx context.Context, s *traceql.SecondStage, series []Series) erro
 	return nil
 }
 
-// bestSeries is a heap of the places of series, with the worst one at the root.
+// bestSeries is a heap of series indexes, with the worst series at the root.
 type bestSeries struct {
 	series  []Series
 	point   int
@@ -93,7 +93,7 @@ type bestSeries struct {
 	list    []int
 }
 
-// better reports whether series a stays rather than b.
+// better reports whether series a is kept in preference to b.
 func (h *bestSeries) better(a, b int) bool {
 	if h.largest {
 		a, b = b, a
@@ -106,19 +106,19 @@ func (h *bestSeries) Less(i, j int) bool { return h.better(h.list[j], h.list[i])
 func (h *bestSeries) Swap(i, j int)      { h.list[i], h.list[j] = h.list[j], h.list[i] }
 func (h *bestSeries) Push(x any)         { h.list = append(h.list, x.(int)) }
 
-// Pop is never called: a series that is better takes the place of the root.
+// Pop is never called, because a better series replaces the root.
 func (h *bestSeries) Pop() any {
 	last := h.list[len(h.list)-1]
 	h.list = h.list[:len(h.list)-1]
 	return last
 }
 
-// tieLabel is a label as Tempo compares it where values of series are equal. There, labels
-// have become what they are in answers: times, states and kinds are texts.
+// tieLabel is a label in the form in which Tempo compares it to break ties. Tempo compares labels as they
+// appear in answers, where durations, statuses and kinds are strings.
 type tieLabel struct {
 	text, name string
-	kind       int    // none, whole number, float, text, truth value
-	bits       uint64 // of what is no text
+	kind       int    // 0 to 4: none, integer, float, string, boolean
+	bits       uint64 // the value, unless it is a string
 }
 
 func tieLabelOf(l *traceql.Attribute) tieLabel {
@@ -142,12 +142,12 @@ func tieLabelOf(l *traceql.Attribute) tieLabel {
 	return out
 }
 
-// compareForTies goes by texts and names ascending, then by types and numbers descending.
+// compareForTies orders by string and name, ascending, and then by type and number, descending.
 func compareForTies(a, b tieLabel) int {
 	return cmp.Or(cmp.Compare(a.text, b.text), cmp.Compare(a.name, b.name), cmp.Compare(b.kind, a.kind), cmp.Compare(b.bits, a.bits))
 }
 
-// sortForTies puts series into the order in which topk() prefers those with equal values.
+// sortForTies sorts series in the order in which topk() prefers them when their values are equal.
 func sortForTies(ctx context.Context, series []Series) error {
 	type keyed struct {
 		Series

@@ -10,61 +10,61 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// MetricsCount is what one process has counted for a metrics query that several answer.
+// MetricsCount is one querier's result for its shard of a metrics query.
 type MetricsCount struct {
 	Part MetricsPart
-	// Finished is the points at which everything is counted; nil: none.
+	// Finished has the points whose counts are final. It is nil if there are none.
 	Finished storage.Bitmap `json:",omitempty"`
 	traceql.Completeness
 	Plan []traceql.PlanStep
 }
 
-// MetricsPart is what a Metrics has counted, in a form that can be sent: another process
-// adds it to what it and others have. It has a CounterPart for each pipeline of the query.
+// MetricsPart holds the counts of a metrics.Aggregator in a form that can be sent to another process and
+// added there. It has one CounterPart for each pipeline of the query.
 type MetricsPart []CounterPart
 
-// CounterPart is what was counted for one pipeline. Cells of a series have its points one
-// after the other; those of the next series follow.
+// CounterPart holds the counts of one pipeline. A cell is one point of one series. Cells are ordered by
+// series, then by point.
 type CounterPart struct {
-	// Of functions that go by series.
-	Groups   [][]traceql.Value `json:"g,omitempty"` // values of by()
+	// These fields are for all functions except compare().
+	Groups   [][]traceql.Value `json:"g,omitempty"` // the by() values of each group
 	Series   []SeriesPart      `json:"s,omitempty"`
 	Spans    []uint64          `json:"n,omitempty"` // by cell
 	Best     []float64         `json:"b,omitempty"` // by cell
 	Sums     []SumPart         `json:"u,omitempty"` // by cell
 	Examples []ExemplarPart    `json:"x,omitempty"`
-	// Cut, if there is one, is where the groups begin that are not here because all together
-	// were too much.
+	// Cut is set if groups were dropped to stay within the memory limit. It has the labels of the first
+	// dropped group.
 	Cut []traceql.Attribute `json:"k,omitempty"`
-	// Of compare().
+	// Compared is for compare().
 	Compared []ComparedPart `json:"c,omitempty"`
 }
 
-// SeriesPart is a group, by its place, and a bucket.
+// SeriesPart identifies a series by the index of its group and by its bucket.
 type SeriesPart struct {
 	Group  int32 `json:"g,omitempty"`
 	Bucket int32 `json:"b,omitempty"`
 }
 
-// SumPart is an exact sum: of a whole number, and of digits if there are any.
+// SumPart is an exact sum, as exactsum.Sum.Export returns it.
 type SumPart struct {
 	Whole  int64   `json:"w,omitempty"`
 	Digits []int64 `json:"d,omitempty"`
-	Floats bool    `json:"f,omitempty"` // some numbers were no whole ones, or large
+	Floats bool    `json:"f,omitempty"` // some terms were fractions or very large
 }
 
-// ComparedPart is one field of compare(). Counts stand by value, side and point, Totals by
-// side and point.
+// ComparedPart holds the counts of one field of compare(). Counts is ordered by value, side and point, and
+// Totals by side and point.
 type ComparedPart struct {
 	Field  traceql.Field   `json:"f"`
-	Full   bool            `json:"m,omitempty"` // there are too many values
+	Full   bool            `json:"m,omitempty"` // the field has too many values, so only Totals is set
 	Values []traceql.Value `json:"v,omitempty"`
 	Counts []uint64        `json:"c,omitempty"`
 	Totals []uint64        `json:"t"`
 }
 
-// ExemplarPart is a span to show, and where it stands: series times the slots of each, plus
-// its slot. Of compare(), it is the place in Compared times 2, plus the side; they ascend.
+// ExemplarPart is an exemplar. Slot is the series' index times the slots per series, plus the slot within
+// the series. For compare(), Slot is the index in Compared times 2, plus the side, and the slots ascend.
 type ExemplarPart struct {
 	Slot   int32               `json:"s"`
 	Hash   uint64              `json:"h"`
@@ -72,21 +72,24 @@ type ExemplarPart struct {
 	Span   trace.SpanID        `json:"i"`
 	Start  uint64              `json:"a"`
 	Point  int32               `json:"p"`
-	Value  float64             `json:"v"` // NaN: that of the point
+	Value  float64             `json:"v"` // NaN means the value of the point
 	Labels []traceql.Attribute `json:"l,omitempty"`
 }
 
-var ErrBadPart = errors.New("what another process has counted does not belong to this query, or is damaged")
+// ErrBadPart means that a MetricsPart does not fit the query to which it is added.
+var ErrBadPart = errors.New("the counts from another process are corrupt or belong to a different query")
 
+// ExemplarPartOf converts an exemplar that has been read.
 func ExemplarPartOf(e *exemplars.Span, slot int, hash uint64) ExemplarPart {
 	return ExemplarPart{int32(slot), hash, e.Trace, e.ID, e.Start, int32(e.Point), e.Value, e.Labels}
 }
 
+// Exemplar reverses ExemplarPartOf.
 func (e *ExemplarPart) Exemplar() *exemplars.Span {
 	return &exemplars.Span{Trace: e.Trace, Start: e.Start, Point: int(e.Point), Value: e.Value, ID: e.Span, Labels: e.Labels}
 }
 
-// Cells is how many numbers there are by series and point.
+// Cells returns how many numbers the part holds.
 func (m MetricsPart) Cells() (n int) {
 	for i := range m {
 		n += len(m[i].Spans) + len(m[i].Best) + len(m[i].Sums)
@@ -97,9 +100,9 @@ func (m MetricsPart) Cells() (n int) {
 	return n
 }
 
-// MemoryUsed estimates what the part takes.
+// MemoryUsed estimates the size of the part.
 func (p MetricsPart) MemoryUsed() int64 {
-	const value = int(unsafe.Sizeof(traceql.Value{})) + 16 // with a short text
+	const value = int(unsafe.Sizeof(traceql.Value{})) + 16 // assumes a short string
 	n := 0
 	for i := range p {
 		c := &p[i]

@@ -19,27 +19,25 @@ import (
 	"github.com/clewtrace/clew/storage/trace"
 )
 
-// Batches of other processes are evaluated there: a request travels instead of columns.
-// It is CBOR by the names of fields, as all between queriers.
-
-// Request is asked about a batch. What says which of the others count.
+// Request asks another process to evaluate something on its batches. What determines which other fields
+// apply.
 type Request struct {
 	What   string
-	Query  string            // text of a pipeline, or of a filter
-	Within storage.TimeRange // when spans start
-	Only   storage.Bitmap    // of traces; nil: all
+	Query  string            // the text of a pipeline or a filter
+	Within storage.TimeRange // the range of span start times
+	Only   storage.Bitmap    // a set of traces; nil means all
 
-	Traces []byte // of spansets: places, packed
+	Traces []byte // for Spansets: trace indexes, see EncodeIndexes
 	Most   int
 
-	Metrics *traceql.MetricsRequest // of metrics, with Query
+	Metrics *traceql.MetricsRequest // for Metrics and Count, together with Query
 	Options Options
 
-	Batches []Rows // of count, which is metrics of several batches
+	Batches []Rows // for Count: one for each batch
 	Roots   []SplitRoot
 
-	Scope traceql.Scope // of names
-	Field traceql.Field // of values, with those that follow
+	Scope traceql.Scope // for Names
+	Field traceql.Field // for Values, as are the following fields
 	Limit int
 
 	Everywhere bool
@@ -52,11 +50,11 @@ const (
 	Spansets = "spansets"
 	Names    = "names"
 	Values   = "values"
-	Metrics  = "metrics" // of one batch
-	// whatCount is Metrics for several batches at once. Answers for single batches repeat the same series
-	// and values, which cost more to send than to count.
+	Metrics  = "metrics" // a metrics query on one batch
+	// Count is Metrics for several batches at once. Answers for single batches repeat the same series and
+	// values, which cost more to send than to count.
 	Count = "count"
-	// whatEdges counts the edges of the service graph. The querier later subtracts the fragments of split
+	// Edges counts the edges of the service graph. The querier later subtracts the fragments of split
 	// traces, so both processes must count alike: a release that changes the rules needs a new name here.
 	Edges = "edges"
 )
@@ -67,9 +65,9 @@ type Options struct {
 	MaxBytes                    int64
 }
 
-// Response is what became of a request.
+// Response is the answer to a Request.
 type Response struct {
-	Traces   []byte // places, packed
+	Traces   []byte // trace indexes, see EncodeIndexes
 	Spansets [][]traceql.Spanset
 	Metrics  MetricsPart
 	Edges    []minutes.Series
@@ -78,11 +76,12 @@ type Response struct {
 	Refused  *traceql.RequestError
 }
 
-// Encoding and Decoding are how queriers write what they say to each other.
+// Encoding and Decoding are the CBOR modes for these messages and for those between frontends and
+// queriers.
 var Encoding, Decoding = func() (cbor.EncMode, cbor.DecMode) {
 	e, err := cbor.EncOptions{}.EncMode()
 	if err != nil {
-		panic(err) // constants
+		panic(err) // the options are constant
 	}
 	d, err := cbor.DecOptions{UTF8: cbor.UTF8DecodeInvalid, MaxArrayElements: 1 << 30, MaxMapPairs: 1 << 20, MaxNestedLevels: 256}.DecMode()
 	if err != nil {
@@ -91,18 +90,19 @@ var Encoding, Decoding = func() (cbor.EncMode, cbor.DecMode) {
 	return e, d
 }()
 
-// Call has a request answered where the batch is. done is false if b is here, or if the
-// other process cannot answer: then the caller does. with are more batches of its source.
+// Call sends a request to the process that holds b. with lists further batches of the same source. done is
+// false if b is local or the other process cannot answer. The caller must then evaluate the request
+// itself.
 func Call(ctx context.Context, b storage.Batch, req func() *Request, with ...storage.Batch) (r *Response, done bool, err error) {
 	e, ok := b.(storage.Evaluator)
 	if !ok {
 		return nil, false, nil
 	}
-	ask, err := Encoding.Marshal(req())
+	encoded, err := Encoding.Marshal(req())
 	if err != nil {
 		return nil, true, err
 	}
-	raw, err := e.Evaluate(ctx, ask, with...)
+	raw, err := e.Evaluate(ctx, encoded, with...)
 	if errors.Is(err, storage.ErrNotEvaluated) {
 		return nil, false, nil
 	}
@@ -111,7 +111,7 @@ func Call(ctx context.Context, b storage.Batch, req func() *Request, with ...sto
 	}
 	r = new(Response)
 	if err := Decoding.Unmarshal(raw, r); err != nil {
-		return nil, true, fmt.Errorf("answer of another process: %w", err)
+		return nil, true, fmt.Errorf("invalid pushdown response: %w", err)
 	}
 	if r.Refused != nil {
 		return nil, true, r.Refused
@@ -119,15 +119,16 @@ func Call(ctx context.Context, b storage.Batch, req func() *Request, with ...sto
 	return r, true, nil
 }
 
-func EncodeIndexes(places []uint32) []byte {
-	out := make([]byte, 0, 4*len(places))
-	for _, p := range places {
+// EncodeIndexes packs trace indexes as little-endian 32-bit integers.
+func EncodeIndexes(indexes []uint32) []byte {
+	out := make([]byte, 0, 4*len(indexes))
+	for _, p := range indexes {
 		out = binary.LittleEndian.AppendUint32(out, p)
 	}
 	return out
 }
 
-// DecodeIndexes returns places among n traces. They must ascend.
+// DecodeIndexes reverses EncodeIndexes. It fails unless the indexes ascend and are below n.
 func DecodeIndexes(b []byte, n int) ([]uint32, error) {
 	if len(b) == 0 {
 		return nil, nil
@@ -136,19 +137,19 @@ func DecodeIndexes(b []byte, n int) ([]uint32, error) {
 	for i := range out {
 		out[i] = binary.LittleEndian.Uint32(b[4*i:])
 		if int(out[i]) >= n || i > 0 && out[i] <= out[i-1] {
-			return nil, fmt.Errorf("places of another process: trace %d of %d", out[i], n)
+			return nil, fmt.Errorf("invalid pushdown message: trace index %d is out of order, or not below %d", out[i], n)
 		}
 	}
 	return out, nil
 }
 
-// Rows says what counts of a batch, as for Metrics.ObserveWithout.
+// Rows says which rows of a batch count, as the arguments of metrics.Aggregator.ObserveWithout do.
 type Rows struct {
-	Only    storage.Bitmap // traces; nil: all
-	Without storage.Bitmap // rows; nil: none
+	Only    storage.Bitmap // the traces to include; nil means all
+	Without storage.Bitmap // the rows to exclude; may be nil
 }
 
-// SplitRoot is an entry of SplitRoots.
+// SplitRoot is an entry of compare.SplitRoots.
 type SplitRoot struct {
 	Trace trace.ID
 	Root  struct { // a compare.Root

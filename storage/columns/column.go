@@ -130,7 +130,7 @@ func (b *batch) attribute(key string) storage.Column {
 	last := none
 	var prefetcher slotPrefetcher
 	for i, shape := range b.r.shapes {
-		if i%rowsAhead == 0 {
+		if i%prefetchRows == 0 {
 			prefetcher.touch(b, places, i)
 		}
 		p := places[shape]
@@ -185,19 +185,19 @@ func (b *batch) valueAt(row int, p place) storage.Value {
 	return ValueOf(a.Type, bits, val)
 }
 
-// rowsAhead is the number of rows whose slots are loaded into the CPU cache together.
-const rowsAhead = 256
+// prefetchRows is the number of rows whose slots are loaded into the CPU cache together.
+const prefetchRows = 256
 
 // slotPrefetcher loads an attribute's slots for many rows together, so that their cache misses overlap.
 type slotPrefetcher struct {
-	addresses, slots [rowsAhead]uint32
+	addresses, slots [prefetchRows]uint32
 	sum              uint32
 }
 
-// touch loads the slots of up to rowsAhead rows, starting at from.
+// touch loads the slots of up to prefetchRows rows, starting at from.
 func (a *slotPrefetcher) touch(b *batch, places []place, from int) {
 	n := 0
-	for i := from; i < min(from+rowsAhead, len(b.r.rows)); i++ {
+	for i := from; i < min(from+prefetchRows, len(b.r.rows)); i++ {
 		slot := places[b.r.shapes[i]].slot
 		a.addresses[n], a.slots[n] = b.r.slots[i], slot
 		n += int(min(slot, 1))
