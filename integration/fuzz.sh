@@ -1,21 +1,24 @@
 #!/bin/sh
-# Runs each fuzzer for $1, a count such as 1000x or a time; two packages side by side.
-# Without an argument it names the packages that have fuzzers.
-# With FUZZSHORT it does without what guides a fuzzer to new code: that has every package
-# compiled anew, and a short run has no use for it. Inputs that earlier runs found are left
-# aside then: there may be more of them than it has executions, and nothing new would be tried.
-# With FUZZNOTES, a file of cmd/internal/rerun, a fuzzer that failed does not end the run: how
-# each went is added there, and one that found no input runs again, up to twice.
+# Runs each fuzzer for $1, which is a count such as 1000x or a duration. Two packages run in
+# parallel. Without an argument, it lists the packages that have fuzzers.
+#
+# FUZZSHORT turns off coverage guidance, which needs every package recompiled and does not help a
+# short run. It also ignores the inputs that earlier runs cached: replaying them could use up all
+# executions, so that no new input would be tried.
+#
+# FUZZNOTES names a results file of cmd/internal/rerun. If it is set, each result is appended there
+# and a failed fuzzer does not stop the run. A fuzzer that failed without a failing input is retried
+# up to twice.
 set -eu
-kept=$PWD/build/fuzzers # by make test; what is up to date there is not linked again
-fuzz() { # a fuzzer of a package
+kept=$PWD/build/fuzzers # make test leaves test binaries here; up-to-date ones are not linked again
+fuzz() { # PACKAGE FUZZER FUZZTIME
   if [ -n "${FUZZSHORT:-}" ]; then
     cd "$1" && "$kept/${1##*/}.test" -test.timeout 10m -test.run '^$' -test.fuzz "^$2\$" -test.fuzztime "$3" -test.fuzzminimizetime 1s -test.fuzzcachedir "$tmp/found"
   else
     "${GO:-go}" test -vet=off "$1" -run '^$' -fuzz "^$2\$" -fuzztime "$3" -fuzzminimizetime 1s
   fi
 }
-note() { # a fuzzer of a package, and its result
+note() { # PACKAGE FUZZER RESULT
   [ -z "${FUZZNOTES:-}" ] || printf '{"Package":"%s","Alone":"%s",%s}\n' "$1" "$2" "$3" >>"$FUZZNOTES"
 }
 package() {
@@ -26,15 +29,15 @@ package() {
     until (fuzz "$1" "$name" "$2") >"$tmp/said" 2>&1; do
       cat "$tmp/said"
       [ -n "${FUZZNOTES:-}" ] || exit 1
-      if [ "$left" = 0 ] || grep -q 'Failing input written to' "$tmp/said"; then
-        note "$1" "$name" "\"Failed\":[{\"Test\":\"$name\",\"Fault\":true}]"
+      if [ "$left" = 0 ] || grep -qE 'Failing input written to|failure while testing seed corpus entry' "$tmp/said"; then
+        note "$1" "$name" "\"Failed\":[{\"Test\":\"$name\",\"Final\":true}]"
         continue 2
       fi
       note "$1" "$name" "\"Failed\":[{\"Test\":\"$name\"}]"
       left=$((left - 1))
     done
     execs=$(grep -oE 'execs: [0-9]+' "$tmp/said" | tail -n 1)
-    [ -n "$execs" ] || { cat "$tmp/said"; echo "$name tried nothing new: raise FUZZTIME"; exit 1; }
+    [ -n "$execs" ] || { cat "$tmp/said"; echo "$name tried no new input: raise FUZZTIME"; exit 1; }
     note "$1" "$name" '"Passed":1'
     echo "fuzz $1 $name: $execs"
   done

@@ -8,6 +8,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceqltest"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/testseed"
 )
 
 func stepsNamed(a *traceql.MetricsAnswer, name string) (n int) {
@@ -23,6 +24,7 @@ func stepsNamed(a *traceql.MetricsAnswer, name string) (n int) {
 // third, and another in the last. The search ends after the first row group unless a series has no
 // exemplar, and never goes past the eighth. A refresh reads nothing.
 func TestExemplarSearchIsBounded(t *testing.T) {
+	testseed.Oracle(t)
 	const groups, rows = 12, 8 << 10
 	spans, blocks := make([]*oSpan, groups*rows), newMemoryBlocks(nil)
 	for k := range spans {

@@ -17,12 +17,14 @@ import (
 	"github.com/clewtrace/clew/storage/remote/remotetest"
 	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/testseed"
 )
 
 // TestPushdown pushes a query down to an ingester that has more batches than one request covers. Each
 // batch has duplicates of a block's spans, and traces whose root is in a block. The answers must equal
 // those of a single process, and no columns may be sent.
 func TestPushdown(t *testing.T) {
+	testseed.Oracle(t)
 	const batches, traces = 34, 420
 	var live, stored [][]byte
 	for minute := range batches {

@@ -18,6 +18,7 @@ import (
 	"github.com/clewtrace/clew/frontend"
 	ft "github.com/clewtrace/clew/frontend/frontendtest"
 	"github.com/clewtrace/clew/frontend/servicemap"
+	"github.com/clewtrace/clew/storage/testseed"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -113,6 +114,7 @@ func changeText(c *servicemap.Change) string {
 }
 
 func TestServices(t *testing.T) {
+	testseed.Oracle(t)
 	spans := fleet()
 	h := serveFleet(t, spans, fleetStart.Add(time.Hour))
 	got := askFleet[servicesAnswer](t, h, "/api/clew/services?", 0)

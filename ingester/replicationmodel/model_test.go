@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/clewtrace/clew/storage/testseed"
 )
 
 // worlds are walked through to the end. They are small, and different: what one rule
@@ -34,6 +36,7 @@ var large = []world{
 // TestRules explores all states of some small clusters. In any order of events, no acknowledged span is
 // lost, and no query misses one without reporting that.
 func TestRules(t *testing.T) {
+	testseed.Oracle(t)
 	all := worlds
 	if os.Getenv("CLEW_MODEL") == "large" {
 		all = append(all, large...)

@@ -1,6 +1,8 @@
 // Package testseed provides the seeds of randomized tests, so that a failed test can be rerun with the
-// same input, either by hand or by cmd/internal/rerun, which finds the seed in the test's output. A rerun
-// with a new seed might pass and hide the bug.
+// same input by setting CLEW_SEED.
+//
+// It also tells cmd/internal/rerun, through the test's log, which failures CI must not retry. A randomized
+// test checks its results against a model or a property, so every test that calls New counts as an oracle.
 package testseed
 
 import (
@@ -39,6 +41,6 @@ func New(t testing.TB) uint64 {
 	seed := first + asked[t.Name()]
 	asked[t.Name()]++
 	mu.Unlock()
-	t.Logf("%s=%d has the same input again", Env, seed)
+	t.Logf("%s=%d reproduces this input", Env, seed)
 	return seed
 }

@@ -8,15 +8,17 @@ import (
 	"io"
 	"regexp"
 	"strings"
+
+	"github.com/clewtrace/clew/storage/testseed"
 )
 
 // event is one line of go test -json (go doc test2json).
 type event struct {
-	Action, Package, Test, Output string // without a package it is what the compiler says
+	Action, Package, Test, Output string // an event without a package is compiler output
 }
 
-// read follows the events until they end. It prints of each package what go test would
-// print, and then gives what came of it to done.
+// read consumes the events. When a package ends, it prints what go test would print for that package
+// and passes the result to done.
 func read(events io.Reader, out io.Writer, done func(result)) error {
 	suites := map[string]*suite{}
 	lines := bufio.NewReader(events)
@@ -50,19 +52,22 @@ func read(events io.Reader, out io.Writer, done func(result)) error {
 	}
 }
 
-// suite is what is known of the tests of a package while they run.
+// suite is the state of one package while its tests run.
 type suite struct {
-	tests map[string]*test // by name, without subtests
-	order []*test
-	own   []string // lines that no test said
-	seed  string   // the first that was printed
-	race  bool
-	torn  *failure // why the tests did not come to their end
+	tests   map[string]*test // by name, without subtests
+	order   []*test
+	own     []string // output that belongs to no test
+	seed    string   // the first seed that a test logged
+	race    bool
+	aborted *failure // why the package ended before all its tests had finished
 }
 
 type test struct {
 	name, outcome, seed string
 	race                bool
+	oracle              bool // it or one of its subtests compares answers with a reference
+	onlyTooSlow         bool // it reported that its only failure is a missed deadline
+	paused              bool // it is waiting in t.Parallel
 	lines               []line
 	passed              map[string]bool // subtests
 }
@@ -80,9 +85,15 @@ func (s *suite) take(e event) {
 			s.tests[root], s.order = t, append(s.order, t)
 		}
 	}
+	t.oracle = t.oracle || strings.Contains(e.Test, "Oracle") || strings.HasPrefix(e.Test, "Fuzz")
 	switch e.Action {
+	case "pause", "cont":
+		if e.Test == root {
+			t.paused = e.Action == "pause"
+		}
 	case "output":
 		s.classify(t, e.Output)
+		t.onlyTooSlow = t.onlyTooSlow || e.Test == root && strings.Contains(e.Output, testseed.TooSlowLine)
 		if root == "" {
 			s.own = append(s.own, e.Output)
 		} else if !strings.HasPrefix(e.Output, "=== ") {
@@ -100,9 +111,10 @@ func (s *suite) take(e event) {
 	}
 }
 
-// classify looks for what a line says of seeds, and of tests that did not end by themselves.
+// classify looks in a line of output for a seed, an oracle, a data race, a crash, a timeout or a build failure.
 func (s *suite) classify(t *test, text string) {
 	if m := seeds.FindStringSubmatch(text); m != nil {
+		t.oracle = true
 		if t.seed == "" {
 			t.seed = m[1]
 		}
@@ -111,20 +123,22 @@ func (s *suite) classify(t *test, text string) {
 		}
 	}
 	switch {
+	case strings.Contains(text, testseed.OracleLine):
+		t.oracle = true
 	case strings.HasPrefix(text, "WARNING: DATA RACE"), strings.HasPrefix(text, "fatal error: concurrent map"):
 		t.race, s.race = true, true
 	case strings.HasPrefix(text, "panic: test timed out"):
-		s.torn = &failure{Why: "its time was up", Fault: true}
+		s.aborted = &failure{Why: "timed out", Final: true}
 	case strings.HasSuffix(text, " [build failed]\n"), strings.HasSuffix(text, " [setup failed]\n"):
-		s.torn = &failure{Why: "it does not build", Fault: true}
+		s.aborted = &failure{Why: "build failed", Final: true}
 	case strings.HasPrefix(text, "panic: "), strings.HasPrefix(text, "fatal error: "):
-		if s.torn == nil {
-			s.torn = &failure{Why: strings.TrimSpace(text)}
+		if s.aborted == nil {
+			s.aborted = &failure{Why: strings.TrimSpace(text)}
 		}
 	}
 }
 
-// summary returns what go test prints without -v: all of what failed, else one line.
+// summary returns what go test prints without -v: the output of the failed tests, or one line if none failed.
 func (s *suite) summary(outcome string) string {
 	if outcome != "fail" {
 		return strings.Join(s.own[max(0, len(s.own)-1):], "")
@@ -140,8 +154,10 @@ func (s *suite) summary(outcome string) string {
 	return b.String() + strings.Join(s.own, "")
 }
 
+// result lists the failures of a package that has ended, and decides which of them are final.
 func (s *suite) result(name, outcome string) result {
 	r := result{Package: name}
+	final := s.race // whether a retry of the whole package could hide a bug
 	for _, t := range s.order {
 		switch t.outcome {
 		case "pass":
@@ -149,26 +165,36 @@ func (s *suite) result(name, outcome string) result {
 		case "skip":
 			r.Skipped++
 		case "fail":
-			f := failure{Test: t.name, Seed: t.seed, Fault: t.race}
-			if t.race {
-				f.Why = "a data race"
+			f := failure{Test: t.name, Seed: t.seed}
+			switch {
+			case t.race:
+				f.Why, f.Final = "data race", true
+			case t.oracle && !t.onlyTooSlow:
+				f.Why, f.Final = "oracle, not retried", true
 			}
+			final = final || f.Final
 			r.Failed = append(r.Failed, f)
 		default:
-			if s.torn == nil {
-				s.torn = &failure{Why: "it ended in " + t.name}
+			if s.aborted == nil {
+				s.aborted = &failure{Why: "exited during " + t.name}
+			}
+			// A crash in a goroutine names no test, so any running oracle may have caused it. The oracle
+			// may also have found a wrong answer already, which go test reports only when the test ends.
+			if t.oracle && !t.paused {
+				final = true
+				r.Failed = append(r.Failed, failure{Test: t.name, Seed: t.seed, Why: "oracle was interrupted, not retried", Final: true})
 			}
 		}
 	}
 	if outcome != "fail" {
 		return r
 	}
-	if s.torn == nil && len(r.Failed) == 0 {
-		s.torn = &failure{Why: "it failed after its tests"}
+	if s.aborted == nil && len(r.Failed) == 0 {
+		s.aborted = &failure{Why: "failed after its tests had finished"}
 	}
-	if s.torn != nil {
-		s.torn.Seed, s.torn.Fault = s.seed, s.torn.Fault || s.race
-		r.Failed = append(r.Failed, *s.torn)
+	if s.aborted != nil {
+		s.aborted.Seed, s.aborted.Final = s.seed, s.aborted.Final || final
+		r.Failed = append(r.Failed, *s.aborted)
 	}
 	return r
 }

@@ -1,19 +1,24 @@
-// Command rerun tells a fault from a busy machine: it runs tests, and what failed again.
+// Command rerun runs tests and retries the failed ones, to tell a bug from an overloaded machine.
 //
-//	rerun -to FILE [-C DIR] -- FLAGS PACKAGES   runs go test, and adds to FILE how it went
-//	rerun -again FILE                           runs what failed there again, alone, up to twice
-//	rerun -sum FILE...                          says how all of it went
+//	rerun -to FILE [-C DIR] -- FLAGS PACKAGES   runs go test and appends the results to FILE
+//	rerun -again FILE                           retries each failure in FILE alone, up to twice
+//	rerun -sum FILE...                          prints a summary
 //
-// The first succeeds whatever the tests say, so that several can go side by side before
-// the second judges them all. What passes then is green, and named as flaky in the last
-// lines. Some failures are faults however often they do not show, and stay red: a package
-// that does not build, a data race, and a package that hangs until its time is up.
+// The first form succeeds even if tests fail, so that several runs can proceed in parallel before the
+// second form judges them all. A test that passes on a retry counts as passed, and the summary lists it as
+// flaky. A retry uses the seed that failed.
 //
-// With -with it is another program that runs the tests. It takes the arguments of go test, and
-// says the same events as go test -json (go doc test2json).
+// These failures are bugs even if they do not happen again, so they are never retried:
 //
-// A test that has random input takes its seed from storage/testseed: it runs
-// again with the seed that failed.
+//   - a build failure, a data race, or a package that times out;
+//   - the failure of an oracle, or a crash of the package while an oracle is running.
+//
+// An oracle is a test that takes a seed from storage/testseed, calls testseed.Oracle, has "Oracle" in its
+// name, or is a fuzz test. It is enough that one of its subtests does. An oracle is retried only if all its
+// failures were reported with testseed.TooSlow.
+//
+// -with names another program to run the tests. That program must accept the arguments of go test and print
+// the events of go test -json (see go doc test2json).
 package main
 
 import (
@@ -25,7 +30,7 @@ import (
 
 func main() {
 	if err := run(os.Args[1:]); err != nil {
-		if !errors.Is(err, errRed) {
+		if !errors.Is(err, errFailed) {
 			fmt.Fprintln(os.Stderr, err)
 		}
 		os.Exit(1)
@@ -34,11 +39,11 @@ func main() {
 
 func run(args []string) error {
 	flags := flag.NewFlagSet("rerun", flag.ExitOnError)
-	to := flags.String("to", "", "run go test with these arguments, and add to this `file` how it went")
-	dir := flags.String("C", ".", "the `folder` to run it in")
+	to := flags.String("to", "", "run go test with the remaining arguments and append the results to this `file`")
+	dir := flags.String("C", ".", "the `directory` to run the tests in")
 	with := flags.String("with", "go test -json", "the `program` that runs the tests")
-	again := flags.String("again", "", "run again what failed in this `file`")
-	sum := flags.Bool("sum", false, "say how the runs in these files went")
+	again := flags.String("again", "", "retry the failures recorded in this `file`")
+	sum := flags.Bool("sum", false, "print a summary of the results in the given files")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// TestRerun has the packages in testdata fail in every way that is judged apart.
+// TestRerun runs the packages in testdata, which fail in each way that rerun distinguishes.
 func TestRerun(t *testing.T) {
 	dir := t.TempDir()
 	program := filepath.Join(dir, "rerun")
@@ -47,13 +47,13 @@ func TestRerun(t *testing.T) {
 	said = call(false, "-again", results)
 	end := said[strings.LastIndex(said, "\n\n")+2:]
 	const at = "github.com/clewtrace/clew/cmd/internal/rerun/testdata/"
-	want := `flaky (sample): ` + at + `panics failed (panic: not yet [recovered, repanicked]), and passed when it ran again: mend it next
-flaky (sample): ` + at + `panics TestPanics failed, and passed when it ran again: mend it next
-flaky (sample): ` + at + `sample TestBusy failed, and passed when it ran again: mend it next
-FAILED (sample): ` + at + `broken (it does not build)
+	want := `flaky (sample): ` + at + `panics failed (panic: not yet [recovered, repanicked]), and passed on a retry: fix it next
+flaky (sample): ` + at + `panics TestPanics failed, and passed on a retry: fix it next
+flaky (sample): ` + at + `sample TestBusy failed, and passed on a retry: fix it next
+FAILED (sample): ` + at + `broken (build failed)
 FAILED (sample): ` + at + `sample TestFault
-FAILED (sample): ` + at + `sample TestGone (it did not run again)
-FAILED (sample): ` + at + `sample TestRace (a data race)
+FAILED (sample): ` + at + `sample TestGone (the retry did not run it)
+FAILED (sample): ` + at + `sample TestRace (data race)
 FAILED (sample): ` + at + `sample TestUnlucky
 5 passed, 5 failed, 1 skipped
 `
@@ -61,7 +61,7 @@ FAILED (sample): ` + at + `sample TestUnlucky
 		t.Errorf("the last lines are\n%s\nwant\n%s", end, want)
 	}
 	for test, n := range map[string]int{"TestFault": 2, "TestUnlucky": 2, "TestGone": 2, "TestBusy": 1, "TestRace": 0, "TestBroken": 0} {
-		if got := len(regexp.MustCompile("(?m)^again, alone: .*"+test+"$").FindAllString(said, -1)); got != n {
+		if got := len(regexp.MustCompile("(?m)^retrying: .*"+test+"$").FindAllString(said, -1)); got != n {
 			t.Errorf("%s ran %d times again, want %d", test, got, n)
 		}
 	}
@@ -70,16 +70,58 @@ FAILED (sample): ` + at + `sample TestUnlucky
 	}
 
 	call(true, "-to", results+"3", "--", "-vet=off", "-timeout=1s", "./testdata/hangs")
-	if said := call(false, "-again", results+"3"); said != "\nFAILED (sample): "+at+"hangs (its time was up)\n0 passed, 1 failed, 0 skipped\n" {
+	if said := call(false, "-again", results+"3"); said != "\nFAILED (sample): "+at+"hangs (timed out)\n0 passed, 1 failed, 0 skipped\n" {
 		t.Errorf("of what hangs is said %q", said)
 	}
+	// Each of these tests fails only on its first run, so a retry would hide the failure.
+	for _, c := range []struct {
+		run     string
+		retried bool
+	}{
+		{"TestNamedOracle", false},
+		{"TestNamedSubtest", false},
+		{"TestSeeded", false},
+		{"TestSeededSubtest", false},
+		{"TestDeclared", false},
+		{"FuzzCorpus", false},
+		{"TestSlow", true},
+		{"TestSlowThenWrong", false},
+		{"TestSlowSubtestBesideWrong", false},
+		{"TestSeededPanics", false},
+		{"TestSeededGoroutinePanics", false},
+		{"TestSeeded|TestOtherPanics", false},
+		{"TestWaitingOracle|TestOtherPanics", true},
+	} {
+		t.Setenv("RERUN_DIR", t.TempDir())
+		file := filepath.Join(t.TempDir(), "results.json")
+		call(true, "-to", file, "--", "-vet=off", "-count=1", "-o="+filepath.Join(dir, "oracles.test"), "-run=^("+c.run+")$", "./testdata/oracles")
+		got, err := count(file)
+		if err != nil || len(got.open) == 0 {
+			t.Fatalf("%s did not fail: %v", c.run, err)
+		}
+		if final := slices.ContainsFunc(got.open, func(o open) bool { return o.Final }); final == c.retried {
+			t.Errorf("%s: final is %t for %+v", c.run, final, got.open)
+		}
+		for _, o := range got.open {
+			if o.Test == "" && o.Final == c.retried {
+				t.Errorf("%s: final is %t for the crash of the package", c.run, o.Final)
+			}
+		}
+	}
+	t.Setenv("RERUN_DIR", dir)
+	call(true, "-to", results+"4", "--", "-vet=off", "-run=^Test(Seeded|Slow)$", "./testdata/oracles")
+	said = call(false, "-again", results+"4")
+	if !strings.Contains(said, "oracles TestSeeded (oracle, not retried)\n") || strings.Count(said, "retrying: ") != 1 || !strings.HasSuffix(said, "1 passed, 1 failed, 0 skipped\n") {
+		t.Errorf("want TestSeeded to fail without a retry, and TestSlow to pass on a retry; got\n%s", said)
+	}
+
 	call(true, "-to", results+"2", "--", "-vet=off", "-run=Good|Busy", "./testdata/sample")
 	if said := call(true, "-sum", results+"2"); said != "\n2 passed, 0 failed, 0 skipped\n" {
 		t.Errorf("what passed is summed up as %q", said)
 	}
 }
 
-// lines sorts them: packages end in any order.
+// lines sorts the lines of s, because packages end in any order.
 func lines(s string) string {
 	l := strings.Split(s, "\n")
 	slices.Sort(l)

@@ -10,25 +10,25 @@ import (
 	"slices"
 )
 
-// result is what came of the tests of a package, or of one of them that ran alone.
+// result is the outcome of a package's tests, or of one test that ran alone.
 type result struct {
 	Dir, With       string   // where the tests ran, and the program that ran them
-	Flags           []string // that it got
+	Flags           []string // the flags passed to that program
 	Package         string
-	Alone           string    `json:",omitempty"` // the test, if it was one
-	Passed, Skipped int       // without subtests
+	Alone           string    `json:",omitempty"` // the name of the test, if only one ran
+	Passed, Skipped int       // subtests are not counted
 	Failed          []failure `json:",omitempty"`
 }
 
 type failure struct {
-	Test  string `json:",omitempty"` // none: the package did not come to its end
+	Test  string `json:",omitempty"` // empty if the package as a whole failed
 	Why   string `json:",omitempty"`
-	Fault bool   `json:",omitempty"` // that it may not show again excuses nothing
-	Seed  string `json:",omitempty"` // of its random input
+	Final bool   `json:",omitempty"` // a bug even if it does not happen again, so it is never retried
+	Seed  string `json:",omitempty"` // the seed of the test's random input
 }
 
-// note adds a result to a file. Several processes may do so at the same time.
-func note(file string, r result) error {
+// record appends a result to a file. Several processes may append at the same time.
+func record(file string, r result) error {
 	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
 		return err
 	}
@@ -46,16 +46,16 @@ func note(file string, r result) error {
 	return err
 }
 
-// tally is what the results of a file say together.
+// tally sums up the results in a file.
 type tally struct {
 	passed, skipped int
-	open            []open // what failed, and has not passed since
-	flaky           []open // what has
+	open            []open // failures that have not passed since
+	flaky           []open // failures that passed on a retry
 }
 
 type open struct {
 	failure
-	in result // where it failed last
+	in result // the run in which it last failed
 }
 
 func (o open) name() string {
@@ -72,17 +72,17 @@ func count(file string) (tally, error) {
 		return t, err
 	}
 	defer func() { _ = f.Close() }()
-	var failed []open               // each, by the first of its failures
-	whole := map[[2]string]result{} // of packages, by folder and name: one that runs again counts once
+	var failed []open               // the first failure of each test
+	whole := map[[2]string]result{} // by directory and package, so that a retried package counts once
 	for results := json.NewDecoder(f); ; {
 		var r result
 		if err := results.Decode(&r); errors.Is(err, io.EOF) {
 			break
 		} else if err != nil {
-			return t, fmt.Errorf("reading %s, where results of tests are: %w; delete it, and run them again", file, err)
+			return t, fmt.Errorf("reading the test results in %s: %w; delete the file and run the tests again", file, err)
 		}
 		t.open = slices.DeleteFunc(t.open, func(o open) bool {
-			return o.in.Dir == r.Dir && o.in.Package == r.Package && (r.Alone == "" || r.Alone == o.Test)
+			return !o.Final && o.in.Dir == r.Dir && o.in.Package == r.Package && (r.Alone == "" || r.Alone == o.Test)
 		})
 		if r.Alone == "" {
 			key := [2]string{r.Dir, r.Package}

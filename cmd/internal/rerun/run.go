@@ -12,13 +12,13 @@ import (
 )
 
 const (
-	// tries is how often a test runs again until it passes.
+	// tries is the maximum number of retries of a test.
 	tries = 2
-	// many failures are no bad luck, and their tests would take long.
+	// many is the most failures that are retried. More are unlikely to be flakes, and would take long.
 	many = 10
 )
 
-// first runs tests in dir, and notes in the file how it went. That they fail is no error.
+// first runs tests in dir and records the results in the file. A failed test is not an error.
 func first(file, dir, with string, args []string) error {
 	var flags []string
 	for _, a := range args {
@@ -29,7 +29,7 @@ func first(file, dir, with string, args []string) error {
 	return runTests(file, result{Dir: dir, With: with, Flags: flags}, args, nil)
 }
 
-// runTests notes in the file what comes of each package, as a result like r.
+// runTests records one result per package in the file. r describes the run.
 func runTests(file string, r result, args, env []string) error {
 	args = append(strings.Fields(r.With), args...)
 	cmd := exec.Command(args[0], args[1:]...)
@@ -42,22 +42,22 @@ func runTests(file string, r result, args, env []string) error {
 		return err
 	}
 	failed := false
-	var noted error
+	var recorded error
 	err = read(events, os.Stdout, func(got result) {
 		if r.Alone != "" && got.Passed == 0 && len(got.Failed) == 0 {
-			got.Skipped, got.Failed = 0, []failure{{Test: r.Alone, Why: "it did not run again"}}
+			got.Skipped, got.Failed = 0, []failure{{Test: r.Alone, Why: "the retry did not run it"}}
 		}
 		failed = failed || len(got.Failed) > 0
 		got.Dir, got.With, got.Flags, got.Alone = r.Dir, r.With, r.Flags, r.Alone
-		noted = errors.Join(noted, note(file, got))
+		recorded = errors.Join(recorded, record(file, got))
 	})
 	if e := cmd.Wait(); e != nil && !failed {
-		err = errors.Join(err, fmt.Errorf("%s in %s: %w, and no test is said to have failed", strings.Join(args, " "), r.Dir, e))
+		err = errors.Join(err, fmt.Errorf("%s in %s: %w, although no test was reported as failed", strings.Join(args, " "), r.Dir, e))
 	}
-	return errors.Join(err, noted)
+	return errors.Join(err, recorded)
 }
 
-// repeat runs again what failed in the file, one after another, and then says how all went.
+// repeat retries the failures in the file one at a time, except the final ones, and prints the summary.
 func repeat(file string) error {
 	for range tries {
 		t, err := count(file)
@@ -65,12 +65,12 @@ func repeat(file string) error {
 			return err
 		}
 		if len(t.open) > many {
-			fmt.Printf("\n%d tests failed: these are too many to run them again\n", len(t.open))
+			fmt.Printf("\n%d tests failed: too many to retry\n", len(t.open))
 			break
 		}
 		for _, o := range t.open {
-			torn := slices.ContainsFunc(t.open, func(p open) bool { return p.Test == "" && p.in.Dir == o.in.Dir && p.in.Package == o.in.Package })
-			if o.Fault || torn && o.Test != "" { // a package runs again as a whole
+			aborted := slices.ContainsFunc(t.open, func(p open) bool { return p.Test == "" && p.in.Dir == o.in.Dir && p.in.Package == o.in.Package })
+			if o.Final || aborted && o.Test != "" { // an aborted package is retried as a whole
 				continue
 			}
 			r := result{Dir: o.in.Dir, With: o.in.With, Flags: o.in.Flags, Alone: o.Test}
@@ -82,7 +82,7 @@ func repeat(file string) error {
 			if o.Seed != "" {
 				env = []string{"CLEW_SEED=" + o.Seed}
 			}
-			fmt.Printf("\nagain, alone: %s\n", strings.Join(append(env, o.name()), " "))
+			fmt.Printf("\nretrying: %s\n", strings.Join(append(env, o.name()), " "))
 			if err := runTests(file, r, append(args, o.in.Package), env); err != nil {
 				return err
 			}
@@ -91,8 +91,8 @@ func repeat(file string) error {
 	return conclude(file)
 }
 
-// conclude prints what failed and what is flaky, and how many tests there were. The last
-// line has a form that programs know which read what CI says.
+// conclude prints the failed and the flaky tests, and the totals. Programs that read CI logs parse the
+// last line, so its format must not change.
 func conclude(files ...string) error {
 	passed, skipped, failed := 0, 0, 0
 	fmt.Println()
@@ -103,7 +103,7 @@ func conclude(files ...string) error {
 		}
 		in := strings.TrimSuffix(filepath.Base(file), filepath.Ext(file))
 		for _, o := range t.flaky {
-			fmt.Printf("flaky (%s): %s failed%s, and passed when it ran again: mend it next\n", in, o.name(), o.why())
+			fmt.Printf("flaky (%s): %s failed%s, and passed on a retry: fix it next\n", in, o.name(), o.why())
 		}
 		for _, o := range t.open {
 			fmt.Printf("FAILED (%s): %s%s\n", in, o.name(), o.why())
@@ -112,13 +112,13 @@ func conclude(files ...string) error {
 	}
 	fmt.Printf("%d passed, %d failed, %d skipped\n", passed, failed, skipped)
 	if failed > 0 || passed == 0 {
-		return errRed
+		return errFailed
 	}
 	return nil
 }
 
-// errRed is returned after what is wrong has been said.
-var errRed = errors.New("tests failed, or none ran")
+// errFailed is returned after the failures have been printed.
+var errFailed = errors.New("tests failed, or none ran")
 
 func (o open) why() string {
 	if o.Why == "" {

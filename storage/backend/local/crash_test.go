@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/testseed"
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
@@ -128,6 +129,7 @@ func rounds(t *testing.T) uint64 {
 // After a power cut at any step, acknowledged writes survive, and every other object is entirely old or
 // entirely new.
 func TestPowerCutOfStore(t *testing.T) {
+	testseed.Oracle(t)
 	for seed := range rounds(t) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		mem, may := vfs.NewMemory(), may{}
@@ -166,6 +168,7 @@ func TestPowerCutOfStore(t *testing.T) {
 
 // Data that Read has returned survives a power cut, even if its writer was killed before the sync.
 func TestReadIsDurable(t *testing.T) {
+	testseed.Oracle(t)
 	saved := 0
 	for seed := range rounds(t) {
 		rng := rand.New(rand.NewPCG(seed, 2))

@@ -9,11 +9,13 @@ import (
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/blocktest"
+	"github.com/clewtrace/clew/storage/testseed"
 )
 
 // TestEncodings decodes what the encoders make with the decoders of the read
 // side, which have their own tests against other writers.
 func TestEncodings(t *testing.T) {
+	testseed.Oracle(t)
 	for seed := range uint64(blocktest.Cases(4000, 1000, 400)) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		n := 1 + r.IntN(300)

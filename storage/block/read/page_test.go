@@ -17,6 +17,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/block/page"
 	"github.com/clewtrace/clew/storage/block/vector"
+	"github.com/clewtrace/clew/storage/testseed"
 )
 
 func randomColumn(r *rand.Rand, p page.Physical, optional, dict, delta bool, rows, distinct int) *formattest.TestColumn {
@@ -147,6 +148,7 @@ func forms(r *rand.Rand, rows int) []*formattest.TestColumn {
 }
 
 func TestPagesOfArrow(t *testing.T) {
+	testseed.Oracle(t)
 	r := rand.New(rand.NewPCG(1, 2))
 	for _, rows := range []int{1, 63, 64, blocktest.Shorter(2000, 300), blocktest.Shorter(9_999, 700)} {
 		cols := forms(r, rows)
@@ -186,6 +188,7 @@ func TestPagesOfArrow(t *testing.T) {
 
 // TestPagesOfParquetGo decodes the same columns as written by parquet-go.
 func TestPagesOfParquetGo(t *testing.T) {
+	testseed.Oracle(t)
 	r := rand.New(rand.NewPCG(3, 4))
 	var cols []*formattest.TestColumn
 	for _, c := range forms(r, blocktest.Shorter(5000, 700)) {

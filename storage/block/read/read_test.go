@@ -17,6 +17,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block/blocktest"
 	"github.com/clewtrace/clew/storage/block/object"
+	"github.com/clewtrace/clew/storage/testseed"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -68,6 +69,7 @@ func TestFragmentRoundTrip(t *testing.T) {
 }
 
 func TestSearchAgainstLive(t *testing.T) {
+	testseed.Oracle(t)
 	ctx := context.Background()
 	r := rand.New(rand.NewPCG(11, 12))
 	hits := 0

@@ -14,11 +14,13 @@ import (
 	"github.com/clewtrace/clew/storage/block/meta"
 	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/block/write"
+	"github.com/clewtrace/clew/storage/testseed"
 )
 
 // TestBatches reads blocks of random traces by column, with row groups that end within
 // traces.
 func TestBatches(t *testing.T) {
+	testseed.Oracle(t)
 	for seed := range uint64(blocktest.Cases(12, 6, 4)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 3))

@@ -1,5 +1,5 @@
-// Package sample has tests that fail, for those of rerun. RERUN_DIR is a folder in which
-// they remember their earlier runs.
+// Package sample has failing tests for the tests of rerun. They record their earlier runs in the
+// directory RERUN_DIR.
 package sample
 
 import (
@@ -28,18 +28,19 @@ func TestBusy(t *testing.T) {
 // TestFault fails always.
 func TestFault(t *testing.T) { t.Fatal("wrong") }
 
-// TestUnlucky fails with the seed that it got first, and would pass with any other.
+// TestUnlucky is too slow with the seed of its first run, and would pass with any other.
 func TestUnlucky(t *testing.T) {
 	seed := fmt.Sprint(testseed.New(t))
 	if first(t, "seed", seed) {
-		t.Fatal("wrong for the first seed")
+		testseed.TooSlow(t, "too slow with the first seed")
+		return
 	}
 	if b, _ := os.ReadFile(filepath.Join(os.Getenv("RERUN_DIR"), "seed")); string(b) == seed {
-		t.Fatal("wrong for the same seed")
+		testseed.TooSlow(t, "too slow with the same seed")
 	}
 }
 
-// TestRace fails once, and says what the race detector says: a race is a fault.
+// TestRace fails once, with the output of the race detector.
 func TestRace(t *testing.T) {
 	if first(t, "race", "") {
 		fmt.Println("WARNING: DATA RACE")
@@ -47,7 +48,7 @@ func TestRace(t *testing.T) {
 	}
 }
 
-// TestGone fails once, and then does not run: that excuses nothing.
+// TestGone fails once, and is skipped on the retry, which must not count as a pass.
 func TestGone(t *testing.T) {
 	if !first(t, "gone", "") {
 		t.Skip("not again")
