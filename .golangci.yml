@@ -8,7 +8,7 @@ linters:
   exclusions:
     presets: [std-error-handling] # closing what was only read; where a Close may lose data, the code looks at it
     rules:
-      - path: _test\.go
+      - path: _test\.go|^integration/harness/
         linters: [errcheck, bodyclose]
 formatters:
   enable: [gofmt]

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/backend/s3test"
 	"github.com/clewtrace/clew/storage/testwait"
 )
@@ -19,7 +20,7 @@ import (
 // recent spans are found; answers say what could not be read; blocks wait on the disk
 // and are uploaded when it is back.
 func TestS3Away(t *testing.T) {
-	inOtherProcesses(t)
+	harness.InOtherProcesses(t)
 	t.Parallel()
 	long := 3 * time.Second
 	if s := os.Getenv("CLEW_AWAY_TIME"); s != "" {
@@ -38,40 +39,40 @@ func TestS3Away(t *testing.T) {
 			if how == "hangs" {
 				away, back = func() { hangs.Store(true) }, func() { hangs.Store(false); proxy.Down(); proxy.Up() }
 			}
-			args := append(onS3(&proxy.Server), "--set", "ingester.block.max_idle=1s", "--set", "ingester.block.max_age=1s")
-			p, tr := start(t, t.TempDir(), args...), newTraffic()
+			args := append(harness.OnS3(&proxy.Server), "--set", "ingester.block.max_idle=1s", "--set", "ingester.block.max_age=1s")
+			p, tr := harness.Start(t, t.TempDir(), args...), harness.NewTraffic()
 			load := func(d time.Duration) {
 				t.Helper()
 				ctx, cancel := context.WithTimeout(t.Context(), d)
 				defer cancel()
 				var wg sync.WaitGroup
 				wg.Go(func() {
-					if err := tr.push(ctx, 10*time.Millisecond, p.send); err != nil {
+					if err := tr.Push(ctx, 10*time.Millisecond, p.Send); err != nil {
 						t.Errorf("push: %v", err)
 					}
 				})
 				wg.Wait()
 			}
 			load(time.Second)
-			p.flush(t)
-			old, _ := tr.pushes()
-			p.stop(t, syscall.SIGTERM)
+			p.Flush(t)
+			old, _ := tr.Pushes()
+			p.Stop(t, syscall.SIGTERM)
 			dir := t.TempDir() // the next process has nothing but the bucket
 
 			for _, started := range []string{"before", "while"} {
 				if started == "before" {
-					p = start(t, dir, args...)
+					p = harness.Start(t, dir, args...)
 					away()
 				} else {
-					p.stop(t, syscall.SIGTERM)
-					p = startReplaying(t, dir, args...)
+					p.Stop(t, syscall.SIGTERM)
+					p = harness.StartReplaying(t, dir, args...)
 				}
 				load(long)
-				begun, _ := tr.pushes()
-				testwait.Until(t, "a block waits on the disk, started "+started, func() bool { return p.metric(t, "clew_ingester_blocks_staged") >= 1 })
+				begun, _ := tr.Pushes()
+				testwait.Until(t, "a block waits on the disk, started "+started, func() bool { return p.Metric(t, "clew_ingester_blocks_staged") >= 1 })
 				// For some seconds the list of blocks that was read last may show that none has a trace.
 				testwait.Until(t, "the list of blocks is too old, started "+started, func() bool {
-					_, said, _ := p.ask(t.Context(), tr.id(begun-parts))
+					_, said, _ := p.Ask(t.Context(), tr.ID(begun-harness.Parts))
 					return said != ""
 				})
 				most := 10 * time.Second // the list of blocks is given up after 5
@@ -79,17 +80,17 @@ func TestS3Away(t *testing.T) {
 					// The process may have read the list before. Its blocks then get half of what is left of 30 s.
 					most += 12500 * time.Millisecond
 				}
-				for _, k := range []int{0, old + 1, begun - parts} {
+				for _, k := range []int{0, old + 1, begun - harness.Parts} {
 					began := time.Now()
-					spans, said, err := p.ask(t.Context(), tr.id(k))
-					if took := time.Since(began); late(took, most) {
+					spans, said, err := p.Ask(t.Context(), tr.ID(k))
+					if took := time.Since(began); harness.Late(took, most) {
 						t.Errorf("started %s: trace %d took %v", started, k, took)
 					}
 					if said == "" {
 						t.Errorf("started %s: trace %d: the answer does not say that blocks could not be read", started, k)
 					}
-					if k > 0 && (err != nil || judge(tr.owed(k), spans) != verdict{}) {
-						t.Errorf("started %s: trace %d: %v %v", started, k, judge(tr.owed(k), spans), err)
+					if k > 0 && (err != nil || harness.Judge(tr.Owed(k), spans) != harness.Verdict{}) {
+						t.Errorf("started %s: trace %d: %v %v", started, k, harness.Judge(tr.Owed(k), spans), err)
 					}
 					if k == 0 && (err == nil || !strings.Contains(err.Error(), "503") || !strings.Contains(err.Error(), "could not be read")) {
 						t.Errorf("started %s: a trace in the bucket: %v", started, err)
@@ -98,13 +99,13 @@ func TestS3Away(t *testing.T) {
 			}
 			back()
 			returned := time.Now()
-			p.flush(t)
+			p.Flush(t)
 			t.Logf("all blocks uploaded after %v", time.Since(returned).Round(time.Millisecond))
 			// The push that was under way when the load ended may have come after the flush.
-			testwait.Until(t, "no block is left on the disk", func() bool { return p.metric(t, "clew_ingester_blocks_staged") == 0 })
-			tr.check(t, p, "back")
-			_, acked := tr.pushes()
-			t.Logf("%d spans acknowledged, %d of them before", acked*spansPerPush, old*spansPerPush)
+			testwait.Until(t, "no block is left on the disk", func() bool { return p.Metric(t, "clew_ingester_blocks_staged") == 0 })
+			tr.Check(t, p, "back")
+			_, acked := tr.Pushes()
+			t.Logf("%d spans acknowledged, %d of them before", acked*harness.SpansPerPush, old*harness.SpansPerPush)
 		})
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/testwait"
 )
 
@@ -27,38 +28,38 @@ func TestBackup(t *testing.T) {
 	}
 
 	work := t.TempDir()
-	p := start(t, work+"/clew-data", "--set", "compactor.interval=1s")
-	tr := newTraffic()
+	p := harness.Start(t, work+"/clew-data", "--set", "compactor.interval=1s")
+	tr := harness.NewTraffic()
 	for n := range 20 { // 16 blocks become one
-		if err := p.send(t.Context(), tr.request(n)); err != nil {
+		if err := p.Send(t.Context(), tr.Request(n)); err != nil {
 			t.Fatal(err)
 		}
 		if n < 18 {
-			p.flush(t)
+			p.Flush(t)
 		}
 	}
-	cmd := exec.Command("sh", "-e", "-c", strings.ReplaceAll(script, "localhost:3200", p.tempo))
+	cmd := exec.Command("sh", "-e", "-c", strings.ReplaceAll(script, "localhost:3200", p.Tempo))
 	cmd.Dir = work
 	// Whenever the merge ends: GNU tar sees the folder of the blocks change while it reads it.
 	cmd.Env = append(os.Environ(), "TAR_OPTIONS=--checkpoint=1 --checkpoint-action='exec=sleep 0.01; touch "+work+"/clew-data/store/single-tenant/blocks'")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("backup: %v\n%s", err, out)
 	}
-	testwait.Until(t, "blocks are merged", func() bool { return p.metric(t, "clew_compactor_merges_total") > 0 })
-	p.stop(t, syscall.SIGTERM)
+	testwait.Until(t, "blocks are merged", func() bool { return p.Metric(t, "clew_compactor_merges_total") > 0 })
+	p.Stop(t, syscall.SIGTERM)
 
 	restored := t.TempDir()
 	if out, err := exec.Command("tar", "-C", restored, "-xzf", work+"/backup.tar.gz").CombinedOutput(); err != nil {
 		t.Fatalf("restore: %v\n%s", err, out)
 	}
-	p = start(t, restored)
-	p.awaitReady(t)
-	for k := range 20 - parts + 1 {
-		if n := len(p.spansOf(t, tr.id(k))); n != spansPerPush {
-			t.Errorf("trace %d: %d of %d spans", k, n, spansPerPush)
+	p = harness.Start(t, restored)
+	p.AwaitReady(t)
+	for k := range 20 - harness.Parts + 1 {
+		if n := len(p.SpansOf(t, tr.ID(k))); n != harness.SpansPerPush {
+			t.Errorf("trace %d: %d of %d spans", k, n, harness.SpansPerPush)
 		}
 	}
-	res, err := http.Get("http://" + p.jaeger + "/api/services")
+	res, err := http.Get("http://" + p.Jaeger + "/api/services")
 	if err != nil {
 		t.Fatal(err)
 	}

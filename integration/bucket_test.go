@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/s3"
 	"github.com/clewtrace/clew/storage/backend/s3test"
@@ -17,19 +18,19 @@ import (
 )
 
 // fillBucket has a process write 18 traces into a bucket, in three blocks.
-func fillBucket(t *testing.T, server *s3test.Server) *traffic {
+func fillBucket(t *testing.T, server *s3test.Server) *harness.Traffic {
 	t.Helper()
-	p, tr := start(t, t.TempDir(), onS3(server)...), newTraffic()
-	for n := range 18 + parts - 1 {
-		if err := p.send(t.Context(), tr.request(n)); err != nil {
+	p, tr := harness.Start(t, t.TempDir(), harness.OnS3(server)...), harness.NewTraffic()
+	for n := range 18 + harness.Parts - 1 {
+		if err := p.Send(t.Context(), tr.Request(n)); err != nil {
 			t.Fatal(err)
 		}
 		if n%7 == 6 {
-			p.flush(t)
+			p.Flush(t)
 		}
 	}
-	p.flush(t)
-	p.stop(t, syscall.SIGTERM)
+	p.Flush(t)
+	p.Stop(t, syscall.SIGTERM)
 	return tr
 }
 
@@ -46,13 +47,13 @@ func TestReadsAreReported(t *testing.T) {
 		}
 		return s3test.Fault{}
 	})
-	p := start(t, t.TempDir(), append(onS3(&proxy.Server), "--set", "storage.s3.hedge_after=0s", "--set", "compactor.interval=1h", "--set", "self_tracing.enabled=false")...)
-	p.awaitReady(t)
+	p := harness.Start(t, t.TempDir(), append(harness.OnS3(&proxy.Server), "--set", "storage.s3.hedge_after=0s", "--set", "compactor.interval=1h", "--set", "self_tracing.enabled=false")...)
+	p.AwaitReady(t)
 	some := 0
-	for _, path := range []string{"/api/v2/traces/" + tr.id(0).String(), "/api/v2/traces/" + tr.id(17).String(), "/api/v2/traces/" + tr.id(0).String(),
-		"/api/search?limit=100&q=" + url.QueryEscape(everything), "/api/metrics/query?since=1h&q=" + url.QueryEscape(everything+" | rate()")} {
+	for _, path := range []string{"/api/v2/traces/" + tr.ID(0).String(), "/api/v2/traces/" + tr.ID(17).String(), "/api/v2/traces/" + tr.ID(0).String(),
+		"/api/search?limit=100&q=" + url.QueryEscape(harness.Everything), "/api/metrics/query?since=1h&q=" + url.QueryEscape(harness.Everything+" | rate()")} {
 		reads.Store(0)
-		res, err := http.Get("http://" + p.tempo + path)
+		res, err := http.Get("http://" + p.Tempo + path)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -96,19 +97,19 @@ func TestCopiedBucket(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	bin, err := clew()
+	bin, err := harness.Clew()
 	if err != nil {
 		t.Fatal(err)
 	}
-	flags := append(onS3(to), "--set", "storage.cluster_id=another")
+	flags := append(harness.OnS3(to), "--set", "storage.cluster_id=another")
 	out, err := exec.Command(bin, append([]string{"inspect", "manifest", "--tenant", string(tenant.Single), "--rebuild"}, flags...)...).CombinedOutput()
 	if err != nil || !strings.Contains(string(out), " blocks") {
 		t.Fatalf("rebuild: %v\n%s", err, out)
 	}
-	p := start(t, t.TempDir(), flags...)
-	p.awaitReady(t)
+	p := harness.Start(t, t.TempDir(), flags...)
+	p.AwaitReady(t)
 	for k := range 18 {
-		if v := judge([parts]bool{true, true, true}, p.spansOf(t, tr.id(k))); v != (verdict{}) {
+		if v := harness.Judge([harness.Parts]bool{true, true, true}, p.SpansOf(t, tr.ID(k))); v != (harness.Verdict{}) {
 			t.Errorf("trace %d: %v", k, v)
 		}
 	}

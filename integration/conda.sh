@@ -1,7 +1,8 @@
 #!/bin/sh
-# conda.sh FOLDER PROGRAM:PACKAGE... makes sure that there are programs which tests start.
-# What is not in PATH comes from conda-forge into a folder of the user's cache, where the
-# tests look too.
+# Usage: conda.sh DIRECTORY PROGRAM:PACKAGE...
+#
+# Installs programs that tests start. A program that is not in PATH is downloaded from conda-forge
+# into DIRECTORY in the user's cache, where the tests also look for it.
 set -eu
 dir=${XDG_CACHE_HOME:-$HOME/.cache}/clew-tests/$1
 shift
@@ -15,7 +16,7 @@ for conda in micromamba mamba conda ''; do
   command -v "$conda" >/dev/null && break
 done
 if [ "$(uname -s)" != Linux ] || [ -z "$conda" ]; then
-  echo "please install$(printf ' %s' $missing | sed 's/:[^ ]*//g'), or micromamba; without, the tests that start them are skipped" >&2
+  echo "please install$(printf ' %s' $missing | sed 's/:[^ ]*//g'), or micromamba; otherwise the tests that need them are skipped" >&2
   exit 1
 fi
 mkdir -p "$dir"

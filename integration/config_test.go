@@ -7,13 +7,15 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/clewtrace/clew/integration/harness"
 )
 
 // runToEnd runs clew until it ends by itself, and returns what it printed and
 // its exit status.
 func runToEnd(t *testing.T, env []string, args ...string) (stdout, stderr string, code int) {
 	t.Helper()
-	bin, err := clew()
+	bin, err := harness.Clew()
 	if err != nil {
 		t.Fatal(err)
 	}

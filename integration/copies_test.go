@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/copies"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/testwait"
@@ -19,41 +20,41 @@ import (
 // TestCopiesReachQueriers: what the compactor of one process has noted of retries spares the next process
 // comparing the blocks. The count is the same with a table that is damaged or lost.
 func TestCopiesReachQueriers(t *testing.T) {
-	inOtherProcesses(t)
+	harness.InOtherProcesses(t)
 	t.Parallel()
 	const blocks, pushes, retried = 10, 20, 10
-	dir, tr, sent := t.TempDir(), newTraffic(), 0
-	p := start(t, dir, "--set", "self_tracing.enabled=false", "--set", "compactor.interval=1s", "--set", "compactor.block_bytes=1MiB")
+	dir, tr, sent := t.TempDir(), harness.NewTraffic(), 0
+	p := harness.Start(t, dir, "--set", "self_tracing.enabled=false", "--set", "compactor.interval=1s", "--set", "compactor.block_bytes=1MiB")
 	for b := range blocks {
 		for n := max(0, b*pushes-retried); n < (b+1)*pushes; n++ {
-			tr.weights[n] = 60 << 10 // full blocks are not merged, which would take the copies out
-			r := tr.request(n)
-			if err := p.send(t.Context(), r); err != nil {
+			tr.Weights[n] = 60 << 10 // full blocks are not merged, which would take the copies out
+			r := tr.Request(n)
+			if err := p.Send(t.Context(), r); err != nil {
 				t.Fatal(err)
 			}
 			if n >= b*pushes {
 				sent += len(r.ResourceSpans[0].ScopeSpans[0].Spans)
 			}
 		}
-		resp, err := http.Post("http://"+p.tempo+"/flush", "", nil)
+		resp, err := http.Post("http://"+p.Tempo+"/flush", "", nil)
 		if err != nil {
 			t.Fatal(err)
 		}
 		resp.Body.Close()
 	}
-	testwait.Until(t, "the compactor has compared the blocks", func() bool { return p.metric(t, "clew_compactor_compared_blocks_total") >= blocks-1 })
-	p.stop(t, syscall.SIGTERM)
+	testwait.Until(t, "the compactor has compared the blocks", func() bool { return p.Metric(t, "clew_compactor_compared_blocks_total") >= blocks-1 })
+	p.Stop(t, syscall.SIGTERM)
 
 	firstCount := func(table string) (readBytes float64) {
-		p := start(t, dir, "--set", "self_tracing.enabled=false", "--set", "compactor.interval=24h", "--set", "compactor.block_bytes=1MiB")
-		defer p.stop(t, syscall.SIGTERM)
+		p := harness.Start(t, dir, "--set", "self_tracing.enabled=false", "--set", "compactor.interval=24h", "--set", "compactor.block_bytes=1MiB")
+		defer p.Stop(t, syscall.SIGTERM)
 		now := time.Now().Unix()
-		_, body := get(t, fmt.Sprintf("http://%s/api/metrics/query?start=%d&end=%d&q=%s", p.tempo, now-3600, now, url.QueryEscape("{} | count_over_time()")))
+		_, body := harness.Get(t, fmt.Sprintf("http://%s/api/metrics/query?start=%d&end=%d&q=%s", p.Tempo, now-3600, now, url.QueryEscape("{} | count_over_time()")))
 		var answer struct{ Series []struct{ Value float64 } }
 		if err := json.Unmarshal(body, &answer); err != nil || len(answer.Series) != 1 || answer.Series[0].Value != float64(sent) {
 			t.Fatalf("%s table: %d spans were sent, and the answer is %s", table, sent, body)
 		}
-		return p.metric(t, "clew_querier_read_bytes_sum")
+		return p.Metric(t, "clew_querier_read_bytes_sum")
 	}
 	noted, file := firstCount("a sound"), filepath.Join(dir, "store", copies.TableKey(tenant.Single))
 	if err := os.Truncate(file, 20); err != nil {

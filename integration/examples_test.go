@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/clewtrace/clew/integration/harness"
 )
 
 // elsewhere are the commands of the documentation that TestPages does not run, by program or
@@ -110,9 +112,9 @@ func readPage(name, text string) page {
 // clew that has nothing yet. A command that fails, an answer that is an error, or one without
 // what the page shows, is a mistake in the page.
 func TestPages(t *testing.T) {
-	inOtherProcesses(t)
+	harness.InOtherProcesses(t)
 	t.Parallel()
-	if _, err := clew(); err != nil {
+	if _, err := harness.Clew(); err != nil {
 		t.Fatal(err)
 	}
 	unused, run := maps.Clone(elsewhere), 0
@@ -161,20 +163,20 @@ clew() {
 
 // follow types all that a page has.
 func follow(t *testing.T, steps []step) {
-	bin, _ := clew()
+	bin, _ := harness.Clew()
 	dir, variables := t.TempDir(), filepath.Join(t.TempDir(), "variables")
-	p := start(t, filepath.Join(dir, "clew-data"))
+	p := harness.Start(t, filepath.Join(dir, "clew-data"))
 	for name, text := range brought {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
-	here := strings.NewReplacer(append(p.examplePorts(t), "curl -fsS ", "curl -sS ")...) // -f hides what an answer says
+	here := strings.NewReplacer(append(examplePorts(p, t), "curl -fsS ", "curl -sS ")...) // -f hides what an answer says
 	for _, s := range steps {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		cmd := exec.CommandContext(ctx, "sh", "-e", "-c", prelude+here.Replace(s.script))
 		cmd.Dir = dir
-		cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(bin)+":"+os.Getenv("PATH"), "OTLP="+p.otlpGRPC, "TEMPO="+p.tempo, "VARIABLES="+variables)
+		cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(bin)+":"+os.Getenv("PATH"), "OTLP="+p.OTLPGRPC, "TEMPO="+p.Tempo, "VARIABLES="+variables)
 		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // all that it has started ends with it
 		cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 		out, err := cmd.CombinedOutput()
@@ -207,9 +209,9 @@ func missingIn(answer, shown string) (missing []string) {
 }
 
 // examplePorts are the addresses that examples have, each before that of the process.
-func (p *process) examplePorts(t *testing.T) (replace []string) {
+func examplePorts(p *harness.Process, t *testing.T) (replace []string) {
 	t.Helper()
-	_, body := get(t, "http://"+p.tempo+"/status/doors.json")
+	_, body := harness.Get(t, "http://"+p.Tempo+"/status/doors.json")
 	var doors []struct{ Key, Address string }
 	if err := json.Unmarshal(body, &doors); err != nil {
 		t.Fatalf("%v\n%s", err, body)
@@ -229,9 +231,9 @@ func (p *process) examplePorts(t *testing.T) (replace []string) {
 // TestDocumentedCommands has clew read each command of its own that the documentation names,
 // whether or not TestPages can run it.
 func TestDocumentedCommands(t *testing.T) {
-	inOtherProcesses(t)
+	harness.InOtherProcesses(t)
 	t.Parallel()
-	bin, err := clew()
+	bin, err := harness.Clew()
 	if err != nil {
 		t.Fatal(err)
 	}

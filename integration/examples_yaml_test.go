@@ -15,6 +15,7 @@ import (
 
 	"github.com/clewtrace/clew/distributor/forward"
 	"github.com/clewtrace/clew/gateway/tenants"
+	"github.com/clewtrace/clew/integration/harness"
 )
 
 // foreign are the examples for other programs, by a key that each of them has, and who
@@ -73,7 +74,7 @@ type examples struct {
 // clew runs it in dir, with a value for each variable that examples name.
 func (e *examples) clew(args ...string) []byte {
 	e.t.Helper()
-	bin, err := clew()
+	bin, err := harness.Clew()
 	if err != nil {
 		e.t.Fatal(err)
 	}
@@ -138,11 +139,11 @@ func (e *examples) try(example string) error {
 		return err
 	case has("scrape_configs"):
 		e.read["Prometheus"]++
-		rules, err := os.ReadFile(ruleFile)
+		rules, err := os.ReadFile(harness.RuleFile)
 		if err := errors.Join(err, file("clew.yaml", string(rules)), file("prometheus.yaml", example)); err != nil {
 			return err
 		}
-		if out, err := exec.CommandContext(e.t.Context(), tool(e.t, "promtool"), "check", "config", filepath.Join(e.dir, "prometheus.yaml")).CombinedOutput(); err != nil {
+		if out, err := exec.CommandContext(e.t.Context(), harness.Tool(e.t, "promtool"), "check", "config", filepath.Join(e.dir, "prometheus.yaml")).CombinedOutput(); err != nil {
 			return fmt.Errorf("promtool: %w\n%s", err, out)
 		}
 		return nil

@@ -25,6 +25,7 @@ import (
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/jaegerapi"
 	"github.com/clewtrace/clew/frontend/tempoapi"
+	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/recent"
 	"github.com/clewtrace/clew/storage/backend"
@@ -45,7 +46,7 @@ const (
 type damaged struct {
 	t   *testing.T
 	lab *lab
-	*traffic
+	*harness.Traffic
 	blocks []ulid.ULID
 }
 
@@ -92,14 +93,14 @@ func TestBitFlips(t *testing.T) {
 	rng, dir := rand.New(rand.NewPCG(seed, 0)), t.TempDir()
 	cfg := compactor.DefaultConfig()
 	cfg.Interval = time.Hour
-	d := &damaged{t: t, lab: openLab(t, dir, nil, cfg), traffic: newTraffic()}
+	d := &damaged{t: t, lab: openLab(t, dir, nil, cfg), Traffic: harness.NewTraffic()}
 	for n := range blocksOfDamaged*perBlock + 5 {
 		if n > 0 && n%perBlock == 0 {
 			if err := d.lab.in.Flush(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 		}
-		d.acked = append(d.acked, d.lab.send(t.Context(), d.request(n)) == nil)
+		d.Acked = append(d.Acked, d.lab.send(t.Context(), d.Request(n)) == nil)
 	}
 	lists, err := manifest.Open(d.lab.store, manifest.Options{})
 	if err != nil {
@@ -190,9 +191,9 @@ func (d *damaged) ask(what string, bad int, name string) (flagged bool) {
 			return said != "" && (in == bad || bad == all && in < blocksOfDamaged)
 		}
 		judge := func(where string, k int, seen map[string]int, said string) {
-			for number := range spansPerPush {
-				n, part := seen[fmt.Sprintf("%x", spanID(number))], number/spansPerPart
-				if n > 1 || n == 0 && d.owed(k)[part] && !mayLack(k, part, said) {
+			for number := range harness.SpansPerPush {
+				n, part := seen[fmt.Sprintf("%x", harness.SpanID(number))], number/harness.SpansPerPart
+				if n > 1 || n == 0 && d.Owed(k)[part] && !mayLack(k, part, said) {
 					wrong("%s: trace %d: span %d is there %d times; the answer says %q", where, k, number, n, said)
 				}
 			}
@@ -203,18 +204,18 @@ func (d *damaged) ask(what string, bad int, name string) (flagged bool) {
 				wrong("the answer does not name %s: %.300s", name, text)
 			}
 		}
-		for k := range d.acked {
-			code, said, body := a.get("/api/v2/traces/"+d.id(k).String(), "application/protobuf")
+		for k := range d.Acked {
+			code, said, body := a.get("/api/v2/traces/"+d.ID(k).String(), "application/protobuf")
 			noted(said, string(body))
 			seen := map[string]int{}
 			if code == http.StatusOK {
-				spans, err := parseV2(body)
+				spans, err := harness.ParseV2(body)
 				if err != nil {
 					wrong("trace %d: %v", k, err)
 				}
 				for _, s := range spans {
 					seen[fmt.Sprintf("%x", s.SpanId)]++
-					if !d.has(k, s) {
+					if !hasSpans(d.Traffic, k, s) {
 						wrong("trace %d has a span that was never sent: %v", k, s)
 					}
 				}
@@ -244,8 +245,8 @@ func (d *damaged) ask(what string, bad int, name string) (flagged bool) {
 				traces[tr.TraceID][s.SpanID]++
 			}
 		}
-		for k := range d.acked {
-			judge("search", k, traces[d.id(k).String()], said)
+		for k := range d.Acked {
+			judge("search", k, traces[d.ID(k).String()], said)
 		}
 		d.askTraceQL(a, judge, noted, wrong, bad)
 		if failures := a.failures(); flagged && failures == 0 {
@@ -255,10 +256,10 @@ func (d *damaged) ask(what string, bad int, name string) (flagged bool) {
 	return flagged
 }
 
-// has reports whether a span is one of trace k.
-func (tr *traffic) has(k int, s *tracepb.Span) bool {
-	for part := range parts {
-		for _, sent := range spansIn(&tracepb.TracesData{ResourceSpans: tr.request(k + part).ResourceSpans}) {
+// hasSpans reports whether a span is one of trace k.
+func hasSpans(tr *harness.Traffic, k int, s *tracepb.Span) bool {
+	for part := range harness.Parts {
+		for _, sent := range harness.SpansIn(&tracepb.TracesData{ResourceSpans: tr.Request(k + part).ResourceSpans}) {
 			if sent.Status == nil {
 				sent.Status = new(tracepb.Status) // which Tempo's API always has
 			}
@@ -309,9 +310,9 @@ func TestBitFlipsInLog(t *testing.T) {
 	t.Parallel()
 	seed := testseed.New(t)
 	rng, dir := rand.New(rand.NewPCG(seed, 0)), t.TempDir()
-	d := &damaged{t: t, lab: openLab(t, dir, nil, compactor.DefaultConfig()), traffic: newTraffic()}
+	d := &damaged{t: t, lab: openLab(t, dir, nil, compactor.DefaultConfig()), Traffic: harness.NewTraffic()}
 	for n := range 600 {
-		d.acked = append(d.acked, d.lab.send(t.Context(), d.request(n)) == nil)
+		d.Acked = append(d.Acked, d.lab.send(t.Context(), d.Request(n)) == nil)
 	}
 	d.lab.close()
 	files, err := filepath.Glob(filepath.Join(dir, "ingester/log/*.log"))
@@ -329,19 +330,19 @@ func TestBitFlipsInLog(t *testing.T) {
 			defer l.close()
 			a := newAsker(t, l, l.store)
 			missing := 0
-			for k := range d.acked {
-				_, said, body := a.get("/api/v2/traces/"+d.id(k).String(), "application/protobuf")
-				spans, err := parseV2(body)
+			for k := range d.Acked {
+				_, said, body := a.get("/api/v2/traces/"+d.ID(k).String(), "application/protobuf")
+				spans, err := harness.ParseV2(body)
 				if said != "" && !strings.Contains(string(body), "log segment") {
 					t.Errorf("%s: trace %d: the answer does not name the segment: %s", what, k, body)
 				}
-				v := judge(d.owed(k), spans)
-				if v.doubled > 0 || v.lost > 0 && said == "" || err != nil && said == "" {
+				v := harness.Judge(d.Owed(k), spans)
+				if v.Duplicated > 0 || v.Lost > 0 && said == "" || err != nil && said == "" {
 					t.Errorf("%s: trace %d: %v; the answer says %q", what, k, v, said)
 				}
-				missing += v.lost
+				missing += v.Lost
 			}
-			if missing > spansPerPush {
+			if missing > harness.SpansPerPush {
 				t.Errorf("%s: %d spans are lost", what, missing)
 			}
 			lost += missing

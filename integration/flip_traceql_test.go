@@ -4,11 +4,9 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/url"
-)
 
-// everything is a query that all spans of a traffic match, by the columns of resources,
-// names, times and an attribute.
-const everything = `{ resource.service.name = "traffic" && name != "" && duration > 0 && span.n >= 0 }`
+	"github.com/clewtrace/clew/integration/harness"
+)
 
 // askTraceQL has everything found and counted by TraceQL: what is missing is said, and is
 // no more than what the block bad has.
@@ -29,7 +27,7 @@ func (d *damaged) askTraceQL(a *asker, judge func(where string, k int, seen map[
 			SpanSets []struct{ Spans []struct{ SpanID string } }
 		}
 	}
-	said, _ := ask("/api/search?limit=1500&spss=100", everything, &found)
+	said, _ := ask("/api/search?limit=1500&spss=100", harness.Everything, &found)
 	traces := map[string]map[string]int{}
 	for _, tr := range found.Traces {
 		if traces[tr.TraceID] != nil {
@@ -43,13 +41,13 @@ func (d *damaged) askTraceQL(a *asker, judge func(where string, k int, seen map[
 		}
 	}
 	total := 0
-	for k := range d.acked {
-		judge("TraceQL", k, traces[d.id(k).String()], said)
-		total += count(d.owed(k))
+	for k := range d.Acked {
+		judge("TraceQL", k, traces[d.ID(k).String()], said)
+		total += harness.Count(d.Owed(k))
 	}
 
 	var sum struct{ Series []struct{ Value float64 } }
-	said, ok := ask("/api/metrics/query?since=1h", everything+" | count_over_time()", &sum)
+	said, ok := ask("/api/metrics/query?since=1h", harness.Everything+" | count_over_time()", &sum)
 	if !ok {
 		return
 	}
@@ -59,7 +57,7 @@ func (d *damaged) askTraceQL(a *asker, judge func(where string, k int, seen map[
 	}
 	most := 0 // that may be missing
 	if said != "" && bad >= 0 {
-		most = perBlock * spansPerPush
+		most = perBlock * harness.SpansPerPush
 	}
 	if said != "" && bad == all {
 		most *= blocksOfDamaged

@@ -11,25 +11,9 @@ import (
 	"syscall"
 	"testing"
 	"time"
-)
 
-// mount makes a file system of so many bytes. That takes root.
-func mount(t *testing.T, size string) string {
-	t.Helper()
-	dir := t.TempDir()
-	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size="+size); err != nil {
-		if os.Getenv("CI") != "" {
-			t.Fatal(err)
-		}
-		t.Skip(err)
-	}
-	t.Cleanup(func() {
-		if err := syscall.Unmount(dir, syscall.MNT_DETACH); err != nil {
-			t.Error(err)
-		}
-	})
-	return dir
-}
+	"github.com/clewtrace/clew/integration/harness"
+)
 
 // fill writes a file that leaves so many bytes free.
 func fill(t *testing.T, dir string, leave int64) (file string) {
@@ -49,7 +33,7 @@ func fill(t *testing.T, dir string, leave int64) (file string) {
 // kept free. Pushes are refused with the reason, queries are answered, and pushes go
 // on when there is room.
 func TestDiskFull(t *testing.T) {
-	inOtherProcesses(t)
+	harness.InOtherProcesses(t)
 	t.Parallel()
 	for _, c := range []struct {
 		name   string
@@ -60,10 +44,10 @@ func TestDiskFull(t *testing.T) {
 		{"to the reserve", 4 << 20, "ingester.log.min_free_bytes"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			dir := mount(t, "16m")
+			dir := harness.Mount(t, "16m")
 			data := filepath.Join(dir, "data")
 			args := []string{"--set", "ingester.log.min_free_bytes=" + strconv.FormatInt(c.keep, 10), "--set", "ingester.log.segment_bytes=65536"}
-			p, tr := start(t, data, args...), newTraffic()
+			p, tr := harness.Start(t, data, args...), harness.NewTraffic()
 			push := func(d time.Duration) (refused string) {
 				ctx, cancel := context.WithTimeout(t.Context(), d)
 				defer cancel()
@@ -72,7 +56,7 @@ func TestDiskFull(t *testing.T) {
 				for range 2 {
 					wg.Go(func() {
 						for ctx.Err() == nil {
-							if err := tr.push(ctx, time.Millisecond, p.send); err != nil {
+							if err := tr.Push(ctx, time.Millisecond, p.Send); err != nil {
 								mu.Lock()
 								refused = cmp.Or(refused, err.Error())
 								mu.Unlock()
@@ -96,23 +80,23 @@ func TestDiskFull(t *testing.T) {
 				t.Fatalf("refused with %q; want %q", refused, c.reason)
 			}
 			t.Log(refused)
-			tr.check(t, p, "full")
-			p.stop(t, syscall.SIGKILL)
-			p = start(t, data, args...)
-			p.awaitReady(t)
-			tr.check(t, p, "started on a full disk")
+			tr.Check(t, p, "full")
+			p.Stop(t, syscall.SIGKILL)
+			p = harness.Start(t, data, args...)
+			p.AwaitReady(t)
+			tr.Check(t, p, "started on a full disk")
 			if err := os.Remove(ballast); err != nil {
 				t.Fatal(err)
 			}
-			_, before := tr.pushes()
-			for began, after := time.Now(), before; after == before; _, after = tr.pushes() {
+			_, before := tr.Pushes()
+			for began, after := time.Now(), before; after == before; _, after = tr.Pushes() {
 				push(100 * time.Millisecond)
 				if time.Since(began) > time.Minute {
 					t.Fatal("pushes are refused, though there is room")
 				}
 			}
-			p.flush(t)
-			tr.check(t, p, "with room, in blocks")
+			p.Flush(t)
+			tr.Check(t, p, "with room, in blocks")
 		})
 	}
 }

@@ -12,10 +12,10 @@ import (
 	"time"
 
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
-
 	"google.golang.org/protobuf/proto"
 
 	"github.com/clewtrace/clew/compactor"
+	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
@@ -47,7 +47,7 @@ func TestNoGapNoDouble(t *testing.T) {
 			if where == "S3" {
 				bucket = s3test.Start(t)
 			}
-			w := &watch{lab: openLab(t, t.TempDir(), bucket, cfg), traffic: newTraffic()}
+			w := &watch{lab: openLab(t, t.TempDir(), bucket, cfg), Traffic: harness.NewTraffic()}
 			w.run(deletions, rand.New(rand.NewPCG(seed, 0)))
 		})
 	}
@@ -61,7 +61,7 @@ func (w *watch) run(deletions float64, rng *rand.Rand) {
 	defer cancel()
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		if err := w.push(ctx, time.Millisecond, w.send); err != nil {
+		if err := w.Push(ctx, time.Millisecond, w.send); err != nil {
 			t.Errorf("push: %v", err)
 		}
 	})
@@ -86,9 +86,9 @@ func (w *watch) run(deletions float64, rng *rand.Rand) {
 	}
 	cancel()
 	wg.Wait()
-	_, acked := w.pushes()
+	_, acked := w.Pushes()
 	t.Logf("%v: %d spans acknowledged, %v blocks written, %v merges, %v blocks deleted; %d traces asked for by ID, %d found by searches, %d spans counted",
-		time.Since(began).Round(time.Second), acked*spansPerPush, w.metric("clew_storage_blocks_written_total"), w.metric("clew_compactor_merges_total"), w.metric("clew_compactor_deleted_blocks_total"), w.ids, w.found, w.counted)
+		time.Since(began).Round(time.Second), acked*harness.SpansPerPush, w.metric("clew_storage_blocks_written_total"), w.metric("clew_compactor_merges_total"), w.metric("clew_compactor_deleted_blocks_total"), w.ids, w.found, w.counted)
 	if w.ids == 0 || w.found == 0 || w.counted == 0 || w.names == 0 {
 		t.Error("nothing was asked for")
 	}
@@ -97,7 +97,7 @@ func (w *watch) run(deletions float64, rng *rand.Rand) {
 // watch compares answers with the truth.
 type watch struct {
 	*lab
-	*traffic
+	*harness.Traffic
 	ids, found, counted, names int // answers that were right: traces, traces in searches, spans in metrics, lists of operations
 }
 
@@ -109,12 +109,12 @@ func complete(c *storage.Completeness) error {
 }
 
 func (w *watch) byID(ctx context.Context, rng *rand.Rand) error {
-	k, ok := w.any(rng)
+	k, ok := w.Any(rng)
 	if !ok {
 		return nil
 	}
-	owed := w.owed(k)
-	tr, c, err := w.q.Trace(ctx, tenant.Single, w.id(k), storage.TimeRange{})
+	owed := w.Owed(k)
+	tr, c, err := w.q.Trace(ctx, tenant.Single, w.ID(k), storage.TimeRange{})
 	if err == nil {
 		err = complete(&c)
 	}
@@ -127,10 +127,10 @@ func (w *watch) byID(ctx context.Context, rng *rand.Rand) error {
 		if err := proto.Unmarshal(tr.Wire(), &data); err != nil {
 			return err
 		}
-		spans = spansIn(&data)
+		spans = harness.SpansIn(&data)
 	}
 	w.ids++
-	if v := judge(owed, spans); v != (verdict{}) {
+	if v := harness.Judge(owed, spans); v != (harness.Verdict{}) {
 		return fmt.Errorf("trace %d by ID: %v", k, v)
 	}
 	return nil
@@ -138,7 +138,7 @@ func (w *watch) byID(ctx context.Context, rng *rand.Rand) error {
 
 // search asks for all traces that start within a time.
 func (w *watch) search(ctx context.Context, rng *rand.Rand) error {
-	begun, _ := w.pushes()
+	begun, _ := w.Pushes()
 	if begun == 0 {
 		return nil
 	}
@@ -146,9 +146,9 @@ func (w *watch) search(ctx context.Context, rng *rand.Rand) error {
 	to := from + 1 + rng.IntN(200)
 	var least []int // spans that were acknowledged, of trace from and those after it
 	for k := from; k < to; k++ {
-		least = append(least, count(w.owed(k)))
+		least = append(least, harness.Count(w.Owed(k)))
 	}
-	q := &storage.Query{Service: "traffic", Start: w.start(from), End: w.start(to)}
+	q := &storage.Query{Service: "traffic", Start: w.Start(from), End: w.Start(to)}
 	got, c, err := w.q.Search(ctx, tenant.Single, q, to-from)
 	if err == nil {
 		err = complete(&c)
@@ -161,13 +161,13 @@ func (w *watch) search(ctx context.Context, rng *rand.Rand) error {
 		return fmt.Errorf("search: answer in no order")
 	}
 	const found = -1
-	begun, _ = w.pushes()
+	begun, _ = w.Pushes()
 	for _, s := range got {
-		k := int(s.Start-w.began) / 1e6
-		if k < from || k >= to || s.ID != w.id(k) || least[k-from] == found {
+		k := int(s.Start-w.Began) / 1e6
+		if k < from || k >= to || s.ID != w.ID(k) || least[k-from] == found {
 			return fmt.Errorf("search for traces from %d to %d: got %s, or got it twice", from, to, s.ID)
 		}
-		most := min(begun-k, parts) * spansPerPart
+		most := min(begun-k, harness.Parts) * harness.SpansPerPart
 		if s.Spans < least[k-from] || s.Spans > most || len(s.Services) != 1 || s.Services[0].Spans != s.Spans {
 			return fmt.Errorf("search: trace %d has %d spans, %+v by service; want %d to %d", k, s.Spans, s.Services, least[k-from], most)
 		}
@@ -183,29 +183,29 @@ func (w *watch) search(ctx context.Context, rng *rand.Rand) error {
 
 // counts has the spans of an operation counted by a metrics query.
 func (w *watch) counts(ctx context.Context, rng *rand.Rand) error {
-	k, ok := w.any(rng)
+	k, ok := w.Any(rng)
 	if !ok {
 		return nil
 	}
-	from := k / perOperation * perOperation
+	from := k / harness.PerOperation * harness.PerOperation
 	least, most := 0, 0
-	for k := from; k < from+perOperation; k++ {
-		least += count(w.owed(k))
+	for k := from; k < from+harness.PerOperation; k++ {
+		least += harness.Count(w.Owed(k))
 	}
-	query, err := traceql.Parse(fmt.Sprintf("{ name = %q } | count_over_time()", operation(k)))
+	query, err := traceql.Parse(fmt.Sprintf("{ name = %q } | count_over_time()", harness.Operation(k)))
 	if err != nil {
 		return err
 	}
-	a, err := w.q.QueryMetrics(ctx, tenant.Single, &traceql.MetricsRequest{Query: query, Start: w.start(from) - 1e9, End: w.start(from+perOperation) + 1e9, Instant: true})
+	a, err := w.q.QueryMetrics(ctx, tenant.Single, &traceql.MetricsRequest{Query: query, Start: w.Start(from) - 1e9, End: w.Start(from+harness.PerOperation) + 1e9, Instant: true})
 	if err == nil {
 		err = complete(&a.Completeness.Completeness)
 	}
 	if err != nil {
 		return err
 	}
-	begun, _ := w.pushes()
-	for k := from; k < from+perOperation; k++ {
-		most += min(max(begun-k, 0), parts) * spansPerPart
+	begun, _ := w.Pushes()
+	for k := from; k < from+harness.PerOperation; k++ {
+		most += min(max(begun-k, 0), harness.Parts) * harness.SpansPerPart
 	}
 	got := 0
 	for _, s := range a.Series {
@@ -214,17 +214,17 @@ func (w *watch) counts(ctx context.Context, rng *rand.Rand) error {
 		}
 	}
 	if w.counted += got; got < least || got > most {
-		return fmt.Errorf("%d spans are counted of %q, want %d to %d", got, operation(k), least, most)
+		return fmt.Errorf("%d spans are counted of %q, want %d to %d", got, harness.Operation(k), least, most)
 	}
 	return nil
 }
 
 func (w *watch) operations(ctx context.Context, _ *rand.Rand) error {
-	begun, _ := w.pushes()
+	begun, _ := w.Pushes()
 	var want []string
-	for k := 0; k < begun; k += perOperation {
-		if w.owed(k) != [parts]bool{} {
-			want = append(want, operation(k))
+	for k := 0; k < begun; k += harness.PerOperation {
+		if w.Owed(k) != [harness.Parts]bool{} {
+			want = append(want, harness.Operation(k))
 		}
 	}
 	got, c, err := w.q.Operations(ctx, tenant.Single, "traffic")

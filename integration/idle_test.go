@@ -13,6 +13,7 @@ import (
 
 	"google.golang.org/grpc/metadata"
 
+	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/backend/s3test"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/testwait"
@@ -30,19 +31,19 @@ type idleCluster struct {
 	t      *testing.T
 	server *s3test.Server
 	join   []string
-	all    []*process
+	all    []*harness.Process
 }
 
-func (o *idleCluster) start(bin string) *process {
+func (o *idleCluster) start(bin string) *harness.Process {
 	o.t.Helper()
 	name := fmt.Sprint("p", len(o.all))
-	p, err := launch(o.t, bin, nil, o.t.TempDir(), append(onS3(o.server), "--set", "multitenancy=true", "--set", "self_tracing.enabled=false",
+	p, err := harness.Launch(o.t, bin, nil, o.t.TempDir(), append(harness.OnS3(o.server), "--set", "multitenancy=true", "--set", "self_tracing.enabled=false",
 		"--set", "ring.enabled=true", "--set", "ring.port=0", "--set", "ring.name="+name, "--set", "ring.zone="+name, "--set", "ring.join=["+strings.Join(o.join, ", ")+"]",
 		"--set", "ingester.block.max_idle=1s", "--set", "compactor.interval=1s")...)
 	if err != nil {
 		o.t.Fatal(err)
 	}
-	address, _ := p.ringOf(o.t)
+	address, _ := p.RingOf(o.t)
 	o.join, o.all = append(o.join, address), append(o.all, p)
 	return p
 }
@@ -50,7 +51,7 @@ func (o *idleCluster) start(bin string) *process {
 // requests is how many each process has sent to the store.
 func (o *idleCluster) requests() (out []int) {
 	for _, p := range o.all {
-		out = append(out, int(p.metric(o.t, "clew_storage_s3_requests_total")))
+		out = append(out, int(p.Metric(o.t, "clew_storage_s3_requests_total")))
 	}
 	return out
 }
@@ -66,20 +67,18 @@ func (o *idleCluster) in(d time.Duration) []int {
 	return after
 }
 
-func idleTenant(i int) string { return fmt.Sprintf("tenant-%d", i) }
-
 // spans has each tenant send some, and waits until the store is asked for little.
 func (o *idleCluster) spans() {
 	o.t.Helper()
-	tr := newTraffic()
+	tr := harness.NewTraffic()
 	for i := range idleTenants {
-		ctx := metadata.AppendToOutgoingContext(o.t.Context(), tenant.MetadataKey, idleTenant(i))
-		if err := o.all[i%len(o.all)].send(ctx, tr.request(i)); err != nil {
+		ctx := metadata.AppendToOutgoingContext(o.t.Context(), tenant.MetadataKey, harness.IdleTenant(i))
+		if err := o.all[i%len(o.all)].Send(ctx, tr.Request(i)); err != nil {
 			o.t.Fatal(err)
 		}
 	}
 	for _, p := range o.all {
-		p.flush(o.t)
+		p.Flush(o.t)
 	}
 	o.settle()
 }
@@ -104,10 +103,10 @@ func (o *idleCluster) settle() {
 	}
 }
 
-// limit sets how many hours a tenant may ask for.
-func (p *process) limit(t *testing.T, of string, hours int) {
+// setLimit sets how many hours a tenant may ask for.
+func setLimit(p *harness.Process, t *testing.T, of string, hours int) {
 	t.Helper()
-	req, err := http.NewRequestWithContext(t.Context(), http.MethodPatch, "http://"+p.tempo+"/api/overrides", strings.NewReader(fmt.Sprintf(`{"query":{"max_range":"%dh"}}`, hours)))
+	req, err := http.NewRequestWithContext(t.Context(), http.MethodPatch, "http://"+p.Tempo+"/api/overrides", strings.NewReader(fmt.Sprintf(`{"query":{"max_range":"%dh"}}`, hours)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -122,23 +121,23 @@ func (p *process) limit(t *testing.T, of string, hours int) {
 	}
 }
 
-// holds reports whether a process holds a tenant to a limit: it asks for years.
-func (p *process) holds(t *testing.T, of string, hours int) bool {
+// holdsLimit reports whether a process holds a tenant to a limit: it asks for years.
+func holdsLimit(p *harness.Process, t *testing.T, of string, hours int) bool {
 	t.Helper()
-	code, body := get(t, fmt.Sprintf("http://%s/api/search?start=1&end=%d", p.tempo, time.Now().Unix()), tenant.Header, of)
+	code, body := harness.Get(t, fmt.Sprintf("http://%s/api/search?start=1&end=%d", p.Tempo, time.Now().Unix()), tenant.Header, of)
 	return code == http.StatusBadRequest && strings.Contains(string(body), fmt.Sprintf("may ask for %dh", hours))
 }
 
 // everywhere sets a limit at one process, and waits until it holds at all of them.
-func (o *idleCluster) everywhere(at *process, of string, hours int) {
+func (o *idleCluster) everywhere(at *harness.Process, of string, hours int) {
 	o.t.Helper()
 	for _, p := range o.all {
-		p.holds(o.t, of, hours) // it knows the tenant
+		holdsLimit(p, o.t, of, hours) // it knows the tenant
 	}
-	at.limit(o.t, of, hours)
+	setLimit(at, o.t, of, hours)
 	began := time.Now()
 	for i, p := range o.all {
-		testwait.Until(o.t, fmt.Sprintf("a new limit holds at process %d", i), func() bool { return p.holds(o.t, of, hours) })
+		testwait.Until(o.t, fmt.Sprintf("a new limit holds at process %d", i), func() bool { return holdsLimit(p, o.t, of, hours) })
 	}
 	o.t.Logf("a limit held everywhere after %v", time.Since(began).Round(time.Millisecond))
 }
@@ -146,16 +145,16 @@ func (o *idleCluster) everywhere(at *process, of string, hours int) {
 // TestIdleCostsNothing has processes that know many tenants which do nothing: they ask next
 // to nothing of the store, and hear of new limits all the same.
 func TestIdleCostsNothing(t *testing.T) {
-	inOtherProcesses(t)
+	harness.InOtherProcesses(t)
 	t.Parallel() // it waits most of the time
-	bin, err := clew()
+	bin, err := harness.Clew()
 	if err != nil {
 		t.Fatal(err)
 	}
 	o := &idleCluster{t: t, server: s3test.Start(t)}
 	o.start(bin)
 	o.start(bin)
-	awaitRing(t, "p0 ACTIVE, p1 ACTIVE", o.all...)
+	harness.AwaitRing(t, "p0 ACTIVE, p1 ACTIVE", o.all...)
 	o.spans()
 	watch := 15 * time.Second
 	if s := os.Getenv("CLEW_IDLE"); s != "" {
@@ -172,21 +171,21 @@ func TestIdleCostsNothing(t *testing.T) {
 			t.Errorf("process %d sent %d requests to the store in %v, want at most %d: %v, and %v before", i, n, watch, most, o.byOperation()[i], before[i])
 		}
 	}
-	o.everywhere(o.all[0], idleTenant(7), 17)
-	o.everywhere(o.all[1], idleTenant(7), 18)
+	o.everywhere(o.all[0], harness.IdleTenant(7), 17)
+	o.everywhere(o.all[1], harness.IdleTenant(7), 18)
 }
 
 // byOperation is how many requests each process has sent to the store, by what they are.
 func (o *idleCluster) byOperation() (all []map[string]int) {
 	for _, p := range o.all {
-		all = append(all, p.sent(o.t))
+		all = append(all, requestsSent(p, o.t))
 	}
 	return all
 }
 
-func (p *process) sent(t *testing.T) map[string]int {
+func requestsSent(p *harness.Process, t *testing.T) map[string]int {
 	t.Helper()
-	_, body := get(t, "http://"+p.tempo+"/metrics")
+	_, body := harness.Get(t, "http://"+p.Tempo+"/metrics")
 	by := map[string]int{}
 	for line := range strings.Lines(string(body)) {
 		if rest, ok := strings.CutPrefix(line, `clew_storage_s3_requests_total{operation="`); ok {
@@ -201,7 +200,7 @@ func (p *process) sent(t *testing.T) map[string]int {
 
 // clewReleased is release f494173 itself, as the history has it.
 var clewReleased = sync.OnceValues(func() (string, error) {
-	dir, err := folder()
+	dir, err := harness.BinDir()
 	if err != nil {
 		return "", err
 	}
@@ -232,7 +231,7 @@ func TestUpdateLimits(t *testing.T) {
 	if os.Getenv("CLEW_UPDATE") == "" {
 		t.Skip("it builds an earlier release: set CLEW_UPDATE")
 	}
-	bin, err := clew()
+	bin, err := harness.Clew()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -244,8 +243,8 @@ func TestUpdateLimits(t *testing.T) {
 	for _, b := range []string{bin, old, bin} {
 		o.start(b)
 	}
-	awaitRing(t, "p0 ACTIVE, p1 ACTIVE, p2 ACTIVE", o.all...)
+	harness.AwaitRing(t, "p0 ACTIVE, p1 ACTIVE, p2 ACTIVE", o.all...)
 	for i := range 3 {
-		o.everywhere(o.all[i], idleTenant(i), 20+i)
+		o.everywhere(o.all[i], harness.IdleTenant(i), 20+i)
 	}
 }

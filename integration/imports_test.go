@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
-)
 
-const module = "github.com/clewtrace/clew/"
+	"github.com/clewtrace/clew/integration/harness"
+)
 
 // floors are the folders of the program from top to bottom. A package imports its own
 // folder and those below; folders on one floor do not know each other.
@@ -26,7 +26,7 @@ const language = "querier/traceql"
 // TestImportDirection holds the packages to their floors.
 func TestImportDirection(t *testing.T) {
 	t.Parallel()
-	out, err := exec.Command("go", "list", "-f", `{{.ImportPath}}: {{join .Imports " "}}`, module+"...").Output()
+	out, err := exec.Command("go", "list", "-f", `{{.ImportPath}}: {{join .Imports " "}}`, harness.Module+"...").Output()
 	if err != nil {
 		t.Fatalf("go list: %v", err)
 	}
@@ -36,9 +36,9 @@ func TestImportDirection(t *testing.T) {
 	}
 	for _, line := range lines {
 		pkg, imports, _ := strings.Cut(line, ": ")
-		pkg = strings.TrimPrefix(pkg, module)
+		pkg = strings.TrimPrefix(pkg, harness.Module)
 		for _, imp := range strings.Fields(imports) {
-			if imp, ours := strings.CutPrefix(imp, module); ours && !mayImport(pkg, imp) {
+			if imp, ours := strings.CutPrefix(imp, harness.Module); ours && !mayImport(pkg, imp) {
 				t.Errorf("%s imports %s: imports go %v, and %s is for all but storage", pkg, imp, floors, language)
 			}
 		}

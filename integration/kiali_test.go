@@ -14,19 +14,21 @@ import (
 	commonpb "go.opentelemetry.io/proto/otlp/common/v1"
 	resourcepb "go.opentelemetry.io/proto/otlp/resource/v1"
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
+
+	"github.com/clewtrace/clew/integration/harness"
 )
 
 // TestKiali asks as Kiali's pages do, with each of its providers, about the services of a mesh,
 // and reads of the answers what Kiali does.
 func TestKiali(t *testing.T) {
-	inOtherProcesses(t)
+	harness.InOtherProcesses(t)
 	t.Parallel()
-	p := start(t, t.TempDir())
+	p := harness.Start(t, t.TempDir())
 	m := &mesh{began: time.Now().Add(-time.Minute), spans: map[string][]*tracepb.Span{}, traces: map[string]int{}, failed: map[string]int{}}
 	for n := range 20 {
 		m.trace(n)
 	}
-	if err := p.send(t.Context(), m.request()); err != nil {
+	if err := p.Send(t.Context(), m.request()); err != nil {
 		t.Fatal(err)
 	}
 	for service := range m.spans {
@@ -35,23 +37,23 @@ func TestKiali(t *testing.T) {
 			if failed {
 				want = m.failed[service]
 			}
-			if got := p.kialiTempo(t, service, failed); got != want {
+			if got := kialiTempo(p, t, service, failed); got != want {
 				t.Errorf("provider tempo: %s, with errors %t: %d traces, want %d", service, failed, got, want)
 			}
-			if got := p.kialiJaeger(t, service, failed); got != want {
+			if got := kialiJaeger(p, t, service, failed); got != want {
 				t.Errorf("provider jaeger: %s, with errors %t: %d traces, want %d", service, failed, got, want)
 			}
 		}
 	}
 	var services []string
-	if code, body := get(t, "http://"+p.tempo+"/status/services"); code != 200 || json.Unmarshal(body, &services) != nil || !slices.Contains(services, "stars.shop") {
+	if code, body := harness.Get(t, "http://"+p.Tempo+"/status/services"); code != 200 || json.Unmarshal(body, &services) != nil || !slices.Contains(services, "stars.shop") {
 		t.Errorf("services: %d %s", code, body)
 	}
 }
 
 // kialiTempo counts the traces of a service. Kiali takes the service of the first span that is
 // found for that of the trace, and looks for a workload in the ten spans that it asks for.
-func (p *process) kialiTempo(t *testing.T, service string, failed bool) int {
+func kialiTempo(p *harness.Process, t *testing.T, service string, failed bool) int {
 	t.Helper()
 	q := `{ .service.name = "` + service + `"  && .istio.cluster_id = "Kubernetes"  `
 	if failed {
@@ -71,7 +73,7 @@ func (p *process) kialiTempo(t *testing.T, service string, failed bool) int {
 			}
 		}
 	}
-	code, body := get(t, "http://"+p.tempo+"/api/search?"+url.Values{"q": {q + ` } && {  } | select(status, .service_name, .node_id, .component, resource.hostname, name)`},
+	code, body := harness.Get(t, "http://"+p.Tempo+"/api/search?"+url.Values{"q": {q + ` } && {  } | select(status, .service_name, .node_id, .component, resource.hostname, name)`},
 		"start": {fmt.Sprint(now - 3600)}, "end": {fmt.Sprint(now)}, "limit": {"100"}, "spss": {"10"}}.Encode())
 	if err := json.Unmarshal(body, &got); code != 200 || err != nil {
 		t.Fatalf("%d %s: %v", code, body, err)
@@ -95,7 +97,7 @@ func (p *process) kialiTempo(t *testing.T, service string, failed bool) int {
 }
 
 // kialiJaeger counts them as well.
-func (p *process) kialiJaeger(t *testing.T, service string, failed bool) int {
+func kialiJaeger(p *harness.Process, t *testing.T, service string, failed bool) int {
 	t.Helper()
 	tags := `{"istio.cluster_id":"Kubernetes"}`
 	if failed {
@@ -114,7 +116,7 @@ func (p *process) kialiJaeger(t *testing.T, service string, failed bool) int {
 			Processes map[string]struct{ ServiceName string }
 		}
 	}
-	code, body := get(t, "http://"+p.jaeger+"/api/traces?"+url.Values{"service": {service}, "tags": {tags},
+	code, body := harness.Get(t, "http://"+p.Jaeger+"/api/traces?"+url.Values{"service": {service}, "tags": {tags},
 		"start": {fmt.Sprint(now - 3600e6)}, "end": {fmt.Sprint(now)}, "limit": {"100"}}.Encode())
 	if err := json.Unmarshal(body, &got); code != 200 || err != nil {
 		t.Fatalf("%d %s: %v", code, body, err)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"math/rand/v2"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/backend/s3test"
 	"github.com/clewtrace/clew/storage/testseed"
 	"github.com/clewtrace/clew/storage/testwait"
@@ -62,14 +62,14 @@ type tally struct {
 	rounds map[string]int
 	spans  int
 	asked  int // traces asked for
-	verdict
+	harness.Verdict
 }
 
 // TestKills kills clew with SIGKILL at every named step, under load, again and again
 // on the same data. Every acknowledged span must be there once: while another
 // process goes on with the data, and at the end.
 func TestKills(t *testing.T) {
-	inOtherProcesses(t)
+	harness.InOtherProcesses(t)
 	t.Parallel()
 	histories, patience := 1, 5*time.Second
 	if s := os.Getenv("CLEW_CRASH_ROUNDS"); s != "" {
@@ -79,7 +79,7 @@ func TestKills(t *testing.T) {
 		}
 		histories, patience = (n+2*len(steps)-1)/(2*len(steps)), time.Hour
 	}
-	bin, err := clewToCrash()
+	bin, err := harness.ClewToCrash()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -90,10 +90,10 @@ func TestKills(t *testing.T) {
 			t.Run(where, func(t *testing.T) {
 				t.Parallel()
 				for n := range histories {
-					h := &history{t: t, bin: bin, dir: t.TempDir(), rng: rand.New(rand.NewPCG(seed, uint64(n))), s3: where == "S3", traffic: newTraffic(), sum: sum}
+					h := &history{t: t, bin: bin, dir: t.TempDir(), rng: rand.New(rand.NewPCG(seed, uint64(n))), s3: where == "S3", Traffic: harness.NewTraffic(), sum: sum}
 					h.args = []string{"--set", "ingester.log.segment_bytes=65536", "--set", "frontend.query_timeout=3s", "--set", "compactor.interval=1s", "--set", "compactor.grace=3s"}
 					if h.s3 {
-						h.args = append(h.args, onS3(s3test.Start(t))...)
+						h.args = append(h.args, harness.OnS3(s3test.Start(t))...)
 					}
 					h.live(patience)
 				}
@@ -102,8 +102,8 @@ func TestKills(t *testing.T) {
 	})
 	t.Logf("seed %d, %v\n%s", seed, time.Since(began).Round(time.Second), report(results))
 	for where, sum := range results {
-		if sum.spans == 0 || sum.asked == 0 || len(sum.rounds) == 0 || sum.verdict != (verdict{}) {
-			t.Errorf("on %s: %d rounds, %d spans acknowledged, %d traces asked for, %v", where, len(sum.rounds), sum.spans, sum.asked, sum.verdict)
+		if sum.spans == 0 || sum.asked == 0 || len(sum.rounds) == 0 || sum.Verdict != (harness.Verdict{}) {
+			t.Errorf("on %s: %d rounds, %d spans acknowledged, %d traces asked for, %v", where, len(sum.rounds), sum.spans, sum.asked, sum.Verdict)
 		}
 	}
 }
@@ -116,7 +116,7 @@ func report(results map[string]*tally) string {
 	for _, s := range steps {
 		fmt.Fprintf(&b, "| `%s` | %d | %d |\n", s.name, local.rounds[s.name], s3.rounds[s.name])
 	}
-	fmt.Fprintf(&b, "| spans acknowledged | %d | %d |\n| lost, doubled | %d, %d | %d, %d |\n", local.spans, s3.spans, local.lost, local.doubled, s3.lost, s3.doubled)
+	fmt.Fprintf(&b, "| spans acknowledged | %d | %d |\n| lost, doubled | %d, %d | %d, %d |\n", local.spans, s3.spans, local.Lost, local.Duplicated, s3.Lost, s3.Duplicated)
 	return b.String()
 }
 
@@ -128,7 +128,7 @@ type history struct {
 	s3   bool
 	args []string
 	rng  *rand.Rand
-	*traffic
+	*harness.Traffic
 	sum *tally
 }
 
@@ -141,43 +141,43 @@ func (h *history) live(patience time.Duration) {
 		slices.SortStableFunc(order, func(a, b int) int { return steps[b].within - steps[a].within })
 	}
 	for _, i := range order {
-		_, acked := h.pushes() // on a busy machine the patience may be over before any is
+		_, acked := h.Pushes() // on a busy machine the patience may be over before any is
 		if s := steps[i]; (h.s3 || !s.s3) && (time.Since(began) < patience || acked == 0) {
 			h.round(s.name, 1+h.rng.IntN(max(s.within/times, 1)))
 		}
 	}
 	// Each answer must be there now, however busy the machine is.
-	p := start(h.t, h.dir, append(h.args, "--set", "frontend.query_timeout=2m", "--set", "compactor.grace=12m")...)
-	p.awaitReady(h.t)
-	v := h.check(h.t, p, "in the end")
-	p.flush(h.t)
-	v = v.and(h.check(h.t, p, "in blocks"))
-	begun, acked := h.pushes()
+	p := harness.Start(h.t, h.dir, append(h.args, "--set", "frontend.query_timeout=2m", "--set", "compactor.grace=12m")...)
+	p.AwaitReady(h.t)
+	v := h.Check(h.t, p, "in the end")
+	p.Flush(h.t)
+	v = v.And(h.Check(h.t, p, "in blocks"))
+	begun, acked := h.Pushes()
 	h.sum.add(v, begun)
-	h.sum.spans += acked * spansPerPush
-	p.stop(h.t, syscall.SIGTERM)
+	h.sum.spans += acked * harness.SpansPerPush
+	p.Stop(h.t, syscall.SIGTERM)
 }
 
 // round runs a process until it comes to a step for the n-th time.
 func (h *history) round(step string, n int) {
 	at := fmt.Sprintf("CLEW_KILL_AT=%s:%d", step, n)
-	p, err := launch(h.t, h.bin, []string{at}, h.dir, h.args...)
+	p, err := harness.Launch(h.t, h.bin, []string{at}, h.dir, h.args...)
 	if step == anytime {
-		time.AfterFunc(time.Duration(n)*time.Millisecond, func() { p.cmd.Process.Kill() })
+		time.AfterFunc(time.Duration(n)*time.Millisecond, func() { p.Cmd.Process.Kill() })
 	}
 	ctx, cancel := context.WithTimeout(h.t.Context(), 3*time.Minute)
 	defer cancel()
 	var wg sync.WaitGroup
 	if err == nil {
 		for range 2 {
-			wg.Go(func() { h.push(ctx, time.Millisecond, p.send) })
+			wg.Go(func() { h.Push(ctx, time.Millisecond, p.Send) })
 		}
-		wg.Go(func() { p.flushOn(ctx, 20*time.Millisecond) })
+		wg.Go(func() { p.FlushOn(ctx, 20*time.Millisecond) })
 		seed := h.rng.Uint64()
 		wg.Go(func() { h.ask(ctx, p, rand.New(rand.NewPCG(seed, 0))) })
 	}
 	select {
-	case err = <-p.exited:
+	case err = <-p.Exited:
 	case <-ctx.Done():
 		h.t.Fatalf("%s: the process runs on", at)
 	}
@@ -192,69 +192,53 @@ func (h *history) round(step string, n int) {
 	h.sum.rounds[step]++
 }
 
-// flushOn has all that was pushed put into blocks, again and again.
-func (p *process) flushOn(ctx context.Context, pause time.Duration) {
-	for ctx.Err() == nil {
-		req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+p.tempo+"/flush", nil)
-		if err != nil {
-			return
-		}
-		resp, err := http.DefaultClient.Do(req)
-		if err != nil {
-			return
-		}
-		resp.Body.Close()
-		time.Sleep(pause)
-	}
-}
-
 // ask asks for traces until the process is gone, and judges the answers. While the
 // log is being read, one that says so may lack spans.
-func (h *history) ask(ctx context.Context, p *process, rng *rand.Rand) {
+func (h *history) ask(ctx context.Context, p *harness.Process, rng *rand.Rand) {
 	for ctx.Err() == nil {
-		k, ok := h.any(rng)
+		k, ok := h.Any(rng)
 		if !ok {
 			time.Sleep(time.Millisecond)
 			continue
 		}
-		owed := h.owed(k)
-		spans, said, err := p.ask(ctx, h.id(k))
+		owed := h.Owed(k)
+		spans, said, err := p.Ask(ctx, h.ID(k))
 		replaying := strings.HasSuffix(said, "failed=0; replaying")
 		switch {
-		case errors.Is(err, errLate): // the limit is short here, and the machine may be busy
-		case errors.Is(err, errStatus) && !replaying, err == nil && said != "" && !replaying:
+		case errors.Is(err, harness.ErrLate): // the limit is short here, and the machine may be busy
+		case errors.Is(err, harness.ErrStatus) && !replaying, err == nil && said != "" && !replaying:
 			h.t.Errorf("trace %d: %v; answer says %q", k, err, said)
 		case err == nil:
 			if replaying {
-				owed = [parts]bool{}
+				owed = [harness.Parts]bool{}
 			}
-			v := judge(owed, spans)
+			v := harness.Judge(owed, spans)
 			h.sum.add(v, 1)
-			if v != (verdict{}) {
+			if v != (harness.Verdict{}) {
 				h.t.Errorf("trace %d: %v", k, v)
 			}
-		case !errors.Is(err, errStatus):
+		case !errors.Is(err, harness.ErrStatus):
 			return // killed
 		}
 	}
 }
 
-func (s *tally) add(v verdict, asked int) {
+func (s *tally) add(v harness.Verdict, asked int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.verdict, s.asked = s.and(v), s.asked+asked
+	s.Verdict, s.asked = s.And(v), s.asked+asked
 }
 
 // TestNotArmed shows that a clew as it is released has no step at which it can be told to die.
 func TestNotArmed(t *testing.T) {
 	t.Parallel()
-	bin, err := clew()
+	bin, err := harness.Clew()
 	if err != nil {
 		t.Fatal(err)
 	}
-	p, err := launch(t, bin, []string{"CLEW_KILL_AT=append:1"}, t.TempDir())
+	p, err := harness.Launch(t, bin, []string{"CLEW_KILL_AT=append:1"}, t.TempDir())
 	if err == nil {
-		err = p.send(t.Context(), newTraffic().request(0))
+		err = p.Send(t.Context(), harness.NewTraffic().Request(0))
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -264,22 +248,22 @@ func TestNotArmed(t *testing.T) {
 // TestTermUnderLoad stops clew with SIGTERM while clients push: it must be gone
 // within 10 s, and nothing acknowledged may be missing afterwards.
 func TestTermUnderLoad(t *testing.T) {
-	inOtherProcesses(t)
+	harness.InOtherProcesses(t)
 	t.Parallel()
-	dir, tr := t.TempDir(), newTraffic()
-	p := start(t, dir)
+	dir, tr := t.TempDir(), harness.NewTraffic()
+	p := harness.Start(t, dir)
 	var wg sync.WaitGroup
 	for range 4 {
-		wg.Go(func() { tr.push(t.Context(), 0, p.send) })
+		wg.Go(func() { tr.Push(t.Context(), 0, p.Send) })
 	}
-	testwait.Until(t, "a hundred pushes are acknowledged", func() bool { _, acked := tr.pushes(); return acked >= 100 })
-	if took := p.stop(t, syscall.SIGTERM); late(took, 10*time.Second) {
+	testwait.Until(t, "a hundred pushes are acknowledged", func() bool { _, acked := tr.Pushes(); return acked >= 100 })
+	if took := p.Stop(t, syscall.SIGTERM); harness.Late(took, 10*time.Second) {
 		t.Errorf("stopping took %s", took)
 	}
 	wg.Wait()
-	p = start(t, dir)
-	p.awaitReady(t)
-	tr.check(t, p, "started again")
+	p = harness.Start(t, dir)
+	p.AwaitReady(t)
+	tr.Check(t, p, "started again")
 }
 
 // TestSteps compares the steps that are killed at with those in the code.

@@ -1,9 +1,9 @@
 #!/bin/sh
-# Makes sure that there are the programs whom a gateway asks about its callers, and who know
-# what a chart may say: an API server of Kubernetes with its store, and an Open Policy Agent
-# (140 MB to load, 170 MB to keep). With the argument node there is also all else of a node on
-# which pods run (170 MB more), for TestNode; its containerd is Debian's, and installed as
-# root alone.
+# Installs a Kubernetes API server, etcd and Open Policy Agent (140 MB to download, 170 MB on disk).
+# Tests use them to validate the Helm chart and to authenticate and authorize the gateway's callers.
+#
+# With the argument "node", it also installs what TestNode needs to run pods (170 MB more).
+# containerd comes from Debian, and is installed only when this script runs as root.
 set -eu
 server=kubernetes-server
 set -- "${1:-}" kube-apiserver:$server etcd:etcd opa:opa

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/clewtrace/clew/integration/harness"
 )
 
 // TestOnlyInTests holds that what make test compiles in haste is no part of Clew, which is
@@ -20,7 +22,7 @@ func TestOnlyInTests(t *testing.T) {
 	if lists == nil {
 		t.Fatal("the Makefile has no ONLY_IN_TESTS")
 	}
-	packages, err := exec.CommandContext(t.Context(), "go", "list", "-deps", "-f", "{{.ImportPath}}/", module+"cmd/clew").Output()
+	packages, err := exec.CommandContext(t.Context(), "go", "list", "-deps", "-f", "{{.ImportPath}}/", harness.Module+"cmd/clew").Output()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/backend/s3test"
 	"github.com/clewtrace/clew/storage/testwait"
 )
@@ -54,7 +55,7 @@ func inMemoryGroup(t *testing.T, dir, bin string, args ...string) *exec.Cmd {
 // passed over where none can be made.
 func TestMemoryLimitOfCgroup(t *testing.T) {
 	dir := memoryGroup(t, 512<<20)
-	bin, err := clew()
+	bin, err := harness.Clew()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -76,7 +77,7 @@ var heavyQueries = []string{
 // TestHeavyQueriesInLittleMemory asks 50 heavy queries at once of a process that is killed if it takes
 // more than a sixth of what its spans took on the wire: a twentieth with CLEW_HEAVY_SPANS=6300000.
 func TestHeavyQueriesInLittleMemory(t *testing.T) {
-	inOtherProcesses(t)
+	harness.InOtherProcesses(t)
 	spans := int64(2_000_000)
 	if s := os.Getenv("CLEW_HEAVY_SPANS"); s != "" {
 		var err error
@@ -87,21 +88,21 @@ func TestHeavyQueriesInLittleMemory(t *testing.T) {
 	group, dir := memoryGroup(t, 128<<20), t.TempDir()
 	within := loadAnHour(t, dir, spans)
 	p := startInGroup(t, group, "--data-dir", dir, "--set", "ingester.log.min_free_bytes=0", "--set", "compactor.interval=1h")
-	p.outlives(t, 50, heavyQueries, within)
+	outlives(p, t, 50, heavyQueries, within)
 }
 
 // TestQuerierOfABucketInLittleMemory is that for a querier, which has most of its memory for queries, so that many
 // run side by side. They read ahead, and count many series.
 func TestQuerierOfABucketInLittleMemory(t *testing.T) {
-	inOtherProcesses(t)
-	group, bucket := memoryGroup(t, 256<<20), onS3(s3test.Start(t))
+	harness.InOtherProcesses(t)
+	group, bucket := memoryGroup(t, 256<<20), harness.OnS3(s3test.Start(t))
 	within := loadAnHour(t, t.TempDir(), 1_200_000, append(bucket[:len(bucket):len(bucket)], "--set", "ingester.block.max_bytes=16MiB", "--set", "compactor.interval=1h")...)
 	p := startInGroup(t, group, append(bucket, "--data-dir", t.TempDir(), "--target=frontend,querier", "--set", "ring.enabled=true", "--set", "ring.port=0")...)
 	testwait.Until(t, "the querier is in the ring", func() bool {
-		status, _ := get(t, "http://"+p.jaeger+"/api/services")
+		status, _ := harness.Get(t, "http://"+p.Jaeger+"/api/services")
 		return status == http.StatusOK
 	})
-	p.outlives(t, 20, []string{
+	outlives(p, t, 20, []string{
 		heavyQueries[0],
 		"/api/metrics/query_range?q={} | rate() by (span.user.id)",
 		"/api/metrics/query_range?q={} | quantile_over_time(duration, .9) by (name, resource.k8s.pod.name)",
@@ -114,28 +115,28 @@ func TestQuerierOfABucketInLittleMemory(t *testing.T) {
 func loadAnHour(t *testing.T, dir string, spans int64, args ...string) (within string) {
 	t.Helper()
 	const bytesOfSpan = 420 // at least
-	p := start(t, dir, args...)
+	p := harness.Start(t, dir, args...)
 	began := time.Now().Add(-2 * time.Hour).Truncate(time.Second)
-	load := exec.CommandContext(t.Context(), p.cmd.Path, "load", "--replay", "--quiet", "--output=json", fmt.Sprint("--spans=", spans), "--window=1h", "--at="+began.Add(time.Hour).UTC().Format(time.RFC3339), "--endpoint="+p.otlpGRPC)
+	load := exec.CommandContext(t.Context(), p.Cmd.Path, "load", "--replay", "--quiet", "--output=json", fmt.Sprint("--spans=", spans), "--window=1h", "--at="+began.Add(time.Hour).UTC().Format(time.RFC3339), "--endpoint="+p.OTLPGRPC)
 	out, err := load.Output()
 	var report struct{ Bytes int64 }
 	if err != nil || json.Unmarshal(out, &report) != nil || report.Bytes < spans*bytesOfSpan {
 		t.Fatalf("%v: %d bytes were sent\n%s", err, report.Bytes, out)
 	}
 	t.Logf("%d MiB were sent", report.Bytes>>20)
-	p.flush(t)
-	p.stop(t, syscall.SIGTERM)
+	p.Flush(t)
+	p.Stop(t, syscall.SIGTERM)
 	return fmt.Sprintf("&start=%d&end=%d&step=60s", began.Unix(), began.Add(time.Hour).Unix())
 }
 
 // startInGroup runs clew with free ports in a cgroup.
-func startInGroup(t *testing.T, group string, args ...string) *process {
+func startInGroup(t *testing.T, group string, args ...string) *harness.Process {
 	t.Helper()
-	bin, err := clew()
+	bin, err := harness.Clew()
 	if err != nil {
 		t.Fatal(err)
 	}
-	p, err := launchCommand(t, inMemoryGroup(t, group, bin, slices.Concat(freePorts(), args)...))
+	p, err := harness.LaunchCommand(t, inMemoryGroup(t, group, bin, slices.Concat(harness.FreePorts(), args)...))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -143,12 +144,12 @@ func startInGroup(t *testing.T, group string, args ...string) *process {
 }
 
 // outlives asks so many queries of a list at once, then the first one alone, and stops the process.
-func (p *process) outlives(t *testing.T, atOnce int, queries []string, within string) {
+func outlives(p *harness.Process, t *testing.T, atOnce int, queries []string, within string) {
 	t.Helper()
 	answers := make([]string, atOnce)
 	var wg sync.WaitGroup
 	for i := range answers {
-		wg.Go(func() { answers[i] = p.askHeavy(queries[i%len(queries)] + within) })
+		wg.Go(func() { answers[i] = askHeavy(p, queries[i%len(queries)]+within) })
 	}
 	wg.Wait()
 	count := map[string]int{}
@@ -161,19 +162,19 @@ func (p *process) outlives(t *testing.T, atOnce int, queries []string, within st
 	if count["whole"]+count["part"] == 0 {
 		t.Error("all queries were refused")
 	}
-	if a := p.askHeavy(queries[0] + within); a != "whole" && a != "part" {
+	if a := askHeavy(p, queries[0]+within); a != "whole" && a != "part" {
 		t.Errorf("a query that is alone afterwards: %s", a)
 	}
 	select {
-	case err := <-p.exited:
+	case err := <-p.Exited:
 		t.Errorf("clew was killed: %v", err)
 	default:
-		p.stop(t, syscall.SIGTERM)
+		p.Stop(t, syscall.SIGTERM)
 	}
 }
 
 // askHeavy says what came of a query: whole, part, refused, or what is wrong.
-func (p *process) askHeavy(query string) string {
+func askHeavy(p *harness.Process, query string) string {
 	path, params, _ := strings.Cut(query, "?")
 	values := url.Values{}
 	for _, kv := range strings.Split(params, "&") {
@@ -181,7 +182,7 @@ func (p *process) askHeavy(query string) string {
 			values.Set(k, v)
 		}
 	}
-	resp, err := http.Get("http://" + p.tempo + path + "?" + values.Encode())
+	resp, err := http.Get("http://" + p.Tempo + path + "?" + values.Encode())
 	if err != nil {
 		return err.Error()
 	}

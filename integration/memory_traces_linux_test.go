@@ -17,12 +17,13 @@ import (
 	commonpb "go.opentelemetry.io/proto/otlp/common/v1"
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 
+	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/testwait"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
 // pushLargeTrace sends a trace whose spans have some 350 bytes each.
-func (p *process) pushLargeTrace(t *testing.T, id trace.ID, spans int) {
+func pushLargeTrace(p *harness.Process, t *testing.T, id trace.ID, spans int) {
 	t.Helper()
 	start := uint64(time.Now().Add(-time.Minute).UnixNano())
 	for from := 0; from < spans; from += 2000 {
@@ -36,7 +37,7 @@ func (p *process) pushLargeTrace(t *testing.T, id trace.ID, spans int) {
 			scope.Spans = append(scope.Spans, s)
 		}
 		req := &collectortrace.ExportTraceServiceRequest{ResourceSpans: []*tracepb.ResourceSpans{{ScopeSpans: []*tracepb.ScopeSpans{scope}}}}
-		if err := p.send(t.Context(), req); err != nil {
+		if err := p.Send(t.Context(), req); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -45,23 +46,23 @@ func (p *process) pushLargeTrace(t *testing.T, id trace.ID, spans int) {
 // TestLargeTracesInLittleMemory has many clients ask for a large trace of a process that is killed if it holds
 // it for all of them: first all at once, then without reading the answers.
 func TestLargeTracesInLittleMemory(t *testing.T) {
-	inOtherProcesses(t)
+	harness.InOtherProcesses(t)
 	const limit, spans, clients = 256 << 20, 25_000, 30
 	group := memoryGroup(t, limit)
-	bin, err := clew()
+	bin, err := harness.Clew()
 	if err != nil {
 		t.Fatal(err)
 	}
-	args := slices.Concat([]string{"--data-dir", t.TempDir(), "--set", "ingester.log.min_free_bytes=0", "--set", "frontend.query_timeout=5m"}, freePorts())
-	p, err := launchCommand(t, inMemoryGroup(t, group, bin, args...))
+	args := slices.Concat([]string{"--data-dir", t.TempDir(), "--set", "ingester.log.min_free_bytes=0", "--set", "frontend.query_timeout=5m"}, harness.FreePorts())
+	p, err := harness.LaunchCommand(t, inMemoryGroup(t, group, bin, args...))
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.awaitReady(t)
+	p.AwaitReady(t)
 	large, small := trace.ID{1}, trace.ID{2}
-	p.pushLargeTrace(t, large, spans)
-	p.pushLargeTrace(t, small, 10)
-	urls := []string{p.tempo + "/api/v2/traces/", p.jaeger + "/api/traces/", p.jaeger + "/api/v3/traces/", p.jaeger + "/zipkin/api/v2/trace/"}
+	pushLargeTrace(p, t, large, spans)
+	pushLargeTrace(p, t, small, 10)
+	urls := []string{p.Tempo + "/api/v2/traces/", p.Jaeger + "/api/traces/", p.Jaeger + "/api/v3/traces/", p.Jaeger + "/zipkin/api/v2/trace/"}
 	client := &http.Client{Transport: &http.Transport{DisableCompression: true}}
 	defer client.CloseIdleConnections()
 	ask := func(n int) (*http.Response, error) { return client.Get("http://" + urls[n%len(urls)] + large.String()) }
@@ -83,7 +84,7 @@ func TestLargeTracesInLittleMemory(t *testing.T) {
 			})
 		}
 		wg.Wait()
-		p.flush(t)
+		p.Flush(t)
 	}
 
 	var mu sync.Mutex
@@ -104,21 +105,21 @@ func TestLargeTracesInLittleMemory(t *testing.T) {
 		return slices.Collect(maps.Values(unread))
 	}
 	testwait.Until(t, "an answer has begun", func() bool { return len(begun()) > 0 })
-	if got := p.spansOf(t, small); len(got) != 10 {
+	if got := p.SpansOf(t, small); len(got) != 10 {
 		t.Errorf("a small trace beside answers that nobody reads: %d spans", len(got))
 	}
-	if held := p.metric(t, "clew_querier_memory_held_bytes"); held < spans*350 {
+	if held := p.Metric(t, "clew_querier_memory_held_bytes"); held < spans*350 {
 		t.Errorf("an answer that nobody reads counts as %.0f bytes", held)
 	}
 	select {
-	case err := <-p.exited:
+	case err := <-p.Exited:
 		t.Fatalf("clew was killed: %v", err)
 	default:
 	}
-	_ = p.cmd.Process.Signal(os.Kill) // ends the requests that wait
+	_ = p.Cmd.Process.Signal(os.Kill) // ends the requests that wait
 	wg.Wait()
 	for _, resp := range begun() {
 		resp.Body.Close()
 	}
-	<-p.exited
+	<-p.Exited
 }

@@ -1,7 +1,6 @@
 #!/bin/sh
-# Makes sure that processes can be cut off from each other in tests, and from the power of
-# their disks: ip, nftables and ext4.
-# As root on Debian it installs what is missing.
+# Installs ip, nftables and mkfs.ext4, which tests use to simulate network partitions and power cuts.
+# It installs only as root on Debian; elsewhere it prints what is missing.
 set -eu
 missing=
 command -v ip >/dev/null || missing="$missing iproute2"

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Makes sure that tests can install packages and look into them: systemctl, ip, rpm, man, and
-# bash's completion. As root on Debian it installs what is missing.
+# Installs what tests need to install and inspect the .deb and .rpm packages: systemctl, ip, rpm, man,
+# curl and bash-completion. It installs only as root on Debian; elsewhere it prints what is missing.
 set -eu
 missing=
 command -v systemctl >/dev/null || missing="$missing systemd"

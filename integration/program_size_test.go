@@ -3,14 +3,16 @@ package integration
 import (
 	"os"
 	"testing"
+
+	"github.com/clewtrace/clew/integration/harness"
 )
 
 // TestProgramStaysSmall guards the first make run, whose time is that of compiling what the program has.
 // TestOnlyInTests keeps the largest libraries out of it.
 func TestProgramStaysSmall(t *testing.T) {
-	inOtherProcesses(t)
+	harness.InOtherProcesses(t)
 	t.Parallel()
-	bin, err := clewToCrash() // without symbols, as make run and releases have it
+	bin, err := harness.ClewToCrash() // without symbols, as make run and releases have it
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Makes sure that there is Prometheus, with promtool, and Alertmanager, for tests of
-# dashboards, remote write and alerts. As root on Debian it installs them.
+# Installs Prometheus, promtool and Alertmanager for the tests of dashboards, remote write and alerts.
+# It installs only as root on Debian; elsewhere it prints what is missing.
 set -eu
 command -v prometheus >/dev/null && command -v promtool >/dev/null &&
   { command -v prometheus-alertmanager || command -v alertmanager; } >/dev/null && exit 0

@@ -26,6 +26,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/duty"
 	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/remotewrite"
 	"github.com/clewtrace/clew/storage/backend/stores"
 	"github.com/clewtrace/clew/storage/limits"
@@ -43,7 +44,7 @@ const trafficMinutes = 240
 //
 // CLEW_PROMQL_ROUNDS is the number of expressions.
 func TestPromQLAgainstPrometheus(t *testing.T) {
-	inOtherProcesses(t)
+	harness.InOtherProcesses(t)
 	t.Parallel()
 	rounds := 120
 	if s := os.Getenv("CLEW_PROMQL_ROUNDS"); s != "" {
@@ -53,36 +54,36 @@ func TestPromQLAgainstPrometheus(t *testing.T) {
 		}
 	}
 	r := rand.New(rand.NewPCG(testseed.New(t), 0))
-	prometheus, dir := startReceiver(t), t.TempDir()
+	prometheus, dir := harness.StartReceiver(t), t.TempDir()
 	end := time.Now().Truncate(time.Minute).Add(-2 * time.Minute)
 	begin := end.Add(-trafficMinutes * time.Minute)
 	flags := []string{"--set", "self_tracing.enabled=false", "--set", "limits.metrics.attributes=[span.http.route]"}
 
-	p := start(t, dir, flags...)
-	p.mustSend(t, trafficWithGaps(r, begin))
-	p.flush(t)
-	p.stop(t, syscall.SIGKILL)
-	target := remoteWriteTo(t, "{name: main, exemplars: false, endpoint: '"+prometheus.url+"/api/v1/write'}", time.Minute)
+	p := harness.Start(t, dir, flags...)
+	p.MustSend(t, trafficWithGaps(r, begin))
+	p.Flush(t)
+	p.Stop(t, syscall.SIGKILL)
+	target := harness.RemoteWriteTo(t, "{name: main, exemplars: false, endpoint: '"+prometheus.URL+"/api/v1/write'}", time.Minute)
 	beginRemoteWriteAt(t, dir, strings.TrimPrefix(target[1], "remote_write.file="), begin)
-	p = start(t, dir, slices.Concat(flags, target, []string{"--set", "remote_write.max_backlog=24h"})...)
+	p = harness.Start(t, dir, slices.Concat(flags, target, []string{"--set", "remote_write.max_backlog=24h"})...)
 	for at := begin; at.Before(end); { // each wait has its own deadline
 		at = at.Add(30 * time.Minute)
 		testwait.Until(t, "remote write has reached "+at.String(), func() bool {
-			return p.metric(t, "clew_remote_write_reached_timestamp_seconds") >= float64(at.Unix())
+			return p.Metric(t, "clew_remote_write_reached_timestamp_seconds") >= float64(at.Unix())
 		})
 	}
-	if dropped := p.metric(t, "clew_remote_write_dropped_samples_total"); dropped > 0 {
+	if dropped := p.Metric(t, "clew_remote_write_dropped_samples_total"); dropped > 0 {
 		t.Fatalf("%v samples were dropped", dropped)
 	}
-	p.stop(t, syscall.SIGKILL)
+	p.Stop(t, syscall.SIGKILL)
 
 	g := &expressions{Rand: r, begin: begin, recorded: map[grouping][]recordedRule{}}
 	rules := filepath.Join(t.TempDir(), "rules.yaml")
 	if err := os.WriteFile(rules, []byte(g.rules()), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	p = start(t, dir, append(flags, "--set", "ruler.path="+rules)...)
-	own := &monitor{url: "http://" + p.tempo + "/prometheus"}
+	p = harness.Start(t, dir, append(flags, "--set", "ruler.path="+rules)...)
+	own := &harness.Prometheus{URL: "http://" + p.Tempo + "/prometheus"}
 
 	var values, zeros int
 	for range rounds {
@@ -90,8 +91,8 @@ func TestPromQLAgainstPrometheus(t *testing.T) {
 		step := time.Duration(oneOf(r, 1, 1, 1, 2, 5, 7, 20, 90)) * time.Minute
 		from := begin.Add(time.Duration(oneOf(r, -5, -5, r.IntN(trafficMinutes))) * time.Minute)
 		asked := url.Values{"start": {fmt.Sprint(from.Unix())}, "end": {fmt.Sprint(end.Unix())}, "step": {fmt.Sprint(step.Seconds())}}
-		want := prometheus.samples(t, "query_range", e.prometheus, asked)
-		compareSamples(t, e, asked, own.samples(t, "query_range", e.clew, asked), want)
+		want := prometheus.Samples(t, "query_range", e.prometheus, asked)
+		compareSamples(t, e, asked, own.Samples(t, "query_range", e.clew, asked), want)
 		for _, v := range want {
 			if values++; v == 0 {
 				zeros++
@@ -100,8 +101,8 @@ func TestPromQLAgainstPrometheus(t *testing.T) {
 		for range 2 {
 			at := from.Add(time.Duration(r.IntN(int(end.Sub(from)/step)+1)) * step).Unix()
 			asked, then := url.Values{"time": {fmt.Sprint(at)}}, maps.Clone(want)
-			maps.DeleteFunc(then, func(k sampleKey, _ float64) bool { return k.time != at })
-			compareSamples(t, e, asked, own.samples(t, "query", e.clew, asked), then)
+			maps.DeleteFunc(then, func(k harness.SampleKey, _ float64) bool { return k.Time != at })
+			compareSamples(t, e, asked, own.Samples(t, "query", e.clew, asked), then)
 		}
 	}
 	if t.Logf("%d values were compared, %d of them 0", values, zeros); values < 20*rounds || zeros < rounds {
@@ -136,8 +137,8 @@ func trafficWithGaps(r *rand.Rand, begin time.Time) *collectortrace.ExportTraceS
 			for range 1 + r.IntN(3) {
 				id := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, r.Uint64()), r.Uint64())
 				at := uint64(begin.Add(time.Duration(m)*time.Minute).UnixNano() + r.Int64N(60e9))
-				client.Spans = append(client.Spans, &tracepb.Span{TraceId: id, SpanId: spanID(0), Name: "call", Kind: tracepb.Span_SPAN_KIND_CLIENT, StartTimeUnixNano: at, EndTimeUnixNano: at + r.Uint64N(4e9)})
-				server.Spans = append(server.Spans, &tracepb.Span{TraceId: id, SpanId: spanID(1), ParentSpanId: spanID(0), Name: "GET", Kind: tracepb.Span_SPAN_KIND_SERVER,
+				client.Spans = append(client.Spans, &tracepb.Span{TraceId: id, SpanId: harness.SpanID(0), Name: "call", Kind: tracepb.Span_SPAN_KIND_CLIENT, StartTimeUnixNano: at, EndTimeUnixNano: at + r.Uint64N(4e9)})
+				server.Spans = append(server.Spans, &tracepb.Span{TraceId: id, SpanId: harness.SpanID(1), ParentSpanId: harness.SpanID(0), Name: "GET", Kind: tracepb.Span_SPAN_KIND_SERVER,
 					StartTimeUnixNano: at, EndTimeUnixNano: at + r.Uint64N(1<<(20+r.IntN(12))), Status: &tracepb.Status{Code: status}, Attributes: text("http.route", route)})
 			}
 			if r.IntN(8) == 0 {
@@ -177,46 +178,9 @@ func beginRemoteWriteAt(t *testing.T, dir, targets string, at time.Time) {
 	w.Run(ctx) // saves its state, and then asks for the first minute
 }
 
-type sampleKey struct {
-	labels string
-	time   int64
-}
-
-// samples returns the result of an instant or range query, without metric names.
-func (p *monitor) samples(t *testing.T, path, query string, parameters url.Values) map[sampleKey]float64 {
+func compareSamples(t *testing.T, e expression, asked url.Values, got, want map[harness.SampleKey]float64) {
 	t.Helper()
-	var data struct {
-		Result []struct {
-			Metric map[string]string
-			Value  [2]any
-			Values [][2]any
-		}
-	}
-	parameters = maps.Clone(parameters)
-	parameters.Set("query", query)
-	if err := p.ask(path, parameters, &data); err != nil {
-		t.Fatal(err)
-	}
-	out := map[sampleKey]float64{}
-	for _, s := range data.Result {
-		if delete(s.Metric, "__name__"); s.Value[0] != nil {
-			s.Values = append(s.Values, s.Value)
-		}
-		name := fmt.Sprint(s.Metric)
-		for _, v := range s.Values {
-			n, err := strconv.ParseFloat(v[1].(string), 64)
-			if err != nil {
-				t.Fatal(err)
-			}
-			out[sampleKey{name, int64(v[0].(float64))}] = n
-		}
-	}
-	return out
-}
-
-func compareSamples(t *testing.T, e expression, asked url.Values, got, want map[sampleKey]float64) {
-	t.Helper()
-	for _, all := range []map[sampleKey]float64{want, got} {
+	for _, all := range []map[harness.SampleKey]float64{want, got} {
 		for k := range all {
 			g, inClew := got[k]
 			w, inPrometheus := want[k]

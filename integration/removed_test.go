@@ -7,13 +7,15 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/clewtrace/clew/integration/harness"
 )
 
 // TestRemovedData removes flushed spans from the store as docs/operate.md says, after a kill -9.
 // They stay removed until the operator asks for them, and unflushed spans are never lost.
 func TestRemovedData(t *testing.T) {
 	t.Parallel()
-	bin, err := clew()
+	bin, err := harness.Clew()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,18 +47,18 @@ func TestRemovedData(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			dir, tr := t.TempDir(), newTraffic()
+			dir, tr := t.TempDir(), harness.NewTraffic()
 			const flushed, unflushed = 10, 20 // two pushes without a trace in common
-			p := start(t, dir)
-			if err := p.send(t.Context(), tr.request(flushed)); err != nil {
+			p := harness.Start(t, dir)
+			if err := p.Send(t.Context(), tr.Request(flushed)); err != nil {
 				t.Fatal(err)
 			}
-			p.flush(t)
-			if err := p.send(t.Context(), tr.request(unflushed)); err != nil {
+			p.Flush(t)
+			if err := p.Send(t.Context(), tr.Request(unflushed)); err != nil {
 				t.Fatal(err)
 			}
-			each := len(p.spansOf(t, tr.id(flushed)))
-			p.stop(t, syscall.SIGKILL)
+			each := len(p.SpansOf(t, tr.ID(flushed)))
+			p.Stop(t, syscall.SIGKILL)
 			mistake(t, dir)
 			if out := inspect(t, dir, "wal"); name != "the whole store" && !strings.Contains(out, "ingester.recover_from_wal") {
 				t.Errorf("clew inspect wal does not name the removed spans:\n%s", out)
@@ -65,15 +67,15 @@ func TestRemovedData(t *testing.T) {
 			if err := os.CopyFS(saved, os.DirFS(dir)); err != nil {
 				t.Fatal(err)
 			}
-			want := func(p *process, removed int) {
+			want := func(p *harness.Process, removed int) {
 				t.Helper()
-				if a, b := len(p.spansOf(t, tr.id(flushed))), len(p.spansOf(t, tr.id(unflushed))); a != removed || b != each || each == 0 {
+				if a, b := len(p.SpansOf(t, tr.ID(flushed))), len(p.SpansOf(t, tr.ID(unflushed))); a != removed || b != each || each == 0 {
 					t.Errorf("%d flushed and %d unflushed spans, want %d and %d", a, b, removed, each)
 				}
-				p.stop(t, syscall.SIGKILL)
+				p.Stop(t, syscall.SIGKILL)
 			}
-			want(start(t, dir), 0)
-			want(start(t, saved, "--set", "ingester.recover_from_wal=[single-tenant]"), each)
+			want(harness.Start(t, dir), 0)
+			want(harness.Start(t, saved, "--set", "ingester.recover_from_wal=[single-tenant]"), each)
 		})
 	}
 }

@@ -1,69 +1,50 @@
 package integration
 
 import (
-	"net/http"
 	"path/filepath"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/backend/s3test"
 	"github.com/clewtrace/clew/storage/testwait"
 )
-
-// onS3 are the flags of a process whose blocks go to a bucket.
-func onS3(s *s3test.Server) []string {
-	c := s.Config()
-	return []string{"--set", "storage.backend=s3", "--set", "storage.cluster_id=test", "--set", "storage.s3.endpoint=" + c.Endpoint, "--set", "storage.s3.bucket=" + c.Bucket,
-		"--set", "storage.s3.region=" + c.Region, "--set", "storage.s3.access_key_id=" + c.AccessKeyID, "--set", "storage.s3.secret_access_key=" + string(c.SecretAccessKey)}
-}
-
-func (p *process) flush(t *testing.T) {
-	t.Helper()
-	resp, err := http.Post("http://"+p.tempo+"/flush", "", nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		t.Fatalf("flush: %s", resp.Status)
-	}
-}
 
 // TestOnS3 keeps spans in a bucket alone: a process with an empty disk finds them.
 func TestOnS3(t *testing.T) {
 	t.Parallel()
 	server := s3test.Start(t)
 	dir := t.TempDir()
-	p := start(t, dir, onS3(server)...)
-	tr := newTraffic()
+	p := harness.Start(t, dir, harness.OnS3(server)...)
+	tr := harness.NewTraffic()
 	for n := range 20 {
-		if err := p.send(t.Context(), tr.request(n)); err != nil {
+		if err := p.Send(t.Context(), tr.Request(n)); err != nil {
 			t.Fatal(err)
 		}
 		if n == 10 {
-			p.flush(t)
+			p.Flush(t)
 		}
 	}
-	p.flush(t)
+	p.Flush(t)
 	check := func() {
 		t.Helper()
-		for k := range 20 - parts {
-			if v := judge([parts]bool{true, true, true}, p.spansOf(t, tr.id(k))); v != (verdict{}) {
+		for k := range 20 - harness.Parts {
+			if v := harness.Judge([harness.Parts]bool{true, true, true}, p.SpansOf(t, tr.ID(k))); v != (harness.Verdict{}) {
 				t.Fatalf("trace %d: %v", k, v)
 			}
 		}
 	}
 	check()
-	p.stop(t, syscall.SIGTERM)
+	p.Stop(t, syscall.SIGTERM)
 	if left, _ := filepath.Glob(filepath.Join(dir, "stage", "*", "blocks", "*")); len(left) > 0 {
 		t.Errorf("left on the disk: %v", left)
 	}
-	p = start(t, t.TempDir(), onS3(server)...)
-	p.awaitReady(t)
+	p = harness.Start(t, t.TempDir(), harness.OnS3(server)...)
+	p.AwaitReady(t)
 	began := time.Now()
 	check()
-	t.Logf("%d look-ups in %v", 20-parts, time.Since(began))
+	t.Logf("%d look-ups in %v", 20-harness.Parts, time.Since(began))
 }
 
 // TestOnS3WithoutConditions has a server that ignores the conditions of writes.
@@ -71,36 +52,36 @@ func TestOnS3WithoutConditions(t *testing.T) {
 	t.Parallel()
 	proxy := s3test.Start(t).Proxy(t)
 	proxy.Hook(func(string, string) s3test.Fault { return s3test.Fault{Unconditional: true} })
-	dir, tr := t.TempDir(), newTraffic()
-	for n := range parts + 1 { // each start finds what came before
-		p := start(t, dir, onS3(&proxy.Server)...)
-		p.awaitReady(t)
-		if err := p.send(t.Context(), tr.request(n)); err != nil {
+	dir, tr := t.TempDir(), harness.NewTraffic()
+	for n := range harness.Parts + 1 { // each start finds what came before
+		p := harness.Start(t, dir, harness.OnS3(&proxy.Server)...)
+		p.AwaitReady(t)
+		if err := p.Send(t.Context(), tr.Request(n)); err != nil {
 			t.Fatal(err)
 		}
-		p.flush(t)
-		for k := range n + 1 - (parts - 1) {
-			if v := judge([parts]bool{true, true, true}, p.spansOf(t, tr.id(k))); v != (verdict{}) {
+		p.Flush(t)
+		for k := range n + 1 - (harness.Parts - 1) {
+			if v := harness.Judge([harness.Parts]bool{true, true, true}, p.SpansOf(t, tr.ID(k))); v != (harness.Verdict{}) {
 				t.Errorf("start %d: trace %d: %v", n, k, v)
 			}
 		}
-		p.stop(t, syscall.SIGTERM)
+		p.Stop(t, syscall.SIGTERM)
 	}
 }
 
 // TestNoListsInSteadyState writes, merges and queries blocks in a bucket: after what
 // the start looks for, nothing is ever listed.
 func TestNoListsInSteadyState(t *testing.T) {
-	inOtherProcesses(t)
+	harness.InOtherProcesses(t)
 	t.Parallel()
 	proxy := s3test.Start(t).Proxy(t)
-	p := start(t, t.TempDir(), append(onS3(&proxy.Server), "--set", "compactor.interval=1s")...)
-	tr := newTraffic()
+	p := harness.Start(t, t.TempDir(), append(harness.OnS3(&proxy.Server), "--set", "compactor.interval=1s")...)
+	tr := harness.NewTraffic()
 	push := func(n int) {
-		if err := p.send(t.Context(), tr.request(n)); err != nil {
+		if err := p.Send(t.Context(), tr.Request(n)); err != nil {
 			t.Fatal(err)
 		}
-		p.flush(t)
+		p.Flush(t)
 	}
 	push(0)
 	// Those of the start. The search for what crashes left lists the uploads last.
@@ -111,10 +92,10 @@ func TestNoListsInSteadyState(t *testing.T) {
 	for n := range 16 {
 		push(n + 1)
 	}
-	merges := func() float64 { return p.metric(t, "clew_compactor_merges_total") }
+	merges := func() float64 { return p.Metric(t, "clew_compactor_merges_total") }
 	testwait.Until(t, "blocks are merged", func() bool { return merges() > 0 })
 	for k := range 16 {
-		if v := judge([parts]bool{true}, p.spansOf(t, tr.id(k))); v != (verdict{}) {
+		if v := harness.Judge([harness.Parts]bool{true}, p.SpansOf(t, tr.ID(k))); v != (harness.Verdict{}) {
 			t.Errorf("trace %d: %v", k, v)
 		}
 	}

@@ -15,7 +15,7 @@ import (
 func TestSeeds(t *testing.T) {
 	unseeded := regexp.MustCompile(`\brand\.(N|Int|Int32|Int64|Uint32|Uint64|IntN|Int32N|Int64N|UintN|Uint32N|Uint64N|Float32|Float64|NormFloat64|ExpFloat64|Perm|Shuffle)\(|rand\.New[A-Z]\w*\([^)]*time\.Now`)
 	allowed := map[string]string{
-		"integration/netns_linux_test.go":        "addresses that other runs do not have",
+		"integration/system/netns_linux_test.go": "addresses that other runs do not have",
 		"integration/simulation/collect_test.go": "the runtime's own sequence, which it moves on",
 	}
 	seeded := 0

@@ -1,4 +1,4 @@
 #!/bin/sh
-# Makes sure that there are the S3 servers of other makers on which stores are tested, beside
-# the one that the tests build themselves: MinIO, SeaweedFS and Garage.
+# Installs the third-party S3 servers that the storage tests run against: MinIO, SeaweedFS and Garage.
+# The tests build one more S3 server themselves.
 exec "$(dirname "$0")/conda.sh" stores minio:minio-server weed:seaweedfs garage:garage

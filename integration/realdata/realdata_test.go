@@ -21,6 +21,7 @@ import (
 	"github.com/clewtrace/clew/ingester"
 	"github.com/clewtrace/clew/ingester/ingestertest"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/testseed"
 	"github.com/clewtrace/clew/storage/trace"
 	"github.com/clewtrace/clew/storage/vfs"
 )
@@ -149,6 +150,7 @@ const someSpans = 25_000
 // went in: resource, scope, attributes, events, links and all. It looks at four
 // stages: live, after a restart, in blocks, and in blocks after a restart.
 func TestRealDataRoundTrip(t *testing.T) {
+	testseed.Oracle(t)
 	files, all := realData(t), os.Getenv("CLEW_ALL_DATA") != ""
 	some := someSpans
 	switch {

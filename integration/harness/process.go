@@ -1,0 +1,285 @@
+package harness
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	collectortrace "go.opentelemetry.io/proto/otlp/collector/trace/v1"
+	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/clewtrace/clew/storage/testwait"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// Process is a running clew.
+type Process struct {
+	Cmd                *exec.Cmd
+	OTLPGRPC, OTLPHTTP string
+	Jaeger, Tempo      string
+	Exited             chan error
+	Mu                 sync.Mutex
+	Log                strings.Builder
+	conn               *grpc.ClientConn
+}
+
+// Start runs clew on dataDir with free ports, and kills it when the test ends. It returns after the WAL
+// has been replayed, because until then responses are marked incomplete, even if the WAL is empty.
+func Start(t *testing.T, dataDir string, args ...string) *Process {
+	t.Helper()
+	p := StartReplaying(t, dataDir, args...)
+	testwait.Until(t, "the log has been read", func() bool { // a ring member may not become ready until others start
+		_, body := Get(t, "http://"+p.Tempo+"/ready")
+		return !strings.Contains(string(body), "reading the log")
+	})
+	return p
+}
+
+// StartReplaying is like Start, but returns as soon as the ports are open.
+func StartReplaying(t *testing.T, dataDir string, args ...string) *Process {
+	t.Helper()
+	bin, err := Clew()
+	if err != nil {
+		t.Fatal(err)
+	}
+	p, err := Launch(t, bin, nil, dataDir, args...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p
+}
+
+// FreePorts returns the arguments that make a process listen only on free ports.
+func FreePorts() (args []string) {
+	for _, port := range []string{"otlp_grpc", "otlp_http", "jaeger", "jaeger_query_grpc", "tempo", "tempo_grpc", "internal",
+		"jaeger_http", "jaeger_grpc", "jaeger_compact", "jaeger_binary", "zipkin", "sampling_http", "sampling_grpc"} {
+		args = append(args, "--set", "ports."+port+"=0")
+	}
+	return args
+}
+
+// Launch starts the binary bin, and returns an error if it exits before it is up.
+func Launch(t *testing.T, bin string, env []string, dataDir string, args ...string) (*Process, error) {
+	t.Helper()
+	args = slices.Concat([]string{"--data-dir", dataDir, "--set", "ingester.log.min_free_bytes=0"}, FreePorts(), args)
+	cmd := exec.Command(bin, args...)
+	cmd.Env = append(os.Environ(), env...)
+	return LaunchCommand(t, cmd)
+}
+
+// LaunchCommand is like Launch for any command that runs clew.
+func LaunchCommand(t *testing.T, cmd *exec.Cmd) (*Process, error) {
+	t.Helper()
+	p := &Process{Cmd: cmd}
+	t.Cleanup(func() {
+		if t.Failed() {
+			p.Mu.Lock()
+			defer p.Mu.Unlock()
+			t.Logf("log of clew:\n%s", p.Log.String())
+		}
+	})
+	err := p.Run(t, &p.Log)
+	if err != nil {
+		return p, err
+	}
+	if p.conn, err = grpc.NewClient(p.OTLPGRPC, grpc.WithTransportCredentials(insecure.NewCredentials())); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { p.conn.Close() })
+	return p, nil
+}
+
+// Run starts the process and returns when its ports are open. The process is killed when the test ends.
+func (p *Process) Run(t *testing.T, log io.Writer) error {
+	p.Exited = make(chan error, 1)
+	pipe, err := p.Cmd.StderrPipe()
+	if err != nil {
+		return err
+	}
+	if err := p.Cmd.Start(); err != nil {
+		return err
+	}
+	t.Cleanup(func() { p.Cmd.Process.Kill() })
+	up := make(chan struct{})
+	go func() {
+		lines := bufio.NewScanner(pipe)
+		for lines.Scan() {
+			line := lines.Text()
+			p.Mu.Lock()
+			fmt.Fprintln(log, line)
+			p.Mu.Unlock()
+			for prefix, to := range map[string]*string{"OTLP gRPC": &p.OTLPGRPC, "OTLP HTTP": &p.OTLPHTTP, "UI": &p.Jaeger, "Tempo API, /metrics": &p.Tempo, "/metrics, /status": &p.Tempo} {
+				if f := strings.Fields(line); strings.HasPrefix(line, prefix) && len(f) > 0 {
+					*to = f[len(f)-1]
+				}
+			}
+			if strings.Contains(line, "msg=started") {
+				close(up)
+			}
+		}
+		p.Exited <- p.Cmd.Wait()
+	}()
+	select {
+	case <-up:
+		return nil
+	case err := <-p.Exited:
+		p.Exited <- err
+		return fmt.Errorf("clew ended at start: %w", err)
+	case <-time.After(5 * time.Minute): // make run builds it first
+		return errors.New("clew does not start")
+	}
+}
+
+// Stop sends a signal, waits for the process to exit, and returns how long that took.
+func (p *Process) Stop(t *testing.T, sig syscall.Signal) time.Duration {
+	t.Helper()
+	begin := time.Now()
+	p.Cmd.Process.Signal(sig)
+	select {
+	case err := <-p.Exited:
+		if sig == syscall.SIGTERM && err != nil {
+			t.Errorf("clew ended with %v", err)
+		}
+	case <-time.After(2 * time.Minute):
+		t.Fatalf("clew runs on after %v", sig)
+	}
+	return time.Since(begin)
+}
+
+func (p *Process) Export(ctx context.Context, req *collectortrace.ExportTraceServiceRequest) (*collectortrace.ExportTraceServiceResponse, error) {
+	return collectortrace.NewTraceServiceClient(p.conn).Export(ctx, req)
+}
+
+// Send is Export with the signature that Traffic.Push needs.
+func (p *Process) Send(ctx context.Context, req *collectortrace.ExportTraceServiceRequest) error {
+	_, err := p.Export(ctx, req)
+	return err
+}
+
+// Get returns the status and the body of a GET request. header alternates names and values.
+func Get(t *testing.T, url string, header ...string) (int, []byte) {
+	t.Helper()
+	req, err := http.NewRequest(http.MethodGet, url, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := 0; i < len(header); i += 2 {
+		req.Header.Set(header[i], header[i+1])
+	}
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	body, err := io.ReadAll(resp.Body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return resp.StatusCode, body
+}
+
+// Metric returns the sum of a metric over its labels.
+func (p *Process) Metric(t *testing.T, name string) (sum float64) {
+	t.Helper()
+	_, body := Get(t, "http://"+p.Tempo+"/metrics")
+	for line := range strings.Lines(string(body)) {
+		rest, ok := strings.CutPrefix(line, name)
+		if !ok || rest[0] != ' ' && rest[0] != '{' {
+			continue
+		}
+		v, err := strconv.ParseFloat(strings.TrimSpace(rest[strings.LastIndexByte(rest, ' '):]), 64)
+		if err != nil {
+			t.Fatalf("%s: %v", line, err)
+		}
+		sum += v
+	}
+	return sum
+}
+
+// SpansOf returns the spans of a trace.
+func (p *Process) SpansOf(t *testing.T, id trace.ID) []*tracepb.Span {
+	t.Helper()
+	spans, said, err := p.Ask(t.Context(), id)
+	if err != nil || said != "" {
+		t.Fatalf("trace %s: %v %s", id, err, said)
+	}
+	return spans
+}
+
+// Ask fetches a trace as protobuf from Tempo's v2 API. It returns the spans and the Clew-Completeness
+// header.
+func (p *Process) Ask(ctx context.Context, id trace.ID) (spans []*tracepb.Span, said string, err error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+p.Tempo+"/api/v2/traces/"+id.String(), nil)
+	if err != nil {
+		return nil, "", err
+	}
+	req.Header.Set("Accept", "application/protobuf")
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		return nil, "", err
+	}
+	defer resp.Body.Close()
+	body, err := io.ReadAll(resp.Body)
+	if err != nil {
+		return nil, "", err
+	}
+	said = resp.Header.Get("Clew-Completeness")
+	if resp.StatusCode == http.StatusGatewayTimeout {
+		return nil, said, ErrLate
+	}
+	if resp.StatusCode != http.StatusOK {
+		return nil, said, fmt.Errorf("%w: %d %s", ErrStatus, resp.StatusCode, body)
+	}
+	spans, err = ParseV2(body)
+	return spans, said, err
+}
+
+// ParseV2 returns the spans in a response of Tempo's v2 API.
+func ParseV2(body []byte) (spans []*tracepb.Span, err error) {
+	for i := 0; i < len(body); {
+		f, n := trace.NextField(body, i)
+		if n < 0 {
+			return nil, fmt.Errorf("%w: no protobuf", ErrStatus)
+		}
+		if f.Num == 1 {
+			var data tracepb.TracesData
+			if err := proto.Unmarshal(f.Data, &data); err != nil {
+				return nil, fmt.Errorf("%w: %w", ErrStatus, err)
+			}
+			spans = append(spans, SpansIn(&data)...)
+		}
+		i = n
+	}
+	return spans, nil
+}
+
+// ErrStatus means that clew responded, but with an error or an invalid body. ErrLate means that the query
+// exceeded frontend.query_timeout.
+var (
+	ErrStatus = errors.New("answer")
+	ErrLate   = errors.New("no answer in time")
+)
+
+// AwaitReady waits until the process says that it is ready.
+func (p *Process) AwaitReady(t *testing.T) {
+	t.Helper()
+	testwait.Until(t, "the log has been read", func() bool {
+		code, body := Get(t, "http://"+p.Tempo+"/ready")
+		return code == 200 && strings.TrimSpace(string(body)) == "ready"
+	})
+}

@@ -1,0 +1,11 @@
+// Package integration tests Clew as its users run it: as a process, through its ports. These are the
+// quick tests, which make test runs. The tests of clusters are in integration/system.
+package integration
+
+import (
+	"testing"
+
+	"github.com/clewtrace/clew/integration/harness"
+)
+
+func TestMain(m *testing.M) { harness.Main(m) }

@@ -1,0 +1,154 @@
+package system
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"os/exec"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/clewtrace/clew/integration/harness"
+	"github.com/clewtrace/clew/storage/testseed"
+)
+
+// TestReleasedCluster updates a cluster of the released program one process after the other, and takes it back,
+// while spans are pushed and asked for. Where queriers and ingesters are of different releases, answers about a
+// shop's traffic are those of one process of the queriers' release.
+func TestReleasedCluster(t *testing.T) {
+	old, present := bothReleases(t)
+	c := planFleet(t)
+	c.released = old
+	for _, m := range c.members {
+		m.bin = old
+	}
+	c.begin()
+	r := &rollingUpdate{witness: c.watch(testseed.New(t)), present: present, at: time.Now().Add(-time.Hour).Truncate(time.Hour)}
+	r.recovers()
+	readers, ingesters := slices.Concat(c.of("querier"), c.of("frontend")), c.of("ingester")
+	others := slices.Concat(c.of("distributor"), c.of("compactor"))
+	for _, bin := range []string{present, old} {
+		r.roll(bin, readers...)
+		r.compare(bin)
+		r.roll(bin, ingesters[0], others[0], others[2])
+		r.compare(bin)
+		r.roll(bin, ingesters[1], ingesters[2], others[1], others[3])
+		r.compare(bin)
+	}
+	r.ends()
+}
+
+// rollingUpdate is a cluster whose processes change their release.
+type rollingUpdate struct {
+	*witness
+	present string    // the program that makes traffic
+	at      time.Time // where the next traffic ends, far from that of the witness
+}
+
+// shopWindow is how long each traffic is.
+const shopWindow = 10 * time.Minute
+
+// roll restarts members with a program, one after the other. Some requests may be refused, as the released one stops
+// without a delay, and says that it is ready before others know of it.
+func (r *rollingUpdate) roll(bin string, members ...*member) {
+	r.t.Helper()
+	for _, m := range members {
+		m.bin = bin
+		r.restart(m)
+	}
+	r.t.Logf("%d processes have changed their release: %v", len(members), r.since())
+	r.recovers()
+}
+
+// compare gives the same spans to the cluster and to one process of a program, and asks both: while the spans are
+// live, and while they move into blocks. A part of them is pushed a second time.
+func (r *rollingUpdate) compare(bin string) {
+	t := r.t
+	t.Helper()
+	alone, err := harness.Launch(t, bin, nil, t.TempDir(), "--set", "self_tracing.enabled=false")
+	if err != nil {
+		t.Fatal(err)
+	}
+	alone.AwaitReady(t)
+	end := r.at
+	r.at = end.Add(-2 * shopWindow)
+	cluster := r.of("distributor")[0].host.addr + ":4317"
+	for _, to := range []string{alone.OTLPGRPC, cluster} {
+		load := exec.CommandContext(t.Context(), r.present, "load", "--replay", "--quiet", "--endpoint", to, "--spans=5000", "--retried=0.3", "--retry-for=2m",
+			"--window="+shopWindow.String(), "--at="+end.UTC().Format(time.RFC3339), "--seed", strconv.FormatInt(end.Unix(), 10))
+		if out, err := load.CombinedOutput(); err != nil {
+			t.Fatalf("clew load: %v\n%s", err, out)
+		}
+	}
+	for _, path := range shopQuestions(end.Add(-shopWindow-time.Minute), end.Add(shopWindow/2)) {
+		port, own := ":3200", alone.Tempo
+		if strings.HasPrefix(path, "/api/dependencies") {
+			port, own = ":16686", alone.Jaeger
+		}
+		want := r.wholeAnswer("http://" + own + path)
+		if len(want) < 100 {
+			t.Fatalf("%s has nothing to compare: %s", path, want)
+		}
+		for _, f := range r.of("frontend") {
+			if got := r.wholeAnswer("http://" + f.host.addr + port + path); got != want {
+				at := 0
+				for at < min(len(got), len(want)) && got[at] == want[at] {
+					at++
+				}
+				at = max(0, at-200)
+				t.Errorf("%s answers %s with\n…%.500s\nwant\n…%.500s", f.name, path, got[at:], want[at:])
+			}
+		}
+	}
+}
+
+// shopQuestions have ingesters do all that queriers can ask of them.
+func shopQuestions(from, to time.Time) (paths []string) {
+	ask := func(path, q string, more ...string) {
+		v := url.Values{"q": {q}, "start": {fmt.Sprint(from.Unix())}, "end": {fmt.Sprint(to.Unix())}}
+		paths = append(paths, path+"?"+strings.Join(append(more, v.Encode()), "&"))
+	}
+	for _, q := range []string{
+		`{ } | rate() by (resource.service.name)`,
+		`{ kind = server } | quantile_over_time(duration, .9) by (name)`,
+		`{ nestedSetParent < 0 } | histogram_over_time(duration)`,
+		`{ kind = server } >> { span.db.system != nil } | count_over_time() by (rootServiceName)`,
+	} {
+		ask("/api/metrics/query_range", q, "step=60", "exemplars=0")
+	}
+	ask("/api/metrics/query", `{ kind = server } | compare({ status = error })`)
+	ask("/api/search", `{ status = error } | select(resource.k8s.pod.name)`, "limit=50")
+	ask("/api/search", `{ kind = client } > { kind = server } | count() > 3`, "limit=50")
+	ask("/api/v2/search/tags", `{ status = error }`)
+	ask("/api/v2/search/tag/span.http.route/values", `{ kind = server }`)
+	return append(paths, fmt.Sprintf("/api/dependencies?links=graph&endTs=%d&lookback=%d", to.UnixMilli(), to.Sub(from).Milliseconds()))
+}
+
+// wholeAnswer returns one that lacks nothing, without what it took.
+func (r *rollingUpdate) wholeAnswer(url string) string {
+	r.t.Helper()
+	var body []byte
+	for try := 1; ; try++ { // a process that got no processor for seconds is taken for dead, and the answer says so
+		res, err := client.Get(url)
+		if err == nil {
+			var answer map[string]json.RawMessage
+			err = json.NewDecoder(res.Body).Decode(&answer)
+			res.Body.Close()
+			delete(answer, "metrics")
+			body, _ = json.Marshal(answer)
+			if err == nil && res.StatusCode == http.StatusOK && res.Header.Get("Clew-Completeness") == "" {
+				return string(body)
+			}
+			err = errors.Join(fmt.Errorf("%s, %s: %.300s", res.Status, res.Header.Get("Clew-Completeness"), body), err)
+		}
+		if try == 3 {
+			r.t.Fatalf("%s: %v", url, err)
+		}
+		r.recovers()
+	}
+}

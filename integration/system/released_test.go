@@ -1,0 +1,113 @@
+package system
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"sync"
+	"syscall"
+	"testing"
+
+	"github.com/clewtrace/clew/integration/harness"
+	"github.com/clewtrace/clew/storage/testwait"
+)
+
+// releasedCommit is the release to upgrade from and roll back to: the commit in CLEW_RELEASED, or the first
+// release if that is 1.
+var releasedCommit = func() string {
+	if commit := os.Getenv("CLEW_RELEASED"); len(commit) > 1 {
+		return commit
+	}
+	return "f494173"
+}()
+
+// errNoHistory is why there is no released program to test with.
+var errNoHistory = fmt.Errorf("git does not have %s here", releasedCommit)
+
+// released builds the program of that release from the history.
+var released = sync.OnceValues(func() (string, error) {
+	dir, err := harness.BinDir()
+	if err != nil {
+		return "", err
+	}
+	source, bin := filepath.Join(dir, "released"), filepath.Join(dir, "clew-released")
+	if err := os.MkdirAll(source, 0o755); err != nil {
+		return "", err
+	}
+	archive := exec.Command("git", "archive", "--format=tar", "-o", source+".tar", releasedCommit)
+	archive.Dir = "../.." // git archives only what is below its working directory
+	if out, err := archive.CombinedOutput(); err != nil {
+		return "", fmt.Errorf("%w: %s", errNoHistory, out)
+	}
+	if out, err := exec.Command("tar", "-xf", source+".tar", "-C", source).CombinedOutput(); err != nil {
+		return "", fmt.Errorf("tar: %w\n%s", err, out)
+	}
+	build := exec.Command("go", "build", "-o", bin, "./cmd/clew")
+	build.Dir, build.Env = source, append(os.Environ(), "CGO_ENABLED=0")
+	if out, err := build.CombinedOutput(); err != nil {
+		return "", fmt.Errorf("go build %s: %w\n%s", releasedCommit, err, out)
+	}
+	return bin, nil
+})
+
+// bothReleases returns the released program and the present one, for a test that runs beside others.
+func bothReleases(t *testing.T) (old, present string) {
+	t.Helper()
+	if os.Getenv("CLEW_RELEASED") == "" {
+		t.Skip("builds another release: make test-released")
+	}
+	t.Parallel()
+	if _, err := exec.Command("git", "cat-file", "-e", releasedCommit).CombinedOutput(); err != nil {
+		t.Skip(errNoHistory)
+	}
+	old, err := released()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if present, err = harness.Clew(); err != nil {
+		t.Fatal(err)
+	}
+	return old, present
+}
+
+// TestReleased updates a released program, goes back to it, and updates again, on one data
+// directory. Each finds whole what the others have stored, in blocks and in the log, and merges
+// their blocks.
+func TestReleased(t *testing.T) {
+	old, present := bothReleases(t)
+	dir, tr, pushed := t.TempDir(), harness.NewTraffic(), 0
+	for round, of := range []struct {
+		bin    string
+		blocks int
+		merges bool // from 16 blocks on
+	}{{old, 6, false}, {present, 8, false}, {old, 9, true}, {present, 18, true}} {
+		p, err := harness.Launch(t, of.bin, nil, dir, "--set", "compactor.interval=1s", "--set", "self_tracing.enabled=false")
+		if err != nil {
+			t.Fatal(err)
+		}
+		p.AwaitReady(t)
+		check := func() {
+			t.Helper()
+			for k := range max(0, pushed-harness.Parts) {
+				if v := harness.Judge([harness.Parts]bool{true, true, true}, p.SpansOf(t, tr.ID(k))); v != (harness.Verdict{}) {
+					t.Fatalf("round %d: trace %d: %v", round, k, v)
+				}
+			}
+		}
+		check()
+		for i := range of.blocks + 1 {
+			if err := p.Send(t.Context(), tr.Request(pushed)); err != nil {
+				t.Fatal(err)
+			}
+			if pushed++; i < of.blocks { // the last stays in the log
+				p.Flush(t)
+			}
+		}
+		if of.merges {
+			testwait.Until(t, "blocks of both releases are merged", func() bool { return p.Metric(t, "clew_compactor_merges_total") > 0 })
+		}
+		check()
+		p.Stop(t, syscall.SIGTERM)
+	}
+}

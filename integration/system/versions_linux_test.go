@@ -1,0 +1,198 @@
+package system
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"slices"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/clewtrace/clew/integration/harness"
+	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/testwait"
+	"github.com/clewtrace/clew/storage/versions"
+)
+
+// Programs of two releases that follow each other. One reads and writes only the oldest
+// versions, and refuses later ones by name, as a release does that does not know them. The
+// other also knows a second one of each; where this code has none, it differs by its number
+// alone. So whoever writes too new a version too soon is found out by whoever reads it.
+var (
+	clewBefore = sync.OnceValues(func() (string, error) { return buildVersions("clew-before", "1 1 1") })
+	clewAfter  = sync.OnceValues(func() (string, error) { return buildVersions("clew-after", "2 2 2") })
+	after      = versions.Set{RPC: 2, Log: 2, Block: 2}
+)
+
+func buildVersions(name, newest string, flags ...string) (string, error) {
+	return harness.BuildWith(name, "storage/versions.newest="+newest, flags...)
+}
+
+// mix has half of a fleet that does not run yet be of the release before.
+func (c *fleet) mix() {
+	c.t.Helper()
+	for _, newest := range []string{"1 1 1", "2 2 2"} {
+		bin, err := buildVersions("clew-mixed-"+newest[:1], newest, c.flags...)
+		if err != nil {
+			c.t.Fatal(err)
+		}
+		c.releases = append(c.releases, bin)
+		c.bin = bin
+	}
+	for i, m := range c.members {
+		if m.bin = c.releases[i%2]; i%2 == 0 {
+			c.behind = m
+		}
+	}
+}
+
+// update has all processes be of the newer release, from now on.
+func (c *fleet) update() {
+	c.t.Helper()
+	c.releases = nil
+	for _, m := range c.members {
+		if m.bin == c.bin {
+			continue
+		}
+		m.stop(syscall.SIGTERM)
+		m.bin = c.bin
+		m.start()
+		c.awaitReady(c.members...)
+	}
+	c.awaitWrites(after)
+}
+
+// TestUpdate has half of the processes of each role run the release before, while spans are
+// pushed and queries asked. Then all are updated. With CLEW_UPDATE, some go back before that,
+// and one after it. Nothing that one of them cannot read is written as long as it is there.
+func TestUpdate(t *testing.T) {
+	harness.InOtherProcesses(t)
+	t.Parallel()
+	before, err := clewBefore()
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := planFleet(t)
+	if c.bin, err = clewAfter(); err != nil {
+		t.Fatal(err)
+	}
+	var half []*member // that the release before is left of
+	for i, m := range c.members {
+		if m.bin = c.bin; i%2 == 1 {
+			m.bin = before
+			half = append(half, m)
+		}
+	}
+	c.begin()
+	seed := testseed.New(t)
+	w := c.watch(seed)
+	w.recovers()
+
+	restart := func(bin string, all ...*member) {
+		t.Helper()
+		for _, m := range all {
+			m.stop(syscall.SIGTERM)
+			m.bin = bin
+			m.start()
+			c.awaitReady(c.members...)
+		}
+		t.Logf("%d processes restarted with another release: %v", len(all), w.since())
+	}
+	long := os.Getenv("CLEW_UPDATE") != ""
+	if long {
+		restart(c.bin, half[1:]...)
+		w.recovers()
+		restart(before, half[1:]...)
+		w.recovers()
+	}
+	for _, m := range c.members { // at once: they never wrote others
+		if err := m.writes(versions.Oldest); err != nil {
+			t.Errorf("%s: %v", m.name, err)
+		}
+	}
+	c.awaitBlock(1)
+	if blocks := c.blocks(); len(blocks) > 1 {
+		t.Errorf("blocks by version, while some processes read only the first: %v", blocks)
+	}
+	restart(c.bin, half...)
+	if long {
+		c.awaitWrites(after)
+		c.awaitBlock(2)
+		w.recovers()
+		// Too late: this one cannot read all blocks any more, and says so.
+		late := c.of("querier")[1]
+		restart(before, late)
+		c.awaitWrites(versions.Oldest)
+		testwait.Until(t, "an answer says that a querier cannot read all blocks", func() bool { return w.since().partial > 0 })
+		restart(c.bin, late)
+	}
+	w.recovers()
+	w.ends()
+	t.Logf("blocks by version: %v", c.blocks())
+}
+
+// awaitWrites waits until all members write some versions.
+func (c *fleet) awaitWrites(want versions.Set) {
+	c.t.Helper()
+	for _, m := range c.members {
+		testwait.NoError(c.t, fmt.Sprintf("%s writes %v", m.name, want), func() error { return m.writes(want) })
+	}
+}
+
+// writes returns an error unless a member writes some versions.
+func (m *member) writes(want versions.Set) error {
+	var ring struct {
+		Versions struct{ Writes, Reads versions.Set }
+	}
+	err := m.ask("/status/ring.json", &ring)
+	if err == nil && ring.Versions.Writes != want {
+		err = fmt.Errorf("it writes %v, want %v", ring.Versions.Writes, want)
+	}
+	return err
+}
+
+// ask reads what a member says in JSON.
+func (m *member) ask(path string, to any) error {
+	res, err := client.Get(m.url(path))
+	if err != nil {
+		return err
+	}
+	defer res.Body.Close()
+	return json.NewDecoder(res.Body).Decode(to)
+}
+
+// awaitBlock waits for a block of a version.
+func (c *fleet) awaitBlock(version int) {
+	c.t.Helper()
+	testwait.NoError(c.t, fmt.Sprintf("there is a block of version %d", version), func() error {
+		if all := c.blocks(); all[version] == 0 {
+			return fmt.Errorf("blocks by version: %v", all)
+		}
+		return nil
+	})
+}
+
+// blocks counts those of the list by their version.
+func (c *fleet) blocks() map[int]int {
+	c.t.Helper()
+	lists, err := manifest.Open(c.store, manifest.Options{})
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(c.t.Context(), time.Minute)
+	defer cancel()
+	s, err := lists.Read(ctx, tenant.Single, 0)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	out := map[int]int{}
+	for e := range slices.Values(s.Blocks) {
+		out[int(e.MinReader)]++
+	}
+	return out
+}

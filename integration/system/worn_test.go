@@ -1,0 +1,146 @@
+package system
+
+import (
+	"bytes"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/clewtrace/clew/cluster/portion"
+	"github.com/clewtrace/clew/ingester/portionlog"
+	"github.com/clewtrace/clew/ingester/wal"
+	"github.com/clewtrace/clew/integration/harness"
+	"github.com/clewtrace/clew/storage/backend/s3test"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/testwait"
+	"github.com/clewtrace/clew/storage/vfs"
+)
+
+// machineInTrouble has one process on a machine that wears out: its clock is off, disks
+// forget bits and fill up, and it is killed again and again.
+func machineInTrouble(t *testing.T, all *harness.Prometheus) {
+	began := time.Now()
+	step := func(what string) { t.Logf("%5.1f s: %s", time.Since(began).Seconds(), what) }
+	store := s3test.Start(t).Proxy(t)
+	store.Hook(func(op, key string) s3test.Fault {
+		return s3test.Fault{Ahead: 90 * time.Second, Rot: op == "get" && strings.HasSuffix(key, "/data.parquet")}
+	})
+	dir := t.TempDir()
+	free, err := vfs.OS{}.Free(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	args := append(harness.OnS3(&store.Server), "--set", "compactor.interval=1s", "--set", "ingester.max_live_bytes=1MiB", "--set", "ingester.block.max_bytes=256KiB",
+		"--set", fmt.Sprint("ingester.log.min_free_bytes=", free/3))
+	var now atomic.Pointer[harness.Process]
+	now.Store(harness.Start(t, dir, args...))
+	// Prometheus knows it by the same address after each start.
+	proxy := httptest.NewServer(&httputil.ReverseProxy{
+		Rewrite:      func(r *httputil.ProxyRequest) { r.Out.URL.Scheme, r.Out.URL.Host = "http", now.Load().Tempo },
+		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) },
+	})
+	t.Cleanup(proxy.Close)
+	p := all.Watch(t, "machine", proxy.Listener.Addr().String())
+
+	tr, n := harness.NewTraffic(), 0
+	push := func() error {
+		n++
+		return now.Load().Send(t.Context(), tr.Request(n))
+	}
+	for now.Load().Metric(t, "clew_compactor_damaged_blocks") == 0 {
+		now.Load().Flush(t)
+		if err := push(); err != nil || n >= 5000 {
+			t.Fatalf("after %d blocks none is found to be damaged; %v", n, err)
+		}
+	}
+	p.Await(t, "ClewBlocksDamaged", "ClewClockOff", "ClewDiskNearlyFull")
+	step("blocks are damaged")
+
+	for k := range 3 {
+		now.Load().Stop(t, syscall.SIGKILL)
+		if k == 0 {
+			spoilLog(t, filepath.Join(dir, "ingester", "log"))
+		}
+		now.Store(harness.Start(t, dir, args...))
+		if k == 0 {
+			p.Await(t, "ClewLogDamaged", "ClewBug")
+		}
+		testwait.Until(t, fmt.Sprintf("prometheus has seen start %d", k+1), func() bool {
+			seen, err := p.Has(fmt.Sprintf("changes(process_start_time_seconds{namespace=%q}[10m]) > %d", p.Namespace, k))
+			if err != nil {
+				t.Fatal(err)
+			}
+			return seen
+		})
+	}
+	p.Await(t, "ClewRestarts")
+	step("it was killed three times")
+
+	// Where blocks are built there is a file in place of the tenant's folder.
+	stage := filepath.Join(dir, "stage", string(tenant.Single))
+	if err := os.RemoveAll(stage); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(stage, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	tr.Weigh(20 << 10)
+	for most := n + 100_000; push() == nil; {
+		if n >= most {
+			t.Fatalf("%d pushes are in memory, and more are taken", n)
+		}
+	}
+	p.Await(t, "ClewBlocksNotBuilt", "ClewMemoryNearlyFull")
+	step("blocks cannot be built")
+}
+
+// spoilLog adds two records to the log of a process that has ended: one in which a bit has
+// changed since, and one whose payload no version can have written.
+func spoilLog(t *testing.T, dir string) {
+	t.Helper()
+	log, err := wal.Open(vfs.OS{}, dir, wal.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	payload := []byte("no s2")
+	for seq := range uint64(2) {
+		of := portion.Portion{Stream: portion.Stream{Tenant: tenant.Single, Builder: portion.Identity{Name: log.Header().Name, Incarnation: log.Header().Incarnation}},
+			Seq: seq + 1, Spans: 1, Payload: payload, RawSize: 1, ReceivedUnixNano: uint64(time.Now().UnixNano())}
+		if seq == 0 {
+			of.Payload = []byte("a bit of this changes")
+		}
+		_, commit, err := log.Append(portionlog.KindPortion, of.AppendHeader(nil), of.Payload)
+		if err == nil {
+			err = commit.Wait(t.Context())
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := log.Close(); err != nil {
+		t.Fatal(err)
+	}
+	files, _ := filepath.Glob(filepath.Join(dir, "*.log"))
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if at := bytes.Index(text, []byte("a bit of this")); at >= 0 {
+			text[at] ^= 1
+			if err := os.WriteFile(file, text, 0o600); err != nil {
+				t.Fatal(err)
+			}
+			return
+		}
+	}
+	t.Fatalf("no segment of %v has the record", files)
+}
