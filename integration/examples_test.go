@@ -171,7 +171,7 @@ func follow(t *testing.T, steps []step) {
 			t.Fatal(err)
 		}
 	}
-	here := strings.NewReplacer(append(examplePorts(p, t), "curl -fsS ", "curl -sS ")...) // -f hides what an answer says
+	here := strings.NewReplacer(append(examplePorts(t, p), "curl -fsS ", "curl -sS ")...) // -f hides what an answer says
 	for _, s := range steps {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		cmd := exec.CommandContext(ctx, "sh", "-e", "-c", prelude+here.Replace(s.script))
@@ -209,7 +209,7 @@ func missingIn(answer, shown string) (missing []string) {
 }
 
 // examplePorts are the addresses that examples have, each before that of the process.
-func examplePorts(p *harness.Process, t *testing.T) (replace []string) {
+func examplePorts(t *testing.T, p *harness.Process) (replace []string) {
 	t.Helper()
 	_, body := harness.Get(t, "http://"+p.Tempo+"/status/doors.json")
 	var doors []struct{ Key, Address string }

@@ -215,7 +215,7 @@ func (d *damaged) ask(what string, bad int, name string) (flagged bool) {
 				}
 				for _, s := range spans {
 					seen[fmt.Sprintf("%x", s.SpanId)]++
-					if !hasSpans(d.Traffic, k, s) {
+					if !isSpanOf(d.Traffic, k, s) {
 						wrong("trace %d has a span that was never sent: %v", k, s)
 					}
 				}
@@ -256,8 +256,8 @@ func (d *damaged) ask(what string, bad int, name string) (flagged bool) {
 	return flagged
 }
 
-// hasSpans reports whether a span is one of trace k.
-func hasSpans(tr *harness.Traffic, k int, s *tracepb.Span) bool {
+// isSpanOf reports whether a span belongs to trace k.
+func isSpanOf(tr *harness.Traffic, k int, s *tracepb.Span) bool {
 	for part := range harness.Parts {
 		for _, sent := range harness.SpansIn(&tracepb.TracesData{ResourceSpans: tr.Request(k + part).ResourceSpans}) {
 			if sent.Status == nil {

@@ -104,7 +104,7 @@ func (o *idleCluster) settle() {
 }
 
 // setLimit sets how many hours a tenant may ask for.
-func setLimit(p *harness.Process, t *testing.T, of string, hours int) {
+func setLimit(t *testing.T, p *harness.Process, of string, hours int) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodPatch, "http://"+p.Tempo+"/api/overrides", strings.NewReader(fmt.Sprintf(`{"query":{"max_range":"%dh"}}`, hours)))
 	if err != nil {
@@ -122,7 +122,7 @@ func setLimit(p *harness.Process, t *testing.T, of string, hours int) {
 }
 
 // holdsLimit reports whether a process holds a tenant to a limit: it asks for years.
-func holdsLimit(p *harness.Process, t *testing.T, of string, hours int) bool {
+func holdsLimit(t *testing.T, p *harness.Process, of string, hours int) bool {
 	t.Helper()
 	code, body := harness.Get(t, fmt.Sprintf("http://%s/api/search?start=1&end=%d", p.Tempo, time.Now().Unix()), tenant.Header, of)
 	return code == http.StatusBadRequest && strings.Contains(string(body), fmt.Sprintf("may ask for %dh", hours))
@@ -132,12 +132,12 @@ func holdsLimit(p *harness.Process, t *testing.T, of string, hours int) bool {
 func (o *idleCluster) everywhere(at *harness.Process, of string, hours int) {
 	o.t.Helper()
 	for _, p := range o.all {
-		holdsLimit(p, o.t, of, hours) // it knows the tenant
+		holdsLimit(o.t, p, of, hours) // it knows the tenant
 	}
-	setLimit(at, o.t, of, hours)
+	setLimit(o.t, at, of, hours)
 	began := time.Now()
 	for i, p := range o.all {
-		testwait.Until(o.t, fmt.Sprintf("a new limit holds at process %d", i), func() bool { return holdsLimit(p, o.t, of, hours) })
+		testwait.Until(o.t, fmt.Sprintf("a new limit holds at process %d", i), func() bool { return holdsLimit(o.t, p, of, hours) })
 	}
 	o.t.Logf("a limit held everywhere after %v", time.Since(began).Round(time.Millisecond))
 }
@@ -178,12 +178,12 @@ func TestIdleCostsNothing(t *testing.T) {
 // byOperation is how many requests each process has sent to the store, by what they are.
 func (o *idleCluster) byOperation() (all []map[string]int) {
 	for _, p := range o.all {
-		all = append(all, requestsSent(p, o.t))
+		all = append(all, requestsSent(o.t, p))
 	}
 	return all
 }
 
-func requestsSent(p *harness.Process, t *testing.T) map[string]int {
+func requestsSent(t *testing.T, p *harness.Process) map[string]int {
 	t.Helper()
 	_, body := harness.Get(t, "http://"+p.Tempo+"/metrics")
 	by := map[string]int{}

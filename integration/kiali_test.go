@@ -37,10 +37,10 @@ func TestKiali(t *testing.T) {
 			if failed {
 				want = m.failed[service]
 			}
-			if got := kialiTempo(p, t, service, failed); got != want {
+			if got := kialiTempo(t, p, service, failed); got != want {
 				t.Errorf("provider tempo: %s, with errors %t: %d traces, want %d", service, failed, got, want)
 			}
-			if got := kialiJaeger(p, t, service, failed); got != want {
+			if got := kialiJaeger(t, p, service, failed); got != want {
 				t.Errorf("provider jaeger: %s, with errors %t: %d traces, want %d", service, failed, got, want)
 			}
 		}
@@ -53,7 +53,7 @@ func TestKiali(t *testing.T) {
 
 // kialiTempo counts the traces of a service. Kiali takes the service of the first span that is
 // found for that of the trace, and looks for a workload in the ten spans that it asks for.
-func kialiTempo(p *harness.Process, t *testing.T, service string, failed bool) int {
+func kialiTempo(t *testing.T, p *harness.Process, service string, failed bool) int {
 	t.Helper()
 	q := `{ .service.name = "` + service + `"  && .istio.cluster_id = "Kubernetes"  `
 	if failed {
@@ -97,7 +97,7 @@ func kialiTempo(p *harness.Process, t *testing.T, service string, failed bool) i
 }
 
 // kialiJaeger counts them as well.
-func kialiJaeger(p *harness.Process, t *testing.T, service string, failed bool) int {
+func kialiJaeger(t *testing.T, p *harness.Process, service string, failed bool) int {
 	t.Helper()
 	tags := `{"istio.cluster_id":"Kubernetes"}`
 	if failed {

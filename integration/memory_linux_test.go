@@ -88,7 +88,7 @@ func TestHeavyQueriesInLittleMemory(t *testing.T) {
 	group, dir := memoryGroup(t, 128<<20), t.TempDir()
 	within := loadAnHour(t, dir, spans)
 	p := startInGroup(t, group, "--data-dir", dir, "--set", "ingester.log.min_free_bytes=0", "--set", "compactor.interval=1h")
-	outlives(p, t, 50, heavyQueries, within)
+	outlives(t, p, 50, heavyQueries, within)
 }
 
 // TestQuerierOfABucketInLittleMemory is that for a querier, which has most of its memory for queries, so that many
@@ -102,7 +102,7 @@ func TestQuerierOfABucketInLittleMemory(t *testing.T) {
 		status, _ := harness.Get(t, "http://"+p.Jaeger+"/api/services")
 		return status == http.StatusOK
 	})
-	outlives(p, t, 20, []string{
+	outlives(t, p, 20, []string{
 		heavyQueries[0],
 		"/api/metrics/query_range?q={} | rate() by (span.user.id)",
 		"/api/metrics/query_range?q={} | quantile_over_time(duration, .9) by (name, resource.k8s.pod.name)",
@@ -144,7 +144,7 @@ func startInGroup(t *testing.T, group string, args ...string) *harness.Process {
 }
 
 // outlives asks so many queries of a list at once, then the first one alone, and stops the process.
-func outlives(p *harness.Process, t *testing.T, atOnce int, queries []string, within string) {
+func outlives(t *testing.T, p *harness.Process, atOnce int, queries []string, within string) {
 	t.Helper()
 	answers := make([]string, atOnce)
 	var wg sync.WaitGroup

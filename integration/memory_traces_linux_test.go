@@ -23,7 +23,7 @@ import (
 )
 
 // pushLargeTrace sends a trace whose spans have some 350 bytes each.
-func pushLargeTrace(p *harness.Process, t *testing.T, id trace.ID, spans int) {
+func pushLargeTrace(t *testing.T, p *harness.Process, id trace.ID, spans int) {
 	t.Helper()
 	start := uint64(time.Now().Add(-time.Minute).UnixNano())
 	for from := 0; from < spans; from += 2000 {
@@ -60,8 +60,8 @@ func TestLargeTracesInLittleMemory(t *testing.T) {
 	}
 	p.AwaitReady(t)
 	large, small := trace.ID{1}, trace.ID{2}
-	pushLargeTrace(p, t, large, spans)
-	pushLargeTrace(p, t, small, 10)
+	pushLargeTrace(t, p, large, spans)
+	pushLargeTrace(t, p, small, 10)
 	urls := []string{p.Tempo + "/api/v2/traces/", p.Jaeger + "/api/traces/", p.Jaeger + "/api/v3/traces/", p.Jaeger + "/zipkin/api/v2/trace/"}
 	client := &http.Client{Transport: &http.Transport{DisableCompression: true}}
 	defer client.CloseIdleConnections()
