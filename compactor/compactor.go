@@ -13,7 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/clewtrace/clew/storage/backend"
-	"github.com/clewtrace/clew/storage/loglimit"
+	"github.com/clewtrace/clew/storage/base/loglimit"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/versions"
@@ -31,7 +31,7 @@ type Options struct {
 	// result may change at any time. If Owns is nil, the compactor owns everything.
 	Owns func(name string) bool
 	// AllPeersNotify reports whether every other process that changes manifests notifies this compactor
-	// through ListChanged. If it is nil, the compactor polls the store for each manifest.
+	// through ManifestChanged. If it is nil, the compactor polls the store for each manifest.
 	AllPeersNotify func() bool
 	// Busy reports whether the process has more urgent work than merges. It may be nil.
 	Busy func() bool

@@ -8,16 +8,16 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/blocklist"
-	"github.com/clewtrace/clew/storage/corrections"
+	"github.com/clewtrace/clew/storage/crossblock/corrections"
 	"github.com/clewtrace/clew/storage/manifest"
-	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
 // Corrector computes the cross-block edge deltas that notes asks for, for a tenant's blocks. more is true
 // if ctx expired before it had computed all of them.
-type Corrector func(ctx context.Context, blocks *blocklist.List, budget *memory.Budget, id tenant.ID, notes corrections.Notes) (more bool, err error)
+type Corrector func(ctx context.Context, blocks *blocklist.List, budget *memory.Budget, id tenant.ID, notes corrections.Sink) (more bool, err error)
 
 const (
 	// correctTime limits one run for one tenant. The pause between passes is the same as for the duplicate
@@ -122,7 +122,7 @@ func (c *Compactor) correct(ctx context.Context, id tenant.ID, s *manifest.State
 	return c.keepCorrections(ctx, id, known, func(n corrections.Name) bool { return notes.current[n] })
 }
 
-func (c *Compactor) runCorrector(ctx context.Context, id tenant.ID, notes corrections.Notes) (more bool, err error) {
+func (c *Compactor) runCorrector(ctx context.Context, id tenant.ID, notes corrections.Sink) (more bool, err error) {
 	cache, budget, err := readingMemory()
 	if err != nil {
 		return false, err
@@ -151,7 +151,7 @@ func (c *Compactor) keepCorrections(ctx context.Context, id tenant.ID, known *co
 	return nil
 }
 
-// storedNotes implements corrections.Notes.
+// storedNotes implements corrections.Sink.
 type storedNotes struct {
 	c       *Compactor
 	tenant  tenant.ID

@@ -9,10 +9,10 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/blocklist"
-	"github.com/clewtrace/clew/storage/corrections"
+	"github.com/clewtrace/clew/storage/crossblock/corrections"
 	"github.com/clewtrace/clew/storage/manifest"
-	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
 )
@@ -36,7 +36,7 @@ func TestCorrections(t *testing.T) {
 	var failure error
 	restart := func() {
 		c = l.compactor(DefaultConfig())
-		c.opts.Correct = func(ctx context.Context, _ *blocklist.List, _ *memory.Budget, id tenant.ID, notes corrections.Notes) (bool, error) {
+		c.opts.Correct = func(ctx context.Context, _ *blocklist.List, _ *memory.Budget, id tenant.ID, notes corrections.Sink) (bool, error) {
 			runs++
 			for _, e := range l.blocks(id) {
 				if n := (corrections.Name{Block: e.ID, Kind: corrections.Split, Digest: digest}); notes.Wants(e, n) && !more && failure == nil {

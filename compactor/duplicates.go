@@ -7,10 +7,10 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/block"
-	"github.com/clewtrace/clew/storage/copies"
+	"github.com/clewtrace/clew/storage/crossblock/duplicates"
 	"github.com/clewtrace/clew/storage/manifest"
-	"github.com/clewtrace/clew/storage/memory"
 	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -59,7 +59,7 @@ func (c *Compactor) compareAll(ctx context.Context) error {
 			return nil
 		}
 		s, err := c.readManifest(ctx, id)
-		if err != nil || !copies.Outdated(s.Blocks, func(b ulid.ULID) bool { return c.compared[id][b] }) {
+		if err != nil || !duplicates.Outdated(s.Blocks, func(b ulid.ULID) bool { return c.compared[id][b] }) {
 			return err
 		}
 		return c.compare(ctx, id, s, left)
@@ -77,7 +77,7 @@ func (c *Compactor) compare(ctx context.Context, id tenant.ID, s *manifest.State
 		return err
 	}
 	defer leave()
-	u := copies.Update{Store: c.store, Tenant: id, List: s.Blocks, Time: most, Open: func(e *manifest.Entry) (*block.Block, error) {
+	u := duplicates.Update{Store: c.store, Tenant: id, List: s.Blocks, Time: most, Open: func(e *manifest.Entry) (*block.Block, error) {
 		if int(e.MinReader) > block.FormatVersion() {
 			return nil, block.ErrNewer
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"github.com/clewtrace/clew/storage/backend"
-	"github.com/clewtrace/clew/storage/copies"
+	"github.com/clewtrace/clew/storage/crossblock/duplicates"
 	"github.com/clewtrace/clew/storage/manifest"
 )
 
@@ -21,7 +21,7 @@ func TestNoteCopies(t *testing.T) {
 	l, store := newMemoryLab(t, 3)
 	var asked atomic.Int64
 	l.restart(store.Client(func(_, key string, do func() error) error {
-		if key == copies.TableKey("a") {
+		if key == duplicates.TableKey("a") {
 			asked.Add(1)
 			l.now = l.now.Add(time.Second)
 		}
@@ -53,7 +53,7 @@ func TestNoteCopies(t *testing.T) {
 	c.opts.Owns = nil
 	step("taken over", time.Minute, 0, 1, 2)
 
-	table, x := copies.NewTables(store, slog.Default()).Of(t.Context(), "a", l.blocks("a")), manifest.Expire{Job: newJob(l.now)}
+	table, x := duplicates.NewTables(store, slog.Default()).Of(t.Context(), "a", l.blocks("a")), manifest.Expire{Job: newJob(l.now)}
 	for _, e := range l.blocks("a") {
 		if x.Blocks = append(x.Blocks, e.ID); !table.Has(e.ID) {
 			t.Errorf("block %s is not in the table", e.ID)
@@ -65,7 +65,7 @@ func TestNoteCopies(t *testing.T) {
 	if err := errors.Join(l.commit("a", x), c.indexAllTraces(t.Context())); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := store.Stat(t.Context(), copies.TableKey("a")); !errors.Is(err, backend.ErrNotFound) {
+	if _, err := store.Stat(t.Context(), duplicates.TableKey("a")); !errors.Is(err, backend.ErrNotFound) {
 		t.Errorf("a table of no blocks is kept: %v", err)
 	}
 }

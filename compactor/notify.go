@@ -25,8 +25,8 @@ const (
 	activeFor = orphanAge + 8*time.Hour
 )
 
-// ListChanged tells the compactor that another process has changed a tenant's manifest, or is about to.
-func (c *Compactor) ListChanged(id tenant.ID) {
+// ManifestChanged tells the compactor that another process has changed a tenant's manifest, or is about to.
+func (c *Compactor) ManifestChanged(id tenant.ID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	w := c.state(id)

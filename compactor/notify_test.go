@@ -10,8 +10,8 @@ import (
 
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/testwait"
 )
 
 // TestQuietTenants gives a compactor many tenants, of which only one gets new blocks. With or without
@@ -61,8 +61,8 @@ func TestQuietTenants(t *testing.T) {
 			l.add("new", 1)
 			l.add(name(1), 1)
 		}
-		c.ListChanged("new")
-		c.ListChanged(name(1))
+		c.ManifestChanged("new")
+		c.ManifestChanged(name(1))
 		time.Sleep(2 * c.cfg.Interval)
 		for _, id := range []tenant.ID{"new", name(1)} {
 			if n := len(l.blocks(id)); n > 2 {
@@ -147,7 +147,7 @@ func TestToldAtOnce(t *testing.T) {
 				t.Fatalf("%v, want %d blocks", err, want)
 			}
 			l.add("a", 1)
-			c.ListChanged("a")
+			c.ManifestChanged("a")
 			time.Sleep(2 * c.cfg.Interval)
 		}
 	})

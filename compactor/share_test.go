@@ -218,13 +218,13 @@ func TestNames(t *testing.T) {
 	if err := lists.DiscoverTenants(context.Background()); err != nil || known(lists) != 20 {
 		t.Errorf("%d of 20 tenants are known: %v", known(lists), err)
 	}
-	if err := w.store.Put(t.Context(), manifest.NamesKey, []byte("{")); err != nil {
+	if err := w.store.Put(t.Context(), manifest.TenantsKey, []byte("{")); err != nil {
 		t.Fatal(err)
 	}
 	if err := lists.DiscoverTenants(t.Context()); err == nil || !strings.Contains(err.Error(), "delete it") {
 		t.Errorf("damaged names: %v", err)
 	}
-	if err := w.store.Delete(t.Context(), manifest.NamesKey); err != nil {
+	if err := w.store.Delete(t.Context(), manifest.TenantsKey); err != nil {
 		t.Fatal(err)
 	}
 	if err := lists.DiscoverTenants(t.Context()); err != nil {

@@ -164,7 +164,7 @@ func TestOrphansOnDisk(t *testing.T) {
 			time.Sleep(resyncInterval)
 			running := unfinished()
 			time.Sleep(quietSweepInterval)
-			compactor.ListChanged("a")
+			compactor.ManifestChanged("a")
 			if l.sweep(compactor); !l.folders("a")[running] {
 				t.Error("the output of a merge that runs is deleted")
 			}

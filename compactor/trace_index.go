@@ -8,10 +8,10 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/storage/block"
-	"github.com/clewtrace/clew/storage/copies"
+	"github.com/clewtrace/clew/storage/crossblock/duplicates"
+	"github.com/clewtrace/clew/storage/crossblock/traceindex"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/traceindex"
 )
 
 const (
@@ -68,7 +68,7 @@ func (c *Compactor) indexTraces(ctx context.Context, id tenant.ID, s *manifest.S
 	}
 	due, traces := n.due(s)
 	if len(s.Blocks) == 0 && !n.empty {
-		if err := errors.Join(traceindex.Delete(ctx, c.store, id), c.store.Delete(ctx, copies.TableKey(id))); err != nil {
+		if err := errors.Join(traceindex.Delete(ctx, c.store, id), c.store.Delete(ctx, duplicates.TableKey(id))); err != nil {
 			return err
 		}
 	}

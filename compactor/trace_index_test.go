@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/crossblock/traceindex"
 	"github.com/clewtrace/clew/storage/manifest"
-	"github.com/clewtrace/clew/storage/traceindex"
 )
 
 // TestNoteTraces checks that the trace index is built when queries would have to check many blocks, and is

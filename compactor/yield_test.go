@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/storage/backend/backendtest"
-	"github.com/clewtrace/clew/storage/testwait"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
 // TestPace reads with and without more urgent work in the process.

@@ -25,12 +25,12 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/clewtrace/clew/cluster/portion"
+	"github.com/clewtrace/clew/cluster/rpc"
 	"github.com/clewtrace/clew/distributor/forward"
 	"github.com/clewtrace/clew/distributor/replicate"
-	"github.com/clewtrace/clew/storage/limits"
-	"github.com/clewtrace/clew/storage/loglimit"
-	"github.com/clewtrace/clew/storage/rpc"
+	"github.com/clewtrace/clew/storage/base/loglimit"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 // Options holds the dependencies and settings of a Distributor that are not in its Config.

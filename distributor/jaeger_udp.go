@@ -9,8 +9,8 @@ import (
 
 	"github.com/clewtrace/clew/distributor/formats"
 	"github.com/clewtrace/clew/distributor/lenient"
-	"github.com/clewtrace/clew/storage/reasons"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
 const (

@@ -22,8 +22,8 @@ import (
 
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/distributor/replicate"
-	"github.com/clewtrace/clew/storage/limits"
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 // TestBucket sends requests of random sizes as fast as they are accepted, on a fake clock. The total must

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/cluster/portion"
-	"github.com/clewtrace/clew/storage/reasons"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
 // reservation is the share of Config.MaxInFlightBytes that one request holds.

@@ -13,9 +13,9 @@ import (
 	"github.com/clewtrace/clew/distributor/otlpjson"
 	"github.com/clewtrace/clew/distributor/otlpwire"
 	"github.com/clewtrace/clew/distributor/replicate"
-	"github.com/clewtrace/clew/storage/exemplar"
-	"github.com/clewtrace/clew/storage/limits"
+	"github.com/clewtrace/clew/storage/base/exemplar"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 // Push ingests an ExportTraceServiceRequest in wire format. It neither modifies nor retains req. A nil

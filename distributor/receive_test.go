@@ -30,8 +30,8 @@ import (
 	collectortrace "go.opentelemetry.io/proto/otlp/collector/trace/v1"
 
 	"github.com/clewtrace/clew/cluster/portion"
+	"github.com/clewtrace/clew/cluster/rpc"
 	"github.com/clewtrace/clew/distributor/replicate"
-	"github.com/clewtrace/clew/storage/rpc"
 )
 
 const exportMethod = "/" + serviceName + "/Export"

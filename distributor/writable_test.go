@@ -14,7 +14,7 @@ import (
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/distributor/replicate"
-	"github.com/clewtrace/clew/storage/reasons"
+	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
 // fullDisk is an ingester that refuses spans while it is full.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/clewtrace/clew/engine/scan"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 // TestRowsAgree compares the optimized row selections with plain loops, for dense and sparse inputs.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/clewtrace/clew/engine/enginetest"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 // structureBatch of the test below:

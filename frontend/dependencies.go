@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -41,7 +41,7 @@ func (f *Frontend) Edges(ctx context.Context, g *Graph) []Edge {
 func (f *Frontend) Dependencies(ctx context.Context, g *Graph) (out []Dependency) {
 	var all []Dependency
 	for i := range g.Edges {
-		if e := &g.Edges[i]; e.Client.Kind != minutes.User && e.Client.Name != e.Server.Name {
+		if e := &g.Edges[i]; e.Client.Kind != rollups.User && e.Client.Name != e.Server.Name {
 			all = append(all, Dependency{e.Client.Name, e.Server.Name, e.Calls, e.Errors})
 		}
 	}
@@ -66,12 +66,12 @@ func (f *Frontend) Dependencies(ctx context.Context, g *Graph) (out []Dependency
 
 // MaxMetricsRange returns the longest time range of a tenant's metrics queries. 0 means no limit.
 func (f *Frontend) MaxMetricsRange(id tenant.ID) time.Duration {
-	return cmp.Or(f.MaxMinutesRange(id), f.opts.MaxMetricsRange)
+	return cmp.Or(f.MaxRollupRange(id), f.opts.MaxMetricsRange)
 }
 
-// MaxMinutesRange is like MaxMetricsRange for queries that the rollups answer. Only the tenant's own limit
+// MaxRollupRange is like MaxMetricsRange for queries that the rollups answer. Only the tenant's own limit
 // applies to them.
-func (f *Frontend) MaxMinutesRange(id tenant.ID) time.Duration {
+func (f *Frontend) MaxRollupRange(id tenant.ID) time.Duration {
 	return f.opts.Limits.Of(id).Query.MaxMetricsRange
 }
 

@@ -10,7 +10,7 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
@@ -66,7 +66,7 @@ func (f *Frontend) directLinks(ctx context.Context, ql TraceQL, id tenant.ID, r 
 		return nil, err
 	}
 	g := &Graph{Lookback: r.Back, DirectLookback: r.Back, Counted: r.Back, Completeness: a.Completeness.Completeness}
-	places := map[minutes.Key]int{}
+	places := map[rollups.Key]int{}
 	for i := range a.Series {
 		k, failed := edgeOf(a.Series[i].Labels)
 		if k.Client == k.Server {
@@ -87,7 +87,7 @@ func (f *Frontend) directLinks(ctx context.Context, ql TraceQL, id tenant.ID, r 
 }
 
 // edgeOf reads the labels of a series of directLinksQuery. Labels without a value are missing.
-func edgeOf(labels []traceql.Attribute) (k minutes.Key, failed bool) {
+func edgeOf(labels []traceql.Attribute) (k rollups.Key, failed bool) {
 	k.Client.Name, k.Server.Name = trace.UnknownService, trace.UnknownService
 	for _, l := range labels {
 		switch v := l.Value; {
@@ -142,8 +142,8 @@ func (f *Frontend) addDirectLinks(ctx context.Context, q Counter, id tenant.ID, 
 	for i := range direct.Edges {
 		links[pairOf(&direct.Edges[i])] = &direct.Edges[i]
 	}
-	if from, to := minutes.OfNanos(r.start()), minutes.OfNanos(recent.start()); from < to {
-		older, err := q.Minutes(ctx, id, &minutes.Request{Subject: minutes.Edges, From: from, To: to, Step: uint32(to - from), By: minutes.ByAll})
+	if from, to := rollups.OfNanos(r.start()), rollups.OfNanos(recent.start()); from < to {
+		older, err := q.Minutes(ctx, id, &rollups.Request{Subject: rollups.Edges, From: from, To: to, Step: uint32(to - from), By: rollups.ByAll})
 		if err != nil {
 			return err
 		}
@@ -179,7 +179,7 @@ func pairOf(e *Edge) servicePair {
 	return servicePair{e.Client.Name, e.Server.Name}
 }
 
-func isService(n minutes.Node) bool { return n.Kind == minutes.Service || n.Kind == minutes.External }
+func isService(n rollups.Node) bool { return n.Kind == rollups.Service || n.Kind == rollups.External }
 
 func sortEdges(edges []Edge) {
 	slices.SortFunc(edges, func(a, b Edge) int { return a.Compare(&b.Key) })

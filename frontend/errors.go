@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/querier/traceql"
-	"github.com/clewtrace/clew/storage/redact"
 	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
 // StatusClientGone is the status of a request whose client disconnected before the response. It appears

@@ -26,10 +26,10 @@ import (
 
 	"github.com/klauspost/compress/gzhttp"
 
-	"github.com/clewtrace/clew/storage/limits"
-	"github.com/clewtrace/clew/storage/memory"
-	"github.com/clewtrace/clew/storage/redact"
+	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/limits"
+	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
 // Options are what an API gets from the process.

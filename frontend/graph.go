@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -30,8 +30,8 @@ type Graph struct {
 
 // Edge holds the calls from one node to another. Only the edge fields of its Key are set.
 type Edge struct {
-	minutes.Key
-	minutes.Point
+	rollups.Key
+	rollups.Point
 }
 
 // GraphRequest selects the calls in the minutes that overlap the range of length Back before End. End is
@@ -72,7 +72,7 @@ func GraphParams(v url.Values, now time.Time) (r GraphRequest, err error) {
 // limits.query.max_metrics_range, so a range that is too long is cut to its newest part instead of being
 // refused.
 func (f *Frontend) Graph(ctx context.Context, q Counter, id tenant.ID, r GraphRequest) (g *Graph, err error) {
-	if most := f.MaxMinutesRange(id); most > 0 {
+	if most := f.MaxRollupRange(id); most > 0 {
 		r.Back = min(r.Back, most)
 	}
 	r.End = min(r.End, 1<<63-1)
@@ -80,7 +80,7 @@ func (f *Frontend) Graph(ctx context.Context, q Counter, id tenant.ID, r GraphRe
 		g, err = graphOfRollups(ctx, q, id, r)
 	}
 	switch {
-	case r.Links == DirectLinks, errors.Is(err, minutes.ErrOldQuerier): // during an upgrade, queriers may have no rollups
+	case r.Links == DirectLinks, errors.Is(err, rollups.ErrOldQuerier): // during an upgrade, queriers may have no rollups
 		g, err = f.directLinks(ctx, q, id, r)
 	case r.Links == AllLinks && err == nil:
 		err = f.addDirectLinks(ctx, q, id, r, g)
@@ -98,14 +98,14 @@ func (f *Frontend) Graph(ctx context.Context, q Counter, id tenant.ID, r GraphRe
 	return g, nil
 }
 
-func graphOfRollups(ctx context.Context, q minutes.Source, id tenant.ID, r GraphRequest) (*Graph, error) {
+func graphOfRollups(ctx context.Context, q rollups.Source, id tenant.ID, r GraphRequest) (*Graph, error) {
 	now := time.Now()
-	from, last := minutes.OfNanos(r.start()), minutes.OfNanos(OpenEnd(r.End, now))
-	a, err := q.Minutes(ctx, id, &minutes.Request{Subject: minutes.Edges, From: from, To: last + 1, Step: uint32(last + 1 - from), By: minutes.ByAll, Durations: r.Durations})
+	from, last := rollups.OfNanos(r.start()), rollups.OfNanos(OpenEnd(r.End, now))
+	a, err := q.Minutes(ctx, id, &rollups.Request{Subject: rollups.Edges, From: from, To: last + 1, Step: uint32(last + 1 - from), By: rollups.ByAll, Durations: r.Durations})
 	if err != nil {
 		return nil, err
 	}
-	g := &Graph{Lookback: r.Back, Counted: (minutes.OfNanos(r.End) + 1).Time().Sub(from.Time()), Completeness: a.Completeness}
+	g := &Graph{Lookback: r.Back, Counted: (rollups.OfNanos(r.End) + 1).Time().Sub(from.Time()), Completeness: a.Completeness}
 	if sofar := now.Sub(from.Time()); sofar > 0 {
 		g.Counted = min(g.Counted, sofar)
 	}
@@ -120,9 +120,9 @@ func graphOfRollups(ctx context.Context, q minutes.Source, id tenant.ID, r Graph
 // with a missing span.
 func disambiguateNames(edges []Edge) {
 	services := map[string]bool{}
-	for _, pass := range []func(*minutes.Node){
-		func(n *minutes.Node) { services[n.Name] = services[n.Name] || n.Kind == minutes.Service },
-		func(n *minutes.Node) {
+	for _, pass := range []func(*rollups.Node){
+		func(n *rollups.Node) { services[n.Name] = services[n.Name] || n.Kind == rollups.Service },
+		func(n *rollups.Node) {
 			if services[n.Name] && !isService(*n) {
 				n.Name += " (" + n.Kind.String() + ")"
 			}
@@ -138,7 +138,7 @@ func disambiguateNames(edges []Edge) {
 // neighbourhood returns the edges within depth hops upstream or downstream of a node. It never changes
 // direction, so other callers of the same database are not included.
 func neighbourhood(edges []Edge, name string, depth int) []Edge {
-	near := map[minutes.Key]bool{}
+	near := map[rollups.Key]bool{}
 	for _, ends := range []func(*Edge) (from, to string){
 		func(e *Edge) (string, string) { return e.Client.Name, e.Server.Name },
 		func(e *Edge) (string, string) { return e.Server.Name, e.Client.Name },

@@ -3,11 +3,11 @@ package frontend
 import (
 	"context"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/redact"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/redact"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -64,20 +64,20 @@ func spanCount(t *trace.Trace) int64 {
 	return int64(len(t.Spans))
 }
 
-// InstrumentCounter combines InstrumentTraceQL and InstrumentMinutes.
+// InstrumentCounter combines InstrumentTraceQL and InstrumentRollups.
 func InstrumentCounter(c Counter) Counter {
 	return struct {
 		TraceQL
-		minutes.Source
-	}{InstrumentTraceQL(c), InstrumentMinutes(c)}
+		rollups.Source
+	}{InstrumentTraceQL(c), InstrumentRollups(c)}
 }
 
-// InstrumentMinutes is like Instrument, for rollup queries.
-func InstrumentMinutes(s minutes.Source) minutes.Source { return instrumentedMinutes{s} }
+// InstrumentRollups is like Instrument, for rollup queries.
+func InstrumentRollups(s rollups.Source) rollups.Source { return instrumentedRollups{s} }
 
-type instrumentedMinutes struct{ minutes.Source }
+type instrumentedRollups struct{ rollups.Source }
 
-func (q instrumentedMinutes) Minutes(ctx context.Context, t tenant.ID, req *minutes.Request) (*minutes.Answer, error) {
+func (q instrumentedRollups) Minutes(ctx context.Context, t tenant.ID, req *rollups.Request) (*rollups.Answer, error) {
 	a, err := q.Source.Minutes(ctx, t, req)
 	if err != nil {
 		return nil, err

@@ -1,8 +1,8 @@
 package frontend
 
 import (
-	"github.com/clewtrace/clew/storage/limits"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 // Links returns the tenant's links from traces to other tools. The caller must not modify them.

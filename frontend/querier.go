@@ -3,7 +3,7 @@ package frontend
 import (
 	"context"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -44,7 +44,7 @@ type TraceQL interface {
 // Counter runs TraceQL and rollup queries.
 type Counter interface {
 	TraceQL
-	minutes.Source
+	rollups.Source
 }
 
 // FullQuerier answers all queries of the APIs.

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/fairqueue"
-	"github.com/clewtrace/clew/storage/limits"
+	"github.com/clewtrace/clew/storage/base/fairqueue"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 // Queries tracks the running queries of all APIs of a process. It is safe for concurrent use.

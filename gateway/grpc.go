@@ -21,8 +21,8 @@ import (
 	"github.com/clewtrace/clew/gateway/access"
 	"github.com/clewtrace/clew/gateway/authz"
 	"github.com/clewtrace/clew/gateway/relay"
-	"github.com/clewtrace/clew/storage/reasons"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
 // AuthorizeExport authorizes a gRPC push to a distributor in the same process. The distributor reads the

@@ -13,7 +13,7 @@ import (
 	"github.com/clewtrace/clew/gateway/access"
 	"github.com/clewtrace/clew/gateway/authn"
 	"github.com/clewtrace/clew/gateway/loginpage"
-	"github.com/clewtrace/clew/storage/reasons"
+	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
 // writeRefusal responds with an access.Refusal. A browser gets a redirect to the login or an error page,
@@ -64,7 +64,7 @@ func (g *Gateway) refusalPage(r *http.Request, refusal *access.Refusal) *loginpa
 	case reasons.GatewayLogin, reasons.GatewayCredentials:
 		p.Title = "People cannot log in here"
 		p.Text = []string{"This tenant knows programs alone, by tokens or certificates. Whoever runs Clew can let people in: users, oidc or openshift in tenants.yaml."}
-	case reasons.GatewayAway, reasons.GatewayRate:
+	case reasons.GatewayUnavailable, reasons.GatewayRate:
 		p.Title = "Try again in a moment"
 	}
 	return p

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clewtrace/clew/storage/certs/certstest"
+	"github.com/clewtrace/clew/cluster/certs/certstest"
 )
 
 // TestTLS asks over TLS as browsers and programs do, with certificates whose authority changes.

@@ -18,8 +18,8 @@ import (
 	"github.com/clewtrace/clew/ingester/ingestertest"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/testwait"
 	"github.com/clewtrace/clew/storage/vfs"
 )
 

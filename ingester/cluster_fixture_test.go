@@ -20,7 +20,7 @@ import (
 	"github.com/clewtrace/clew/ingester/ingestertest"
 	"github.com/clewtrace/clew/querier/recent"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
-	"github.com/clewtrace/clew/storage/testwait"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/vfs"
 )
 

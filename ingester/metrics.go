@@ -20,7 +20,7 @@ func newMetrics(reg prometheus.Registerer, i *Ingester) *metrics {
 	f.NewGaugeFunc(prometheus.GaugeOpts{Name: "clew_ingester_lost_for_good", Help: "Lost ingesters that may have held the only replicas of some spans. Query results report them as missing until they are given up (POST /ring/forget with spans=lost) or the retention has passed."},
 		func() float64 {
 			c := i.member.Cluster()
-			return float64(len(c.Roster.Known().LostForGood(c.Quorum())))
+			return float64(len(c.Roster.Known().PermanentlyLost(c.Quorum())))
 		})
 	return &metrics{
 		refused: f.NewCounterVec(prometheus.CounterOpts{Name: "clew_ingester_pushes_refused_total", Help: "Pushes refused with a retryable error, by reason."}, []string{"reason"}),

@@ -34,7 +34,7 @@ func (i *Ingester) Holds(ctx context.Context, ask []portion.Set) ([]peer.Held, e
 		if rest = rest.Without(h.Logged); len(rest) == 0 {
 			continue
 		}
-		list, err := i.spans.ListSinceStart(ctx, s.Tenant)
+		list, err := i.spans.ManifestSinceStart(ctx, s.Tenant)
 		if err != nil {
 			return nil, err
 		}

@@ -9,7 +9,7 @@ import (
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/ingester/ledger"
 	"github.com/clewtrace/clew/ingester/wal"
-	"github.com/clewtrace/clew/storage/reasons"
+	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
 // Push implements peer.Peer. The builder of a portion decodes it during the fsync. The other owners only

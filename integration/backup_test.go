@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/integration/harness"
-	"github.com/clewtrace/clew/storage/testwait"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
 // TestBackup runs the commands of docs/operate.md while blocks are merged, and

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/integration/harness"
-	"github.com/clewtrace/clew/storage/copies"
+	"github.com/clewtrace/clew/storage/crossblock/duplicates"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/testwait"
 )
 
 // TestCopiesReachQueriers: what the compactor of one process has noted of retries spares the next process
@@ -56,7 +56,7 @@ func TestCopiesReachQueriers(t *testing.T) {
 		}
 		return p.Metric(t, "clew_querier_read_bytes_sum")
 	}
-	noted, file := firstCount("a sound"), filepath.Join(dir, "store", copies.TableKey(tenant.Single))
+	noted, file := firstCount("a sound"), filepath.Join(dir, "store", duplicates.TableKey(tenant.Single))
 	if err := os.Truncate(file, 20); err != nil {
 		t.Fatal(err)
 	}

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/integration/harness"
-	"github.com/clewtrace/clew/storage/corrections"
+	"github.com/clewtrace/clew/storage/crossblock/corrections"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

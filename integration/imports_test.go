@@ -52,6 +52,8 @@ func mayImport(pkg, imp string) bool {
 		return to == "storage"
 	case imp == language:
 		return from != "storage"
+	case imp == language+"test" && strings.HasSuffix(pkg, "test"): // test helpers may use the language's oracle
+		return from != "storage"
 	case from == to:
 		return true
 	}
@@ -82,6 +84,8 @@ func TestMayImport(t *testing.T) {
 		{"cluster/ring", "ingester", false},
 		{"engine", "cluster/ring", false},
 		{"engine", "querier/traceql", true},
+		{"engine/enginetest", "querier/traceqltest", true},
+		{"engine", "querier/traceqltest", false},
 		{"querier/traceql", "engine", false},
 		{"storage/block", "querier/traceql", false},
 	} {

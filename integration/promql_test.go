@@ -25,14 +25,14 @@ import (
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 
 	"github.com/clewtrace/clew/cluster/duty"
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/remotewrite"
 	"github.com/clewtrace/clew/storage/backend/stores"
-	"github.com/clewtrace/clew/storage/limits"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/testseed"
-	"github.com/clewtrace/clew/storage/testwait"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 const trafficMinutes = 240
@@ -149,10 +149,10 @@ func trafficWithGaps(r *rand.Rand, begin time.Time) *collectortrace.ExportTraceS
 	return out
 }
 
-// noSpans is a minutes.Source without spans, which reports that it was asked.
+// noSpans is a rollups.Source without spans, which reports that it was asked.
 type noSpans struct{ asked func() }
 
-func (s noSpans) Minutes(context.Context, tenant.ID, *minutes.Request) (*minutes.Answer, error) {
+func (s noSpans) Minutes(context.Context, tenant.ID, *rollups.Request) (*rollups.Answer, error) {
 	s.asked()
 	return nil, context.Canceled
 }

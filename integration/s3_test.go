@@ -8,7 +8,7 @@ import (
 
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/backend/s3test"
-	"github.com/clewtrace/clew/storage/testwait"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
 // TestOnS3 keeps spans in a bucket alone: a process with an empty disk finds them.

@@ -36,7 +36,7 @@ func TestSeeds(t *testing.T) {
 		name = filepath.ToSlash(strings.TrimPrefix(name, ".."+string(filepath.Separator)))
 		for n, line := range strings.Split(string(b), "\n") {
 			if unseeded.MatchString(line) && allowed[name] == "" {
-				t.Errorf("%s:%d: take a seed from storage/testseed: %s", name, n+1, strings.TrimSpace(line))
+				t.Errorf("%s:%d: take a seed from storage/storagetest/testseed: %s", name, n+1, strings.TrimSpace(line))
 			}
 		}
 		return nil

@@ -13,12 +13,12 @@ import (
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/columns"
-	"github.com/clewtrace/clew/storage/memory"
-	"github.com/clewtrace/clew/storage/redact"
 	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
 // newUncached returns a Querier that scans all spans for each query.
@@ -41,12 +41,12 @@ func newWithin(budget *memory.Budget, recent querier.Recent, blocks querier.Bloc
 
 // dashboard is a set of panels that are refreshed while spans arrive, are flushed and are compacted.
 type dashboard struct {
-	t                    *testing.T
-	rng                  *rand.Rand
-	live                 *changingSets
-	blocks               *memoryBlocks
+	t                   *testing.T
+	rng                 *rand.Rand
+	live                *changingSets
+	blocks              *memoryBlocks
 	remembers, uncached *querier.Querier
-	recalled             int // sources
+	recalled            int // sources
 }
 
 var panels = []string{

@@ -14,17 +14,17 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/engine/minutes"
-	"github.com/clewtrace/clew/engine/minutes/minutestest"
 	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/engine/promeval"
+	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/engine/rollups/rollupstest"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/traceqltest"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/redact"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/tenant/redact"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -32,7 +32,7 @@ import (
 type truth struct {
 	ctx        context.Context
 	restricted bool
-	traces     minutestest.Traces // not redacted
+	traces     rollupstest.Traces // not redacted
 	data       *traceqltest.Data  // redacted
 }
 
@@ -93,10 +93,10 @@ func randomProbes(f *fleet) []probe {
 			return traceqltest.DiffMetrics(a, w.data.Metrics(req)), a.Plan
 		}}
 	}
-	rollups := func(subject minutes.Subject) probe {
-		req := minutestest.RandomRequest(rng, minutesBegin)
+	rollups := func(subject rollups.Subject) probe {
+		req := rollupstest.RandomRequest(rng, minutesBegin)
 		for req.Subject != subject {
-			req = minutestest.RandomRequest(rng, minutesBegin)
+			req = rollupstest.RandomRequest(rng, minutesBegin)
 		}
 		req.Explain = true
 		return probe{fmt.Sprintf("rollups %+v", req), func(w *truth, q *querier.Querier) (string, []traceql.PlanStep) {
@@ -117,10 +117,10 @@ func randomProbes(f *fleet) []probe {
 		metrics(pick(rng, `{ }`, `{ status = error }`) + pick(rng, ` | rate() by (name)`, ` | count_over_time() by (resource.service.name, kind)`, ` | quantile_over_time(duration, 0.5)`)),
 		metrics(selection() + pick(rng, ` | rate() by (resource.pod)`, ` | count_over_time() by (trace:rootService)`, ` | histogram_over_time(duration)`, ` | max_over_time(duration)`)),
 		metrics(selection() + ` | compare({ status = error })`),
-		rollups(minutes.Operations),
-		rollups(minutes.Edges),
+		rollups(rollups.Operations),
+		rollups(rollups.Edges),
 		{promQL, func(w *truth, q *querier.Querier) (string, []traceql.PlanStep) {
-			evaluate := func(from minutes.Source) *promeval.Result {
+			evaluate := func(from rollups.Source) *promeval.Result {
 				r, err := promeval.New(promeval.DefaultConfig(), promeval.Options{Source: from}).Range(w.ctx, tenant.Single, promQL, minutesBegin, minutesBegin.Add(10*time.Minute), 2*time.Minute)
 				if err != nil {
 					f.t.Fatal(err)

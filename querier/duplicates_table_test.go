@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -15,9 +15,9 @@ func TestDuplicatesTableOfTheCompactor(t *testing.T) {
 	for _, o := range store.files {
 		o.local, o.read = true, nil
 	}
-	count := func() *minutes.Answer {
-		from := minutes.OfNanos(base)
-		got, err := newQuerier(sets(nil), store).Minutes(t.Context(), tenant.Single, &minutes.Request{From: from, To: from + farMinutes, Step: 1, By: minutes.ByAll})
+	count := func() *rollups.Answer {
+		from := rollups.OfNanos(base)
+		got, err := newQuerier(sets(nil), store).Minutes(t.Context(), tenant.Single, &rollups.Request{From: from, To: from + farMinutes, Step: 1, By: rollups.ByAll})
 		if err != nil || len(got.Series) == 0 || len(got.Completeness.Failed) > 0 {
 			t.Fatal(got, err)
 		}

@@ -19,11 +19,11 @@ import (
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/columns"
-	"github.com/clewtrace/clew/storage/copies"
+	"github.com/clewtrace/clew/storage/crossblock/duplicates"
+	"github.com/clewtrace/clew/storage/crossblock/traceindex"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/trace"
-	"github.com/clewtrace/clew/storage/traceindex"
 )
 
 func newQuerier(recent querier.Recent, blocks querier.Blocks) *querier.Querier {
@@ -105,7 +105,7 @@ type memoryBlocks struct {
 	read  func() // the read hook for new blocks
 
 	table       atomic.Pointer[traceindex.Table] // nil: none
-	copies      atomic.Pointer[copies.Table]
+	copies      atomic.Pointer[duplicates.Table]
 	copiesStore backendtest.Memory
 	notes       notes // nil means that corrections are not used
 
@@ -243,14 +243,14 @@ func (s *memoryBlocks) buildTraceTable(t testing.TB) *backendtest.Memory {
 		t.Fatal(err)
 	}
 	s.table.Store(traceindex.New(store, nil).Of(t.Context(), tenant.Single))
-	s.updateCopiesTable(t)
+	s.updateDuplicateIndex(t)
 	return store
 }
 
-// updateCopiesTable compares the blocks that were added since the last call.
-func (s *memoryBlocks) updateCopiesTable(t testing.TB) {
+// updateDuplicateIndex compares the blocks that were added since the last call.
+func (s *memoryBlocks) updateDuplicateIndex(t testing.TB) {
 	t.Helper()
-	u := copies.Update{Store: &s.copiesStore, Tenant: tenant.Single, List: s.list(), Time: time.Hour, Open: func(e *manifest.Entry) (*block.Block, error) {
+	u := duplicates.Update{Store: &s.copiesStore, Tenant: tenant.Single, List: s.list(), Time: time.Hour, Open: func(e *manifest.Entry) (*block.Block, error) {
 		return block.Open(t.Context(), s.objects(e.ID), e.Meta(tenant.Single), nil)
 	}}
 	for range 2 { // the second round uses the table as read back from the store
@@ -262,7 +262,7 @@ func (s *memoryBlocks) updateCopiesTable(t testing.TB) {
 	}
 }
 
-func (s *memoryBlocks) CopiesTable(_ context.Context, id tenant.ID, _ []*manifest.Entry) *copies.Table {
+func (s *memoryBlocks) DuplicateIndex(_ context.Context, id tenant.ID, _ []*manifest.Entry) *duplicates.Table {
 	if id != tenant.Single {
 		return nil
 	}

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/engine/pushdown"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
-	"github.com/clewtrace/clew/storage/memory"
+	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -29,8 +29,8 @@ func TestRemoteSpansInLittleMemory(t *testing.T) {
 	near := newQuerier(here, blocks)
 	small := querier.New(querier.DefaultConfig(), far, blocks, querier.Options{Memory: memory.New(6<<20, "key", nil, nil)})
 
-	graph := func(q *querier.Querier) []minutes.Series {
-		got, err := q.Minutes(t.Context(), tenant.Single, allMinutes(minutes.Edges))
+	graph := func(q *querier.Querier) []rollups.Series {
+		got, err := q.Minutes(t.Context(), tenant.Single, allMinutes(rollups.Edges))
 		if err != nil || !got.Completeness.Complete() {
 			t.Fatal(err, got)
 		}

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/engine/metrics"
-	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/engine/wire"
 	"github.com/clewtrace/clew/querier/exec"
 	"github.com/clewtrace/clew/querier/rollup"
@@ -16,10 +16,10 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/corrections"
-	"github.com/clewtrace/clew/storage/memory"
-	"github.com/clewtrace/clew/storage/reasons"
+	"github.com/clewtrace/clew/storage/base/memory"
+	"github.com/clewtrace/clew/storage/crossblock/corrections"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
 // QueryMetrics answers a TraceQL metrics query. Each span counts once, wherever it lies and however
@@ -86,20 +86,20 @@ func (q *Querier) countMetrics(ctx context.Context, id tenant.ID, req *traceql.M
 	})
 }
 
-// Minutes implements minutes.Source.
-func (q *Querier) Minutes(ctx context.Context, id tenant.ID, req *minutes.Request) (*minutes.Answer, error) {
+// Minutes implements rollups.Source.
+func (q *Querier) Minutes(ctx context.Context, id tenant.ID, req *rollups.Request) (*rollups.Answer, error) {
 	if err := req.Check(); err != nil {
 		return nil, err
 	}
 	if req.From == req.To {
-		return new(minutes.Answer), nil
+		return new(rollups.Answer), nil
 	}
 	if needs := rollup.Needs(req); plan.ReadsSpans(needs, q.env.Rules) { // otherwise not even the tenant's limit applies
 		if err := q.checkRange(id, req.Within(), needs); err != nil {
 			return nil, err
 		}
 	}
-	out, c, err := run(ctx, q, snapshot.Request{Tenant: id, Kind: "minutes", Explain: req.Explain}, func(ctx context.Context, s *view.Set) (*minutes.Answer, error) {
+	out, c, err := run(ctx, q, snapshot.Request{Tenant: id, Kind: "minutes", Explain: req.Explain}, func(ctx context.Context, s *view.Set) (*rollups.Answer, error) {
 		return rollup.Answer(ctx, s, req)
 	})
 	if err == nil {
@@ -130,9 +130,9 @@ func (q *Querier) Rows(ctx context.Context, id tenant.ID, within storage.TimeRan
 	return q.env.Rows(ctx, id, within)
 }
 
-// NoteCorrections computes the corrections of a tenant's blocks that notes wants, within a memory
+// StoreCorrections computes the corrections of a tenant's blocks that notes wants, within a memory
 // budget. The compactor calls it. See rollup.Precompute.
-func NoteCorrections(ctx context.Context, blocks Blocks, budget *memory.Budget, id tenant.ID, notes corrections.Notes) (more bool, err error) {
+func StoreCorrections(ctx context.Context, blocks Blocks, budget *memory.Budget, id tenant.ID, notes corrections.Sink) (more bool, err error) {
 	cfg := DefaultConfig()
 	cfg.CountsCacheBytes, cfg.MaxReadBytes = 0, math.MaxInt64
 	_, err = view.Run(ctx, New(cfg, noLiveSpans{}, blocks, Options{Memory: budget}).env, snapshot.Request{Tenant: id, Kind: "minutes"}, func(ctx context.Context, s *view.Set) (err error) {

@@ -11,13 +11,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
-	"github.com/clewtrace/clew/storage/redact"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
 // oddShapes are mistakes of faulty clients. Each changes span i of a trace of ten spans.
@@ -51,7 +51,7 @@ var oddQueries = map[string]oddQuery{
 		return -1, err
 	},
 	"service graph": func(t *testing.T, q *querier.Querier) (int, error) {
-		_, err := q.Minutes(t.Context(), tenant.Single, allMinutes(minutes.Edges))
+		_, err := q.Minutes(t.Context(), tenant.Single, allMinutes(rollups.Edges))
 		return -1, err
 	},
 }

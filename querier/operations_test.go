@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/testseed"
 )
 
 // TestNamesLookback spreads four days of operations over blocks with random boundaries. Exactly the

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/testseed"
 )
 
 // TestPagesWhileMerging pages through results while blocks are merged and deleted between any two reads.

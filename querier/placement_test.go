@@ -10,13 +10,13 @@ import (
 	"github.com/klauspost/compress/s2"
 
 	"github.com/clewtrace/clew/cluster/portion"
+	"github.com/clewtrace/clew/cluster/remote"
+	"github.com/clewtrace/clew/cluster/remote/remotetest"
 	"github.com/clewtrace/clew/ingester"
 	"github.com/clewtrace/clew/ingester/ingestertest"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/columns"
-	"github.com/clewtrace/clew/storage/remote"
-	"github.com/clewtrace/clew/storage/remote/remotetest"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/vfs"
 )
@@ -38,7 +38,7 @@ func (s sets) Recent(_ context.Context, id tenant.ID, _ uint64) (r storage.Recen
 // remoteRecent is a Recent whose sources are read over gRPC.
 type remoteRecent struct {
 	live querier.Recent
-	*remotetest.Far
+	*remotetest.Ingester
 }
 
 // overGRPC serves live over gRPC, by column or, if evaluate is not nil, with pushdown.

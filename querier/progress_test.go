@@ -7,8 +7,8 @@ import (
 
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/testwait"
 )
 
 // TestProgress reads blocks from a slow disk that serves one read at a time. Meanwhile the client must be

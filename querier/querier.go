@@ -25,9 +25,9 @@ import (
 	"github.com/clewtrace/clew/querier/exec"
 	"github.com/clewtrace/clew/querier/rollup"
 	"github.com/clewtrace/clew/querier/snapshot"
+	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/cache"
-	"github.com/clewtrace/clew/storage/limits"
-	"github.com/clewtrace/clew/storage/memory"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 // The sources of a Querier.

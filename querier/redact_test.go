@@ -11,8 +11,8 @@ import (
 
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/redact"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/redact"
 	"github.com/clewtrace/clew/storage/trace"
 )
 

@@ -12,15 +12,15 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
-	"github.com/clewtrace/clew/engine/minutes"
-	"github.com/clewtrace/clew/engine/minutes/minutestest"
+	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/engine/rollups/rollupstest"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
-	"github.com/clewtrace/clew/storage/corrections"
+	"github.com/clewtrace/clew/storage/crossblock/corrections"
 	"github.com/clewtrace/clew/storage/manifest"
-	"github.com/clewtrace/clew/storage/redact"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
 // notes holds corrections in memory. Outdated corrections stay, to catch a query that uses the wrong ones.
@@ -43,16 +43,16 @@ func (s *memoryBlocks) Correction(_ context.Context, _ tenant.ID, n corrections.
 	return counts, ok
 }
 
-// noteCorrections stores corrections as the compactor does. No query may run meanwhile.
-func (s *memoryBlocks) noteCorrections(ctx context.Context) (more bool, err error) {
+// storeCorrections stores corrections as the compactor does. No query may run meanwhile.
+func (s *memoryBlocks) storeCorrections(ctx context.Context) (more bool, err error) {
 	if s.notes == nil {
 		s.notes = notes{}
 	}
-	return querier.NoteCorrections(ctx, s, nil, tenant.Single, s.notes)
+	return querier.StoreCorrections(ctx, s, nil, tenant.Single, s.notes)
 }
 
 func (f *fleet) note() {
-	if more, err := f.blocks.noteCorrections(f.t.Context()); more || err != nil {
+	if more, err := f.blocks.storeCorrections(f.t.Context()); more || err != nil {
 		f.t.Fatal(more, err)
 	}
 }
@@ -80,8 +80,8 @@ func TestStoredCorrectionsOracle(t *testing.T) {
 			noted = noted && len(f.inLive[0])+len(f.inLive[1])+len(f.deleted) == 0 && !outOfWindow
 			all := f.traces(nil)
 			for range 3 {
-				ctx, req := t.Context(), minutestest.RandomRequest(rng, minutesBegin)
-				req.Subject, req.Attributes, req.Explain = minutes.Edges, nil, true
+				ctx, req := t.Context(), rollupstest.RandomRequest(rng, minutesBegin)
+				req.Subject, req.Attributes, req.Explain = rollups.Edges, nil, true
 				if rng.IntN(5) == 0 {
 					ctx = redact.NewContext(ctx, redact.Parse("n1"))
 				}
@@ -153,8 +153,8 @@ func TestCorrectionsVersion1(t *testing.T) {
 		cut[n] = append(slices.Clone(counts), 1)
 	}
 	for _, f.blocks.notes = range []notes{notedVersion1, cut} {
-		for minute := range minutes.Minute(5) {
-			req := allMinutes(minutes.Edges)
+		for minute := range rollups.Minute(5) {
+			req := allMinutes(rollups.Edges)
 			req.From += minute
 			req.To = req.From + 1
 			got, err := newCaching(f.live, f.blocks, 1<<20).Minutes(t.Context(), tenant.Single, req)
@@ -181,7 +181,7 @@ func TestCorrectionsNearLiveSpans(t *testing.T) {
 		if _, err := f.live.sets[0].Append(linkingSpan(t, "other", byte(9+n), 0), base); err != nil {
 			t.Fatal(err)
 		}
-		got, err := q.Minutes(t.Context(), tenant.Single, allMinutes(minutes.Edges))
+		got, err := q.Minutes(t.Context(), tenant.Single, allMinutes(rollups.Edges))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -199,13 +199,13 @@ func TestCorrectionsOfFailingBlock(t *testing.T) {
 		e := f.blocks.list()[0]
 		o := f.blocks.objects(e.ID)
 		o.read = func() { o.fail.Store(o.gets.Load() >= reads) }
-		_, err := f.blocks.noteCorrections(t.Context())
+		_, err := f.blocks.storeCorrections(t.Context())
 		if failed = err != nil; failed && !strings.Contains(err.Error(), e.ID.String()) || !failed && reads == 0 {
 			t.Fatalf("after %d reads: %v", reads, err)
 		}
 		o.read = nil
 		o.fail.Store(false)
-		req := allMinutes(minutes.Edges)
+		req := allMinutes(rollups.Edges)
 		got, err := newCaching(f.live, f.blocks, 1<<20).Minutes(t.Context(), tenant.Single, req)
 		if err != nil {
 			t.Fatal(err)

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/clewtrace/clew/engine/minutes"
-	"github.com/clewtrace/clew/engine/minutes/minutestest"
-	"github.com/clewtrace/clew/storage/redact"
+	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/engine/rollups/rollupstest"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
 // TestRollupExemplars expects the longest span of each operation from any source, for no more operations
@@ -21,8 +21,8 @@ func TestRollupExemplars(t *testing.T) {
 		f := newFleet(t, rng)
 		for change := range 25 {
 			f.change()
-			ctx, req := t.Context(), minutestest.RandomRequest(rng, minutesBegin)
-			if req.Subject, req.Exemplars = minutes.Operations, pick(rng, 2, 1000, 1000); rng.IntN(5) == 0 {
+			ctx, req := t.Context(), rollupstest.RandomRequest(rng, minutesBegin)
+			if req.Subject, req.Exemplars = rollups.Operations, pick(rng, 2, 1000, 1000); rng.IntN(5) == 0 {
 				ctx = redact.NewContext(ctx, redact.Parse("n1"))
 			}
 			got, err := f.querier.Minutes(ctx, tenant.Single, req)
@@ -33,7 +33,7 @@ func TestRollupExemplars(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			wrong := slices.ContainsFunc(got.Exemplars, func(e minutes.Exemplar) bool { return !slices.Contains(want.Exemplars, e) })
+			wrong := slices.ContainsFunc(got.Exemplars, func(e rollups.Exemplar) bool { return !slices.Contains(want.Exemplars, e) })
 			if wrong || len(got.Exemplars) != min(len(want.Exemplars), req.Exemplars) {
 				t.Fatalf("round %d, change %d, %+v:\ngot  %v\nwant %v", round, change, req, got.Exemplars, want.Exemplars)
 			}

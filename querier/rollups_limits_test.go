@@ -10,14 +10,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/limits"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/testseed"
-	"github.com/clewtrace/clew/storage/testwait"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 // refusedBy returns the configuration key that an error names, or "".
@@ -60,7 +60,7 @@ func TestRangeOfRollups(t *testing.T) {
 			t.Errorf("%s: %v, %+v; want %q", c.query, err, got, c.want)
 		}
 	}
-	req := &minutes.Request{From: minutes.Of(start), To: minutes.Of(end), Step: 60}
+	req := &rollups.Request{From: rollups.Of(start), To: rollups.Of(end), Step: 60}
 	if got, err := usual.Minutes(t.Context(), tenant.Single, req); err != nil || len(got.Series) != 1 {
 		t.Errorf("minutes: %v, %+v", err, got)
 	}
@@ -80,8 +80,8 @@ func TestManyOperations(t *testing.T) {
 	cfg := querier.DefaultConfig()
 	cfg.MaxMemoryBytes = 1 << 20
 	q := querier.New(cfg, sets{setOf(t, encode(t, spans))}, newMemoryBlocks(nil), querier.Options{})
-	for by, want := range map[minutes.Fields]string{minutes.ByService: "", minutes.ByName: "querier.max_memory_bytes"} {
-		got, err := q.Minutes(t.Context(), tenant.Single, &minutes.Request{From: minutes.Of(minutesBegin), To: minutes.Of(minutesBegin) + 1, Step: 1, By: by})
+	for by, want := range map[rollups.Fields]string{rollups.ByService: "", rollups.ByName: "querier.max_memory_bytes"} {
+		got, err := q.Minutes(t.Context(), tenant.Single, &rollups.Request{From: rollups.Of(minutesBegin), To: rollups.Of(minutesBegin) + 1, Step: 1, By: by})
 		if refusedBy(t, err) != want || err == nil && got.Series[0].Total().Calls != 5000 {
 			t.Errorf("by %d: %v, %+v", by, err, got)
 		}
@@ -96,7 +96,7 @@ func TestOperationsOfManyBatches(t *testing.T) {
 		spans[i] = &oSpan{trace: [16]byte{1, byte(i), byte(i >> 8)}, id: [8]byte{1}, service: fmt.Sprint("s", i/20_000), name: fmt.Sprint("GET /", i), start: base}
 	}
 	q := newCaching(sets{setOf(t, encode(t, spans))}, newMemoryBlocks(nil), 64<<20)
-	got, err := q.Minutes(t.Context(), tenant.Single, &minutes.Request{From: minutes.Of(minutesBegin), To: minutes.Of(minutesBegin) + 1, Step: 1, By: minutes.ByService})
+	got, err := q.Minutes(t.Context(), tenant.Single, &rollups.Request{From: rollups.Of(minutesBegin), To: rollups.Of(minutesBegin) + 1, Step: 1, By: rollups.ByService})
 	if err != nil || len(got.Series) != 3 {
 		t.Fatalf("%v, %+v", err, got)
 	}
@@ -115,7 +115,7 @@ func TestCallInManyBlocks(t *testing.T) {
 	f.inBlock[nil] = [][]byte{call}
 	for blocks := 1; blocks <= 20; blocks++ {
 		f.blocks.writeGroups(t, f.rng, setOf(t, call), 100, 0)
-		for _, s := range []minutes.Subject{minutes.Operations, minutes.Edges} {
+		for _, s := range []rollups.Subject{rollups.Operations, rollups.Edges} {
 			req := allMinutes(s)
 			got, err := q.Minutes(t.Context(), tenant.Single, req)
 			if err != nil {
@@ -138,8 +138,8 @@ func TestRollupsAreCached(t *testing.T) {
 		f.cut()
 	}
 	q := newCaching(sets{}, f.blocks, 64<<20)
-	for _, subject := range []minutes.Subject{minutes.Operations, minutes.Edges} {
-		req := &minutes.Request{Subject: subject, To: 1 << 25, Step: 1, By: minutes.ByAll, Durations: true}
+	for _, subject := range []rollups.Subject{rollups.Operations, rollups.Edges} {
+		req := &rollups.Request{Subject: subject, To: 1 << 25, Step: 1, By: rollups.ByAll, Durations: true}
 		for _, again := range []bool{false, true} {
 			got, err := q.Minutes(t.Context(), tenant.Single, req)
 			if err != nil || again == (got.Completeness.Gets > 0) {
@@ -166,14 +166,14 @@ func TestRollupsOfSlowBlocks(t *testing.T) {
 	}
 	blocks.buildTraceTable(t)
 	slow = true
-	for _, subject := range []minutes.Subject{minutes.Operations, minutes.Edges} {
+	for _, subject := range []rollups.Subject{rollups.Operations, rollups.Edges} {
 		cfg := querier.DefaultConfig()
 		cfg.Concurrency = 1
 		testwait.Bubble(t, func(t *testing.T) {
 			q, before := querier.New(cfg, sets{}, blocks, querier.Options{}), uint64(0)
 			for try := 0; ; try++ {
 				ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
-				got, err := q.Minutes(ctx, tenant.Single, &minutes.Request{Subject: subject, To: 1 << 25, Step: 1 << 25})
+				got, err := q.Minutes(ctx, tenant.Single, &rollups.Request{Subject: subject, To: 1 << 25, Step: 1 << 25})
 				cancel()
 				if err != nil || len(got.Series) != 1 || try > n {
 					t.Fatalf("subject %d, try %d: %v, %+v", subject, try, err, got)

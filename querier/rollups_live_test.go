@@ -13,20 +13,20 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/engine/minutes"
-	"github.com/clewtrace/clew/engine/minutes/minutestest"
+	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/engine/rollups/rollupstest"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/columns"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/testseed"
 )
 
 // moment is a snapshot of live columns as one query saw them.
 type moment struct {
 	sources []storage.Source
-	traces  minutestest.Traces
+	traces  rollupstest.Traces
 }
 
 type openedSource struct {
@@ -52,9 +52,9 @@ func momentOf(f *fleet, set *columns.Set) moment {
 	return m
 }
 
-func allMinutes(s minutes.Subject) *minutes.Request {
-	from := minutes.Of(minutesBegin)
-	return &minutes.Request{Subject: s, From: from, To: from + 300, Step: 1, By: minutes.ByAll, Durations: true, Explain: true}
+func allMinutes(s rollups.Subject) *rollups.Request {
+	from := rollups.Of(minutesBegin)
+	return &rollups.Request{Subject: s, From: from, To: from + 300, Step: 1, By: rollups.ByAll, Durations: true, Explain: true}
 }
 
 // TestRollupsOfGrowingColumns adds spans one by one, some twice, while queries overtake each other. Each
@@ -63,7 +63,7 @@ func TestRollupsOfGrowingColumns(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
 	f, seen := newFleet(t, rng), new(moment)
 	q, set := newCaching(seen, f.blocks, 64<<20), f.live.sets[0]
-	ask := func(m moment, s minutes.Subject) (read int64) {
+	ask := func(m moment, s rollups.Subject) (read int64) {
 		*seen = m
 		req := allMinutes(s)
 		got, err := q.Minutes(t.Context(), tenant.Single, req)
@@ -80,7 +80,7 @@ func TestRollupsOfGrowingColumns(t *testing.T) {
 		}
 		return read
 	}
-	spans := minutestest.RandomSpans(rng, minutesBegin, 15)
+	spans := rollupstest.RandomSpans(rng, minutesBegin, 15)
 	spans = append(spans, spans[:10]...)
 	rng.Shuffle(len(spans), func(i, k int) { spans[i], spans[k] = spans[k], spans[i] })
 	var before []moment
@@ -90,7 +90,7 @@ func TestRollupsOfGrowingColumns(t *testing.T) {
 		}
 		f.inLive[0] = append(f.inLive[0], span)
 		now := momentOf(f, set)
-		for _, s := range []minutes.Subject{minutes.Operations, minutes.Edges} {
+		for _, s := range []rollups.Subject{rollups.Operations, rollups.Edges} {
 			if _, again := ask(now, s), ask(now, s); again > 0 {
 				t.Fatalf("after span %d, the second query counted %d", n, again)
 			}
@@ -148,10 +148,10 @@ func TestRollupsSkipNewerTraces(t *testing.T) {
 		}
 		f.inLive[0] = append(f.inLive[0], raw)
 	}
-	ask := func(m moment, upTo minutes.Minute, least, most int64) {
+	ask := func(m moment, upTo rollups.Minute, least, most int64) {
 		t.Helper()
 		*seen = m
-		for _, s := range []minutes.Subject{minutes.Operations, minutes.Edges} {
+		for _, s := range []rollups.Subject{rollups.Operations, rollups.Edges} {
 			req := allMinutes(s)
 			req.To = req.From + upTo
 			got, err := q.Minutes(t.Context(), tenant.Single, req)
@@ -232,7 +232,7 @@ func TestRollupsOfOddLiveSpans(t *testing.T) {
 	}
 	f.inLive[0] = [][]byte{raw}
 	q := newCaching(f.live, f.blocks, 0)
-	for _, s := range []minutes.Subject{minutes.Operations, minutes.Edges} {
+	for _, s := range []rollups.Subject{rollups.Operations, rollups.Edges} {
 		req := allMinutes(s)
 		req.From = 0
 		got, err := q.Minutes(t.Context(), tenant.Single, req)
@@ -297,7 +297,7 @@ func stepsForQueue(t *testing.T, queue string) map[string]bool {
 	raw = bytes.ReplaceAll(raw, []byte("peer.second_"), []byte("peer.service"))
 	f.inBlock[nil] = [][]byte{raw}
 	f.blocks.writeGroups(t, f.rng, setOf(t, raw), 100, 0)
-	req := allMinutes(minutes.Edges)
+	req := allMinutes(rollups.Edges)
 	got, err := f.querier.Minutes(t.Context(), tenant.Single, req)
 	if err != nil || len(got.Series) < 6 {
 		t.Fatalf("%v, %+v", err, got)
@@ -335,8 +335,8 @@ func TestRollupsSkipLateSpansOfOtherTimes(t *testing.T) {
 		t.Fatal(err)
 	}
 	for minute, want := range []bool{true, true, false, false, true, false} {
-		req := allMinutes(minutes.Edges)
-		req.From += minutes.Minute(minute)
+		req := allMinutes(rollups.Edges)
+		req.From += rollups.Minute(minute)
 		req.To = req.From + 1
 		got, err := newCaching(f.live, f.blocks, 64<<20).Minutes(t.Context(), tenant.Single, req)
 		if err != nil {
@@ -369,7 +369,7 @@ func TestLateSpansWithoutEnds(t *testing.T) {
 	f := newFleet(t, rand.New(rand.NewPCG(testseed.New(t), 0)))
 	f.inBlock[nil], f.inLive[0] = [][]byte{callOfTrace(t, 1, false, 0, time.Second)}, [][]byte{callOfTrace(t, 1, true, time.Minute, 0)}
 	f.blocks.writeGroups(t, f.rng, setOf(t, f.inBlock[nil][0]), 100, 0)
-	now, req := momentOf(f, setOf(t, f.inLive[0][0])), allMinutes(minutes.Edges)
+	now, req := momentOf(f, setOf(t, f.inLive[0][0])), allMinutes(rollups.Edges)
 	batches := now.sources[0].(*openedSource).batches
 	batches[0] = endlessBatch{batches[0]}
 	req.From++
@@ -390,7 +390,7 @@ func TestLiveBatchesAreOneWave(t *testing.T) {
 		f.inBlock[nil], f.inLive[0] = append(f.inBlock[nil], callsOfMinute(t, minute, 5, true)), append(f.inLive[0], callsOfMinute(t, minute, 420, false))
 	}
 	f.blocks.writeGroups(t, f.rng, setOf(t, slices.Concat(f.inBlock[nil]...)), 100, 0)
-	cfg, req := querier.DefaultConfig(), allMinutes(minutes.Edges)
+	cfg, req := querier.DefaultConfig(), allMinutes(rollups.Edges)
 	cfg.Concurrency = 1
 	got, err := querier.New(cfg, sets{setOf(t, slices.Concat(f.inLive[0]...))}, f.blocks, querier.Options{}).Minutes(t.Context(), tenant.Single, req)
 	if err != nil {

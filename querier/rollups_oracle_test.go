@@ -11,18 +11,18 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/engine/minutes"
-	"github.com/clewtrace/clew/engine/minutes/minutestest"
+	"github.com/clewtrace/clew/cluster/remote"
+	"github.com/clewtrace/clew/cluster/remote/remotetest"
 	"github.com/clewtrace/clew/engine/pushdown"
+	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/engine/rollups/rollupstest"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/manifest"
-	"github.com/clewtrace/clew/storage/redact"
-	"github.com/clewtrace/clew/storage/remote"
-	"github.com/clewtrace/clew/storage/remote/remotetest"
 	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/tenant/redact"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -33,7 +33,7 @@ type fleet struct {
 	t       *testing.T
 	rng     *rand.Rand
 	live    *changingSets
-	far     *remotetest.Far // nil: live columns are in the same process
+	far     *remotetest.Ingester // nil: live columns are in the same process
 	blocks  *memoryBlocks
 	querier *querier.Querier
 	spans   [][]byte // not pushed yet
@@ -46,7 +46,7 @@ type fleet struct {
 
 func newFleet(t *testing.T, rng *rand.Rand) *fleet {
 	f := &fleet{t: t, rng: rng, live: new(changingSets), blocks: newMemoryBlocks(newCache(t, rng)), inBlock: map[*manifest.Entry][][]byte{},
-		spans: minutestest.RandomSpans(rng, minutesBegin, 3+rng.IntN(25))}
+		spans: rollupstest.RandomSpans(rng, minutesBegin, 3+rng.IntN(25))}
 	for i := range f.spans { // most come with their neighbours
 		if k := rng.IntN(len(f.spans)); rng.IntN(4) == 0 {
 			f.spans[i], f.spans[k] = f.spans[k], f.spans[i]
@@ -141,7 +141,7 @@ func (f *fleet) change() {
 }
 
 // traces returns all traces, leaving out the spans of one block.
-func (f *fleet) traces(without *manifest.Entry) minutestest.Traces {
+func (f *fleet) traces(without *manifest.Entry) rollupstest.Traces {
 	spans := slices.Concat(f.inLive[:]...)
 	for e, list := range f.inBlock {
 		if e != without || e == nil {
@@ -156,12 +156,12 @@ func (f *fleet) traces(without *manifest.Entry) minutestest.Traces {
 }
 
 // differs describes how the querier's answer differs from brute force, or returns "".
-func (f *fleet) differs(ctx context.Context, req *minutes.Request, got *minutes.Answer, all minutestest.Traces) string {
+func (f *fleet) differs(ctx context.Context, req *rollups.Request, got *rollups.Answer, all rollupstest.Traces) string {
 	want, err := all.Minutes(ctx, tenant.Single, req)
 	if err != nil {
 		f.t.Fatal(err)
 	}
-	lines := func(list []minutes.Series) (out []string) {
+	lines := func(list []rollups.Series) (out []string) {
 		for _, s := range list {
 			for _, p := range s.Points {
 				out = append(out, fmt.Sprintf("%q %v", fmt.Sprint(s.Key), p))
@@ -196,14 +196,14 @@ func TestRollupsOracle(t *testing.T) {
 	for round := range minutesRounds() {
 		rng := rand.New(rand.NewPCG(seed, uint64(round)))
 		f := newFleet(t, rng)
-		var usual []*minutes.Request
+		var usual []*rollups.Request
 		for range 3 {
-			usual = append(usual, minutestest.RandomRequest(rng, minutesBegin))
+			usual = append(usual, rollupstest.RandomRequest(rng, minutesBegin))
 		}
 		for change := range 25 {
 			f.change()
 			all := f.traces(nil)
-			for _, req := range append(usual[:3:3], minutestest.RandomRequest(rng, minutesBegin)) {
+			for _, req := range append(usual[:3:3], rollupstest.RandomRequest(rng, minutesBegin)) {
 				ctx := t.Context()
 				if rng.IntN(5) == 0 {
 					ctx = redact.NewContext(ctx, redact.Parse(pick(rng, "n1", "n2")))
@@ -246,7 +246,7 @@ func TestRollupsOfFailingBlocks(t *testing.T) {
 		}
 		o, reads := f.blocks.objects(e.ID), int64(rng.IntN(1<<rng.IntN(7)))
 		o.read = func() { o.fail.Store(o.gets.Load() >= reads) }
-		req := minutestest.RandomRequest(rng, minutesBegin)
+		req := rollupstest.RandomRequest(rng, minutesBegin)
 		for _, back := range []bool{false, true} {
 			got, err := f.querier.Minutes(t.Context(), tenant.Single, req)
 			if err != nil || back && !got.Completeness.Complete() {

@@ -10,13 +10,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
-	"github.com/clewtrace/clew/storage/redact"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
 // TestRoundTripsOfLargeBlocks checks that no kind of query waits for object storage once per row group,
@@ -118,11 +118,11 @@ func farQuestions(t *testing.T) map[string]farQuestion {
 			return len(got.Series), got.Completeness.Completeness
 		}
 	}
-	for name, req := range map[string]minutes.Request{
-		"operations": {}, "edges": {Subject: minutes.Edges}, "exemplars of operations": {Exemplars: 10},
+	for name, req := range map[string]rollups.Request{
+		"operations": {}, "edges": {Subject: rollups.Edges}, "exemplars of operations": {Exemplars: 10},
 		"operations by an attribute": {Attributes: []storage.Field{{Of: storage.OfSpan, Key: "user"}}},
 	} {
-		req.From, req.To, req.Step = minutes.OfNanos(base), minutes.OfNanos(end), 1
+		req.From, req.To, req.Step = rollups.OfNanos(base), rollups.OfNanos(end), 1
 		all[name] = func(ctx context.Context, q *querier.Querier) (int, storage.Completeness) {
 			got, err := q.Minutes(ctx, tenant.Single, &req)
 			if err != nil {

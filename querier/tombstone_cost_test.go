@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -42,8 +42,8 @@ func TestTombstoneCostsOnlyItsBlock(t *testing.T) {
 			}
 			steps = append(steps, a.Plan...)
 		}
-		for _, subject := range []minutes.Subject{minutes.Operations, minutes.Edges} {
-			a, err := q.Minutes(t.Context(), tenant.Single, &minutes.Request{Subject: subject, From: minutes.Of(from), To: minutes.Of(from) + 540, Step: 60, Explain: true})
+		for _, subject := range []rollups.Subject{rollups.Operations, rollups.Edges} {
+			a, err := q.Minutes(t.Context(), tenant.Single, &rollups.Request{Subject: subject, From: rollups.Of(from), To: rollups.Of(from) + 540, Step: 60, Explain: true})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/querier/traceqltest"
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 // TestTraceQLFailingBlocks makes the reads of some blocks fail. An answer that does not report a failure

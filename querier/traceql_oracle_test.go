@@ -9,7 +9,7 @@ import (
 	"github.com/clewtrace/clew/engine/pushdown"
 	"github.com/clewtrace/clew/querier/traceqltest"
 	"github.com/clewtrace/clew/storage/columns"
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 // TestTraceQLOracle compares TraceQL answers with a brute-force evaluator for every placement of the
@@ -41,7 +41,7 @@ func TestRestrictedOracle(t *testing.T) {
 			t.Fatalf("CLEW_TRACEQL_ROUNDS: %v", err)
 		}
 	}
-	traceqltest.RunLimited(t, testseed.New(t), rounds, everywhere()...)
+	traceqltest.RunRestricted(t, testseed.New(t), rounds, everywhere()...)
 }
 
 // everywhere returns all placements of spans.

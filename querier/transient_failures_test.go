@@ -9,13 +9,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/engine/minutes/minutestest"
+	"github.com/clewtrace/clew/engine/rollups/rollupstest"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/redact"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
 // question runs a query and returns the answer without its statistics.
@@ -44,7 +44,7 @@ func randomQuestion(f *fleet) question {
 			return a.Series, a.Completeness.Completeness, nil
 		}}
 	case 3, 4:
-		req := minutestest.RandomRequest(rng, minutesBegin)
+		req := rollupstest.RandomRequest(rng, minutesBegin)
 		return question{fmt.Sprintf("minutes %+v", req), false, func(ctx context.Context, q *querier.Querier) (any, storage.Completeness, error) {
 			a, err := q.Minutes(ctx, tenant.Single, req)
 			if err != nil {

@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/testseed"
 )
 
 // TestWideBlocks gives each block the spans of a few minutes, plus one very old and one very new span. A
@@ -59,7 +59,7 @@ func TestWideBlocks(t *testing.T) {
 		if counted != spans || m.SourcesRead != needed || m.SourcesPruned != count-needed {
 			t.Fatalf("[%d, %d): %d spans in %d blocks, %d not needed; want %d in %d", from, to, counted, m.SourcesRead, m.SourcesPruned, spans, needed)
 		}
-		req := &minutes.Request{From: minutes.OfNanos(from), To: minutes.OfNanos(to-1) + 1, Step: 1, Subject: pick(rng, minutes.Operations, minutes.Edges)}
+		req := &rollups.Request{From: rollups.OfNanos(from), To: rollups.OfNanos(to-1) + 1, Step: 1, Subject: pick(rng, rollups.Operations, rollups.Edges)}
 		if a, err := q.Minutes(t.Context(), tenant.Single, req); err != nil || !a.Completeness.Complete() || a.Completeness.SourcesRead != needed {
 			t.Fatalf("[%d, %d): minutes %+v, want those of %d blocks: %v", from, to, a, needed, err)
 		}

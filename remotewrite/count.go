@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/blocklist"
@@ -31,14 +31,14 @@ var errIncomplete = errors.New("not all spans can be read")
 // the next call counts what was missed.
 type counter struct {
 	*ledger
-	source minutes.Source
+	source rollups.Source
 	tenant tenant.ID
 	fields []storage.Field // of ledger.attributes
 	names  []string        // of their labels
 }
 
 // query runs one rollup request. gap is the reason why the answer is incomplete, if it is.
-func (c *counter) query(ctx context.Context, r *minutes.Request) (a *minutes.Answer, gap, err error) {
+func (c *counter) query(ctx context.Context, r *rollups.Request) (a *rollups.Answer, gap, err error) {
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	if a, err = c.source.Minutes(ctx, c.tenant, r); err != nil {
@@ -53,12 +53,12 @@ func (c *counter) query(ctx context.Context, r *minutes.Request) (a *minutes.Ans
 }
 
 // request returns a request that groups by all labels of a subject.
-func (c *counter) request(s minutes.Subject, from, to, step minutes.Minute) *minutes.Request {
-	r := &minutes.Request{Subject: s, From: from, To: to, Step: uint32(step), Durations: true}
+func (c *counter) request(s rollups.Subject, from, to, step rollups.Minute) *rollups.Request {
+	r := &rollups.Request{Subject: s, From: from, To: to, Step: uint32(step), Durations: true}
 	for _, l := range s.Labels() {
 		r.By |= l.Field
 	}
-	if s == minutes.Operations {
+	if s == rollups.Operations {
 		r.Attributes = c.fields
 	}
 	return r
@@ -66,7 +66,7 @@ func (c *counter) request(s minutes.Subject, from, to, step minutes.Minute) *min
 
 // read returns one table for each step of a time range. gap is the reason why they are incomplete, if they
 // are.
-func (c *counter) read(ctx context.Context, s minutes.Subject, from, to, step minutes.Minute) (out []table, gap, err error) {
+func (c *counter) read(ctx context.Context, s rollups.Subject, from, to, step rollups.Minute) (out []table, gap, err error) {
 	a, gap, err := c.query(ctx, c.request(s, from, to, step))
 	if isRefusal(err) && to-from > 1 {
 		return c.readHalves(ctx, s, from, to, step)
@@ -99,9 +99,9 @@ func isRefusal(err error) bool {
 
 // readHalves is read for more minutes or series than a querier accepts at once. The range has one or two
 // steps.
-func (c *counter) readHalves(ctx context.Context, s minutes.Subject, from, to, step minutes.Minute) (out []table, gap, err error) {
+func (c *counter) readHalves(ctx context.Context, s rollups.Subject, from, to, step rollups.Minute) (out []table, gap, err error) {
 	middle := from + (to-from)/2
-	for _, half := range [][2]minutes.Minute{{from, middle}, {middle, to}} {
+	for _, half := range [][2]rollups.Minute{{from, middle}, {middle, to}} {
 		t, missing, err := c.read(ctx, s, half[0], half[1], half[1]-half[0])
 		if err != nil {
 			return nil, nil, err
@@ -118,7 +118,7 @@ func (c *counter) readHalves(ctx context.Context, s minutes.Subject, from, to, s
 	return []table{{s, out[1].of, gap == nil}}, gap, nil
 }
 
-func (c *counter) labelsOf(s minutes.Subject, k *minutes.Key) (out []label) {
+func (c *counter) labelsOf(s rollups.Subject, k *rollups.Key) (out []label) {
 	for _, l := range s.Labels() {
 		out = appendLabel(out, l.Name, l.Value(k))
 	}
@@ -129,24 +129,24 @@ func (c *counter) labelsOf(s minutes.Subject, k *minutes.Key) (out []label) {
 }
 
 // subjects lists edges first. They are few, and must get their series before operations use up max_series.
-var subjects = [...]minutes.Subject{minutes.Edges, minutes.Operations}
+var subjects = [...]rollups.Subject{rollups.Edges, rollups.Operations}
 
 // advance recounts the last minute, and counts the new minutes before to. If some spans cannot be read, it
 // fails unless acceptGap is set.
-func (c *counter) advance(ctx context.Context, to minutes.Minute, acceptGap bool) (gap, err error) {
+func (c *counter) advance(ctx context.Context, to rollups.Minute, acceptGap bool) (gap, err error) {
 	from, last := c.edges[1], c.edges[0]
 	to = max(to, last)
 	var again, fresh []table
 	for _, s := range subjects {
-		parts := [][2]minutes.Minute{{from, last}, {last, to}}
+		parts := [][2]rollups.Minute{{from, last}, {last, to}}
 		if last-from == to-last { // the usual case: one query covers both
-			parts = [][2]minutes.Minute{{from, to}}
+			parts = [][2]rollups.Minute{{from, to}}
 		}
 		for _, p := range parts {
 			if p[0] == p[1] {
 				continue
 			}
-			step := (p[1] - p[0]) / minutes.Minute(3-len(parts))
+			step := (p[1] - p[0]) / rollups.Minute(3-len(parts))
 			tables, missing, err := c.read(ctx, s, p[0], p[1], step)
 			if err != nil {
 				return nil, err
@@ -176,7 +176,7 @@ func (c *counter) advance(ctx context.Context, to minutes.Minute, acceptGap bool
 // skipIfUnchanged moves the ledger on to a minute if one cheap query shows that no span has arrived, in any
 // tier. The query uses the cached manifest, so it sends no request to the store. Its result is only compared
 // and never counted: a querier with an older manifest could make counted spans seem to come and go.
-func (c *counter) skipIfUnchanged(ctx context.Context, to minutes.Minute) bool {
+func (c *counter) skipIfUnchanged(ctx context.Context, to rollups.Minute) bool {
 	from, to := c.edges[tiers], max(to, c.edges[0])
 	if from < to {
 		spans, gap, err := c.countSpans(blocklist.WithMaxAge(ctx, 2*recountInterval), from, to)
@@ -191,8 +191,8 @@ func (c *counter) skipIfUnchanged(ctx context.Context, to minutes.Minute) bool {
 }
 
 // countSpans returns the number of spans in some minutes.
-func (c *counter) countSpans(ctx context.Context, from, to minutes.Minute) (spans float64, gap, err error) {
-	a, gap, err := c.query(ctx, &minutes.Request{Subject: minutes.Operations, From: from, To: to, Step: uint32(to - from)})
+func (c *counter) countSpans(ctx context.Context, from, to rollups.Minute) (spans float64, gap, err error) {
+	a, gap, err := c.query(ctx, &rollups.Request{Subject: rollups.Operations, From: from, To: to, Step: uint32(to - from)})
 	for i := 0; err == nil && i < len(a.Series); i++ {
 		spans += float64(a.Series[i].Total().Calls)
 	}
@@ -214,13 +214,13 @@ func (c *counter) review(ctx context.Context, tier int, thorough bool) error {
 	if !changed && !thorough {
 		return gap
 	}
-	edges, gap, err := c.read(ctx, minutes.Edges, from, to, to-from)
+	edges, gap, err := c.read(ctx, rollups.Edges, from, to, to-from)
 	if err != nil {
 		return err
 	}
 	expired := false
 	if changed {
-		operations, missing, err := c.read(ctx, minutes.Operations, from, to, to-from)
+		operations, missing, err := c.read(ctx, rollups.Operations, from, to, to-from)
 		if err != nil {
 			return err
 		}
@@ -232,7 +232,7 @@ func (c *counter) review(ctx context.Context, tier int, thorough bool) error {
 }
 
 // moveOldest moves the minutes before to out of a tier.
-func (c *counter) moveOldest(ctx context.Context, tier int, to minutes.Minute) error {
+func (c *counter) moveOldest(ctx context.Context, tier int, to rollups.Minute) error {
 	from := c.edges[tier+1]
 	if to <= from {
 		return nil
@@ -252,7 +252,7 @@ func (c *counter) moveOldest(ctx context.Context, tier int, to minutes.Minute) e
 // lookBack checks the tiers that are due in a round for late spans, and moves old minutes to the next tier.
 // Minutes older than lateness are not checked again.
 func (c *counter) lookBack(ctx context.Context, round int, lateness time.Duration) error {
-	keep := [tiers]minutes.Minute{hours: min(60, minutes.Minute(lateness/time.Minute)), days: minutes.Minute(lateness / time.Minute)}
+	keep := [tiers]rollups.Minute{hours: min(60, rollups.Minute(lateness/time.Minute)), days: rollups.Minute(lateness / time.Minute)}
 	var errs []error
 	for tier := hours; tier < tiers; tier++ {
 		if round%reviewEvery[tier] != 0 {

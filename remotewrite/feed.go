@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/cluster/duty"
-	"github.com/clewtrace/clew/engine/minutes"
-	"github.com/clewtrace/clew/storage/failpoint"
-	"github.com/clewtrace/clew/storage/loglimit"
+	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/storage/base/failpoint"
+	"github.com/clewtrace/clew/storage/base/loglimit"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -87,7 +87,7 @@ func (f *feed) waitForRound(ctx context.Context) (time.Time, error) {
 	for {
 		now := time.Now().Add(-cfg.Delay)
 		if newest := now.Truncate(cfg.Interval); newest.After(last) {
-			next := max(minutes.Of(last)+1, minutes.Of(now.Add(-cfg.MaxBacklog))).Time()
+			next := max(rollups.Of(last)+1, rollups.Of(now.Add(-cfg.MaxBacklog))).Time()
 			return slices.MinFunc([]time.Time{newest, next}, time.Time.Compare), ctx.Err()
 		}
 		if err := sleep(ctx, now.Truncate(cfg.Interval).Add(cfg.Interval).Sub(now)); err != nil {
@@ -185,7 +185,7 @@ func (f *feed) countOnce(ctx context.Context, at time.Time) (out countResult, er
 	if fields, names := metrics.Dimensions(); f.useAttributes(metrics.Attributes, fields, names) && len(f.entries) > 0 {
 		f.log.Info("the labels of span metrics have changed", "attributes", metrics.Attributes)
 	}
-	last, to := f.edges[0], minutes.Of(at)
+	last, to := f.edges[0], rollups.Of(at)
 	if time.Since(f.recounted) >= recountInterval-f.w.cfg.Interval/2 {
 		f.rounds = 0
 	} else if f.wasIdle && f.skipIfUnchanged(ctx, to) {
@@ -319,5 +319,5 @@ func (f *feed) report() {
 	if calls > 0 && !f.overflowing {
 		f.log.Warn(`too many series; some calls are counted in the series with metric_overflow="true": raise max_series, or use fewer and shorter span names and attributes`, "series", f.series, "max_series", f.maxSeries)
 	}
-	f.overflowing = calls > 0 || f.overflowing && (f.overflow(minutes.Operations) != nil || f.overflow(minutes.Edges) != nil)
+	f.overflowing = calls > 0 || f.overflowing && (f.overflow(rollups.Operations) != nil || f.overflow(rollups.Edges) != nil)
 }

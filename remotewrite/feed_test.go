@@ -15,9 +15,9 @@ import (
 
 	"github.com/prometheus/client_golang/exp/api/remote"
 
-	"github.com/clewtrace/clew/engine/minutes"
-	"github.com/clewtrace/clew/storage/limits"
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 const (
@@ -218,9 +218,9 @@ func TestSpansADayLate(t *testing.T) {
 func TestExpiry(t *testing.T) {
 	inBubble(t, "", func(w *world) {
 		w.start(nil)
-		edge := minutes.Key{Client: minutes.Node{Name: "web"}, Server: minutes.Node{Name: "shop"}}
+		edge := rollups.Key{Client: rollups.Node{Name: "web"}, Server: rollups.Node{Name: "shop"}}
 		for i := range 200 {
-			w.add(span("op", time.Now()), &call{subject: minutes.Edges, key: edge, start: time.Now()})
+			w.add(span("op", time.Now()), &call{subject: rollups.Edges, key: edge, start: time.Now()})
 			if i%50 == 49 {
 				w.change(func() {
 					for _, c := range w.calls[:len(w.calls)-40] {
@@ -241,15 +241,15 @@ func TestEdgeThatFalls(t *testing.T) {
 	inBubble(t, "", func(w *world) {
 		w.start(nil)
 		for range 5 {
-			c := &call{subject: minutes.Edges, start: time.Now(), key: minutes.Key{Client: minutes.Node{Name: "web"}, Server: minutes.Node{Name: "shop", Kind: minutes.External}, Connection: minutes.VirtualNode}}
+			c := &call{subject: rollups.Edges, start: time.Now(), key: rollups.Key{Client: rollups.Node{Name: "web"}, Server: rollups.Node{Name: "shop", Kind: rollups.External}, Connection: rollups.VirtualNode}}
 			w.add(c, span("client", c.start))
 			time.Sleep(4 * time.Minute)
 			w.add(span("server", c.start))
-			w.change(func() { c.key.Server.Kind, c.key.Connection = minutes.Service, minutes.Direct })
+			w.change(func() { c.key.Server.Kind, c.key.Connection = rollups.Service, rollups.Direct })
 			time.Sleep(6 * time.Minute)
 		}
-		w.wantIncrease(1, minutes.MetricRequests, "virtual_node")
-		w.wantIncrease(1+5, minutes.MetricRequests)
+		w.wantIncrease(1, rollups.MetricRequests, "virtual_node")
+		w.wantIncrease(1+5, rollups.MetricRequests)
 	})
 }
 

@@ -3,7 +3,7 @@ package remotewrite
 import (
 	"slices"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 )
 
 // Minutes that can still change are grouped into tiers, newest first. An entry keeps one sum per tier, so
@@ -31,7 +31,7 @@ var overflowLabel = label{"metric_overflow", "true"}
 
 // entry is an operation or an edge.
 type entry struct {
-	subject minutes.Subject
+	subject rollups.Subject
 	labels  []label
 	tier    [tiers]counters
 	// total is everything that was counted, and can decrease. sent is its maximum so far.
@@ -48,7 +48,7 @@ type entry struct {
 // ledger holds the counters of one tenant for one target.
 type ledger struct {
 	at         int64 // the time of the last samples, in milliseconds since the Unix epoch
-	edges      [tiers + 1]minutes.Minute
+	edges      [tiers + 1]rollups.Minute
 	attributes []string // that the operations in the tiers are grouped by
 	entries    []*entry
 
@@ -57,7 +57,7 @@ type ledger struct {
 	maxSeries       int
 }
 
-func newLedger(begin minutes.Minute) *ledger {
+func newLedger(begin rollups.Minute) *ledger {
 	l := &ledger{at: begin.Time().UnixMilli(), byID: map[string]*entry{}}
 	for i := range l.edges {
 		l.edges[i] = begin
@@ -65,7 +65,7 @@ func newLedger(begin minutes.Minute) *ledger {
 	return l
 }
 
-func idOf(s minutes.Subject, labels []label) string {
+func idOf(s rollups.Subject, labels []label) string {
 	b := []byte{byte(s)}
 	for _, l := range labels {
 		b = append(append(append(append(b, l.name...), 0xff), l.value...), 0xff) // 0xff does not occur in UTF-8
@@ -75,7 +75,7 @@ func idOf(s minutes.Subject, labels []label) string {
 
 func (e *entry) isOverflow() bool { return len(e.labels) == 1 && e.labels[0] == overflowLabel }
 
-func (l *ledger) add(s minutes.Subject, labels []label) *entry {
+func (l *ledger) add(s rollups.Subject, labels []label) *entry {
 	e := &entry{subject: s, labels: labels, total: newCounters(s), sent: newCounters(s)}
 	for i := range e.tier {
 		e.tier[i] = newCounters(s)
@@ -89,10 +89,10 @@ func (l *ledger) add(s minutes.Subject, labels []label) *entry {
 }
 
 // overflow returns the overflow entry of a subject, or nil.
-func (l *ledger) overflow(s minutes.Subject) *entry { return l.byID[idOf(s, []label{overflowLabel})] }
+func (l *ledger) overflow(s rollups.Subject) *entry { return l.byID[idOf(s, []label{overflowLabel})] }
 
 // entryOf returns the entry that counts a label set: its own if that exists or fits, otherwise the overflow.
-func (l *ledger) entryOf(s minutes.Subject, labels []label) *entry {
+func (l *ledger) entryOf(s rollups.Subject, labels []label) *entry {
 	id := idOf(s, labels)
 	if e := l.byID[id]; e != nil {
 		return e
@@ -115,7 +115,7 @@ func (l *ledger) entryOf(s minutes.Subject, labels []label) *entry {
 
 // table holds the counts of a time range.
 type table struct {
-	subject  minutes.Subject
+	subject  rollups.Subject
 	of       map[*entry]counters
 	complete bool
 }
@@ -166,7 +166,7 @@ func (l *ledger) refresh(tier int, t table, expired bool) (fewer bool) {
 }
 
 // extend adds the new minutes up to to.
-func (l *ledger) extend(to minutes.Minute, tables ...table) {
+func (l *ledger) extend(to rollups.Minute, tables ...table) {
 	for _, e := range l.entries {
 		e.tier[hours].add(e.tier[lastMinute], 1)
 		clear(e.tier[lastMinute])
@@ -186,7 +186,7 @@ func (l *ledger) extend(to minutes.Minute, tables ...table) {
 // age moves the minutes before to from a tier to the next, or drops them from the last. No total changes. If
 // the tables have spans that the tier lacked, the tier is now short by as many, and the next refresh finds
 // them.
-func (l *ledger) age(tier int, to minutes.Minute, tables ...table) {
+func (l *ledger) age(tier int, to rollups.Minute, tables ...table) {
 	for _, t := range tables {
 		for e, c := range t.of {
 			if e.tier[tier].add(c, -1); tier+1 < tiers {
@@ -200,7 +200,7 @@ func (l *ledger) age(tier int, to minutes.Minute, tables ...table) {
 // spans returns the number of spans that were counted in a tier.
 func (l *ledger) spans(tier int) (n float64) {
 	for _, e := range l.entries {
-		if e.subject == minutes.Operations {
+		if e.subject == rollups.Operations {
 			n += e.tier[tier][atCalls]
 		}
 	}

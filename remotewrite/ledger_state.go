@@ -5,7 +5,7 @@ import (
 	"errors"
 	"math"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 )
 
 // stateVersion is the version of the stored ledger; see storage/FORMAT.md. Other histogram buckets need a new
@@ -88,13 +88,13 @@ func decodeLedger(data []byte) (*ledger, error) {
 	newest := uint64(math.MaxUint32)
 	for i := range l.edges {
 		newest = d.number(newest)
-		l.edges[i] = minutes.Minute(newest)
+		l.edges[i] = rollups.Minute(newest)
 	}
-	for range d.number(minutes.MaxAttributes) {
+	for range d.number(rollups.MaxAttributes) {
 		l.attributes = append(l.attributes, d.text())
 	}
 	for len(d.rest) > 0 {
-		subject, inherits, active := minutes.Subject(d.number(uint64(len(shapes)-1))), d.number(1<<tiers-1), d.number(1)
+		subject, inherits, active := rollups.Subject(d.number(uint64(len(shapes)-1))), d.number(1<<tiers-1), d.number(1)
 		created, idleSamples := d.number(math.MaxInt64), d.number(math.MaxUint32)
 		labels := make([]label, d.number(64))
 		for i := range labels {

@@ -9,16 +9,16 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/cluster/duty"
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 func someLedger() *ledger {
 	l := newLedger(100)
 	l.attributes = []string{"span.a"}
 	for _, s := range subjects {
-		c, p := newCounters(s), &minutes.Point{Calls: 2, Errors: 1}
+		c, p := newCounters(s), &rollups.Point{Calls: 2, Errors: 1}
 		p.Durations.Observe(3e6)
 		c.addPoint(p)
 		e := l.add(s, []label{{"a", "b"}})
@@ -53,9 +53,9 @@ func FuzzDecodeLedger(f *testing.F) {
 func TestMostSeriesAreSaved(t *testing.T) {
 	rng, l := rand.NewChaCha8([32]byte{byte(testseed.New(t))}), newLedger(100)
 	l.maxSeries = seriesLimit
-	for name := make([]byte, 100); l.overflow(minutes.Operations) == nil; {
+	for name := make([]byte, 100); l.overflow(rollups.Operations) == nil; {
 		_, _ = rng.Read(name)
-		e := l.entryOf(minutes.Operations, []label{{"span_name", hex.EncodeToString(name)[:185]}})
+		e := l.entryOf(rollups.Operations, []label{{"span_name", hex.EncodeToString(name)[:185]}})
 		for i, c := range []counters{e.tier[lastMinute], e.tier[hours], e.tier[days], e.total} {
 			for j := range 12 {
 				c[j] = float64(rng.Uint64() >> (54 - 7*i))

@@ -25,10 +25,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/clewtrace/clew/cluster/duty"
-	"github.com/clewtrace/clew/engine/minutes"
-	"github.com/clewtrace/clew/storage/limits"
-	"github.com/clewtrace/clew/storage/loglimit"
+	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/storage/base/loglimit"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 const (
@@ -40,7 +40,7 @@ const (
 
 // Options are the dependencies of a Writer.
 type Options struct {
-	Source minutes.Source
+	Source rollups.Source
 	Duties *duty.Runner
 	Limits func(tenant.ID) *limits.Limits
 	// Retention returns how long the spans of a tenant are kept. 0, or a nil function, means forever.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/cluster/duty"
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -77,7 +77,7 @@ func (f *feed) resume(ctx context.Context) error {
 	switch {
 	case err != nil:
 	case version == 0 && !marked && !wasRunning:
-		f.ledger = newLedger(minutes.Of(due.Add(-backfill)))
+		f.ledger = newLedger(rollups.Of(due.Add(-backfill)))
 		return f.save(ctx)
 	case version == 0:
 		err = errStateMissing
@@ -117,7 +117,7 @@ func (f *feed) continueSaved(ctx context.Context, due time.Time) error {
 
 // reset restarts the counters at 0. No sample may have been sent for a time after last.
 func (f *feed) reset(ctx context.Context, last time.Time, reason error) error {
-	f.ledger, f.wasIdle = newLedger(minutes.Of(last)), false
+	f.ledger, f.wasIdle = newLedger(rollups.Of(last)), false
 	f.at = last.UnixMilli() + 2 // a stale marker is 1 ms after a sample
 	f.inheritedUntil = 0
 	if err := f.save(ctx); err != nil {

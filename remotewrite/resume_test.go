@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -218,7 +218,7 @@ func TestRestartWhileIdle(t *testing.T) {
 func TestRestoredIdleState(t *testing.T) {
 	inBubble(t, "", func(w *world) {
 		virtual := func() *call {
-			c := &call{subject: minutes.Edges, start: time.Now(), key: minutes.Key{Client: minutes.Node{Name: "web"}, Server: minutes.Node{Name: "shop"}, Connection: minutes.VirtualNode}}
+			c := &call{subject: rollups.Edges, start: time.Now(), key: rollups.Key{Client: rollups.Node{Name: "web"}, Server: rollups.Node{Name: "shop"}, Connection: rollups.VirtualNode}}
 			w.add(c, span("client", c.start))
 			return c
 		}
@@ -233,7 +233,7 @@ func TestRestoredIdleState(t *testing.T) {
 		w.restore(stateKey, backup)
 		w.start(nil)
 		time.Sleep(5 * time.Minute)
-		if got := w.to.counted(minutes.MetricRequests); got != 3 {
+		if got := w.to.counted(rollups.MetricRequests); got != 3 {
 			t.Errorf("%v calls, want 3", got)
 		}
 	})

@@ -1,7 +1,7 @@
 package remotewrite
 
 import (
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 )
 
 // counters are the values of an operation or an edge: calls, errors, and then each histogram with its
@@ -11,7 +11,7 @@ type counters []float64
 const (
 	atCalls, atErrors, atHistograms = 0, 1, 2
 
-	buckets        = int(minutes.LastBound-minutes.FirstBound) + 2 // with +Inf
+	buckets        = int(rollups.LastBound-rollups.FirstBound) + 2 // with +Inf
 	histogramWidth = buckets + 1
 )
 
@@ -22,22 +22,22 @@ type shape struct {
 }
 
 var shapes = [...]shape{
-	minutes.Operations: {
-		calls:      &family{minutes.MetricCalls, kindCounter, "Spans.", ""},
-		histograms: []*family{{minutes.MetricLatency, kindHistogram, "Durations of spans.", "seconds"}},
+	rollups.Operations: {
+		calls:      &family{rollups.MetricCalls, kindCounter, "Spans.", ""},
+		histograms: []*family{{rollups.MetricLatency, kindHistogram, "Durations of spans.", "seconds"}},
 	},
-	minutes.Edges: {
-		calls:  &family{minutes.MetricRequests, kindCounter, "Calls from one node of the service graph to another.", ""},
-		errors: &family{minutes.MetricFailed, kindCounter, "Calls from one node of the service graph to another that failed.", ""},
+	rollups.Edges: {
+		calls:  &family{rollups.MetricRequests, kindCounter, "Calls from one node of the service graph to another.", ""},
+		errors: &family{rollups.MetricFailed, kindCounter, "Calls from one node of the service graph to another that failed.", ""},
 		histograms: []*family{
-			{minutes.MetricServerSeconds, kindHistogram, "Durations of calls as the server saw them.", "seconds"},
-			{minutes.MetricClientSeconds, kindHistogram, "Durations of calls as the client saw them.", "seconds"},
+			{rollups.MetricServerSeconds, kindHistogram, "Durations of calls as the server saw them.", "seconds"},
+			{rollups.MetricClientSeconds, kindHistogram, "Durations of calls as the client saw them.", "seconds"},
 		},
 	},
 }
 
 // seriesOf returns how many series an operation or an edge has.
-func seriesOf(s minutes.Subject) int {
+func seriesOf(s rollups.Subject) int {
 	n := 1 + len(shapes[s].histograms)*(buckets+2)
 	if shapes[s].errors != nil {
 		n++
@@ -45,21 +45,21 @@ func seriesOf(s minutes.Subject) int {
 	return n
 }
 
-func newCounters(s minutes.Subject) counters {
+func newCounters(s rollups.Subject) counters {
 	return make(counters, atHistograms+len(shapes[s].histograms)*histogramWidth)
 }
 
 // isSum reports whether an index of counters holds seconds.
 func isSum(i int) bool { return i >= atHistograms && (i-atHistograms)%histogramWidth == buckets }
 
-// bucketOf returns the index of the bucket for an exponent of minutes.Histogram.
-func bucketOf(e int) int { return min(max(e-int(minutes.FirstBound), 0), buckets-1) }
+// bucketOf returns the index of the bucket for an exponent of rollups.Histogram.
+func bucketOf(e int) int { return min(max(e-int(rollups.FirstBound), 0), buckets-1) }
 
-func (c counters) addPoint(p *minutes.Point) {
+func (c counters) addPoint(p *rollups.Point) {
 	c[atCalls] += float64(p.Calls)
 	c[atErrors] += float64(p.Errors)
 	rest := c[atHistograms:]
-	for _, h := range []*minutes.Histogram{&p.Durations, &p.ClientDurations}[:len(rest)/histogramWidth] {
+	for _, h := range []*rollups.Histogram{&p.Durations, &p.ClientDurations}[:len(rest)/histogramWidth] {
 		for i, n := range h.Counts {
 			rest[bucketOf(int(h.First)+i)] += float64(n)
 		}
@@ -87,8 +87,8 @@ func (c counters) exceeds(o counters) bool {
 
 // bounds are the values of the label le.
 var bounds = func() (out []string) {
-	for e := minutes.FirstBound; e <= minutes.LastBound; e++ {
-		out = append(out, minutes.Bound(e))
+	for e := rollups.FirstBound; e <= rollups.LastBound; e++ {
+		out = append(out, rollups.Bound(e))
 	}
 	return append(out, "+Inf")
 }()
@@ -122,7 +122,7 @@ func (b *batch) add(e *entry, at int64, example *exemplar) {
 		h, name, count := e.sent[atHistograms+i*histogramWidth:], f.name+"_bucket", 0.0
 		for j, le := range bounds {
 			count += h[j]
-			if bucket := add(f, name, le, count); example != nil && j == bucketOf(int(minutes.BucketOf(int64(example.value*1e9+0.5)))) {
+			if bucket := add(f, name, le, count); example != nil && j == bucketOf(int(rollups.BucketOf(int64(example.value*1e9+0.5)))) {
 				bucket.exemplar = example
 			}
 		}

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/blocklist"
@@ -19,8 +19,8 @@ import (
 // call is a span, or a call over an edge.
 type call struct {
 	tenant   tenant.ID // empty: tenant.Single
-	subject  minutes.Subject
-	key      minutes.Key
+	subject  rollups.Subject
+	key      rollups.Key
 	route    string // its one attribute
 	start    time.Time
 	duration time.Duration
@@ -29,7 +29,7 @@ type call struct {
 }
 
 func span(name string, start time.Time) *call {
-	return &call{key: minutes.Key{Service: "shop", Name: name, Kind: 2}, start: start, duration: 3 * time.Millisecond}
+	return &call{key: rollups.Key{Service: "shop", Name: name, Kind: 2}, start: start, duration: 3 * time.Millisecond}
 }
 
 // source counts calls by brute force.
@@ -40,7 +40,7 @@ type source struct {
 	hidden func(*call) bool
 	down   bool
 	// longest is how many minutes a request may have; 0: any number.
-	longest minutes.Minute
+	longest rollups.Minute
 	// uncached counts the queries that would read the manifest.
 	uncached int
 }
@@ -55,7 +55,7 @@ func (s *source) add(c ...*call) { s.change(func() { s.calls = append(s.calls, c
 
 func (c *call) of(id tenant.ID) bool { return c.tenant == id || c.tenant == "" && id == tenant.Single }
 
-func (s *source) Minutes(ctx context.Context, id tenant.ID, r *minutes.Request) (*minutes.Answer, error) {
+func (s *source) Minutes(ctx context.Context, id tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if blocklist.MaxAge(ctx) == 0 {
@@ -67,9 +67,9 @@ func (s *source) Minutes(ctx context.Context, id tenant.ID, r *minutes.Request) 
 	if s.longest > 0 && r.To-r.From > s.longest {
 		return nil, &traceql.RequestError{Field: "end", Reason: "too long"}
 	}
-	a, points := &minutes.Answer{}, map[minutes.Key]map[minutes.Minute]*minutes.Point{}
+	a, points := &rollups.Answer{}, map[rollups.Key]map[rollups.Minute]*rollups.Point{}
 	for _, c := range s.calls {
-		m := minutes.Of(c.start)
+		m := rollups.Of(c.start)
 		if c.subject != r.Subject || m < r.From || m >= r.To || c.gone || !c.of(id) {
 			continue
 		}
@@ -79,35 +79,35 @@ func (s *source) Minutes(ctx context.Context, id tenant.ID, r *minutes.Request) 
 		}
 		k := c.key.Only(r.By)
 		if len(r.Attributes) > 0 {
-			k.Attributes = minutes.JoinAttributes(c.route)
+			k.Attributes = rollups.JoinAttributes(c.route)
 		}
 		if r.Exemplars > 0 {
-			a.Exemplars = append(a.Exemplars, minutes.Exemplar{Key: k, Trace: trace.ID{15: 7}, Start: uint64(c.start.UnixNano()), Duration: int64(c.duration)})
+			a.Exemplars = append(a.Exemplars, rollups.Exemplar{Key: k, Trace: trace.ID{15: 7}, Start: uint64(c.start.UnixNano()), Duration: int64(c.duration)})
 			continue
 		}
-		m -= (m - r.From) % minutes.Minute(r.Step)
+		m -= (m - r.From) % rollups.Minute(r.Step)
 		if points[k] == nil {
-			points[k] = map[minutes.Minute]*minutes.Point{}
+			points[k] = map[rollups.Minute]*rollups.Point{}
 		}
 		if points[k][m] == nil {
-			points[k][m] = &minutes.Point{Minute: m}
+			points[k][m] = &rollups.Point{Minute: m}
 		}
 		p := points[k][m]
 		if p.Calls++; c.failed {
 			p.Errors++
 		}
 		p.Durations.Observe(int64(c.duration))
-		if c.subject == minutes.Edges {
+		if c.subject == rollups.Edges {
 			p.ClientDurations.Observe(2 * int64(c.duration))
 		}
 	}
 	for k, of := range points {
-		series := minutes.Series{Key: k}
+		series := rollups.Series{Key: k}
 		for _, m := range slices.Sorted(maps.Keys(of)) {
 			series.Points = append(series.Points, *of[m])
 		}
 		a.Series = append(a.Series, series)
 	}
-	slices.SortFunc(a.Series, func(a, b minutes.Series) int { return a.Compare(&b.Key) })
+	slices.SortFunc(a.Series, func(a, b rollups.Series) int { return a.Compare(&b.Key) })
 	return a, nil
 }

@@ -18,8 +18,8 @@ import (
 
 	"golang.org/x/net/http/httpguts"
 
-	"github.com/clewtrace/clew/engine/minutes"
-	"github.com/clewtrace/clew/storage/configfile"
+	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/storage/base/configfile"
 	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -157,12 +157,12 @@ func (t *Target) checkLabels() error {
 		}
 		names = append(names, *t.TenantLabel)
 	}
-	own := slices.Concat(minutes.Operations.Labels(), minutes.Edges.Labels(), []minutes.Label{{Name: "le"}, {Name: overflowLabel.name}})
+	own := slices.Concat(rollups.Operations.Labels(), rollups.Edges.Labels(), []rollups.Label{{Name: "le"}, {Name: overflowLabel.name}})
 	for _, name := range names {
 		if !labelName.MatchString(name) || strings.HasPrefix(name, "__") {
 			return fmt.Errorf("label %.80q: want letters, digits and _, and neither a digit nor __ first", name)
 		}
-		if slices.ContainsFunc(own, func(l minutes.Label) bool { return l.Name == name }) {
+		if slices.ContainsFunc(own, func(l rollups.Label) bool { return l.Name == name }) {
 			return fmt.Errorf("label %s is already a label of the series: use another name", name)
 		}
 	}

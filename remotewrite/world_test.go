@@ -20,15 +20,15 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/clewtrace/clew/cluster/duty"
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
-	"github.com/clewtrace/clew/storage/limits"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 const (
 	v1, v2 = remote.WriteV1MessageType, remote.WriteV2MessageType
-	calls  = `"` + minutes.MetricCalls + `"`
+	calls  = `"` + rollups.MetricCalls + `"`
 )
 
 func must(t testing.TB, err error) {
@@ -135,10 +135,10 @@ func randomCall(rng *rand.Rand, names int, start time.Time) *call {
 		c.duration = 1 << (17 + rng.IntN(22)) // on a bound
 	}
 	if rng.IntN(4) == 0 {
-		c.subject, c.failed = minutes.Edges, rng.IntN(3) == 0
-		c.key = []minutes.Key{
-			{Client: minutes.Node{Name: "web"}, Server: minutes.Node{Name: "shop"}},
-			{Client: minutes.Node{Name: "shop"}, Server: minutes.Node{Name: "db", Kind: minutes.Database}, Connection: minutes.ToDatabase},
+		c.subject, c.failed = rollups.Edges, rng.IntN(3) == 0
+		c.key = []rollups.Key{
+			{Client: rollups.Node{Name: "web"}, Server: rollups.Node{Name: "shop"}},
+			{Client: rollups.Node{Name: "shop"}, Server: rollups.Node{Name: "db", Kind: rollups.Database}, Connection: rollups.ToDatabase},
 		}[rng.IntN(2)]
 	}
 	return c
@@ -166,7 +166,7 @@ func (w *world) truth(before time.Time, routes bool) map[string]float64 {
 		if routes {
 			own = append(own, "http_route", c.route)
 		}
-		if c.subject == minutes.Edges {
+		if c.subject == rollups.Edges {
 			own = []string{"client", c.key.Client.Name, "server", c.key.Server.Name, "connection_type", string(c.key.Connection)}
 		}
 		add := func(name, le string, v float64) {
@@ -181,7 +181,7 @@ func (w *world) truth(before time.Time, routes bool) map[string]float64 {
 			add(name+"_count", "", 1)
 			add(name+"_sum", "", d.Seconds())
 		}
-		if c.subject == minutes.Operations {
+		if c.subject == rollups.Operations {
 			add("traces_spanmetrics_calls_total", "", 1)
 			observe("traces_spanmetrics_latency", c.duration)
 			continue

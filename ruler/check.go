@@ -9,11 +9,11 @@ import (
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
 
-	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/engine/promeval"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/ruler/rulefile"
-	"github.com/clewtrace/clew/storage/limits"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 // checkedRules holds the results of promeval.Check for a tenant's rules. They also depend on the tenant's
@@ -109,11 +109,11 @@ func (c *checkedRules) lines() (lines []string) {
 	return lines
 }
 
-// noSpans is a minutes.Source without spans.
+// noSpans is a rollups.Source without spans.
 type noSpans struct{}
 
-func (noSpans) Minutes(context.Context, tenant.ID, *minutes.Request) (*minutes.Answer, error) {
-	return &minutes.Answer{}, nil
+func (noSpans) Minutes(context.Context, tenant.ID, *rollups.Request) (*rollups.Answer, error) {
+	return &rollups.Answer{}, nil
 }
 
 // dryRun evaluates the PromQL rules without any series, and returns a line for each that fails even so, such as

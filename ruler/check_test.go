@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/engine/promeval"
-	"github.com/clewtrace/clew/storage/limits"
-	"github.com/clewtrace/clew/storage/redact"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/limits"
+	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
 // TestRulesThatCannotFire wants the same warnings from CheckFiles, from the API and from a query, for two tenants

@@ -12,8 +12,8 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql"
 
-	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/engine/promeval"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/ruler/rulefile"
 	"github.com/clewtrace/clew/storage"
@@ -84,7 +84,7 @@ type spansOf struct {
 }
 
 // Minutes implements objective.Source.
-func (s spansOf) Minutes(ctx context.Context, req *minutes.Request) ([]minutes.Series, string, error) {
+func (s spansOf) Minutes(ctx context.Context, req *rollups.Request) ([]rollups.Series, string, error) {
 	a, err := s.querier.Minutes(ctx, s.id, req)
 	if err != nil {
 		return nil, "", reasonOf(ctx, err)

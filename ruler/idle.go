@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/storage/blocklist"
 )
 
@@ -22,11 +22,11 @@ const (
 
 // watchIdle keeps w.idle up to date until ctx ends.
 func (w *worker) watchIdle(ctx context.Context) {
-	const window = minutes.Minute(idleAfter / time.Minute)
+	const window = rollups.Minute(idleAfter / time.Minute)
 	for {
 		w.withLimits(ctx, func(ctx context.Context) {
-			to := minutes.Of(time.Now().Add(-w.cfg.QueryOffset))
-			a, err := w.o.Querier.Minutes(ctx, w.id, &minutes.Request{Subject: minutes.Operations, From: to - window, To: to, Step: uint32(window)})
+			to := rollups.Of(time.Now().Add(-w.cfg.QueryOffset))
+			a, err := w.o.Querier.Minutes(ctx, w.id, &rollups.Request{Subject: rollups.Operations, From: to - window, To: to, Step: uint32(window)})
 			w.idle.Store(err == nil && len(a.Series) == 0 && a.Completeness.Complete())
 		})
 		// Queries at the same moment share one read of the manifest, and most rules are due at this one.

@@ -24,8 +24,8 @@ import (
 
 	"github.com/clewtrace/clew/cluster/duty"
 	enginemetrics "github.com/clewtrace/clew/engine/metrics"
-	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/engine/promeval"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/ruler/alertmanager"
 	"github.com/clewtrace/clew/storage"
@@ -73,24 +73,24 @@ func (s *spans) read(id tenant.ID) (list []span, c storage.Completeness) {
 	return s.of[id], c
 }
 
-func (s *spans) Minutes(_ context.Context, id tenant.ID, req *minutes.Request) (*minutes.Answer, error) {
+func (s *spans) Minutes(_ context.Context, id tenant.ID, req *rollups.Request) (*rollups.Answer, error) {
 	if req.To <= req.From || uint32(req.To-req.From)%req.Step != 0 {
 		return nil, fmt.Errorf("no whole number of steps: %+v", req)
 	}
 	list, c := s.read(id)
-	points := map[minutes.Key]map[minutes.Minute]*minutes.Point{}
+	points := map[rollups.Key]map[rollups.Minute]*rollups.Point{}
 	for _, sp := range list {
-		m := minutes.Of(sp.start)
-		if req.Subject != minutes.Operations || m < req.From || m >= req.To || len(req.Services) > 0 && !slices.Contains(req.Services, sp.service) {
+		m := rollups.Of(sp.start)
+		if req.Subject != rollups.Operations || m < req.From || m >= req.To || len(req.Services) > 0 && !slices.Contains(req.Services, sp.service) {
 			continue
 		}
-		m -= (m - req.From) % minutes.Minute(req.Step)
-		key := minutes.Key{Service: sp.service, Name: sp.name, Kind: int32(sp.kind), Status: int32(sp.status)}.Only(req.By)
+		m -= (m - req.From) % rollups.Minute(req.Step)
+		key := rollups.Key{Service: sp.service, Name: sp.name, Kind: int32(sp.kind), Status: int32(sp.status)}.Only(req.By)
 		if points[key] == nil {
-			points[key] = map[minutes.Minute]*minutes.Point{}
+			points[key] = map[rollups.Minute]*rollups.Point{}
 		}
 		if points[key][m] == nil {
-			points[key][m] = &minutes.Point{Minute: m}
+			points[key][m] = &rollups.Point{Minute: m}
 		}
 		p := points[key][m]
 		if p.Calls++; sp.status == ptrace.StatusCodeError {
@@ -100,9 +100,9 @@ func (s *spans) Minutes(_ context.Context, id tenant.ID, req *minutes.Request) (
 			p.Durations.Observe(int64(sp.took))
 		}
 	}
-	a := &minutes.Answer{Completeness: c}
-	for _, key := range slices.SortedFunc(maps.Keys(points), func(a, b minutes.Key) int { return a.Compare(&b) }) {
-		series := minutes.Series{Key: key}
+	a := &rollups.Answer{Completeness: c}
+	for _, key := range slices.SortedFunc(maps.Keys(points), func(a, b rollups.Key) int { return a.Compare(&b) }) {
+		series := rollups.Series{Key: key}
 		for _, m := range slices.Sorted(maps.Keys(points[key])) {
 			series.Points = append(series.Points, *points[key][m])
 		}

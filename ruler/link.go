@@ -13,10 +13,10 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/ruler/rulefile"
-	"github.com/clewtrace/clew/storage/limits"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 // search is a query of the UI's search page. It can express equality and a minimum duration. Other
@@ -151,19 +151,19 @@ func (c *spanHints) gather(rule *rulefile.Rule) {
 }
 
 func (c *spanHints) gatherMetric(name string) {
-	spanDuration := strings.HasPrefix(name, minutes.MetricLatency) || strings.HasPrefix(name, "traces_span_metrics_duration_")
+	spanDuration := strings.HasPrefix(name, rollups.MetricLatency) || strings.HasPrefix(name, "traces_span_metrics_duration_")
 	c.latency = c.latency || spanDuration && !strings.HasSuffix(name, "_count") || strings.HasSuffix(name, "_seconds_bucket")
 	c.milliseconds = c.milliseconds || strings.Contains(name, "_milliseconds_")
-	c.failed = c.failed || name == minutes.MetricFailed
+	c.failed = c.failed || name == rollups.MetricFailed
 	c.edges = c.edges || strings.HasPrefix(name, edgeMetrics)
-	c.clientDuration = c.clientDuration || strings.HasPrefix(name, minutes.MetricClientSeconds)
+	c.clientDuration = c.clientDuration || strings.HasPrefix(name, rollups.MetricClientSeconds)
 }
 
 // above records that a quantile exceeds a threshold. Quantiles are interpolated in power-of-two buckets,
 // so the spans behind it may be as short as the lower bound of the threshold's bucket.
 func (c *spanHints) above(seconds float64) {
 	if seconds > 0.002 && seconds < 1e6 {
-		c.minDuration = time.Duration(1 << (minutes.BucketOf(int64(seconds*1e9)) - 1)).Truncate(time.Millisecond)
+		c.minDuration = time.Duration(1 << (rollups.BucketOf(int64(seconds*1e9)) - 1)).Truncate(time.Millisecond)
 	}
 }
 
@@ -224,8 +224,8 @@ func (c *spanHints) search(series labels.Labels) search {
 	}
 	s := search{service: value("service", "resource_service_name", "service_name"), operation: value("span_name", "name"), tags: map[string]string{},
 		minDuration: c.minDuration, slowest: c.latency, window: max(c.window, 5*time.Minute)}
-	edge := minutes.EdgeFilter{Client: value("client"), Server: value("server"), Connection: value(connectionLabel)}
-	if edge != (minutes.EdgeFilter{}) && (c.edges || s.service == "" && c.tagOf["client"]+c.tagOf["server"] == "") {
+	edge := rollups.EdgeFilter{Client: value("client"), Server: value("server"), Connection: value(connectionLabel)}
+	if edge != (rollups.EdgeFilter{}) && (c.edges || s.service == "" && c.tagOf["client"]+c.tagOf["server"] == "") {
 		c.selectEdge(&s, edge)
 	}
 	if status := value("status_code", "status"); c.failed || status == "STATUS_CODE_ERROR" || status == "error" {
@@ -244,12 +244,12 @@ func (c *spanHints) search(series labels.Labels) search {
 
 // selectEdge restricts a search to the calls of a service graph edge. The labels do not say which end is
 // a service, so the search API resolves the edge.
-func (c *spanHints) selectEdge(s *search, edge minutes.EdgeFilter) {
+func (c *spanHints) selectEdge(s *search, edge rollups.EdgeFilter) {
 	if edge.Connection == "" && (c.onlyDirect || c.edges && !c.anyConnection) {
-		edge.Connection = minutes.DirectTagValue
+		edge.Connection = rollups.DirectTagValue
 	}
 	// A direct call is found by its server span, which can be short while the client waits.
-	if c.clientDuration && (edge.Connection == "" || edge.Connection == minutes.DirectTagValue) {
+	if c.clientDuration && (edge.Connection == "" || edge.Connection == rollups.DirectTagValue) {
 		s.minDuration = 0
 	}
 	if c.jaegerUI {
@@ -257,7 +257,7 @@ func (c *spanHints) selectEdge(s *search, edge minutes.EdgeFilter) {
 		return
 	}
 	s.service = ""
-	for tag, value := range map[string]string{minutes.TagClient: edge.Client, minutes.TagServer: edge.Server, minutes.TagConnection: edge.Connection} {
+	for tag, value := range map[string]string{rollups.TagClient: edge.Client, rollups.TagServer: edge.Server, rollups.TagConnection: edge.Connection} {
 		if value != "" {
 			s.tags[tag] = value
 		}
@@ -265,8 +265,8 @@ func (c *spanHints) selectEdge(s *search, edge minutes.EdgeFilter) {
 }
 
 // likelyService returns the end of an edge that most likely has spans.
-func likelyService(edge minutes.EdgeFilter) string {
-	if edge.Client == "user" || edge.Connection == minutes.DirectTagValue && edge.Server != "" {
+func likelyService(edge rollups.EdgeFilter) string {
+	if edge.Client == "user" || edge.Connection == rollups.DirectTagValue && edge.Server != "" {
 		return edge.Server
 	}
 	return cmp.Or(edge.Client, edge.Server)

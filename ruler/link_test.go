@@ -9,7 +9,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/clewtrace/clew/ruler/rulefile"
-	"github.com/clewtrace/clew/storage/limits"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 func TestLinks(t *testing.T) {

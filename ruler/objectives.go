@@ -11,7 +11,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/ruler/objective"
 	"github.com/clewtrace/clew/ruler/rulefile"
 )
@@ -43,7 +43,7 @@ func (w *worker) runObjectives(ctx context.Context, list []*rulefile.Objective, 
 		next, src := ledger.Clone(), spansOf{w.own.querier, w.id}
 		var unread error
 		took, ok := w.withSlot(ctx, func(ctx context.Context) {
-			next.Update(ctx, src, indicator, window, minutes.Of(at))
+			next.Update(ctx, src, indicator, window, rollups.Of(at))
 			began := time.Now()
 			unread = next.Decide(ctx, src, indicator, func() bool { return time.Since(began) < backlog })
 		})
@@ -85,7 +85,7 @@ func objectiveSource(o *rulefile.Objective, l *objective.Ledger) source {
 	return source{key: name, name: name, interval: time.Minute, history: func(_ context.Context, first, last time.Time) (m promql.Matrix, _ error) {
 		for _, g := range gaugesOf(o) {
 			s := promql.Series{Metric: g.labels}
-			for at := minutes.Of(first); at <= minutes.Of(last) && countGap(l, g.window) == ""; at++ {
+			for at := rollups.Of(first); at <= rollups.Of(last) && countGap(l, g.window) == ""; at++ {
 				s.Floats = append(s.Floats, promql.FPoint{T: at.Time().UnixMilli(), F: g.value(l.Count(at, g.window))})
 			}
 			m = append(m, s)

@@ -12,10 +12,10 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/ruler/objective"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/testseed"
 )
 
 // TestLedgerOracle compares every window with brute force, while spans come late and expire. Many start
@@ -48,7 +48,7 @@ func TestLedgerOracle(t *testing.T) {
 			now = now.Add(passed)
 			add(30, passed)
 			add(5, 8*time.Hour)
-			l.Update(t.Context(), spansOf{src, "t"}, &i, window, minutes.Of(now))
+			l.Update(t.Context(), spansOf{src, "t"}, &i, window, rollups.Of(now))
 			must(t, l.Decide(t.Context(), spansOf{src, "t"}, &i, func() bool { return true }))
 			for _, w := range []time.Duration{5 * time.Minute, time.Hour, 6 * time.Hour, 24 * time.Hour, window} {
 				to := now.Add(-time.Duration(g.IntN(2)*g.IntN(61)) * time.Minute)
@@ -67,7 +67,7 @@ func TestLedgerOracle(t *testing.T) {
 						want.Slow++
 					}
 				}
-				if got := l.Count(minutes.Of(to), w); got != want || l.Lacks(w) != "" {
+				if got := l.Count(rollups.Of(to), w); got != want || l.Lacks(w) != "" {
 					t.Fatalf("%+v, round %d, %s before %s: got %+v, want %+v; %s", i, round, w, to, got, want, l.Lacks(w))
 				}
 			}

@@ -12,8 +12,8 @@ import (
 	"github.com/prometheus/prometheus/promql"
 
 	"github.com/clewtrace/clew/engine/promeval"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/testseed"
 )
 
 // TestRecordedSeriesEqualTheirEvaluations reads each rule over a range, and compares that with evaluating it minute

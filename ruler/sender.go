@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/ruler/alertmanager"
-	"github.com/clewtrace/clew/storage/loglimit"
+	"github.com/clewtrace/clew/storage/base/loglimit"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

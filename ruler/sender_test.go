@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/ruler/alertmanager"
-	"github.com/clewtrace/clew/storage/testwait"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
 // TestEveryRefusalIsLogged has an Alertmanager fail in one way after another, without a success in between.

@@ -19,8 +19,8 @@ import (
 
 	"github.com/clewtrace/clew/engine/promeval"
 	"github.com/clewtrace/clew/ruler/rulefile"
-	"github.com/clewtrace/clew/storage/redact"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/ruler/objective"
 	"github.com/clewtrace/clew/ruler/rulefile"
 )
@@ -48,7 +48,7 @@ func objectiveSeries(ctx context.Context, o *rulefile.Objective, l *objective.Le
 		recordGap(ctx, fmt.Sprintf("objective %s has not been evaluated yet", o.Name))
 		return nil
 	}
-	first, last := max(minutes.Of(from.Add(time.Minute-time.Millisecond)), minutes.Of(l.To.Time().Add(-objective.History))), min(minutes.Of(to), l.To)
+	first, last := max(rollups.Of(from.Add(time.Minute-time.Millisecond)), rollups.Of(l.To.Time().Add(-objective.History))), min(rollups.Of(to), l.To)
 	if to.Sub(l.To.Time()) >= lookback {
 		recordGap(ctx, fmt.Sprintf("objective %s is evaluated up to %s", o.Name, l.To.Time().UTC().Format(time.RFC3339)))
 	}

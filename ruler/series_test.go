@@ -13,9 +13,9 @@ import (
 	"github.com/prometheus/prometheus/promql"
 
 	"github.com/clewtrace/clew/engine/promeval"
-	"github.com/clewtrace/clew/storage/redact"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
 const recordingRules = `groups:

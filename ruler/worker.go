@@ -12,8 +12,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/clewtrace/clew/cluster/duty"
-	"github.com/clewtrace/clew/engine/minutes"
-	"github.com/clewtrace/clew/storage/loglimit"
+	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/storage/base/loglimit"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -205,7 +205,7 @@ func (w *worker) keepOnly(rules *tenantRules) {
 	}
 	needed := byIndicator(rules.Objectives)
 	for key, l := range w.state.Ledgers {
-		if needed[key] == nil && l.To < minutes.Of(time.Now().Add(-ledgerGrace)) {
+		if needed[key] == nil && l.To < rollups.Of(time.Now().Add(-ledgerGrace)) {
 			delete(w.state.Ledgers, key)
 		}
 	}

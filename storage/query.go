@@ -4,7 +4,7 @@
 //
 //	storage/columns (live spans) ──┐
 //	storage/block   (blocks)     ──┼─► Source ◄── querier, engine
-//	storage/remote  (other process)┘
+//	cluster/remote  (other process)┘
 //
 // FORMAT.md specifies the on-disk formats.
 package storage

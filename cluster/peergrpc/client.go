@@ -13,8 +13,8 @@ import (
 	"github.com/clewtrace/clew/cluster/peer"
 	"github.com/clewtrace/clew/cluster/peergrpc/peerpb"
 	"github.com/clewtrace/clew/cluster/portion"
-	"github.com/clewtrace/clew/storage/remote"
-	"github.com/clewtrace/clew/storage/rpc"
+	"github.com/clewtrace/clew/cluster/remote"
+	"github.com/clewtrace/clew/cluster/rpc"
 )
 
 // Client is an ingester in another process.

@@ -11,7 +11,7 @@ import (
 	"github.com/clewtrace/clew/cluster/peer"
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/cluster/ring"
-	"github.com/clewtrace/clew/storage/rpc"
+	"github.com/clewtrace/clew/cluster/rpc"
 )
 
 // Directory connects to the ingesters of the ring. It keeps one connection per ingester, which is opened

@@ -13,7 +13,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/peer"
 	"github.com/clewtrace/clew/cluster/portion"
-	"github.com/clewtrace/clew/storage/rpc"
+	"github.com/clewtrace/clew/cluster/rpc"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

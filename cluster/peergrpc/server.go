@@ -15,9 +15,9 @@ import (
 	"github.com/clewtrace/clew/cluster/peer"
 	"github.com/clewtrace/clew/cluster/peergrpc/peerpb"
 	"github.com/clewtrace/clew/cluster/portion"
+	"github.com/clewtrace/clew/cluster/remote"
 	"github.com/clewtrace/clew/engine/pushdown"
-	"github.com/clewtrace/clew/storage/memory"
-	"github.com/clewtrace/clew/storage/remote"
+	"github.com/clewtrace/clew/storage/base/memory"
 )
 
 // maxReceived limits the total bytes of messages that are processed concurrently. At the limit the server

@@ -12,9 +12,9 @@ import (
 	"github.com/clewtrace/clew/cluster/peer"
 	"github.com/clewtrace/clew/cluster/peergrpc/peerpb"
 	"github.com/clewtrace/clew/cluster/portion"
+	"github.com/clewtrace/clew/cluster/rpc"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
-	"github.com/clewtrace/clew/storage/rpc"
 )
 
 // TestVersion1 reads messages as the first version wrote them. They must not change, because old processes

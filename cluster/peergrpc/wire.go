@@ -7,7 +7,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/peergrpc/peerpb"
 	"github.com/clewtrace/clew/cluster/portion"
-	"github.com/clewtrace/clew/storage/rpc"
+	"github.com/clewtrace/clew/cluster/rpc"
 )
 
 // Fields of peerpb.PushRequest and peerpb.Push.

@@ -12,9 +12,9 @@ import (
 	"github.com/clewtrace/clew/cluster/peer"
 	"github.com/clewtrace/clew/cluster/peergrpc/peerpb"
 	"github.com/clewtrace/clew/cluster/portion"
+	"github.com/clewtrace/clew/cluster/rpc"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/rpc"
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 // TestWireIsProtobuf compares the hand-written encoder and decoder with the generated code, including

@@ -12,14 +12,14 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/engine/wire"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/blocklist"
-	"github.com/clewtrace/clew/storage/memory"
-	"github.com/clewtrace/clew/storage/redact"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/redact"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -189,10 +189,10 @@ func (c *Client) Rows(ctx context.Context, id tenant.ID, within storage.TimeRang
 }
 
 // Minutes implements Querier.
-func (c *Client) Minutes(ctx context.Context, id tenant.ID, r *minutes.Request) (*minutes.Answer, error) {
-	a, err := call[minutes.Answer](ctx, c, "Minutes", id, r)
+func (c *Client) Minutes(ctx context.Context, id tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
+	a, err := call[rollups.Answer](ctx, c, "Minutes", id, r)
 	if gone := new(Unavailable); errors.As(err, &gone) && status.Code(gone.Err) == codes.Unimplemented {
-		return nil, &Unavailable{c.name, minutes.ErrOldQuerier}
+		return nil, &Unavailable{c.name, rollups.ErrOldQuerier}
 	}
 	return a, err
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/clewtrace/clew/engine/wire"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/wiretest"
+	"github.com/clewtrace/clew/storage/storagetest/wiretest"
 )
 
 // TestKept checks the messages and method names between frontends and queriers against a file that release

@@ -10,7 +10,7 @@ package querygrpc
 import (
 	"context"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/engine/wire"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
@@ -28,7 +28,7 @@ type Querier interface {
 	CountMetrics(context.Context, tenant.ID, *traceql.MetricsRequest, func(*wire.MetricsCount)) (*wire.MetricsCount, error)
 	TagNames(context.Context, tenant.ID, *traceql.TagNamesRequest) (*traceql.TagNamesAnswer, error)
 	TagValues(context.Context, tenant.ID, *traceql.TagValuesRequest) (*traceql.TagValuesAnswer, error)
-	minutes.Source
+	rollups.Source
 	// Rows estimates how many spans a query over a time range reads.
 	Rows(ctx context.Context, id tenant.ID, within storage.TimeRange) (int64, error)
 }

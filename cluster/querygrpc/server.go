@@ -12,14 +12,14 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/engine/wire"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/blocklist"
-	"github.com/clewtrace/clew/storage/memory"
-	"github.com/clewtrace/clew/storage/redact"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
 // tenantKey is the metadata key for the tenant of a request.
@@ -113,7 +113,7 @@ var methods = map[string]serve{
 		return q.Rows(ctx, id, r)
 	},
 	"Minutes": func(ctx context.Context, q Querier, id tenant.ID, b []byte, _ func(any)) (any, error) {
-		var r minutes.Request
+		var r rollups.Request
 		if err := wire.Decoding.Unmarshal(b, &r); err != nil {
 			return nil, err
 		}

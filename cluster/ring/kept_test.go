@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/storage/storagetest/wiretest"
 	"github.com/clewtrace/clew/storage/versions"
-	"github.com/clewtrace/clew/storage/wiretest"
 )
 
 // TestKept reads gossip recorded from release f494173, with members in each state and role. A record must

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/storage/testwait"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
 // ears note what a member hears.

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/storage/rpc/porttest"
+	"github.com/clewtrace/clew/cluster/rpc/porttest"
 	"github.com/clewtrace/clew/storage/setting"
-	"github.com/clewtrace/clew/storage/testwait"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/vfs"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/storage/testwait"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
 func withRoles(roles Roles) options {

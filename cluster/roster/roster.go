@@ -257,9 +257,9 @@ func (l *List) Unneeded(quorum int) []portion.Identity {
 	return out
 }
 
-// LostForGood returns the lost ingesters that may have held the only replicas of some spans. Query results
+// PermanentlyLost returns the lost ingesters that may have held the only replicas of some spans. Query results
 // report them as missing until an operator gives them up.
-func (l *List) LostForGood(quorum int) []portion.Identity {
+func (l *List) PermanentlyLost(quorum int) []portion.Identity {
 	_, out := clearable(l.Entries, quorum)
 	return out
 }

@@ -21,7 +21,7 @@ import (
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/backendtest"
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 func id(name string, incarnation byte) portion.Identity {
@@ -159,7 +159,7 @@ func TestLost(t *testing.T) {
 			if got := strings.Join(lost, " "); got != c.want {
 				t.Errorf("lost are %q, want %q", got, c.want)
 			}
-			if forGood := l.LostForGood(quorum); name != "others have not said it" && len(forGood) != len(lost) {
+			if forGood := l.PermanentlyLost(quorum); name != "others have not said it" && len(forGood) != len(lost) {
 				t.Errorf("%v are lost for good, want %v", forGood, lost)
 			}
 			if l.IsGone(id("a", 1)) == (l.Find(id("a", 1)) != nil) {

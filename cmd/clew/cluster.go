@@ -18,8 +18,8 @@ import (
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/cluster/roster"
+	"github.com/clewtrace/clew/cluster/rpc"
 	"github.com/clewtrace/clew/ingester"
-	"github.com/clewtrace/clew/storage/rpc"
 	"github.com/clewtrace/clew/storage/vfs"
 )
 

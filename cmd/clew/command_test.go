@@ -144,7 +144,7 @@ func TestConfigCommand(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"# data_dir is the folder of all data", "data_dir: clew-data\n", "\ningester:\n", "  max_live_bytes: 1GiB\n", "    max_age: 5m\n", "# Limits: debug, info, warn or error\n"} {
+	for _, want := range []string{"# data_dir is the folder for all data", "data_dir: clew-data\n", "\ningester:\n", "  max_live_bytes: 1GiB\n", "    max_age: 5m\n", "# Limits: debug, info, warn or error\n"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("%q is not in\n%s", want, out)
 		}

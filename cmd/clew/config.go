@@ -17,9 +17,9 @@ import (
 	"github.com/clewtrace/clew/remotewrite"
 	"github.com/clewtrace/clew/ruler"
 	"github.com/clewtrace/clew/storage/backend/stores"
-	"github.com/clewtrace/clew/storage/limits"
 	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 //go:generate go test -count=1 -run "^(TestReference|TestReasons|TestMetrics)$" . -update

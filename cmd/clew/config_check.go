@@ -16,12 +16,12 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"github.com/clewtrace/clew/cluster/certs"
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/distributor/forward"
 	"github.com/clewtrace/clew/distributor/sampling"
 	"github.com/clewtrace/clew/storage/backend/stores"
-	"github.com/clewtrace/clew/storage/certs"
-	"github.com/clewtrace/clew/storage/limits"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 // validateFiles is the second half of the checks, after validate: the files that the configuration names, and

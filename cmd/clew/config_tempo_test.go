@@ -15,9 +15,9 @@ import (
 
 	"github.com/clewtrace/clew/cmd/internal/conf"
 	"github.com/clewtrace/clew/cmd/internal/fromtempo"
-	"github.com/clewtrace/clew/storage/limits"
 	"github.com/clewtrace/clew/storage/setting"
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 // runFromTempo runs the command and returns what it printed on each side.

@@ -16,7 +16,7 @@ import (
 	"github.com/jaegertracing/jaeger-idl/thrift-gen/agent"
 	"github.com/jaegertracing/jaeger-idl/thrift-gen/jaeger"
 
-	"github.com/clewtrace/clew/storage/testwait"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
 // TestFormats sends a span to each non-OTLP receiver. It finds all spans, and their forwarded copies in a

@@ -17,12 +17,12 @@ import (
 	"github.com/clewtrace/clew/remotewrite"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/block"
-	"github.com/clewtrace/clew/storage/copies"
-	"github.com/clewtrace/clew/storage/corrections"
-	"github.com/clewtrace/clew/storage/limits"
+	"github.com/clewtrace/clew/storage/crossblock/corrections"
+	"github.com/clewtrace/clew/storage/crossblock/duplicates"
+	"github.com/clewtrace/clew/storage/crossblock/traceindex"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/traceindex"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 // storeReport is what clew inspect bucket prints.
@@ -134,7 +134,7 @@ func (r *storeReport) sort(found map[tenant.ID]*listed, o backend.Object) {
 	r.Bytes += o.Size
 	part := strings.Split(o.Key, "/")
 	id, err := tenant.Parse(part[0])
-	if err == nil && len(part) == 2 && (part[1] == limits.Object || o.Key == copies.TableKey(id)) || err == nil && len(part) == 3 && (part[1] == duty.Folder || part[1] == remotewrite.WatermarkFolder) {
+	if err == nil && len(part) == 2 && (part[1] == limits.Object || o.Key == duplicates.TableKey(id)) || err == nil && len(part) == 3 && (part[1] == duty.Folder || part[1] == remotewrite.WatermarkFolder) {
 		return
 	}
 	if err != nil || len(part) < 3 {

@@ -17,9 +17,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/clewtrace/clew/cluster/certs"
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/gateway/kube"
-	"github.com/clewtrace/clew/storage/certs"
 )
 
 func newLeaveCommand() *cobra.Command {

@@ -11,8 +11,8 @@ import (
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/stores"
-	"github.com/clewtrace/clew/storage/limits"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 // limited are the roles that enforce per-tenant limits.
@@ -62,7 +62,7 @@ func (o *ops) serveOverrides(w http.ResponseWriter, r *http.Request, id tenant.I
 	var err error
 	if r.Method == http.MethodPost || r.Method == http.MethodPatch {
 		if doc, err = io.ReadAll(http.MaxBytesReader(w, r.Body, maxOverrides)); err != nil {
-			return &limits.Unusable{Err: err}
+			return &limits.InvalidError{Err: err}
 		}
 	}
 	switch r.Method {
@@ -87,7 +87,7 @@ func (o *ops) serveOverrides(w http.ResponseWriter, r *http.Request, id tenant.I
 			}
 			doc = o.limits.Of(id).JSON()
 		default:
-			return &limits.Unusable{Err: errors.New("parameter scope: want api (the overrides set through this API) or merged (the effective limits)")}
+			return &limits.InvalidError{Err: errors.New("parameter scope: want api (the overrides set through this API) or merged (the effective limits)")}
 		}
 	}
 	if err != nil {
@@ -140,7 +140,7 @@ func parseIfMatch(ifMatch []string) (backend.Tag, bool) {
 }
 
 func statusOf(err error) int {
-	var bad *limits.Unusable
+	var bad *limits.InvalidError
 	switch {
 	case errors.Is(err, errNoIfMatch):
 		return http.StatusPreconditionRequired

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/storage/testwait"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
 // TestSlowConnections checks that very slow clients are disconnected, and that other clients are served

@@ -11,7 +11,7 @@ import (
 
 	"github.com/clewtrace/clew/storage/backend/s3test"
 	"github.com/clewtrace/clew/storage/setting"
-	"github.com/clewtrace/clew/storage/testwait"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
 // longest is a URL of so many bytes, path and parameters, which asks for a value that no span has.

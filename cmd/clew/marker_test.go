@@ -28,7 +28,7 @@ import (
 
 	"github.com/clewtrace/clew/frontend/tempoapi"
 	"github.com/clewtrace/clew/gateway"
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 // inner is behind the marker in fields that readers of other namespaces do not see.

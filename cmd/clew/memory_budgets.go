@@ -2,7 +2,7 @@ package main
 
 import (
 	"github.com/clewtrace/clew/cluster/ring"
-	"github.com/clewtrace/clew/storage/memory"
+	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/setting"
 )
 

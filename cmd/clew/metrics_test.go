@@ -15,14 +15,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/clewtrace/clew/cluster/ring"
+	"github.com/clewtrace/clew/cluster/rpc"
 	"github.com/clewtrace/clew/frontend/dispatch"
 	"github.com/clewtrace/clew/gateway/relay"
 	"github.com/clewtrace/clew/storage/backend/breaker"
 	"github.com/clewtrace/clew/storage/backend/diskcache"
 	"github.com/clewtrace/clew/storage/backend/s3"
-	"github.com/clewtrace/clew/storage/reasons"
-	"github.com/clewtrace/clew/storage/rpc"
-	"github.com/clewtrace/clew/storage/sourcetest"
+	"github.com/clewtrace/clew/storage/storagetest/sourcetest"
+	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
 // components are those that metrics are named after: the folders of the house.
@@ -88,7 +88,7 @@ func TestMetrics(t *testing.T) {
 	for _, g := range reasons.Groups() {
 		for _, name := range g.Metrics {
 			if i := slices.IndexFunc(all, func(m metricInfo) bool { return m.Name == name }); i < 0 || !slices.Contains(all[i].Labels, "reason") {
-				t.Errorf("storage/reasons: %s is no metric with the label reason", name)
+				t.Errorf("storage/tenant/reasons: %s is no metric with the label reason", name)
 			}
 		}
 	}

@@ -31,6 +31,6 @@ func (p *process) notified(of ring.Topic, name string) {
 	case of == ring.LimitsChanged && p.limits != nil:
 		p.limits.Changed(id)
 	case of == ring.BlocksChanged && p.compactor != nil:
-		p.compactor.ListChanged(id)
+		p.compactor.ManifestChanged(id)
 	}
 }

@@ -16,8 +16,8 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/cmd/internal/conf"
-	"github.com/clewtrace/clew/storage/reasons"
 	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
 var update = flag.Bool("update", false, "write the references in docs and config_docs.txt instead of comparing them")
@@ -161,7 +161,7 @@ func keysReference(c *config, comments map[string]string) string {
 	return out.String()
 }
 
-// TestReasons checks the documented refusal reasons against storage/reasons.
+// TestReasons checks the documented refusal reasons against storage/tenant/reasons.
 func TestReasons(t *testing.T) {
 	var out strings.Builder
 	out.WriteString("| reason | what is refused, or dropped | why | what to do |\n|---|---|---|---|\n")

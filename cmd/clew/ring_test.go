@@ -12,7 +12,7 @@ import (
 
 	"github.com/clewtrace/clew/cmd/internal/conf"
 	"github.com/clewtrace/clew/storage/backend/s3test"
-	"github.com/clewtrace/clew/storage/testwait"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
 func ringConfig(t *testing.T, store *s3test.Server, name, zone string, join ...string) *config {

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/storage/testwait"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
 // withRules gives tenant b of gatewayConfig a file of rules, in a folder with its name.

@@ -13,9 +13,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/clewtrace/clew/cmd/internal/status"
-	"github.com/clewtrace/clew/storage/limits"
 	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 // tenantStatus is one tenant as /status/tenants shows it.

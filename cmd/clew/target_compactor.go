@@ -7,9 +7,9 @@ import (
 	"github.com/clewtrace/clew/compactor"
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/storage/backend/breaker"
+	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/blocklist"
-	"github.com/clewtrace/clew/storage/corrections"
-	"github.com/clewtrace/clew/storage/memory"
+	"github.com/clewtrace/clew/storage/crossblock/corrections"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -32,8 +32,8 @@ func (p *process) buildCompactor(context.Context) error {
 	p.compactor, err = compactor.New(p.manifests, p.stores.Store, p.c.Compactor, compactor.Options{
 		Owns: owns, AllPeersNotify: informed, ClusterID: p.stores.Cluster, Scratch: p.stores.MergeDir, DiskSpace: mergeDiskSpace(p.c, p.stores.Store),
 		Busy: func() bool { return p.ingester != nil && p.ingester.Behind() },
-		Correct: func(ctx context.Context, blocks *blocklist.List, budget *memory.Budget, id tenant.ID, notes corrections.Notes) (bool, error) {
-			return querier.NoteCorrections(ctx, blocks, budget, id, notes)
+		Correct: func(ctx context.Context, blocks *blocklist.List, budget *memory.Budget, id tenant.ID, notes corrections.Sink) (bool, error) {
+			return querier.StoreCorrections(ctx, blocks, budget, id, notes)
 		},
 		Writes: p.writes.Writes,
 		Logger: p.component("compactor"), Registerer: p.reg,

@@ -12,7 +12,7 @@ import (
 	"github.com/clewtrace/clew/frontend/promapi"
 	tenantsfile "github.com/clewtrace/clew/gateway/tenants"
 	"github.com/clewtrace/clew/ruler"
-	"github.com/clewtrace/clew/storage/limits"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 // buildRuler evaluates the rules and objectives of tenants. Without rule files it still serves its API, and

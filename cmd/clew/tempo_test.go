@@ -20,7 +20,7 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/clewtrace/clew/frontend/tempoapi"
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 // TestStreamingDoors asks for tags over gRPC: on the port of Tempo's HTTP API, and on

@@ -7,8 +7,8 @@ import (
 	"net"
 	"net/http"
 
+	"github.com/clewtrace/clew/cluster/certs"
 	"github.com/clewtrace/clew/cluster/ring"
-	"github.com/clewtrace/clew/storage/certs"
 )
 
 // tlsConfig configures mutual TLS between the components.

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/cluster/certs/certstest"
 	"github.com/clewtrace/clew/cluster/ring"
 	"github.com/clewtrace/clew/storage/backend/s3test"
-	"github.com/clewtrace/clew/storage/certs/certstest"
 	"github.com/clewtrace/clew/storage/setting"
 )
 

@@ -18,9 +18,9 @@ import (
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/clewtrace/clew/cluster/rpc/porttest"
 	"github.com/clewtrace/clew/cmd/internal/verify"
-	"github.com/clewtrace/clew/storage/rpc/porttest"
-	"github.com/clewtrace/clew/storage/testwait"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
 // TestVerify corrupts the responses of a real process in transit, once for each kind of check.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clewtrace/clew/storage/testwait"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
 // TestReadyFollowsPushes sends only requests that are larger than the ingester's memory budget.

@@ -14,10 +14,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"github.com/clewtrace/clew/storage/certs/certstest"
-	"github.com/clewtrace/clew/storage/rpc/porttest"
+	"github.com/clewtrace/clew/cluster/certs/certstest"
+	"github.com/clewtrace/clew/cluster/rpc/porttest"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/testwait"
 )
 
 // lines is a log that can be read while it is written.

@@ -25,10 +25,10 @@ import (
 	_ "google.golang.org/grpc/encoding/gzip" // registers gzip
 	"google.golang.org/grpc/metadata"
 
-	"github.com/clewtrace/clew/storage/rpc/porttest"
+	"github.com/clewtrace/clew/cluster/rpc/porttest"
 	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/testwait"
 )
 
 // backend is what gets copies. It keeps the names of spans, each with the tenant and the

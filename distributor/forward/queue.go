@@ -9,8 +9,8 @@ import (
 	collectortrace "go.opentelemetry.io/proto/otlp/collector/trace/v1"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/clewtrace/clew/storage/reasons"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
 // queue buffers and sends one tenant's spans to one target.
@@ -88,9 +88,9 @@ func (p *queue) requeue(r request) {
 	case next != nil:
 		next.enqueue(r)
 	case p.ctx.Err() != nil && p.f.ctx.Err() == nil:
-		p.drop(r, reasons.CopyTargetGone, "the target was removed from distributor.forward_file")
+		p.drop(r, reasons.ForwardTargetGone, "the target was removed from distributor.forward_file")
 	default:
-		p.drop(r, reasons.CopyStopping, "the process ends")
+		p.drop(r, reasons.ForwardStopping, "the process ends")
 	}
 }
 
@@ -106,7 +106,7 @@ func (p *queue) enqueue(r request) {
 	case closed:
 		p.requeue(r)
 	case full:
-		p.drop(r, reasons.CopyQueueFull, "spans arrive faster than the target accepts them (distributor.forward_queue_bytes)")
+		p.drop(r, reasons.ForwardQueueFull, "spans arrive faster than the target accepts them (distributor.forward_queue_bytes)")
 	default:
 		p.arrived.Signal()
 	}
@@ -146,7 +146,7 @@ func (p *queue) send(r request) {
 	}
 	var m collectortrace.ExportTraceServiceRequest
 	if err := proto.Unmarshal(r.wire, &m); err != nil {
-		p.drop(r, reasons.CopyUnreadable, err.Error()) // invalid text, which Clew stores as received
+		p.drop(r, reasons.ForwardUnreadable, err.Error()) // invalid text, which Clew stores as received
 		return
 	}
 	ctx, cancel := context.WithTimeout(p.ctx, maxElapsedTime)
@@ -158,7 +158,7 @@ func (p *queue) send(r request) {
 	case p.ctx.Err() != nil:
 		p.requeue(r)
 	default:
-		p.drop(r, reasons.CopyRefused, err.Error())
+		p.drop(r, reasons.ForwardRefused, err.Error())
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clewtrace/clew/storage/reasons"
+	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
 // foreign are the folded names under which other trace formats keep data of a span.

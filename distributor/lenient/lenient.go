@@ -13,7 +13,7 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/storage/reasons"
+	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
 // Report counts the fields of a request that could not be interpreted. The zero Report is empty.

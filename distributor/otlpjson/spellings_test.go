@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clewtrace/clew/storage/reasons"
+	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
 func mustRead(t *testing.T, body string) Request {

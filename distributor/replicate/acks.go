@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/cluster/portion"
-	"github.com/clewtrace/clew/storage/reasons"
+	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
 // ackTable records the responses of a portion's owners, and derives the outcome from them.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/storage/block"
-	"github.com/clewtrace/clew/storage/reasons"
+	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
 // buildRate is the minimum decoding rate of a busy builder, in bytes per second. A builder responds later

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/cluster/portion"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/testseed"
 	"github.com/clewtrace/clew/storage/trace"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/clewtrace/clew/engine/datum"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 func TestValuePlaces(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"github.com/clewtrace/clew/engine/enginetest"
 	"github.com/clewtrace/clew/engine/wire"
 	"github.com/clewtrace/clew/querier/traceql"
-	"github.com/clewtrace/clew/storage/wiretest"
+	"github.com/clewtrace/clew/storage/storagetest/wiretest"
 )
 
 // TestKeptCounts imports counts that release f494173 made for each function. Buckets, digits of sums and

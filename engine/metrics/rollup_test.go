@@ -14,7 +14,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/columns"
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 func pickOf[T any](rng *rand.Rand, of ...T) T { return of[rng.IntN(len(of))] }

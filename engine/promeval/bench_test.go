@@ -6,27 +6,27 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
 // dense has calls of 50 services in every step, and makes each answer once.
-type dense map[string]*minutes.Answer
+type dense map[string]*rollups.Answer
 
-func (d dense) Minutes(_ context.Context, _ tenant.ID, r *minutes.Request) (*minutes.Answer, error) {
+func (d dense) Minutes(_ context.Context, _ tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
 	key := fmt.Sprint(*r)
 	if d[key] != nil {
 		return d[key], nil
 	}
-	point := minutes.Point{Calls: 12}
+	point := rollups.Point{Calls: 12}
 	for e := range 12 {
 		point.Durations.Observe(1 << (18 + e))
 	}
-	a := &minutes.Answer{}
+	a := &rollups.Answer{}
 	for n := range 50 {
-		for _, status := range []int32{0, 2}[:1+r.By&minutes.ByStatus/minutes.ByStatus] {
-			s := minutes.Series{Key: minutes.Key{Service: fmt.Sprint("service-", n), Status: status}}
-			for point.Minute = r.From; point.Minute < r.To; point.Minute += minutes.Minute(r.Step) {
+		for _, status := range []int32{0, 2}[:1+r.By&rollups.ByStatus/rollups.ByStatus] {
+			s := rollups.Series{Key: rollups.Key{Service: fmt.Sprint("service-", n), Status: status}}
+			for point.Minute = r.From; point.Minute < r.To; point.Minute += rollups.Minute(r.Step) {
 				s.Points = append(s.Points, point)
 			}
 			a.Series = append(a.Series, s)

@@ -11,7 +11,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
 
-	"github.com/clewtrace/clew/storage/limits"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 // Describer knows which extra series there can be. The Queryable of Options.Extra may implement it; if it

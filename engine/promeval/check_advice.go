@@ -9,7 +9,7 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 )
 
 // matchersOf returns the matchers of one label as text.
@@ -38,15 +38,15 @@ func unknownMetric(matchers []*labels.Matcher) string {
 	switch {
 	case slices.ContainsFunc(collectorMetrics, func(m *metric) bool { return accepts(matchers, nameLabel, m.name) }):
 		return fmt.Sprintf("%s: that is a name of the OpenTelemetry Collector. Set limits.metrics.collector_names to true, or use %s with the label service; durations are in seconds",
-			problem, cmp.Or(ours, minutes.MetricCalls))
+			problem, cmp.Or(ours, rollups.MetricCalls))
 	case strings.Contains(name, ":"):
 		return problem + ": no recording rule that this query can read has that name"
-	case strings.HasPrefix(ours, minutes.MetricLatency):
+	case strings.HasPrefix(ours, rollups.MetricLatency):
 		return fmt.Sprintf("%s: Clew has the durations of spans in %s, in seconds and by the label service", problem, ours)
 	case ours != "":
 		return fmt.Sprintf("%s: Clew's closest metric is %s", problem, ours)
 	}
-	return fmt.Sprintf("%s: Clew has only %s, %s_*, traces_service_graph_request_* and the series of its rules", problem, minutes.MetricCalls, minutes.MetricLatency)
+	return fmt.Sprintf("%s: Clew has only %s, %s_*, traces_service_graph_request_* and the series of its rules", problem, rollups.MetricCalls, rollups.MetricLatency)
 }
 
 // counterpart returns Clew's metric for a name of another product or a misspelled one, or "". Products prefix their
@@ -65,19 +65,19 @@ func counterpart(name string) string {
 	graph, histogram := has("service_graph", "servicegraph"), has("duration", "latency")
 	switch {
 	case graph && has("fail", "error"):
-		return minutes.MetricFailed
+		return rollups.MetricFailed
 	case graph && has("client"):
-		return minutes.MetricClientSeconds + suffix
+		return rollups.MetricClientSeconds + suffix
 	case graph && (histogram || has("server", "seconds")):
-		return minutes.MetricServerSeconds + suffix
+		return rollups.MetricServerSeconds + suffix
 	case graph:
-		return minutes.MetricRequests
+		return rollups.MetricRequests
 	case !has("span", "trace", "call", "request", "http", "rpc") && !strings.HasPrefix(name, "duration") && !strings.HasPrefix(name, "latency"):
 		return ""
 	case histogram || has("_seconds_"):
-		return minutes.MetricLatency + suffix
+		return rollups.MetricLatency + suffix
 	case has("call", "requests", "request_total", "handled"):
-		return minutes.MetricCalls
+		return rollups.MetricCalls
 	}
 	return ""
 }
@@ -127,7 +127,7 @@ func labelAdvice(s Shape, label string) string {
 	switch {
 	case label == boundLabel:
 		return "only metrics that end in _bucket have le, and an aggregation must keep it"
-	case s.subject != nil && *s.subject == minutes.Operations && s.mayHave("span_kind"):
+	case s.subject != nil && *s.subject == rollups.Operations && s.mayHave("span_kind"):
 		return advice + ". To make an attribute a label, add it to limits.metrics.attributes"
 	}
 	return advice

@@ -7,13 +7,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/engine/minutes"
-	"github.com/clewtrace/clew/storage/limits"
+	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
-var shorthands = strings.NewReplacer("CALLS", calls, "BUCKET", minutes.MetricLatency+"_bucket", "COUNT", minutes.MetricLatency+"_count", "EDGES", minutes.MetricRequests)
+var shorthands = strings.NewReplacer("CALLS", calls, "BUCKET", rollups.MetricLatency+"_bucket", "COUNT", rollups.MetricLatency+"_count", "EDGES", rollups.MetricRequests)
 
 func warningsOf(t *testing.T, e *Engine, query string) []string {
 	t.Helper()

@@ -11,7 +11,7 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 )
 
 // fetch fills the tables of all selections.
@@ -97,7 +97,7 @@ func (q *query) fillGroup(ctx context.Context, parts []*part) error {
 	return nil
 }
 
-func (q *query) ask(ctx context.Context, req *minutes.Request) (*minutes.Answer, error) {
+func (q *query) ask(ctx context.Context, req *rollups.Request) (*rollups.Answer, error) {
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
@@ -112,16 +112,16 @@ func (q *query) ask(ctx context.Context, req *minutes.Request) (*minutes.Answer,
 // one request. A limit of 0 means unlimited. The run may reach back to 1970, so split first finds the
 // periods that have spans, with a request without attributes that the rollups can answer.
 func (q *query) split(ctx context.Context, parts []*part, r run, limit uint32) (runs []run, err error) {
-	step := minutes.Minute(limit)
+	step := rollups.Minute(limit)
 	if limit == 0 || r.to-r.from <= step {
 		return []run{r}, nil
 	}
-	periods := minutes.Minute(min((uint64(r.to)+uint64(step)-1)/uint64(step), math.MaxUint32/uint64(step)))
+	periods := rollups.Minute(min((uint64(r.to)+uint64(step)-1)/uint64(step), math.MaxUint32/uint64(step)))
 	from, to := r.from-r.from%step, periods*step
 	if to <= from {
 		return nil, nil // no span starts that late
 	}
-	a, err := q.ask(ctx, &minutes.Request{Subject: parts[0].subject, From: from, To: to, Step: limit, Services: q.request(parts, r).Services})
+	a, err := q.ask(ctx, &rollups.Request{Subject: parts[0].subject, From: from, To: to, Step: limit, Services: q.request(parts, r).Services})
 	if err != nil {
 		return nil, err
 	}
@@ -135,8 +135,8 @@ func (q *query) split(ctx context.Context, parts []*part, r run, limit uint32) (
 	return runs, nil
 }
 
-func (q *query) request(parts []*part, r run) *minutes.Request {
-	req := &minutes.Request{Subject: parts[0].subject, From: r.from, To: r.to, Step: r.step}
+func (q *query) request(parts []*part, r run) *rollups.Request {
+	req := &rollups.Request{Subject: parts[0].subject, From: r.from, To: r.to, Step: r.step}
 	for _, i := range parts[0].attributes {
 		req.Attributes = append(req.Attributes, q.attributes[i])
 	}
@@ -154,7 +154,7 @@ func (q *query) request(parts []*part, r run) *minutes.Request {
 }
 
 // take adds a response to the tables of a part.
-func (q *query) take(ctx context.Context, p *part, r run, a *minutes.Answer) error {
+func (q *query) take(ctx context.Context, p *part, r run, a *rollups.Answer) error {
 	var b labels.ScratchBuilder
 	var key []byte
 	for i := range a.Series {

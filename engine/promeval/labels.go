@@ -10,7 +10,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	promstorage "github.com/prometheus/prometheus/storage"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
@@ -61,7 +61,7 @@ func (e *Engine) LabelNames(ctx context.Context, id tenant.ID, l Listing) ([]str
 			for _, label := range p.fields {
 				all = append(all, label.Name)
 			}
-			if p.subject == minutes.Operations {
+			if p.subject == rollups.Operations {
 				all = append(all, q.attributeNames...)
 			}
 			if p.buckets != nil {
@@ -115,14 +115,14 @@ func (q *query) list(ctx context.Context, l Listing, keep func(string) bool, ext
 			return err
 		}
 	}
-	to := min(minutes.Of(l.End), math.MaxUint32-1) + 1
+	to := min(rollups.Of(l.End), math.MaxUint32-1) + 1
 	for _, matchers := range l.Match {
 		s, start := q.newSelection(matchers, keep), l.Start
 		if start.IsZero() && q.maxRange > 0 {
 			start = to.Time().Add(-q.maxRange)
 		}
 		s.function, s.times = present, grid{to.Time().UnixMilli(), 1, 1}
-		s.alive = newWindows(s.times, func(int64) (int64, int64) { return int64(min(minutes.Of(start), to)), int64(to) })
+		s.alive = newWindows(s.times, func(int64) (int64, int64) { return int64(min(rollups.Of(start), to)), int64(to) })
 		q.selections = append(q.selections, s)
 		if !q.mayBeExtra(matchers) {
 			continue

@@ -13,10 +13,10 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql"
 
-	"github.com/clewtrace/clew/engine/minutes"
-	"github.com/clewtrace/clew/storage/limits"
+	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 // TestLifetime checks when a series begins and ends. Its spans are in the minutes 10 and 11.
@@ -70,7 +70,7 @@ type scanLimit struct {
 	most time.Duration
 }
 
-func (s scanLimit) Minutes(ctx context.Context, id tenant.ID, r *minutes.Request) (*minutes.Answer, error) {
+func (s scanLimit) Minutes(ctx context.Context, id tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
 	if len(r.Attributes) > 0 && r.To.Time().Sub(r.From.Time()) > s.most {
 		return nil, fmt.Errorf("too long: %+v", r)
 	}
@@ -136,7 +136,7 @@ func TestAttributesOverTheWholeRetention(t *testing.T) {
 	src := &source{}
 	for route, ago := range map[string][]time.Duration{"/old": {400 * day}, "/week": {6 * day}, "/now": {30 * day, 12 * time.Hour, time.Minute}} {
 		for _, d := range ago {
-			src.calls = append(src.calls, call{key: minutes.Key{Service: "a"}, route: route, start: noon.Add(-d)})
+			src.calls = append(src.calls, call{key: rollups.Key{Service: "a"}, route: route, start: noon.Add(-d)})
 		}
 	}
 	e := New(DefaultConfig(), Options{Source: scanLimit{src, day}, MaxMetricsRange: day, Limits: withLimits(t, withRoutes), Now: func() time.Time { return noon }})

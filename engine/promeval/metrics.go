@@ -7,9 +7,9 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/limits"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 const (
@@ -31,7 +31,7 @@ type Naming struct {
 // namings lists Tempo's names, which are always available, followed by the names of the OpenTelemetry
 // Collector's spanmetrics connector, whose unit is configurable.
 var namings = []Naming{
-	{minutes.MetricCalls, minutes.MetricLatency, "service", "seconds", 1e9},
+	{rollups.MetricCalls, rollups.MetricLatency, "service", "seconds", 1e9},
 	{"traces_span_metrics_calls_total", "traces_span_metrics_duration_milliseconds", "service_name", "milliseconds", 1e6},
 	{"", "traces_span_metrics_duration_seconds", "service_name", "seconds", 1e9},
 }
@@ -56,10 +56,10 @@ type Family struct{ Name, Type, Unit, Help string }
 // Families returns the metrics that Clew derives from a tenant's spans.
 func Families(m *limits.Metrics) []Family {
 	all := []Family{
-		{minutes.MetricClientSeconds, "histogram", "seconds", "How long calls from one node of the service graph to another took for the client."},
-		{minutes.MetricFailed, "counter", "", "Calls from one node of the service graph to another that failed at either end."},
-		{minutes.MetricServerSeconds, "histogram", "seconds", "How long calls from one node of the service graph to another took for the server."},
-		{minutes.MetricRequests, "counter", "", "Calls from one node of the service graph to another."},
+		{rollups.MetricClientSeconds, "histogram", "seconds", "How long calls from one node of the service graph to another took for the client."},
+		{rollups.MetricFailed, "counter", "", "Calls from one node of the service graph to another that failed at either end."},
+		{rollups.MetricServerSeconds, "histogram", "seconds", "How long calls from one node of the service graph to another took for the server."},
+		{rollups.MetricRequests, "counter", "", "Calls from one node of the service graph to another."},
 	}
 	for _, n := range Namings(m) {
 		if n.Calls != "" {
@@ -73,11 +73,11 @@ func Families(m *limits.Metrics) []Family {
 // metric describes a metric name and what its series count.
 type metric struct {
 	name    string
-	subject minutes.Subject
-	fields  []minutes.Label // its labels, without attributes and le
+	subject rollups.Subject
+	fields  []rollups.Label // its labels, without attributes and le
 	// Exactly one of value and histogram is set.
-	value     func(*minutes.Point) float64
-	histogram func(*minutes.Point) *minutes.Histogram
+	value     func(*rollups.Point) float64
+	histogram func(*rollups.Point) *rollups.Histogram
 	// durations reports whether the metric needs Request.Durations.
 	durations bool
 	// The upper bounds of the buckets of a histogram, and the values of their label.
@@ -88,49 +88,49 @@ type metric struct {
 // hasAttribute reports whether the metric gets a label from an attribute. A built-in label of the same
 // name takes precedence, as service_name does over resource.service.name in the Collector's metrics.
 func (m *metric) hasAttribute(label string) bool {
-	return m.subject == minutes.Operations && !slices.ContainsFunc(m.fields, func(l minutes.Label) bool { return l.Name == label })
+	return m.subject == rollups.Operations && !slices.ContainsFunc(m.fields, func(l rollups.Label) bool { return l.Name == label })
 }
 
 // numBuckets includes +Inf.
-const numBuckets = int(minutes.LastBound-minutes.FirstBound) + 2
+const numBuckets = int(rollups.LastBound-rollups.FirstBound) + 2
 
-func countCalls(p *minutes.Point) float64                 { return float64(p.Calls) }
-func serverDurations(p *minutes.Point) *minutes.Histogram { return &p.Durations }
-func clientDurations(p *minutes.Point) *minutes.Histogram { return &p.ClientDurations }
+func countCalls(p *rollups.Point) float64                 { return float64(p.Calls) }
+func serverDurations(p *rollups.Point) *rollups.Histogram { return &p.Durations }
+func clientDurations(p *rollups.Point) *rollups.Histogram { return &p.ClientDurations }
 
 // metricsOf returns the three metrics of a histogram, each with the subject and the labels of base.
-func (n *Naming) metricsOf(name string, base metric, of func(*minutes.Point) *minutes.Histogram) []*metric {
+func (n *Naming) metricsOf(name string, base metric, of func(*rollups.Point) *rollups.Histogram) []*metric {
 	buckets, count, sum := base, base, base
 	buckets.name, buckets.histogram, buckets.durations = name+"_bucket", of, true
-	for e := minutes.FirstBound; e <= minutes.LastBound; e++ {
+	for e := rollups.FirstBound; e <= rollups.LastBound; e++ {
 		buckets.bounds, buckets.boundTexts = append(buckets.bounds, n.bound(e)), append(buckets.boundTexts, n.Bound(e))
 	}
 	buckets.bounds, buckets.boundTexts = append(buckets.bounds, math.Inf(1)), append(buckets.boundTexts, "+Inf")
 	count.name, count.value = name+"_count", countCalls
-	if base.subject == minutes.Edges { // not every call has a span at each end
-		count.value, count.durations = func(p *minutes.Point) float64 { return float64(of(p).Count()) }, true
+	if base.subject == rollups.Edges { // not every call has a span at each end
+		count.value, count.durations = func(p *rollups.Point) float64 { return float64(of(p).Count()) }, true
 	}
 	perSecond := 1e9 / n.Nanos
-	sum.name, sum.value, sum.durations = name+"_sum", func(p *minutes.Point) float64 { return of(p).Seconds() * perSecond }, true
+	sum.name, sum.value, sum.durations = name+"_sum", func(p *rollups.Point) float64 { return of(p).Seconds() * perSecond }, true
 	return []*metric{&buckets, &count, &sum}
 }
 
 func (n *Naming) spanMetrics() (all []*metric) {
-	fields := slices.Clone(minutes.Operations.Labels())
-	fields[slices.IndexFunc(fields, func(l minutes.Label) bool { return l.Field == minutes.ByService })].Name = n.Service
+	fields := slices.Clone(rollups.Operations.Labels())
+	fields[slices.IndexFunc(fields, func(l rollups.Label) bool { return l.Field == rollups.ByService })].Name = n.Service
 	if n.Calls != "" {
-		all = append(all, &metric{name: n.Calls, subject: minutes.Operations, fields: fields, value: countCalls})
+		all = append(all, &metric{name: n.Calls, subject: rollups.Operations, fields: fields, value: countCalls})
 	}
-	return append(all, n.metricsOf(n.Duration, metric{subject: minutes.Operations, fields: fields}, serverDurations)...)
+	return append(all, n.metricsOf(n.Duration, metric{subject: rollups.Operations, fields: fields}, serverDurations)...)
 }
 
 func edgeMetrics() []*metric {
-	tempo, edge := &namings[0], metric{subject: minutes.Edges, fields: minutes.Edges.Labels()}
+	tempo, edge := &namings[0], metric{subject: rollups.Edges, fields: rollups.Edges.Labels()}
 	requests, failed := edge, edge
-	requests.name, requests.value = minutes.MetricRequests, countCalls
-	failed.name, failed.value = minutes.MetricFailed, func(p *minutes.Point) float64 { return float64(p.Errors) }
+	requests.name, requests.value = rollups.MetricRequests, countCalls
+	failed.name, failed.value = rollups.MetricFailed, func(p *rollups.Point) float64 { return float64(p.Errors) }
 	return slices.Concat([]*metric{&requests, &failed},
-		tempo.metricsOf(minutes.MetricServerSeconds, edge, serverDurations), tempo.metricsOf(minutes.MetricClientSeconds, edge, clientDurations))
+		tempo.metricsOf(rollups.MetricServerSeconds, edge, serverDurations), tempo.metricsOf(rollups.MetricClientSeconds, edge, clientDurations))
 }
 
 var (

@@ -16,10 +16,10 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 	promstorage "github.com/prometheus/prometheus/storage"
 
-	"github.com/clewtrace/clew/engine/minutes"
-	"github.com/clewtrace/clew/storage/limits"
+	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 // stored are series with their samples, as Prometheus has them.
@@ -70,7 +70,7 @@ func scrape(calls []call, routes bool) (all stored) {
 			add(name+"_bucket", is(d >= 0))
 			b.Del("le")
 		}
-		if c.subject == minutes.Edges {
+		if c.subject == rollups.Edges {
 			b.Set("client", c.key.Client.Name).Set("server", c.key.Server.Name).Set("connection_type", string(c.key.Connection))
 			add("traces_service_graph_request_total", 1)
 			add("traces_service_graph_request_failed_total", is(c.failed))
@@ -139,7 +139,7 @@ func randomQuery(r *rand.Rand) (own, plain string) {
 	m := pick(r, metrics...)
 	matchers := []string{`service="a"`, `service=~"a|b"`, `service="c\ufffd"`, `service!="b"`, `span_name=""`, `span_name=~"g.*"`, `status_code="STATUS_CODE_ERROR"`, `span_kind="SPAN_KIND_SERVER"`, `http_route="/x"`, `other=""`}
 	grouping := []string{"service", "span_name", "span_kind", "status_code", "http_route", "le", "le", "other"}
-	if m.subject == minutes.Edges {
+	if m.subject == rollups.Edges {
 		matchers = []string{`client="a"`, `server="b"`, `server=~"db|x"`, `connection_type=""`, `connection_type!=""`, `client!~"a"`}
 		grouping = []string{"client", "server", "connection_type", "le", "le", "client_service_namespace"}
 	}

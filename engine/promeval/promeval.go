@@ -1,4 +1,4 @@
-// Package promeval evaluates PromQL over a minutes.Source with Prometheus's engine. It stores no series.
+// Package promeval evaluates PromQL over a rollups.Source with Prometheus's engine. It stores no series.
 // It builds the series that a query selects on demand, and only at the resolution that the query needs.
 //
 //	check    warns about metrics, labels and buckets that do not exist
@@ -26,10 +26,10 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 	promstorage "github.com/prometheus/prometheus/storage"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/limits"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 // Config bounds one query.
@@ -46,7 +46,7 @@ func DefaultConfig() Config { return Config{MaxSeries: 200_000, MaxSamples: 10_0
 
 // Options are the dependencies of an Engine. Only Source is required.
 type Options struct {
-	Source minutes.Source
+	Source rollups.Source
 	// Limits supplies the attributes that are labels, and limits.query.max_range.
 	Limits *limits.Source
 	// MaxMetricsRange is querier.max_metrics_range, the default for tenants without their own limit. 0

@@ -16,21 +16,21 @@ import (
 	"github.com/prometheus/prometheus/promql"
 	promstorage "github.com/prometheus/prometheus/storage"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/limits"
-	"github.com/clewtrace/clew/storage/memory"
-	"github.com/clewtrace/clew/storage/redact"
+	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/limits"
+	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
-const calls = minutes.MetricCalls
+const calls = rollups.MetricCalls
 
 // spansAt returns so many spans of a service in each minute from noon on.
 func spansAt(service string, byMinute ...int) (all []call) {
 	for m, n := range byMinute {
 		for range n {
-			all = append(all, call{key: minutes.Key{Service: service}, start: noon.Add(time.Duration(m) * time.Minute), server: time.Millisecond})
+			all = append(all, call{key: rollups.Key{Service: service}, start: noon.Add(time.Duration(m) * time.Minute), server: time.Millisecond})
 		}
 	}
 	return all
@@ -97,22 +97,22 @@ func TestTimes(t *testing.T) {
 // TestAsksForLittle holds the requests of usual queries.
 func TestAsksForLittle(t *testing.T) {
 	const day = 24 * 3600
-	m, route := minutes.Of(noon), []storage.Field{{Of: storage.OfSpan, Key: "http.route"}}
+	m, route := rollups.Of(noon), []storage.Field{{Of: storage.OfSpan, Key: "http.route"}}
 	for _, c := range []struct {
 		query    string
 		to, step int
-		want     []minutes.Request
+		want     []rollups.Request
 	}{
-		{"sum(increase(%s[14d]))", 0, 1, []minutes.Request{{From: m - 14*1440, To: m, Step: 14 * 1440}, {From: m - 14*1440 - 60, To: m - 14*1440, Step: 60}}},
+		{"sum(increase(%s[14d]))", 0, 1, []rollups.Request{{From: m - 14*1440, To: m, Step: 14 * 1440}, {From: m - 14*1440 - 60, To: m - 14*1440, Step: 60}}},
 		{`sum by (service) (rate(%[1]s{status_code="STATUS_CODE_ERROR"}[1215s])) / sum by (service) (rate(%[1]s[1215s]))`, 14 * day, 1200,
-			[]minutes.Request{{From: m - 20, To: m + 14*1440, Step: 20, By: minutes.ByService | minutes.ByStatus}, {From: m - 80, To: m - 20, Step: 20, By: minutes.ByService | minutes.ByStatus}}},
+			[]rollups.Request{{From: m - 20, To: m + 14*1440, Step: 20, By: rollups.ByService | rollups.ByStatus}, {From: m - 80, To: m - 20, Step: 20, By: rollups.ByService | rollups.ByStatus}}},
 		{`histogram_quantile(.9, sum by (le) (rate(traces_spanmetrics_latency_bucket{service=~"b|a"}[5m])))%.0s`, day, 3600,
-			[]minutes.Request{{From: m - 5, To: m + 1440, Step: 5, By: minutes.ByService, Services: []string{"a", "b"}, Durations: true}, {From: m - 65, To: m - 5, Step: 60, By: minutes.ByService, Services: []string{"a", "b"}}}},
-		{`sum by (http_route) (rate(%s[1m]))`, 0, 1, []minutes.Request{{From: m - 1, To: m, Step: 1, Attributes: route}, {From: m - 61, To: m - 1, Step: 60, Attributes: route}}},
-		{`absent(sum(rate(%s[1m])))`, 0, 1, []minutes.Request{{From: m - 1, To: m, Step: 1}}},
-		{`group by (client) (traces_service_graph_request_server_seconds_bucket)%.0s`, 0, 1, []minutes.Request{{Subject: minutes.Edges, From: m - 61, To: m + 1, Step: 62, By: minutes.ByClient}}},
-		{"sum(traces_service_graph_request_total)%.0s", 0, 1, []minutes.Request{{Subject: minutes.Edges, From: m - 61, To: m + 1, Step: 62, By: minutes.ByClient | minutes.ByServer | minutes.ByConnection}}},
-		{"sum(increase(%s[30d]))", 600, 60, []minutes.Request{{From: m - 43200, To: m - 43190, Step: 1}, {From: m - 43190, To: m, Step: 43190}, {From: m, To: m + 10, Step: 1}, {From: m - 43260, To: m - 43200, Step: 1}}},
+			[]rollups.Request{{From: m - 5, To: m + 1440, Step: 5, By: rollups.ByService, Services: []string{"a", "b"}, Durations: true}, {From: m - 65, To: m - 5, Step: 60, By: rollups.ByService, Services: []string{"a", "b"}}}},
+		{`sum by (http_route) (rate(%s[1m]))`, 0, 1, []rollups.Request{{From: m - 1, To: m, Step: 1, Attributes: route}, {From: m - 61, To: m - 1, Step: 60, Attributes: route}}},
+		{`absent(sum(rate(%s[1m])))`, 0, 1, []rollups.Request{{From: m - 1, To: m, Step: 1}}},
+		{`group by (client) (traces_service_graph_request_server_seconds_bucket)%.0s`, 0, 1, []rollups.Request{{Subject: rollups.Edges, From: m - 61, To: m + 1, Step: 62, By: rollups.ByClient}}},
+		{"sum(traces_service_graph_request_total)%.0s", 0, 1, []rollups.Request{{Subject: rollups.Edges, From: m - 61, To: m + 1, Step: 62, By: rollups.ByClient | rollups.ByServer | rollups.ByConnection}}},
+		{"sum(increase(%s[30d]))", 600, 60, []rollups.Request{{From: m - 43200, To: m - 43190, Step: 1}, {From: m - 43190, To: m, Step: 43190}, {From: m, To: m + 10, Step: 1}, {From: m - 43260, To: m - 43200, Step: 1}}},
 		{`%s{job="x"} or up`, 0, 1, nil},
 	} {
 		src := &source{}

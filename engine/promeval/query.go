@@ -14,9 +14,9 @@ import (
 	"github.com/prometheus/prometheus/util/annotations"
 
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/memory"
-	"github.com/clewtrace/clew/storage/redact"
+	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
 // query is the state of a running query. It is also the storage that the engine reads from.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 )
 
 // function says what the values of a selection are.
@@ -51,7 +51,7 @@ type part struct {
 	*metric
 	buckets []int // the matching buckets, for a histogram
 	// by and attributes are what the Source must group by: the labels that are kept or matched.
-	by         minutes.Fields
+	by         rollups.Fields
 	attributes []int // indexes into the tenant's attributes
 	services   []string
 
@@ -83,7 +83,7 @@ func (q *query) newPart(s *selection, m *metric) *part {
 		if needs(l.Name) {
 			p.by |= l.Field
 		}
-		if l.Field&(minutes.ByService|minutes.ByClient|minutes.ByServer) != 0 && p.services == nil {
+		if l.Field&(rollups.ByService|rollups.ByClient|rollups.ByServer) != 0 && p.services == nil {
 			p.services = onlyValues(s.matchers, l.Name)
 		}
 	}
@@ -165,7 +165,7 @@ func (s *selection) readsSpans() bool {
 
 // labelsOf returns the kept labels of a key, without __name__ and le. ok is false if the key does not
 // match the selector.
-func (p *part) labelsOf(k *minutes.Key, attributeNames []string, b *labels.ScratchBuilder) (_ labels.Labels, ok bool) {
+func (p *part) labelsOf(k *rollups.Key, attributeNames []string, b *labels.ScratchBuilder) (_ labels.Labels, ok bool) {
 	b.Reset()
 	add := func(name, value string) bool {
 		if value = labelValue(value); value != "" && p.keep(name) {

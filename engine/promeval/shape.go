@@ -6,7 +6,7 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 )
 
 // Shape describes the series that an expression can return, independently of the stored spans. The zero
@@ -18,7 +18,7 @@ type Shape struct {
 	// empty, if set, explains why the expression never returns a series.
 	empty string
 	// subject is what the metric of a selector counts; nil for other series.
-	subject *minutes.Subject
+	subject *rollups.Subject
 	// limit is the largest value that the series can have; 0: unknown.
 	limit float64
 }
@@ -151,19 +151,19 @@ func (c *catalog) shapeOf(m *metric) Shape {
 }
 
 // definedValues returns the values of a label that is an enumeration, and nil for others.
-func definedValues(l minutes.Label) (values []string) {
+func definedValues(l rollups.Label) (values []string) {
 	const kinds, statuses = 6, 3 // the numbers of values that OTLP defines
 	switch l.Field {
-	case minutes.ByKind:
+	case rollups.ByKind:
 		for n := range int32(kinds) {
-			values = append(values, l.Value(&minutes.Key{Kind: n}))
+			values = append(values, l.Value(&rollups.Key{Kind: n}))
 		}
-	case minutes.ByStatus:
+	case rollups.ByStatus:
 		for n := range int32(statuses) {
-			values = append(values, l.Value(&minutes.Key{Status: n}))
+			values = append(values, l.Value(&rollups.Key{Status: n}))
 		}
-	case minutes.ByConnection:
-		return []string{string(minutes.Direct), string(minutes.ToDatabase), string(minutes.MessagingSystem), string(minutes.VirtualNode)}
+	case rollups.ByConnection:
+		return []string{string(rollups.Direct), string(rollups.ToDatabase), string(rollups.MessagingSystem), string(rollups.VirtualNode)}
 	}
 	return values
 }

@@ -7,15 +7,15 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
 // call is a span, or a call over an edge.
 type call struct {
-	subject        minutes.Subject
-	key            minutes.Key
+	subject        rollups.Subject
+	key            rollups.Key
 	route          string // span.http.route
 	start          time.Time
 	failed         bool
@@ -25,19 +25,19 @@ type call struct {
 // source counts calls, and keeps what it was asked.
 type source struct {
 	calls    []call
-	asked    []minutes.Request
+	asked    []rollups.Request
 	complete storage.Completeness
 	err      error
 }
 
-func (s *source) Minutes(_ context.Context, _ tenant.ID, r *minutes.Request) (*minutes.Answer, error) {
+func (s *source) Minutes(_ context.Context, _ tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
 	s.asked = append(s.asked, *r)
 	if r.To <= r.From || uint32(r.To-r.From)%r.Step != 0 {
 		return nil, fmt.Errorf("no whole steps: %+v", r)
 	}
-	points := map[minutes.Key]map[minutes.Minute]*minutes.Point{}
+	points := map[rollups.Key]map[rollups.Minute]*rollups.Point{}
 	for _, c := range s.calls {
-		m := minutes.Of(c.start)
+		m := rollups.Of(c.start)
 		if c.subject != r.Subject || m < r.From || m >= r.To || len(r.Services) > 0 && !slices.ContainsFunc(r.Services, func(name string) bool {
 			return name == c.key.Service || name == c.key.Client.Name || name == c.key.Server.Name
 		}) {
@@ -45,14 +45,14 @@ func (s *source) Minutes(_ context.Context, _ tenant.ID, r *minutes.Request) (*m
 		}
 		k := c.key.Only(r.By)
 		if len(r.Attributes) > 0 {
-			k.Attributes = minutes.JoinAttributes(c.route)
+			k.Attributes = rollups.JoinAttributes(c.route)
 		}
-		m -= (m - r.From) % minutes.Minute(r.Step)
+		m -= (m - r.From) % rollups.Minute(r.Step)
 		if points[k] == nil {
-			points[k] = map[minutes.Minute]*minutes.Point{}
+			points[k] = map[rollups.Minute]*rollups.Point{}
 		}
 		if points[k][m] == nil {
-			points[k][m] = &minutes.Point{Minute: m}
+			points[k][m] = &rollups.Point{Minute: m}
 		}
 		p := points[k][m]
 		p.Calls++
@@ -66,16 +66,16 @@ func (s *source) Minutes(_ context.Context, _ tenant.ID, r *minutes.Request) (*m
 			}
 		}
 	}
-	a := &minutes.Answer{Completeness: s.complete}
+	a := &rollups.Answer{Completeness: s.complete}
 	for k, byMinute := range points {
-		one := minutes.Series{Key: k}
+		one := rollups.Series{Key: k}
 		for _, p := range byMinute {
 			one.Points = append(one.Points, *p)
 		}
-		slices.SortFunc(one.Points, func(a, b minutes.Point) int { return int(a.Minute) - int(b.Minute) })
+		slices.SortFunc(one.Points, func(a, b rollups.Point) int { return int(a.Minute) - int(b.Minute) })
 		a.Series = append(a.Series, one)
 	}
-	slices.SortFunc(a.Series, func(a, b minutes.Series) int { return a.Compare(&b.Key) })
+	slices.SortFunc(a.Series, func(a, b rollups.Series) int { return a.Compare(&b.Key) })
 	return a, s.err
 }
 
@@ -90,12 +90,12 @@ func randomCalls(r *rand.Rand, n int) (calls []call) {
 	for range n {
 		c := call{start: noon.Add(time.Duration(r.IntN(3600)) * time.Second), server: duration(), client: -1}
 		if r.IntN(2) == 0 {
-			c.key = minutes.Key{Service: pick(r, "a", "b", "c\xff"), Name: pick(r, "get", "put", ""), Kind: pick[int32](r, 2, 3), Status: pick[int32](r, 0, 2)}
+			c.key = rollups.Key{Service: pick(r, "a", "b", "c\xff"), Name: pick(r, "get", "put", ""), Kind: pick[int32](r, 2, 3), Status: pick[int32](r, 0, 2)}
 			c.route, c.failed = pick(r, "", "/x"), c.key.Status == 2
 		} else {
-			c.subject, c.failed = minutes.Edges, r.IntN(4) == 0
-			c.key.Client.Name, c.key.Server = pick(r, "a", "b"), minutes.Node{Name: pick(r, "b", "db"), Kind: pick(r, minutes.Service, minutes.Database)}
-			c.key.Connection, c.client = pick(r, minutes.Direct, minutes.ToDatabase), pick(r, -1, duration(), duration())
+			c.subject, c.failed = rollups.Edges, r.IntN(4) == 0
+			c.key.Client.Name, c.key.Server = pick(r, "a", "b"), rollups.Node{Name: pick(r, "b", "db"), Kind: pick(r, rollups.Service, rollups.Database)}
+			c.key.Connection, c.client = pick(r, rollups.Direct, rollups.ToDatabase), pick(r, -1, duration(), duration())
 		}
 		calls = append(calls, c)
 	}

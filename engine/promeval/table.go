@@ -11,7 +11,7 @@ import (
 	promstorage "github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 )
 
 // table holds the values for one label set.
@@ -66,7 +66,7 @@ func (p *part) newTable(set labels.Labels) *table {
 func (t *table) row(i int) []float64 { return t.sums[i*t.width : (i+1)*t.width] }
 
 // add adds a point to a segment, or to windows.before if segment is -1.
-func (t *table) add(segment int, p *minutes.Point) {
+func (t *table) add(segment int, p *rollups.Point) {
 	i := len(t.windows.cuts)
 	if segment >= 0 {
 		i = segment + 1
@@ -79,7 +79,7 @@ func (t *table) add(segment int, p *minutes.Point) {
 	}
 	h := t.histogram(p)
 	for j, n := range h.Counts {
-		row[min(max(int(h.First)+j-int(minutes.FirstBound), 0), numBuckets-1)] += float64(n)
+		row[min(max(int(h.First)+j-int(rollups.FirstBound), 0), numBuckets-1)] += float64(n)
 	}
 }
 

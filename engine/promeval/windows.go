@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 )
 
 const minuteMillis = 60_000
@@ -18,19 +18,19 @@ const idleMinutes = 60
 // that minute, so new spans count at once and a range has the same length wherever it ends.
 func endOf(ms int64) int64 { return floorDiv(ms+minuteMillis-1, minuteMillis) }
 
-func clamp(minute int64) minutes.Minute { return minutes.Minute(min(max(minute, 0), math.MaxUint32)) }
+func clamp(minute int64) rollups.Minute { return rollups.Minute(min(max(minute, 0), math.MaxUint32)) }
 
 // windows holds a range of minutes for each time of a selection. Their starts and ends cut time into
 // segments, and the Source never has to count more finely than these.
 type windows struct {
-	cuts     []minutes.Minute // ascending; segment i is from cuts[i] up to cuts[i+1]
+	cuts     []rollups.Minute // ascending; segment i is from cuts[i] up to cuts[i+1]
 	needed   []bool           // by segment: whether it is in a window
 	from, to []int32          // by time: the cuts of its window
 
 	// A window that ends in the current minute lacks the rest of that minute, so it extends back by the
 	// same share of the minute before it. Otherwise the last value of every graph would dip.
 	openFrom, openTo int // the times with such a window
-	before           minutes.Minute
+	before           rollups.Minute
 	share            float64
 
 	future int // the first time after the current minute
@@ -39,7 +39,7 @@ type windows struct {
 // newWindows returns the windows for the times of g. The bounds that window returns must not decrease with
 // time.
 func newWindows(g grid, window func(ms int64) (from, to int64)) *windows {
-	w := &windows{from: make([]int32, g.n), to: make([]int32, g.n), cuts: make([]minutes.Minute, 0, 2*g.n)}
+	w := &windows{from: make([]int32, g.n), to: make([]int32, g.n), cuts: make([]rollups.Minute, 0, 2*g.n)}
 	for i := range g.n {
 		from, to := window(g.at(i))
 		w.cuts = append(w.cuts, clamp(from), clamp(to))
@@ -111,7 +111,7 @@ func (w *windows) same(o *windows) bool {
 }
 
 // segmentOf returns the needed segment that contains a whole step, or -1. w may be nil.
-func (w *windows) segmentOf(from minutes.Minute, step uint32) int {
+func (w *windows) segmentOf(from rollups.Minute, step uint32) int {
 	if w == nil {
 		return -1
 	}
@@ -139,7 +139,7 @@ func (w *windows) withSpans(bySegment, byTime []bool) {
 
 // run is the time range of one request.
 type run struct {
-	from, to minutes.Minute
+	from, to rollups.Minute
 	step     uint32
 	purpose  purpose
 }

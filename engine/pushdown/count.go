@@ -6,11 +6,11 @@ import (
 	"fmt"
 
 	"github.com/clewtrace/clew/engine/metrics"
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/engine/wire"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/memory"
+	"github.com/clewtrace/clew/storage/base/memory"
 )
 
 // copiesOfCounts is how many times the counts are in memory at the end: in the aggregator, as a
@@ -81,7 +81,7 @@ func checkRows(ctx context.Context, r *wire.Rows, b storage.Batch) error {
 //
 // Edges need about twenty columns, so pushdown pays. Operations need six, which are smaller than their
 // series.
-func CountEdges(ctx context.Context, b storage.Batch, to *minutes.Table) (done bool, err error) {
+func CountEdges(ctx context.Context, b storage.Batch, to *rollups.Table) (done bool, err error) {
 	r, done, err := wire.Call(ctx, b, func() *wire.Request { return &wire.Request{What: wire.Edges} })
 	if !done || err != nil {
 		return done, err
@@ -94,8 +94,8 @@ func CountEdges(ctx context.Context, b storage.Batch, to *minutes.Table) (done b
 
 // serveEdges answers the request of CountEdges.
 func serveEdges(ctx context.Context, b storage.Batch) (*wire.Response, error) {
-	t := minutes.NewTable(minutes.Finest)
-	if err := minutes.CountEdges(ctx, b, func(int) *minutes.Table { return t }); err != nil {
+	t := rollups.NewTable(rollups.Finest)
+	if err := rollups.CountEdges(ctx, b, func(int) *rollups.Table { return t }); err != nil {
 		return nil, err
 	}
 	return &wire.Response{Edges: t.Series()}, nil

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/engine/wire"
-	"github.com/clewtrace/clew/storage/wiretest"
+	"github.com/clewtrace/clew/storage/storagetest/wiretest"
 )
 
 // TestKept checks that the messages between queriers and ingesters are compatible with release f494173,

@@ -12,7 +12,7 @@ import (
 	"github.com/clewtrace/clew/engine/wire"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/redact"
+	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
 // Evaluate answers an encoded wire.Request about one or more local batches; see storage.Evaluator.

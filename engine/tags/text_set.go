@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/clewtrace/clew/storage/ctxsort"
+	"github.com/clewtrace/clew/storage/base/ctxsort"
 )
 
 // textSet is a set of strings. It appends them, and periodically sorts them and removes duplicates, which

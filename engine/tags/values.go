@@ -13,7 +13,7 @@ import (
 	"github.com/clewtrace/clew/engine/wire"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/ctxsort"
+	"github.com/clewtrace/clew/storage/base/ctxsort"
 )
 
 // Values collects the distinct values of a field. It is not safe for concurrent use; other goroutines work

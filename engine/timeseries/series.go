@@ -14,7 +14,7 @@ import (
 	"github.com/clewtrace/clew/engine/scan"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/ctxsort"
+	"github.com/clewtrace/clew/storage/base/ctxsort"
 )
 
 // Series is a series during evaluation, with a value for every point. Answer converts it to a

@@ -13,7 +13,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/trace"
@@ -70,7 +70,7 @@ type Response struct {
 	Traces   []byte // trace indexes, see EncodeIndexes
 	Spansets [][]traceql.Spanset
 	Metrics  MetricsPart
-	Edges    []minutes.Series
+	Edges    []rollups.Series
 	Names    []traceql.ScopeNames
 	Values   []traceql.Value
 	Refused  *traceql.RequestError

@@ -6,7 +6,7 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/servicemap"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -46,21 +46,21 @@ func (a *api) graph(r *http.Request, t tenant.ID) (answerer, error) {
 		return nil, err
 	}
 	out := &graphAnswer{}
-	if most := a.fe.MaxMinutesRange(t); most > 0 && end.Sub(start) > most {
+	if most := a.fe.MaxRollupRange(t); most > 0 && end.Sub(start) > most {
 		start, out.Shortened = end.Add(-most), true
 	}
-	from, to := minutes.Of(start), minutes.Of(end.Add(-1))+1
+	from, to := rollups.Of(start), rollups.Of(end.Add(-1))+1
 	earlier := from - min(from, to-from)
 	out.Start, out.End, out.BeforeStart = from.Time().UnixMilli(), to.Time().UnixMilli(), earlier.Time().UnixMilli()
 
-	count := func(from, to minutes.Minute) (p servicemap.Period, err error) {
+	count := func(from, to rollups.Minute) (p servicemap.Period, err error) {
 		if p.Length = to.Time().Sub(from.Time()); from == to {
 			return p, nil
 		}
 		if sofar := now.Sub(from.Time()); sofar > 0 {
 			p.Length = min(p.Length, sofar)
 		}
-		counted, err := a.ql.Minutes(r.Context(), t, &minutes.Request{Subject: minutes.Edges, From: from, To: to, Step: uint32(to - from), By: minutes.ByAll, Durations: true})
+		counted, err := a.ql.Minutes(r.Context(), t, &rollups.Request{Subject: rollups.Edges, From: from, To: to, Step: uint32(to - from), By: rollups.ByAll, Durations: true})
 		if err != nil {
 			return p, err
 		}
@@ -74,7 +74,7 @@ func (a *api) graph(r *http.Request, t tenant.ID) (answerer, error) {
 	}
 	middle := earlier + (from-earlier)/2
 	before := servicemap.Period{Halves: middle > earlier}
-	for _, half := range [][2]minutes.Minute{{earlier, middle}, {middle, from}} {
+	for _, half := range [][2]rollups.Minute{{earlier, middle}, {middle, from}} {
 		p, err := count(half[0], half[1])
 		if err != nil {
 			return nil, err

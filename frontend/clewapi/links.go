@@ -3,8 +3,8 @@ package clewapi
 import (
 	"net/http"
 
-	"github.com/clewtrace/clew/storage/linkpattern"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/linkpattern"
 )
 
 // linksAnswer has the patterns of limits.links.

@@ -1,18 +1,18 @@
 package clewapi
 
 import (
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/frontend"
 )
 
 // edgeConditions removes the tags that select a service graph edge from tags, and returns them as TraceQL.
 // With such tags, error=true means that the call failed at either end.
 func edgeConditions(tags map[string]string) ([]string, error) {
-	f := minutes.EdgeFilter{Client: tags[minutes.TagClient], Server: tags[minutes.TagServer], Connection: tags[minutes.TagConnection]}
-	if f == (minutes.EdgeFilter{}) {
+	f := rollups.EdgeFilter{Client: tags[rollups.TagClient], Server: tags[rollups.TagServer], Connection: tags[rollups.TagConnection]}
+	if f == (rollups.EdgeFilter{}) {
 		return nil, nil
 	}
-	for _, key := range []string{minutes.TagClient, minutes.TagServer, minutes.TagConnection} {
+	for _, key := range []string{rollups.TagClient, rollups.TagServer, rollups.TagConnection} {
 		delete(tags, key)
 	}
 	if f.Failed = tags["error"] == "true"; f.Failed {

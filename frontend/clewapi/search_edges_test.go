@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier/traceqltest"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -83,18 +83,18 @@ func TestSearchByEdge(t *testing.T) {
 	}
 	pushes := 0
 	l := newSearchLab(t, set, func() bool { pushes++; return pushes == len(set)/2 })
-	now := minutes.OfNanos(traceqltest.Now)
-	graph, err := l.querier.Minutes(t.Context(), tenant.Single, &minutes.Request{Subject: minutes.Edges, From: now - 59, To: now + 1, Step: 1, By: minutes.ByAll})
+	now := rollups.OfNanos(traceqltest.Now)
+	graph, err := l.querier.Minutes(t.Context(), tenant.Single, &rollups.Request{Subject: rollups.Edges, From: now - 59, To: now + 1, Step: 1, By: rollups.ByAll})
 	if err != nil || len(graph.Series) < 20 {
 		t.Fatalf("the graph is %+v: %v", graph, err)
 	}
-	want := map[minutes.EdgeFilter]map[string]bool{}
+	want := map[rollups.EdgeFilter]map[string]bool{}
 	for _, s := range graph.Series {
 		connection := string(s.Connection)
-		if s.Connection == minutes.Direct {
-			connection = minutes.DirectTagValue
+		if s.Connection == rollups.Direct {
+			connection = rollups.DirectTagValue
 		}
-		for _, f := range []minutes.EdgeFilter{
+		for _, f := range []rollups.EdgeFilter{
 			{Client: s.Client.Name, Server: s.Server.Name, Connection: connection}, {Client: s.Client.Name, Server: s.Server.Name},
 			{Client: s.Client.Name}, {Server: s.Server.Name}, {Connection: connection},
 		} {
@@ -111,13 +111,13 @@ func TestSearchByEdge(t *testing.T) {
 		}
 	}
 	// Only the link names this queue, and a search cannot follow a link: it needs the consumer's service.
-	maps.DeleteFunc(want, func(f minutes.EdgeFilter, _ map[string]bool) bool { return f.Client == "jobs" && f.Server == "" })
+	maps.DeleteFunc(want, func(f rollups.EdgeFilter, _ map[string]bool) bool { return f.Client == "jobs" && f.Server == "" })
 	search := func(tags map[string]string) searchReply {
 		text, _ := json.Marshal(tags)
 		return l.ask("one process", "search", url.Values{"tags": {string(text)}, "start": {fmt.Sprint((now - 59).Time().UnixMicro())}, "end": {fmt.Sprint((now + 1).Time().UnixMicro())}}, "")
 	}
 	for f, traces := range want {
-		tags := map[string]string{minutes.TagClient: f.Client, minutes.TagServer: f.Server, minutes.TagConnection: f.Connection}
+		tags := map[string]string{rollups.TagClient: f.Client, rollups.TagServer: f.Server, rollups.TagConnection: f.Connection}
 		if f.Failed {
 			tags["error"] = "true"
 		}
@@ -132,7 +132,7 @@ func TestSearchByEdge(t *testing.T) {
 			t.Errorf("%+v: %s\n got %q\nwant %q", f, reply.Error, got, slices.Sorted(maps.Keys(traces)))
 		}
 	}
-	if reply := search(map[string]string{minutes.TagConnection: "db"}); !strings.Contains(reply.Error, "want none, database") {
+	if reply := search(map[string]string{rollups.TagConnection: "db"}); !strings.Contains(reply.Error, "want none, database") {
 		t.Errorf("an unknown connection type: %s", reply.raw)
 	}
 }

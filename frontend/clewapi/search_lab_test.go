@@ -17,6 +17,7 @@ import (
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/cluster/querygrpc"
 	"github.com/clewtrace/clew/cluster/querygrpc/querygrpctest"
+	"github.com/clewtrace/clew/cluster/remote/remotetest"
 	"github.com/clewtrace/clew/engine/pushdown"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/clewapi"
@@ -27,7 +28,6 @@ import (
 	"github.com/clewtrace/clew/querier/recent"
 	"github.com/clewtrace/clew/querier/traceqltest"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/remote/remotetest"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/vfs"
 )
@@ -43,7 +43,7 @@ type searchLab struct {
 // farIngester has what is live in another process.
 type farIngester struct {
 	near querier.Recent
-	far  *remotetest.Far
+	far  *remotetest.Ingester
 }
 
 func (f farIngester) Recent(ctx context.Context, id tenant.ID, version uint64) (storage.Recent, uint64) {

@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/frontend/servicemap"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -37,7 +37,7 @@ func (a *api) window(v url.Values, points uint32, most time.Duration) (servicema
 	}
 	w := servicemap.NewWindow(start, end, a.now(), points)
 	if most > 0 && w.Points() > 1 && w.To.Time().Sub(w.From.Time()) > most { // by whole steps
-		w.From += minutes.Minute(w.Step)
+		w.From += rollups.Minute(w.Step)
 	}
 	return w, counted{w.From.Time().UnixMilli(), w.To.Time().UnixMilli(), int64(w.Step) * 60_000, shortened}, nil
 }
@@ -55,12 +55,12 @@ type servicesAnswer struct {
 // its operations.
 func (a *api) services(r *http.Request, t tenant.ID) (answerer, error) {
 	v := r.URL.Query()
-	req := &minutes.Request{By: minutes.ByService | minutes.ByKind, Durations: true}
+	req := &rollups.Request{By: rollups.ByService | rollups.ByKind, Durations: true}
 	points := uint32(servicePoints)
 	if v.Has("service") {
-		req.Services, req.By, points = []string{v.Get("service")}, req.By|minutes.ByName, operationPoints
+		req.Services, req.By, points = []string{v.Get("service")}, req.By|rollups.ByName, operationPoints
 	}
-	w, times, err := a.window(v, points, a.fe.MaxMinutesRange(t))
+	w, times, err := a.window(v, points, a.fe.MaxRollupRange(t))
 	if err != nil {
 		return nil, err
 	}

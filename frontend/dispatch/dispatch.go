@@ -23,8 +23,8 @@ import (
 	"github.com/clewtrace/clew/cluster/querygrpc"
 	enginemetrics "github.com/clewtrace/clew/engine/metrics"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/fairqueue"
-	"github.com/clewtrace/clew/storage/memory"
+	"github.com/clewtrace/clew/storage/base/fairqueue"
+	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/setting"
 	"github.com/clewtrace/clew/storage/tenant"
 )

@@ -22,8 +22,8 @@ import (
 	"github.com/clewtrace/clew/querier"
 	"github.com/clewtrace/clew/querier/recent"
 	"github.com/clewtrace/clew/querier/traceqltest"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/testseed"
 	"github.com/clewtrace/clew/storage/vfs"
 )
 
@@ -109,5 +109,5 @@ func TestOracle(t *testing.T) {
 		}},
 	}
 	traceqltest.Run(t, testseed.New(t), rounds, places...)
-	traceqltest.RunLimited(t, testseed.New(t), (rounds+1)/2, places...)
+	traceqltest.RunRestricted(t, testseed.New(t), (rounds+1)/2, places...)
 }

@@ -7,7 +7,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/clewtrace/clew/cluster/querygrpc"
-	"github.com/clewtrace/clew/storage/rpc"
+	"github.com/clewtrace/clew/cluster/rpc"
 )
 
 // Pool keeps a connection to each available querier.

@@ -4,12 +4,12 @@ import (
 	"context"
 
 	"github.com/clewtrace/clew/cluster/querygrpc"
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/engine/tags"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/redact"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/redact"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -78,10 +78,10 @@ func (d *Dispatcher) Operations(ctx context.Context, id tenant.ID, service strin
 	})
 }
 
-// Minutes implements minutes.Source. The request is not sharded, because a block's rollups cover all of
+// Minutes implements rollups.Source. The request is not sharded, because a block's rollups cover all of
 // its traces, and the querier caches each block's partial aggregate.
-func (d *Dispatcher) Minutes(ctx context.Context, id tenant.ID, req *minutes.Request) (*minutes.Answer, error) {
-	return runJob(ctx, d, id, affinityKey(id, storage.Shard{}), func(ctx context.Context, q querygrpc.Querier, _ bool) (*minutes.Answer, error) {
+func (d *Dispatcher) Minutes(ctx context.Context, id tenant.ID, req *rollups.Request) (*rollups.Answer, error) {
+	return runJob(ctx, d, id, affinityKey(id, storage.Shard{}), func(ctx context.Context, q querygrpc.Querier, _ bool) (*rollups.Answer, error) {
 		return q.Minutes(ctx, id, req)
 	})
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 // wrapped are stack traces in which an exception of type Kaput with the message "why 17" arises

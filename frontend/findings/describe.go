@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
@@ -71,7 +71,7 @@ func (g *group) own() (own []*episode) {
 // measure fills in the statistics of a finding from all operations that are affected in the same way as
 // the lead.
 func (g *group) measure(f *Finding, own []*episode) {
-	var points []minutes.Point
+	var points []rollups.Point
 	var usual tally
 	for _, e := range own {
 		// Mixing inner and entry operations would count the same requests twice.
@@ -151,7 +151,7 @@ func (s *subject) calls() string {
 		names = append(names, "span."+key+" = "+strconv.Quote(s.address))
 	}
 	kind := "kind = client"
-	if s.dependency.Kind == minutes.Queue {
+	if s.dependency.Kind == rollups.Queue {
 		kind = "(kind = producer || kind = client)"
 	}
 	return kind + " && " + bracketed(strings.Join(names, " || "), len(names) > 1)
@@ -165,11 +165,11 @@ func (s *subject) peerKeys() []string {
 	names := &storage.PeerAttributes
 	keys := slices.Concat(names[storage.PeerAddress], names[storage.PeerService])
 	switch s.dependency.Kind {
-	case minutes.Database:
+	case rollups.Database:
 		return slices.Concat(keys, names[storage.PeerDatabase], names[storage.PeerSystem])
-	case minutes.Queue:
+	case rollups.Queue:
 		return slices.Concat(keys, names[storage.PeerDestination], names[storage.PeerSystem])
-	case minutes.Cache:
+	case rollups.Cache:
 		return slices.Concat(keys, names[storage.PeerSystem])
 	}
 	return keys

@@ -18,7 +18,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
@@ -136,7 +136,7 @@ type finder struct {
 // Answer.Lacks.
 func Find(ctx context.Context, source frontend.Counter, id tenant.ID, r Request) (*Answer, error) {
 	f := &finder{source, id, &Answer{Findings: []*Finding{}}}
-	from, to := minutes.Of(r.Start), minutes.Of(r.End.Add(-1))+1
+	from, to := rollups.Of(r.Start), rollups.Of(r.End.Add(-1))+1
 	recent := max(from, to-min(to, analyzedSteps))
 	groups, err := f.detect(ctx, timelineOf(recent, to, 1), r.Causes)
 	if err != nil {

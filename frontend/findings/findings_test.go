@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -22,17 +22,17 @@ var now = time.Unix(1_700_006_400, 0)
 
 // flow is the calls of an operation, or of an edge. Each takes about ms, or exactly if it is below 0.
 type flow struct {
-	minutes.Key
+	rollups.Key
 	region string
 	at     func(minute int) (calls int, failing, ms float64)
 }
 
-func operation(service, name string) minutes.Key {
-	return minutes.Key{Service: service, Name: name, Kind: kindServer}
+func operation(service, name string) rollups.Key {
+	return rollups.Key{Service: service, Name: name, Kind: kindServer}
 }
 
-func edge(from, to string, kind minutes.NodeKind) minutes.Key {
-	return minutes.Key{Client: minutes.Node{Name: from}, Server: minutes.Node{Name: to, Kind: kind}}
+func edge(from, to string, kind rollups.NodeKind) rollups.Key {
+	return rollups.Key{Client: rollups.Node{Name: from}, Server: rollups.Node{Name: to, Kind: kind}}
 }
 
 // change has 100 calls a minute of 10 ms, and others from one minute up to another.
@@ -55,26 +55,26 @@ func (flows) QueryMetrics(context.Context, tenant.ID, *traceql.MetricsRequest) (
 	return nil, errors.New("a secret block is damaged")
 }
 
-func (s flows) Minutes(_ context.Context, _ tenant.ID, r *minutes.Request) (*minutes.Answer, error) {
+func (s flows) Minutes(_ context.Context, _ tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
 	if err := r.Check(); err != nil {
 		return nil, err
 	}
-	a := new(minutes.Answer)
+	a := new(rollups.Answer)
 	for n, f := range s.list {
-		if (f.Service == "") != (r.Subject == minutes.Edges) {
+		if (f.Service == "") != (r.Subject == rollups.Edges) {
 			continue
 		}
 		if len(r.Attributes) > 0 {
-			f.Attributes = minutes.JoinAttributes("", f.region, "", "")
+			f.Attributes = rollups.JoinAttributes("", f.region, "", "")
 		}
-		i := slices.IndexFunc(a.Series, func(s minutes.Series) bool { return s.Key == f.Key })
+		i := slices.IndexFunc(a.Series, func(s rollups.Series) bool { return s.Key == f.Key })
 		if i < 0 {
-			i, a.Series = len(a.Series), append(a.Series, minutes.Series{Key: f.Key})
+			i, a.Series = len(a.Series), append(a.Series, rollups.Series{Key: f.Key})
 		}
-		for m := r.From; m < min(r.To, minutes.Of(now)); m++ {
+		for m := r.From; m < min(r.To, rollups.Of(now)); m++ {
 			rng := rand.New(rand.NewPCG(uint64(n), uint64(m)))
-			calls, failing, ms := f.at(int(m) - int(minutes.Of(now)))
-			p := minutes.Point{Minute: m - (m-r.From)%minutes.Minute(r.Step), Calls: uint64(calls)}
+			calls, failing, ms := f.at(int(m) - int(rollups.Of(now)))
+			p := rollups.Point{Minute: m - (m-r.From)%rollups.Minute(r.Step), Calls: uint64(calls)}
 			for range calls {
 				if rng.Float64() < failing {
 					p.Errors++
@@ -125,22 +125,22 @@ func TestFind(t *testing.T) {
 			return 1000, []float64{0.01, 0.05, 0.02, 0.09, 0.01}[-m%5], 10
 		}}}},
 		"a database before its callers": {want: "slow pay pg -5.. [web]", flows: []flow{
-			{Key: web, at: change(-5, 0, 0, 50)}, {Key: edge("web", "pay", minutes.Service), at: change(-5, 0, 0, 50)},
-			{Key: pay, at: change(-5, 0, 0, 50)}, {Key: edge("pay", "pg", minutes.Database), at: change(-5, 0, 0, 50)}}},
+			{Key: web, at: change(-5, 0, 0, 50)}, {Key: edge("web", "pay", rollups.Service), at: change(-5, 0, 0, 50)},
+			{Key: pay, at: change(-5, 0, 0, 50)}, {Key: edge("pay", "pg", rollups.Database), at: change(-5, 0, 0, 50)}}},
 		"a caller with a fault of its own": {want: "slow pay charge -5.. []; slow web GET / -5.. []", flows: []flow{
-			{Key: web, at: change(-5, 0, 0, 500)}, {Key: edge("web", "pay", minutes.Service), at: change(-5, 0, 0, 30)}, {Key: pay, at: change(-5, 0, 0, 30)}}},
+			{Key: web, at: change(-5, 0, 0, 500)}, {Key: edge("web", "pay", rollups.Service), at: change(-5, 0, 0, 30)}, {Key: pay, at: change(-5, 0, 0, 30)}}},
 		"services that call each other": {want: "errors pay charge -5.. [web]", flows: []flow{
-			{Key: web, at: change(-5, 0, 0.5, 10)}, {Key: edge("web", "pay", minutes.Service), at: change(-5, 0, 0.8, 10)},
-			{Key: pay, at: change(-5, 0, 0.8, 10)}, {Key: edge("pay", "web", minutes.Service), at: change(-5, 0, 0.5, 10)}}},
+			{Key: web, at: change(-5, 0, 0.5, 10)}, {Key: edge("web", "pay", rollups.Service), at: change(-5, 0, 0.8, 10)},
+			{Key: pay, at: change(-5, 0, 0.8, 10)}, {Key: edge("pay", "web", rollups.Service), at: change(-5, 0, 0.5, 10)}}},
 		"a service that is down": {want: "errors web pay -5.. []", flows: func() []flow {
 			up := func(m int) (int, float64, float64) { return 100 * min(max(-5-m, 0), 1), 0, 10 }
-			return []flow{{Key: web, at: change(-5, 0, 1, 10)}, {Key: pay, at: up}, {Key: edge("web", "pay", minutes.Service), at: up},
-				{Key: edge("web", "pay.shop.svc", minutes.External), at: func(m int) (int, float64, float64) { n, _, _ := up(m); return 100 - n, 1, 1 }}}
+			return []flow{{Key: web, at: change(-5, 0, 1, 10)}, {Key: pay, at: up}, {Key: edge("web", "pay", rollups.Service), at: up},
+				{Key: edge("web", "pay.shop.svc", rollups.External), at: func(m int) (int, float64, float64) { n, _, _ := up(m); return 100 - n, 1, 1 }}}
 		}()},
-		"late spans of a callee": {flows: []flow{{Key: pay, at: change(0, 0, 0, 0)}, {Key: edge("web", "pay", minutes.Service), at: change(0, 0, 0, 0)},
-			{Key: edge("web", "pay", minutes.External), at: func(m int) (int, float64, float64) { return 200 * min(max(m+3, 0), 1), 0.1, 10 }}}},
+		"late spans of a callee": {flows: []flow{{Key: pay, at: change(0, 0, 0, 0)}, {Key: edge("web", "pay", rollups.Service), at: change(0, 0, 0, 0)},
+			{Key: edge("web", "pay", rollups.External), at: func(m int) (int, float64, float64) { return 200 * min(max(m+3, 0), 1), 0.1, 10 }}}},
 		"an inner operation": {want: "slow pay sign -5.. []", flows: []flow{
-			{Key: pay, at: change(-5, 0, 0, 50)}, {Key: minutes.Key{Service: "pay", Name: "sign", Kind: 1}, at: change(-5, 0, 0, 50)}}},
+			{Key: pay, at: change(-5, 0, 0, 50)}, {Key: rollups.Key{Service: "pay", Name: "sign", Kind: 1}, at: change(-5, 0, 0, 50)}}},
 		"a whole service":               {want: "slow pay  -5.. []", flows: []flow{{Key: pay, at: change(-5, 0, 0, 50)}, {Key: operation("pay", "refund"), at: change(-5, 0, 0, 50)}}},
 		"a small region":                {flows: regions(change(-25, 0, 0.2, 10)), want: `errors pay charge -25.. [] resource.cloud.region = "far"`},
 		"a region that always was slow": {flows: regions(change(-1000, 0, 0, 60))},

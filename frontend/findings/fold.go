@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 )
 
 const (
@@ -31,11 +31,11 @@ type group struct {
 func (g *group) lead() *episode { return g.members[0] }
 
 // node returns the subject's node in the service graph.
-func (s *subject) node() minutes.Node {
+func (s *subject) node() rollups.Node {
 	if s.dependency.Name != "" {
 		return s.dependency
 	}
-	return minutes.Node{Name: s.service}
+	return rollups.Node{Name: s.service}
 }
 
 // isOfSame reports whether two episodes would belong to one finding if they happened at the same time.
@@ -64,7 +64,7 @@ func (fl *fleet) fold(episodes []*episode) (groups []*group, cut bool) {
 	slices.SortStableFunc(episodes, func(a, b *episode) int { return cmp.Compare(b.evidence, a.evidence) })
 	cut = len(episodes) > maxEpisodes
 	episodes = episodes[:min(len(episodes), maxEpisodes)]
-	graph := &graph{fl, map[string]map[minutes.Node]bool{}}
+	graph := &graph{fl, map[string]map[rollups.Node]bool{}}
 	for _, e := range slices.Backward(episodes) { // weakest first, so that in a call cycle the strongest remains the root
 		e.cause = graph.causeOf(e, episodes)
 	}
@@ -100,19 +100,19 @@ func (fl *fleet) fold(episodes []*episode) (groups []*group, cut bool) {
 // graph is the service graph, with cached reachability.
 type graph struct {
 	*fleet
-	below map[string]map[minutes.Node]bool
+	below map[string]map[rollups.Node]bool
 }
 
 // reaches reports whether from is to, or calls it directly or indirectly.
-func (g *graph) reaches(from, to minutes.Node) bool {
-	if from.Kind != minutes.Service {
+func (g *graph) reaches(from, to rollups.Node) bool {
+	if from.Kind != rollups.Service {
 		return from == to
 	}
 	if g.below[from.Name] == nil {
-		seen := map[minutes.Node]bool{from: true}
+		seen := map[rollups.Node]bool{from: true}
 		for next := []string{from.Name}; len(next) > 0; next = next[1:] {
 			for _, c := range g.calls[next[0]] {
-				if !seen[c.to] && c.to.Kind == minutes.Service {
+				if !seen[c.to] && c.to.Kind == rollups.Service {
 					next = append(next, c.to.Name)
 				}
 				seen[c.to] = true
@@ -130,9 +130,9 @@ func (g *graph) mayFollow(e, from *episode) bool {
 	case !e.overlaps(from) || e.ongoing && !from.ongoing && e.to > from.to+maxGapSteps:
 		return false
 	case e.dependency.Name != "": // only a dependency that is a service, and answers too late, can have a cause of its own
-		return e.dependency.Kind == minutes.Service && from.dependency != e.dependency && g.reaches(e.dependency, from.node())
+		return e.dependency.Kind == rollups.Service && from.dependency != e.dependency && g.reaches(e.dependency, from.node())
 	case from.dependency.Name != "":
-		return g.reaches(e.node(), minutes.Node{Name: from.service})
+		return g.reaches(e.node(), rollups.Node{Name: from.service})
 	}
 	return e.service != from.service && g.reaches(e.node(), from.node())
 }
@@ -141,7 +141,7 @@ func (g *graph) mayFollow(e, from *episode) bool {
 // returns nil if none explains enough.
 func (g *graph) causeOf(e *episode, all []*episode) (cause *episode) {
 	type place struct {
-		minutes.Node
+		rollups.Node
 		Kind
 	}
 	lost, clearest := map[place]float64{}, map[place]*episode{}
@@ -196,7 +196,7 @@ func (g *graph) waited(e *episode) (lost []float64) {
 }
 
 // sumOf adds up the calls, errors and seconds of the steps that in selects.
-func (fl *fleet) sumOf(points []minutes.Point, in func(step int) bool) (t tally) {
+func (fl *fleet) sumOf(points []rollups.Point, in func(step int) bool) (t tally) {
 	for i := range points {
 		if p := &points[i]; in(fl.line.stepOf(p.Minute)) {
 			t.calls, t.bad[failed], t.seconds = t.calls+float64(p.Calls), t.bad[failed]+float64(p.Errors), t.seconds+p.Durations.Seconds()

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/storage"
 )
 
@@ -82,12 +82,12 @@ func (fl *fleet) stepsWith(end, most int, spans float64) (n int) {
 // parts holds the parts of each operation, with data from step from on.
 type parts struct {
 	from  int
-	of    map[minutes.Key][]*subject // broadest first
+	of    map[rollups.Key][]*subject // broadest first
 	count int
 }
 
 func (f *finder) readParts(ctx context.Context, fl *fleet, from int, services []string) (*parts, error) {
-	r := fl.line.request(minutes.Operations, byOperation, from)
+	r := fl.line.request(rollups.Operations, byOperation, from)
 	r.Services = services
 	for _, key := range partKeys {
 		r.Attributes = append(r.Attributes, storage.Field{Of: storage.OfResource, Key: key})
@@ -97,10 +97,10 @@ func (f *finder) readParts(ctx context.Context, fl *fleet, from int, services []
 		return nil, err
 	}
 	type key struct {
-		operation minutes.Key
+		operation rollups.Key
 		part      part
 	}
-	all, known := &parts{from: from, of: map[minutes.Key][]*subject{}}, map[key]*subject{}
+	all, known := &parts{from: from, of: map[rollups.Key][]*subject{}}, map[key]*subject{}
 	for place, name := range partKeys {
 		for i := range series {
 			s := &series[i]
@@ -108,7 +108,7 @@ func (f *finder) readParts(ctx context.Context, fl *fleet, from int, services []
 			if !isAnalyzed(s.Kind) || len(values) != len(partKeys) || values[place] == "" || name == "host.name" && values[place-1] != "" {
 				continue
 			}
-			k := key{minutes.Key{Service: s.Service, Name: s.Name, Kind: s.Kind}, part{name, values[place]}}
+			k := key{rollups.Key{Service: s.Service, Name: s.Name, Kind: s.Kind}, part{name, values[place]}}
 			if known[k] == nil {
 				known[k] = &subject{service: s.Service, operation: s.Name, kind: s.Kind, part: k.part}
 				all.of[k.operation] = append(all.of[k.operation], known[k])
@@ -137,7 +137,7 @@ func (p *parts) episodes(ctx context.Context, fl *fleet, whole []*episode, least
 	var steps, partSteps []tally
 	detectors := []*detector{{kind: Slow}, {kind: Errors}}
 	for _, s := range fl.subjects {
-		parts := p.of[minutes.Key{Service: s.service, Name: s.operation, Kind: s.kind}]
+		parts := p.of[rollups.Key{Service: s.service, Name: s.operation, Kind: s.kind}]
 		if len(parts) == 0 || s.dependency.Name != "" {
 			continue
 		}
@@ -197,13 +197,13 @@ func corroborated(hints []*episode, least threshold) (sure []*episode) {
 // first.
 func strongestOfEach(episodes []*episode) []*episode {
 	type key struct {
-		minutes.Key
+		rollups.Key
 		kind Kind
 	}
 	slices.SortStableFunc(episodes, func(a, b *episode) int { return cmp.Compare(b.evidence, a.evidence) })
 	seen := map[key]bool{}
 	return slices.DeleteFunc(episodes, func(e *episode) bool {
-		k := key{minutes.Key{Service: e.service, Name: e.operation, Kind: e.kind}, e.what()}
+		k := key{rollups.Key{Service: e.service, Name: e.operation, Kind: e.kind}, e.what()}
 		was := seen[k]
 		seen[k] = true
 		return was

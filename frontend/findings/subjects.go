@@ -6,12 +6,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 )
 
 // timeline covers the steps to analyze, preceded by up to maxBaselineSteps baseline steps.
 type timeline struct {
-	first minutes.Minute
+	first rollups.Minute
 	step  uint32 // minutes
 	asked int    // the first step of the request
 	steps int
@@ -19,25 +19,25 @@ type timeline struct {
 
 // timelineOf aligns steps to multiples of their length, so that successive requests hit the querier's
 // cache.
-func timelineOf(from, to minutes.Minute, step uint32) *timeline {
+func timelineOf(from, to rollups.Minute, step uint32) *timeline {
 	first, last := uint32(from)/step, (uint32(to)+step-1)/step
 	before := min(first, maxBaselineSteps)
-	return &timeline{minutes.Minute((first - before) * step), step, int(before), int(last - first + before)}
+	return &timeline{rollups.Minute((first - before) * step), step, int(before), int(last - first + before)}
 }
 
-func (l *timeline) minute(step int) minutes.Minute {
-	return l.first + minutes.Minute(uint32(step)*l.step)
+func (l *timeline) minute(step int) rollups.Minute {
+	return l.first + rollups.Minute(uint32(step)*l.step)
 }
 func (l *timeline) time(step int) time.Time     { return l.minute(step).Time() }
-func (l *timeline) stepOf(m minutes.Minute) int { return int(uint32(m-l.first) / l.step) }
+func (l *timeline) stepOf(m rollups.Minute) int { return int(uint32(m-l.first) / l.step) }
 
 // request returns a rollup request for step from and all later steps.
-func (l *timeline) request(subject minutes.Subject, by minutes.Fields, from int) *minutes.Request {
-	return &minutes.Request{Subject: subject, From: l.minute(from), To: l.minute(l.steps), Step: l.step, By: by, Durations: true}
+func (l *timeline) request(subject rollups.Subject, by rollups.Fields, from int) *rollups.Request {
+	return &rollups.Request{Subject: subject, From: l.minute(from), To: l.minute(l.steps), Step: l.step, By: by, Durations: true}
 }
 
 // tallies adds up points by step. It reuses buf.
-func (l *timeline) tallies(buf []tally, points []minutes.Point) []tally {
+func (l *timeline) tallies(buf []tally, points []rollups.Point) []tally {
 	buf = slices.Grow(buf[:0], l.steps)[:l.steps]
 	clear(buf)
 	for i := range points {
@@ -63,11 +63,11 @@ type subject struct {
 	// dependency is a database, cache, queue or external service. It can also be an instrumented service.
 	// Then only calls that fail without a server span count as failed, and address is the name that
 	// callers use for it.
-	dependency minutes.Node
+	dependency rollups.Node
 	address    string
 	peerKey    string // the attribute that holds the address, once known
 	part       part
-	points     []minutes.Point // unordered; a step may have several
+	points     []rollups.Point // unordered; a step may have several
 }
 
 // isEntry reports whether the subject is an operation that other services call.
@@ -75,9 +75,9 @@ func (s *subject) isEntry() bool { return s.kind == kindServer || s.kind == kind
 
 // call is an edge of the service graph on which the caller waits. Durations are measured at the caller.
 type call struct {
-	to       minutes.Node
+	to       rollups.Node
 	answered bool // the callee is a service and has spans for these calls
-	points   []minutes.Point
+	points   []rollups.Point
 }
 
 // fleet holds the rollups of all services for a timeline.
@@ -88,13 +88,13 @@ type fleet struct {
 	spans    []float64         // by step
 }
 
-const byOperation = minutes.ByService | minutes.ByName | minutes.ByKind
+const byOperation = rollups.ByService | rollups.ByName | rollups.ByKind
 
 // isAnalyzed reports whether spans of a kind are analyzed as operations. Client and producer spans are
 // analyzed as edges instead.
 func isAnalyzed(kind int32) bool { return kind != kindClient && kind != kindProducer }
 
-func (f *finder) minutes(ctx context.Context, r *minutes.Request) ([]minutes.Series, error) {
+func (f *finder) minutes(ctx context.Context, r *rollups.Request) ([]rollups.Series, error) {
 	a, err := f.source.Minutes(ctx, f.tenant, r)
 	if err != nil {
 		return nil, err
@@ -104,11 +104,11 @@ func (f *finder) minutes(ctx context.Context, r *minutes.Request) ([]minutes.Ser
 }
 
 func (f *finder) readFleet(ctx context.Context, line *timeline) (*fleet, error) {
-	operations, err := f.minutes(ctx, line.request(minutes.Operations, byOperation, 0))
+	operations, err := f.minutes(ctx, line.request(rollups.Operations, byOperation, 0))
 	if err != nil {
 		return nil, err
 	}
-	edges, err := f.minutes(ctx, line.request(minutes.Edges, minutes.ByClient|minutes.ByServer, 0))
+	edges, err := f.minutes(ctx, line.request(rollups.Edges, rollups.ByClient|rollups.ByServer, 0))
 	if err != nil {
 		return nil, err
 	}
@@ -128,11 +128,11 @@ func (f *finder) readFleet(ctx context.Context, line *timeline) (*fleet, error) 
 	return fl, nil
 }
 
-func (fl *fleet) addEdges(edges []minutes.Series, services map[string]bool) {
+func (fl *fleet) addEdges(edges []rollups.Series, services map[string]bool) {
 	var unanswered []*subject
 	for i := range edges {
 		e := &edges[i]
-		if e.Client.Kind != minutes.Service {
+		if e.Client.Kind != rollups.Service {
 			continue
 		}
 		for j := range e.Points {
@@ -144,10 +144,10 @@ func (fl *fleet) addEdges(edges []minutes.Series, services map[string]bool) {
 		if callee, ok := serviceAt(e.Server, services); ok {
 			s.dependency = callee
 			unanswered = append(unanswered, s)
-		} else if e.Server.Kind != minutes.Service {
+		} else if e.Server.Kind != rollups.Service {
 			fl.subjects = append(fl.subjects, s)
 		}
-		fl.calls[s.service] = append(fl.calls[s.service], call{s.dependency, e.Server.Kind == minutes.Service, e.Points})
+		fl.calls[s.service] = append(fl.calls[s.service], call{s.dependency, e.Server.Kind == rollups.Service, e.Points})
 	}
 	for _, s := range unanswered {
 		s.points = slices.Clone(s.points)
@@ -172,15 +172,15 @@ func (fl *fleet) addEdges(edges []minutes.Series, services map[string]bool) {
 // serviceAt returns the instrumented service that an external node really is, if any. Calls are attributed
 // to their address while the server span has not arrived yet, and when there is no server span because the
 // service is down.
-func serviceAt(n minutes.Node, services map[string]bool) (minutes.Node, bool) {
-	if n.Kind != minutes.External {
+func serviceAt(n rollups.Node, services map[string]bool) (rollups.Node, bool) {
+	if n.Kind != rollups.External {
 		return n, false
 	}
 	name := n.Name
 	if !services[name] && (strings.Contains(name, ".svc") || strings.Count(name, ".") == 1) { // a Kubernetes DNS name
 		name, _, _ = strings.Cut(name, ".")
 	}
-	return minutes.Node{Name: name}, services[name]
+	return rollups.Node{Name: name}, services[name]
 }
 
 // episodes returns the episodes of all subjects.
@@ -194,7 +194,7 @@ func (fl *fleet) episodes(ctx context.Context) (all []*episode, err error) {
 		}
 		steps = fl.line.tallies(steps, s.points)
 		for _, k := range []Kind{Slow, Errors} {
-			if k == Errors || s.dependency.Name == "" || s.dependency.Kind != minutes.Service {
+			if k == Errors || s.dependency.Name == "" || s.dependency.Kind != rollups.Service {
 				all = append(all, d.whole(s, k, steps, least)...)
 			}
 		}

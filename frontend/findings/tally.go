@@ -3,7 +3,7 @@ package findings
 import (
 	"math"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 )
 
 // Duration bounds are powers of two from 2^firstBound ns, about a microsecond, to more than an hour.
@@ -33,7 +33,7 @@ type tally struct {
 	bad            [bounds + 1]float64 // by test
 }
 
-func (t *tally) addPoint(p *minutes.Point) {
+func (t *tally) addPoint(p *rollups.Point) {
 	t.calls += float64(p.Calls)
 	t.bad[failed] += float64(p.Errors)
 	t.seconds += p.Durations.Seconds()

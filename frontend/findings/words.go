@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 )
 
 // maxNamed is the maximum number of affected services that a summary names.
@@ -69,7 +69,7 @@ func summary(f *Finding, now time.Time) string {
 	} else {
 		fmt.Fprintf(&b, ": the %s of %d calls %s %s, and before it was %s.", f.Measure, f.Calls, is, durationText(f.Now), durationText(f.Before))
 	}
-	if f.Dependency != "" && lead.dependency.Kind == minutes.Service {
+	if f.Dependency != "" && lead.dependency.Kind == rollups.Service {
 		fmt.Fprintf(&b, " There are no spans of %s for them: they may not have reached it.", f.Dependency)
 	}
 	if n := len(f.group.own()); n > 1 {
@@ -95,8 +95,8 @@ func summary(f *Finding, now time.Time) string {
 	return b.String()
 }
 
-func roleOf(n minutes.Node) string {
-	if n.Kind == minutes.Service || n.Kind == minutes.External {
+func roleOf(n rollups.Node) string {
+	if n.Kind == rollups.Service || n.Kind == rollups.External {
 		return "a dependency"
 	}
 	return "a " + n.Kind.String()

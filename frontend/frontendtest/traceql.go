@@ -3,8 +3,8 @@ package frontendtest
 import (
 	"context"
 
-	"github.com/clewtrace/clew/engine/minutes"
-	"github.com/clewtrace/clew/engine/minutes/minutestest"
+	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/engine/rollups/rollupstest"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
@@ -26,13 +26,13 @@ type TraceQL struct {
 	Metrics *traceql.MetricsRequest
 	Names   *traceql.TagNamesRequest
 	Values  *traceql.TagValuesRequest
-	Counts  *minutes.Request
+	Counts  *rollups.Request
 	// Counted holds the traces that Minutes counts.
-	Counted minutestest.Traces
+	Counted rollupstest.Traces
 }
 
-// Minutes implements minutes.Source.
-func (q *TraceQL) Minutes(ctx context.Context, t tenant.ID, r *minutes.Request) (*minutes.Answer, error) {
+// Minutes implements rollups.Source.
+func (q *TraceQL) Minutes(ctx context.Context, t tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
 	q.Counts = r
 	if err := q.begin(ctx, t); err != nil {
 		return nil, err

@@ -4,7 +4,7 @@ import (
 	"net/http"
 
 	"github.com/clewtrace/clew/engine/metrics"
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/frontend"
 )
 
@@ -82,7 +82,7 @@ func (e encoder) edge(d *frontend.Edge, seconds float64) {
 }
 
 // latency writes the latencies that one side of an edge measured, if there are any.
-func (e encoder) latency(key string, h *minutes.Histogram) {
+func (e encoder) latency(key string, h *rollups.Histogram) {
 	n := h.Count()
 	if n == 0 {
 		return

@@ -8,13 +8,13 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/frontend"
 	ft "github.com/clewtrace/clew/frontend/frontendtest"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/traceqltest"
-	"github.com/clewtrace/clew/storage/limits"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 // evaluated answers metrics queries by looping over the spans of ft.Traces.
@@ -24,9 +24,9 @@ type evaluated struct {
 	old  bool // it knows no minutes
 }
 
-func (e *evaluated) Minutes(ctx context.Context, id tenant.ID, r *minutes.Request) (*minutes.Answer, error) {
+func (e *evaluated) Minutes(ctx context.Context, id tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
 	if e.old {
-		return nil, minutes.ErrOldQuerier
+		return nil, rollups.ErrOldQuerier
 	}
 	return e.TraceQL.Minutes(ctx, id, r)
 }
@@ -96,7 +96,7 @@ func TestDependencies(t *testing.T) {
 		if m := q.Metrics; c.old && (m.End != uint64(c.end.UnixNano()) || m.End-m.Start != uint64(c.back)) {
 			t.Errorf("%s: asked for %d to %d", c.query, m.Start, m.End)
 		}
-		if m := q.Counts; !c.old && (m.From != minutes.Of(c.end.Add(-c.back)) || m.To != minutes.Of(c.end)+1) {
+		if m := q.Counts; !c.old && (m.From != rollups.Of(c.end.Add(-c.back)) || m.To != rollups.Of(c.end)+1) {
 			t.Errorf("%s: asked for the minutes %d to %d", c.query, m.From, m.To)
 		}
 	}

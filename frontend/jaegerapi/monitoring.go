@@ -40,7 +40,7 @@ var (
 // monitor returns the handler of one metric.
 func (a *api) monitor(what *monitored) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		q, err := newMonitorRequest(r.URL.Query(), a.now(), a.fe.MaxMetricsRange(tenantOf(r)), a.fe.MaxMinutesRange(tenantOf(r)))
+		q, err := newMonitorRequest(r.URL.Query(), a.now(), a.fe.MaxMetricsRange(tenantOf(r)), a.fe.MaxRollupRange(tenantOf(r)))
 		if err != nil {
 			a.fail(w, r, err)
 			return

@@ -7,11 +7,11 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 
-	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/engine/promeval"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/limits"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 const nameLabel = "__name__"
@@ -47,10 +47,10 @@ func spansOf(matchers []*labels.Matcher, metrics *limits.Metrics) (all []*spans)
 	}
 	attributes, attributeLabels := metrics.Dimensions()
 	for _, m := range append(list,
-		metric{minutes.MetricRequests, calledByService, "duration", tempo},
-		metric{minutes.MetricFailed, calledByService + " && (status = error || parent.span:status = error)", "duration", tempo},
-		metric{minutes.MetricServerSeconds + "_bucket", calledByService, "duration", tempo},
-		metric{minutes.MetricClientSeconds + "_bucket", calledByService + " && parent.span:kind = client", "parent.span:duration", tempo},
+		metric{rollups.MetricRequests, calledByService, "duration", tempo},
+		metric{rollups.MetricFailed, calledByService + " && (status = error || parent.span:status = error)", "duration", tempo},
+		metric{rollups.MetricServerSeconds + "_bucket", calledByService, "duration", tempo},
+		metric{rollups.MetricClientSeconds + "_bucket", calledByService + " && parent.span:kind = client", "parent.span:duration", tempo},
 	) {
 		if m.name == "" || !accepts(matchers, nameLabel, m.name) {
 			continue
@@ -136,7 +136,7 @@ func (s *spans) attribute(matchers []*labels.Matcher, label string, f storage.Fi
 
 // labelValue formats a value from by() as a label value.
 func labelValue(v traceql.Value) string {
-	k, by := minutes.Key{Kind: int32(v.N), Status: int32(v.N)}, minutes.ByKind
+	k, by := rollups.Key{Kind: int32(v.N), Status: int32(v.N)}, rollups.ByKind
 	switch v.Type {
 	case traceql.Nil:
 		return ""
@@ -145,11 +145,11 @@ func labelValue(v traceql.Value) string {
 	case traceql.Float:
 		return strconv.FormatFloat(v.F, 'g', -1, 64)
 	case traceql.Status:
-		by = minutes.ByStatus
+		by = rollups.ByStatus
 	case traceql.Kind:
 	default:
 		return v.Text()
 	}
-	all := minutes.Operations.Labels()
-	return all[slices.IndexFunc(all, func(l minutes.Label) bool { return l.Field == by })].Value(&k)
+	all := rollups.Operations.Labels()
+	return all[slices.IndexFunc(all, func(l rollups.Label) bool { return l.Field == by })].Value(&k)
 }

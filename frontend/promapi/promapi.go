@@ -16,12 +16,12 @@ import (
 
 	promstorage "github.com/prometheus/prometheus/storage"
 
-	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/engine/promeval"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/frontend"
-	"github.com/clewtrace/clew/storage/limits"
-	"github.com/clewtrace/clew/storage/reasons"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/limits"
+	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
 // Prefix is the path prefix of the API.
@@ -29,7 +29,7 @@ const Prefix = "/prometheus"
 
 // Querier is the data source of the API.
 type Querier interface {
-	minutes.Source
+	rollups.Source
 	frontend.TraceQL
 }
 
@@ -59,7 +59,7 @@ func New(cfg frontend.Config, q Querier, shared frontend.Options, o Options) htt
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	engine := promeval.New(cfg.PromQL, promeval.Options{Source: frontend.InstrumentMinutes(q), Limits: shared.Limits, MaxMetricsRange: shared.MaxMetricsRange,
+	engine := promeval.New(cfg.PromQL, promeval.Options{Source: frontend.InstrumentRollups(q), Limits: shared.Limits, MaxMetricsRange: shared.MaxMetricsRange,
 		Extra: o.Extra, Logger: shared.Logger, Now: o.Now})
 	a := &api{frontend.New(cfg, shared), cfg, o, engine, frontend.InstrumentTraceQL(q), shared.Limits}
 	return a.handler()

@@ -16,12 +16,12 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/limits"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/limits"
 )
 
 // stub has three spans of two services in the first step of every request.
@@ -32,15 +32,15 @@ type stub struct {
 	searched []*traceql.MetricsRequest
 }
 
-func (s *stub) Minutes(ctx context.Context, _ tenant.ID, r *minutes.Request) (*minutes.Answer, error) {
+func (s *stub) Minutes(ctx context.Context, _ tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
 	if s.before != nil {
 		if err := s.before(ctx); err != nil {
 			return nil, err
 		}
 	}
-	a := &minutes.Answer{Completeness: s.complete}
+	a := &rollups.Answer{Completeness: s.complete}
 	for i, name := range []string{"a", `"b"`} {
-		a.Series = append(a.Series, minutes.Series{Key: minutes.Key{Service: name}, Points: []minutes.Point{{Minute: r.From, Calls: uint64(i + 1)}}})
+		a.Series = append(a.Series, rollups.Series{Key: rollups.Key{Service: name}, Points: []rollups.Point{{Minute: r.From, Calls: uint64(i + 1)}}})
 	}
 	return a, nil
 }

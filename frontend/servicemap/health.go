@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/engine/metrics"
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 )
 
 // Health holds the figures of a node or an edge, and their assessment.
@@ -78,7 +78,7 @@ func healthOf(c *counts, periods [2]Period) Health {
 	return h
 }
 
-func figuresOf(p *minutes.Point, length time.Duration) Figures {
+func figuresOf(p *rollups.Point, length time.Duration) Figures {
 	f := Figures{Calls: p.Calls, Errors: p.Errors}
 	if length > 0 {
 		f.Rate = rounded(float64(p.Calls) / length.Seconds())
@@ -96,7 +96,7 @@ func figuresOf(p *minutes.Point, length time.Duration) Figures {
 // responses longer.
 func rounded(x float64) float64 { return math.Round(x*1e9) / 1e9 }
 
-func failing(now, before *minutes.Point) bool {
+func failing(now, before *rollups.Point) bool {
 	if now.Errors < minErrors {
 		return false
 	}
@@ -117,7 +117,7 @@ func grew(now, before float64) bool {
 
 // shifted reports whether, for any bucket bound, a significantly larger share of calls exceeds it than
 // before.
-func shifted(now, before *minutes.Histogram) bool {
+func shifted(now, before *rollups.Histogram) bool {
 	n, m := now.Count(), before.Count()
 	for e := max(int(now.First)-1, 0); e < int(now.First)+len(now.Counts); e++ {
 		if larger(n-now.UpTo(uint8(e)), n, m-before.UpTo(uint8(e)), m) {

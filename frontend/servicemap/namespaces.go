@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -18,7 +18,7 @@ var namespaceFields = []storage.Field{{Of: storage.OfResource, Key: "k8s.namespa
 // with several namespaces gets the one with the most spans. Rollups do not record namespaces, so it reads
 // spans: first the latest minutes, and then older ones only while a service has not been seen. It stops at
 // the first error, for example when ctx is done.
-func (m *Map) FindNamespaces(ctx context.Context, q minutes.Source, t tenant.ID, from, to minutes.Minute) error {
+func (m *Map) FindNamespaces(ctx context.Context, q rollups.Source, t tenant.ID, from, to rollups.Minute) error {
 	active := map[string]bool{}
 	for i := range m.Edges {
 		if e := &m.Edges[i]; e.Now.Calls > 0 {
@@ -27,15 +27,15 @@ func (m *Map) FindNamespaces(ctx context.Context, q minutes.Source, t tenant.ID,
 	}
 	unseen := map[string]*Node{}
 	for i := range m.Nodes {
-		if n := &m.Nodes[i]; n.Kind == minutes.Service.String() && active[n.Name] {
+		if n := &m.Nodes[i]; n.Kind == rollups.Service.String() && active[n.Name] {
 			unseen[n.Name] = n
 		}
 	}
-	for back := minutes.Minute(4); len(unseen) > 0 && from < to; back *= 8 {
+	for back := rollups.Minute(4); len(unseen) > 0 && from < to; back *= 8 {
 		back = min(back, to-from)
-		a, err := q.Minutes(ctx, t, &minutes.Request{
-			Subject: minutes.Operations, From: to - back, To: to, Step: uint32(back),
-			By: minutes.ByService, Services: slices.Sorted(maps.Keys(unseen)), Attributes: namespaceFields,
+		a, err := q.Minutes(ctx, t, &rollups.Request{
+			Subject: rollups.Operations, From: to - back, To: to, Step: uint32(back),
+			By: rollups.ByService, Services: slices.Sorted(maps.Keys(unseen)), Attributes: namespaceFields,
 		})
 		if err != nil {
 			return err

@@ -9,7 +9,7 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 )
 
 // Row describes the health of a service or of one of its operations.
@@ -51,13 +51,13 @@ func (v Value) MarshalJSON() ([]byte, error) {
 // grouped by service and kind, and for Operations also by name.
 type Overview struct {
 	window  Window
-	series  []minutes.Series
-	first   minutes.Minute // of the first point of any series
+	series  []rollups.Series
+	first   rollups.Minute // of the first point of any series
 	periods [2]Period
 }
 
 // NewOverview returns the overview of series that run from w.Before().From to w.To in steps of w.Step.
-func NewOverview(w Window, series []minutes.Series) *Overview {
+func NewOverview(w Window, series []rollups.Series) *Overview {
 	o := &Overview{window: w, series: series, first: w.To}
 	for i := range series {
 		o.first = min(o.first, series[i].Points[0].Minute)
@@ -76,7 +76,7 @@ func incoming(kind int32) bool {
 }
 
 // callsOf returns the series of one service that count as its calls, and whether they are incoming calls.
-func callsOf(all []minutes.Series) (calls []minutes.Series, in bool) {
+func callsOf(all []rollups.Series) (calls []rollups.Series, in bool) {
 	for _, s := range all {
 		if incoming(s.Kind) {
 			calls = append(calls, s)
@@ -89,7 +89,7 @@ func callsOf(all []minutes.Series) (calls []minutes.Series, in bool) {
 }
 
 // byService splits sorted series into one slice per service.
-func byService(series []minutes.Series) (parts [][]minutes.Series) {
+func byService(series []rollups.Series) (parts [][]rollups.Series) {
 	for len(series) > 0 {
 		n := 1
 		for n < len(series) && series[n].Service == series[0].Service {
@@ -132,10 +132,10 @@ func (o *Overview) Operations(most int) (rows []Row, omitted int) {
 // draft is a row without its lines, which are computed only for the rows that are returned.
 type draft struct {
 	Row
-	series []minutes.Series
+	series []rollups.Series
 }
 
-func (o *Overview) draft(r Row, series []minutes.Series) draft {
+func (o *Overview) draft(r Row, series []rollups.Series) draft {
 	var c counts
 	for i := range series {
 		for j := range series[i].Points {
@@ -169,8 +169,8 @@ func (o *Overview) finish(all []draft, most int) (rows []Row, omitted int) {
 	return rows, len(all) - len(rows)
 }
 
-func (o *Overview) lines(w Window, series []minutes.Series) (l Lines) {
-	points := make([]minutes.Point, w.Points())
+func (o *Overview) lines(w Window, series []rollups.Series) (l Lines) {
+	points := make([]rollups.Point, w.Points())
 	for i := range series {
 		for j := range series[i].Points {
 			if p := &series[i].Points[j]; p.Minute >= w.From && p.Minute < w.To {
@@ -180,7 +180,7 @@ func (o *Overview) lines(w Window, series []minutes.Series) (l Lines) {
 	}
 	none := Value(math.NaN())
 	for i := range points {
-		at := w.From + minutes.Minute(uint32(i)*w.Step)
+		at := w.From + rollups.Minute(uint32(i)*w.Step)
 		length := time.Duration(w.Step) * time.Minute
 		f := figuresOf(&points[i], length)
 		rate, errors, p50, p95 := Value(f.Rate), none, none, none

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 )
 
 // Map is a service graph.
@@ -42,7 +42,7 @@ type Edge struct {
 
 // Period holds the edge rollups of a time range.
 type Period struct {
-	Edges  []minutes.Series
+	Edges  []rollups.Series
 	Length time.Duration
 	// Halves is set if Edges holds the series of the period's first half, followed by those of its second
 	// half.
@@ -50,9 +50,9 @@ type Period struct {
 }
 
 // counts holds the calls of the current period and of the previous period.
-type counts [2]minutes.Point
+type counts [2]rollups.Point
 
-func (c *counts) add(period int, p *minutes.Point, durations *minutes.Histogram) {
+func (c *counts) add(period int, p *rollups.Point, durations *rollups.Histogram) {
 	c[period].Calls += p.Calls
 	c[period].Errors += p.Errors
 	c[period].Durations.Add(durations)
@@ -65,7 +65,7 @@ func New(now, before Period) *Map {
 	toNode, overEdge := map[string]*counts{}, map[[2]string]*counts{}
 	// An occasional job must not be reported as Gone, so Gone requires calls in both halves of the
 	// previous period.
-	first, steady := map[*counts]minutes.Minute{}, map[*counts]bool{}
+	first, steady := map[*counts]rollups.Minute{}, map[*counts]bool{}
 	health := func(c *counts) Health {
 		h := healthOf(c, periods)
 		if before.Halves && !steady[c] && slices.Contains(h.Trouble, Gone) {
@@ -78,7 +78,7 @@ func New(now, before Period) *Map {
 			s := &period.Edges[j]
 			from, to, p := nodes[s.Client].Name, nodes[s.Server].Name, s.Total()
 			waited := &p.Durations
-			if s.Connection != minutes.MessagingSystem && p.ClientDurations.Count() == p.Calls {
+			if s.Connection != rollups.MessagingSystem && p.ClientDurations.Count() == p.Calls {
 				waited = &p.ClientDurations
 			}
 			edge, node := entry(overEdge, [2]string{from, to}), entry(toNode, to)
@@ -121,17 +121,17 @@ func entry[K comparable](m map[K]*counts, k K) *counts {
 
 // nameNodes gives each node a unique name. An external node with the name of a service is treated as that
 // service: the calls merely lack their server spans.
-func nameNodes(periods [2]Period) map[minutes.Node]Node {
-	nodes := map[minutes.Node]Node{}
+func nameNodes(periods [2]Period) map[rollups.Node]Node {
+	nodes := map[rollups.Node]Node{}
 	for _, period := range periods {
 		for i := range period.Edges {
 			nodes[period.Edges[i].Client], nodes[period.Edges[i].Server] = Node{}, Node{}
 		}
 	}
 	taken := map[string]bool{}
-	servicesFirst := func(a, b minutes.Node) int { return cmp.Or(cmp.Compare(a.Kind, b.Kind), a.Compare(b)) }
+	servicesFirst := func(a, b rollups.Node) int { return cmp.Or(cmp.Compare(a.Kind, b.Kind), a.Compare(b)) }
 	for _, n := range slices.SortedFunc(maps.Keys(nodes), servicesFirst) {
-		if service, ok := nodes[minutes.Node{Name: n.Name}]; ok && n.Kind == minutes.External {
+		if service, ok := nodes[rollups.Node{Name: n.Name}]; ok && n.Kind == rollups.External {
 			nodes[n] = service
 			continue
 		}

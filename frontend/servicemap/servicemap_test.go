@@ -9,28 +9,28 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/engine/minutes"
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
-func service(name string) minutes.Node { return minutes.Node{Name: name} }
+func service(name string) rollups.Node { return rollups.Node{Name: name} }
 
 // calls returns an edge whose callers wait a millisecond longer than its server takes.
-func calls(from, to minutes.Node, n, errors uint64, took func() time.Duration) minutes.Series {
-	p := minutes.Point{Calls: n, Errors: errors}
+func calls(from, to rollups.Node, n, errors uint64, took func() time.Duration) rollups.Series {
+	p := rollups.Point{Calls: n, Errors: errors}
 	for range n {
 		d := took()
 		p.Durations.Observe(int64(d))
 		p.ClientDurations.Observe(int64(d + time.Millisecond))
 	}
-	return minutes.Series{Key: minutes.Key{Client: from, Server: to}, Points: []minutes.Point{p}}
+	return rollups.Series{Key: rollups.Key{Client: from, Server: to}, Points: []rollups.Point{p}}
 }
 
 func always(ms time.Duration) func() time.Duration {
 	return func() time.Duration { return ms * time.Millisecond }
 }
 
-func minute(edges ...minutes.Series) Period { return Period{Edges: edges, Length: time.Minute} }
+func minute(edges ...rollups.Series) Period { return Period{Edges: edges, Length: time.Minute} }
 
 func edgesOf(m *Map) string {
 	var all []string
@@ -42,16 +42,16 @@ func edgesOf(m *Map) string {
 
 func TestNodesAndEdges(t *testing.T) {
 	web, orders, report := service("web"), service("orders"), service("report")
-	db := minutes.Node{Name: "orders", Kind: minutes.Database}
+	db := rollups.Node{Name: "orders", Kind: rollups.Database}
 	shop := func() *Map {
 		return New(minute(
 			calls(service("edge"), web, 7, 0, always(50)),
 			calls(web, orders, 60, 0, always(10)),
-			calls(web, minutes.Node{Name: "orders", Kind: minutes.External}, 60, 30, always(10)), // its spans are lost
+			calls(web, rollups.Node{Name: "orders", Kind: rollups.External}, 60, 30, always(10)), // its spans are lost
 			calls(report, orders, 30, 0, always(40)),
 			calls(orders, db, 5, 0, always(1)),
 			calls(report, db, 4, 0, always(1)),
-			calls(orders, minutes.Node{Name: "orders", Kind: minutes.Cache}, 3, 0, always(1)),
+			calls(orders, rollups.Node{Name: "orders", Kind: rollups.Cache}, 3, 0, always(1)),
 		), minute(calls(web, service("legacy"), 900, 0, always(1))))
 	}
 	m := shop()

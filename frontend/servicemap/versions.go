@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/storage"
 )
 
@@ -23,7 +23,7 @@ type Mark struct {
 // Marks returns the versions that first appeared at minute from or later, oldest first. series must be
 // sorted by service and should start before from, so that a version with only occasional calls is not
 // mistaken for a new one.
-func Marks(series []minutes.Series, from minutes.Minute) []Mark {
+func Marks(series []rollups.Series, from rollups.Minute) []Mark {
 	marks := []Mark{}
 	for _, part := range byService(series) {
 		known, ok := minuteOfManyCalls(part)
@@ -39,8 +39,8 @@ func Marks(series []minutes.Series, from minutes.Minute) []Mark {
 }
 
 // minuteOfManyCalls returns the first point at which the series have accumulated manyCalls calls in total.
-func minuteOfManyCalls(series []minutes.Series) (at minutes.Minute, ok bool) {
-	calls := map[minutes.Minute]uint64{}
+func minuteOfManyCalls(series []rollups.Series) (at rollups.Minute, ok bool) {
+	calls := map[rollups.Minute]uint64{}
 	for i := range series {
 		for _, p := range series[i].Points {
 			calls[p.Minute] += p.Calls
@@ -82,8 +82,8 @@ const maxDifferences = 5
 
 // Versions returns a limited number of versions of one service, oldest first: the baseline version and the
 // newest ones. series must cover w and be grouped by name and kind.
-func Versions(w Window, series []minutes.Series, most int) (list []Version, omitted int) {
-	of := map[string][]minutes.Series{}
+func Versions(w Window, series []rollups.Series, most int) (list []Version, omitted int) {
+	of := map[string][]rollups.Series{}
 	for _, s := range series {
 		name := cmp.Or(s.AttributeValues()...)
 		of[name] = append(of[name], s)
@@ -94,12 +94,12 @@ func Versions(w Window, series []minutes.Series, most int) (list []Version, omit
 		for _, s := range of[name] {
 			first, last = min(first, s.Points[0].Minute), max(last, s.Points[len(s.Points)-1].Minute)
 		}
-		var total minutes.Point
+		var total rollups.Point
 		calls, _ := callsOf(of[name])
 		for i := range calls {
 			total.Add(new(calls[i].Total()))
 		}
-		seen := Window{first, last + minutes.Minute(w.Step), w.Step, w.Now}
+		seen := Window{first, last + rollups.Minute(w.Step), w.Step, w.Now}
 		list = append(list, Version{Name: name, First: first.Time().UnixMilli(), Last: last.Time().UnixMilli(), Figures: figuresOf(&total, seen.since(first)), Differences: []Difference{}})
 	}
 	slices.SortStableFunc(list, func(a, b Version) int { return cmp.Or(cmp.Compare(a.First, b.First), cmp.Compare(b.Calls, a.Calls)) })
@@ -112,12 +112,12 @@ func Versions(w Window, series []minutes.Series, most int) (list []Version, omit
 	return list, omitted
 }
 
-func differences(version, other []minutes.Series) []Difference {
+func differences(version, other []rollups.Series) []Difference {
 	type operation struct {
 		name string
 		kind int32
 	}
-	others := map[operation]*minutes.Series{}
+	others := map[operation]*rollups.Series{}
 	for i := range other {
 		others[operation{other[i].Name, other[i].Kind}] = &other[i]
 	}

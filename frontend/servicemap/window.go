@@ -3,12 +3,12 @@ package servicemap
 import (
 	"time"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 )
 
 // Window is a time range that is divided into points of Step whole minutes.
 type Window struct {
-	From, To minutes.Minute
+	From, To rollups.Minute
 	Step     uint32
 	// Now is the current time. It shortens the last point if that point is unfinished.
 	Now time.Time
@@ -17,11 +17,11 @@ type Window struct {
 // NewWindow covers the time from start to end with at most the given number of points. If the range is not
 // a whole number of steps, the window starts up to one step early.
 func NewWindow(start, end, now time.Time, points uint32) Window {
-	to := minutes.Of(end.Add(-1)) + 1
-	n := max(uint32(to-min(to, minutes.Of(start.Add(time.Minute-1)))), 1)
+	to := rollups.Of(end.Add(-1)) + 1
+	n := max(uint32(to-min(to, rollups.Of(start.Add(time.Minute-1)))), 1)
 	step := (n + points - 1) / points
 	whole := min((n+step-1)/step, uint32(to)/step) * step
-	return Window{to - minutes.Minute(whole), to, step, now}
+	return Window{to - rollups.Minute(whole), to, step, now}
 }
 
 // Points returns the number of points.
@@ -31,11 +31,11 @@ func (w Window) Points() int { return int(uint32(w.To-w.From) / w.Step) }
 // before 1970.
 func (w Window) Before() Window {
 	length := min(uint32(w.To-w.From), uint32(w.From)/w.Step*w.Step)
-	return Window{w.From - minutes.Minute(length), w.From, w.Step, w.Now}
+	return Window{w.From - rollups.Minute(length), w.From, w.Step, w.Now}
 }
 
 // since returns how much of the window has elapsed since minute m.
-func (w Window) since(m minutes.Minute) time.Duration {
+func (w Window) since(m rollups.Minute) time.Duration {
 	from := max(m, w.From).Time()
 	if sofar := w.Now.Sub(from); sofar > 0 {
 		return min(w.To.Time().Sub(from), sofar)

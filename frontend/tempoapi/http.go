@@ -10,7 +10,7 @@ import (
 	"github.com/clewtrace/clew/frontend/tempopb"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/memory"
+	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

@@ -17,8 +17,8 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/engine/minutes"
-	"github.com/clewtrace/clew/engine/minutes/minutestest"
+	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/engine/rollups/rollupstest"
 	"github.com/clewtrace/clew/frontend"
 	ft "github.com/clewtrace/clew/frontend/frontendtest"
 	"github.com/clewtrace/clew/querier/traceql"
@@ -42,7 +42,7 @@ const sent = `[
 
 // engine answers queries over some traces by looking at every span.
 type engine struct {
-	minutes.Source
+	rollups.Source
 	ft.Querier
 	data *traceqltest.Data
 }
@@ -87,7 +87,7 @@ func own(t *testing.T) *trace.Trace {
 
 func newEngine(t *testing.T, traces ...*trace.Trace) *engine {
 	t.Helper()
-	e := &engine{Querier: ft.Querier{Stored: traces}, Source: minutestest.Traces(traces)}
+	e := &engine{Querier: ft.Querier{Stored: traces}, Source: rollupstest.Traces(traces)}
 	var all [][]byte
 	for _, tr := range traces {
 		all = append(all, tr.Wire())

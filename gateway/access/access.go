@@ -25,8 +25,8 @@ import (
 
 	"github.com/clewtrace/clew/gateway/authn"
 	"github.com/clewtrace/clew/gateway/authz"
-	"github.com/clewtrace/clew/storage/loglimit"
-	"github.com/clewtrace/clew/storage/reasons"
+	"github.com/clewtrace/clew/storage/base/loglimit"
+	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
 // Control decides on requests. It is safe for concurrent use.
@@ -109,7 +109,7 @@ func (c *Control) Authorize(ctx context.Context, a *Request) (*Grant, error) {
 		if c.logLimit.Allow(t.Name + " authorize") {
 			c.log.Warn("authorization check failed", "tenant", t.Name, "err", err)
 		}
-		return nil, refuse(&Refusal{Code: http.StatusServiceUnavailable, Reason: reasons.GatewayAway, Msg: "the authorizer is unavailable: try again", RetryAfter: 5})
+		return nil, refuse(&Refusal{Code: http.StatusServiceUnavailable, Reason: reasons.GatewayUnavailable, Msg: "the authorizer is unavailable: try again", RetryAfter: 5})
 	}
 	if !g.Allowed {
 		c.Audit("denied", a, caller)
@@ -135,7 +135,7 @@ func (c *Control) refuseCredentials(t *TenantAuth, a *Request, err error) error 
 	if c.logLimit.Allow(t.Name + " authenticate") {
 		c.log.Warn("credentials cannot be checked", "tenant", t.Name, "err", err)
 	}
-	return c.Refuse(t.Name, a, &Refusal{Code: http.StatusServiceUnavailable, Reason: reasons.GatewayAway, Msg: "the identity provider is unavailable: try again", RetryAfter: 5})
+	return c.Refuse(t.Name, a, &Refusal{Code: http.StatusServiceUnavailable, Reason: reasons.GatewayUnavailable, Msg: "the identity provider is unavailable: try again", RetryAfter: 5})
 }
 
 // Refuse counts, logs and returns a refusal. tenant is the metric label, which is empty if the requested

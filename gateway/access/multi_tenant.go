@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/clewtrace/clew/gateway/authz"
-	"github.com/clewtrace/clew/storage/reasons"
 	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
 // authorizeMany authorizes a multi-tenant query, whose tenant names are separated by |. The caller must be

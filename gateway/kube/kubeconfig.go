@@ -7,7 +7,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/clewtrace/clew/storage/configfile"
+	"github.com/clewtrace/clew/storage/base/configfile"
 	"github.com/clewtrace/clew/storage/setting"
 )
 

@@ -31,9 +31,9 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
-	"github.com/clewtrace/clew/storage/rpc/porttest"
-	"github.com/clewtrace/clew/storage/testseed"
-	"github.com/clewtrace/clew/storage/testwait"
+	"github.com/clewtrace/clew/cluster/rpc/porttest"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

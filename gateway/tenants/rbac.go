@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/clewtrace/clew/storage/configfile"
+	"github.com/clewtrace/clew/storage/base/configfile"
 )
 
 // RBAC is rbac.yaml.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/ingester/wal"
+	"github.com/clewtrace/clew/storage/base/failpoint"
 	"github.com/clewtrace/clew/storage/block"
-	"github.com/clewtrace/clew/storage/failpoint"
 	"github.com/clewtrace/clew/storage/manifest"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/ingester/ledger"
 	"github.com/clewtrace/clew/ingester/wal"
-	"github.com/clewtrace/clew/storage/reasons"
+	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
 // Append writes a portion that this ingester builds to the WAL, and decodes it during the fsync. When the

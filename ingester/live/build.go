@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
+	"github.com/clewtrace/clew/storage/base/failpoint"
 	"github.com/clewtrace/clew/storage/block"
-	"github.com/clewtrace/clew/storage/failpoint"
 )
 
 // replayComesFirst reports whether block building should pause. While there is enough memory, making the

@@ -51,8 +51,8 @@ func (s *Spans) dropFromLedger(of portion.Set) {
 }
 
 const (
-	// MaxListAge is the maximum age of a manifest that a query may use.
-	MaxListAge = 5 * time.Second
+	// MaxManifestAge is the maximum age of a manifest that a query may use.
+	MaxManifestAge = 5 * time.Second
 	// manifestTimeout is how long queries and builds wait for a manifest.
 	manifestTimeout = 500 * time.Millisecond
 	// manifestRetryAfter is how long they go without a manifest after the store has timed out.
@@ -75,9 +75,9 @@ func (s *Spans) List(ctx context.Context, id tenant.ID, t time.Time) (*manifest.
 	return list, err
 }
 
-// ListSinceStart returns a manifest that includes every block that this ingester added before its last
+// ManifestSinceStart returns a manifest that includes every block that this ingester added before its last
 // start. The portions of those blocks are no longer in the WAL.
-func (s *Spans) ListSinceStart(ctx context.Context, id tenant.ID) (*manifest.State, error) {
+func (s *Spans) ManifestSinceStart(ctx context.Context, id tenant.ID) (*manifest.State, error) {
 	return s.blocks.Since(ctx, id, s.opened)
 }
 

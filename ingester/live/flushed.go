@@ -10,9 +10,9 @@ import (
 	"github.com/clewtrace/clew/storage/block"
 )
 
-// NoteFlushed records in the flush journal that another ingester has flushed some portions in the
+// RecordFlushed records in the flush journal that another ingester has flushed some portions in the
 // given manifest version. It drops nothing.
-func (s *Spans) NoteFlushed(of portion.Set, version uint64) {
+func (s *Spans) RecordFlushed(of portion.Set, version uint64) {
 	of.Seqs = of.Seqs.Without(s.opts.Flushed.Among(of))
 	s.recordFlushed(of, version, flushed.Replica)
 }

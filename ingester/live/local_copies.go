@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/base/failpoint"
 	"github.com/clewtrace/clew/storage/block"
-	"github.com/clewtrace/clew/storage/failpoint"
 )
 
 // localCopyFor is how long the local copy of a block is kept after the block enters the manifest. It

@@ -6,15 +6,15 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/cluster/portion"
-	"github.com/clewtrace/clew/storage/reasons"
+	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
 // Bytes returns the memory of all live columns, including columns that only queries still retain.
 func (s *Spans) Bytes() int64 { return s.retained.Load() + s.bytes.Load() }
 
-// TakeMoreThan reports whether live columns use more than n bytes, or exceed their memory budget. Memory
+// UsesMoreThan reports whether live columns use more than n bytes, or exceed their memory budget. Memory
 // that queries retain is freed soon, so it counts only toward the budget.
-func (s *Spans) TakeMoreThan(n int64) bool { return s.bytes.Load() > n || s.Bytes() > s.opts.MaxBytes }
+func (s *Spans) UsesMoreThan(n int64) bool { return s.bytes.Load() > n || s.Bytes() > s.opts.MaxBytes }
 
 // checkTenant refuses a portion if its tenant is over its memory limit. It also cuts the tenant's head, so
 // that memory is freed soon.

@@ -9,7 +9,7 @@ import (
 	"github.com/clewtrace/clew/ingester/wal"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
-	"github.com/clewtrace/clew/storage/reasons"
+	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
 // poisonPortion is a portion that cannot be decoded because of a bug. It is copied to the store unchanged,

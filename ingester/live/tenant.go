@@ -101,7 +101,7 @@ func (t *tenantState) removeStaged(b *stagedBlock) {
 // ServedAfterListed is how long a block that has entered the manifest is still served to queries that were
 // planned with an older version. It exceeds the time for which queries may use that version. Otherwise
 // every new block would force queries to plan again.
-const ServedAfterListed = MaxListAge + time.Second
+const ServedAfterListed = MaxManifestAge + time.Second
 
 // expireStaged removes the staged blocks that have been in the manifest for ServedAfterListed. The caller
 // holds mu.

@@ -141,7 +141,7 @@ func (m *Member) warnOfLost(list *roster.List, c *clearing, newest uint64) {
 	if c.warned >= newest {
 		return
 	}
-	if lost := list.LostForGood(m.cluster.Quorum()); len(lost) > 0 {
+	if lost := list.PermanentlyLost(m.cluster.Quorum()); len(lost) > 0 {
 		c.warned = newest
 		m.Logger.Warn("the only replicas of some spans may be on lost or unavailable disks; query results report these ingesters as missing until they return or are given up with POST /ring/forget and the parameters name and spans=lost", "ingesters", lost)
 	}

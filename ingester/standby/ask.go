@@ -198,7 +198,7 @@ func (a *ownerPoller) silentFor(id portion.Identity, err error) time.Duration {
 // apply processes the response of the owner with the given rank.
 func (a *ownerPoller) apply(q *question, rank int, h *peer.Held) {
 	if done := h.Covered.Intersect(q.unclaimed); len(done) > 0 {
-		a.spans.NoteFlushed(portion.Set{Stream: q.Stream, Seqs: done}, h.Version)
+		a.spans.RecordFlushed(portion.Set{Stream: q.Stream, Seqs: done}, h.Version)
 		a.dropLater(q.Stream, done, h.Version)
 		q.unclaimed = q.unclaimed.Without(done)
 	}

@@ -123,7 +123,7 @@ func (f *Follower) readMissing(ctx context.Context, id tenant.ID, answers func(p
 			missing = missing.Without(h.PortionsOf(g.Stream))
 		}
 		for n, k := range f.ledger.Undecoded(g.Stream, missing) {
-			if ctx.Err() != nil || f.spans.TakeMoreThan(f.opts.MaxBytes/standbyPart) {
+			if ctx.Err() != nil || f.spans.UsesMoreThan(f.opts.MaxBytes/standbyPart) {
 				break
 			}
 			f.readStandby(id, &g, k.At)

@@ -70,7 +70,7 @@ func (f *Follower) learnFlushed(ctx context.Context, p peer.Peer, sets []portion
 	}
 	for k, s := range sets[:min(len(sets), len(held))] {
 		if s.Seqs = s.Seqs.Intersect(held[k].Covered); len(s.Seqs) > 0 {
-			f.spans.NoteFlushed(s, held[k].Version)
+			f.spans.RecordFlushed(s, held[k].Version)
 			done = append(done, s)
 		}
 	}

@@ -22,7 +22,7 @@ func (f *Follower) Gaps(ctx context.Context, ask *peer.RecentRequest) []ledger.G
 	if len(gaps) == 0 {
 		return nil
 	}
-	list, err := f.spans.List(ctx, ask.Tenant, time.Now().Add(-live.MaxListAge))
+	list, err := f.spans.List(ctx, ask.Tenant, time.Now().Add(-live.MaxManifestAge))
 	if err == nil && list.Version < ask.Version {
 		list, err = f.spans.List(ctx, ask.Tenant, time.Now())
 	}

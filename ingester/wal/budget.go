@@ -5,7 +5,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/clewtrace/clew/storage/reasons"
+	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
 // Full reports that the WAL cannot grow now. It is safe to retry later.

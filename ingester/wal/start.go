@@ -7,7 +7,7 @@ import (
 	"path"
 	"slices"
 
-	"github.com/clewtrace/clew/storage/reasons"
+	"github.com/clewtrace/clew/storage/tenant/reasons"
 	"github.com/clewtrace/clew/storage/vfs"
 )
 

@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/clewtrace/clew/storage/failpoint"
-	"github.com/clewtrace/clew/storage/reasons"
+	"github.com/clewtrace/clew/storage/base/failpoint"
+	"github.com/clewtrace/clew/storage/tenant/reasons"
 	"github.com/clewtrace/clew/storage/vfs"
 )
 

@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/storage/testwait"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
 var (

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/storage/backend/s3test"
-	"github.com/clewtrace/clew/storage/testwait"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
 // Everything is a query that matches all spans of a Traffic. It reads the resource, name, time and

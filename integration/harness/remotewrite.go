@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clewtrace/clew/storage/testwait"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
 // Counted adds up the increases of all raw samples, and takes a decrease for a counter reset as PromQL does.

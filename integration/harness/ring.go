@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clewtrace/clew/storage/testwait"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
 // addressOf returns the address of the port whose name starts with a prefix.

@@ -26,7 +26,7 @@ import (
 	"github.com/clewtrace/clew/cluster/portion"
 	"github.com/clewtrace/clew/distributor"
 	"github.com/clewtrace/clew/distributor/replicate"
-	"github.com/clewtrace/clew/storage/testwait"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
 // pusher refuses the first push, as a full ingester does, and keeps the rest.

@@ -34,8 +34,8 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/oauth"
 
+	"github.com/clewtrace/clew/cluster/certs/certstest"
 	"github.com/clewtrace/clew/gateway"
-	"github.com/clewtrace/clew/storage/certs/certstest"
 )
 
 // newIssuer is an OpenID issuer that gives tokens to a client with the right secret.

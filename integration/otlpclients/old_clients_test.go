@@ -32,7 +32,7 @@ import (
 	"github.com/clewtrace/clew/distributor"
 	"github.com/clewtrace/clew/distributor/replicate"
 	"github.com/clewtrace/clew/distributor/sampling"
-	"github.com/clewtrace/clew/storage/testwait"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
 // taken is a distributor and what it has been sent.

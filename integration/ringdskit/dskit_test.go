@@ -19,7 +19,7 @@ import (
 	"github.com/grafana/dskit/services"
 
 	"github.com/clewtrace/clew/cluster/ring"
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 // fixed is a store that has one ring, which does not change.

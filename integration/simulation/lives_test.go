@@ -13,7 +13,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 // outcome is what became of a history.

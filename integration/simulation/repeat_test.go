@@ -6,7 +6,7 @@ import (
 	"bytes"
 	"testing"
 
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 // TestRepeat lives one history twice, and compares all that processes logged, did to their

@@ -17,8 +17,8 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/clewtrace/clew/cluster/roster"
-	"github.com/clewtrace/clew/storage/testseed"
-	"github.com/clewtrace/clew/storage/testwait"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
 // failed ends the run, and keeps what led to it.

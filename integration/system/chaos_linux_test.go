@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/integration/harness"
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 // TestChaos is TestFaults with faults of any kind and length, in any order, some of them

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/integration/harness"
-	"github.com/clewtrace/clew/storage/testwait"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
 // missing is what the answer to a search of all spans says that it lacks.

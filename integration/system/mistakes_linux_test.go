@@ -11,7 +11,7 @@ import (
 	"github.com/clewtrace/clew/cluster/roster"
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/manifest"
-	"github.com/clewtrace/clew/storage/testwait"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
 // mistakes are faults that operators make. Each is refused, or mended by the cluster itself.
@@ -25,7 +25,7 @@ var mistakes = []fault{
 	{name: "a flushed tenant is removed from the bucket", quorum: false, strike: (*witness).removedTenant},
 	{name: "the list of ingesters is deleted", quorum: true, strike: (*witness).withoutRoster},
 	{name: "the list of tenants is deleted", quorum: true, strike: func(c *witness, _ *rand.Rand, long time.Duration) {
-		if err := c.store.Delete(c.t.Context(), manifest.NamesKey); err != nil {
+		if err := c.store.Delete(c.t.Context(), manifest.TenantsKey); err != nil {
 			c.t.Error(err)
 		}
 		time.Sleep(long)

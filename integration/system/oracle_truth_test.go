@@ -12,8 +12,8 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/clewtrace/clew/engine/minutes"
-	"github.com/clewtrace/clew/engine/minutes/minutestest"
+	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/engine/rollups/rollupstest"
 	"github.com/clewtrace/clew/frontend"
 	"github.com/clewtrace/clew/frontend/jaegerapi"
 	"github.com/clewtrace/clew/frontend/tempoapi"
@@ -65,8 +65,8 @@ func (o *truth) QueryMetrics(_ context.Context, _ tenant.ID, r *traceql.MetricsR
 	return a, nil
 }
 
-func (o *truth) Minutes(ctx context.Context, id tenant.ID, r *minutes.Request) (*minutes.Answer, error) {
-	return minutestest.Traces(o.traces).Minutes(ctx, id, r)
+func (o *truth) Minutes(ctx context.Context, id tenant.ID, r *rollups.Request) (*rollups.Answer, error) {
+	return rollupstest.Traces(o.traces).Minutes(ctx, id, r)
 }
 
 func (o *truth) TagNames(_ context.Context, _ tenant.ID, r *traceql.TagNamesRequest) (*traceql.TagNamesAnswer, error) {

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/integration/harness"
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 // TestReleasedCluster updates a cluster of the released program one process after the other, and takes it back,

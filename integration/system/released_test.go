@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/integration/harness"
-	"github.com/clewtrace/clew/storage/testwait"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
 // releasedCommit is the release to upgrade from and roll back to: the commit in CLEW_RELEASED, or the first

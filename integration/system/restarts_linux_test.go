@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/integration/harness"
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 // TestRestarts restarts all processes of a cluster, one of each kind at a time, as

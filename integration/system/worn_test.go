@@ -19,8 +19,8 @@ import (
 	"github.com/clewtrace/clew/ingester/wal"
 	"github.com/clewtrace/clew/integration/harness"
 	"github.com/clewtrace/clew/storage/backend/s3test"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/testwait"
 	"github.com/clewtrace/clew/storage/vfs"
 )
 

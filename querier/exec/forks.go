@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"github.com/clewtrace/clew/querier/view"
-	"github.com/clewtrace/clew/storage/memory"
+	"github.com/clewtrace/clew/storage/base/memory"
 )
 
 // fork is an aggregator that one goroutine at a time uses.

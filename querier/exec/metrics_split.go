@@ -10,9 +10,9 @@ import (
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/split"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/cache"
-	"github.com/clewtrace/clew/storage/memory"
-	"github.com/clewtrace/clew/storage/traceindex"
+	"github.com/clewtrace/clew/storage/crossblock/traceindex"
 )
 
 // What split traces contribute to a metrics query is cached in groups, by the time at which the

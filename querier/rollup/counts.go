@@ -3,8 +3,8 @@ package rollup
 import (
 	"context"
 
-	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/engine/pushdown"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier/exec"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
@@ -14,11 +14,11 @@ import (
 // counts is the exec.Aggregator of one part. It has either counted spans or read a rollup.
 type counts struct {
 	q      *query
-	spans  *minutes.Table // at the fine resolution
-	rollup *minutes.Table // at the resolution of the request
+	spans  *rollups.Table // at the fine resolution
+	rollup *rollups.Table // at the resolution of the request
 }
 
-func (c *counts) Fork() *counts { return &counts{q: c.q, spans: minutes.NewTable(c.q.fine.View)} }
+func (c *counts) Fork() *counts { return &counts{q: c.q, spans: rollups.NewTable(c.q.fine.View)} }
 
 func (c *counts) Merge(_ context.Context, fork *counts) error {
 	c.spans.Add(fork.spans.Pack())
@@ -26,10 +26,10 @@ func (c *counts) Merge(_ context.Context, fork *counts) error {
 }
 
 func (c *counts) Reads(context.Context, storage.Batch) []storage.Field {
-	if c.q.req.Subject == minutes.Edges {
-		return minutes.EdgeFields
+	if c.q.req.Subject == rollups.Edges {
+		return rollups.EdgeFields
 	}
-	return minutes.OperationFields(c.q.req.Attributes)
+	return rollups.OperationFields(c.q.req.Attributes)
 }
 
 func (c *counts) Bytes(storage.Batch) int64 { return 0 }
@@ -37,12 +37,12 @@ func (c *counts) MemoryUsed() int64         { return c.spans.Bytes() }
 
 // observe is exec.Job.Observe.
 func observe(ctx context.Context, c *counts, b *view.Batch) (err error) {
-	if c.q.req.Subject == minutes.Edges {
+	if c.q.req.Subject == rollups.Edges {
 		err = c.observeEdges(ctx, b)
 	} else if rows, e := b.Rows(ctx); e != nil {
 		err = e
 	} else {
-		err = minutes.CountOperations(ctx, b.Spans, rows, c.q.req.Attributes, c.spans)
+		err = rollups.CountOperations(ctx, b.Spans, rows, c.q.req.Attributes, c.spans)
 	}
 	if err != nil {
 		return err
@@ -56,7 +56,7 @@ func (c *counts) observeEdges(ctx context.Context, b *view.Batch) error {
 			return err
 		}
 	}
-	return minutes.CountEdges(ctx, b.Spans, func(at int) *minutes.Table {
+	return rollups.CountEdges(ctx, b.Spans, func(at int) *rollups.Table {
 		if b.Traces != nil && !b.Traces.Has(at) {
 			return nil
 		}
@@ -68,15 +68,15 @@ func (c *counts) observeEdges(ctx context.Context, b *view.Batch) error {
 type remainder struct {
 	step   string
 	fields []storage.Field
-	count  func(ctx context.Context, b storage.Batch, rows storage.Bitmap, to *minutes.Table) error
-	pack   func(*minutes.Table) minutes.Packed
+	count  func(ctx context.Context, b storage.Batch, rows storage.Bitmap, to *rollups.Table) error
+	pack   func(*rollups.Table) rollups.Packed
 }
 
 // fromRollup is exec.Job.Rollup.
 func fromRollup(ctx context.Context, c *counts, v view.View) (ok bool, err error) {
 	q, in := c.q, inputsOf(v)
 	t, add := q.newTable(in), q.addOperations
-	if q.req.Subject == minutes.Edges {
+	if q.req.Subject == rollups.Edges {
 		add = addEdges
 	}
 	rest, ok, err := add(ctx, v.Rollup(), t)
@@ -87,7 +87,7 @@ func fromRollup(ctx context.Context, c *counts, v view.View) (ok bool, err error
 		digest := cache.With(in.digest, "remainder")
 		series, cached := q.get(&q.fine, digest)
 		if !cached {
-			counted := minutes.NewTable(q.fine.View)
+			counted := rollups.NewTable(q.fine.View)
 			err := q.each(ctx, v, rest.step, rest.fields, counted, func(ctx context.Context, _ int, b storage.Batch, rows storage.Bitmap) error {
 				return rest.count(ctx, b, rows, counted)
 			})
@@ -104,30 +104,30 @@ func fromRollup(ctx context.Context, c *counts, v view.View) (ok bool, err error
 }
 
 // addEdges adds the rollup of a block's edges. It lacks consumers whose queues are not known.
-func addEdges(ctx context.Context, from storage.MinuteCounter, t *minutes.Table) (rest *remainder, ok bool, err error) {
+func addEdges(ctx context.Context, from storage.MinuteCounter, t *rollups.Table) (rest *remainder, ok bool, err error) {
 	calls, ok, err := from.Calls(ctx)
 	if ok && t.AddCalls(calls) {
-		rest = &remainder{"count consumers", minutes.SpanFields, func(ctx context.Context, b storage.Batch, _ storage.Bitmap, to *minutes.Table) error {
-			return minutes.CountConsumers(ctx, b, func(int) *minutes.Table { return to })
-		}, (*minutes.Table).Pack}
+		rest = &remainder{"count consumers", rollups.SpanFields, func(ctx context.Context, b storage.Batch, _ storage.Bitmap, to *rollups.Table) error {
+			return rollups.CountConsumers(ctx, b, func(int) *rollups.Table { return to })
+		}, (*rollups.Table).Pack}
 	}
 	return rest, ok, err
 }
 
 // addOperations adds the rollup of a block's operations. It gives each service the resource
 // attributes that most of its resources have. The remainder moves the other spans to their own.
-func (q *query) addOperations(ctx context.Context, from storage.MinuteCounter, t *minutes.Table) (rest *remainder, ok bool, err error) {
+func (q *query) addOperations(ctx context.Context, from storage.MinuteCounter, t *rollups.Table) (rest *remainder, ok bool, err error) {
 	attributes := q.req.Attributes
 	list, ok, err := from.Minutes(ctx)
-	var usual *minutes.UsualAttributes
+	var usual *rollups.UsualAttributes
 	if ok && len(attributes) > 0 {
-		usual, err = minutes.ReadUsualAttributes(ctx, from, attributes)
+		usual, err = rollups.ReadUsualAttributes(ctx, from, attributes)
 	}
 	if !ok || err != nil {
 		return nil, false, err
 	}
 	if t.AddOperations(list, usual); usual != nil && usual.Others {
-		rest = &remainder{"count", minutes.OperationFields(attributes), func(ctx context.Context, b storage.Batch, counted storage.Bitmap, to *minutes.Table) error {
+		rest = &remainder{"count", rollups.OperationFields(attributes), func(ctx context.Context, b storage.Batch, counted storage.Bitmap, to *rollups.Table) error {
 			rows, err := usual.OtherRows(ctx, b)
 			for w := range rows {
 				rows[w] &= counted[w]
@@ -135,7 +135,7 @@ func (q *query) addOperations(ctx context.Context, from storage.MinuteCounter, t
 			if err != nil || !rows.Any() {
 				return err
 			}
-			return minutes.CountOperations(ctx, b, rows, attributes, to)
+			return rollups.CountOperations(ctx, b, rows, attributes, to)
 		}, usual.Correction}
 	}
 	return rest, true, nil

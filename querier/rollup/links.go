@@ -7,15 +7,15 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/cache"
-	"github.com/clewtrace/clew/storage/corrections"
-	"github.com/clewtrace/clew/storage/memory"
+	"github.com/clewtrace/clew/storage/crossblock/corrections"
+	"github.com/clewtrace/clew/storage/crossblock/traceindex"
 	"github.com/clewtrace/clew/storage/trace"
-	"github.com/clewtrace/clew/storage/traceindex"
 )
 
 // The targets of span links are looked up in the sources within reach: first in live spans, then
@@ -29,11 +29,11 @@ import (
 // linking is a part whose links are followed.
 type linking struct {
 	correction
-	links *minutes.Links
+	links *rollups.Links
 }
 
 // cachedLinks has the links of blocks near live spans, and an empty entry for parts without links.
-var cachedLinks = cache.Kind[*minutes.Links]{Name: "links", Size: (*minutes.Links).Bytes}
+var cachedLinks = cache.Kind[*rollups.Links]{Name: "links", Size: (*rollups.Links).Bytes}
 
 func (q *query) linksKey(p *snapshot.Part) cache.Key {
 	return q.key(&q.fine, cache.With(cache.DigestOf(p.Key), q.set.PartDigest(p)))
@@ -80,14 +80,14 @@ func (q *query) followLinks(ctx context.Context, round []*linking) error {
 	if q.notes == nil { // the compactor also stores that there are none
 		round = slices.DeleteFunc(slices.Clone(round), func(l *linking) bool { return l.links.Bytes() == 0 })
 	}
-	var all minutes.Links
-	tables := make([]*minutes.Table, len(round))
+	var all rollups.Links
+	tables := make([]*rollups.Table, len(round))
 	for k, l := range round {
 		elsewhere, err := q.set.CountedElsewhere(ctx, l.part, l.links.Linking())
 		if err != nil {
 			return err
 		}
-		tables[k] = minutes.NewTable(q.fine.View)
+		tables[k] = rollups.NewTable(q.fine.View)
 		all.Take(l.links, elsewhere, tables[k])
 		l.links = nil // its memory is released with the round
 	}
@@ -117,14 +117,14 @@ func (q *query) readLinks(ctx context.Context, round []*linking) error {
 	held := memory.Of(ctx)
 	for _, l := range round {
 		if l.links == nil {
-			l.links, unknown, views = new(minutes.Links), append(unknown, l), append(views, q.set.ViewOf(l.part))
+			l.links, unknown, views = new(rollups.Links), append(unknown, l), append(views, q.set.ViewOf(l.part))
 		} else if err := held.Charge(l.links.Bytes()); err != nil { // they are copied
 			return err
 		}
 	}
 	return q.set.ReadViews(ctx, views, func(ctx context.Context, k int) error {
 		l := unknown[k]
-		if err := q.each(memory.With(ctx, held), views[k], "read links", minutes.LinkFields, l.links, l.links.Gather); err != nil {
+		if err := q.each(memory.With(ctx, held), views[k], "read links", rollups.LinkFields, l.links, l.links.Gather); err != nil {
 			return err
 		}
 		if l.links.Bytes() > 0 {
@@ -145,7 +145,7 @@ func (q *query) readLinks(ctx context.Context, round []*linking) error {
 
 // reachOf returns when the spans start to which the links of a part may lead.
 func reachOf(p *snapshot.Part) (reach snapshot.Extent) {
-	reach.From, reach.To = minutes.LinkReach(p.Starts.From, p.Starts.To)
+	reach.From, reach.To = rollups.LinkReach(p.Starts.From, p.Starts.To)
 	return reach
 }
 
@@ -156,7 +156,7 @@ func (q *query) reachesLive(p *snapshot.Part) bool {
 }
 
 // findTargets looks for the targets of links, either in all live sources within reach or in all blocks.
-func (q *query) findTargets(ctx context.Context, links *minutes.Links, live bool) error {
+func (q *query) findTargets(ctx context.Context, links *rollups.Links, live bool) error {
 	if links.Bytes() == 0 {
 		return nil
 	}
@@ -182,7 +182,7 @@ func (q *query) findTargets(ctx context.Context, links *minutes.Links, live bool
 
 // findIn looks for the targets of links in a source whose spans start within an extent. It asks
 // the index's list of likely targets first, and reads pages only for the rest.
-func findIn(ctx context.Context, links *minutes.Links, v view.View, starts snapshot.Extent) error {
+func findIn(ctx context.Context, links *rollups.Links, v view.View, starts snapshot.Extent) error {
 	ordinals, err := v.Ordinals(ctx, links.Traces(starts.From, starts.To))
 	if err != nil || len(ordinals) == 0 {
 		return err
@@ -202,7 +202,7 @@ func findIn(ctx context.Context, links *minutes.Links, v view.View, starts snaps
 	if err != nil {
 		return err
 	}
-	return v.EachExcerpt(ctx, unlisted, minutes.TargetFields, links.Find)
+	return v.EachExcerpt(ctx, unlisted, rollups.TargetFields, links.Find)
 }
 
 // partsByTime gives the sum of the digests of the parts that have spans in any extent.

@@ -3,7 +3,7 @@ package rollup
 import (
 	"fmt"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage/cache"
@@ -13,7 +13,7 @@ import (
 // Partials is the kind of the cache's entries for rollups.
 const Partials = "rollup_partials"
 
-var cachedPartials = cache.Kind[minutes.Packed]{Name: Partials, Size: func(p minutes.Packed) int64 { return int64(cap(p)) }}
+var cachedPartials = cache.Kind[rollups.Packed]{Name: Partials, Size: func(p rollups.Packed) int64 { return int64(cap(p)) }}
 
 // partials caches the partial aggregates of one request. One that was counted from spans is cached
 // twice: by single minutes, which serves other requests, and at the resolution of this request,
@@ -28,16 +28,16 @@ type partials struct {
 	whole   resolution // the same for an aggregate that lies within one step, and so serves any step
 }
 
-// resolution is a minutes.View with a digest of it and of what is counted.
+// resolution is a rollups.View with a digest of it and of what is counted.
 type resolution struct {
-	minutes.View
+	rollups.View
 	digest cache.Digest
 }
 
 // partial is a partial aggregate at the resolution of a request. Its minutes count from offset.
 type partial struct {
-	series minutes.Packed
-	offset minutes.Minute
+	series rollups.Packed
+	offset rollups.Minute
 }
 
 // inputs identifies a partial aggregate, and says when its spans start.
@@ -46,13 +46,13 @@ type inputs struct {
 	starts snapshot.Extent
 }
 
-func newPartials(s *view.Set, req *minutes.Request, store bool) partials {
-	named := func(v minutes.View) resolution {
+func newPartials(s *view.Set, req *rollups.Request, store bool) partials {
+	named := func(v rollups.View) resolution {
 		return resolution{v, cache.With(s.Digest(), fmt.Sprintf("%d %#v %#v", req.Subject, req.Attributes, v))}
 	}
-	fine, whole := minutes.Finest, req.View()
-	if req.Subject == minutes.Operations && req.By&minutes.ByName == 0 { // there may be as many names as spans
-		fine.By &^= minutes.ByName
+	fine, whole := rollups.Finest, req.View()
+	if req.Subject == rollups.Operations && req.By&rollups.ByName == 0 { // there may be as many names as spans
+		fine.By &^= rollups.ByName
 	}
 	whole.Step, whole.Phase = 0, 0
 	p := partials{nil, s.Tenant, s.MaxPartialBytes, named(fine), named(req.View()), named(whole)}
@@ -63,9 +63,9 @@ func newPartials(s *view.Set, req *minutes.Request, store bool) partials {
 }
 
 // resolutionFor returns the resolution and the offset of a partial aggregate for this request.
-func (p *partials) resolutionFor(in inputs) (*resolution, minutes.Minute) {
-	first, ok := p.stepped.StepOf(minutes.OfNanos(in.starts.From))
-	if last, _ := p.stepped.StepOf(minutes.OfNanos(in.starts.To)); ok && first == last {
+func (p *partials) resolutionFor(in inputs) (*resolution, rollups.Minute) {
+	first, ok := p.stepped.StepOf(rollups.OfNanos(in.starts.From))
+	if last, _ := p.stepped.StepOf(rollups.OfNanos(in.starts.To)); ok && first == last {
 		return &p.whole, first
 	}
 	return &p.stepped, 0
@@ -75,11 +75,11 @@ func (p *partials) key(r *resolution, inputs cache.Digest) cache.Key {
 	return cache.Key{Tenant: p.tenant, Query: r.digest, Inputs: inputs}
 }
 
-func (p *partials) get(r *resolution, inputs cache.Digest) (minutes.Packed, bool) {
+func (p *partials) get(r *resolution, inputs cache.Digest) (rollups.Packed, bool) {
 	return cachedPartials.Get(p.cache, p.key(r, inputs))
 }
 
-func (p *partials) put(r *resolution, inputs cache.Digest, series minutes.Packed) {
+func (p *partials) put(r *resolution, inputs cache.Digest, series rollups.Packed) {
 	if int64(cap(series)) <= p.maxSize {
 		cachedPartials.Put(p.cache, p.key(r, inputs), series)
 	}
@@ -101,13 +101,13 @@ func (p *partials) find(in inputs) (partial, bool) {
 }
 
 // newTable returns an empty table at the resolution of the request, for pack.
-func (p *partials) newTable(in inputs) *minutes.Table {
+func (p *partials) newTable(in inputs) *rollups.Table {
 	r, _ := p.resolutionFor(in)
-	return minutes.NewTable(r.View)
+	return rollups.NewTable(r.View)
 }
 
 // pack turns a table from newTable into a partial aggregate, and caches it if it is complete.
-func (p *partials) pack(in inputs, t *minutes.Table, complete bool) partial {
+func (p *partials) pack(in inputs, t *rollups.Table, complete bool) partial {
 	r, offset := p.resolutionFor(in)
 	series := t.Pack()
 	if complete {
@@ -117,7 +117,7 @@ func (p *partials) pack(in inputs, t *minutes.Table, complete bool) partial {
 }
 
 // fromFine is pack for series at the fine resolution.
-func (p *partials) fromFine(in inputs, fine minutes.Packed, complete bool) partial {
+func (p *partials) fromFine(in inputs, fine rollups.Packed, complete bool) partial {
 	if complete {
 		p.put(&p.fine, in.digest, fine)
 	}

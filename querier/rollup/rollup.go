@@ -16,22 +16,22 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier/exec"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/corrections"
-	"github.com/clewtrace/clew/storage/memory"
+	"github.com/clewtrace/clew/storage/base/memory"
+	"github.com/clewtrace/clew/storage/crossblock/corrections"
 )
 
 // Needs describes a request to the planner.
-func Needs(req *minutes.Request) plan.Needs {
+func Needs(req *rollups.Request) plan.Needs {
 	switch {
 	case req.Exemplars > 0 || slices.ContainsFunc(req.Attributes, func(f storage.Field) bool { return f.Of != storage.OfResource }):
 		return plan.Needs{}
-	case req.Subject == minutes.Edges:
+	case req.Subject == rollups.Edges:
 		// Edges need some twenty columns, so they are counted where the spans are. Operations need
 		// six, which cost less to send than their series.
 		return plan.Needs{Rollups: plan.Edges, Pushdown: true}
@@ -42,12 +42,12 @@ func Needs(req *minutes.Request) plan.Needs {
 }
 
 // Answer answers a request that has passed its Check.
-func Answer(ctx context.Context, s *view.Set, req *minutes.Request) (*minutes.Answer, error) {
+func Answer(ctx context.Context, s *view.Set, req *rollups.Request) (*rollups.Answer, error) {
 	sources, err := s.WithSpansIn(ctx, req.Within(), snapshot.Encloses)
 	if err != nil {
 		return nil, err
 	}
-	q, out := newQuery(s, req), new(minutes.Answer)
+	q, out := newQuery(s, req), new(rollups.Answer)
 	if req.Exemplars > 0 {
 		out.Exemplars, err = q.exemplars(ctx, sources)
 	} else if err = q.count(ctx, sources); err == nil {
@@ -60,19 +60,19 @@ func Answer(ctx context.Context, s *view.Set, req *minutes.Request) (*minutes.An
 // query is a request while it is answered.
 type query struct {
 	set    *view.Set
-	req    *minutes.Request
+	req    *rollups.Request
 	within storage.TimeRange
 	plan   plan.Plan
 	partials
-	parts []*snapshot.Part  // of all sources, for corrections
-	notes corrections.Notes // if not nil, it gets the corrections and nothing is added up
+	parts []*snapshot.Part // of all sources, for corrections
+	notes corrections.Sink // if not nil, it gets the corrections and nothing is added up
 
 	mu      sync.Mutex
-	total   *minutes.Table
+	total   *rollups.Table
 	charged int64
 }
 
-func newQuery(s *view.Set, req *minutes.Request) *query {
+func newQuery(s *view.Set, req *rollups.Request) *query {
 	p := plan.Build(Needs(req), nil, s.Rules)
 	return &query{set: s, req: req, within: req.Within(), plan: p, partials: newPartials(s, req, p.Store)}
 }
@@ -81,8 +81,8 @@ func newQuery(s *view.Set, req *minutes.Request) *query {
 func (q *query) count(ctx context.Context, sources []int32) error {
 	j := &exec.Job[*counts]{Set: q.set, Needs: Needs(q.req), Unit: view.Spans, Sources: sources, Empty: &counts{q: q},
 		Observe: observe, Rollup: fromRollup, Partials: q, Views: q.views,
-		BeforePass: func() { q.total = minutes.NewTable(minutes.Finest) }}
-	if q.req.Subject == minutes.Edges && len(sources) > 0 {
+		BeforePass: func() { q.total = rollups.NewTable(rollups.Finest) }}
+	if q.req.Subject == rollups.Edges && len(sources) > 0 {
 		// Duplicates make split traces, so the corrections take them away.
 		j.Unit, j.AfterPass = view.Fragments, q.correct
 	}
@@ -116,7 +116,7 @@ func (q *query) correct(ctx context.Context) (err error) {
 func (q *query) add(ctx context.Context, p partial) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.total.AddMoved(p.series, func(m minutes.Minute) (minutes.Minute, bool) {
+	q.total.AddMoved(p.series, func(m rollups.Minute) (rollups.Minute, bool) {
 		m += p.offset
 		return m, m >= q.req.From && m < q.req.To
 	})
@@ -164,12 +164,12 @@ func (q *query) each(ctx context.Context, v view.View, step string, fields []sto
 
 // exemplars finds the longest span of each operation. That needs no corrections, and duplicates do
 // not change it.
-func (q *query) exemplars(ctx context.Context, sources []int32) ([]minutes.Exemplar, error) {
+func (q *query) exemplars(ctx context.Context, sources []int32) ([]rollups.Exemplar, error) {
 	views, err := q.views(ctx, sources)
-	found := minutes.NewExemplars(q.req)
+	found := rollups.NewExemplars(q.req)
 	for k := 0; k < len(views) && err == nil; k++ {
 		err = q.set.ReadOne(ctx, views[k].Source, func(ctx context.Context, _ storage.Source) error {
-			return q.each(ctx, views[k], "find exemplars", minutes.OperationFields(q.req.Attributes), found,
+			return q.each(ctx, views[k], "find exemplars", rollups.OperationFields(q.req.Attributes), found,
 				func(ctx context.Context, _ int, b storage.Batch, rows storage.Bitmap) error {
 					return found.Find(ctx, b, rows)
 				})

@@ -6,12 +6,12 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier/exec"
 	"github.com/clewtrace/clew/querier/split"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/corrections"
+	"github.com/clewtrace/clew/storage/crossblock/corrections"
 )
 
 // A part counts the edges of its fragment of a trace. A client whose server span is in another part
@@ -55,15 +55,15 @@ func (q *query) addSplitEdges(ctx context.Context) error {
 func (q *query) correctOwners(ctx context.Context, owners []*split.Owner, traces []split.Trace, ownerOf split.OwnerOf, complete func() bool) error {
 	sum := &splitEdges{ownerOf: ownerOf, view: q.fine.View}
 	for range owners {
-		sum.tables = append(sum.tables, minutes.NewTable(q.fine.View))
+		sum.tables = append(sum.tables, rollups.NewTable(q.fine.View))
 	}
 	err := q.set.Join(ctx, traces, view.Joining{
-		Fields: minutes.EdgeFields,
-		Whole:  func(ctx context.Context, b storage.Batch) error { return sum.count(ctx, b, nil, (*minutes.Table).Add) },
+		Fields: rollups.EdgeFields,
+		Whole:  func(ctx context.Context, b storage.Batch) error { return sum.count(ctx, b, nil, (*rollups.Table).Add) },
 		Fragments: func(ctx context.Context, b storage.Batch, traces []uint32) error {
 			ctx, leave := q.set.EnterBatch(ctx, b)
 			defer leave()
-			return sum.count(ctx, b, traces, (*minutes.Table).Subtract)
+			return sum.count(ctx, b, traces, (*rollups.Table).Subtract)
 		},
 	})
 	for k := 0; k < len(owners) && err == nil; k++ {
@@ -75,27 +75,27 @@ func (q *query) correctOwners(ctx context.Context, owners []*split.Owner, traces
 // splitEdges are the corrections of some owners while they are counted. It is safe for concurrent use.
 type splitEdges struct {
 	ownerOf split.OwnerOf
-	view    minutes.View
+	view    rollups.View
 
 	mu     sync.Mutex
-	tables []*minutes.Table // by owner
+	tables []*rollups.Table // by owner
 }
 
 // count adds or subtracts the edges of the traces at some indexes of a batch, or of all if traces
 // is nil. After an error it has changed nothing.
-func (s *splitEdges) count(ctx context.Context, b storage.Batch, traces []uint32, apply func(*minutes.Table, minutes.Packed)) error {
+func (s *splitEdges) count(ctx context.Context, b storage.Batch, traces []uint32, apply func(*rollups.Table, rollups.Packed)) error {
 	rows, err := storage.TraceIDsOf(ctx, b)
 	if err != nil {
 		return err
 	}
-	own := map[int]*minutes.Table{}
-	err = minutes.CountEdges(ctx, b, func(at int) *minutes.Table {
+	own := map[int]*rollups.Table{}
+	err = rollups.CountEdges(ctx, b, func(at int) *rollups.Table {
 		if _, there := slices.BinarySearch(traces, uint32(at)); traces != nil && !there {
 			return nil
 		}
 		k, _ := s.ownerOf(&rows.IDs[at])
 		if own[k] == nil {
-			own[k] = minutes.NewTable(s.view)
+			own[k] = rollups.NewTable(s.view)
 		}
 		return own[k]
 	})

@@ -8,15 +8,15 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/split"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/view"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/cache"
-	"github.com/clewtrace/clew/storage/corrections"
-	"github.com/clewtrace/clew/storage/memory"
+	"github.com/clewtrace/clew/storage/crossblock/corrections"
 )
 
 // correction identifies what the edges of a part lack because of other parts. A query takes it from
@@ -93,7 +93,7 @@ func (q *query) readStored(ctx context.Context, c correction) (p *partial) {
 	defer done()
 	_ = q.set.Step(ctx, "read corrections", q.set.ViewOf(c.part).Name(), func(ctx context.Context, _ *traceql.PlanStep) error {
 		counts, ok := q.set.Correction(ctx, c.name())
-		if series := minutes.Packed(counts); ok && series.Valid() && memory.Of(ctx).Charge(int64(len(series))) == nil {
+		if series := rollups.Packed(counts); ok && series.Valid() && memory.Of(ctx).Charge(int64(len(series))) == nil {
 			p = new(q.fromFine(c.inputs(), series, true))
 		}
 		return nil
@@ -102,7 +102,7 @@ func (q *query) readStored(ctx context.Context, c correction) (p *partial) {
 }
 
 // addCorrection adds a correction that was computed. Only a complete one is cached or stored.
-func (q *query) addCorrection(ctx context.Context, c correction, counted *minutes.Table, complete bool) error {
+func (q *query) addCorrection(ctx context.Context, c correction, counted *rollups.Table, complete bool) error {
 	switch {
 	case q.notes == nil:
 		return q.add(ctx, q.fromFine(c.inputs(), counted.Pack(), complete))
@@ -118,7 +118,7 @@ const maxComparedTraces = 4 * split.IDsPerPass
 // Precompute computes the corrections that notes wants, for the compactor. It returns more if there
 // was not enough time for all. If a block cannot be read, it returns an error after it has computed
 // the other corrections.
-func Precompute(ctx context.Context, s *view.Set, notes corrections.Notes) (more bool, err error) {
+func Precompute(ctx context.Context, s *view.Set, notes corrections.Sink) (more bool, err error) {
 	traces := 0
 	for _, i := range s.InRange(storage.TimeRange{}) {
 		traces += s.Sources[i].Bounds.Traces
@@ -126,7 +126,7 @@ func Precompute(ctx context.Context, s *view.Set, notes corrections.Notes) (more
 	if traces > maxComparedTraces && !s.Split.HasIndex(ctx) {
 		return false, errors.New("the trace index is missing")
 	}
-	q := newQuery(s, &minutes.Request{Subject: minutes.Edges, To: math.MaxUint32, Step: math.MaxUint32})
+	q := newQuery(s, &rollups.Request{Subject: rollups.Edges, To: math.MaxUint32, Step: math.MaxUint32})
 	q.notes = notes
 	for failures := -1; failures != s.Failures() && traces > 0; { // all corrections must agree on the sources
 		failures = s.Failures()

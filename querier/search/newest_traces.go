@@ -10,7 +10,7 @@ import (
 
 	"github.com/clewtrace/clew/querier/split"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/ctxsort"
+	"github.com/clewtrace/clew/storage/base/ctxsort"
 )
 
 // newestTraces keeps the newest of the candidates that it is offered, up to a limit.

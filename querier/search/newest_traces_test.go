@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/querier/split"
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 func randomCandidates(rng *rand.Rand, n int) []split.Trace {

@@ -8,8 +8,8 @@ import (
 	"github.com/clewtrace/clew/querier/split"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/ctxsort"
-	"github.com/clewtrace/clew/storage/traceindex"
+	"github.com/clewtrace/clew/storage/base/ctxsort"
+	"github.com/clewtrace/clew/storage/crossblock/traceindex"
 )
 
 // orderedBytes estimates the memory of one matching trace while the search collects all matches.

@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/memory"
+	"github.com/clewtrace/clew/storage/base/memory"
 )
 
 // EnterBatch waits until there is memory to read a batch. leave releases what was charged to the

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/memory"
+	"github.com/clewtrace/clew/storage/base/memory"
 )
 
 type batchOfRows struct {

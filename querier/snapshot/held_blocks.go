@@ -4,8 +4,8 @@ import (
 	"context"
 	"sync"
 
+	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/block"
-	"github.com/clewtrace/clew/storage/memory"
 )
 
 // Reading a block needs its index and its trace table in addition to columns: 70 MB for 12 million

@@ -6,9 +6,9 @@ import (
 	"fmt"
 
 	"github.com/clewtrace/clew/querier/traceql"
-	"github.com/clewtrace/clew/storage/memory"
-	"github.com/clewtrace/clew/storage/reasons"
+	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/storage/tenant/reasons"
 )
 
 // ReadLimitError ends a query that would read more bytes than it may.

@@ -5,13 +5,13 @@ import (
 	"math/rand/v2"
 
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/copies"
+	"github.com/clewtrace/clew/storage/crossblock/duplicates"
 )
 
 // Part is an immutable set of spans: a part of a block, or one batch of live spans. When a live
 // batch gets another span, it becomes a new part with another Key.
 type Part struct {
-	copies.Key
+	duplicates.Key
 	Source int32
 	Batch  int // of a live part: its index in Opened.Batches
 	Starts Extent
@@ -63,7 +63,7 @@ func (s *Snapshot) liveParts(ctx context.Context, i int32) ([]*Part, error) {
 		if mark == 0 { // a block in another process has no identity here, so nothing is reused for it
 			mark = rand.Uint64() | 1
 		}
-		parts[n] = &Part{Key: copies.Key{Mark: mark}, Source: i, Batch: n, Starts: Extent{times.MinStart, times.MaxStart}}
+		parts[n] = &Part{Key: duplicates.Key{Mark: mark}, Source: i, Batch: n, Starts: Extent{times.MinStart, times.MaxStart}}
 	}
 	return parts, nil
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
-	"github.com/clewtrace/clew/storage/copies"
+	"github.com/clewtrace/clew/storage/crossblock/duplicates"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -26,12 +26,12 @@ type Source struct {
 
 // BlockKey identifies the part of a block that the source is. ok is false for live spans, and
 // for a block in another process.
-func (s *Source) BlockKey() (k copies.Key, ok bool) {
+func (s *Source) BlockKey() (k duplicates.Key, ok bool) {
 	if s.Entry != nil {
-		return copies.Key{Block: s.Entry.ID, OutOfWindow: s.OutOfWindow}, true
+		return duplicates.Key{Block: s.Entry.ID, OutOfWindow: s.OutOfWindow}, true
 	}
 	if b, ok := s.Handle.(*block.Part); ok { // the ingester has not added it to the manifest yet
-		return copies.Key{Block: b.Block().Meta().Block, OutOfWindow: b.OutOfWindow()}, true
+		return duplicates.Key{Block: b.Block().Meta().Block, OutOfWindow: b.OutOfWindow()}, true
 	}
 	return k, false
 }

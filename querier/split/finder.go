@@ -8,11 +8,11 @@ import (
 
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/cache"
-	"github.com/clewtrace/clew/storage/memory"
+	"github.com/clewtrace/clew/storage/crossblock/traceindex"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/traceindex"
 )
 
 // Finder knows which traces of a snapshot are split. It identifies traces by traceindex.Hash.

@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/crossblock/traceindex"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/trace"
-	"github.com/clewtrace/clew/storage/traceindex"
 )
 
 // Locate finds the other fragments of traces, in any source and at any time, and so the real

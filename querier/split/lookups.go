@@ -9,17 +9,17 @@ import (
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/cache"
-	"github.com/clewtrace/clew/storage/copies"
+	"github.com/clewtrace/clew/storage/crossblock/duplicates"
+	"github.com/clewtrace/clew/storage/crossblock/traceindex"
 	"github.com/clewtrace/clew/storage/trace"
-	"github.com/clewtrace/clew/storage/traceindex"
 )
 
 // lookups records which indexed blocks have traces of unindexed sources. Most live batches are
 // still there at the next query, which then looks up only the new ones. It is immutable.
 type lookups struct {
-	lists  map[idList]bool         // whose traces were looked up
-	found  map[copies.Key][]uint64 // by block: the hashes of those that it has, and maybe of others
-	hashes int                     // in found
+	lists  map[idList]bool             // whose traces were looked up
+	found  map[duplicates.Key][]uint64 // by block: the hashes of those that it has, and maybe of others
+	hashes int                         // in found
 }
 
 var cachedLookups = cache.Kind[*lookups]{Name: "trace_lookups", Size: func(l *lookups) int64 {
@@ -54,7 +54,7 @@ func (f *Finder) lookUp(ctx context.Context, unindexed []int32, c *classes) ([][
 		known = new(lookups)
 	}
 	var mu sync.Mutex // guards more.lists
-	more, hashes := &lookups{lists: map[idList]bool{}, found: map[copies.Key][]uint64{}}, make([][]uint64, len(unindexed))
+	more, hashes := &lookups{lists: map[idList]bool{}, found: map[duplicates.Key][]uint64{}}, make([][]uint64, len(unindexed))
 	err := f.s.Read(ctx, unindexed, func(ctx context.Context, k int, _ storage.Source) error {
 		return f.eachIDList(ctx, unindexed[k], func(list idList, ids []trace.ID) (err error) {
 			if list != (idList{}) && known.lists[list] {

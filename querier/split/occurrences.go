@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/ctxsort"
+	"github.com/clewtrace/clew/storage/base/ctxsort"
+	"github.com/clewtrace/clew/storage/crossblock/traceindex"
 	"github.com/clewtrace/clew/storage/trace"
-	"github.com/clewtrace/clew/storage/traceindex"
 )
 
 // This file finds the trace IDs that occur in more than one of several lists, which may hold millions. It

@@ -10,15 +10,15 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/cache"
-	"github.com/clewtrace/clew/storage/copies"
+	"github.com/clewtrace/clew/storage/crossblock/duplicates"
+	"github.com/clewtrace/clew/storage/crossblock/traceindex"
 	"github.com/clewtrace/clew/storage/trace"
-	"github.com/clewtrace/clew/storage/traceindex"
 )
 
 // overlap says which traces lie in more than one of some blocks. It is the index of a tenant for
 // which the compactor has not built one. It is immutable.
 type overlap struct {
-	numbers  map[copies.Key]int32 // of the parts that were compared
+	numbers  map[duplicates.Key]int32 // of the parts that were compared
 	traces   occurrences
 	overlaps func() []traceindex.Overlap
 }
@@ -34,7 +34,7 @@ func (o *overlap) Several(hash uint64) bool       { return len(o.traces.of(hash)
 func (o *overlap) Overlaps() []traceindex.Overlap { return o.overlaps() }
 
 func (o *overlap) Part(id ulid.ULID, outOfWindow bool) (int, bool) {
-	n, ok := o.numbers[copies.Key{Block: id, OutOfWindow: outOfWindow}]
+	n, ok := o.numbers[duplicates.Key{Block: id, OutOfWindow: outOfWindow}]
 	return int(n), ok
 }
 
@@ -65,7 +65,7 @@ const IDsPerPass = 4 << 20
 func (f *Finder) compareBlocks(ctx context.Context) error {
 	s := f.s
 	s.AddBlocks(nil)
-	o := &overlap{numbers: map[copies.Key]int32{}}
+	o := &overlap{numbers: map[duplicates.Key]int32{}}
 	var blocks []int32
 	traces, shards := 0, int(max(s.Shard.Of, 1))
 	for _, i := range s.Working(s.All()) {

@@ -12,7 +12,7 @@ import (
 	"slices"
 
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/ctxsort"
+	"github.com/clewtrace/clew/storage/base/ctxsort"
 	"github.com/clewtrace/clew/storage/trace"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/cache"
-	"github.com/clewtrace/clew/storage/copies"
+	"github.com/clewtrace/clew/storage/crossblock/duplicates"
 	"github.com/clewtrace/clew/storage/trace"
 )
 
@@ -80,7 +80,7 @@ func (f *Finder) sharedByNewer(ctx context.Context, c *classes) ([]occurrence, e
 	if err != nil {
 		return nil, err
 	}
-	known := &overlap{numbers: map[copies.Key]int32{}, traces: occurrences{list: slices.Clone(list)}}
+	known := &overlap{numbers: map[duplicates.Key]int32{}, traces: occurrences{list: slices.Clone(list)}}
 	for n, i := range blocks {
 		part, _ := s.Sources[i].BlockKey()
 		known.numbers[part] = int32(n)
@@ -131,7 +131,7 @@ func (f *Finder) appendHashes(ctx context.Context, out []uint64, ids []trace.ID,
 // idList identifies a list of trace IDs: that of a block, of a live batch, or of a range of
 // ordinals in live columns, which late spans do not change. The zero value identifies nothing.
 type idList struct {
-	copies.Key
+	duplicates.Key
 	first, n uint32
 }
 
@@ -155,9 +155,9 @@ func (f *Finder) eachIDList(ctx context.Context, i int32, yield func(idList, []t
 		if err != nil {
 			return err
 		}
-		list := idList{Key: copies.Key{Mark: t.Mark}}
+		list := idList{Key: duplicates.Key{Mark: t.Mark}}
 		if t.Mark != 0 && t.Source != 0 && t.Ordinals == nil {
-			list = idList{copies.Key{Mark: t.Source}, t.Ordinal, uint32(len(t.IDs))}
+			list = idList{duplicates.Key{Mark: t.Source}, t.Ordinal, uint32(len(t.IDs))}
 		}
 		if err := yield(list, t.IDs); err != nil {
 			return err

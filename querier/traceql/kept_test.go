@@ -6,7 +6,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
-	"github.com/clewtrace/clew/storage/wiretest"
+	"github.com/clewtrace/clew/storage/storagetest/wiretest"
 )
 
 // TestKept checks the wire encoding of fields and values against a file that release f494173 wrote, in

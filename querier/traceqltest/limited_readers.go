@@ -9,12 +9,12 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/querier/traceql"
-	"github.com/clewtrace/clew/storage/redact"
+	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
-// RunLimited is like Run, but for a namespace-restricted user. Engines are queried with that user in the
+// RunRestricted is like Run, but for a namespace-restricted user. Engines are queried with that user in the
 // context, and the evaluator runs on spans that were redacted in advance.
-func RunLimited(t *testing.T, seed uint64, rounds int, places ...Place) {
+func RunRestricted(t *testing.T, seed uint64, rounds int, places ...Place) {
 	t.Helper()
 	runCases(t, seed, rounds, places, func(rng *rand.Rand, set Set) []string {
 		inNamespaces(rng, set)

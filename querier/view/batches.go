@@ -7,10 +7,10 @@ import (
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/memory"
-	"github.com/clewtrace/clew/storage/redact"
+	"github.com/clewtrace/clew/storage/base/memory"
+	"github.com/clewtrace/clew/storage/crossblock/traceindex"
+	"github.com/clewtrace/clew/storage/tenant/redact"
 	"github.com/clewtrace/clew/storage/trace"
-	"github.com/clewtrace/clew/storage/traceindex"
 )
 
 // Batch is a batch of a view, and which of its rows count.

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/clewtrace/clew/querier/snapshot"
-	"github.com/clewtrace/clew/storage/corrections"
+	"github.com/clewtrace/clew/storage/crossblock/corrections"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -40,6 +40,6 @@ func (s *Set) Correction(ctx context.Context, n corrections.Name) (counts []byte
 }
 
 // Wants asks the compactor whether it wants a correction of a part computed.
-func (s *Set) Wants(notes corrections.Notes, p *snapshot.Part, n corrections.Name) bool {
+func (s *Set) Wants(notes corrections.Sink, p *snapshot.Part, n corrections.Name) bool {
 	return s.storable(p) != nil && notes.Wants(s.storable(p), n)
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/clewtrace/clew/querier/join"
 	"github.com/clewtrace/clew/querier/split"
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/memory"
+	"github.com/clewtrace/clew/storage/base/memory"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clewtrace/clew/engine/minutes"
 	"github.com/clewtrace/clew/engine/plan"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
@@ -167,7 +167,7 @@ func (h *hiddenRows) addRow(columns *[6]storage.Column, row int) {
 		buckets = map[bucket]bucketCount{}
 		h.of[op], h.bytes = buckets, h.bytes+int64(300+len(op.service)+len(op.name))
 	}
-	at := bucket{uint32(minutes.OfNanos(start)), uint8(bits.Len64(max(duration, 1) - 1))}
+	at := bucket{uint32(rollups.OfNanos(start)), uint8(bits.Len64(max(duration, 1) - 1))}
 	was := buckets[at]
 	if buckets[at] = (bucketCount{was.spans + 1, was.sum + duration}); was.spans == 0 {
 		h.bytes += 40

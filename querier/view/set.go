@@ -16,12 +16,12 @@ package view
 import (
 	"context"
 
-	"github.com/clewtrace/clew/querier/duplicates"
+	"github.com/clewtrace/clew/querier/dedup"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/querier/split"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/cache"
-	"github.com/clewtrace/clew/storage/redact"
+	"github.com/clewtrace/clew/storage/tenant/redact"
 )
 
 // Unit is what a query must have together to evaluate it.
@@ -48,7 +48,7 @@ type Set struct {
 	tombstones tombstones
 
 	unit       Unit
-	duplicates *duplicates.Finder
+	duplicates *dedup.Finder
 	prepared   map[int32]prepared
 	repeated   repeatedTraces
 	reliedOn   map[int32]bool
@@ -56,8 +56,8 @@ type Set struct {
 
 // prepared is what Prepare has decided for a source.
 type prepared struct {
-	duplicates []duplicates.Found // for Spans
-	traces     cache.Digest       // for Traces: which of its traces are split or hidden
+	duplicates []dedup.Found // for Spans
+	traces     cache.Digest  // for Traces: which of its traces are split or hidden
 }
 
 // Run takes a snapshot and calls answer with its views. See snapshot.Env.Run.
@@ -73,7 +73,7 @@ func Run(ctx context.Context, env *snapshot.Env, req snapshot.Request, answer fu
 // Begin starts a pass over some sources, and forgets what an earlier pass has decided. A span that
 // several of these sources have counts in the earliest.
 func (s *Set) Begin(unit Unit, sources []int32) {
-	s.unit, s.duplicates = unit, duplicates.NewFinder(s.Snapshot, sources)
+	s.unit, s.duplicates = unit, dedup.NewFinder(s.Snapshot, sources)
 	s.prepared, s.repeated, s.reliedOn = map[int32]prepared{}, repeatedTraces{}, map[int32]bool{}
 }
 
@@ -103,7 +103,7 @@ func (s *Set) prepareSpans(ctx context.Context, sources []int32) error {
 }
 
 // toHide returns the duplicates of a list whose originals can be read.
-func (s *Set) toHide(list []duplicates.Found) (out []duplicates.Found) {
+func (s *Set) toHide(list []dedup.Found) (out []dedup.Found) {
 	for _, d := range list {
 		if s.Sources[d.Earlier.Source].Failed {
 			continue

@@ -13,8 +13,8 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
+	"github.com/clewtrace/clew/storage/crossblock/traceindex"
 	"github.com/clewtrace/clew/storage/trace"
-	"github.com/clewtrace/clew/storage/traceindex"
 )
 
 // TracesIn returns the wanted traces of some sources that count, sorted by ID and located.

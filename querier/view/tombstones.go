@@ -11,8 +11,8 @@ import (
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/cache"
+	"github.com/clewtrace/clew/storage/crossblock/traceindex"
 	"github.com/clewtrace/clew/storage/trace"
-	"github.com/clewtrace/clew/storage/traceindex"
 )
 
 // tombstones are the deleted traces of a query's tenants. A trace that one tenant has deleted is in

@@ -3,12 +3,12 @@ package view
 import (
 	"context"
 
-	"github.com/clewtrace/clew/querier/duplicates"
+	"github.com/clewtrace/clew/querier/dedup"
 	"github.com/clewtrace/clew/querier/snapshot"
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/cache"
+	"github.com/clewtrace/clew/storage/crossblock/traceindex"
 	"github.com/clewtrace/clew/storage/trace"
-	"github.com/clewtrace/clew/storage/traceindex"
 )
 
 // View is a source, or one part of it, as a query sees it.
@@ -51,7 +51,7 @@ func (v View) Digest() (d cache.Digest, ok bool) {
 }
 
 // hiddenDuplicates returns the duplicates that the view hides row by row.
-func (v View) hiddenDuplicates() (out []duplicates.Found) {
+func (v View) hiddenDuplicates() (out []dedup.Found) {
 	for _, d := range v.set.prepared[v.Source].duplicates {
 		if v.Part == nil || d.Part == v.Part {
 			out = append(out, d)

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 )
 
 const (
@@ -22,11 +22,11 @@ type Ledger struct {
 	// Slots lists the slots with calls, in ascending order. They are hours before Fine, and minutes from then
 	// on.
 	Slots []Slot
-	Fine  minutes.Minute
+	Fine  rollups.Minute
 	// From and To bound the time that was counted.
-	From, To minutes.Minute
+	From, To rollups.Minute
 	// Reviewed is the value of To at the last full recount for late spans.
-	Reviewed minutes.Minute
+	Reviewed rollups.Minute
 	// Kinds are the span kinds that calls have had.
 	Kinds Kinds
 	// MinutesLack and HoursLack describe what is missing from the slots of each size. Empty means nothing.
@@ -36,7 +36,7 @@ type Ledger struct {
 // Slot holds the calls of a minute or an hour. Errors, Slow and Near are disjoint.
 type Slot struct {
 	_             struct{} `cbor:",toarray"`
-	Start         minutes.Minute
+	Start         rollups.Minute
 	Calls, Errors uint64
 	// Slow counts the calls in duration buckets above the threshold's bucket, and Near those in that bucket.
 	Slow, Near uint64
@@ -59,8 +59,8 @@ func (l *Ledger) Clone() *Ledger {
 }
 
 // start returns the beginning of the window that ends before a minute.
-func start(to minutes.Minute, window time.Duration) minutes.Minute {
-	from := to - min(to, minutes.Minute(window/time.Minute))
+func start(to rollups.Minute, window time.Duration) rollups.Minute {
+	from := to - min(to, rollups.Minute(window/time.Minute))
 	if window > FineWindow {
 		from -= from % hour
 	}
@@ -68,13 +68,13 @@ func start(to minutes.Minute, window time.Duration) minutes.Minute {
 }
 
 // find returns the index of the first slot that starts at a minute or later.
-func (l *Ledger) find(m minutes.Minute) int {
-	i, _ := slices.BinarySearchFunc(l.Slots, m, func(s Slot, m minutes.Minute) int { return int(int64(s.Start) - int64(m)) })
+func (l *Ledger) find(m rollups.Minute) int {
+	i, _ := slices.BinarySearchFunc(l.Slots, m, func(s Slot, m rollups.Minute) int { return int(int64(s.Start) - int64(m)) })
 	return i
 }
 
 // Count returns the calls of a window that ends before a minute: To, or one up to History earlier.
-func (l *Ledger) Count(to minutes.Minute, window time.Duration) Count {
+func (l *Ledger) Count(to rollups.Minute, window time.Duration) Count {
 	from := start(to, window)
 	var sum Slot
 	for i, end := l.find(from), l.find(to); i < end; i++ {
@@ -95,7 +95,7 @@ func (l *Ledger) Lacks(window time.Duration) string {
 }
 
 // age drops the slots before from, and merges the minutes before fine into hours.
-func (l *Ledger) age(from, fine minutes.Minute) {
+func (l *Ledger) age(from, fine rollups.Minute) {
 	kept := l.Slots[:0]
 	for _, s := range l.Slots[l.find(from):] {
 		if s.Start < fine {
@@ -112,7 +112,7 @@ func (l *Ledger) age(from, fine minutes.Minute) {
 
 // enter stores the counts of a time range. No slot shrinks: spans disappear only when they expire or cannot be
 // read, and they still were calls.
-func (l *Ledger) enter(counted map[minutes.Minute]*Slot, from, to minutes.Minute, complete bool) {
+func (l *Ledger) enter(counted map[rollups.Minute]*Slot, from, to rollups.Minute, complete bool) {
 	for i, end := l.find(from), l.find(to); i < end; i++ {
 		old := &l.Slots[i]
 		now := counted[old.Start]

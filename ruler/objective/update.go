@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clewtrace/clew/engine/minutes"
+	"github.com/clewtrace/clew/engine/rollups"
 	"github.com/clewtrace/clew/querier/traceql"
 )
 
@@ -22,14 +22,14 @@ const (
 // Source runs queries for one tenant. lacks describes what is missing from an answer, and is empty if it is
 // complete.
 type Source interface {
-	Minutes(context.Context, *minutes.Request) (series []minutes.Series, lacks string, err error)
+	Minutes(context.Context, *rollups.Request) (series []rollups.Series, lacks string, err error)
 	TraceQL(context.Context, *traceql.MetricsRequest) (series []traceql.Series, lacks string, err error)
 }
 
 // Update counts the calls before a minute, for windows up to a given length. Lacks reports what could not be
 // counted.
-func (l *Ledger) Update(ctx context.Context, src Source, i *Indicator, window time.Duration, to minutes.Minute) {
-	oldest := to - minutes.Minute(History/time.Minute)
+func (l *Ledger) Update(ctx context.Context, src Source, i *Indicator, window time.Duration, to rollups.Minute) {
+	oldest := to - rollups.Minute(History/time.Minute)
 	fine := start(oldest, FineWindow)
 	fine -= fine % hour
 	from := min(start(oldest, window), fine)
@@ -52,22 +52,22 @@ func (l *Ledger) Update(ctx context.Context, src Source, i *Indicator, window ti
 }
 
 // count adds the counts from the rollups, and returns what is missing.
-func (l *Ledger) count(ctx context.Context, src Source, i *Indicator, from, to minutes.Minute, step uint32) string {
+func (l *Ledger) count(ctx context.Context, src Source, i *Indicator, from, to rollups.Minute, step uint32) string {
 	if from == to {
 		return ""
 	}
-	req := &minutes.Request{From: from, To: to, Step: step, By: minutes.ByKind, Services: []string{i.Service}, Durations: i.FasterThan > 0}
+	req := &rollups.Request{From: from, To: to, Step: step, By: rollups.ByKind, Services: []string{i.Service}, Durations: i.FasterThan > 0}
 	if i.Operation != "" {
-		req.By |= minutes.ByName
+		req.By |= rollups.ByName
 	}
 	if req.Durations && !i.IgnoreErrors {
-		req.By |= minutes.ByStatus // a slow error is one bad call
+		req.By |= rollups.ByStatus // a slow error is one bad call
 	}
 	series, lacks, err := src.Minutes(ctx, req)
 	if err != nil {
 		return err.Error()
 	}
-	counted := map[minutes.Minute]*Slot{}
+	counted := map[rollups.Minute]*Slot{}
 	for _, s := range series {
 		if s.Name != i.Operation || !i.Kinds.has(s.Kind) {
 			continue
@@ -86,9 +86,9 @@ func (l *Ledger) count(ctx context.Context, src Source, i *Indicator, from, to m
 }
 
 // nearBucket is the bucket of the longest good duration.
-func (i *Indicator) nearBucket() uint8 { return minutes.BucketOf(int64(i.FasterThan) - 1) }
+func (i *Indicator) nearBucket() uint8 { return rollups.BucketOf(int64(i.FasterThan) - 1) }
 
-func (i *Indicator) slotOf(p *minutes.Point, status int32) *Slot {
+func (i *Indicator) slotOf(p *rollups.Point, status int32) *Slot {
 	s := &Slot{Calls: p.Calls}
 	if !i.IgnoreErrors {
 		s.Errors = p.Errors

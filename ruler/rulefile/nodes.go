@@ -13,7 +13,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"go.yaml.in/yaml/v3"
 
-	"github.com/clewtrace/clew/storage/configfile"
+	"github.com/clewtrace/clew/storage/base/configfile"
 	"github.com/clewtrace/clew/storage/setting"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/ruler/objective"
-	"github.com/clewtrace/clew/storage/configfile"
+	"github.com/clewtrace/clew/storage/base/configfile"
 )
 
 // Limits per tenant.

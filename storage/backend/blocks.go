@@ -5,8 +5,8 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/clewtrace/clew/storage/base/failpoint"
 	"github.com/clewtrace/clew/storage/block"
-	"github.com/clewtrace/clew/storage/failpoint"
 	"github.com/clewtrace/clew/storage/tenant"
 )
 

@@ -27,7 +27,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/read"
 	"github.com/clewtrace/clew/storage/block/write"
 	"github.com/clewtrace/clew/storage/columns"
-	"github.com/clewtrace/clew/storage/rowstest"
+	"github.com/clewtrace/clew/storage/storagetest/rowstest"
 	"github.com/clewtrace/clew/storage/trace"
 	"github.com/clewtrace/clew/storage/trace/tracetest"
 )

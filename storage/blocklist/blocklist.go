@@ -15,14 +15,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/base/loglimit"
 	"github.com/clewtrace/clew/storage/block"
 	"github.com/clewtrace/clew/storage/columns"
-	"github.com/clewtrace/clew/storage/copies"
-	"github.com/clewtrace/clew/storage/corrections"
-	"github.com/clewtrace/clew/storage/loglimit"
+	"github.com/clewtrace/clew/storage/crossblock/corrections"
+	"github.com/clewtrace/clew/storage/crossblock/duplicates"
+	"github.com/clewtrace/clew/storage/crossblock/traceindex"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/traceindex"
 )
 
 // Options configure a List.
@@ -40,7 +40,7 @@ type List struct {
 	opts             Options
 	m                *metrics
 	traceIndexes     *traceindex.Tables
-	duplicateIndexes *copies.Tables
+	duplicateIndexes *duplicates.Tables
 	logLimit         loglimit.Limiter
 }
 
@@ -52,7 +52,7 @@ func New(store backend.Store, manifests *manifest.Manifests, opts Options) *List
 	if opts.Now == nil {
 		opts.Now = time.Now
 	}
-	l := &List{store: store, manifests: manifests, opts: opts, traceIndexes: traceindex.New(store, opts.Logger), duplicateIndexes: copies.NewTables(store, opts.Logger)}
+	l := &List{store: store, manifests: manifests, opts: opts, traceIndexes: traceindex.New(store, opts.Logger), duplicateIndexes: duplicates.NewTables(store, opts.Logger)}
 	l.m = newMetrics(opts.Registerer, l)
 	return l
 }
@@ -94,9 +94,9 @@ func (l *List) TraceIndex(ctx context.Context, id tenant.ID) *traceindex.Table {
 	return l.traceIndexes.Of(ctx, id)
 }
 
-// CopiesTable returns the tenant's duplicate index, or nil if none is available. The index may lack some
+// DuplicateIndex returns the tenant's duplicate index, or nil if none is available. The index may lack some
 // of the given blocks.
-func (l *List) CopiesTable(ctx context.Context, id tenant.ID, list []*manifest.Entry) *copies.Table {
+func (l *List) DuplicateIndex(ctx context.Context, id tenant.ID, list []*manifest.Entry) *duplicates.Table {
 	return l.duplicateIndexes.Of(ctx, id, list)
 }
 

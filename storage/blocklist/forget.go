@@ -9,8 +9,8 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// Copies is a local cache of parts of blocks, such as the disk cache.
-type Copies interface {
+// BlockCache is a local cache of parts of blocks, such as the disk cache.
+type BlockCache interface {
 	// Blocks returns the key prefixes of the blocks that have cached data.
 	Blocks() []string
 	Forget(blocks ...string)
@@ -22,7 +22,7 @@ const forgetEvery = 10 * time.Minute
 
 // ForgetRemoved periodically evicts the blocks that are no longer in a manifest from a cache, until ctx
 // ends.
-func (l *List) ForgetRemoved(ctx context.Context, of Copies) {
+func (l *List) ForgetRemoved(ctx context.Context, of BlockCache) {
 	tick := time.NewTicker(forgetEvery)
 	defer tick.Stop()
 	for {
@@ -35,7 +35,7 @@ func (l *List) ForgetRemoved(ctx context.Context, of Copies) {
 	}
 }
 
-func (l *List) forgetRemoved(ctx context.Context, of Copies) {
+func (l *List) forgetRemoved(ctx context.Context, of BlockCache) {
 	cached := map[tenant.ID][]string{}
 	for _, block := range of.Blocks() {
 		name, _, _ := strings.Cut(block, "/")

@@ -7,8 +7,8 @@ import (
 	"hash/crc32"
 
 	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/base/failpoint"
 	"github.com/clewtrace/clew/storage/block"
-	"github.com/clewtrace/clew/storage/failpoint"
 )
 
 // uploadPart is how much of an object is read at once.

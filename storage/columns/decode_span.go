@@ -3,7 +3,7 @@ package columns
 import (
 	"encoding/binary"
 
-	"github.com/clewtrace/clew/storage/reasons"
+	"github.com/clewtrace/clew/storage/tenant/reasons"
 	"github.com/clewtrace/clew/storage/trace"
 )
 

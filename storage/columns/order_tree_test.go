@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 // TestSiblingsInAnyOrder sends the children of two roots in start order, reversed and shuffled. Insertion

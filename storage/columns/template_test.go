@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 func TestCommonPrefix(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/clewtrace/clew/storage/backend"
-	"github.com/clewtrace/clew/storage/failpoint"
+	"github.com/clewtrace/clew/storage/base/failpoint"
 )
 
 // change is a pending call of Commit.

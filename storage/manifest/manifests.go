@@ -19,7 +19,7 @@ type Options struct {
 	Cluster string // ID of the cluster that owns the store
 	// ListMode is for a store without conditional writes (backend.ErrNoConditions).
 	ListMode bool
-	// Shared registers new tenants in NamesKey, so that other processes find them with DiscoverTenants. It
+	// Shared registers new tenants in TenantsKey, so that other processes find them with DiscoverTenants. It
 	// has no effect in ListMode.
 	Shared bool
 	// Changed is called when this process has changed, or may have changed, a tenant's manifest, and when
@@ -44,7 +44,7 @@ type Manifests struct {
 	mu      sync.Mutex
 	tenants map[tenant.ID]*tenantManifest
 
-	namesMu     sync.Mutex // guards tenantNames; held during reads and writes of NamesKey
+	namesMu     sync.Mutex // guards tenantNames; held during reads and writes of TenantsKey
 	tenantNames namesObject
 }
 

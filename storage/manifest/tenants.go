@@ -14,11 +14,11 @@ import (
 	"github.com/clewtrace/clew/storage/tenant"
 )
 
-// NamesKey is the object that registers tenants, so that a process can find the tenants that other
+// TenantsKey is the object that registers tenants, so that a process can find the tenants that other
 // processes created without a LIST. It contains only the tenants created since the store became shared.
-const NamesKey = "tenants.json"
+const TenantsKey = "tenants.json"
 
-// namesObject is the cached content of NamesKey.
+// namesObject is the cached content of TenantsKey.
 type namesObject struct {
 	tag backend.Tag
 	ids []tenant.ID
@@ -40,7 +40,7 @@ func (m *Manifests) Tenants(ctx context.Context) ([]tenant.ID, error) {
 	return out, nil
 }
 
-// DiscoverTenants reads the manifests of the tenants in NamesKey that this process does not know yet.
+// DiscoverTenants reads the manifests of the tenants in TenantsKey that this process does not know yet.
 // Afterwards, the method Each includes them.
 func (m *Manifests) DiscoverTenants(ctx context.Context) error {
 	m.namesMu.Lock()
@@ -58,7 +58,7 @@ func (m *Manifests) DiscoverTenants(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// nameTenant registers a tenant in NamesKey before its manifest is created.
+// nameTenant registers a tenant in TenantsKey before its manifest is created.
 func (m *Manifests) nameTenant(ctx context.Context, id tenant.ID) error {
 	m.namesMu.Lock()
 	defer m.namesMu.Unlock()
@@ -70,18 +70,18 @@ func (m *Manifests) nameTenant(ctx context.Context, id tenant.ID) error {
 			return nil
 		}
 		if n == attempts {
-			return fmt.Errorf("register tenant %s in %s: other processes change it all the time", id, NamesKey)
+			return fmt.Errorf("register tenant %s in %s: other processes change it all the time", id, TenantsKey)
 		}
 		raw := encodeNames(append(slices.Clip(m.tenantNames.ids), id))
 		// The next iteration reads the object again to see whether the write succeeded.
-		if _, err := m.store.Swap(ctx, NamesKey, raw, m.tenantNames.tag); err != nil && !errors.Is(err, backend.ErrConflict) {
-			return fmt.Errorf("register tenant %s in %s: %w", id, NamesKey, err)
+		if _, err := m.store.Swap(ctx, TenantsKey, raw, m.tenantNames.tag); err != nil && !errors.Is(err, backend.ErrConflict) {
+			return fmt.Errorf("register tenant %s in %s: %w", id, TenantsKey, err)
 		}
 	}
 }
 
 func (m *Manifests) readNames(ctx context.Context) error {
-	raw, tag, err := m.store.Read(ctx, NamesKey, m.tenantNames.tag)
+	raw, tag, err := m.store.Read(ctx, TenantsKey, m.tenantNames.tag)
 	switch {
 	case errors.Is(err, backend.ErrNotModified):
 		return nil
@@ -93,7 +93,7 @@ func (m *Manifests) readNames(ctx context.Context) error {
 	}
 	ids, err := decodeNames(raw)
 	if err != nil {
-		return fmt.Errorf("%s in %s: %w: delete it", NamesKey, m.store, err)
+		return fmt.Errorf("%s in %s: %w: delete it", TenantsKey, m.store, err)
 	}
 	m.tenantNames = namesObject{tag, ids}
 	return nil

@@ -13,7 +13,7 @@ const shownSize = 12
 // from those releases. Other processes never see identities.
 var WholeOrder bool
 
-// shownKeys are the resource attributes that are never redacted (storage/redact).
+// shownKeys are the resource attributes that are never redacted (storage/tenant/redact).
 var shownKeys = [...]string{"k8s.namespace.name", serviceNameKey}
 
 // shownResource appends the canonical form of the unredacted attributes of a ResourceSpans message.

@@ -12,8 +12,8 @@ import (
 // read the index works without it.
 const TraceIndex = 1
 
-// CopiesTable is the newest version of the duplicate index. It is not negotiated either.
-const CopiesTable = 1
+// DuplicateIndex is the newest version of the duplicate index. It is not negotiated either.
+const DuplicateIndex = 1
 
 // Corrections is the newest version of the cross-block edge deltas. It is not negotiated either.
 const Corrections = 1

@@ -13,7 +13,7 @@
 package peerpb
 
 import (
-	remotepb "github.com/clewtrace/clew/storage/remote/remotepb"
+	remotepb "github.com/clewtrace/clew/cluster/remote/remotepb"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
@@ -1023,7 +1023,7 @@ var File_cluster_peergrpc_peerpb_peer_proto protoreflect.FileDescriptor
 
 const file_cluster_peergrpc_peerpb_peer_proto_rawDesc = "" +
 	"\n" +
-	"\"cluster/peergrpc/peerpb/peer.proto\x12\fclew.peer.v1\x1a$storage/remote/remotepb/remote.proto\"@\n" +
+	"\"cluster/peergrpc/peerpb/peer.proto\x12\fclew.peer.v1\x1a$cluster/remote/remotepb/remote.proto\"@\n" +
 	"\bIdentity\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\fR\vincarnation\"f\n" +

@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/clewtrace/clew/cluster/querygrpc"
-	"github.com/clewtrace/clew/storage/rpc"
+	"github.com/clewtrace/clew/cluster/rpc"
 )
 
 // Serve gives q to others until the test ends, and returns a connection to it.

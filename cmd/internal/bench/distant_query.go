@@ -11,7 +11,7 @@ import (
 
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/block"
-	"github.com/clewtrace/clew/storage/copies"
+	"github.com/clewtrace/clew/storage/crossblock/duplicates"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -144,12 +144,12 @@ func withDuplicateIndex(measure func(*lab) (measured, error)) func(*lab) (measur
 		if err != nil {
 			return m, err
 		}
-		defer func() { err = errors.Join(err, store.Delete(l.ctx, copies.TableKey(tenant.Single)), store.Close()) }()
+		defer func() { err = errors.Join(err, store.Delete(l.ctx, duplicates.TableKey(tenant.Single)), store.Close()) }()
 		list, err := readList(l.ctx, store)
 		if err != nil {
 			return m, err
 		}
-		u := copies.Update{Store: store, Tenant: tenant.Single, List: list.Blocks, Time: time.Hour, Open: func(e *manifest.Entry) (*block.Block, error) {
+		u := duplicates.Update{Store: store, Tenant: tenant.Single, List: list.Blocks, Time: time.Hour, Open: func(e *manifest.Entry) (*block.Block, error) {
 			return block.Open(l.ctx, backend.BlockObjects(store, tenant.Single, e.ID), e.Meta(tenant.Single), nil)
 		}}
 		if _, err := u.Run(l.ctx); err != nil {

@@ -10,11 +10,11 @@ import (
 
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/block"
-	"github.com/clewtrace/clew/storage/copies"
-	"github.com/clewtrace/clew/storage/corrections"
+	"github.com/clewtrace/clew/storage/crossblock/corrections"
+	"github.com/clewtrace/clew/storage/crossblock/duplicates"
+	"github.com/clewtrace/clew/storage/crossblock/traceindex"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
-	"github.com/clewtrace/clew/storage/traceindex"
 )
 
 // inBucket runs each heavy query over the day in a bucket with added latency: first on a server with empty
@@ -90,7 +90,7 @@ func (d *day) copyTo(place *storeLocation, from backend.Store, list *manifest.St
 		return err
 	}
 	return from.List(ctx, string(tenant.Single)+"/", func(o backend.Object) error {
-		if o.Key != copies.TableKey(tenant.Single) && !strings.HasPrefix(o.Key, traceindex.Prefix(tenant.Single)) && !strings.HasPrefix(o.Key, corrections.Prefix(tenant.Single)) {
+		if o.Key != duplicates.TableKey(tenant.Single) && !strings.HasPrefix(o.Key, traceindex.Prefix(tenant.Single)) && !strings.HasPrefix(o.Key, corrections.Prefix(tenant.Single)) {
 			return nil
 		}
 		b, err := from.ReadRange(ctx, o.Key, 0, o.Size)

@@ -12,8 +12,8 @@ import (
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/local"
 	"github.com/clewtrace/clew/storage/blocklist"
-	"github.com/clewtrace/clew/storage/copies"
-	"github.com/clewtrace/clew/storage/corrections"
+	"github.com/clewtrace/clew/storage/crossblock/corrections"
+	"github.com/clewtrace/clew/storage/crossblock/duplicates"
 	"github.com/clewtrace/clew/storage/manifest"
 	"github.com/clewtrace/clew/storage/tenant"
 	"github.com/clewtrace/clew/storage/vfs"
@@ -131,8 +131,8 @@ func (d *day) settle() error {
 // compared reports whether the duplicate index is up to date.
 func (d *day) compared() (done bool) {
 	err := d.read(func(store backend.Store, list *manifest.State) error {
-		table := copies.NewTables(store, slog.New(slog.DiscardHandler)).Of(d.l.ctx, tenant.Single, list.Blocks)
-		done = !copies.Outdated(list.Blocks, table.Has)
+		table := duplicates.NewTables(store, slog.New(slog.DiscardHandler)).Of(d.l.ctx, tenant.Single, list.Blocks)
+		done = !duplicates.Outdated(list.Blocks, table.Has)
 		return nil
 	})
 	return err == nil && done
@@ -147,7 +147,7 @@ func (d *day) corrected(at time.Time) bool {
 			notes.stored, err = corrections.List(d.l.ctx, store, tenant.Single)
 		}
 		if err == nil {
-			_, err = querier.NoteCorrections(d.l.ctx, blocklist.New(store, lists, blocklist.Options{}), nil, tenant.Single, &notes)
+			_, err = querier.StoreCorrections(d.l.ctx, blocklist.New(store, lists, blocklist.Options{}), nil, tenant.Single, &notes)
 		}
 		return err
 	})
@@ -156,7 +156,7 @@ func (d *day) corrected(at time.Time) bool {
 
 // missingNotes requests no edge deltas, but records whether a compactor would compute any.
 type missingNotes struct {
-	corrections.Notes
+	corrections.Sink
 	stored  map[corrections.Name]bool
 	at      time.Time
 	missing bool

@@ -13,7 +13,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/clewtrace/clew/storage/configfile"
+	"github.com/clewtrace/clew/storage/base/configfile"
 	"github.com/clewtrace/clew/storage/setting"
 )
 

@@ -9,7 +9,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 // event is one line of go test -json (go doc test2json).

@@ -13,7 +13,7 @@
 //   - a build failure, a data race, or a package that times out;
 //   - the failure of an oracle, or a crash of the package while an oracle is running.
 //
-// An oracle is a test that takes a seed from storage/testseed, calls testseed.Oracle, has "Oracle" in its
+// An oracle is a test that takes a seed from storage/storagetest/testseed, calls testseed.Oracle, has "Oracle" in its
 // name, or is a fuzz test. It is enough that one of its subtests does. An oracle is retried only if all its
 // failures were reported with testseed.TooSlow.
 //

@@ -16,8 +16,8 @@ import (
 
 	"github.com/clewtrace/clew/storage/backend/backendtest"
 	"github.com/clewtrace/clew/storage/block"
-	"github.com/clewtrace/clew/storage/testseed"
-	"github.com/clewtrace/clew/storage/testwait"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 )
 
 // counted is a far store that counts what is read.

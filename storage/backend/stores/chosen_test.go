@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/clewtrace/clew/storage/sourcetest"
+	"github.com/clewtrace/clew/storage/storagetest/sourcetest"
 )
 
 // mayAsk are folders that may compare the name of a kind: this one, a store itself, and what

@@ -19,8 +19,8 @@ import (
 	"github.com/clewtrace/clew/storage/backend"
 	"github.com/clewtrace/clew/storage/backend/s3test"
 	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/storagetest/testwait"
 	"github.com/clewtrace/clew/storage/storecopy"
-	"github.com/clewtrace/clew/storage/testwait"
 )
 
 var quiet = slog.New(slog.DiscardHandler)

@@ -6,7 +6,7 @@ import (
 
 	"github.com/clewtrace/clew/storage"
 	"github.com/clewtrace/clew/storage/columns"
-	"github.com/clewtrace/clew/storage/rowstest"
+	"github.com/clewtrace/clew/storage/storagetest/rowstest"
 	"github.com/clewtrace/clew/storage/trace"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 // TestSmallCodes decodes one-byte codes of every bit width. A code outside the dictionary must be rejected

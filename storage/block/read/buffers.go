@@ -6,9 +6,9 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/block/object"
-	"github.com/clewtrace/clew/storage/memory"
 )
 
 // The raw bytes of a page are not needed after decoding, because no vector or dictionary aliases them.

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/memory"
+	"github.com/clewtrace/clew/storage/base/memory"
 )
 
 // DefaultCacheBytes is the default memory budget of a Cache.

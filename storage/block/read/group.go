@@ -5,10 +5,10 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/block/bloom"
 	"github.com/clewtrace/clew/storage/block/index"
 	"github.com/clewtrace/clew/storage/block/object"
-	"github.com/clewtrace/clew/storage/memory"
 )
 
 // lookupGroup is the cache entry of a row group for lookups by ID: its row-group index and, if the block

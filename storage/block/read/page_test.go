@@ -17,7 +17,7 @@ import (
 	"github.com/clewtrace/clew/storage/block/object"
 	"github.com/clewtrace/clew/storage/block/page"
 	"github.com/clewtrace/clew/storage/block/vector"
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 func randomColumn(r *rand.Rand, p page.Physical, optional, dict, delta bool, rows, distinct int) *formattest.TestColumn {

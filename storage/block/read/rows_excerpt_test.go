@@ -8,8 +8,8 @@ import (
 	"github.com/clewtrace/clew/storage/block/blocktest"
 	"github.com/clewtrace/clew/storage/block/formattest"
 	"github.com/clewtrace/clew/storage/block/write"
-	"github.com/clewtrace/clew/storage/rowstest"
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/storagetest/rowstest"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 func must[T any](v T, err error) T {

@@ -7,8 +7,8 @@ import (
 	"weak"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/block/vector"
-	"github.com/clewtrace/clew/storage/memory"
 )
 
 // rowGroup reads the columns of a row group for batches. It is safe for concurrent use.

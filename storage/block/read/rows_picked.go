@@ -5,9 +5,9 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/clewtrace/clew/storage/base/memory"
 	"github.com/clewtrace/clew/storage/block/page"
 	"github.com/clewtrace/clew/storage/block/vector"
-	"github.com/clewtrace/clew/storage/memory"
 )
 
 // rowRun is the rows [from, to).

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/clewtrace/clew/storage"
-	"github.com/clewtrace/clew/storage/testseed"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 // TestScanByte compares the scan of eight codes at a time with the plain one.

@@ -13,8 +13,8 @@ import (
 	"math/bits"
 
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/base/prefetch"
 	"github.com/clewtrace/clew/storage/block/page"
-	"github.com/clewtrace/clew/storage/prefetch"
 )
 
 // Values are values of one physical type, without nulls: what a PLAIN page or a

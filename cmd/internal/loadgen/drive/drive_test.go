@@ -30,8 +30,8 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/clewtrace/clew/cluster/rpc/porttest"
 	"github.com/clewtrace/clew/cmd/internal/loadgen"
-	"github.com/clewtrace/clew/storage/rpc/porttest"
 )
 
 // backend is an OTLP server that keeps the spans that it takes.

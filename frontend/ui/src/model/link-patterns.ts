@@ -2,7 +2,7 @@ import type { OTLPKeyValue } from '../api/otlp';
 import { mainRoot, nameOf, serviceOf, type Trace } from './trace';
 import { textOf } from './values';
 
-// The server parses and validates link patterns (storage/linkpattern). This file fills in their placeholders.
+// The server parses and validates link patterns (storage/tenant/linkpattern). This file fills in their placeholders.
 
 interface Step {
   name: string;

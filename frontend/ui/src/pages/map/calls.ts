@@ -2,7 +2,7 @@
 import type { GraphEdge, GraphNode } from '../../api/graph';
 import { ofService, quote, spanset } from '../../model/traceql';
 
-// The attributes that name a peer: see PeerAttributes in storage/minutes.go.
+// The attributes that name a peer: see PeerAttributes in storage/rollups.go.
 const service = ['peer.service', 'service.peer.name'];
 const address = ['server.address', 'net.peer.name', 'peer.hostname'];
 const system = ['db.system.name', 'db.system', 'db.type'];

@@ -1,0 +1,130 @@
+package rollups
+
+import (
+	"context"
+	"slices"
+
+	"github.com/clewtrace/clew/storage"
+)
+
+// Span kinds, as OTLP numbers them.
+const (
+	kindServer   = 2
+	kindClient   = 3
+	kindProducer = 4
+	kindConsumer = 5
+)
+
+// pickedRows is roughly how many rows are fetched from a column at once; see storage.Pick.
+const pickedRows = 1024
+
+// columns holds the columns of a batch that all counting needs, and reads others on demand. After an
+// error, which is kept in err, all values are empty.
+type columns struct {
+	ctx   context.Context
+	batch storage.Batch
+	err   error
+
+	service, kind, status storage.Column
+	starts, durations     []int64
+	parentIDs             storage.Column
+	others                map[storage.Field]storage.Column
+	peers                 [len(storage.PeerAttributes)][]storage.Column
+}
+
+// SpanFields are read from every batch that is counted.
+var SpanFields = []storage.Field{{Of: storage.OfStart}, {Of: storage.OfDuration}, {Of: storage.OfService}, {Of: storage.OfKind}, {Of: storage.OfStatus}}
+
+// readColumns reads SpanFields. more lists the fields that may be read later.
+func readColumns(ctx context.Context, b storage.Batch, more ...storage.Field) (*columns, error) {
+	c := &columns{ctx: storage.WithFields(ctx, slices.Concat(SpanFields, more)), batch: b, others: map[storage.Field]storage.Column{}}
+	c.service, c.kind, c.status = c.column(storage.Field{Of: storage.OfService}), c.column(storage.Field{Of: storage.OfKind}), c.column(storage.Field{Of: storage.OfStatus})
+	starts, durations := c.column(storage.Field{Of: storage.OfStart}), c.column(storage.Field{Of: storage.OfDuration})
+	if c.err != nil {
+		return nil, c.err
+	}
+	c.starts, c.durations = starts.Ints(), durations.Ints()
+	return c, nil
+}
+
+// column returns the column of a field, or nil after an error.
+func (c *columns) column(f storage.Field) storage.Column {
+	col, ok := c.others[f]
+	if !ok && c.err == nil {
+		if col, c.err = c.batch.Column(c.ctx, f); c.err != nil {
+			return nil
+		}
+		c.others[f] = col
+	}
+	return col
+}
+
+// valueAt returns the value of a row. Its type is None if the row has no value or c is nil.
+func valueAt(c storage.Column, row int) storage.Value {
+	if c != nil {
+		if n := c.Number(row); n >= 0 {
+			return c.Value(n)
+		}
+	}
+	return storage.Value{}
+}
+
+// span has the fields of a span that edges need.
+type span struct {
+	service  string
+	kind     int32
+	failed   bool
+	start    uint64
+	duration int64
+}
+
+func (c *columns) span(row int) span {
+	return span{
+		service: valueAt(c.service, row).Text, kind: int32(valueAt(c.kind, row).Num), failed: valueAt(c.status, row).Num == storage.StatusError,
+		start: uint64(c.starts[row]), duration: c.durations[row],
+	}
+}
+
+// namesParent reports whether a span has a parent ID.
+func (c *columns) namesParent(row int) bool {
+	if c.parentIDs == nil {
+		c.parentIDs = c.column(storage.Field{Of: storage.OfParentID})
+	}
+	return c.parentIDs != nil && c.parentIDs.Number(row) >= 0
+}
+
+// peerFields are the attributes in storage.PeerAttributes.
+var peerFields = func() (out []storage.Field) {
+	for _, key := range slices.Concat(storage.PeerAttributes[:]...) {
+		out = append(out, storage.Field{Of: storage.OfSpan, Key: key})
+	}
+	return out
+}()
+
+// peerColumns returns the non-empty columns that can supply one of the storage.PeerNames.
+func (c *columns) peerColumns(name int) []storage.Column {
+	if c.peers[name] == nil {
+		c.peers[name] = []storage.Column{}
+		for _, key := range storage.PeerAttributes[name] {
+			if col := c.column(storage.Field{Of: storage.OfSpan, Key: key}); col != nil && col.Values() > 0 {
+				c.peers[name] = append(c.peers[name], col)
+			}
+		}
+	}
+	return c.peers[name]
+}
+
+// peerName returns one of the storage.PeerNames of a span.
+func (c *columns) peerName(row, name int) string {
+	for _, col := range c.peerColumns(name) {
+		if v := valueAt(col, row); v.Type == storage.Text && v.Text != "" {
+			return v.Text
+		}
+	}
+	return ""
+}
+
+// peerOf returns the names of a span's peer. Their columns are read on demand.
+func (c *columns) peerOf(row int) peerNames {
+	return func(name int) string { return c.peerName(row, name) }
+}

@@ -1,0 +1,134 @@
+package rollups
+
+import (
+	"cmp"
+	"encoding/binary"
+)
+
+// Key identifies a series. Operations use the first group of fields, and edges the second.
+type Key struct {
+	Service, Name string
+	Kind, Status  int32 // as OTLP numbers them; an unknown status counts as unset
+	// Attributes encodes the values of Request.Attributes; see AttributeValues.
+	Attributes string
+
+	Client, Server Node
+	Connection     Connection
+}
+
+// Node is a node of the service graph.
+type Node struct {
+	Name string
+	Kind NodeKind
+}
+
+// NodeKind is the type of a node. Only a Service sends spans. The other kinds are inferred from the spans
+// of services.
+type NodeKind uint8
+
+// The kinds of nodes. Processes exchange these numbers, so they must not change.
+const (
+	Service  NodeKind = 0
+	Database NodeKind = 1
+	Cache    NodeKind = 2
+	Queue    NodeKind = 3
+	External NodeKind = 4 // a service that sends no spans
+	User     NodeKind = 5 // an unnamed caller from outside
+)
+
+var nodeKinds = [...]string{"service", "database", "cache", "queue", "external", "user"}
+
+func (k NodeKind) String() string {
+	if int(k) >= len(nodeKinds) { // a kind from a later release
+		k = External
+	}
+	return nodeKinds[k]
+}
+
+// Connection is the type of an edge. Its values are those of Tempo's label connection_type.
+type Connection string
+
+// The connections.
+const (
+	Direct          Connection = ""
+	MessagingSystem Connection = "messaging_system"
+	ToDatabase      Connection = "database"
+	VirtualNode     Connection = "virtual_node"
+)
+
+// Fields is a set of fields of Key. Attributes is not among them: series are always separated by the
+// attributes that a Request names.
+type Fields uint8
+
+// The fields. Processes exchange these numbers, so they must not change.
+const (
+	ByService    Fields = 1 << 0
+	ByName       Fields = 1 << 1
+	ByKind       Fields = 1 << 2
+	ByStatus     Fields = 1 << 3
+	ByClient     Fields = 1 << 4
+	ByServer     Fields = 1 << 5
+	ByConnection Fields = 1 << 6
+
+	ByAll Fields = 1<<7 - 1
+)
+
+// Only returns the key with the fields outside by cleared.
+func (k Key) Only(by Fields) Key {
+	out := Key{Attributes: k.Attributes}
+	if by&ByService != 0 {
+		out.Service = k.Service
+	}
+	if by&ByName != 0 {
+		out.Name = k.Name
+	}
+	if by&ByKind != 0 {
+		out.Kind = k.Kind
+	}
+	if by&ByStatus != 0 {
+		out.Status = k.Status
+	}
+	if by&ByClient != 0 {
+		out.Client = k.Client
+	}
+	if by&ByServer != 0 {
+		out.Server = k.Server
+	}
+	if by&ByConnection != 0 {
+		out.Connection = k.Connection
+	}
+	return out
+}
+
+// Compare orders keys, field by field.
+func (k *Key) Compare(o *Key) int {
+	return cmp.Or(cmp.Compare(k.Service, o.Service), cmp.Compare(k.Name, o.Name), cmp.Compare(k.Kind, o.Kind), cmp.Compare(k.Status, o.Status), cmp.Compare(k.Attributes, o.Attributes),
+		k.Client.Compare(o.Client), k.Server.Compare(o.Server), cmp.Compare(k.Connection, o.Connection))
+}
+
+// Compare orders nodes by name, then kind.
+func (n Node) Compare(o Node) int {
+	return cmp.Or(cmp.Compare(n.Name, o.Name), cmp.Compare(n.Kind, o.Kind))
+}
+
+// JoinAttributes encodes the values of Request.Attributes as Key.Attributes.
+func JoinAttributes(values ...string) string {
+	var b []byte
+	for _, v := range values {
+		b = append(binary.AppendUvarint(b, uint64(len(v))), v...)
+	}
+	return string(b)
+}
+
+// AttributeValues returns the values of Request.Attributes as strings, in the request's order. A missing
+// attribute has an empty value.
+func (k *Key) AttributeValues() (values []string) {
+	for rest := k.Attributes; rest != ""; {
+		n, size := binary.Uvarint([]byte(rest[:min(len(rest), binary.MaxVarintLen64)]))
+		if size <= 0 || n > uint64(len(rest)-size) {
+			break
+		}
+		values, rest = append(values, rest[size:size+int(n)]), rest[size+int(n):]
+	}
+	return values
+}

@@ -1,0 +1,60 @@
+package rollups
+
+import "math/rand/v2"
+
+// memo is a hash map for keys that are looked up for every span. The caller supplies a cheap hash.
+type memo[K comparable, V any] struct {
+	slots   []uint32 // 1 + an index into entries; the length is a power of two, and at most a quarter are used
+	entries []memoEntry[K, V]
+}
+
+type memoEntry[K comparable, V any] struct {
+	key   K
+	hash  uint32
+	value V
+}
+
+// mixer is random, so that a client cannot craft spans whose hashes collide.
+var mixer = rand.Uint64() | 1
+
+// mix adds two numbers to a hash.
+func mix(hash uint64, a, b int32) uint64 {
+	hash = (hash ^ uint64(uint32(a))<<32 ^ uint64(uint32(b))) * mixer
+	return (hash ^ hash>>32) * 0x9e3779b97f4a7c15
+}
+
+// of returns a pointer to the value of a key, and adds a zero value for a new key. The pointer is valid
+// until the next call.
+func (m *memo[K, V]) of(key K, hash uint64) (value *V, known bool) {
+	if 4*len(m.entries) >= len(m.slots) {
+		m.grow()
+	}
+	high, mask := uint32(hash>>32), uint32(len(m.slots)-1)
+	at := high & mask
+	for ; m.slots[at] != 0; at = (at + 1) & mask {
+		if e := &m.entries[m.slots[at]-1]; e.hash == high && e.key == key {
+			return &e.value, true
+		}
+	}
+	m.entries = append(m.entries, memoEntry[K, V]{key: key, hash: high})
+	m.slots[at] = uint32(len(m.entries))
+	return &m.entries[len(m.entries)-1].value, false
+}
+
+// clear removes all keys.
+func (m *memo[K, V]) clear() {
+	m.entries = m.entries[:0]
+	clear(m.slots)
+}
+
+func (m *memo[K, V]) grow() {
+	m.slots = make([]uint32, max(256, 4*len(m.slots)))
+	mask := uint32(len(m.slots) - 1)
+	for i := range m.entries {
+		at := m.entries[i].hash & mask
+		for m.slots[at] != 0 {
+			at = (at + 1) & mask
+		}
+		m.slots[at] = uint32(i + 1)
+	}
+}

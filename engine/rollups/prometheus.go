@@ -1,0 +1,65 @@
+package rollups
+
+import "strconv"
+
+// The Prometheus query API and remote write use the same metric names, labels and buckets. They are those
+// of Tempo's metrics generator, which Grafana expects.
+
+// Metric names. Histograms add the suffixes _bucket, _sum and _count.
+const (
+	MetricCalls         = "traces_spanmetrics_calls_total"
+	MetricLatency       = "traces_spanmetrics_latency"
+	MetricRequests      = "traces_service_graph_request_total"
+	MetricFailed        = "traces_service_graph_request_failed_total"
+	MetricServerSeconds = "traces_service_graph_request_server_seconds"
+	MetricClientSeconds = "traces_service_graph_request_client_seconds"
+)
+
+// Label is a Prometheus label for a field of Key. A series omits labels with empty values. Nodes of
+// different kinds may share a name, and keys with the same labels form one series.
+type Label struct {
+	Name  string
+	Field Fields
+	Value func(*Key) string
+}
+
+// Labels returns the labels of a subject's series, without attributes. The result must not be modified.
+func (s Subject) Labels() []Label {
+	if s == Edges {
+		return edgeLabels
+	}
+	return operationLabels
+}
+
+var (
+	operationLabels = []Label{
+		{"service", ByService, func(k *Key) string { return k.Service }},
+		{"span_kind", ByKind, func(k *Key) string { return nameOf(k.Kind, spanKinds) }},
+		{"span_name", ByName, func(k *Key) string { return k.Name }},
+		{"status_code", ByStatus, func(k *Key) string { return nameOf(k.Status, statusCodes) }},
+	}
+	edgeLabels = []Label{
+		{"client", ByClient, func(k *Key) string { return k.Client.Name }},
+		{"connection_type", ByConnection, func(k *Key) string { return string(k.Connection) }},
+		{"server", ByServer, func(k *Key) string { return k.Server.Name }},
+	}
+
+	spanKinds   = []string{"SPAN_KIND_UNSPECIFIED", "SPAN_KIND_INTERNAL", "SPAN_KIND_SERVER", "SPAN_KIND_CLIENT", "SPAN_KIND_PRODUCER", "SPAN_KIND_CONSUMER"}
+	statusCodes = []string{"STATUS_CODE_UNSET", "STATUS_CODE_OK", "STATUS_CODE_ERROR"}
+)
+
+func nameOf(n int32, names []string) string {
+	if n < 0 || int(n) >= len(names) {
+		return strconv.Itoa(int(n))
+	}
+	return names[n]
+}
+
+// The range of Histogram buckets that are exposed as series, in addition to +Inf: 0.26 ms to 137 s.
+const (
+	FirstBound uint8 = 18
+	LastBound  uint8 = 37
+)
+
+// Bound returns the value of the label le for the durations up to 2^e nanoseconds.
+func Bound(e uint8) string { return strconv.FormatFloat(float64(uint64(1)<<e)/1e9, 'f', -1, 64) }

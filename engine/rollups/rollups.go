@@ -1,0 +1,118 @@
+// Package rollups defines rollups: the calls, errors and durations per minute of each operation and of
+// each edge of the service graph. Metrics are made from them. Clew stores no time series for this. Block
+// indexes already contain these counts, and live spans are counted when a query asks for them.
+//
+//	index of a block ─┐
+//	batches of spans ─┴► Table ─► querier ─► Source ─► dependencies, PromQL, remote write, rules
+//
+// Rollups depend only on the set of distinct spans, not on where the spans are stored or how often they
+// were received. See docs/components/rollups.md.
+package rollups
+
+import (
+	"context"
+	"time"
+
+	"github.com/clewtrace/clew/querier/traceql"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// Source returns the rollups of one or more tenants, as the user in the context may see them (package
+// redact). An answer is exact for the data that could be read, and its Completeness says what could not.
+// The caller owns the answer. An invalid request fails with a *traceql.RequestError.
+type Source interface {
+	Minutes(context.Context, tenant.ID, *Request) (*Answer, error)
+}
+
+// Minute is a number of minutes since the Unix epoch. A span belongs to the minute in which it starts.
+type Minute uint32
+
+const nanosPerMinute = 60e9
+
+// Of returns the minute that a time is in.
+func Of(t time.Time) Minute { return Minute(min(max(t.Unix(), 0)/60, 1<<32-1)) }
+
+// OfNanos is Of for nanoseconds since the Unix epoch.
+func OfNanos(t uint64) Minute { return Minute(t / nanosPerMinute) }
+
+// Time returns when the minute begins.
+func (m Minute) Time() time.Time { return time.Unix(int64(m)*60, 0) }
+
+// Subject is what is counted.
+type Subject uint8
+
+// The subjects. Processes exchange these numbers, so they must not change.
+const (
+	Operations Subject = 0 // spans
+	Edges      Subject = 1 // calls from one node of the service graph to another
+)
+
+// MaxAttributes is the limit on Request.Attributes.
+const MaxAttributes = 10
+
+// Request asks for consecutive points of Step minutes each in [From, To). The range must be a whole number
+// of steps. Only what is requested is computed, so fewer fields in By and a longer step make the query
+// cheaper.
+type Request struct {
+	Subject  Subject
+	From, To Minute
+	Step     uint32
+	// By is the set of Key fields to group by. The other fields are empty, and their series are summed.
+	By Fields
+	// Services, if not empty, restricts the answer to the operations of these services, or to the edges
+	// with one of them at either end.
+	Services []string
+	// Attributes are additional fields to group operations by; see Key.Attributes. Each is OfSpan or
+	// OfResource. They require reading spans.
+	Attributes []storage.Field
+	// Durations asks for Point.Durations and Point.ClientDurations.
+	Durations bool
+	// Exemplars, if not 0, asks for exemplars instead of series: one span for the whole range from each of
+	// at most this many operations. It requires reading spans.
+	Exemplars int
+	Explain   bool
+}
+
+// Answer has the series that have calls in the requested range, sorted by key.
+type Answer struct {
+	Series       []Series
+	Exemplars    []Exemplar // for Request.Exemplars; also sorted by key
+	Completeness storage.Completeness
+	Plan         []traceql.PlanStep // for Request.Explain
+}
+
+// Series has the points that have calls, in time order.
+type Series struct {
+	Key
+	Points []Point
+}
+
+// Point has the counts of one step. They are not cumulative.
+type Point struct {
+	Minute Minute // the first minute of the step
+	// Calls counts spans, or calls along an edge. Errors counts those with status error, which for an edge
+	// may be at either end.
+	Calls, Errors uint64
+	// Durations has the durations of the spans. For an edge, these are the server's spans.
+	Durations Histogram
+	// ClientDurations has the durations of an edge's calling spans, if those are CLIENT or PRODUCER spans.
+	// If one end of an edge has no span, both histograms have the durations of the other end.
+	ClientDurations Histogram
+}
+
+// Add adds the numbers of another point.
+func (p *Point) Add(o *Point) {
+	p.Calls += o.Calls
+	p.Errors += o.Errors
+	p.Durations.Add(&o.Durations)
+	p.ClientDurations.Add(&o.ClientDurations)
+}
+
+// Total returns the sum of all points.
+func (s *Series) Total() (total Point) {
+	for i := range s.Points {
+		total.Add(&s.Points[i])
+	}
+	return total
+}

@@ -1,0 +1,172 @@
+// Package rollupstest works out minutes by brute force, from whole traces in pdata. It follows the words
+// of docs/components/rollups.md, and shares no counting with package minutes.
+package rollupstest
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"go.opentelemetry.io/collector/pdata/pcommon"
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/tenant/redact"
+	"github.com/clewtrace/clew/storage/trace"
+)
+
+// Traces are a rollups.Source, the same for all tenants.
+type Traces []*trace.Trace
+
+// span is one as a reader sees it.
+type span struct {
+	ptrace.Span
+	service  string
+	resource pcommon.Map
+	hidden   bool
+	parent   *span
+}
+
+// Minutes implements rollups.Source.
+func (all Traces) Minutes(ctx context.Context, _ tenant.ID, req *rollups.Request) (*rollups.Answer, error) {
+	if err := req.Check(); err != nil {
+		return nil, err
+	}
+	var spans []*span
+	for _, t := range all {
+		spans = append(spans, spansOf(t, redact.FromContext(ctx))...)
+	}
+	sum := &sum{req, map[rollups.Key]map[rollups.Minute]*rollups.Point{}, nil}
+	if req.Subject == rollups.Edges {
+		sum.edges(spans)
+	} else {
+		sum.operations(spans)
+	}
+	if req.Exemplars > 0 {
+		return &rollups.Answer{Exemplars: sum.longest()}, nil
+	}
+	return &rollups.Answer{Series: sum.series()}, nil
+}
+
+func spansOf(t *trace.Trace, reader *redact.Reader) (out []*span) {
+	for _, rs := range t.Data().ResourceSpans().All() {
+		resource := rs.Resource().Attributes()
+		hidden := reader != nil && (text(resource, "k8s.namespace.name") == "" || !slices.Contains(strings.Split(reader.String(), ","), text(resource, "k8s.namespace.name")))
+		for _, ss := range rs.ScopeSpans().All() {
+			for _, s := range ss.Spans().All() {
+				out = append(out, &span{Span: s, service: t.Service(&t.Spans[len(out)]), resource: resource, hidden: hidden})
+			}
+		}
+	}
+	for i, parent := range t.Parents() {
+		if parent != trace.NoParent {
+			out[i].parent = out[parent]
+		}
+	}
+	return out
+}
+
+// text returns the first of some attributes that is a text and not empty.
+func text(m pcommon.Map, keys ...string) string {
+	for _, key := range keys {
+		if v, ok := m.Get(key); ok && v.Str() != "" {
+			return v.Str()
+		}
+	}
+	return ""
+}
+
+func (s *span) failed() bool { return s.Status().Code() == ptrace.StatusCodeError }
+
+func (s *span) duration() int64 { return int64(s.EndTimestamp() - s.StartTimestamp()) }
+
+// label returns an attribute as the value of a label.
+func (s *span) label(f storage.Field) string {
+	from, shown := s.Attributes(), !s.hidden
+	if f.Of == storage.OfResource {
+		from, shown = s.resource, shown || f.Key == "service.name" || f.Key == "k8s.namespace.name"
+	}
+	v, ok := from.Get(f.Key)
+	switch {
+	case !ok || !shown:
+		return ""
+	case v.Type() == pcommon.ValueTypeSlice:
+		return strings.ReplaceAll(v.AsString(), `"`, "")
+	}
+	return v.AsString()
+}
+
+// sum is an answer while it is counted.
+type sum struct {
+	req    *rollups.Request
+	points map[rollups.Key]map[rollups.Minute]*rollups.Point
+	spans  []rollups.Exemplar // all that count, if some are asked for
+}
+
+// count counts a call in the minute of a span, with the durations of a caller unless that is nil.
+func (t *sum) count(k rollups.Key, s, caller *span, failed bool) {
+	r, at := t.req, rollups.OfNanos(uint64(s.StartTimestamp()))
+	wanted := len(r.Services) == 0 || slices.ContainsFunc(r.Services, func(name string) bool {
+		return name != "" && (name == k.Service || name == k.Client.Name || name == k.Server.Name)
+	})
+	if !wanted || at < r.From || at >= r.To {
+		return
+	}
+	k, at = k.Only(r.By), at-(at-r.From)%rollups.Minute(r.Step)
+	if r.Exemplars > 0 {
+		t.spans = append(t.spans, rollups.Exemplar{Key: k, Trace: trace.ID(s.TraceID()), Start: uint64(s.StartTimestamp()), Duration: max(s.duration(), 0)})
+	}
+	if t.points[k] == nil {
+		t.points[k] = map[rollups.Minute]*rollups.Point{}
+	}
+	p := cmp.Or(t.points[k][at], &rollups.Point{Minute: at})
+	t.points[k][at] = p
+	if p.Calls++; failed {
+		p.Errors++
+	}
+	if r.Durations {
+		p.Durations.Observe(s.duration())
+	}
+	if r.Durations && caller != nil {
+		p.ClientDurations.Observe(caller.duration())
+	}
+}
+
+func (t *sum) operations(spans []*span) {
+	for _, s := range spans {
+		var values []string
+		for _, f := range t.req.Attributes {
+			values = append(values, s.label(f))
+		}
+		k := rollups.Key{Service: s.service, Name: s.Name(), Kind: int32(s.Kind()), Attributes: rollups.JoinAttributes(values...)}
+		if code := s.Status().Code(); code == ptrace.StatusCodeOk || code == ptrace.StatusCodeError {
+			k.Status = int32(code)
+		}
+		t.count(k, s, nil, s.failed())
+	}
+}
+
+func (t *sum) series() []rollups.Series {
+	out := []rollups.Series{}
+	for k, points := range t.points {
+		s := rollups.Series{Key: k}
+		for _, p := range points {
+			s.Points = append(s.Points, *p)
+		}
+		slices.SortFunc(s.Points, func(a, b rollups.Point) int { return cmp.Compare(a.Minute, b.Minute) })
+		out = append(out, s)
+	}
+	slices.SortFunc(out, func(a, b rollups.Series) int { return a.Compare(&b.Key) })
+	return out
+}
+
+// longest returns the exemplars of all operations, however many these are.
+func (t *sum) longest() []rollups.Exemplar {
+	slices.SortFunc(t.spans, func(a, b rollups.Exemplar) int {
+		return cmp.Or(a.Compare(&b.Key), cmp.Compare(b.Duration, a.Duration), slices.Compare(a.Trace[:], b.Trace[:]), cmp.Compare(a.Start, b.Start))
+	})
+	return slices.CompactFunc(t.spans, func(a, b rollups.Exemplar) bool { return a.Key == b.Key })
+}

@@ -1,0 +1,120 @@
+package rollupstest
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"time"
+
+	"go.opentelemetry.io/collector/pdata/pcommon"
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/clewtrace/clew/engine/rollups"
+	"github.com/clewtrace/clew/storage"
+)
+
+func pick[T any](rng *rand.Rand, list ...T) T { return list[rng.IntN(len(list))] }
+
+// RandomSpans returns the spans of some traces, each as OTLP by itself, most within minutes after a time.
+// They call, queue and link to each other in every way, miss their parents and share their IDs.
+func RandomSpans(rng *rand.Rand, at time.Time, traces int) (out [][]byte) {
+	var all []ptrace.Traces
+	var spans []ptrace.Span
+	for range traces {
+		id, n := pcommon.TraceID{0: byte(rng.IntN(256)), 1: byte(rng.IntN(256)), 14: byte(len(all) >> 8), 15: byte(len(all)) | 1}, 1+rng.IntN(9)
+		start := at.Add(time.Duration(rng.IntN(240)) * time.Second)
+		if rng.IntN(25) == 0 {
+			start = pick(rng, time.Unix(0, 0), at.Add(-30*24*time.Hour)) // clocks that are far off
+		}
+		for i := range n {
+			td := ptrace.NewTraces()
+			s := randomSpan(rng, td, start.Add(pick(rng, 0, 0, 0, time.Millisecond, 20*time.Second, 2*time.Minute, 59*time.Minute, 3*time.Hour)))
+			s.SetTraceID(id)
+			s.SetSpanID(pcommon.SpanID{7: byte(1 + pick(rng, i, i, i, i, i, i, i, rng.IntN(n)))})
+			switch {
+			case i > 0 && rng.IntN(8) > 0:
+				s.SetParentSpanID(pcommon.SpanID{7: byte(1 + rng.IntN(i))})
+			case rng.IntN(4) == 0:
+				s.SetParentSpanID(pcommon.SpanID{7: byte(1 + rng.IntN(2*n))})
+			}
+			all, spans = append(all, td), append(spans, s)
+		}
+	}
+	for i, s := range spans {
+		for range pick(rng, 0, 0, 0, 0, 1, 3) {
+			to, l := pick(rng, spans[rng.IntN(len(spans))], spans[max(0, i-1-rng.IntN(3))]), s.Links().AppendEmpty()
+			l.SetTraceID(to.TraceID())
+			l.SetSpanID(pick(rng, to.SpanID(), to.SpanID(), to.SpanID(), pcommon.SpanID{7: 99}))
+		}
+		b, err := (&ptrace.ProtoMarshaler{}).MarshalTraces(all[i])
+		if err != nil {
+			panic(err)
+		}
+		out = append(out, bytes.ReplaceAll(b, []byte(secondPeerService), []byte("peer.service")))
+	}
+	return out
+}
+
+// secondPeerService becomes peer.service, which pdata does not let a span have twice. It is as long.
+const secondPeerService = "peer.second_"
+
+var randomAttributes = []struct {
+	key    string
+	values []any
+}{
+	{"peer.service", []any{"b", "billing", "", int64(3)}}, {secondPeerService, []any{"ledger"}},
+	{"db.name", []any{"orders"}}, {"db.namespace", []any{"0"}},
+	{"db.system", []any{"postgresql", "Redis"}}, {"messaging.system", []any{"kafka"}}, {"rpc.system", []any{"grpc", "aws-api"}},
+	{"messaging.destination.name", []any{"jobs", "mails"}}, {"server.address", []any{"example.com"}},
+	{"code", []any{int64(200), "200", true, 1.5, []any{"x", int64(7)}}},
+}
+
+func randomSpan(rng *rand.Rand, td ptrace.Traces, start time.Time) ptrace.Span {
+	rs := td.ResourceSpans().AppendEmpty()
+	if rng.IntN(20) > 0 {
+		service := pick(rng, "a", "b", "c")
+		rs.Resource().Attributes().PutStr("service.name", service)
+		rs.Resource().Attributes().PutStr("service.version", map[string]string{"a": "1", "b": "2", "c": pick(rng, "1", "3")}[service])
+	}
+	if rng.IntN(3) > 0 {
+		rs.Resource().Attributes().PutStr("k8s.namespace.name", pick(rng, "n1", "n2"))
+		rs.Resource().Attributes().PutStr("pod", pick(rng, "p1", "p2"))
+	}
+	s := rs.ScopeSpans().AppendEmpty().Spans().AppendEmpty()
+	s.SetName(pick(rng, "get", "put", ""))
+	s.SetKind(ptrace.SpanKind(rng.IntN(6)))
+	if s.Status().SetCode(ptrace.StatusCode(rng.IntN(3))); rng.IntN(200) == 0 {
+		s.Status().SetCode(7)
+	}
+	s.SetStartTimestamp(pcommon.NewTimestampFromTime(start))
+	s.SetEndTimestamp(pcommon.NewTimestampFromTime(start.Add(time.Duration(rng.Int64N(1 << rng.IntN(36))))))
+	if rng.IntN(30) == 0 {
+		s.SetEndTimestamp(pick[pcommon.Timestamp](rng, 0, 0, 1<<63-1)) // never ended, or much too late
+	}
+	if rng.IntN(8) == 0 {
+		s.Attributes().PutStr("service.peer.name", pick(rng, "mysql", "b", ""))
+	}
+	for _, a := range randomAttributes {
+		if rng.IntN(6) == 0 {
+			_ = s.Attributes().PutEmpty(a.key).FromRaw(pick(rng, a.values...)) // of types that it knows
+		}
+	}
+	return s
+}
+
+// RandomRequest returns one for RandomSpans.
+func RandomRequest(rng *rand.Rand, at time.Time) *rollups.Request {
+	r := &rollups.Request{Subject: pick(rng, rollups.Operations, rollups.Edges), Step: pick[uint32](rng, 1, 1, 2, 5, 600), Durations: rng.IntN(3) > 0,
+		By: pick(rng, rollups.ByAll, rollups.ByAll, rollups.ByService|rollups.ByServer, rollups.Fields(rng.IntN(128)))}
+	r.From = rollups.Of(at.Add(pick(rng, -time.Hour, 0, time.Minute, 3*time.Minute, time.Hour)))
+	r.To = r.From + rollups.Minute(r.Step*pick[uint32](rng, 1, 2, 300))
+	if rng.IntN(5) == 0 {
+		r.From, r.To = 0, rollups.Minute(r.Step*(1<<25/r.Step))
+	}
+	if rng.IntN(4) == 0 {
+		r.Services = pick(rng, []string{"a"}, []string{"b", "jobs"})
+	}
+	if r.Subject == rollups.Operations && rng.IntN(3) == 0 {
+		r.Attributes = []storage.Field{{Of: storage.OfSpan, Key: "code"}, {Of: storage.OfResource, Key: pick(rng, "pod", "k8s.namespace.name")}, {Of: storage.OfResource, Key: "service.version"}}[rng.IntN(3):]
+	}
+	return r
+}

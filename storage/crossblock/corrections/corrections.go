@@ -1,0 +1,126 @@
+// Package corrections stores cross-block edge deltas. A delta, or correction, adjusts a block's service
+// graph edges for calls that depend on other blocks: calls in split traces, and calls known from span
+// links. Computing one reads most of a block, so the compactor does it once, instead of every querier
+// after every restart. docs/components/rollups.md explains the counts, and storage/FORMAT.md describes the
+// format.
+//
+// The name of a correction contains a digest of all its inputs. A stored correction therefore never goes
+// stale and is never modified.
+package corrections
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/oklog/ulid/v2"
+
+	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/manifest"
+	"github.com/clewtrace/clew/storage/tenant"
+	"github.com/clewtrace/clew/storage/versions"
+)
+
+// Kind is the type of calls that a correction covers.
+type Kind string
+
+// The kinds, as they appear in object keys.
+const (
+	Split Kind = "split" // traces whose last fragment is in the block
+	Links Kind = "links" // calls known from the block's span links
+)
+
+// Name identifies a correction.
+type Name struct {
+	Block  ulid.ULID
+	Kind   Kind
+	Digest uint64
+}
+
+// Prefix returns the key prefix of a tenant's corrections.
+func Prefix(id tenant.ID) string { return string(id) + "/corrections/" }
+
+// Key returns the object key of a correction.
+func (n Name) Key(id tenant.ID) string {
+	return fmt.Sprintf("%s%s.%s.%016x", Prefix(id), n.Block, n.Kind, n.Digest)
+}
+
+const (
+	// minRows is the number of spans at which reading a block takes longer than fetching its corrections.
+	minRows = 100_000
+	// minAge is the age by which a span's hour and the following hour have been compacted. Until then,
+	// each merge changes the digests of the nearby blocks.
+	minAge = 3 * time.Hour
+)
+
+// Due reports whether a block's corrections are worth computing and fetching.
+func Due(e *manifest.Entry, now time.Time) bool {
+	return e.Normal.Rows >= minRows && e.Normal.MinStart < uint64(max(now.Add(-minAge).UnixNano(), 0))
+}
+
+// Sink receives corrections from the code that computes them. Its methods are not called concurrently.
+type Sink interface {
+	// Wants is called for each correction that a block currently has, and reports whether to compute it.
+	Wants(e *manifest.Entry, n Name) bool
+	Put(ctx context.Context, n Name, counts []byte) error
+}
+
+const (
+	magic       = "CLEWCALL"
+	headerBytes = 16 // magic, version u32, CRC u32 of the name and the counts
+	// MaxBytes is the maximum size of a correction's counts.
+	MaxBytes = 16 << 20
+)
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// checksum also covers the name, so that one object cannot be mistaken for another.
+func (n Name) checksum(counts []byte) uint32 {
+	return crc32.Update(crc32.Checksum([]byte(strings.TrimPrefix(n.Key(""), Prefix(""))), castagnoli), castagnoli, counts)
+}
+
+// Put stores a correction.
+func Put(ctx context.Context, store backend.Store, id tenant.ID, n Name, counts []byte) error {
+	b := binary.LittleEndian.AppendUint32([]byte(magic), versions.Corrections)
+	return store.Put(ctx, n.Key(id), append(binary.LittleEndian.AppendUint32(b, n.checksum(counts)), counts...))
+}
+
+// Read returns the counts of a correction, or backend.ErrNotFound.
+func Read(ctx context.Context, store backend.Store, id tenant.ID, n Name) ([]byte, error) {
+	b, _, err := store.Read(ctx, n.Key(id), "")
+	if err != nil {
+		return nil, err
+	}
+	if len(b) < headerBytes || string(b[:len(magic)]) != magic {
+		return nil, errCorrupt
+	}
+	if v := binary.LittleEndian.Uint32(b[8:]); v != versions.Corrections {
+		return nil, fmt.Errorf("of version %d: this release reads %d", v, versions.Corrections)
+	}
+	if binary.LittleEndian.Uint32(b[12:]) != n.checksum(b[headerBytes:]) {
+		return nil, errCorrupt
+	}
+	return b[headerBytes:], nil
+}
+
+var errCorrupt = errors.New("corrupt")
+
+// List returns the names of a tenant's stored corrections. It ignores other keys.
+func List(ctx context.Context, store backend.Store, id tenant.ID) (map[Name]bool, error) {
+	all := map[Name]bool{}
+	return all, store.List(ctx, Prefix(id), func(o backend.Object) error {
+		if part := strings.Split(strings.TrimPrefix(o.Key, Prefix(id)), "."); len(part) == 3 {
+			n := Name{Kind: Kind(part[1])}
+			n.Block, _ = ulid.ParseStrict(part[0])
+			if n.Digest, _ = strconv.ParseUint(part[2], 16, 64); n.Key(id) == o.Key {
+				all[n] = true
+			}
+		}
+		return nil
+	})
+}

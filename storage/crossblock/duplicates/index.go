@@ -1,0 +1,70 @@
+package duplicates
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/oklog/ulid/v2"
+
+	"github.com/clewtrace/clew/storage/cache"
+)
+
+// Key identifies an immutable set of spans: a part of a block, or a batch of live spans.
+type Key struct {
+	Block       ulid.ULID
+	OutOfWindow bool
+	Mark        uint64 // storage.TraceRows.Mark; 0 for a block
+}
+
+// Compare orders keys. If two sources contain the same span, the one in the later source is the duplicate.
+func (k Key) Compare(o Key) int {
+	return cmp.Or(cmp.Compare(min(k.Mark, 1), min(o.Mark, 1)), k.Block.Compare(o.Block), cmp.Compare(k.Mark, o.Mark), cmp.Compare(number(k.OutOfWindow), number(o.OutOfWindow)))
+}
+
+func number(b bool) int {
+	if b {
+		return 1
+	}
+	return 0
+}
+
+type pair struct{ earlier, later Key }
+
+// Index caches the results of comparisons, for all tenants. It is safe for concurrent use.
+type Index struct{ cache *cache.Cache }
+
+var (
+	cachedPairs     = cache.Kind[*Copies]{Name: "duplicates", Size: func(c *Copies) int64 { return int64(c.bytes()) }}
+	cachedHashes    = cache.Kind[*Hashes]{Name: "trace_hashes", Size: func(h *Hashes) int64 { return int64(h.bytes()) }}
+	cachedFragments = cache.Kind[[]uint32]{Name: "live_duplicates", Size: func(s []uint32) int64 { return 4 * int64(len(s)) }}
+)
+
+// cacheKey needs no tenant, because the IDs of blocks and the marks of live batches are unique.
+func cacheKey[T comparable](inputs T) cache.Key { return cache.Key{Inputs: cache.DigestOf(inputs)} }
+
+// NewIndex returns an Index that stores its entries in c.
+func NewIndex(c *cache.Cache) *Index { return &Index{c} }
+
+// Get returns the spans of later that are also in earlier. ok is false on a cache miss.
+func (x *Index) Get(earlier, later Key) (c *Copies, ok bool) {
+	return cachedPairs.Get(x.cache, cacheKey(pair{earlier, later}))
+}
+
+// Put stores what Get returns.
+func (x *Index) Put(earlier, later Key, c *Copies) {
+	cachedPairs.Put(x.cache, cacheKey(pair{earlier, later}), c)
+}
+
+// Hashes returns the hashes of the trace IDs of a source. It calls read if they are not cached.
+func (x *Index) Hashes(ctx context.Context, k Key, read func(context.Context) ([]uint64, error)) (*Hashes, error) {
+	if h, ok := cachedHashes.Get(x.cache, cacheKey(k)); ok {
+		return h, nil
+	}
+	list, err := read(ctx)
+	if err != nil {
+		return nil, err
+	}
+	h := NewHashes(list)
+	cachedHashes.Put(x.cache, cacheKey(k), h)
+	return h, nil
+}

@@ -1,0 +1,88 @@
+package limits
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/setting"
+)
+
+// Metrics configures a tenant's span metrics.
+type Metrics struct {
+	// Attributes lists up to 10 attributes that become labels of traces_spanmetrics_calls_total and
+	// traces_spanmetrics_latency, such as span.http.route (http_route) or resource.k8s.namespace.name
+	// (k8s_namespace_name). Queries that use these labels have to read spans.
+	Attributes []string `yaml:"attributes"`
+	// CollectorNames makes the span metrics available in PromQL under the names of the
+	// OpenTelemetry Collector too: traces_span_metrics_calls_total and
+	// traces_span_metrics_duration_milliseconds (or _seconds), with the label service_name.
+	CollectorNames bool `yaml:"collector_names"`
+}
+
+// Equal reports whether both give the same metrics and labels.
+func (m *Metrics) Equal(o *Metrics) bool {
+	return m.CollectorNames == o.CollectorNames && slices.Equal(m.Attributes, o.Attributes)
+}
+
+// maxDimensions is rollups.MaxAttributes.
+const maxDimensions = 10
+
+// ownLabels are the built-in labels. As in Tempo, an attribute whose label would collide with one gets the
+// prefix __.
+var ownLabels = []string{"service", "span_name", "span_kind", "status_code", "le"}
+
+// Dimensions returns the fields of Attributes and the names of their labels, in the same order.
+// The names differ from each other and from those that series have anyway.
+func (m *Metrics) Dimensions() (fields []storage.Field, labels []string) {
+	fields, labels, _ = m.dimensions() // a Source returns only valid limits
+	return fields, labels
+}
+
+func (m *Metrics) dimensions() (fields []storage.Field, labels []string, bad *setting.Violation) {
+	refuse := func(format string, args ...any) ([]storage.Field, []string, *setting.Violation) {
+		return nil, nil, &setting.Violation{Key: "metrics.attributes", Problem: fmt.Sprintf(format, args...)}
+	}
+	if len(m.Attributes) > maxDimensions {
+		return refuse("there are %d: name %d at most", len(m.Attributes), maxDimensions)
+	}
+	for _, text := range m.Attributes {
+		scope, key, _ := strings.Cut(strings.TrimSpace(text), ".")
+		of, ok := map[string]storage.FieldOf{"span": storage.OfSpan, "resource": storage.OfResource}[scope]
+		if !ok || key == "" || strings.Contains(key, "*") {
+			return refuse("%.80q: want span.KEY or resource.KEY, such as span.http.route", text)
+		}
+		label := labelName(key)
+		if strings.HasPrefix(label, "__") {
+			return refuse("%.80q would be the label %.80s: Prometheus keeps names that begin with __ for itself", text, label)
+		}
+		if slices.Contains(ownLabels, label) {
+			label = "__" + label
+		}
+		if i := slices.Index(labels, label); i >= 0 {
+			return refuse("%.80q and %.80q would both be the label %.80s: name one of them", m.Attributes[i], text, label)
+		}
+		fields, labels = append(fields, storage.Field{Of: of, Key: key}), append(labels, label)
+	}
+	return fields, labels, nil
+}
+
+// labelName returns a name that every version of Prometheus takes.
+func labelName(key string) string {
+	if key[0] >= '0' && key[0] <= '9' {
+		key = "_" + key
+	}
+	return strings.Map(func(r rune) rune {
+		if r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' {
+			return r
+		}
+		return '_'
+	}, key)
+}
+
+// shared keeps only the attributes and metric names that o also has.
+func (m *Metrics) shared(o *Metrics) {
+	m.CollectorNames = m.CollectorNames && o.CollectorNames
+	m.Attributes = slices.DeleteFunc(slices.Clone(m.Attributes), func(a string) bool { return !slices.Contains(o.Attributes, a) })
+}

@@ -1,0 +1,152 @@
+package limits
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/clewtrace/clew/storage/base/configfile"
+	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// document holds overrides for some keys of Limits, parsed from YAML or JSON. Other keys keep their
+// defaults.
+type document = *yaml.Node
+
+// parse reads one document.
+func parse(b []byte) (document, error) { return configfile.Parse(b) }
+
+// parseFile reads what a file says of tenants, by name.
+func parseFile(b []byte) (map[tenant.ID]document, error) {
+	n, err := parse(b)
+	if err != nil || n == nil || null(n) {
+		return nil, err
+	}
+	if n.Kind != yaml.MappingNode {
+		return nil, errors.New("want a map from names of tenants to their limits")
+	}
+	out := map[tenant.ID]document{}
+	var errs []error
+	for i := 0; i+1 < len(n.Content); i += 2 {
+		id, err := tenant.Parse(n.Content[i].Value)
+		if err == nil && out[id] != nil {
+			err = fmt.Errorf("tenant %s is there twice", id)
+		}
+		if err != nil {
+			errs = append(errs, fmt.Errorf("line %d: %w", n.Content[i].Line, err))
+			continue
+		}
+		out[id] = n.Content[i+1]
+	}
+	return out, errors.Join(errs...)
+}
+
+func null(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.Tag == "!!null" }
+
+// apply applies a document's overrides to l. It reports every error, by key.
+func apply(l *Limits, n document) error {
+	if n == nil {
+		return nil
+	}
+	a := applying{fields: setting.Fields(l), seen: map[string]bool{}}
+	a.section("", n)
+	for _, v := range setting.CheckAll(l) {
+		if a.seen[v.Key] {
+			a.errs = append(a.errs, v)
+		}
+	}
+	return errors.Join(a.errs...)
+}
+
+type applying struct {
+	fields []setting.Field
+	seen   map[string]bool
+	errs   []error
+}
+
+func (a *applying) fail(key string, n *yaml.Node, format string, args ...any) {
+	if key == "" {
+		key = "limits"
+	}
+	a.errs = append(a.errs, fmt.Errorf("line %d: %s: %s", n.Line, key, fmt.Sprintf(format, args...)))
+}
+
+// section reads a map of keys below a prefix, which is empty or ends with a dot.
+func (a *applying) section(prefix string, n *yaml.Node) {
+	if n.Kind == yaml.AliasNode {
+		n = n.Alias
+	}
+	if null(n) {
+		return
+	}
+	if n.Kind != yaml.MappingNode {
+		a.fail(strings.TrimSuffix(prefix, "."), n, "want a map of keys")
+		return
+	}
+	for i := 0; i+1 < len(n.Content); i += 2 {
+		key, value := prefix+n.Content[i].Value, n.Content[i+1]
+		f := a.field(key)
+		switch {
+		case f == nil:
+			a.fail(key, n.Content[i], "there is no such limit; there are %s", strings.Join(a.names(prefix), ", "))
+		case a.seen[key]:
+			a.fail(key, n.Content[i], "is there twice")
+		case f.Section:
+			a.seen[key] = true
+			a.section(key+".", value)
+		default:
+			a.seen[key] = true
+			if err := set(f.Value, value); err != nil {
+				a.fail(key, value, "%v", err)
+			}
+		}
+	}
+}
+
+func (a *applying) field(key string) *setting.Field {
+	for i := range a.fields {
+		if a.fields[i].Key == key {
+			return &a.fields[i]
+		}
+	}
+	return nil
+}
+
+// names are the keys right below a prefix.
+func (a *applying) names(prefix string) (out []string) {
+	for i := range a.fields {
+		if rest, ok := strings.CutPrefix(a.fields[i].Key, prefix); ok && !strings.Contains(rest, ".") {
+			out = append(out, rest)
+		}
+	}
+	return out
+}
+
+// set reads one value: a scalar, or a list of texts.
+func set(v reflect.Value, n *yaml.Node) error {
+	if n.Kind == yaml.AliasNode {
+		n = n.Alias
+	}
+	if v.Kind() != reflect.Slice {
+		if n.Kind != yaml.ScalarNode || null(n) {
+			return fmt.Errorf("want a value: %s", setting.TypeOf(v.Type()))
+		}
+		return setting.SetText(v, n.Value)
+	}
+	if n.Kind != yaml.SequenceNode {
+		return errors.New("want a list")
+	}
+	list := make([]string, 0, len(n.Content))
+	for _, e := range n.Content {
+		if e.Kind != yaml.ScalarNode || null(e) {
+			return errors.New("want a list of texts; put one with a colon or a brace in quotes")
+		}
+		list = append(list, e.Value)
+	}
+	v.Set(reflect.ValueOf(list))
+	return nil
+}

@@ -1,0 +1,273 @@
+package limits
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"reflect"
+	"strings"
+
+	"github.com/clewtrace/clew/storage/backend"
+	"github.com/clewtrace/clew/storage/setting"
+	"github.com/clewtrace/clew/storage/tenant"
+)
+
+// Object is the name of the per-tenant object with the overrides set through the API. It holds some keys
+// of Limits as JSON. An object without keys is equivalent to a missing object.
+const Object = "overrides.json"
+
+// empty is the object's content after all overrides are removed.
+const empty = "{}"
+
+var (
+	// ErrNone reports that a tenant has no stored overrides.
+	ErrNone = errors.New("no limits were set for this tenant")
+	// ErrChanged reports that the overrides have changed since the caller read them.
+	ErrChanged = errors.New("the limits were changed meanwhile: read them again")
+	// ErrNoStore reports a Source that cannot change anything.
+	ErrNoStore = errors.New("this process has no store for limits")
+)
+
+// InvalidError is the error for invalid overrides.
+type InvalidError struct{ Err error }
+
+func (e *InvalidError) Error() string { return e.Err.Error() }
+
+// Unwrap returns the reason.
+func (e *InvalidError) Unwrap() error { return e.Err }
+
+// maxObject bounds what may be set for one tenant.
+const maxObject = 256 << 10
+
+func objectKey(id tenant.ID) string { return string(id) + "/" + Object }
+
+// fetch reads the object, without its checksum.
+func (s *Source) fetch(ctx context.Context, id tenant.ID, known backend.Tag) ([]byte, backend.Tag, error) {
+	raw, tag, err := s.opts.Store.Read(ctx, objectKey(id), known)
+	if err != nil {
+		return nil, tag, err
+	}
+	doc, err := unseal(raw)
+	if err != nil {
+		err = fmt.Errorf("%s in %s: %w: delete it, and set the limits again", objectKey(id), s.opts.Store, err)
+	}
+	return doc, tag, err
+}
+
+// take applies overrides read from the store, unless newer ones are already in effect.
+func (s *Source) take(e *entry, doc []byte, tag, known backend.Tag) error {
+	d, err := s.parse(doc)
+	if err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if e.tag == known {
+		e.tag, e.stored = tag, d
+		s.compute(e)
+	}
+	return nil
+}
+
+// parse parses and validates overrides in their stored form.
+func (s *Source) parse(doc []byte) (document, error) {
+	d, err := parse(doc)
+	if err == nil {
+		_, err = s.merged(d)
+	}
+	return d, err
+}
+
+// Stored returns a tenant's stored overrides as JSON, with their version tag. It returns ErrNone if there
+// are none.
+func (s *Source) Stored(ctx context.Context, id tenant.ID) ([]byte, backend.Tag, error) {
+	if s.opts.Store == nil {
+		return nil, "", ErrNoStore
+	}
+	doc, tag, err := s.fetch(ctx, id, "")
+	if absent := errors.Is(err, backend.ErrNotFound); absent || err == nil {
+		s.reloadIfChanged(id, tag)
+		if absent || string(doc) == empty {
+			return nil, tag, ErrNone
+		}
+	}
+	return doc, tag, err
+}
+
+// reloadIfChanged marks a tenant's limits as stale if tag is not the version in effect.
+func (s *Source) reloadIfChanged(id tenant.ID, tag backend.Tag) {
+	e := s.entry(id)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if e.tag != tag {
+		e.changes.Add(1)
+	}
+}
+
+// Replace sets a tenant's overrides to doc, which holds some keys of Limits as JSON. A nil doc removes
+// them. old must be the current version tag, or the zero Tag if there are no overrides. Otherwise Replace
+// returns ErrChanged.
+func (s *Source) Replace(ctx context.Context, id tenant.ID, doc []byte, old backend.Tag) (backend.Tag, error) {
+	doc, err := s.normal(doc)
+	if err != nil {
+		return "", err
+	}
+	_, tag, err := s.Stored(ctx, id)
+	none := errors.Is(err, ErrNone)
+	switch {
+	case err != nil && !none:
+		return "", err
+	case none && old != "", !none && old != tag:
+		return "", ErrChanged
+	}
+	return s.swap(ctx, id, doc, tag)
+}
+
+// Patch applies a JSON merge patch to a tenant's overrides, in which null removes a key. It returns the
+// resulting overrides.
+func (s *Source) Patch(ctx context.Context, id tenant.ID, patch []byte) ([]byte, backend.Tag, error) {
+	var change any
+	if err := decodeJSON(patch, &change); err != nil {
+		return nil, "", err
+	}
+	for {
+		doc, tag, err := s.Stored(ctx, id)
+		var have any
+		if errors.Is(err, ErrNone) {
+			err = nil
+		} else if err == nil {
+			err = decodeJSON(doc, &have)
+		}
+		if err != nil {
+			return nil, "", err
+		}
+		if doc, err = json.Marshal(merge(have, change)); err != nil {
+			return nil, "", err
+		}
+		if doc, err = s.normal(doc); err != nil {
+			return nil, "", err
+		}
+		now, err := s.swap(ctx, id, doc, tag)
+		if !errors.Is(err, ErrChanged) {
+			return doc, now, err
+		}
+	}
+}
+
+// merge is RFC 7386.
+func merge(have, change any) any {
+	c, ok := change.(map[string]any)
+	if !ok {
+		return change
+	}
+	out, _ := have.(map[string]any)
+	if out == nil {
+		out = map[string]any{}
+	}
+	for k, v := range c {
+		if v == nil {
+			delete(out, k)
+		} else {
+			out[k] = merge(out[k], v)
+		}
+	}
+	return out
+}
+
+func decodeJSON(b []byte, v any) error {
+	d := json.NewDecoder(bytes.NewReader(b))
+	d.UseNumber()
+	if err := d.Decode(v); err != nil {
+		return &InvalidError{fmt.Errorf("no JSON: %w", err)}
+	}
+	if _, err := d.Token(); !errors.Is(err, io.EOF) {
+		return &InvalidError{errors.New("unexpected data after the JSON")}
+	}
+	return nil
+}
+
+// normal validates overrides and returns them as compact JSON.
+func (s *Source) normal(doc []byte) ([]byte, error) {
+	if doc == nil {
+		return []byte(empty), nil
+	}
+	var v map[string]any
+	if err := decodeJSON(doc, &v); err != nil {
+		return nil, err
+	}
+	if len(doc) > maxObject {
+		return nil, &InvalidError{fmt.Errorf("%d bytes, at most %d are kept", len(doc), maxObject)}
+	}
+	if _, err := s.parse(doc); err != nil {
+		return nil, &InvalidError{err}
+	}
+	if len(v) == 0 {
+		return []byte(empty), nil
+	}
+	var out bytes.Buffer
+	err := json.Compact(&out, doc)
+	return out.Bytes(), err
+}
+
+// swap writes the object, applies it in this process and notifies the other processes.
+func (s *Source) swap(ctx context.Context, id tenant.ID, doc []byte, old backend.Tag) (backend.Tag, error) {
+	tag, err := s.opts.Store.Swap(ctx, objectKey(id), seal(doc), old)
+	if errors.Is(err, backend.ErrNoConditions) {
+		return "", fmt.Errorf("%w: set the limits in limits.file instead", err)
+	}
+	if err != nil { // the write may have succeeded, so read the object back
+		now, is, rerr := s.fetch(ctx, id, "")
+		switch {
+		case rerr == nil && bytes.Equal(now, doc):
+			tag = is
+		case errors.Is(err, backend.ErrConflict), rerr == nil && is != old:
+			return "", ErrChanged
+		default:
+			return "", err
+		}
+	}
+	e := s.entry(id)
+	s.mu.Lock()
+	known := e.tag
+	s.mu.Unlock()
+	if err := s.take(e, doc, tag, known); err != nil {
+		return "", err
+	}
+	if s.opts.Notify != nil {
+		s.opts.Notify(id)
+	}
+	s.opts.Logger.Info("limits changed", "tenant", id, "limits", string(doc))
+	return tag, nil
+}
+
+// JSON returns all limits in the form in which they can be set.
+func (l *Limits) JSON() []byte {
+	out := map[string]any{}
+	for _, f := range setting.Fields(l) {
+		if f.Section {
+			continue
+		}
+		section, key, _ := strings.Cut(f.Key, ".")
+		if out[section] == nil {
+			out[section] = map[string]any{}
+		}
+		var v any
+		switch {
+		case f.Value.Kind() == reflect.Slice:
+			v = append([]string{}, f.Value.Interface().([]string)...)
+		case f.Type() == "integer":
+			v = f.Value.Int()
+		default:
+			v = setting.Text(f.Value)
+		}
+		out[section].(map[string]any)[key] = v
+	}
+	b, err := json.Marshal(out)
+	if err != nil {
+		panic(err) // cannot happen for strings, numbers and lists
+	}
+	return b
+}
