@@ -59,7 +59,7 @@ describe('states', () => {
     });
     await open('?service=haystack');
     await page.locator('.banner').waitFor();
-    assert.match(await page.locator('.banner').innerText(), /This result is incomplete\. 1 of 5 sources (blocks or ingesters) could not be read\./);
+    assert.match(await page.locator('.banner').innerText(), /This result is incomplete\. 1 of 5 sources \(blocks or ingesters\) could not be read\./);
     assert.equal(await page.locator('.trace-row').count(), 2);
   });
 
