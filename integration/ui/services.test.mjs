@@ -102,7 +102,7 @@ describe('services', () => {
     await panel(page, 'Callees').getByRole('link', { name: 'payment' }).waitFor();
     await panel(page, 'Versions').locator('.differences li', { hasText: /PlaceOrder (p95|mean) [\d.]+×/ }).waitFor();
     await panel(page, 'Slowest traces').getByRole('link').first().waitFor();
-    for (const title of ['Calls', 'Errors', 'Duration']) await panel(page, title).getByRole('img', { name: /5.2.0 arrived/ }).waitFor();
+    for (const title of ['Calls', 'Errors', 'Duration']) await panel(page, title).getByRole('img', { name: /5.2.0 deployed/ }).waitFor();
 
     // The keys read a chart, and dragging in it chooses the time for all pages.
     const chart = panel(page, 'Duration').locator('.plot');

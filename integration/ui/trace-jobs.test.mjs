@@ -163,7 +163,7 @@ test('clocks are aligned on request, with what was assumed', async () => {
   assert.equal(await page.evaluate(() => document.activeElement.textContent), 'Show times as sent');
   await open(`/trace/${ids.skew}?clocks=aligned&span=${spanID(3)}`);
   assert.equal(await duration(), '200 ms');
-  assert.match(await page.locator('.clock-note').innerText(), /clock of front is right[^]*back on back-7d9 is shown 1 h later: this assumes equal network latency in both directions \(± 15 ms\)/);
+  assert.match(await page.locator('.clock-note').innerText(), /clock of front is correct[^]*back on back-7d9 is shown 1 h later: this assumes equal network latency in both directions \(± 15 ms\)/);
   assert.match(await page.locator('.detail').innerText(), /shown 1 h later than its clock said[^]*Starts at\s+\+35 ms/);
   await inspect('clocks');
   await button('Show times as sent').click();
