@@ -10,6 +10,7 @@ import (
 	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/querier/traceqltest"
 	"github.com/clewtrace/clew/storage"
+	"github.com/clewtrace/clew/storage/storagetest/testseed"
 )
 
 // TestOrder has the order in which Tempo's engine puts the spans of a trace that came by their
@@ -71,6 +72,7 @@ func TestOrder(t *testing.T) {
 
 // TestOrderOfManyStages has so many stages that ranks would overflow without renumbering.
 func TestOrderOfManyStages(t *testing.T) {
+	testseed.Oracle(t)
 	trace := []enginetest.Span{{ID: 1, Name: "a"}}
 	for id := 2; id <= 16; id++ {
 		trace = append(trace, enginetest.Span{ID: byte(id), Parent: 1, At: time.Duration(id), Name: string("0123456789abcdef"[id%16])})
