@@ -78,6 +78,12 @@ Failed: failed`,
    à Shop.Api.Post() dans C:\src\Api.cs:ligne 9
 ---> (Exception interne #0) Shop.KaputError: why 17
    à Shop.Cart.Spot() dans C:\src\Cart.cs:ligne 4<---`,
+	".NET, negative code":               "System.Exception: failed\n ---> Shop.KaputError (-2146893022): why 17\n   at Shop.Cart.Spot()",
+	".NET, two codes":                   "System.Exception: failed\n ---> Shop.KaputError (00000005, 0xFFFDFFFF): why 17\n   at Shop.Cart.Spot()",
+	".NET, generic":                     "System.Exception: failed ---> Shop.KaputError`1[[Shop.Fault, Shop, Version=1.0.0.0]]: why 17\n   at Shop.Cart.Spot()",
+	"Java, message on the next line":    "java.lang.RuntimeException: failed\n\tat shop.Api.post(Api.java:9)\nCaused by: KaputError: \n### why 17\n### close\n\tat shop.Cart.Spot(Cart.java:4)",
+	"PHP, message of several lines":     "KaputError: why 17\nclose in time in /app/Cart.php:4\nStack trace:\n#0 /app/Api.php(7): Cart->Spot()\n#1 {main}\n\nNext Exception: failed in /app/Api.php:9\nStack trace:\n#0 {main}",
+	"PHP, OpenTelemetry with libraries": "Exception: failed\n\tat Shop.Api.post(Api.php:9)\nCaused by: KaputError: why 17\n\tat PDO.query(Unknown Source)\n\tat Illuminate.Database.Connection.run(Connection.php:3)\n\tat Shop.Cart.Spot(Cart.php:4)",
 	"Node": `Error: failed
     at post (/app/api.js:9:1)
     ... 2 lines matching cause stack trace ... {
@@ -166,6 +172,18 @@ func TestPythonContext(t *testing.T) {
 	k := kindOf("Failed", "failed", stack)
 	if k.Place.Function != "post" || k.Cause.Type != "KaputError" || k == kindOf("Failed", "failed", strings.ReplaceAll(stack, "Spot", "Elsewhere")) {
 		t.Errorf("%+v", k)
+	}
+}
+
+func TestCausesWithoutMessage(t *testing.T) {
+	for _, stack := range []string{
+		"/app/api.rb:9:in 'post': failed (RuntimeError)\n/app/cart.rb:4:in 'Spot': KaputError\n\tfrom /app/api.rb:7:in 'post'",
+		"Exception: failed\n\tat shop.Api.post(Api.java:9)\nCaused by: KaputError: \n\tat shop.Cart.Spot(Cart.java:4)",
+		"Exception: failed\nat shop.Api.post(Api.java:9)\nCaused by: KaputError: \nat shop.Cart.Spot(Cart.java:4)",
+	} {
+		if k := kindOf("Wrapper", "failed", stack); k.Cause.Type != "KaputError" || k.Cause.Message != "" || !strings.HasSuffix(k.Place.Function, "Spot") {
+			t.Errorf("%q: %+v", stack, k)
+		}
 	}
 }
 

@@ -69,6 +69,7 @@ type chainReader struct {
 	members      *link // Node's AggregateError whose list is being read
 	listed       bool  // in the list below Rust's "Caused by:"
 	phpPath      string
+	messageNext  bool // the previous line ended with "type:"
 }
 
 func (r *chainReader) read(line string, indent int) {
@@ -76,6 +77,8 @@ func (r *chainReader) read(line string, indent int) {
 		return
 	}
 	r.suppressedAt = -1
+	messageNext := r.messageNext
+	r.messageNext = false
 	if r.current == nil {
 		r.current = r.add(r.header(line, indent), nil)
 		r.readArrows(line, indent)
@@ -89,10 +92,13 @@ func (r *chainReader) read(line string, indent int) {
 	if ok && !f.library && r.current.frame == (frame{}) {
 		r.current.frame = f
 	}
+	if messageNext && !ok && indent == 0 && line != phpFrames {
+		r.current.message = line[:min(len(line), maxScanned)]
+	}
 }
 
 var (
-	rubyHeader = regexp.MustCompile("^\\S.*?:\\d+:in [`'].*?': (.*) \\(([A-Z][\\w:]*)\\)$")
+	rubyHeader = regexp.MustCompile("^\\S.*?:\\d+:in [`'].*?': (?:(.*) \\(([A-Z][\\w:]*)\\)|([A-Z][\\w:]*))$")
 	nodeMember = regexp.MustCompile(`^\[?\w*(Error|Exception)\b( \[\w+\])?(:|$)`)
 	rustNumber = regexp.MustCompile(`^\d+: `)
 )
@@ -131,9 +137,9 @@ func (r *chainReader) readCause(line string, indent int) bool {
 		r.members = r.current
 	case r.members != nil && nodeMember.MatchString(line):
 		r.current = r.add(r.header(line, indent), r.members)
-	case indent == 0 && strings.HasSuffix(line, ")") && strings.Contains(line, ":in ") && !strings.HasPrefix(line, "from "):
+	case indent == 0 && strings.Contains(line, ":in ") && !strings.HasPrefix(line, "from "):
 		if m := rubyHeader.FindStringSubmatch(line); m != nil {
-			r.current = r.add(&link{typ: m[2], message: m[1], typeLast: true}, r.current)
+			r.current = r.add(&link{typ: m[2] + m[3], message: m[1], typeLast: true}, r.current)
 		}
 		return false // the line is a frame too
 	default:
@@ -170,8 +176,9 @@ func (r *chainReader) readArrows(line string, indent int) (found bool) {
 }
 
 var (
-	// headerForm matches a type, an optional code such as " (0x80004005)" or " [ERR_X]", and a message.
-	headerForm = regexp.MustCompile("^([\\pL_$][\\pL\\pN_$.\\\\+`/]*(?:::\\w+)*)(?:\\[[^ ]*\\]| \\(\\w+\\)| \\[\\w+\\])?(?: ?:(?: (.*))?)?$")
+	// headerForm matches a type, optional type arguments, optional codes such as " (0x80004005)",
+	// " (-2146893022)", " (00000005, 0xFFFDFFFF)" or " [ERR_X]", and a message.
+	headerForm = regexp.MustCompile("^([\\pL_$][\\pL\\pN_$.\\\\+`/]*(?:::\\w+)*)(?:\\[[^:]*\\]| \\(-?\\w+(?:, -?\\w+)?\\)| \\[\\w+\\])?(?: ?:(?: (.*))?)?$")
 	phpOrigin  = regexp.MustCompile(`^(?:.*Uncaught )?(.*) in (.+\.php):\d+$`)
 )
 
@@ -188,6 +195,7 @@ func (r *chainReader) header(text string, indent int) *link {
 	}
 	l := linkOf(text)
 	l.indent = indent
+	r.messageNext = l.typ != "" && l.message == "" && strings.HasSuffix(text, ":")
 	return l
 }
 
@@ -199,11 +207,23 @@ func linkOf(text string) *link {
 	return &link{message: text}
 }
 
-var phpCall = regexp.MustCompile(`^#\d+ (?:(.+)\(\d+\): |\[internal function\]: )?([^(]+)`)
+// phpFrames is the line between an exception and its frames.
+const phpFrames = "Stack trace:"
+
+var (
+	phpCall = regexp.MustCompile(`^#\d+ (?:(.+)\(\d+\): |\[internal function\]: )?([^(]+)`)
+	// phpFile matches the file that follows a message, which may have several lines.
+	phpFile = regexp.MustCompile(`^(?:.* )?in (.+\.php):\d+$`)
+)
 
 // phpFrame reads "#0 /app/Api.php(20): Shop\Cart->add()". The file is the caller's, so the
 // function lies in the file of the line before.
 func (r *chainReader) phpFrame(line string) (frame, bool) {
+	if line == phpFrames {
+		if m := phpFile.FindStringSubmatch(r.previous); m != nil {
+			r.phpPath = m[1]
+		}
+	}
 	if line[0] != '#' {
 		return frame{}, false
 	}

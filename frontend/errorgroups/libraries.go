@@ -8,7 +8,8 @@ import (
 // These lists distinguish runtime and library frames from application frames. A library that is not listed
 // is treated as application code, so its errors form one group regardless of the caller.
 var (
-	// libraryNamespaces are prefixes of Java and .NET method names.
+	// libraryNamespaces are prefixes of Java, .NET and PHP method names. OpenTelemetry prints PHP's
+	// frames as Java does, without the folders that would show a library.
 	libraryNamespaces = strings.Fields(`java. javax. jakarta. jdk. sun. com.sun. kotlin. kotlinx. scala. groovy. clojure. android.
 		akka. ch.qos. feign. graphql. okhttp3. okio. oracle. reactor. redis. retrofit2.
 		com.amazonaws. com.azure. com.datastax. com.fasterxml. com.google. com.microsoft. com.mongodb. com.mysql. com.netflix.
@@ -18,7 +19,8 @@ var (
 		org.apache. org.aspectj. org.codehaus. org.eclipse. org.elasticsearch. org.glassfish. org.h2. org.hibernate. org.jboss. org.jooq.
 		org.mariadb. org.mybatis. org.opensearch. org.postgresql. org.redisson. org.slf4j. org.springframework.
 		System. Microsoft. Amazon. Azure. Confluent. Dapper. Google. Grpc. MassTransit. MediatR. MongoDB. MySqlConnector.
-		Newtonsoft. Npgsql. OpenTelemetry. Polly. RabbitMQ. StackExchange.`)
+		Newtonsoft. Npgsql. OpenTelemetry. Polly. RabbitMQ. StackExchange.
+		PDO. PDOStatement. Redis. mysqli. mysqli_stmt. Aws. Doctrine. GuzzleHttp. Illuminate. Laminas. Monolog. Predis. Slim. Symfony.`)
 
 	// These lists hold substrings of file paths.
 	pythonLibraries = []string{"site-packages", "dist-packages", "/lib/python", "/lib64/python", `\Lib\`}
