@@ -93,7 +93,7 @@ func randomProbes(f *fleet) []probe {
 			return traceqltest.DiffMetrics(a, w.data.Metrics(req)), a.Plan
 		}}
 	}
-	rollups := func(subject rollups.Subject) probe {
+	counts := func(subject rollups.Subject) probe {
 		req := rollupstest.RandomRequest(rng, minutesBegin)
 		for req.Subject != subject {
 			req = rollupstest.RandomRequest(rng, minutesBegin)
@@ -117,8 +117,8 @@ func randomProbes(f *fleet) []probe {
 		metrics(pick(rng, `{ }`, `{ status = error }`) + pick(rng, ` | rate() by (name)`, ` | count_over_time() by (resource.service.name, kind)`, ` | quantile_over_time(duration, 0.5)`)),
 		metrics(selection() + pick(rng, ` | rate() by (resource.pod)`, ` | count_over_time() by (trace:rootService)`, ` | histogram_over_time(duration)`, ` | max_over_time(duration)`)),
 		metrics(selection() + ` | compare({ status = error })`),
-		rollups(rollups.Operations),
-		rollups(rollups.Edges),
+		counts(rollups.Operations),
+		counts(rollups.Edges),
 		{promQL, func(w *truth, q *querier.Querier) (string, []traceql.PlanStep) {
 			evaluate := func(from rollups.Source) *promeval.Result {
 				r, err := promeval.New(promeval.DefaultConfig(), promeval.Options{Source: from}).Range(w.ctx, tenant.Single, promQL, minutesBegin, minutesBegin.Add(10*time.Minute), 2*time.Minute)

@@ -13,7 +13,7 @@ import (
 // TestImportsAboveTheView keeps tombstones, duplicates and redaction in package view and below. The
 // packages above it neither import what knows of them, nor reach them through a snapshot.
 func TestImportsAboveTheView(t *testing.T) {
-	imports := []string{"/manifest", "/copies", "/duplicates", "/redact", "/storage/block"}
+	imports := []string{"/manifest", "/dedup", "/join", "/duplicates", "/redact", "/storage/block"}
 	selectors := []string{"Tombstones", "AppliedTombstones", "Manifests", "Entries", "Entry", "Opened", "Open", "OpenAsStep"}
 	for _, dir := range []string{".", "exec", "rollup", "search", "../engine/plan"} {
 		files, _ := filepath.Glob(filepath.Join(dir, "*.go"))

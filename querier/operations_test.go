@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clewtrace/clew/querier/traceql"
 	"github.com/clewtrace/clew/storage/storagetest/testseed"
 	"github.com/clewtrace/clew/storage/tenant"
 )
@@ -38,5 +39,15 @@ func TestNamesLookback(t *testing.T) {
 		if len(got) != 73 || !seen[fmt.Sprint("op-", hours-1)] || !seen[fmt.Sprint("op-", hours-73)] {
 			t.Fatalf("%d operations, want those of the last 72 hours: %v", len(got), got)
 		}
+	}
+}
+
+// TestCoverageOfTagNames asks for names without a filter while a live source lies outside the range.
+// Clients show sources read of sources planned as progress.
+func TestCoverageOfTagNames(t *testing.T) {
+	live := setOf(t, encode(t, []*oSpan{{trace: [16]byte{9}, id: [8]byte{1}, start: base + 1e12, end: base + 1e12}}))
+	a, err := newQuerier(sets{live}, hourlyBlocks(t, 1)).TagNames(t.Context(), tenant.Single, &traceql.TagNamesRequest{Start: base, End: base + 1})
+	if err != nil || a.SourcesPlanned != 2 || a.SourcesRead != 2 || a.Oldest != 0 || a.Newest != 0 {
+		t.Errorf("%v, %+v; want 2 sources of 2, and no time range", err, a)
 	}
 }

@@ -6,7 +6,7 @@
 //
 //	snapshot    pins the manifest and the live sources, and reads sources within limits
 //	split       finds the traces that lie in several sources
-//	duplicates  finds the spans that lie in several sources
+//	dedup       finds the spans that lie in several sources
 //	view        decides which rows of a source count; looks up and joins traces
 //	search      finds the newest traces that match
 //	exec        aggregates all spans of a time range, by a plan from engine/plan

@@ -4,13 +4,14 @@
 // A Job takes its sources in rounds of querier.concurrency. In each round it has the views
 // prepared, asks the planner for a method for each, and reads them concurrently. Afterwards it
 // joins the split traces. If a source fails on which others relied, it starts again without it,
-// which is cheap where partial aggregates were cached.
+// if there is time for that.
 package exec
 
 import (
 	"context"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/clewtrace/clew/engine/plan"
 	"github.com/clewtrace/clew/querier/snapshot"
@@ -71,7 +72,9 @@ type Job[A Aggregator[A]] struct {
 	Total A
 
 	charged int64 // for Total
-	forks   forks[A]
+	// busy is how long the pass has taken, without the time in which it only waited for sources that hung.
+	busy  time.Duration
+	forks forks[A]
 
 	progressMu sync.Mutex // one goroutine at a time reports progress
 	progress   *snapshot.Progress
@@ -79,6 +82,7 @@ type Job[A Aggregator[A]] struct {
 	mu     sync.Mutex // guards what follows, and Completeness.SourcesRead of the Set
 	seen   Seen
 	points *finishedPoints // nil unless a metrics query reports progress
+	worked time.Time       // when the round last finished a batch or a view
 }
 
 // Seen is what a job has looked at.
@@ -91,11 +95,11 @@ type Seen struct {
 func (j *Job[A]) Run(ctx context.Context) error {
 	s := j.Set
 	for {
-		failures, err := j.pass(ctx)
+		again, err := j.pass(ctx)
 		if err != nil {
 			return err
 		}
-		if !s.Stale() && failures == s.Failures() {
+		if !again {
 			s.Completeness.SourcesRead = len(s.Working(j.Sources))
 			return ctx.Err()
 		}
@@ -104,11 +108,11 @@ func (j *Job[A]) Run(ctx context.Context) error {
 	}
 }
 
-// pass aggregates all sources once. It returns how many had failed before AfterPass.
-func (j *Job[A]) pass(ctx context.Context) (failures int, err error) {
+// pass aggregates all sources once. It returns whether the job must start again.
+func (j *Job[A]) pass(ctx context.Context) (again bool, err error) {
 	s := j.Set
 	s.Begin(j.Unit, j.Sources)
-	j.Total, j.forks.from = j.Empty.Fork(), j.Empty
+	j.Total, j.forks.from, j.busy = j.Empty.Fork(), j.Empty, 0
 	if j.BeforePass != nil {
 		j.BeforePass()
 	}
@@ -117,16 +121,27 @@ func (j *Job[A]) pass(ctx context.Context) (failures int, err error) {
 	}
 	for round := range slices.Chunk(s.Working(j.Sources), s.Concurrency) {
 		if err := j.round(ctx, round); err != nil {
-			return 0, err
+			return false, err
 		}
 	}
-	if !s.Stale() {
-		err = j.addSplitTraces(ctx)
+	if j.mustRepeat(ctx) {
+		return true, nil
 	}
-	if failures = s.Failures(); err == nil && !s.Stale() && j.AfterPass != nil {
-		err = j.AfterPass(ctx)
+	if err := j.addSplitTraces(ctx); err != nil || j.AfterPass == nil {
+		return j.mustRepeat(ctx), err
 	}
-	return failures, err
+	failures := s.Failures()
+	err = j.AfterPass(ctx)
+	return s.Stale() || failures != s.Failures(), err
+}
+
+// mustRepeat reports whether a source has failed on which others relied, and another pass would help.
+// A pass that runs out of time loses more sources than the first, and at last all of them. So a job
+// without the time for another keeps its result, which lacks only spans that the failed sources have.
+// AfterPass needs a consistent result in any case.
+func (j *Job[A]) mustRepeat(ctx context.Context) bool {
+	deadline, limited := ctx.Deadline()
+	return j.Set.Stale() && (j.AfterPass != nil || !limited || !j.Set.NearlyOver(ctx) && time.Until(deadline) > 2*j.busy)
 }
 
 // round plans and reads some sources.
@@ -146,6 +161,9 @@ func (j *Job[A]) round(ctx context.Context, sources []int32) error {
 		}
 		facts[k] = plan.Source{Rollups: v.Rollups(), Cached: cached[k] != nil, Remote: v.Remote()}
 	}
+	began := time.Now()
+	j.worked = began
+	defer func() { j.busy += j.worked.Sub(began) }()
 	var toRead []view.View
 	var methods []plan.Method
 	for k, method := range plan.Build(j.Needs, facts, s.Rules).Methods {
@@ -255,8 +273,12 @@ func (j *Job[A]) onProgress(ctx context.Context, report func() error) {
 	})
 }
 
-// reportIfDue reports progress if it is time, unless another goroutine is doing so.
-func (j *Job[A]) reportIfDue() error {
+// advanced is called after each batch and each view. It reports progress if it is time, unless another
+// goroutine is doing so.
+func (j *Job[A]) advanced() error {
+	j.mu.Lock()
+	j.worked = time.Now()
+	j.mu.Unlock()
 	if j.progress == nil || !j.progressMu.TryLock() {
 		return nil
 	}

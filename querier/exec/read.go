@@ -122,7 +122,7 @@ func (j *Job[A]) done(v view.View, seen Seen, err error) error {
 	if err != nil {
 		return err
 	}
-	return j.reportIfDue()
+	return j.advanced()
 }
 
 // aggregate adds a view to some forks.
@@ -228,7 +228,7 @@ func (s *scanning[A]) read(ctx context.Context, from, to int, pushdown bool) err
 	if err != nil {
 		return err
 	}
-	return s.reportIfDue()
+	return s.advanced()
 }
 
 // addSplit records the split traces of a batch that may matter.

@@ -80,7 +80,13 @@ func TagNames(ctx context.Context, s *view.Set, req *traceql.TagNamesRequest, em
 	if err := j.Run(ctx); err != nil {
 		return nil, err
 	}
-	return &traceql.TagNamesAnswer{Scopes: j.Total.Answer(req.Limit), Completeness: j.completenessOf(within)}, nil
+	out := &traceql.TagNamesAnswer{Scopes: j.Total.Answer(req.Limit)}
+	if j.Rollup == nil {
+		out.Completeness = j.completenessOf(within)
+	} else { // the names are those of whole sources, so the answer covers no particular time range
+		s.Completeness.SourcesRead = s.Completeness.SourcesPlanned - len(s.Completeness.Failed)
+	}
+	return out, nil
 }
 
 var (

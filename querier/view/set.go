@@ -15,6 +15,7 @@ package view
 
 import (
 	"context"
+	"slices"
 
 	"github.com/clewtrace/clew/querier/dedup"
 	"github.com/clewtrace/clew/querier/snapshot"
@@ -96,16 +97,24 @@ func (s *Set) prepareSpans(ctx context.Context, sources []int32) error {
 	if err := s.duplicates.Find(ctx, sources); err != nil {
 		return err
 	}
+	// An original may be counted before its source fails, and a later round would then count the duplicate too.
+	for _, list := range s.duplicates.All() {
+		for _, d := range list {
+			if i := d.Earlier.Source; d.Len() > 0 && !s.Sources[i].Failed && slices.Contains(sources, i) {
+				s.RelyOn(i)
+			}
+		}
+	}
 	for _, i := range s.Working(sources) {
 		s.prepared[i] = prepared{duplicates: s.toHide(s.duplicates.All()[i])}
 	}
 	return nil
 }
 
-// toHide returns the duplicates of a list whose originals can be read.
+// toHide returns the duplicates of a list whose originals can be read, or may have been counted.
 func (s *Set) toHide(list []dedup.Found) (out []dedup.Found) {
 	for _, d := range list {
-		if s.Sources[d.Earlier.Source].Failed {
+		if i := d.Earlier.Source; s.Sources[i].Failed && !s.reliedOn[i] {
 			continue
 		}
 		for _, id := range d.TooLarge() {
@@ -119,7 +128,7 @@ func (s *Set) toHide(list []dedup.Found) (out []dedup.Found) {
 	return out
 }
 
-// RelyOn records that the result of the pass is wrong if a source fails from now on.
+// RelyOn records that the pass may lack spans of other sources too if a source fails from now on.
 func (s *Set) RelyOn(source int32) { s.reliedOn[source] = true }
 
 // Stale reports whether the pass must be repeated, because it has hidden spans in favour of a
